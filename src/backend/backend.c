@@ -19,7 +19,6 @@
 #include "metric.h"
 #include "move_gate.h"
 #include "move_source.h"
-#include "own_partition.h"
 #include "peer_link.h"
 #include "pop3_session.h"
 #include "renewal.h"
@@ -42,22 +41,22 @@ static void on_serving(void *arg, bool may_serve)
 		move_gate_refuse_waiting(b->move_gate);
 }
 
-static void on_changes(void *arg, const struct store_changes *changes)
+static void on_changes(void *arg, size_t partition, const struct store_changes *changes)
 {
 	struct backend *b = arg;
 
 	for (size_t i = 0; i < b->loops.count; i++)
-		shard_changed(&b->shards[i], changes);
-	if (b->indexer != NULL)
-		indexer_changed(b->indexer, changes);
+		shard_changed(&b->shards[i], partition, changes);
+	if (b->partitions[partition].indexer != NULL)
+		indexer_changed(b->partitions[partition].indexer, changes);
 }
 
-static void on_replaced(void *arg)
+static void on_replaced(void *arg, size_t partition)
 {
 	struct backend *b = arg;
 
-	if (b->indexer != NULL)
-		indexer_replaced(b->indexer);
+	if (b->partitions[partition].indexer != NULL)
+		indexer_replaced(b->partitions[partition].indexer);
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -118,6 +117,49 @@ static uint64_t pop3_connections(struct backend *b)
 	return role_connections(b->role, "pop3_listen") + role_connections(b->role, "pop3s_listen");
 }
 
+static void partition_json(struct backend *b, struct local_member *d, size_t i, struct buffer *to)
+{
+	if (d != NULL)
+		member_status_json(d, i, to);
+	if (b->partitions[i].indexer != NULL)
+		indexer_status_json(b->partitions[i].indexer, to);
+	else
+		json_key_string(to, "search_index", BYTES_LIT("off"));
+}
+
+/* The first one's figures are also those of the backend. */
+static void partitions_json(struct backend *b, struct local_member *d, struct buffer *to)
+{
+	partition_json(b, d, 0, to);
+	if (b->stores->count == 1)
+		return;
+	json_key(to, "partitions");
+	buffer_add_u8(to, '{');
+	for (size_t i = 0; i < b->stores->count; i++) {
+		json_sep(to);
+		json_add_text(to, bytes_of(b->stores->names[i]));
+		buffer_add_str(to, ":{");
+		partition_json(b, d, i, to);
+		buffer_add_u8(to, '}');
+	}
+	buffer_add_u8(to, '}');
+}
+
+static void partitions_metrics(struct backend *b, struct local_member *d, struct buffer *to)
+{
+	struct buffer texts[PARTITIONS_MAX] = { { 0 } };
+
+	for (size_t i = 0; i < b->stores->count; i++) {
+		if (d != NULL)
+			member_metrics(d, i, &texts[i]);
+		if (b->partitions[i].indexer != NULL)
+			indexer_metrics(b->partitions[i].indexer, &texts[i]);
+	}
+	metric_merge(to, texts, b->stores->names, b->stores->count);
+	for (size_t i = 0; i < b->stores->count; i++)
+		buffer_fini(&texts[i]);
+}
+
 static void status_json(void *arg, struct buffer *to)
 {
 	struct backend *b = arg;
@@ -126,18 +168,15 @@ static void status_json(void *arg, struct buffer *to)
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", bytes_of(role(b)));
 	json_key_bool(to, "ready", is_ready(b));
+	partitions_json(b, d, to);
 	if (d != NULL)
-		member_status_json(d, to);
+		member_problems_json(d, to);
 	json_key_u64(to, "imap_sessions", imap_connections(b));
 	json_key_u64(to, "lmtp_sessions", role_connections(b->role, "lmtp_listen"));
 	json_key_u64(to, "pop3_sessions", pop3_connections(b));
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
 	json_key_u64(to, "lmtp_refused", atomic_load(&b->counters.lmtp_refused));
 	json_key_u64(to, "inflight_octets", atomic_load(&b->inflight.now));
-	if (b->indexer != NULL)
-		indexer_status_json(b->indexer, to);
-	else
-		json_key_string(to, "search_index", BYTES_LIT("off"));
 	buffer_add_u8(to, '}');
 }
 
@@ -146,8 +185,7 @@ static void metrics(void *arg, struct buffer *to)
 	struct backend *b = arg;
 	struct local_member *d = atomic_load(&b->local_member);
 
-	if (d != NULL)
-		member_metrics(d, to);
+	partitions_metrics(b, d, to);
 	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions", "gauge", role_connections(b->role, "lmtp_listen"));
 	metric_add(to, "roost_pop3_sessions", "gauge", pop3_connections(b));
@@ -163,24 +201,30 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_inflight_octets", "gauge", atomic_load(&b->inflight.now));
 	login_service_metrics(b->login_service, to);
 	tls_metrics(b->tls, to);
-	if (b->indexer != NULL)
-		indexer_metrics(b->indexer, to);
 }
 
 /* Life. */
 
-static bool open_store(struct backend *b, const char *dir, struct fault *why)
+static bool open_partitions(struct backend *b, struct fault *why)
 {
 	const struct store_options options = {
-		.dir = dir,
 		.map_size = config_number(b->cfg, "index_map_size"),
 		.segment_size = config_number(b->cfg, "journal_segment_size"),
 		.keywords_max = (unsigned)config_number(b->cfg, "imap_max_keywords"),
 		.expunge_delay = config_number(b->cfg, "expunge_delay"),
 	};
 
-	b->store = own_partition_open(b->cfg, &options, &b->identity, why);
-	return b->store != NULL;
+	if (!own_partitions_open(&b->own, b->cfg, &options, why))
+		return false;
+	for (size_t i = 0; i < b->stores->count; i++) {
+		struct backend_partition *p = &b->partitions[i];
+
+		p->origin = i == 0 ? must_strdup(b->server) : must_printf("%s!!%s", b->stores->names[i], b->server);
+		if (config_switch(b->cfg, "search_index") &&
+		    (p->indexer = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mime_limits, why)) == NULL)
+			return false;
+	}
+	return true;
 }
 
 static bool start_member(struct backend *b, struct fault *why)
@@ -188,8 +232,7 @@ static bool start_member(struct backend *b, struct fault *why)
 	const struct role *r = b->role;
 	struct member_options options = {
 		.config = b->cfg,
-		.store = b->store,
-		.identity = &b->identity,
+		.partitions = &b->own,
 		.users = b->users,
 		.tls_server = b->tls,
 		.tls_client = r->tls_client,
@@ -206,19 +249,9 @@ static bool start_member(struct backend *b, struct fault *why)
 	return atomic_load(&b->local_member) != NULL;
 }
 
-/* The only partition's directory. */
-static const char *partition_dir(const struct config *c)
-{
-	const char *name, *dir = NULL;
-
-	(void)config_family(c, "partition-", 0, &name, &dir);
-	return dir;
-}
-
 static bool open_disk(void *arg, struct role *r, struct fault *why)
 {
 	struct backend *b = arg;
-	const char *dir = partition_dir(b->cfg);
 
 	b->role = r;
 	b->users = r->users;
@@ -227,11 +260,7 @@ static bool open_disk(void *arg, struct role *r, struct fault *why)
 	b->mailbox_names.groups = login_service_groups(b->login_service);
 	login_service_know_mailboxes(b->login_service, &b->mailbox_names);
 	b->tls = r->tls_server;
-	if (!open_store(b, dir, why))
-		return false;
-	if (config_switch(b->cfg, "search_index"))
-		b->indexer = indexer_start(b->store, dir, &b->mime_limits, why);
-	return b->indexer != NULL || !config_switch(b->cfg, "search_index");
+	return open_partitions(b, why);
 }
 
 static bool begin(void *arg, struct fault *why)
@@ -247,7 +276,8 @@ static bool begin(void *arg, struct fault *why)
 	b->move_source = move_source_new(b);
 	b->server_addresses = server_addresses_new();
 	b->user_jobs = user_jobs_new(b);
-	b->renewal = renewal_new(b);
+	for (size_t i = 0; i < b->stores->count; i++)
+		b->partitions[i].renewal = renewal_new(b, i);
 	b->witness = witness_start(b->cfg);
 	return start_member(b, why);
 }
@@ -302,8 +332,8 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "backend.role.stopping");
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
-	if (b->renewal != NULL)
-		renewal_stop(b->renewal);
+	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++)
+		renewal_stop(b->partitions[i].renewal);
 	if (b->user_jobs != NULL)
 		user_jobs_stop(b->user_jobs);
 	for (size_t i = 0; i < b->shard_count; i++)
@@ -322,14 +352,13 @@ static void end(void *arg)
 	witness_stop(&b->witness);
 }
 
-/* False with WHY: the store has failed. */
+/* False with WHY: a store has failed. */
 static bool close_disk(void *arg, struct fault *why)
 {
 	struct backend *b = arg;
-	bool is_well = b->store == NULL || !store_is_failed(b->store);
+	bool is_well = true;
 
 	loop_watch_free(&b->watch);
-	renewal_free(&b->renewal);
 	user_jobs_free(&b->user_jobs);
 	server_addresses_free(&b->server_addresses);
 	move_source_free(&b->move_source);
@@ -337,10 +366,19 @@ static bool close_disk(void *arg, struct fault *why)
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_fini(&b->shards[i]);
 	free(b->shards);
-	if (!is_well && why != NULL)
-		store_failure(b->store, why);
-	indexer_stop(&b->indexer);
-	store_close(&b->store);
+	for (size_t i = 0; i < b->stores->count; i++) {
+		const struct store *s = b->stores->stores[i];
+
+		if (s != NULL && store_is_failed(s)) {
+			is_well = false;
+			if (why != NULL)
+				store_failure(s, why);
+		}
+		renewal_free(&b->partitions[i].renewal);
+		indexer_stop(&b->partitions[i].indexer);
+		free(b->partitions[i].origin);
+	}
+	own_partitions_close(&b->own);
 	return is_well;
 }
 
@@ -387,7 +425,7 @@ bool backend_run(const struct config *config, struct fault *why)
 	b->cfg = config;
 	b->server = config_string(config, "servername");
 	b->member = config_string(config, "member");
-	b->partition = config_string(config, "defaultpartition");
+	b->stores = &b->own.set;
 	b->mime_limits = (struct mime_limits){
 		.parts = (size_t)config_number(config, "mime_max_parts"),
 		.depth = (size_t)config_number(config, "mime_max_depth"),

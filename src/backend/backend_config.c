@@ -5,27 +5,15 @@
 #include "alloc.h"
 #include "autocreate.h"
 #include "backend_private.h"
+#include "placement.h"
 
-static bool check_names(const struct config *c, struct fault *why)
+bool backend_check_config(const struct config *c, struct fault *why)
 {
-	const char *partition = config_string(c, "defaultpartition"), *name, *value;
 	struct bytes word;
 
 	if (!config_word(c, "mupdate_server", 0, &word))
 		return config_fault(c, "mupdate_server", why, "is missing; a backend needs it");
-	if (!config_family(c, "partition-", 0, &name, &value))
-		return config_fault(c, "partition-", why,
-		                    "no partition-NAME is given; a backend needs one directory for its mail");
-	if (!bytes_equal_str(bytes_of(name), partition))
-		return config_fault(c, "defaultpartition", why, "is \"%s\", but the partition given is \"%s\"",
-		                    partition, name);
-	return !config_family(c, "partition-", 1, &name, &value) ||
-	       config_fault(c, "partition-", why, "more than one partition is given; this version serves one");
-}
-
-bool backend_check_config(const struct config *c, struct fault *why)
-{
-	if (!check_names(c, why))
+	if (!placement_check(c, why))
 		return false;
 	if (config_string(c, "imap_listen") == NULL && config_string(c, "imaps_listen") == NULL)
 		return config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");
@@ -77,5 +65,5 @@ bool backend_keeps_deleted(const struct backend *b)
 {
 	return config_number(b->cfg, "expunge_delay") > 0 &&
 	       strcmp(config_string(b->cfg, "delete_mode"), "delayed") == 0 &&
-	       store_format_level(b->store) >= STORE_LEVEL_SET_ASIDE;
+	       store_set_level(b->stores) >= STORE_LEVEL_SET_ASIDE;
 }

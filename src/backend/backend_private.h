@@ -117,12 +117,15 @@ struct backend {
 	const struct config *cfg;
 	const char *server; /* servername */
 	const char *member;
-	const char *partition;
-	struct store *store;
-	struct names_source mailbox_names; /* STORE's */
-	struct store_identity identity;
-	struct indexer *indexer; /* NULL: there is no search index */
-	struct witness *witness; /* of this process; NULL: none */
+	struct own_partitions own;
+	struct store_set *stores; /* OWN's */
+	struct backend_partition {
+		char *origin;            /* stands for the server in the MAILBOXIDs that are made here */
+		struct indexer *indexer; /* NULL: there is no search index */
+		struct renewal *renewal;
+	} partitions[PARTITIONS_MAX];
+	struct names_source mailbox_names; /* STORES' */
+	struct witness *witness;           /* of this process; NULL: none */
 	struct local_member *_Atomic
 		local_member; /* NULL before it started, and once it is being stopped; for client.c and status */
 	pthread_rwlock_t member_lock; /* held reading while a request is handed in, writing to set LOCAL_MEMBER to NULL,
@@ -140,7 +143,6 @@ struct backend {
 	struct inflight inflight;
 	struct recent recent;
 	struct column_cache columns;
-	struct renewal *renewal;
 	struct user_jobs *user_jobs;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
@@ -158,6 +160,8 @@ void client_leave(struct client *c);
 /* The names that USER has for mailboxes, with those of this backend's store (names.h). */
 struct names backend_names(const struct backend *b, struct bytes user, bool is_admin);
 void backend_names_init(struct backend *b);
+/* A view of all partitions (store_set.h). NULL with WHY. */
+struct store_view *backend_view(const struct backend *b, struct fault *why);
 /* Whether this member is the master and its lease stands: ask before anything is told from the store or done to it. */
 bool backend_may_serve(struct backend *b);
 
@@ -168,8 +172,10 @@ bool backend_keeps_deleted(const struct backend *b);
 /* member_submit(), member_directory() and the names' begin and end, also while the member is being stopped: then the
  * request is answered NOT_MASTER, or LOST. On a shard's loop. */
 void backend_submit(struct backend *b, struct member_request *r);
-/* The same for a change of what has moved to another server (move_gate.h). */
-void backend_submit_moved(struct backend *b, struct member_request *r);
+/* The same for who reads one partition's own views: ids have no tags. PARTITION_NONE: as backend_submit(). */
+void backend_submit_to(struct backend *b, size_t partition, struct member_request *r);
+/* The same for a change of what has moved away (move_gate.h). */
+void backend_submit_moved(struct backend *b, size_t partition, struct member_request *r);
 void backend_call_directory(struct backend *b, struct member_directory_request *r);
 void backend_name_begin(struct backend *b, struct bytes name);
 void backend_name_end(struct backend *b, struct bytes name);
@@ -236,7 +242,7 @@ void backend_end_user(struct backend *b, struct bytes user);
  * nobody's). Frontends bring their sessions there. */
 void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count);
 /* From the writer's thread: mailboxes were changed. */
-void shard_changed(struct shard *s, const struct store_changes *changes);
+void shard_changed(struct shard *s, size_t partition, const struct store_changes *changes);
 
 /* Whether a backend can run with C. */
 bool backend_check_config(const struct config *c, struct fault *why);

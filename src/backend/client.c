@@ -7,6 +7,7 @@
 #include "backend_private.h"
 #include "move_gate.h"
 #include "move_source.h"
+#include "routing.h"
 
 struct watch {
 	struct list watchers;
@@ -38,6 +39,11 @@ void client_leave(struct client *c)
 	move_source_left(c->backend->move_source, c->id);
 	(void)map_take_u64(&c->shard->clients, c->id);
 	c->conn = NULL;
+}
+
+struct store_view *backend_view(const struct backend *b, struct fault *why)
+{
+	return store_set_view(b->stores, why);
 }
 
 bool backend_may_serve(struct backend *b)
@@ -94,16 +100,18 @@ void client_watch(struct client *c, mailbox_id_t mailbox)
 	watcher_set(c->shard, &c->watcher, mailbox);
 }
 
-static void submit(struct backend *b, struct member_request *r, bool is_of_move)
+static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)
 {
 	struct local_member *d;
 
 	(void)pthread_rwlock_rdlock(&b->member_lock);
 	d = atomic_load(&b->local_member);
-	if (!is_of_move && move_gate_keeps(b->move_gate, r)) {
+	if (!is_of_move && move_gate_keeps(b->move_gate, partition, r)) {
 		/* It is done later, or elsewhere. */
+	} else if (d != NULL && partition == PARTITION_NONE) {
+		routing_submit(d, b->stores, r);
 	} else if (d != NULL) {
-		member_submit(d, r);
+		member_submit(d, partition, r);
 	} else {
 		r->answer = (struct intent_answer){ .result = STORE_NOT_MASTER };
 		r->had_no_effect = true;
@@ -114,12 +122,17 @@ static void submit(struct backend *b, struct member_request *r, bool is_of_move)
 
 void backend_submit(struct backend *b, struct member_request *r)
 {
-	submit(b, r, false);
+	submit(b, b->stores->count == 1 ? 0 : PARTITION_NONE, r, false);
 }
 
-void backend_submit_moved(struct backend *b, struct member_request *r)
+void backend_submit_to(struct backend *b, size_t partition, struct member_request *r)
 {
-	submit(b, r, true);
+	submit(b, partition, r, false);
+}
+
+void backend_submit_moved(struct backend *b, size_t partition, struct member_request *r)
+{
+	submit(b, partition, r, true);
 }
 
 void backend_call_directory(struct backend *b, struct member_directory_request *r)
@@ -239,12 +252,12 @@ void client_repair(struct client *c, lsn_t lsn, client_told_fn *told)
 	struct client_repair *m = must_calloc(1, sizeof(*m));
 	struct local_member *d;
 
-	*m = (struct client_repair){ { .lsn = lsn, .done = repair_back, .arg = m }, c->shard, c->id, told };
+	*m = (struct client_repair){ { .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told };
 	c->waiting++;
 	(void)pthread_rwlock_rdlock(&c->backend->member_lock);
 	d = atomic_load(&c->backend->local_member);
 	if (d != NULL)
-		member_repair(d, &m->repair);
+		member_repair(d, partition_of(lsn), &m->repair);
 	else
 		loop_post(loop_current(), repair_back, m);
 	(void)pthread_rwlock_unlock(&c->backend->member_lock);
@@ -465,7 +478,7 @@ static void changed_here(void *arg)
 	shard_take_changes(arg);
 }
 
-void shard_changed(struct shard *s, const struct store_changes *changes)
+void shard_changed(struct shard *s, size_t partition, const struct store_changes *changes)
 {
 	struct change_message *m;
 
@@ -475,6 +488,8 @@ void shard_changed(struct shard *s, const struct store_changes *changes)
 	list_init(&m->in_shard);
 	m->n = changes->n;
 	memcpy(m->of, changes->of, changes->n * sizeof(m->of[0]));
+	for (size_t i = 0; i < m->n && m->of[i].mailbox < STORE_CHANGE_OF_SERVER; i++)
+		m->of[i].mailbox = tagged(partition, m->of[i].mailbox);
 	(void)pthread_mutex_lock(&s->changes_lock);
 	list_push(&s->changes, &m->in_shard);
 	(void)pthread_mutex_unlock(&s->changes_lock);

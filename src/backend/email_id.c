@@ -19,7 +19,7 @@ void email_id_keep(const struct backend *b, struct buffer *structure, struct byt
 	uint8_t hash[EVP_MAX_MD_SIZE];
 	int ok;
 
-	if (store_format_level(b->store) < 1)
+	if (store_set_level(b->stores) < 1)
 		return;
 	ok = EVP_Digest(body.p, body.n, hash, NULL, EVP_sha256(), NULL);
 	assert(ok == 1); /* without SHA-256 nobody could have logged in */

@@ -77,7 +77,7 @@ void last_login_note(struct backend *b, struct bytes user)
 {
 	int64_t now = (int64_t)clock_wall_s(), interval_s = (int64_t)config_number(b->cfg, "lastlogin_interval_s");
 	struct fault why;
-	struct store_view *v = interval_s == 0 ? NULL : store_view_open(b->store, &why);
+	struct store_view *v = interval_s == 0 ? NULL : backend_view(b, &why);
 	bool is_due = v != NULL && !is_noted(v, user, now, interval_s) && has_inbox(b, v, user);
 
 	store_view_close(&v);

@@ -49,6 +49,7 @@ layer_sources = files(
   'imap/column_merge.c',
   'imap/column_read.c',
   'imap/context.c',
+  'imap/copy_across.c',
   'imap/create_check.c',
   'imap/dispatch.c',
   'imap/fetch_answer.c',
@@ -84,6 +85,8 @@ layer_sources = files(
   'lmtp/lmtp_session.c',
   'lmtp/lmtp_trace.c',
   'number_list.c',
+  'partitions/placement.c',
+  'partitions/routing.c',
   'pop3/maildrop.c',
   'pop3/maildrop_reopen.c',
   'pop3/pop3_login.c',
@@ -95,9 +98,11 @@ layer_sources = files(
   'user/move_gate.c',
   'user/move_leftovers.c',
   'user/move_link.c',
+  'user/move_partition.c',
   'user/move_removal.c',
   'user/move_source.c',
   'user/move_target.c',
+  'user/move_target_end.c',
   'user/server_addresses.c',
   'user/user_command.c',
   'user/user_jobs.c',
@@ -105,4 +110,4 @@ layer_sources = files(
   'user/user_plan.c',
   'user_names.c',
 )
-layer_dirs = ['imap', 'lmtp', 'pop3', 'user']
+layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'user']

@@ -24,6 +24,8 @@
 
 struct renewal {
 	struct backend *backend;
+	size_t partition;
+	struct store *store;
 	struct timer *timer; /* NULL: it has stopped */
 	uint64_t epoch;      /* in which AT holds; 0: go on from what is journaled */
 	lsn_t at;            /* bodies up to here are done */
@@ -69,7 +71,7 @@ static void make_batch(void *arg)
 {
 	struct renewal *r = arg;
 	struct fault why;
-	struct store_view *v = store_view_open(r->backend->store, &why);
+	struct store_view *v = store_view_open(r->store, &why);
 
 	r->count = r->bytes = 0;
 	r->is_at_end = false;
@@ -145,14 +147,14 @@ static void batch_made(void *arg)
 		                                (uint64_t)MIME_GENERATION << GENERATION_SHIFT | r->at } };
 	r->request =
 		(struct member_request){ .intent = &r->intent, .arena = &r->arena, .done = batch_journaled, .arg = r };
-	backend_submit(r->backend, &r->request);
+	backend_submit_to(r->backend, r->partition, &r->request);
 }
 
 static void begin_batch(void *arg)
 {
 	struct renewal *r = arg;
 
-	if (backend_may_serve(r->backend) && store_format_level(r->backend->store) >= STORE_LEVEL_RENEW)
+	if (backend_may_serve(r->backend) && store_format_level(r->store) >= STORE_LEVEL_RENEW)
 		loop_work(loop_current(), make_batch, batch_made, r);
 	else
 		pause_renewal(r, IDLE_PAUSE_MS);
@@ -166,11 +168,13 @@ static void start_renewal(void *arg)
 	pause_renewal(r, BATCH_PAUSE_MS);
 }
 
-struct renewal *renewal_new(struct backend *b)
+struct renewal *renewal_new(struct backend *b, size_t partition)
 {
 	struct renewal *r = must_calloc(1, sizeof(*r));
 
 	r->backend = b;
+	r->partition = partition;
+	r->store = b->stores->stores[partition];
 	loop_post(b->shards[0].loop, start_renewal, r);
 	return r;
 }

@@ -6,7 +6,7 @@
 #include "backend_private.h"
 
 /* Once B has its shards. It begins by itself. */
-struct renewal *renewal_new(struct backend *b);
+struct renewal *renewal_new(struct backend *b, size_t partition);
 /* Nothing new is begun. While the loops run. */
 void renewal_stop(struct renewal *r);
 /* When they have ended. Sets *R to NULL; NULL is allowed. */

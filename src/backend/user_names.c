@@ -5,7 +5,7 @@ static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
 {
 	const struct backend *b = arg;
 	struct fault ignored;
-	struct store_view *v = store_view_open(b->store, &ignored);
+	struct store_view *v = backend_view(b, &ignored);
 	struct view_names it;
 	mailbox_id_t id;
 	struct bytes first;

@@ -12,9 +12,12 @@ const struct config_key config_keys[] = {
 	{ "member", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Name of this member or frontend; unique in the murder" },
 	{ "configdirectory", "MF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Directory for everything that is not mail: the directory's records, the mailbox list" },
-	{ "defaultpartition", "B", CONFIG_STRING, "default", 0, 0, NULL, "Partition of new mailboxes" },
+	{ "defaultpartition", "B", CONFIG_STRING, "default", 0, 0, NULL,
+	  "Partition of new users and shared trees; over several, separated by blanks, they are spread evenly" },
 	{ "partition-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
-	  "Directory of the partition NAME, with its journal and index" },
+	  "Directory of the partition NAME, with its journal and index; the first such line must stay the first" },
+	{ "placement-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "New users and shared trees that go to the partition NAME: internal names with * ? [a-m], such as user.a*" },
 
 	/* Listening addresses */
 	{ "mupdate_listen", "M", CONFIG_STRING, NULL, 0, 0, NULL, "Address of the mupdate server" },
@@ -351,7 +354,7 @@ const struct config_key config_keys[] = {
 
 const char config_keys_of_start[] =
 	/* who, where, and on which disk */
-	"servername member configdirectory defaultpartition partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
+	"servername member configdirectory partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
 	"pop3s_listen sync_listen admin_listen advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "

@@ -123,6 +123,13 @@ static bool take_turn(const char *name, uint64_t *suppressed_r)
 	return may;
 }
 
+static _Thread_local const char *thread_partition;
+
+void log_set_partition(const char *name)
+{
+	thread_partition = name;
+}
+
 void log_compose(enum log_level level, const char *name, const struct log_field *fields, struct buffer *line)
 {
 	const char *who = atomic_load(&identity);
@@ -137,6 +144,10 @@ void log_compose(enum log_level level, const char *name, const struct log_field 
 	if (who != NULL) {
 		buffer_add_str(line, " name=");
 		add_text(line, bytes_of(who));
+	}
+	if (thread_partition != NULL) {
+		buffer_add_str(line, " partition=");
+		add_text(line, bytes_of(thread_partition));
 	}
 	for (; fields->key != NULL; fields++)
 		add_field(line, fields);

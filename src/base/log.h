@@ -59,4 +59,7 @@ bool log_level_of(struct bytes word, enum log_level *level_r);
 /* Put " name=NAME" (a member's or frontend's) into every line; NAME lives for ever. NULL takes it out. */
 void log_set_identity(const char *name);
 
+/* Lines of the calling thread name this partition, which is lent for the thread's life. */
+void log_set_partition(const char *name);
+
 #endif

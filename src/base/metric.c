@@ -11,3 +11,43 @@ void metric_add_with_help(struct buffer *to, const char *name, const char *type,
 	buffer_addf(to, "# HELP %s %s\n", name, help);
 	metric_add(to, name, type, value);
 }
+
+static bool next_metric_line(struct bytes *text, struct bytes *line_r)
+{
+	*line_r = bytes_sub(*text, 0, bytes_find(*text, '\n') + 1);
+	*text = bytes_from(*text, line_r->n);
+	return line_r->n > 0;
+}
+
+static struct bytes metric_name(struct bytes line)
+{
+	line = bytes_sub(line, 0, bytes_find(line, ' '));
+	return bytes_sub(line, 0, bytes_find(line, '{'));
+}
+
+static void add_labelled(struct buffer *to, struct bytes text, struct bytes metric, const char *partition)
+{
+	struct bytes line;
+
+	while (next_metric_line(&text, &line)) {
+		struct bytes rest = bytes_from(line, metric.n);
+		bool has_labels = bytes_starts(rest, BYTES_LIT("{"));
+
+		if (bytes_equal(metric_name(line), metric))
+			buffer_addf(to, "%.*s{partition=\"%s\"%c%.*s", BYTES_FMT(metric), partition,
+			            has_labels ? ',' : '}', BYTES_FMT(bytes_from(rest, has_labels)));
+	}
+}
+
+void metric_merge(struct buffer *to, const struct buffer *texts, const char *const *names, size_t count)
+{
+	struct bytes first = buffer_bytes(&texts[0]), line;
+
+	while (next_metric_line(&first, &line)) {
+		buffer_add(to, line);
+		if (line.p[0] == '#' || bytes_equal(metric_name(first), metric_name(line)))
+			continue;
+		for (size_t i = 1; i < count; i++)
+			add_labelled(to, buffer_bytes(&texts[i]), metric_name(line), names[i]);
+	}
+}

@@ -2,6 +2,7 @@
 #include "dir_change_private.h"
 
 #include "location.h"
+#include "option_words.h"
 
 static void refuse_for_job(struct change *c, const struct job *job)
 {
@@ -19,8 +20,8 @@ enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct chan
 	enum kv_result result = v->get_job(at, job_scope_of(c->name), &job);
 
 	if (job_is_move(&job))
-		*may_r = !job.move.is_moved || !location_same_server(job.move.source, c->server) ||
-		         !job_concerns(&job, c->name);
+		*may_r = !job.move.is_moved || bytes_equal(job.move.source, job.move.target) ||
+		         !location_same_server(job.move.source, c->server) || !job_concerns(&job, c->name);
 	else
 		*may_r = job.id.n == 0 || c->command != RECORD_RESERVE;
 	if (result == KV_OK && !*may_r)
@@ -47,7 +48,8 @@ enum kv_result change_put_job(const struct dir_view *v, void *at, struct change 
 static bool is_same(const struct job *a, const struct job *b)
 {
 	return bytes_equal(a->from, b->from) && bytes_equal(a->to, b->to) &&
-	       bytes_equal(a->move.source, b->move.source) && bytes_equal(a->move.target, b->move.target);
+	       bytes_equal(a->move.source, b->move.source) && bytes_equal(a->move.target, b->move.target) &&
+	       bytes_equal(option_words_find(a->options, "partition"), option_words_find(b->options, "partition"));
 }
 
 /* Whether there is, or was since it was asked for, a user of the new name. */
@@ -114,7 +116,7 @@ enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct
 	}
 	if (!bytes_has_word(now.missing, c->server))
 		return KV_OK;
-	if (c->member.n > 0 && bytes_equal(c->server, now.move.source) &&
+	if (c->member.n > 0 && bytes_equal(c->server, now.move.source) && !bytes_equal(c->server, now.move.target) &&
 	    bytes_has_word(now.missing, now.move.target)) {
 		change_refuse(c, "the target has yet to serve the mailboxes");
 		return KV_OK;

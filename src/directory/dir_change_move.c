@@ -32,6 +32,8 @@ static enum kv_result commit(const struct dir_view *v, void *at, struct change *
 		change_refuse(c, "[XOVER] there is no such move any more");
 	} else if (now->move.is_moved) {
 		c->is_ok = true; /* asked for again */
+	} else if (job_leaves(now, c->said.location)) {
+		change_refuse(c, "that is another partition than the one that was asked for");
 	} else if (now->move.attempt != c->said.attempt) {
 		change_refuse(c, "[XAGAIN] the source has changed the mailboxes since");
 	} else if (source.epoch != c->asked_epoch) {
@@ -92,8 +94,7 @@ static enum kv_result move_row(const struct dir_view *v, void *at, struct change
 
 	c->is_ok = true;
 	c->text = "";
-	if (result != KV_OK || !now->move.is_moved || row.state == RECORD_NONE ||
-	    !location_same_server(location_of(row.location).server, now->move.source))
+	if (result != KV_OK || !now->move.is_moved || row.state == RECORD_NONE || !job_leaves(now, row.location))
 		return result;
 	c->is_changed = true;
 	c->is_move = row.state == RECORD_ACTIVE;

@@ -1,6 +1,7 @@
 /* dir_moves.c - mailboxes move from one server to another, as a job (dir_jobs.c).
  *
  *  1. XUSER with one name twice and `move=SERVER` begins it: all that the source has at and below the name.
+ *     With `partition=NAME` the target may be the source itself.
  *  2. The target's master copies, and tells how far it is (XUSERSTATE). Creating mailboxes there goes on.
  *  3. XUSERMOVED commits, XUSERTHAW keeps an earlier attempt from doing so (dir_change_move.c). One that is given up
  *     before the commit is over at once.
@@ -90,11 +91,48 @@ static const char *server_refusal(struct dir_session *s, struct bytes name, cons
 	return NULL;
 }
 
+/* Whether a member of SERVER that is connected lacks the partition NAME. One that names none has only one. */
+static bool lacks_partition(struct arena *a, const struct server *server, struct bytes name, bool needs_several)
+{
+	const char *wanted = arena_printf(a, ",%.*s,", BYTES_FMT(name));
+
+	LIST_EACH(at, &server->members)
+	{
+		const struct node *n = &LIST_OBJECT(at, struct member, in_server)->node;
+		struct bytes all = option_words_find(bytes_of(n->options), "partitions");
+
+		if (n->session != 0 &&
+		    (all.n == 0 ? needs_several : strstr(arena_printf(a, ",%.*s,", BYTES_FMT(all)), wanted) == NULL))
+			return true;
+	}
+	return bytes_find(name, ',') < name.n;
+}
+
+static bool has_rows_to_move(struct directory *d, const struct job *job)
+{
+	struct record_cursor c;
+	struct record record;
+	struct bytes name;
+	struct fault why;
+	struct kv_txn *t = kv_read(d->kv, &why);
+	bool has = false;
+
+	if (t == NULL)
+		return true;
+	record_cursor_open(t, job->from, false, &c);
+	for (; !has && record_cursor_get(&c, &name, &record) && bytes_starts(name, job->from); record_cursor_next(&c))
+		has = job_concerns(job, name) && job_leaves(job, record.location);
+	has = !record_cursor_close(&c) || has;
+	kv_end(&t);
+	return has;
+}
+
 /* Fill what JOB needs beside its name and OPTIONS. NULL, or why it cannot begin; words in brackets are for daemons. */
 static const char *prepare(struct dir_session *s, struct job *job)
 {
 	struct bytes source = option_words_find(job->options, "source"), found;
 	struct bytes target = option_words_find(job->options, "move");
+	struct bytes partition = option_words_find(job->options, "partition");
 	const struct server *from, *to;
 	const char *no;
 	bool is_ok = true;
@@ -109,7 +147,7 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return no;
 	if (source.n == 0)
 		source = found;
-	if (location_same_server(source, target))
+	if (location_same_server(source, target) && partition.n == 0)
 		return arena_printf(&s->arena, "[CANNOT] %.*s is on %s already", BYTES_FMT(job->from), to->name);
 	if ((no = server_refusal(s, source, &from)) != NULL)
 		return no;
@@ -117,7 +155,13 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return arena_printf(&s->arena, "[NONEXISTENT] %s has no mailbox %.*s", from->name,
 		                    BYTES_FMT(job->from));
 	job->move = (struct job_move){ .source = bytes_of(from->name), .target = bytes_of(to->name), .attempt = 1 };
-	job->missing = bytes_of(arena_printf(&s->arena, "%s %s", from->name, to->name));
+	if (partition.n > 0 && lacks_partition(&s->arena, to, partition, from == to))
+		return arena_printf(&s->arena, "[CANNOT] not all members of %s have a partition %.*s", to->name,
+		                    BYTES_FMT(partition));
+	if (from == to && dir_move_open(s->dir, job->from) == NULL && !has_rows_to_move(s->dir, job))
+		return arena_printf(&s->arena, "[CANNOT] %.*s is on %s!%.*s already", BYTES_FMT(job->from), to->name,
+		                    BYTES_FMT(partition));
+	job->missing = bytes_of(from == to ? to->name : arena_printf(&s->arena, "%s %s", from->name, to->name));
 	return is_ok ? NULL : "the directory cannot be read now";
 }
 
@@ -255,8 +299,7 @@ static size_t add_rows(struct directory *d, const struct job *job, struct change
 	record_cursor_open(t, job->from, false, &at);
 	for (; n < ROWS_MAX && record_cursor_get(&at, &name, &record) && bytes_starts(name, job->from);
 	     record_cursor_next(&at)) {
-		if (!job_concerns(job, name) ||
-		    !location_same_server(location_of(record.location).server, job->move.source))
+		if (!job_concerns(job, name) || !job_leaves(job, record.location))
 			continue;
 		c = change_new(CHANGE_MOVE_ROW);
 		c->name = arena_copy(&c->arena, name);
@@ -334,12 +377,19 @@ static void add_number(struct buffer *to, uint64_t number)
 
 void dir_move_write(struct buffer *to, const struct job *job, struct bytes down)
 {
+	struct buffer options = { 0 };
+
+	/* The target's next master has to know where the mailboxes have arrived. */
+	buffer_add(&options, job->options);
+	if (job->move.is_moved && option_words_find(job->options, "partition").n == 0)
+		option_words_add(&options, "partition", location_of(job->move.location).partition);
 	buffer_add_str(to, "* XUSERMOVE");
 	mupdate_add_string(to, job->id);
 	mupdate_add_string(to, job->from);
 	mupdate_add_string(to, job->move.source);
 	mupdate_add_string(to, job->move.target);
-	mupdate_add_string(to, job->options);
+	mupdate_add_string(to, buffer_bytes(&options));
+	buffer_fini(&options);
 	mupdate_add_string(to, job->missing);
 	mupdate_add_string(to, down);
 	add_number(to, job->move.attempt);

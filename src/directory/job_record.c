@@ -2,6 +2,8 @@
 #include "job_record.h"
 
 #include "cursor.h"
+#include "location.h"
+#include "option_words.h"
 #include "words.h"
 
 void job_encode(struct buffer *to, const struct job *job)
@@ -65,6 +67,15 @@ struct job job_copy(struct arena *a, const struct job *job)
 bool job_is_move(const struct job *job)
 {
 	return job->move.target.n > 0;
+}
+
+bool job_leaves(const struct job *job, struct bytes location)
+{
+	const struct location at = location_of(location);
+
+	return location_same_server(at.server, job->move.source) &&
+	       (!bytes_equal(job->move.source, job->move.target) ||
+	        !bytes_equal(at.partition, option_words_find(job->options, "partition")));
 }
 
 bool job_concerns(const struct job *job, struct bytes name)

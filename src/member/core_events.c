@@ -12,11 +12,11 @@
 #include "clock.h"
 #include "entry_stream.h"
 #include "follower.h"
+#include "format_level.h"
 #include "links.h"
 #include "log.h"
-#include "mailbox_list.h"
-#include "member_directory.h"
 #include "member_private.h"
+#include "member_term.h"
 #include "salvager.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
@@ -33,54 +33,54 @@ struct core_events {
 	size_t queue_count;
 };
 
-void core_events_open(struct local_member *m)
+void core_events_open(struct writer *w)
 {
-	m->events = must_calloc(1, sizeof(*m->events));
-	m->events->queue = must_calloc(EVENTS_MAX, sizeof(*m->events->queue));
+	w->events = must_calloc(1, sizeof(*w->events));
+	w->events->queue = must_calloc(EVENTS_MAX, sizeof(*w->events->queue));
 }
 
-void core_events_free(struct local_member *m)
+void core_events_free(struct writer *w)
 {
-	free(m->events->queue);
-	free(m->events);
-	m->events = NULL;
+	free(w->events->queue);
+	free(w->events);
+	w->events = NULL;
 }
 
-bool core_is_acting(const struct local_member *m)
+bool core_is_acting(const struct writer *w)
 {
-	return m->events->is_acting;
+	return w->events->is_acting;
 }
 
-bool core_is_crowded(const struct local_member *m)
+bool core_is_crowded(const struct writer *w)
 {
-	return m->events->queue_count >= EVENTS_MAX / 2;
+	return w->events->queue_count >= EVENTS_MAX / 2;
 }
 
-static void role_changed(struct local_member *m, uint64_t epoch)
+static void role_changed(struct writer *w, uint64_t epoch)
 {
-	struct member_partition *p = only_partition(m);
-	bool is_master = replica_role(m->core) == REPLICA_MASTER;
-	int master = replica_master(m->core);
+	struct member_partition *p = w->partition;
+	bool is_master = replica_role(w->core) == REPLICA_MASTER;
+	int master = replica_master(w->core);
 
 	log_event(LOG_INFO, "driver.role.changed", LOG_STR("role", is_master ? "master" : "replica"),
-	          LOG_U64("epoch", epoch), LOG_STR("master", master < 0 ? "" : m->peers[master].name));
+	          LOG_U64("epoch", epoch), LOG_STR("master", master < 0 ? "" : w->peers[master].name));
 	if (is_master) {
-		links_dial(m, -1); /* the others dial us now */
+		links_dial(w, -1); /* the others dial us now */
 		salvager_forget_sent(p);
 		return;
 	}
 	turn_abort(p);
 	turn_fail_waiting(p);
 	salvager_forget_sent(p);
-	for (size_t i = 0; i < m->count; i++)
+	for (size_t i = 0; i < w->count; i++)
 		snapshot_send_forget_kept(p, i);
 	turn_forget_term(p);
 }
 
 /* Do A, which came of EV. */
-static void do_action(struct local_member *m, const struct replica_event *ev, const struct replica_action *a)
+static void do_action(struct writer *w, const struct replica_event *ev, const struct replica_action *a)
 {
-	struct member_partition *p = only_partition(m);
+	struct member_partition *p = w->partition;
 
 	switch (a->type) {
 	case ACTION_TRUNCATE:
@@ -96,19 +96,19 @@ static void do_action(struct local_member *m, const struct replica_event *ev, co
 		snapshot_receive_begin(p, a->peer, &a->message);
 		break;
 	case ACTION_CONNECT:
-		links_dial(m, (int)a->peer);
+		links_dial(w, (int)a->peer);
 		break;
 	case ACTION_DISCONNECT:
-		links_disconnect(m, a->peer);
+		links_disconnect(w, a->peer);
 		break;
 	case ACTION_SEND:
-		links_send(m, a->peer, &a->message);
+		links_send(w, a->peer, &a->message);
 		break;
 	case ACTION_STREAM:
-		entry_stream_begin(m, a->peer, a->lsn);
+		entry_stream_begin(w, a->peer, a->lsn);
 		break;
 	case ACTION_STOP_STREAMS:
-		entry_stream_stop_all(m);
+		entry_stream_stop_all(w);
 		break;
 	case ACTION_FOLLOW:
 		follower_append(p, ev->peer, ev->message);
@@ -117,19 +117,19 @@ static void do_action(struct local_member *m, const struct replica_event *ev, co
 		turn_want_term(p, a);
 		break;
 	case ACTION_COMMIT:
-		if (replica_role(m->core) == REPLICA_MASTER)
+		if (replica_role(w->core) == REPLICA_MASTER)
 			turn_commit(p, a->lsn);
 		else
 			follower_apply(p, a->lsn);
 		break;
 	case ACTION_ASK:
-		member_directory_ask_term(m, a);
+		member_term_ask(w, a);
 		break;
 	case ACTION_ROLE:
-		role_changed(m, a->epoch);
+		role_changed(w, a->epoch);
 		break;
 	case ACTION_GATE:
-		m->is_gate_open = a->is_open;
+		w->is_gate_open = a->is_open;
 		break;
 	case ACTION_REPORT:
 		log_event(LOG_WARNING, "driver.core.reported", LOG_STR("what", a->text));
@@ -137,45 +137,44 @@ static void do_action(struct local_member *m, const struct replica_event *ev, co
 	}
 }
 
-void core_publish_role(struct local_member *m)
+void core_publish_role(struct writer *w)
 {
 	uint64_t now = clock_mono_ms();
-	bool serves = replica_may_act(m->core, now) && !m->is_closed;
+	bool serves = replica_may_act(w->core, now) && !w->is_closed && !format_level_is_too_low(w);
 
-	atomic_store(&m->act_until, serves ? replica_act_until(m->core) : 0);
-	atomic_store(&m->is_ready,
-	             serves || (replica_role(m->core) == REPLICA_FOLLOWER && replica_master(m->core) >= 0 &&
-	                        replica_is_connected(m->core, (size_t)replica_master(m->core))));
-	atomic_store(&m->has_successor, serves && member_sees_successor(m));
-	if (serves == m->is_serving)
+	writer_note_claim(w);
+	atomic_store(&w->able_in, replica_is_able(w->core) ? replica_epoch(w->core) : 0);
+	atomic_store(&w->act_until, serves ? replica_act_until(w->core) : 0);
+	atomic_store(&w->is_ready,
+	             serves || (replica_role(w->core) == REPLICA_FOLLOWER && replica_master(w->core) >= 0 &&
+	                        replica_is_connected(w->core, (size_t)replica_master(w->core))));
+	atomic_store(&w->has_successor, serves && writer_sees_successor(w));
+	if (serves == w->is_serving)
 		return;
-	m->is_serving = serves;
+	w->is_serving = serves;
 	log_event(LOG_INFO, serves ? "driver.serving.began" : "driver.serving.ended",
-	          LOG_U64("epoch", replica_epoch(m->core)),
-	          LOG_U64("lsn", store_applied_lsn(only_partition(m)->store)));
-	m->o.events->on_serving(m->o.arg, serves);
-	if (serves)
-		mailbox_list_compare(m);
+	          LOG_U64("epoch", replica_epoch(w->core)), LOG_U64("lsn", store_applied_lsn(w->partition->store)));
+	writer_report(w, member_note_serving, &serves, sizeof(serves));
 }
 
-static void step(struct local_member *m, const struct replica_event *ev)
+static void step(struct writer *w, const struct replica_event *ev)
 {
 	struct replica_event now = *ev;
 
 	now.now_ms = clock_mono_ms();
-	replica_step(m->core, &now, &m->events->actions);
-	for (size_t i = 0; i < m->events->actions.count; i++) {
-		const struct replica_action a = m->events->actions.at[i];
+	replica_step(w->core, &now, &w->events->actions);
+	for (size_t i = 0; i < w->events->actions.count; i++) {
+		const struct replica_action a = w->events->actions.at[i];
 
-		do_action(m, ev, &a);
+		do_action(w, ev, &a);
 	}
 	if (ev->type == EVENT_PEER_DOWN)
-		salvager_forget_sent(only_partition(m));
+		salvager_forget_sent(w->partition);
 }
 
-void core_event(struct local_member *m, const struct replica_event *ev)
+void core_event(struct writer *w, const struct replica_event *ev)
 {
-	struct core_events *e = m->events;
+	struct core_events *e = w->events;
 	size_t taken = 0;
 
 	if (e->is_acting) {
@@ -184,28 +183,28 @@ void core_event(struct local_member *m, const struct replica_event *ev)
 		return;
 	}
 	e->is_acting = true;
-	step(m, ev);
+	step(w, ev);
 	while (taken < e->queue_count) {
 		const struct replica_event next = e->queue[taken++];
 
-		step(m, &next);
+		step(w, &next);
 	}
 	e->queue_count = 0;
 	e->is_acting = false;
-	core_publish_role(m);
-	turn_run(only_partition(m));
+	core_publish_role(w);
+	turn_run(w->partition);
 }
 
-void core_event_lsn(struct local_member *m, enum replica_event_type type, uint64_t lsn, uint64_t epoch)
+void core_event_lsn(struct writer *w, enum replica_event_type type, uint64_t lsn, uint64_t epoch)
 {
 	const struct replica_event ev = { .type = type, .lsn = lsn, .epoch = epoch };
 
-	core_event(m, &ev);
+	core_event(w, &ev);
 }
 
-void core_event_journal(struct local_member *m, enum replica_event_type type)
+void core_event_journal(struct writer *w, enum replica_event_type type)
 {
-	const struct store *s = only_partition(m)->store;
+	const struct store *s = w->partition->store;
 	size_t count;
 	const struct store_epoch *epochs = store_epochs(s, &count);
 	struct history *history = must_calloc(1, sizeof(*history));
@@ -217,8 +216,8 @@ void core_event_journal(struct local_member *m, enum replica_event_type type)
 	ev.start.durable = store_durable_lsn(s);
 	ev.start.applied = store_applied_lsn(s);
 	/* Where a file is missing it may be of what was acknowledged: no term until it is there again. */
-	ev.start.first_complete_lsn = m->count > 1 && store_has_gap(s) ? UINT64_MAX : store_first_complete_lsn(s);
+	ev.start.first_complete_lsn = w->count > 1 && store_has_gap(s) ? UINT64_MAX : store_first_complete_lsn(s);
 	ev.start.history = history;
-	core_event(m, &ev);
+	core_event(w, &ev);
 	free(history);
 }

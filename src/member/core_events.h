@@ -7,23 +7,23 @@
 
 #include "replica.h"
 
-struct local_member;
+struct writer;
 
-void core_events_open(struct local_member *m);
-void core_events_free(struct local_member *m);
+void core_events_open(struct writer *w);
+void core_events_free(struct writer *w);
 
-void core_event(struct local_member *m, const struct replica_event *ev);
+void core_event(struct writer *w, const struct replica_event *ev);
 /* An event of TYPE with LSN and EPOCH. */
-void core_event_lsn(struct local_member *m, enum replica_event_type type, uint64_t lsn, uint64_t epoch);
+void core_event_lsn(struct writer *w, enum replica_event_type type, uint64_t lsn, uint64_t epoch);
 /* An event of TYPE, START or COPIED, with what the journal holds. */
-void core_event_journal(struct local_member *m, enum replica_event_type type);
+void core_event_journal(struct writer *w, enum replica_event_type type);
 
 /* Actions are being done: no turn begins now. */
-bool core_is_acting(const struct local_member *m);
+bool core_is_acting(const struct writer *w);
 /* So many events wait that no more should be added by choice. */
-bool core_is_crowded(const struct local_member *m);
+bool core_is_crowded(const struct writer *w);
 
 /* Tell who serves, to sessions and to whoever asks /role. */
-void core_publish_role(struct local_member *m);
+void core_publish_role(struct writer *w);
 
 #endif

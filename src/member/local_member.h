@@ -1,6 +1,6 @@
-/* local_member.h - this member of a server: the writer thread with the store's write side, the replica core, the sync
- * connections, and the directory. Sessions hand it intents and hear what came of them; everything else it does by
- * itself. */
+/* local_member.h - this member of a server: a writer thread for each partition, with the store's write side, a replica
+ * core and sync connections; and the directory. Sessions hand it intents and hear what came of them; everything else it
+ * does by itself. Partitions are named by their numbers (own_partitions.h), and ids have no tags. */
 #ifndef ROOST_MEMBER_LOCAL_MEMBER_H
 #define ROOST_MEMBER_LOCAL_MEMBER_H
 
@@ -10,23 +10,22 @@
 #include "list.h"
 #include "loop.h"
 #include "mupdate_client.h"
+#include "own_partitions.h"
 #include "services.h"
-#include "store.h"
-#include "store_identity.h"
 #include "tls.h"
 #include "users.h"
 #include "witness.h"
 
 struct local_member;
 
-/* Called on the writer thread; must be short and must not call back into the member. */
+/* Called on a writer thread; must be short and must not call back into the member. */
 struct member_events {
 	/* Whether this member serves clients has changed. */
 	void (*on_serving)(void *arg, bool may_serve);
 	/* A commit changed these mailboxes. CHANGES is lent during the call. */
-	void (*on_changes)(void *arg, const struct store_changes *changes);
+	void (*on_changes)(void *arg, size_t partition, const struct store_changes *changes);
 	/* Entries that had been applied may have been taken back, or the partition was replaced by a snapshot. */
-	void (*on_replaced)(void *arg);
+	void (*on_replaced)(void *arg, size_t partition);
 	/* What the directory tells of users who are renamed, deleted or, with MOVES_USERS, moved
 	 * (mupdate_client_events); NULL: not wanted. */
 	void (*on_user_job)(void *arg, const struct user_job_line *job);
@@ -38,11 +37,9 @@ struct member_events {
 };
 
 struct member_options {
-	const struct config *config; /* lent for the member's life, as all below */
-	struct store *store;         /* open; its write side is the member's from now on */
-	const struct store_identity
-		*identity;   /* of its partition; without an id, or NULL: the mupdate server is not told of it */
-	struct users *users; /* against which other members authenticate */
+	const struct config *config;                 /* lent for the member's life, as all below */
+	struct own_partitions *partitions;           /* open; their write sides are the member's from now on */
+	struct users *users;                         /* against which other members authenticate */
 	struct tls_context *tls_server, *tls_client; /* NULL: sync and directory connections without TLS */
 	/* What the directory is told of this member, with real ports; SERVICE_SYNC is the member's own to fill in. */
 	struct services at;
@@ -85,7 +82,7 @@ struct member_request {
 };
 
 /* Give REQUEST, which the caller keeps until DONE. On a loop's thread. */
-void member_submit(struct local_member *m, struct member_request *request);
+void member_submit(struct local_member *m, size_t partition, struct member_request *request);
 
 /* Entry LSN, which is applied, is damaged on this member's disk: have it fetched from another member and put back.
  * Logged and counted. It takes some seconds at most, less where no other member is connected. */
@@ -97,11 +94,11 @@ struct member_repair {
 	void *arg;
 
 	/* The member's. */
-	struct local_member *member;
+	struct writer *writer;
 	struct list waiting;
 	struct loop *loop;
 };
-void member_repair(struct local_member *m, struct member_repair *repair);
+void member_repair(struct local_member *m, size_t partition, struct member_repair *repair);
 
 /* A command to the directory about one of this server's mailboxes: RESERVE and ACTIVATE name this server's location.
  * The next two look for an active mailbox on another server: FIND for that of the name, BELOW for the first below it.
@@ -133,6 +130,7 @@ enum member_directory_verb {
 struct member_directory_request {
 	enum member_directory_verb verb;
 	struct bytes name, acl, options; /* borrowed until DONE */
+	size_t partition;                /* of the location that is told; ACTIVATE: unless the mailbox is on another */
 	uint64_t attempt, epoch, copied, total;
 	enum mupdate_outcome outcome; /* LOST also where the directory cannot be reached now */
 	bool is_not_master;           /* that is why, and nothing was done */
@@ -152,8 +150,10 @@ void member_directory(struct local_member *m, struct member_directory_request *r
 void member_name_begin(struct local_member *m, struct bytes name);
 void member_name_end(struct local_member *m, struct bytes name);
 
-/* Append members of a JSON object ("role":..., "epoch":..., ...) / Prometheus lines. Any thread. */
-void member_status_json(struct local_member *m, struct buffer *to);
-void member_metrics(struct local_member *m, struct buffer *to);
+/* Append members of a JSON object: a partition's ("epoch":..., ...); "problems", of all. Prometheus lines. Any thread.
+ */
+void member_status_json(struct local_member *m, size_t partition, struct buffer *to);
+void member_problems_json(struct local_member *m, struct buffer *to);
+void member_metrics(struct local_member *m, size_t partition, struct buffer *to);
 
 #endif

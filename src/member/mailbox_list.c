@@ -32,6 +32,7 @@
 struct listed {
 	bool is_active, is_ours; /* found here, too */
 	char *acl;
+	size_t partition;
 };
 
 struct mailbox_list {
@@ -45,7 +46,7 @@ struct mailbox_list {
 	uint64_t again_ms, pause_ms;
 	uint64_t conflicts; /* logged since the start */
 
-	pthread_mutex_t lock;  /* guards the next */
+	pthread_mutex_t lock;  /* guards the next, and changes of MOVING */
 	struct map busy_names; /* that sessions are working on: name -> count, as a pointer */
 };
 
@@ -57,6 +58,7 @@ struct contest {
 struct announcement {
 	struct local_member *member;
 	char *name, *acl, *at; /* AT: where the directory has it */
+	const char *location;
 };
 
 static void clear_listed(struct mailbox_list *l)
@@ -133,7 +135,7 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 static bool activate(struct announcement *a)
 {
 	struct local_member *m = a->member;
-	const struct bytes args[] = { bytes_of(a->name), bytes_of(only_partition(m)->location), bytes_of(a->acl) };
+	const struct bytes args[] = { bytes_of(a->name), bytes_of(a->location), bytes_of(a->acl) };
 
 	return !m->is_closed && mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
 }
@@ -152,8 +154,8 @@ static void contest(struct announcement *a)
 	} else if (!c->is_logged && l->pause_ms > FIRST_PAUSE_MS * 4) {
 		c->is_logged = true;
 		l->conflicts++;
-		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name),
-		          LOG_STR("here", only_partition(m)->location), LOG_STR("directory", a->at),
+		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name), LOG_STR("here", a->location),
+		          LOG_STR("directory", a->at),
 		          LOG_STR("why", "the directory has it at another server: delete or rename one of the two"));
 	}
 }
@@ -204,12 +206,16 @@ static void reserved(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	end_announcement(a);
 }
 
-void mailbox_list_announce(struct local_member *m, struct bytes name, struct bytes acl)
+static void announce_mailbox(struct local_member *m, const struct mailbox *mailbox)
 {
 	struct announcement *a = must_calloc(1, sizeof(*a));
-	const struct bytes args[] = { name, bytes_of(only_partition(m)->location) };
+	const char *location = m->writers[partition_of(mailbox->id)]->partition->location;
+	const struct bytes args[] = { mailbox->name, bytes_of(location) };
 
-	*a = (struct announcement){ .member = m, .name = bytes_to_str(name), .acl = bytes_to_str(acl) };
+	*a = (struct announcement){ .member = m,
+		                    .name = bytes_to_str(mailbox->name),
+		                    .acl = bytes_to_str(mailbox->acl),
+		                    .location = location };
 	m->mailboxes->open++;
 	if (!mupdate_client_send(m->directory, "RESERVE", args, 2, NULL, reserved, a))
 		end_announcement(a);
@@ -222,12 +228,34 @@ static void retracted(void *arg, enum mupdate_outcome outcome, struct bytes text
 	free(arg);
 }
 
-void mailbox_list_retract(struct local_member *m, struct bytes name)
+static void retract_mailbox(struct local_member *m, struct bytes name)
 {
 	char *copy = bytes_to_str(name);
 
 	if (!mupdate_client_send(m->directory, "DELETE", &name, 1, NULL, retracted, copy))
 		free(copy);
+}
+
+static void tell_as_it_is(struct writer *w, const void *name)
+{
+	struct mailbox mailbox;
+	struct fault why;
+	struct store_view *v = store_set_view(&w->o->partitions->set, &why);
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox(v, bytes_of(name), &mailbox, &why);
+
+	if (result == STORE_OK)
+		announce_mailbox(w->member, &mailbox);
+	else if (result == STORE_NO_MAILBOX)
+		retract_mailbox(w->member, bytes_of(name));
+	store_view_close(&v);
+}
+
+void mailbox_list_changed(struct writer *w, struct bytes name)
+{
+	char *text = bytes_to_str(name);
+
+	writer_report(w, tell_as_it_is, text, name.n + 1);
+	free(text);
 }
 
 static void on_listed(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -236,7 +264,7 @@ static void on_listed(void *arg, struct bytes name, struct bytes location, bool 
 	struct listed *l = must_calloc(1, sizeof(*l));
 	struct listed *old;
 
-	(void)location;
+	l->partition = m->count == 1 ? 0 : store_set_find(&m->o.partitions->set, location_of(location).partition);
 	l->is_active = is_active;
 	l->acl = bytes_to_str(acl);
 	old = map_put(&m->mailboxes->listed, name, l);
@@ -299,9 +327,10 @@ static size_t announce_missing(struct local_member *m, struct store_view *v)
 			l->is_ours = true;
 		if (is_busy(m, name) || store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
 			continue;
-		if (l != NULL && l->is_active && bytes_equal_str(mailbox.acl, l->acl))
+		if (l != NULL && l->is_active && l->partition == partition_of(id) &&
+		    bytes_equal_str(mailbox.acl, l->acl))
 			continue;
-		mailbox_list_announce(m, name, mailbox.acl);
+		announce_mailbox(m, &mailbox);
 		count++;
 	}
 	view_names_end(&it);
@@ -318,7 +347,7 @@ static size_t retract_surplus(struct local_member *m)
 	while (map_next(&m->mailboxes->listed, &it, &name, &value)) {
 		if (((struct listed *)value)->is_ours || is_busy(m, name))
 			continue;
-		mailbox_list_retract(m, name);
+		retract_mailbox(m, name);
 		count++;
 	}
 	return count;
@@ -333,7 +362,7 @@ static void list_ended(void *arg, enum mupdate_outcome outcome, struct bytes tex
 
 	(void)text;
 	if (outcome == MUPDATE_OUTCOME_OK && m->is_serving && !m->is_closed) {
-		v = store_view_open(only_partition(m)->store, &why);
+		v = store_set_view(&m->o.partitions->set, &why);
 		if (v == NULL) {
 			log_event(LOG_ERROR, "driver.compare.failed", LOG_FAULT(&why));
 			/* The directory must not take this for all there is. */
@@ -349,7 +378,9 @@ static void list_ended(void *arg, enum mupdate_outcome outcome, struct bytes tex
 		}
 	}
 	l->is_comparing = false;
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
 	moving_trees_compared(&l->moving);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
 	clear_listed(l);
 	end_if_settled(m);
 }
@@ -388,7 +419,7 @@ static void announce_tree(struct local_member *m, struct bytes root)
 	struct bytes name;
 	mailbox_id_t id;
 	struct fault why;
-	struct store_view *v = store_view_open(only_partition(m)->store, &why);
+	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
 
 	if (v == NULL)
 		return;
@@ -396,7 +427,7 @@ static void announce_tree(struct local_member *m, struct bytes root)
 	while (view_names_next(&it, &name, &id)) {
 		if ((bytes_equal(name, root) || names_is_below(name, root)) && !is_busy(m, name) &&
 		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
-			mailbox_list_announce(m, name, mailbox.acl);
+			announce_mailbox(m, &mailbox);
 	}
 	view_names_end(&it);
 	store_view_close(&v);
@@ -404,19 +435,30 @@ static void announce_tree(struct local_member *m, struct bytes root)
 
 bool mailbox_list_is_moving(const struct local_member *m, struct bytes name)
 {
-	return moving_trees_concern(&m->mailboxes->moving, name);
+	bool is;
+
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	is = moving_trees_concern(&m->mailboxes->moving, name);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+	return is;
 }
 
 void mailbox_list_told_job(struct local_member *m, const struct user_job_line *job)
 {
-	if (moving_trees_told(&m->mailboxes->moving, m->server, job) && m->mailboxes->is_named && m->is_serving)
+	bool has_arrived;
+
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	has_arrived = moving_trees_told(&m->mailboxes->moving, m->server, job);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+	if (has_arrived && m->mailboxes->is_named && m->is_serving)
 		announce_tree(m, job->from);
 }
 
 /* The source has a copy under the same names, which is older, and would tell the directory of it. */
-static void tell_move_again(void *arg, struct bytes name, const char *source, uint64_t attempt)
+static void tell_move_again(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt)
 {
 	struct local_member *m = arg;
+	size_t to = store_set_find(&m->o.partitions->set, bytes_of(partition));
 	struct buffer options = { 0 }, number = { 0 };
 	struct bytes args[3] = { name, name };
 
@@ -424,7 +466,8 @@ static void tell_move_again(void *arg, struct bytes name, const char *source, ui
 	option_words_add(&options, "move", bytes_of(m->server));
 	option_words_add(&options, "source", bytes_of(source));
 	option_words_add(&options, "moved", buffer_bytes(&number));
-	option_words_add(&options, "location", bytes_of(only_partition(m)->location));
+	option_words_add(&options, "location",
+	                 bytes_of(m->writers[to == PARTITION_NONE ? 0 : to]->partition->location));
 	args[2] = buffer_bytes(&options);
 	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", name), LOG_STR("from", source));
 	(void)mupdate_client_send(m->directory, "XUSER", args, 3, NULL, NULL, NULL);
@@ -434,7 +477,9 @@ static void tell_move_again(void *arg, struct bytes name, const char *source, ui
 
 void mailbox_list_told_jobs(struct local_member *m)
 {
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
 	moving_trees_all_told(&m->mailboxes->moving, tell_move_again, m);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
 }
 
 /* Ask for the contested ones again, those that are still here. */
@@ -451,14 +496,14 @@ void mailbox_list_tick(struct local_member *m)
 		return;
 	l->pause_ms = l->pause_ms * 2 > LAST_PAUSE_MS ? LAST_PAUSE_MS : l->pause_ms * 2;
 	l->again_ms = clock_mono_ms() + l->pause_ms;
-	v = store_view_open(only_partition(m)->store, &why);
+	v = store_set_view(&m->o.partitions->set, &why);
 	if (v == NULL)
 		return;
 	while (map_next(&l->contested, &it, &name, &value)) {
 		struct mailbox mailbox;
 
 		if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK && !is_busy(m, name))
-			mailbox_list_announce(m, name, mailbox.acl);
+			announce_mailbox(m, &mailbox);
 		else
 			free(map_take(&l->contested, name));
 	}

@@ -1,10 +1,11 @@
-/* mailbox_list.h - the directory's list of this server's mailboxes is kept as it is here. On the writer loop. */
+/* mailbox_list.h - the directory's list of this server's mailboxes is kept as it is here. On the member's loop. */
 #ifndef ROOST_MEMBER_MAILBOX_LIST_H
 #define ROOST_MEMBER_MAILBOX_LIST_H
 
 #include "mupdate_client.h"
 
 struct local_member;
+struct writer;
 
 void mailbox_list_open(struct local_member *m);
 void mailbox_list_free(struct local_member *m);
@@ -19,11 +20,10 @@ void mailbox_list_compare(struct local_member *m);
  * done their part. */
 void mailbox_list_told_job(struct local_member *m, const struct user_job_line *job);
 void mailbox_list_told_jobs(struct local_member *m);
-/* Whether the mailbox NAME is in a tree that moves from or to here. */
+/* Whether the mailbox NAME is in a tree that moves from or to here. Any thread. */
 bool mailbox_list_is_moving(const struct local_member *m, struct bytes name);
-/* A mailbox is here, with that ACL; is here no more. */
-void mailbox_list_announce(struct local_member *m, struct bytes name, struct bytes acl);
-void mailbox_list_retract(struct local_member *m, struct bytes name);
+/* The mailbox NAME was made, has another ACL, or is gone: tell the directory. On W's loop. */
+void mailbox_list_changed(struct writer *w, struct bytes name);
 
 /* Mailboxes that the directory has at another server: now; logged since the start. */
 size_t mailbox_list_contested(const struct local_member *m);

@@ -1,5 +1,5 @@
-/* member_directory.c - the member as a client of the directory: asking for terms, sessions' commands. Joining is
- * member_join.c, the mailbox list mailbox_list.c. */
+/* member_directory.c - the member as a client of the directory: what it is told, sessions' commands. Joining is
+ * member_join.c, terms are member_term.c, the mailbox list mailbox_list.c. */
 #include "member_directory.h"
 
 #include <limits.h>
@@ -8,14 +8,14 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "core_events.h"
 #include "location.h"
 #include "log.h"
 #include "mailbox_list.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_term.h"
 #include "option_words.h"
-#include "snapshot_receive.h"
+#include "store_view.h"
 
 static void on_up(void *arg, bool is_roost);
 static void on_down(void *arg);
@@ -53,14 +53,12 @@ static void on_down(void *arg)
 
 	member_join_lost(m);
 	mailbox_list_named(m, false);
-	if (!m->is_closed)
-		core_event_lsn(m, EVENT_DIRECTORY_DOWN, 0, 0);
+	member_term_directory(m, false);
 }
 
 static void on_server(void *arg, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
 	struct local_member *m = arg;
-	struct replica_event ev = { .type = EVENT_CONFIG };
 
 	if (m->is_closed)
 		return;
@@ -68,15 +66,7 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 		m->o.events->on_server(m->o.arg, server, master);
 	if (!bytes_equal_nocase_str(server, m->server))
 		return;
-	if (only_partition(m)->is_replacing) {
-		snapshot_receive_defer_term(only_partition(m), epoch, master, in_sync);
-		mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
-		return;
-	}
-	ev.term.epoch = epoch;
-	ev.term.master = master;
-	ev.term.in_sync = in_sync;
-	core_event(m, &ev);
+	member_term_told(m, epoch, master, in_sync);
 	mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
 }
 
@@ -94,11 +84,9 @@ static void on_promote(void *arg, struct bytes server, struct bytes member)
 
 	if (m->is_closed || !bytes_equal_nocase_str(server, m->server))
 		return;
-	for (size_t i = 0; i < m->count; i++) {
-		const struct replica_event ev = { .type = EVENT_PROMOTE, .peer = i };
-
-		if (bytes_equal_str(member, m->peers[i].name))
-			core_event(m, &ev);
+	for (size_t i = 0; i < m->writers[0]->count; i++) {
+		if (bytes_equal_str(member, m->writers[0]->peers[i].name))
+			member_term_hand_over(m, i);
 	}
 }
 
@@ -120,49 +108,6 @@ static void on_user_jobs(void *arg)
 		mailbox_list_told_jobs(m);
 	if (!m->is_closed && m->o.events->on_user_jobs != NULL)
 		m->o.events->on_user_jobs(m->o.arg);
-}
-
-struct asked {
-	struct local_member *member;
-	uint64_t epoch;
-};
-
-static void ask_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct asked *a = arg;
-	struct local_member *m = a->member;
-	struct replica_event ev = { .type = outcome == MUPDATE_OUTCOME_LOST ? EVENT_ASK_LOST : EVENT_ASK_ANSWERED,
-		                    .epoch = a->epoch,
-		                    .is_granted = outcome == MUPDATE_OUTCOME_OK };
-
-	free(a);
-	if (m->is_closed)
-		return;
-	log_event(LOG_INFO, "driver.reign.answered", LOG_U64("epoch", ev.epoch), LOG_BYTES("text", text));
-	core_event(m, &ev);
-}
-
-void member_directory_ask_term(struct local_member *m, const struct replica_action *action)
-{
-	struct asked *a = must_alloc(sizeof(*a));
-	struct buffer epoch = { 0 };
-	char words[512];
-	struct bytes args[4];
-
-	*a = (struct asked){ m, action->epoch };
-	buffer_add_u64(&epoch, action->epoch);
-	member_names(m, action->in_sync, words, sizeof(words));
-	args[0] = bytes_of(m->server);
-	args[1] = buffer_bytes(&epoch);
-	args[2] = bytes_of(m->peers[action->master].name);
-	args[3] = bytes_of(words);
-	log_event(LOG_INFO, "driver.reign.asked", LOG_U64("epoch", action->epoch), LOG_BYTES("master", args[2]),
-	          LOG_STR("in_sync", words));
-	if (!mupdate_client_send(m->directory, "XREIGN", args, 4, NULL, ask_answered, a)) {
-		free(a);
-		core_event_lsn(m, EVENT_ASK_LOST, 0, 0);
-	}
-	buffer_fini(&epoch);
 }
 
 /* Sessions' commands. */
@@ -216,6 +161,18 @@ static const struct said {
 	[MEMBER_MOVE_CANCEL] = { "XUSERDONE", 3, MUPDATE_LEVEL_MOVES },
 };
 
+static struct bytes location_to_tell(const struct member_directory_request *r)
+{
+	const struct local_member *m = r->member;
+	struct fault why;
+	struct store_view *v = m->count > 1 && r->verb == MEMBER_ACTIVATE ? store_set_view(&m->o.partitions->set, &why)
+	                                                                  : NULL;
+	size_t found_on = v == NULL ? PARTITION_NONE : store_view_partition(v, r->name);
+
+	store_view_close(&v);
+	return bytes_of(m->writers[found_on == PARTITION_NONE ? r->partition : found_on]->partition->location);
+}
+
 /* The arguments of R; NUMBERS and OPTIONS have the memory of some. */
 static void fill_args(const struct member_directory_request *r, struct bytes args[5], struct buffer numbers[2],
                       struct buffer *options)
@@ -254,12 +211,12 @@ static void fill_args(const struct member_directory_request *r, struct bytes arg
 		buffer_add_u64(&numbers[1], r->epoch);
 		args[2] = buffer_bytes(&numbers[0]);
 		args[3] = buffer_bytes(&numbers[1]);
-		args[4] = bytes_of(only_partition(m)->location);
+		args[4] = location_to_tell(r);
 		break;
 	case MEMBER_MOVE_CANCEL:
 		break; /* for no server: only a move that has not been made is given up */
 	default:
-		args[1] = bytes_of(only_partition(m)->location);
+		args[1] = location_to_tell(r);
 		args[2] = r->acl;
 	}
 }
@@ -283,7 +240,7 @@ static void send_command(void *arg)
 	}
 	/* The last release does not know that '%' stands for '!'. The directory looks at the frontends. */
 	if (r->verb == MEMBER_RESERVE && bytes_find(r->name, '%') < r->name.n &&
-	    (level < 2 || store_format_level(only_partition(m)->store) == 0)) {
+	    (level < 2 || store_set_level(&m->o.partitions->set) == 0)) {
 		command_answered(r, MUPDATE_OUTCOME_NO, BYTES_LIT(MUPDATE_NAME_TOO_NEW));
 		return;
 	}

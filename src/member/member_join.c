@@ -11,19 +11,20 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "core_events.h"
 #include "instance.h"
 #include "links.h"
 #include "log.h"
 #include "mailbox_list.h"
 #include "member_private.h"
+#include "member_term.h"
 #include "option_words.h"
 
 #define AGAIN_MS 1000
 #define ALONE_MS 10000
 
 struct join {
-	bool is_joined, wants_join;        /* to join when the partition is open again */
+	bool is_joined;
+	bool replaces;                     /* one of the partitions is meant to take the place of what the member had */
 	struct store_identity identity;    /* of the partition; no id: it has none that could be told */
 	bool has_settled;                  /* the partition's file knows that this process has joined */
 	bool is_old;                       /* the partition is an older copy, and was given an id of its own */
@@ -31,11 +32,12 @@ struct join {
 	uint64_t again_ms, waits_since_ms; /* 0: not */
 };
 
-void member_join_open(struct local_member *m, const struct store_identity *identity)
+void member_join_open(struct local_member *m)
 {
 	m->join = must_calloc(1, sizeof(*m->join));
-	if (identity != NULL)
-		m->join->identity = *identity;
+	m->join->identity = m->o.partitions->at[0].identity;
+	for (size_t i = 0; i < m->count; i++)
+		m->join->replaces = m->join->replaces || m->o.partitions->at[i].identity.replaces;
 }
 
 void member_join_free(struct local_member *m)
@@ -51,14 +53,13 @@ bool member_has_joined(const struct local_member *m)
 
 void member_join_lost(struct local_member *m)
 {
-	m->join->is_joined = m->join->wants_join = false;
+	m->join->is_joined = false;
 	m->join->again_ms = 0;
 }
 
 /* The partition's file is written beside the loop. */
 struct noting {
 	struct local_member *member;
-	const char *dir;
 	struct store_identity identity;
 	struct fault why;
 	bool renews, is_ok;
@@ -67,12 +68,18 @@ struct noting {
 static void write_job(void *arg)
 {
 	struct noting *n = arg;
-	struct local_member *m = n->member;
+	const struct own_partitions *p = n->member->o.partitions;
 
+	if (!n->renews) {
+		n->is_ok = own_partitions_settle(p, &n->identity, &n->why);
+		return;
+	}
 	/* An older copy may come to be master. It has not joined, so nothing is written to it now. */
-	n->is_ok = n->renews ? store_take_for_restored(only_partition(m)->store, &n->why) &&
-	                               store_identity_renew(n->dir, &n->identity, &n->why)
-	                     : store_identity_settle(n->dir, &n->identity, &n->why);
+	for (size_t i = 0; i < p->set.count; i++) {
+		if (!store_take_for_restored(p->set.stores[i], &n->why))
+			return;
+	}
+	n->is_ok = store_identity_renew(p->at[0].dir, &n->identity, &n->why);
 }
 
 static void write_done(void *arg)
@@ -100,7 +107,6 @@ static void write_identity(struct local_member *m, bool renews)
 	n->member = m;
 	n->renews = renews;
 	n->identity = j->identity;
-	n->dir = only_partition(m)->dir;
 	loop_work(m->loop, write_job, write_done, n);
 }
 
@@ -135,20 +141,49 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 	if (j->identity.id[0] != '\0' && !j->has_settled) {
 		j->has_settled = true;
 		write_identity(m, false);
-		j->identity.replaces = false;
+		j->replaces = j->identity.replaces = false;
 	}
 	j->is_joined = true;
-	core_event_lsn(m, EVENT_DIRECTORY_UP, 0, 0);
+	member_term_directory(m, true);
 	mailbox_list_compare(m);
 }
 
-static void add_options(struct local_member *m, struct buffer *to)
+/* The newest term of all journals: the next one has to be later than each of them. */
+static struct journal_claim newest_claim(struct local_member *m)
 {
+	struct journal_claim newest = { 0 };
+	bool is_restored = false;
+
+	writer_note_claim(m->writers[0]);
+	(void)pthread_mutex_lock(&m->lock);
+	for (size_t i = 0; i < m->count; i++) {
+		if (m->writers[i]->claim.epoch > newest.epoch)
+			newest = m->writers[i]->claim;
+		is_restored = is_restored || m->writers[i]->claim.is_restored;
+	}
+	(void)pthread_mutex_unlock(&m->lock);
+	newest.is_restored = is_restored;
+	return newest;
+}
+
+static void add_partition_names(const struct local_member *m, struct buffer *to)
+{
+	struct buffer names = { 0 };
+
+	for (size_t i = 0; i < m->count; i++)
+		buffer_addf(&names, "%s%s", i > 0 ? "," : "", m->writers[i]->partition->name);
+	option_words_add(to, "partitions", buffer_bytes(&names));
+	buffer_fini(&names);
+}
+
+static void add_options(struct local_member *m, bool is_restored, struct buffer *to)
+{
+	const struct writer *w = m->writers[0];
 	struct join *j = m->join;
 	struct buffer members = { 0 };
 
 	instance_words(to);
-	buffer_add_u64(&members, m->able_count);
+	buffer_add_u64(&members, w->able_count);
 	option_words_add(to, "members", buffer_bytes(&members));
 	buffer_fini(&members);
 	/* Only where it is told of jobs: whoever shares the directory's store sees these words. */
@@ -156,7 +191,8 @@ static void add_options(struct local_member *m, struct buffer *to)
 		option_words_add(to, "level", BYTES_LIT("4"));
 	else if (mupdate_client_level(m->directory) >= MUPDATE_LEVEL_JOBS)
 		option_words_add(to, "level", BYTES_LIT("3"));
-	if ((m->remote >> m->self & 1) != 0)
+	add_partition_names(m, to);
+	if ((w->remote >> w->self & 1) != 0)
 		option_words_add(to, "remote", BYTES_LIT("1"));
 	if (j->identity.id[0] != '\0') {
 		char *partition = must_printf("%s.%llu.%s", j->identity.id, (unsigned long long)j->identity.run,
@@ -165,7 +201,7 @@ static void add_options(struct local_member *m, struct buffer *to)
 		option_words_add(to, "partition", bytes_of(partition));
 		free(partition);
 	}
-	if (store_is_restored(only_partition(m)->store) || j->identity.replaces)
+	if (is_restored || j->replaces)
 		option_words_add(to, "replaces", BYTES_LIT("1"));
 	if (j->is_old)
 		option_words_add(to, "old", BYTES_LIT("1"));
@@ -176,30 +212,22 @@ static void add_options(struct local_member *m, struct buffer *to)
 void member_join(struct local_member *m)
 {
 	struct join *j = m->join;
-	const struct member_partition *p = only_partition(m);
 	unsigned level = mupdate_client_level(m->directory);
 	struct node_line self = { .server = bytes_of(m->server), .name = bytes_of(m->name), .at = m->o.at };
 	struct buffer epoch = { 0 }, options = { 0 }, text = { 0 };
 	struct bytes args[NODE_LINE_ARGS_MAX];
-	struct store_term last = { 0 };
+	const struct journal_claim last = newest_claim(m);
 	const char *verb;
 	size_t count;
 
 	j->again_ms = 0;
-	if (p->is_replacing) {
-		j->wants_join = true;
-		return;
-	}
-	/* With an empty journal nothing is known, whatever the last term was. */
-	if (store_last_lsn(p->store) > 0)
-		(void)store_term(p->store, &last);
-	(void)services_set(&self.at, SERVICE_SYNC, bytes_of(links_address(m)));
+	(void)services_set(&self.at, SERVICE_SYNC, bytes_of(links_address(m->writers[0])));
 	self.at = mupdate_client_advertised(m->directory, &self.at);
 	buffer_add_u64(&epoch, last.epoch);
-	add_options(m, &options);
+	add_options(m, last.is_restored, &options);
 	self.epoch = buffer_bytes(&epoch);
-	self.master = last.master;
-	self.in_sync = last.in_sync;
+	self.master = bytes_of(last.master);
+	self.in_sync = bytes_of(last.in_sync);
 	self.options = buffer_bytes(&options);
 	if (level < 2 && !j->has_warned) {
 		j->has_warned = true;
@@ -221,13 +249,4 @@ void member_join_tick(struct local_member *m)
 
 	if (j->again_ms != 0 && clock_mono_ms() >= j->again_ms)
 		member_join(m);
-}
-
-void member_join_deferred(struct local_member *m)
-{
-	struct join *j = m->join;
-
-	if (j->wants_join)
-		member_join(m);
-	j->wants_join = false;
 }

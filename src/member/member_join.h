@@ -1,20 +1,15 @@
-/* member_join.h - the directory is told who this member is, and with which partition. On the writer loop. */
+/* member_join.h - the directory is told who this member is, and with which partition. On the member's loop. */
 #ifndef ROOST_MEMBER_MEMBER_JOIN_H
 #define ROOST_MEMBER_MEMBER_JOIN_H
 
 #include <stdbool.h>
 
 struct local_member;
-struct store_identity;
 
-/* IDENTITY is copied; NULL: there is none that could be told. */
-void member_join_open(struct local_member *m, const struct store_identity *identity);
+void member_join_open(struct local_member *m);
 void member_join_free(struct local_member *m);
 
-/* Join now, or as soon as the partition is open again. */
 void member_join(struct local_member *m);
-/* The partition is open again: join, if that had to wait for it. */
-void member_join_deferred(struct local_member *m);
 /* Ask again, if that is due. */
 void member_join_tick(struct local_member *m);
 /* The connection with the directory is lost. */

@@ -1,4 +1,5 @@
-/* member_status.c - the member's figures, made once a tick on its own loop and read from any thread. */
+/* member_status.c - each writer's figures, made once a tick on its own loop and read from any thread. The first
+ * one's stand for the member. */
 #include "member_status.h"
 
 #include <pthread.h>
@@ -27,34 +28,36 @@ struct status {
 		uint64_t total;           /* since it was none: at most */
 	} lags[REPLICA_MEMBERS_MAX];
 
-	pthread_mutex_t lock; /* guards the next two */
-	struct buffer json, metrics;
+	pthread_mutex_t lock;         /* guards what follows */
+	struct buffer json, problems; /* members of an object, of an array */
+	struct buffer metrics;
 };
 
-void member_status_open(struct local_member *m)
+void member_status_open(struct writer *w)
 {
-	m->status = must_calloc(1, sizeof(*m->status));
-	(void)pthread_mutex_init(&m->status->lock, NULL);
+	w->status = must_calloc(1, sizeof(*w->status));
+	(void)pthread_mutex_init(&w->status->lock, NULL);
 }
 
-void member_status_free(struct local_member *m)
+void member_status_free(struct writer *w)
 {
-	struct status *s = m->status;
+	struct status *s = w->status;
 
 	buffer_fini(&s->json);
+	buffer_fini(&s->problems);
 	buffer_fini(&s->metrics);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s);
-	m->status = NULL;
+	w->status = NULL;
 }
 
 /* How far behind it is, and when it will not be. */
-static void lag_json(struct local_member *m, size_t i, uint64_t last, struct buffer *to)
+static void lag_json(struct writer *w, size_t i, uint64_t last, struct buffer *to)
 {
-	struct lag *l = &m->status->lags[i];
-	bool is_connected = m->peers[i].link != NULL;
-	uint64_t acked = replica_acked(m->core, i);
-	uint64_t lag = replica_role(m->core) == REPLICA_MASTER && last > acked ? last - acked : 0;
+	struct lag *l = &w->status->lags[i];
+	bool is_connected = w->peers[i].link != NULL;
+	uint64_t acked = replica_acked(w->core, i);
+	uint64_t lag = replica_role(w->core) == REPLICA_MASTER && last > acked ? last - acked : 0;
 
 	json_key_u64(to, "lag", lag);
 	if (lag == 0 || !is_connected || !l->progress.has_rate)
@@ -63,7 +66,7 @@ static void lag_json(struct local_member *m, size_t i, uint64_t last, struct buf
 	if (lag > l->total)
 		l->total = lag;
 	/* In sync it is never more than a turn behind, and nobody waits for it. */
-	if (lag == 0 || !is_connected || (replica_in_sync(m->core) >> i & 1) != 0)
+	if (lag == 0 || !is_connected || (replica_in_sync(w->core) >> i & 1) != 0)
 		return;
 	json_key(to, "catching_up");
 	buffer_add_u8(to, '{');
@@ -71,108 +74,103 @@ static void lag_json(struct local_member *m, size_t i, uint64_t last, struct buf
 	buffer_add_u8(to, '}');
 }
 
-static void peer_json(struct local_member *m, size_t i, uint64_t last, struct buffer *to)
+static void peer_json(struct writer *w, size_t i, uint64_t last, struct buffer *to)
 {
-	json_key(to, m->peers[i].name);
+	json_key(to, w->peers[i].name);
 	buffer_add_u8(to, '{');
-	json_key_bool(to, "connected", m->peers[i].link != NULL);
-	json_key_u64(to, "acked", replica_acked(m->core, i));
-	lag_json(m, i, last, to);
-	snapshot_send_status(only_partition(m), i, to);
+	json_key_bool(to, "connected", w->peers[i].link != NULL);
+	json_key_u64(to, "acked", replica_acked(w->core, i));
+	lag_json(w, i, last, to);
+	snapshot_send_status(w->partition, i, to);
 	buffer_add_u8(to, '}');
 }
 
-static void metrics_of_peers(struct local_member *m, uint64_t last, struct buffer *to)
+static void metrics_of_peers(struct writer *w, uint64_t last, struct buffer *to)
 {
-	if (replica_role(m->core) != REPLICA_MASTER || m->count < 2)
+	if (replica_role(w->core) != REPLICA_MASTER || w->count < 2)
 		return;
 	buffer_add_str(to, "# TYPE roost_peer_lag gauge\n");
-	for (size_t i = 0; i < m->count; i++) {
-		uint64_t acked = replica_acked(m->core, i);
+	for (size_t i = 0; i < w->count; i++) {
+		uint64_t acked = replica_acked(w->core, i);
 
-		if (i != m->self)
-			buffer_addf(to, "roost_peer_lag{member=\"%s\"} %llu\n", m->peers[i].name,
+		if (i != w->self)
+			buffer_addf(to, "roost_peer_lag{member=\"%s\"} %llu\n", w->peers[i].name,
 			            (unsigned long long)(last > acked ? last - acked : 0));
 	}
 }
 
-/* What an operator would want to know of a member that seems well. */
-static void problems_json(struct local_member *m, struct buffer *to)
+/* TEXT is given. */
+static void add_problem(const struct writer *w, struct buffer *to, char *text)
 {
-	int master = replica_master(m->core);
-	size_t contested = mailbox_list_contested(m);
-	const struct fault *no_room = turn_no_room(only_partition(m));
-	struct buffer text = { 0 };
+	char *named = w->number > 0 ? must_printf("partition %s: %s", w->partition->name, text) : NULL;
 
-	json_key(to, "problems");
-	buffer_add_u8(to, '[');
-	for (size_t i = 0; i < m->count; i++) {
-		if (i == m->self || replica_role(m->core) != REPLICA_MASTER || (replica_in_sync(m->core) >> i & 1) != 0)
-			continue;
-		if ((m->remote >> i & 1) != 0 && m->peers[i].link != NULL)
-			continue; /* it follows, and is never in sync */
-		buffer_clear(&text);
-		buffer_addf(&text, "%s %s", m->peers[i].name,
-		            m->peers[i].link == NULL ? "is not connected" : "is not in sync");
-		json_sep(to);
-		json_add_text(to, buffer_bytes(&text));
-	}
-	if (replica_role(m->core) != REPLICA_MASTER && (master < 0 || m->peers[master].link == NULL)) {
-		json_sep(to);
-		json_add_text(to, BYTES_LIT("this member follows no master"));
-	}
-	if (no_room != NULL && replica_role(m->core) == REPLICA_MASTER) {
-		buffer_clear(&text);
-		buffer_addf(&text, "there is no room for mail: %s", no_room->what);
-		json_sep(to);
-		json_add_text(to, buffer_bytes(&text));
-	}
-	if (contested > 0) {
-		buffer_clear(&text);
-		buffer_addf(&text, "the directory has %zu mailboxes of this server at another one: roost mailbox check",
-		            contested);
-		json_sep(to);
-		json_add_text(to, buffer_bytes(&text));
-	}
-	buffer_add_u8(to, ']');
-	buffer_fini(&text);
+	json_sep(to);
+	json_add_text(to, bytes_of(named != NULL ? named : text));
+	free(named);
+	free(text);
 }
 
-static void write_status(struct local_member *m, struct buffer *to)
+/* What an operator would want to know of a member that seems well. */
+static void write_problems(struct writer *w, struct buffer *to)
 {
-	const struct member_partition *p = only_partition(m);
-	const struct store_stats *st = &m->status->stats;
+	int master = replica_master(w->core);
+	bool is_master = replica_role(w->core) == REPLICA_MASTER;
+	size_t contested = w->number == 0 ? mailbox_list_contested(w->member) : 0;
+	const struct fault *no_room = turn_no_room(w->partition);
+
+	for (size_t i = 0; is_master && i < w->count; i++) {
+		if (i == w->self || (replica_in_sync(w->core) >> i & 1) != 0)
+			continue;
+		if (w->peers[i].link == NULL)
+			add_problem(w, to, must_printf("%s is not connected", w->peers[i].name));
+		else if (w->number == 0 && (w->remote >> i & 1) == 0)
+			add_problem(w, to, must_printf("%s is not in sync", w->peers[i].name));
+	}
+	if (!is_master && (master < 0 || w->peers[master].link == NULL))
+		add_problem(w, to, must_strdup("this member follows no master"));
+	if (no_room != NULL && is_master)
+		add_problem(w, to, must_printf("there is no room for mail: %s", no_room->what));
+	if (contested > 0)
+		add_problem(
+			w, to,
+			must_printf(
+				"the directory has %zu mailboxes of this server at another one: roost mailbox check",
+				contested));
+}
+
+static void write_status(struct writer *w, struct buffer *to)
+{
+	const struct member_partition *p = w->partition;
+	const struct store_stats *st = &w->status->stats;
 	const struct scrub_counts scrubbed = scrub_counts(p);
 	const struct entry_repair_counts entries = entry_repair_counts(p);
 	const struct fault *no_room = turn_no_room(p);
 	struct fault why;
 	char words[512];
-	int master = replica_master(m->core);
+	int master = replica_master(w->core);
 	uint64_t kept, pending;
 
 	salvager_counts(p, &kept, &pending);
-	member_names(m, replica_in_sync(m->core), words, sizeof(words));
-	buffer_add_u8(to, '{');
-	json_key_string(to, "server", bytes_of(m->server));
-	json_key_string(to, "member", bytes_of(m->name));
-	json_key_u64(to, "epoch", replica_epoch(m->core));
-	json_key_string(to, "master", bytes_of(master < 0 ? "" : m->peers[master].name));
+	member_names(w, replica_in_sync(w->core), words, sizeof(words));
+	json_key_string(to, "server", bytes_of(w->server));
+	json_key_string(to, "member", bytes_of(w->name));
+	json_key_u64(to, "epoch", replica_epoch(w->core));
+	json_key_string(to, "master", bytes_of(master < 0 ? "" : w->peers[master].name));
 	json_key_string(to, "in_sync", bytes_of(words));
-	json_key_string(to, "sync_mode", bytes_of(m->is_async ? "async" : "sync"));
-	format_level_status(m, to);
+	json_key_string(to, "sync_mode", bytes_of(w->is_async ? "async" : "sync"));
+	format_level_status(w, to);
 	json_key_u64(to, "salvage_kept", kept);
 	json_key_u64(to, "salvage_pending", pending);
 	json_key_u64(to, "lsn", st->last);
 	json_key_u64(to, "durable", st->durable);
 	json_key_u64(to, "applied", st->applied);
-	json_key_u64(to, "committed", replica_committed(m->core));
+	json_key_u64(to, "committed", replica_committed(w->core));
 	json_key_u64(to, "turns", turn_counts(p).turns);
 	json_key_u64(to, "syncs", st->flushes);
 	json_key_u64(to, "journal_bytes", st->journal_bytes);
 	json_key_u64(to, "journal_first", st->first);
 	json_key_u64(to, "checkpoint", st->checkpoint);
 	json_key_u64(to, "mailboxes", st->mailboxes);
-	json_key_u64(to, "conflicts", mailbox_list_conflicts(m));
 	json_key_u64(to, "digest", st->digest);
 	json_key_u64(to, "differences", st->differences);
 	if (st->differs || st->differs_in != NULL)
@@ -186,39 +184,44 @@ static void write_status(struct local_member *m, struct buffer *to)
 		store_failure(p->store, &why);
 		json_key_string(to, "failed", bytes_of(why.what));
 	}
-	if (no_room != NULL && replica_role(m->core) == REPLICA_MASTER)
+	if (no_room != NULL && replica_role(w->core) == REPLICA_MASTER)
 		json_key_string(to, "no_room", bytes_of(no_room->what));
-	json_key_string(to, "directory", bytes_of(m->directory == NULL ? "" : mupdate_client_problem(m->directory)));
-	problems_json(m, to);
+	if (w->number == 0) {
+		const struct local_member *m = w->member;
+
+		json_key_u64(to, "conflicts", mailbox_list_conflicts(m));
+		json_key_string(to, "directory",
+		                bytes_of(m->directory == NULL ? "" : mupdate_client_problem(m->directory)));
+	}
 	json_key(to, "peers");
 	buffer_add_u8(to, '{');
-	for (size_t i = 0; i < m->count; i++) {
-		if (i != m->self)
-			peer_json(m, i, st->last, to);
+	for (size_t i = 0; i < w->count; i++) {
+		if (i != w->self)
+			peer_json(w, i, st->last, to);
 	}
 	buffer_add_u8(to, '}');
 	snapshot_receive_status(p, to);
-	buffer_add_u8(to, '}');
 }
 
-static void write_metrics(struct local_member *m, struct buffer *to)
+static void write_metrics(struct writer *w, struct buffer *to)
 {
-	const struct member_partition *p = only_partition(m);
-	const struct store_stats *st = &m->status->stats;
+	const struct member_partition *p = w->partition;
+	const struct store_stats *st = &w->status->stats;
 	const struct scrub_counts scrubbed = scrub_counts(p);
 	const struct entry_repair_counts entries = entry_repair_counts(p);
 	const struct turn_counts counts = turn_counts(p);
 	uint64_t kept, pending;
 
 	salvager_counts(p, &kept, &pending);
-	metric_add(to, "roost_epoch", "gauge", replica_epoch(m->core));
+	metric_add(to, "roost_epoch", "gauge", replica_epoch(w->core));
 	metric_add(to, "roost_lsn", "gauge", st->last);
 	metric_add(to, "roost_applied_lsn", "gauge", st->applied);
 	metric_add(to, "roost_turns_total", "counter", counts.turns);
 	metric_add(to, "roost_turn_intents_total", "counter", counts.intents);
 	metric_add(to, "roost_journal_syncs_total", "counter", st->flushes);
 	metric_add(to, "roost_journal_bytes", "gauge", st->journal_bytes);
-	metric_add(to, "roost_directory_conflicts_total", "counter", mailbox_list_conflicts(m));
+	if (w->number == 0)
+		metric_add(to, "roost_directory_conflicts_total", "counter", mailbox_list_conflicts(w->member));
 	metric_add(to, "roost_salvage_kept", "gauge", kept);
 	metric_add(to, "roost_salvage_pending", "gauge", pending);
 	metric_add(to, "roost_digest_differences_total", "counter", st->differences);
@@ -229,44 +232,63 @@ static void write_metrics(struct local_member *m, struct buffer *to)
 	metric_add(to, "roost_entries_not_mended_total", "counter", entries.not_repaired);
 	metric_add(to, "roost_copy_octets_total", "counter", snapshot_send_bytes(p));
 	metric_add(to, "roost_copy_left_octets", "gauge", snapshot_receive_left(p));
-	metrics_of_peers(m, st->last, to);
+	metrics_of_peers(w, st->last, to);
 }
 
-void member_status_refresh(struct local_member *m)
+void member_status_refresh(struct writer *w)
 {
-	const struct member_partition *p = only_partition(m);
-	struct status *s = m->status;
-	struct buffer json = { 0 }, metrics = { 0 };
+	const struct member_partition *p = w->partition;
+	struct status *s = w->status;
+	struct buffer json = { 0 }, problems = { 0 }, metrics = { 0 };
 
 	if (!p->is_replacing)
 		store_get_stats(p->store, &s->stats);
-	write_status(m, &json);
-	write_metrics(m, &metrics);
+	write_status(w, &json);
+	write_problems(w, &problems);
+	write_metrics(w, &metrics);
 	(void)pthread_mutex_lock(&s->lock);
 	buffer_fini(&s->json);
+	buffer_fini(&s->problems);
 	buffer_fini(&s->metrics);
 	s->json = json;
+	s->problems = problems;
 	s->metrics = metrics;
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
-void member_status_json(struct local_member *m, struct buffer *to)
+/* Append TEXT, which is one of S's, behind a comma where JSON needs one. */
+static void add_figures(struct status *s, const struct buffer *text, struct buffer *to)
 {
-	struct status *s = m->status;
-
 	(void)pthread_mutex_lock(&s->lock);
-	json_sep(to);
-	if (s->json.n > 2)
-		buffer_add(to, bytes_sub(buffer_bytes(&s->json), 1, s->json.n - 2));
+	if (text->n > 0)
+		json_sep(to);
+	buffer_add(to, buffer_bytes(text));
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
-void member_metrics(struct local_member *m, struct buffer *to)
+void member_status_json(struct local_member *m, size_t partition, struct buffer *to)
 {
-	struct status *s = m->status;
+	struct status *s = m->writers[partition]->status;
+
+	add_figures(s, &s->json, to);
+}
+
+void member_problems_json(struct local_member *m, struct buffer *to)
+{
+	json_key(to, "problems");
+	buffer_add_u8(to, '[');
+	for (size_t i = 0; i < m->count; i++)
+		add_figures(m->writers[i]->status, &m->writers[i]->status->problems, to);
+	buffer_add_u8(to, ']');
+}
+
+void member_metrics(struct local_member *m, size_t partition, struct buffer *to)
+{
+	struct status *s = m->writers[partition]->status;
 
 	(void)pthread_mutex_lock(&s->lock);
 	buffer_add(to, buffer_bytes(&s->metrics));
 	(void)pthread_mutex_unlock(&s->lock);
-	metric_add(to, "roost_master", "gauge", member_may_serve(m) ? 1 : 0);
+	if (partition == 0)
+		metric_add(to, "roost_master", "gauge", member_may_serve(m) ? 1 : 0);
 }

@@ -2,11 +2,11 @@
 #ifndef ROOST_MEMBER_MEMBER_STATUS_H
 #define ROOST_MEMBER_MEMBER_STATUS_H
 
-struct local_member;
+struct writer;
 
-void member_status_open(struct local_member *m);
-void member_status_free(struct local_member *m);
+void member_status_open(struct writer *w);
+void member_status_free(struct writer *w);
 /* Write the figures again. On the writer loop. */
-void member_status_refresh(struct local_member *m);
+void member_status_refresh(struct writer *w);
 
 #endif

@@ -5,7 +5,9 @@ layer_sources = files(
   'member_directory.c',
   'member_join.c',
   'member_status.c',
+  'member_term.c',
   'moving_trees.c',
+  'own_partitions.c',
   'partition/entry_repair.c',
   'partition/deleted_mailboxes.c', 'partition/expunged_mail.c',
   'partition/flusher.c',
@@ -13,7 +15,6 @@ layer_sources = files(
   'partition/journal_gap.c',
   'partition/maintenance.c',
   'partition/member_partition.c',
-  'partition/own_partition.c',
   'partition/salvage_merge.c',
   'partition/salvager.c',
   'partition/scrub.c',
@@ -30,5 +31,6 @@ layer_sources = files(
   'progress.c',
   'witness.c',
   'witness_process.c',
+  'writer.c',
 )
 layer_dirs = ['partition', 'peers']

@@ -20,7 +20,7 @@ bool moving_trees_told(struct moving_trees *t, const char *server, const struct 
 /* These were all: what was not told since the last call is over. LOST is called for moves to here that were made, and
  * of which this server had yet to do its part: the directory has lost them. What it is given is lent during the call.
  */
-typedef void moving_lost_fn(void *arg, struct bytes name, const char *source, uint64_t attempt);
+typedef void moving_lost_fn(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt);
 void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *arg);
 /* Whether what the directory and this server say of NAME may differ, and neither is to be repaired. */
 bool moving_trees_have(const struct moving_trees *t, struct bytes name);

@@ -28,7 +28,7 @@ struct witness {
 	pid_t pid;
 	int to; /* the pipe */
 	uint8_t digest[WITNESS_DIGEST];
-	uint32_t added; /* a bit for each member */
+	_Atomic uint32_t added; /* a bit for each member */
 };
 
 void witness_digest_of(struct bytes secret, uint8_t digest_r[WITNESS_DIGEST])

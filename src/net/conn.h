@@ -140,4 +140,9 @@ void conn_close(struct conn *c);
 /* End it now; queued output is dropped. If there is any the peer sees a reset. */
 void conn_abort(struct conn *c);
 
+/* Go on with an accepted connection, TLS included, on the loop TO, where ARRIVED(its new self, ARG) sets its events.
+ * Here it ends, and no event comes any more. The peer must be waiting for an answer: input that is not consumed is
+ * dropped. Where the system refuses, the connection just ends. */
+void conn_move(struct conn *c, struct loop *to, void (*arrived)(struct conn *c, void *arg), void *arg);
+
 #endif

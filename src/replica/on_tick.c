@@ -63,7 +63,8 @@ static int find_lost(const struct replica *r)
  * directory answers. */
 static int find_ready(const struct replica *r)
 {
-	for (size_t i = 0; i < r->o.count; i++) {
+	for (size_t n = 0; n < r->o.count; n++) {
+		size_t i = (r->ready_from + n) % r->o.count;
 		const struct replica_peer *p = &r->peers[i];
 
 		if (i != r->o.self && ((r->in_sync | r->o.remote) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&

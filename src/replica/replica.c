@@ -56,9 +56,14 @@ bool replica_is_whole(const struct replica *r)
 {
 	/* Only in a server's first term has a member of the set been nothing but named, or where there is nothing left.
 	 */
-	bool may_be_empty = r->epoch <= 1 || (r->o.begins_again && r->in_sync == MEMBER_BIT(r->o.self));
+	bool may_be_empty = r->epoch <= 1 || r->o.is_new || (r->o.begins_again && r->in_sync == MEMBER_BIT(r->o.self));
 
 	return r->durable >= r->first_complete_lsn && (r->last > 0 || may_be_empty);
+}
+
+bool replica_is_able(const struct replica *r)
+{
+	return replica_is_whole(r) && !r->is_failed;
 }
 
 bool replica_lease_holds(const struct replica *r)

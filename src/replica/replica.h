@@ -45,8 +45,9 @@ struct replica_options {
 	bool is_async; /* committed is what is durable at the master; the same on all members */
 	bool saves;    /* what the serving master lacks was, or may have been, acknowledged: saved, not dropped. With
 	                  is_async,    or where an operator has asked for it */
-	bool begins_again;   /* with an empty journal, where nobody else is in sync: an operator has given up what the
-	                        server had */
+	bool begins_again; /* with an empty journal, where nobody else is in sync: an operator has given up what the
+	                      server had */
+	bool is_new; /* the partition was added to this member, and has lost nothing: it may be empty in any term */
 	member_set_t remote; /* they follow and nothing else: nobody waits for them, and they do not ask to term; the
 	                        same on all */
 };
@@ -176,6 +177,8 @@ uint64_t replica_replicated(const struct replica *r);
 /* Whether, at NOW_MS, this member may acknowledge writes and serve readers: it is master, everything of earlier terms
  * is committed and applied, and every other in-sync member has acknowledged a beacon sent less than lease_ms ago. */
 bool replica_may_act(const struct replica *r, uint64_t now_ms);
+/* Whether it could be master: what it has is complete, and can be written. */
+bool replica_is_able(const struct replica *r);
 /* Until when that holds without further news; 0: not now; UINT64_MAX: alone in the set. */
 uint64_t replica_act_until(const struct replica *r);
 /* Durable on PEER as far as known (self: here). */

@@ -56,6 +56,7 @@ struct replica {
 	bool skips;          /* of the term's epoch entry */
 	bool is_opened;      /* committed and applied up to it: may act while the lease holds */
 	bool is_gate_open;
+	size_t ready_from;     /* whom it asks first to be added to the set */
 	int hand_over_to;      /* -1: nobody */
 	uint64_t hand_over_ms; /* since when */
 	uint64_t beacon_ms;    /* when the last beacons were sent */

@@ -97,7 +97,7 @@ layer_sources = files(
   'transfer/store_incoming.c',
   'transfer/store_restore.c',
   'transfer/store_restored.c',
-  'view_changes.c',
+  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c',
 )
 layer_deps = [dep_xxhash]
 layer_dirs = ['changes', 'entries', 'index', 'journal', 'salvage', 'tool', 'transfer']

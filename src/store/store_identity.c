@@ -190,14 +190,22 @@ bool store_identity_begin(const char *dir, const char *server, const char *membe
 	return ok;
 }
 
-bool store_identity_renew(const char *dir, struct store_identity *id, struct fault *why)
+bool store_identity_change(struct store_identity *id, struct fault *why)
 {
 	struct store_identity next;
 
 	if (!make_identity(&next, id->server, id->member, why))
 		return false;
 	next.replaces = id->replaces;
-	if (!write_identity(dir, &next, why))
+	*id = next;
+	return true;
+}
+
+bool store_identity_renew(const char *dir, struct store_identity *id, struct fault *why)
+{
+	struct store_identity next = *id;
+
+	if (!store_identity_change(&next, why) || !write_identity(dir, &next, why))
 		return false;
 	*id = next;
 	return true;

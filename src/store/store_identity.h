@@ -37,6 +37,8 @@ bool store_identity_begin(const char *dir, const char *server, const char *membe
 /* Give the partition, which is ID, another id: it is an older copy of the one that has it. *ID is the new one on
  * success. */
 bool store_identity_renew(const char *dir, struct store_identity *id, struct fault *why);
+/* The same in memory only: store_identity_settle() writes it. */
+bool store_identity_change(struct store_identity *id, struct fault *why);
 /* ID's process has joined: the next one begins another run. */
 bool store_identity_settle(const char *dir, const struct store_identity *id, struct fault *why);
 /* Whether anything was ever written to the partition. */

@@ -15,24 +15,10 @@
 #include "names.h"
 #include "store_private.h"
 #include "store_reader.h"
+#include "store_view_private.h"
 
 #define AHEAD_MAX 2048
 #define CACHE_LINE 64
-
-struct store_view {
-	struct store *store;
-	struct kv_txn *txn;
-	struct journal_pin pin;
-	lsn_t lsn;
-	lsn_t last_body; /* the record of the body that was asked for last: a body and its structure are asked for in
-	                    turn */
-	struct index_body last;
-	lsn_t ahead_body; /* where BODIES stands, if not 0, and its record */
-	struct bytes ahead;
-	struct kv_cursor *bodies;  /* stands where the last one was found: the next is often on the same page */
-	const struct names *names; /* whose view it is; NULL: nobody's */
-	struct seen_reader reader; /* as he sees the mailbox that was asked for last; mailbox 0: none was */
-};
 
 static bool count_view_in(struct store *s, struct fault *why)
 {
@@ -76,6 +62,7 @@ void store_view_close(struct store_view **v)
 {
 	if (*v == NULL)
 		return;
+	store_view_close(&(*v)->next);
 	kv_cursor_end(&(*v)->bodies);
 	seen_close(&(*v)->reader);
 	kv_end(&(*v)->txn);
@@ -112,9 +99,11 @@ static enum store_result result(struct store_view *v, enum kv_result r, struct f
 
 void store_view_as(struct store_view *v, const struct names *names)
 {
-	seen_close(&v->reader);
-	v->reader = (struct seen_reader){ .mailbox = 0 };
-	v->names = names;
+	for (; v != NULL; v = v->next) {
+		seen_close(&v->reader);
+		v->reader = (struct seen_reader){ .mailbox = 0 };
+		v->names = names;
+	}
 }
 
 /* Few mailboxes have readers; in the others this is one look at a table. */
@@ -123,6 +112,7 @@ struct seen_reader *store_view_reader(struct store_view *v, mailbox_id_t mailbox
 	struct bytes user = BYTES_NONE;
 	struct mailbox m;
 
+	v = view_part(v, &mailbox);
 	if (v->reader.mailbox == mailbox)
 		return &v->reader;
 	seen_close(&v->reader);
@@ -165,6 +155,8 @@ static enum kv_result mailbox_of(struct store_view *v, mailbox_id_t id, struct m
 
 	if (reader != NULL && reader->by != SEEN_COMMON)
 		m_r->unseen = m_r->exists - reader->seen;
+	if (r == KV_OK)
+		m_r->id = tagged(v->number, m_r->id);
 	return r;
 }
 
@@ -173,6 +165,8 @@ enum store_result store_view_mailbox(struct store_view *v, struct bytes name, st
 	mailbox_id_t id;
 	enum kv_result r = names_is_moving(name) ? KV_NOT_FOUND : index_name(v->txn, name, &id);
 
+	if (r == KV_NOT_FOUND && v->next != NULL)
+		return store_view_mailbox(v->next, name, m_r, why);
 	return result(v, r == KV_OK ? mailbox_of(v, id, m_r) : r, why);
 }
 
@@ -183,7 +177,7 @@ void mailbox_object_id(const struct mailbox *m, struct bytes server, struct buff
 		return;
 	}
 	/* Its number alone would be given again after a restore. */
-	buffer_addf(to, "M%llu-%u-", (unsigned long long)m->id, m->uidvalidity);
+	buffer_addf(to, "M%llu-%u-", (unsigned long long)untagged(m->id), m->uidvalidity);
 	for (size_t i = 0; i < server.n && i < 200; i++)
 		buffer_add_u8(to, ascii_is_alnum(server.p[i]) || server.p[i] == '-' ? server.p[i] : '_');
 }
@@ -191,24 +185,43 @@ void mailbox_object_id(const struct mailbox *m, struct bytes server, struct buff
 enum store_result store_view_mailbox_by_id(struct store_view *v, mailbox_id_t id, struct mailbox *m_r,
                                            struct fault *why)
 {
+	v = view_part(v, &id);
 	return result(v, mailbox_of(v, id, m_r), why);
 }
 
 enum store_result store_view_operation(struct store_view *v, const struct operation_id *id,
                                        enum operation_state *state_r, struct fault *why)
 {
-	struct bytes ignored;
+	static const unsigned weights[] = { [OPERATION_NEW] = 0,
+		                            [OPERATION_STEPPED] = 1,
+		                            [OPERATION_DONE] = 2,
+		                            [OPERATION_OTHER] = 3,
+		                            [OPERATION_PASSED] = 4 };
 
-	return result(v, index_operation(v->txn, id, state_r, &ignored), why);
+	for (*state_r = OPERATION_NEW; v != NULL; v = v->next) {
+		enum operation_state here;
+		struct bytes ignored;
+		enum kv_result r = index_operation(v->txn, id, &here, &ignored);
+
+		if (r != KV_OK)
+			return result(v, r, why);
+		if (weights[here] > weights[*state_r])
+			*state_r = here;
+	}
+	return STORE_OK;
 }
 
 enum store_result store_view_quota(struct store_view *v, struct bytes root, struct quota *q_r, struct fault *why)
 {
+	if (v->next != NULL)
+		v = view_numbered(v, store_view_partition_near(v, root));
 	return result(v, index_quota(v->txn, root, q_r), why);
 }
 
 enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox, struct quota *q_r, struct fault *why)
 {
+	if (v->next != NULL)
+		v = view_numbered(v, store_view_partition_near(v, mailbox));
 	return result(v, index_quota_of(v->txn, mailbox, q_r), why);
 }
 
@@ -224,42 +237,9 @@ static bool advance(struct store_view *v, size_t table, struct kv_cursor **c, bo
 	return *c != NULL && kv_next(*c, key_r, value_r);
 }
 
-void store_view_names(struct store_view *v, struct bytes prefix, struct view_names *it_r)
-{
-	store_view_names_from(v, prefix, prefix, it_r);
-}
-
-void store_view_names_from(struct store_view *v, struct bytes prefix, struct bytes from, struct view_names *it_r)
-{
-	*it_r = (struct view_names){ .view = v,
-		                     .prefix = prefix,
-		                     .from = bytes_compare(from, prefix) > 0 ? from : prefix };
-}
-
-bool view_names_next(struct view_names *it, struct bytes *name_r, mailbox_id_t *id_r)
-{
-	struct bytes value;
-	struct cursor c;
-
-	do {
-		if (!advance(it->view, T_NAME, &it->cursor, &it->is_started, it->from, name_r, &value) ||
-		    !bytes_starts(*name_r, it->prefix))
-			return false;
-	} while (!it->with_moving && names_is_moving(*name_r));
-	c = cursor_of(value);
-	if (cursor_u64le(&c, id_r))
-		return true;
-	it->result = STORE_FAILED;
-	return false;
-}
-
-void view_names_end(struct view_names *it)
-{
-	kv_cursor_end(&it->cursor);
-}
-
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r)
 {
+	v = view_part(v, &mailbox);
 	*it_r = (struct view_messages){ .view = v, .mailbox = mailbox, .from = from };
 }
 
@@ -273,6 +253,7 @@ bool view_messages_next(struct view_messages *it, struct message *m_r)
 	    key_read_u64(key, 0) != it->mailbox)
 		return false;
 	if (index_decode_message(key, value, m_r)) {
+		m_r->body = tagged(it->view->number, m_r->body);
 		if (it->view->names != NULL)
 			seen_look(store_view_reader(it->view, it->mailbox), m_r);
 		return true;
@@ -289,8 +270,12 @@ void view_messages_end(struct view_messages *it)
 enum store_result store_view_message(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct message *m_r,
                                      struct fault *why)
 {
-	enum kv_result r = index_message(v->txn, mailbox, uid, m_r);
+	enum kv_result r;
 
+	v = view_part(v, &mailbox);
+	r = index_message(v->txn, mailbox, uid, m_r);
+	if (r == KV_OK)
+		m_r->body = tagged(v->number, m_r->body);
 	if (r == KV_OK && v->names != NULL)
 		seen_look(store_view_reader(v, mailbox), m_r);
 	return result(v, r, why);
@@ -360,6 +345,7 @@ static enum kv_result body_of(struct store_view *v, lsn_t body, struct index_bod
 {
 	enum kv_result r = KV_OK;
 
+	v = view_part(v, &body);
 	if (v->last_body == 0 || v->last_body != body)
 		r = find_body(v, body, &v->last);
 	v->last_body = r == KV_OK ? body : 0;
@@ -448,6 +434,7 @@ enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off
 	bool ok;
 	enum kv_result r = body_of(v, body, &b);
 
+	v = view_part(v, &body);
 	if (r != KV_OK)
 		return result(v, r, why);
 	off = off > b.size ? b.size : off;
@@ -477,7 +464,7 @@ enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off
 
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r)
 {
-	*it_r = (struct view_subscriptions){ .view = v };
+	*it_r = (struct view_subscriptions){ .view = view_numbered(v, store_view_home(v, user)) };
 	if (user.n > MAILBOX_NAME_MAX)
 		user.n = MAILBOX_NAME_MAX;
 	memcpy(it_r->key, user.p, user.n);
@@ -507,6 +494,7 @@ bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct by
 	struct bytes value;
 	bool is;
 
+	v = view_numbered(v, store_view_home(v, user));
 	buffer_add(&key, user);
 	buffer_add_u8(&key, '\0');
 	buffer_add(&key, name);
@@ -515,9 +503,15 @@ bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct by
 	return is;
 }
 
+static struct store_view *view_of_attributes(struct store_view *v, mailbox_id_t *mailbox, struct bytes user)
+{
+	return *mailbox != 0 ? view_part(v, mailbox) : view_numbered(v, store_view_home(v, user));
+}
+
 void store_view_attributes(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                            struct view_attributes *it_r)
 {
+	v = view_of_attributes(v, &mailbox, user);
 	*it_r = (struct view_attributes){ .view = v, .mailbox = mailbox, .uid = uid, .user = user };
 }
 
@@ -541,6 +535,7 @@ void view_attributes_end(struct view_attributes *it)
 enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbox, const struct attribute *of,
                                        struct bytes *value_r, struct fault *why)
 {
+	v = view_of_attributes(v, &mailbox, of->user);
 	return result(v, index_attribute(v->txn, mailbox, of, value_r), why);
 }
 

@@ -75,9 +75,9 @@ bool store_view_has_changed(struct store_view *v, const struct mailbox *m, modse
  * PREFIX is borrowed until view_names_end(). it.result is OK or FAILED afterwards. */
 struct view_names {
 	struct store_view *view;
-	struct kv_cursor *cursor;
+	struct names_head *heads; /* owned; one for each partition */
+	size_t count;
 	struct bytes prefix, from;
-	bool is_started;
 	bool with_moving; /* set it to see mailboxes that come from another server, too (names_is_moving()) */
 	enum store_result result;
 };

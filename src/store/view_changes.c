@@ -9,7 +9,7 @@
 #include "index_seen.h"
 #include "store_private.h"
 #include "store_reader.h"
-#include "store_view.h"
+#include "store_view_private.h"
 
 struct seen_change {
 	modseq_t modseq;
@@ -56,6 +56,7 @@ void store_view_changes_from(struct store_view *v, mailbox_id_t mailbox, modseq_
 	struct gathering g = { .it = it_r };
 	struct seen_reader *reader = store_view_reader(v, mailbox);
 
+	v = view_part(v, &mailbox);
 	*it_r = (struct view_changes){ .view = v, .mailbox = mailbox, .modseq = modseq, .uid = uid };
 	if (reader->by != SEEN_OWN)
 		return;
@@ -69,11 +70,13 @@ bool store_view_has_changed(struct store_view *v, const struct mailbox *m, modse
 {
 	struct view_changes it;
 	struct view_change c;
+	mailbox_id_t id = m->id;
 	bool has;
 
-	if (m->highestmodseq <= since || !index_has_readers(store_view_txn(v), m->id))
+	v = view_part(v, &id);
+	if (m->highestmodseq <= since || !index_has_readers(store_view_txn(v), id))
 		return m->highestmodseq > since;
-	store_view_changes(v, m->id, since, &it);
+	store_view_changes(v, id, since, &it);
 	has = view_changes_next(&it, &c);
 	view_changes_end(&it);
 	return has;

@@ -96,6 +96,7 @@ class Ports:
 ports = Ports()
 free_port = ports.free
 
+SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
 FORMAT_LEVEL = 3  # that the daemons read and write (STORE_FORMAT_LEVEL)
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
 NO_LOGINS_NOTED = {"lastlogin_interval_s": 0}
@@ -220,8 +221,9 @@ def kill_together(*daemons):
 class Murder:
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
-    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False):
-        """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off."""
+    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=()):
+        """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
+        PARTITIONS: names of those beside "default"."""
         self.dir = scratch.directory("roost-test.")
         self.expected = set()
         backends = backends or {"backenda": ["backenda1"]}
@@ -248,6 +250,8 @@ class Murder:
                           "mupdate_authname": server, "mupdate_password": PASSWORD, "sync_peers": peers,
                           "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10"}
                 config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in p.items()})
+                config.update({f"partition-{name}": f"{self.dir}/{n}/{name}" for name in (*partitions, *SPREAD_OVER)})
+                config.update({"defaultpartition": " ".join(SPREAD_OVER)} if SPREAD_OVER else {})
                 config.update({} if notes_logins else NO_LOGINS_NOTED)
                 config.update(limits or {})
                 d = Daemon(self.dir, "backend", n, config)

@@ -16,8 +16,8 @@ KILLS = 8
 PEOPLE = ("fred", "bob", "ann", "carl", "dora", "eve", "finn", "gus", "hal")
 
 
-def start(backends=None):
-    m = Murder(users=PEOPLE, notes_logins=True, backends=backends or SERVERS)
+def start(backends=None, **more):
+    m = Murder(users=PEOPLE, notes_logins=True, backends=backends or SERVERS, **more)
     m.mupdate.start()
     m.first.start()
     wait_for(lambda: m.imap("admin"), "the first serves").logout()

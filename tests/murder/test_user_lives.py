@@ -8,6 +8,8 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from local import Lmtp, Refused
 from roost import ROOST, wait_for
 from test_last_login import dump
@@ -35,8 +37,8 @@ def folder(admin, box):
 
 
 class World:
-    def __init__(self, m, chance):
-        self.m, self.chance, self.mta = m, chance, None
+    def __init__(self, m, chance, partitions):
+        self.m, self.chance, self.mta, self.partitions = m, chance, None, partitions
         self.names = (f"u{i}" for i in itertools.count())
         self.people = [Person(next(self.names)) for _ in range(4)]
         admin = login(m, "admin")
@@ -91,9 +93,13 @@ class World:
         mover, other = self.chance.sample(here, 2)
         other = next(p for p in self.people if p.is_deleted) if kind == "restore" else other
         away = "backendb" if re.search(rf"^{mover.name} +backenda", tool(self.m, "list")[1], re.M) else "backenda"
+        to = away
+        if self.partitions and self.chance.random() < 0.6:
+            away = "backenda" if away == "backendb" else "backendb"
+            to = away + "!" + self.chance.choice(self.partitions)
         name, delay = next(self.names), self.chance.random() * 0.1
-        print(f"move {mover.name} to {away}, {kind} {other.name} ({name}), kill {victim.name} after {delay:.3f} s")
-        threads = [threading.Thread(target=self.act, args=args) for args in (("move", mover, away), (kind, other, name))]
+        print(f"move {mover.name} to {to}, {kind} {other.name} ({name}), kill {victim.name} after {delay:.3f} s")
+        threads = [threading.Thread(target=self.act, args=args) for args in (("move", mover, to), (kind, other, name))]
         for thread in threads:
             thread.start()
         threads[0].join(delay)
@@ -123,12 +129,13 @@ class World:
                 p.folders[name] = ids, rows
 
 
-def test_users_stay_complete():
+@pytest.mark.parametrize("partitions", [(), ("two", "three")], ids=["one partition", "three partitions"])
+def test_users_stay_complete(partitions):
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
     print(f"ROOST_SEED={seed}")
     chance = random.Random(seed)
-    m = start(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1", "backendb2"]})
-    world = World(m, chance)
+    m = start(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1", "backendb2"]}, partitions=partitions)
+    world = World(m, chance, partitions)
     daemons = [*m.members.values(), m.mupdate, m.frontends[0]]
     victims = itertools.chain.from_iterable(chance.sample(daemons, len(daemons)) for _ in itertools.count())
     load = Worker(world.deliver)

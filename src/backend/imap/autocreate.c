@@ -122,7 +122,7 @@ bool autocreate_is_due(struct backend *b, struct bytes user, bool is_mail)
 	    !is_listed(b->cfg, user) || (is_mail && !is_somebody(b, user)))
 		return false;
 	names_inbox(&n, user, &inbox);
-	v = inbox.n <= NAMES_MAX ? store_view_open(b->store, &why) : NULL;
+	v = inbox.n <= NAMES_MAX ? backend_view(b, &why) : NULL;
 	if (v != NULL)
 		is_due = store_view_mailbox(v, buffer_bytes(&inbox), &m, &why) == STORE_NO_MAILBOX;
 	store_view_close(&v);

@@ -10,6 +10,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "clock.h"
+#include "copy_across.h"
 #include "dispatch.h"
 #include "email_id.h"
 #include "limit.h"
@@ -44,12 +45,44 @@ static void write_append_uid(struct buffer *to, const struct intent_answer *a)
 		buffer_addf(to, ":%u", r->last);
 }
 
+static enum cmd_step answer_replaced(struct session *s, struct command *cmd, const struct intent_answer *a)
+{
+	struct buffer line = { 0 };
+
+	/* Before the EXPUNGE (RFC 8508 section 4.3). */
+	buffer_add_str(&line, "* OK [");
+	write_append_uid(&line, a);
+	buffer_add_str(&line, "] the replacement is kept\r\n");
+	session_write(s, buffer_bytes(&line));
+	buffer_fini(&line);
+	cmd->tells_modseq = true;
+	return answer_ok(cmd, "replaced");
+}
+
+static void original_expunged(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+
+	session_resume(s, sub->request.answer.result == STORE_OK ? answer_replaced(s, s->cmd, s->cmd->state)
+	                                                         : answer_result(s, s->cmd, sub));
+}
+
+/* The replacement is on another partition, as A says. */
+static void expunge_original(struct session *s, struct command *cmd, const struct intent_answer *a)
+{
+	struct intent_answer *kept = cmd->state = arena_zalloc(&cmd->arena, sizeof(*kept));
+
+	kept->uidvalidity = a->uidvalidity;
+	kept->new_uids = arena_alloc(&cmd->arena, sizeof(*kept->new_uids));
+	kept->new_uids[0] = a->new_uids[0];
+	copy_across_expunge(s, a->uids, a->uid_count, original_expunged);
+}
+
 static void placed(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
 	struct command *cmd = s->cmd;
 	const struct intent_answer *a = &sub->request.answer;
-	struct buffer line = { 0 };
 
 	if (a->result == STORE_NO_MAILBOX && a->no_target) {
 		session_resume(s, answer_no(cmd, "TRYCREATE", "no such mailbox"));
@@ -57,15 +90,10 @@ static void placed(struct client *c, struct submission *sub)
 		session_resume(s, answer_no(cmd, NULL, "the message to be replaced is gone"));
 	} else if (a->result != STORE_OK) {
 		session_resume(s, answer_result(s, cmd, sub));
+	} else if (a->uid_count > 0 && sub->intent.place.source == 0 && s->state == SESSION_SELECTED) {
+		expunge_original(s, cmd, a);
 	} else if (cmd->c.verb == IMAP_REPLACE) {
-		/* Before the EXPUNGE (RFC 8508 section 4.3). */
-		buffer_add_str(&line, "* OK [");
-		write_append_uid(&line, a);
-		buffer_add_str(&line, "] the replacement is kept\r\n");
-		session_write(s, buffer_bytes(&line));
-		buffer_fini(&line);
-		cmd->tells_modseq = true;
-		session_resume(s, answer_ok(cmd, "replaced"));
+		session_resume(s, answer_replaced(s, cmd, a));
 	} else {
 		(void)answer_ok(cmd, "kept");
 		write_append_uid(answer_code(cmd), a);
@@ -375,6 +403,20 @@ static size_t size_in_bytes(const struct command *cmd)
 	return total;
 }
 
+static void set_replaced(struct appending *ap, mailbox_id_t source, mailbox_id_t target)
+{
+	struct intent_place *in = &ap->sub->intent.place;
+
+	if (partition_of(source) == partition_of(target)) {
+		in->source = source;
+		in->replaced = ap->replaced;
+		return;
+	}
+	in->origins = arena_alloc(&ap->sub->arena, sizeof(*in->origins));
+	in->origins[0] = (struct uid_range){ ap->replaced, ap->replaced };
+	in->origin_count = 1;
+}
+
 enum cmd_step cmd_append(struct session *s, struct command *cmd)
 {
 	struct backend *b = s->client.backend;
@@ -405,8 +447,8 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	ap->sub->intent.op = INTENT_PLACE;
 	ap->sub->intent.place.target = arena_copy(&ap->sub->arena, internal);
 	ap->sub->intent.place.reader = arena_copy(&ap->sub->arena, session_reader(s, internal));
-	ap->sub->intent.place.replaced = ap->replaced;
-	ap->sub->intent.place.source = ap->replaced != 0 ? s->selected->id : 0;
+	if (ap->replaced != 0)
+		set_replaced(ap, s->selected->id, m.id);
 	recent_note(&b->recent, m.id, m.uidnext);
 	return go_on(s, cmd);
 }

@@ -1,6 +1,7 @@
 /* COPY, MOVE and their UID forms (RFC 3501 section 6.4.7, RFC 6851, RFC 4315). */
 #include "answer.h"
 #include "selected.h"
+#include "copy_across.h"
 #include "dispatch.h"
 #include "imap_flags.h"
 #include "limit.h"
@@ -26,25 +27,13 @@ static void write_copyuid(struct buffer *to, const struct intent_answer *a)
 	write_set(to, a->new_uids, a->new_uid_count);
 }
 
-static void copied(struct client *c, struct submission *sub)
+/* copy_done_fn */
+static enum cmd_step answer_copied(struct session *s, struct command *cmd, const struct intent_answer *a)
 {
-	struct session *s = (struct session *)c;
-	struct command *cmd = s->cmd;
-	const struct intent_answer *a = &sub->request.answer;
 	struct buffer line = { 0 };
 
-	if (a->result == STORE_NO_MAILBOX && a->no_target) {
-		session_resume(s, answer_no(cmd, "TRYCREATE", "no such mailbox"));
-		return;
-	}
-	if (a->result != STORE_OK) {
-		session_resume(s, answer_result(s, cmd, sub));
-		return;
-	}
-	if (a->uid_count == 0 && a->message_count == 0 && !cmd->c.is_uid && !cmd->is_repeated) {
-		session_resume(s, answer_expunged(cmd));
-		return;
-	}
+	if (a->uid_count == 0 && a->message_count == 0 && !cmd->c.is_uid && !cmd->is_repeated)
+		return answer_expunged(cmd);
 	if (a->uid_count > 0 && cmd->c.verb == IMAP_MOVE) {
 		/* Before the EXPUNGEs (RFC 6851 section 4.3). */
 		buffer_add_str(&line, "* OK [");
@@ -57,7 +46,18 @@ static void copied(struct client *c, struct submission *sub)
 	(void)answer_ok(cmd, cmd->c.verb == IMAP_MOVE ? "moved" : "copied");
 	if (a->uid_count > 0 && cmd->c.verb == IMAP_COPY)
 		write_copyuid(answer_code(cmd), a);
-	session_resume(s, CMD_DONE);
+	return CMD_DONE;
+}
+
+static void copied(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+	const struct intent_answer *a = &sub->request.answer;
+
+	if (a->result == STORE_NO_MAILBOX && a->no_target)
+		session_resume(s, answer_no(s->cmd, "TRYCREATE", "no such mailbox"));
+	else
+		session_resume(s, a->result == STORE_OK ? answer_copied(s, s->cmd, a) : answer_result(s, s->cmd, sub));
 }
 
 enum cmd_step cmd_copy(struct session *s, struct command *cmd)
@@ -78,6 +78,8 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	if (cmd->is_repeated) {
 		if (is_move)
 			limit_cut(s, cmd, &index, &count);
+		if (s->client.backend->stores->count > 1) /* it may be half done */
+			return copy_across(s, cmd, index, count, answer_copied);
 		return operation_repeat(s, is_move ? INTENT_MOVE : INTENT_COPY, copied);
 	}
 	if (!session_name(s, cmd, cmd->c.target, &internal) || (v = session_view(s, cmd)) == NULL)
@@ -95,6 +97,8 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	if (!is_move && limit_refuses(s, cmd, index, count))
 		return CMD_DONE;
 	limit_cut(s, cmd, &index, &count);
+	if (partition_of(m.id) != partition_of(s->selected->id))
+		return copy_across(s, cmd, index, count, answer_copied);
 	sub = submission_new(&s->client);
 	sub->intent.op = is_move ? INTENT_MOVE : INTENT_COPY;
 	in = &sub->intent.copy;

@@ -6,6 +6,7 @@
 #include "mailbox_op.h"
 #include "metadata.h"
 #include "operation.h"
+#include "placement.h"
 
 /* RFC 8474 section 4.1; where the mailbox is gone again already the answer does without. */
 static void add_mailbox_id(struct session *s)
@@ -13,7 +14,7 @@ static void add_mailbox_id(struct session *s)
 	struct buffer internal = { 0 };
 	struct fault why;
 	struct mailbox m;
-	struct store_view *v = store_view_open(s->client.backend->store, &why);
+	struct store_view *v = backend_view(s->client.backend, &why);
 
 	if (v != NULL && s->state != SESSION_ENDING &&
 	    names_to_internal(&s->names, s->cmd->c.mailbox, &internal, &why) &&
@@ -61,6 +62,7 @@ static enum cmd_step make(struct session *s, struct command *cmd, struct bytes a
 			return answer_no(cmd, "USEATTR", "no such special use, or not of this mailbox");
 	}
 	op = mailbox_op_new(&s->client, ended);
+	(void)placement_is_here(s->client.backend, cmd->c.partition, &op->partition);
 	mailbox_op_create(op, internal, acl, &uses);
 	mailbox_op_start(op);
 	return CMD_WANT_COMMIT;
@@ -69,11 +71,15 @@ static enum cmd_step make(struct session *s, struct command *cmd, struct bytes a
 enum cmd_step cmd_create(struct session *s, struct command *cmd)
 {
 	struct bytes internal;
+	size_t partition;
 
-	if (!create_is_here(s->client.backend, cmd->c.partition))
-		return answer_no(cmd, "CANNOT", "that server or partition is not here");
+	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
+		return answer_no(cmd, "CANNOT", "no such server or partition here");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
+	if (!s->identity.is_admin && partition != PARTITION_NONE &&
+	    partition != placement_of(s->client.backend, internal))
+		return answer_no(cmd, "NOPERM", "only administrators choose a partition");
 	if (cmd->is_repeated && operation_stands(s))
 		return operation_repeat_list(s, cmd, &(struct rename_pair){ .to = internal }, 1, ended);
 	return create_check(s, cmd, internal, make);

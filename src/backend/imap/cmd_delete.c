@@ -22,7 +22,7 @@ static void ended(struct client *c, struct mailbox_op *op)
 		return;
 	}
 	/* Who deletes the mailbox it has selected is left without one, not disconnected. */
-	v = s->state == SESSION_SELECTED ? store_view_open(s->client.backend->store, &why) : NULL;
+	v = s->state == SESSION_SELECTED ? backend_view(s->client.backend, &why) : NULL;
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_NO_MAILBOX)
 		session_enter(s, SESSION_AUTHED);
 	store_view_close(&v);
@@ -70,7 +70,7 @@ static enum cmd_step delete_user(struct session *s, struct command *cmd, const s
 	size_t count;
 
 	if (!ask_directory_all_here(s, cmd, below) || !session_name(s, cmd, cmd->c.mailbox, &internal) ||
-	    (v = session_view(s, cmd)) == NULL)
+	    !session_is_on_one_partition(s, cmd, internal) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	names = tree(cmd, v, internal, &count);
 	store_view_close(&v);

@@ -1,13 +1,14 @@
 /* RENAME (RFC 3501 section 6.3.5): a mailbox with all that is below it, as one entry of the journal. RENAME of one's
  * INBOX moves its messages into a new mailbox and leaves it empty; somebody else's goes with all that he has, and only
- * administrators rename that. Mailboxes stay on their server, whatever is above the new name, but for the form with the
- * old name and a server. */
+ * administrators rename that. Mailboxes stay on their server and partition, whatever is above the new name, but for the
+ * form with the old name and a server. */
 #include "answer.h"
 #include "ask_directory.h"
 #include "create_check.h"
 #include "dispatch.h"
 #include "mailbox_op.h"
 #include "operation.h"
+#include "placement.h"
 #include "user_command.h"
 
 #define RENAME_MAX 10000
@@ -141,7 +142,7 @@ static enum cmd_step go_on_with_tree(struct session *s, struct command *cmd,
 	struct store_view *v;
 
 	if (!ask_directory_all_here(s, cmd, below) || !session_two_names(s, cmd, &from, &to) ||
-	    (v = session_view(s, cmd)) == NULL)
+	    !session_is_on_one_partition(s, cmd, from) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	collect(s, cmd, v, from, to, &r);
 	store_view_close(&v);
@@ -194,21 +195,20 @@ static enum cmd_step rename_mailboxes(struct session *s, struct command *cmd)
 
 enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 {
+	size_t partition;
 	struct bytes from, to;
 
 	if (!session_two_names(s, cmd, &from, &to))
 		return CMD_DONE;
 	if (cmd->is_repeated)
 		return repeat(s, cmd, from, to);
-	if (!create_is_here(s->client.backend, cmd->c.partition)) {
-		/* As cyradm says it. */
-		if (bytes_equal(from, to))
-			return user_command_move(s, cmd, from, cmd->c.partition);
-		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another server, not both at once");
-	}
-	if (bytes_equal(from, to))
-		return cmd->c.partition.n > 0 ? answer_ok(cmd, "it is there already")
+	if (bytes_equal(from, to)) /* with a place behind it as cyradm says it */
+		return cmd->c.partition.n > 0 ? user_command_move(s, cmd, from, cmd->c.partition)
 		                              : answer_no(cmd, "ALREADYEXISTS", "that is its name");
+	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
+		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another server, not both at once");
+	if (partition != PARTITION_NONE && partition != placement_of(s->client.backend, from))
+		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another partition, not both at once");
 	if (names_is_below(to, from) && !names_is_inbox(&s->names, from, bytes_of(s->identity.user)))
 		return answer_no(cmd, "CANNOT", "a mailbox cannot go below itself");
 	return user_command(s, cmd, from, to, rename_mailboxes);

@@ -1,6 +1,4 @@
-/* XFER mailbox server, as Cyrus has it: a user, or a shared tree, moves to another server. */
-#include "create_check.h"
-#include "answer.h"
+/* XFER mailbox server, as Cyrus has it: a user, or a shared tree, moves to another server or partition. */
 #include "dispatch.h"
 #include "user_command.h"
 
@@ -10,7 +8,5 @@ enum cmd_step cmd_xfer(struct session *s, struct command *cmd)
 
 	if (!session_name(s, cmd, cmd->c.mailbox, &root))
 		return CMD_DONE;
-	if (create_is_here(s->client.backend, cmd->c.partition))
-		return answer_ok(cmd, "it is there already");
 	return user_command_move(s, cmd, root, cmd->c.partition);
 }

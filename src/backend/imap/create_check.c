@@ -84,18 +84,6 @@ static enum cmd_step go_up(struct session *s, struct command *cmd, struct checki
 	return result == STORE_OK ? decide(s, cmd, c, &acl) : ask_directory(s, MEMBER_FIND, c->above, found);
 }
 
-bool create_is_here(const struct backend *b, struct bytes where)
-{
-	size_t mark = bytes_find(where, '!');
-
-	if (where.n == 0)
-		return true;
-	if (mark < where.n)
-		return bytes_equal_nocase_str(bytes_sub(where, 0, mark), b->server) &&
-		       (mark + 1 == where.n || bytes_equal_str(bytes_from(where, mark + 1), b->partition));
-	return bytes_equal_nocase_str(where, b->server) || bytes_equal_str(where, b->partition);
-}
-
 enum cmd_step create_check(struct session *s, struct command *cmd, struct bytes internal, create_allowed_fn *allowed)
 {
 	struct checking *c = arena_zalloc(&cmd->arena, sizeof(*c));

@@ -12,8 +12,4 @@ typedef enum cmd_step create_allowed_fn(struct session *s, struct command *cmd, 
  * then the tagged answer is set, such as where there is a mailbox of that name. Returns what the handler returns. */
 enum cmd_step create_check(struct session *s, struct command *cmd, struct bytes internal, create_allowed_fn *allowed);
 
-/* Whether WHERE, the argument that CREATE and RENAME may have with Cyrus, is here: this server, this partition, both,
- * or nothing. */
-bool create_is_here(const struct backend *b, struct bytes where);
-
 #endif

@@ -118,7 +118,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 			buffer_add_str(to, " XRESUME");
 		if (b->limits->message_limit > 0)
 			buffer_addf(to, " MESSAGELIMIT=%zu", b->limits->message_limit);
-		if (s->identity.is_proxy && store_format_level(b->store) >= 1)
+		if (s->identity.is_proxy && store_set_level(b->stores) >= 1)
 			buffer_add_str(to, " XOPERATION");
 	}
 	(void)config_word(b->cfg, "mupdate_server", 0, &directory);
@@ -173,7 +173,7 @@ void session_logged_out(struct session *s)
 
 void session_mailbox_id(const struct session *s, const struct mailbox *m, struct buffer *to)
 {
-	mailbox_object_id(m, bytes_of(s->client.backend->server), to);
+	mailbox_object_id(m, bytes_of(s->client.backend->partitions[partition_of(m->id)].origin), to);
 }
 
 static void on_input(struct conn *c, void *arg)

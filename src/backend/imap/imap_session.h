@@ -149,5 +149,7 @@ bool session_allows(struct command *cmd, enum access_part part, acl_rights_t rig
  * allow the command; the tagged answer is set. */
 bool session_mailbox(struct session *s, struct command *cmd, struct store_view *v, struct bytes internal,
                      enum access_part part, struct mailbox *m_r, acl_rights_t *rights_r);
+/* Whether ROOT and all below it can be changed as one. False: the tagged answer is set. */
+bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root);
 
 #endif

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "answer.h"
 #include "log.h"
+#include "placement.h"
 
 /* What the directory says of a name whose user is being renamed or deleted begins so. */
 #define IN_USE "[INUSE] "
@@ -24,6 +25,7 @@ struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended)
 	op->shard = c->shard;
 	op->client = c->id;
 	op->ended = ended;
+	op->partition = PARTITION_NONE;
 	op->operation = client_next_operation(c);
 	c->waiting++;
 	return op;
@@ -38,6 +40,14 @@ static void set_names(struct mailbox_op *op, struct op_name **at, size_t *count,
 static struct bytes copy(struct mailbox_op *op, struct bytes b)
 {
 	return arena_copy(&op->arena, b);
+}
+
+/* The name of the partition; unless it is chosen already, that of the mailbox NAME. */
+static struct bytes place_with(struct mailbox_op *op, struct bytes name)
+{
+	if (op->partition == PARTITION_NONE)
+		op->partition = placement_of(op->backend, name);
+	return bytes_of(op->backend->stores->names[op->partition]);
 }
 
 static struct intent *set_intents(struct mailbox_op *op, size_t n, enum intent_op kind)
@@ -88,11 +98,9 @@ void mailbox_op_create(struct mailbox_op *op, struct bytes name, struct bytes ac
 	set_names(op, &op->reserve, &op->reserve_count, 1);
 	set_names(op, &op->activate, &op->activate_count, 1);
 	op->reserve[0] = op->activate[0] = (struct op_name){ name, acl };
-	set_intents(op, 1, INTENT_CREATE)->create =
-		(struct intent_create){ .name = name,
-		                        .acl = acl,
-		                        .partition = bytes_of(op->backend->partition),
-		                        .limits = first_limits(op, name) };
+	set_intents(op, 1, INTENT_CREATE)->create = (struct intent_create){
+		.name = name, .acl = acl, .partition = place_with(op, name), .limits = first_limits(op, name)
+	};
 	if (attributes != NULL)
 		op->intents[0].create.attributes = copy_changes(op, attributes);
 	op->must_activate = true;
@@ -119,7 +127,7 @@ void mailbox_op_also_create(struct mailbox_op *op, struct bytes name, struct byt
 	more[0].op = INTENT_CREATE;
 	more[0].create = (struct intent_create){ .name = one.name,
 		                                 .acl = one.acl,
-		                                 .partition = bytes_of(op->backend->partition),
+		                                 .partition = place_with(op, name),
 		                                 .limits = first_limits(op, one.name) };
 	if (attributes != NULL)
 		more[0].create.attributes = copy_changes(op, attributes);
@@ -169,6 +177,7 @@ void mailbox_op_rename(struct mailbox_op *op, const struct rename_pair *pairs, c
 		if (!names_is_deleted(mine[i].from, NULL, NULL))
 			op->remove[op->remove_count++].name = mine[i].from;
 	}
+	(void)place_with(op, pairs[0].from);
 	set_intents(op, 1, INTENT_RENAME)->rename = (struct intent_rename){ mine, count };
 }
 
@@ -181,7 +190,7 @@ void mailbox_op_rename_inbox(struct mailbox_op *op, struct bytes from, struct by
 	set_names(op, &op->activate, &op->activate_count, 1);
 	op->reserve[0] = op->activate[0] = (struct op_name){ to, acl };
 	set_intents(op, 1, INTENT_RENAME_INBOX)->rename_inbox =
-		(struct intent_rename_inbox){ copy(op, from), to, acl, bytes_of(op->backend->partition), messages };
+		(struct intent_rename_inbox){ copy(op, from), to, acl, place_with(op, from), messages };
 }
 
 void mailbox_op_set_acl(struct mailbox_op *op, struct bytes name, struct bytes old_acl, struct bytes new_acl)
@@ -216,7 +225,7 @@ void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct
 static bool is_made(struct mailbox_op *op, struct bytes name)
 {
 	struct fault why;
-	struct store_view *v = store_view_open(op->backend->store, &why);
+	struct store_view *v = backend_view(op->backend, &why);
 	struct mailbox m;
 	bool is = v != NULL && store_view_mailbox(v, name, &m, &why) == STORE_OK;
 
@@ -347,6 +356,7 @@ static void call(struct mailbox_op *op, enum member_directory_verb verb, const s
 		.verb = verb,
 		.name = name->name,
 		.acl = name->acl,
+		.partition = op->partition == PARTITION_NONE ? 0 : op->partition,
 		.done = directory_answered,
 		.arg = op,
 	};

@@ -21,6 +21,7 @@ struct mailbox_op {
 	bool is_deposed;    /* with is_refused: because this member is not the master on record; nothing was
 	                       done, or it is to be sent again under its id */
 	bool had_no_effect; /* with STORE_NOT_MASTER and STORE_FAILED */
+	size_t partition;   /* of the new names; may be set before they are given, else placement.h says */
 
 	/* inside: */
 	struct arena arena;

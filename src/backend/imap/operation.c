@@ -51,7 +51,7 @@ static enum operation_state look_up(struct session *s, const struct operation_id
 		if (id->number == last->number && id->command != last->command)
 			return OPERATION_OTHER;
 	}
-	v = store_view_open(s->client.backend->store, &why);
+	v = backend_view(s->client.backend, &why);
 	if (v != NULL && store_view_operation(v, id, &state, &why) != STORE_OK)
 		state = OPERATION_NEW; /* the writer asks again */
 	store_view_close(&v);
@@ -97,7 +97,7 @@ bool operation_stands(struct session *s)
 	struct operation_id *id = &s->client.operation;
 	enum operation_state state = OPERATION_DONE;
 	struct fault why;
-	struct store_view *v = store_view_open(s->client.backend->store, &why);
+	struct store_view *v = backend_view(s->client.backend, &why);
 
 	id->step = 0;
 	while (v != NULL && store_view_operation(v, id, &state, &why) == STORE_OK && state == OPERATION_DONE)

@@ -20,7 +20,7 @@ struct looked_for {
 
 struct look {
 	struct arena arena;
-	struct store *store;
+	struct store_set *stores;
 	struct mime_limits limits;
 	struct search *search; /* alive if the client is: its command waits */
 	lsn_t body;
@@ -46,7 +46,7 @@ static unsigned score_of(const struct look *l, struct looked_for *k, struct byte
 static void look(void *arg)
 {
 	struct look *l = arg;
-	struct store_view *v = store_view_open(l->store, &l->why);
+	struct store_view *v = store_set_view(l->stores, &l->why);
 	struct buffer body = { 0 };
 	struct bytes header;
 
@@ -85,7 +85,7 @@ void search_offload_begin(struct session *s, struct search *sr, const struct mes
 	struct look *l = must_calloc(1, sizeof(*l));
 	size_t i = 0;
 
-	l->store = s->client.backend->store;
+	l->stores = s->client.backend->stores;
 	l->limits = s->client.backend->mime_limits;
 	l->search = sr;
 	l->body = msg->body;

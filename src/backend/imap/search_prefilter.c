@@ -110,7 +110,7 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 	struct question *q;
 	size_t range = sr->end - sr->at, bytes = 0;
 
-	if (s->client.backend->indexer == NULL || range < MESSAGES_MIN || sr->plans == NULL)
+	if (s->client.backend->partitions[0].indexer == NULL || range < MESSAGES_MIN || sr->plans == NULL)
 		return false;
 	q = must_calloc(1, sizeof(*q));
 	for (struct search_plan *p = sr->plans; p != NULL && q->count < KEYS_MAX; p = p->next) {
@@ -131,8 +131,8 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 		q->keys[i].key.p = q->bytes.p + bytes;
 		bytes += q->keys[i].key.n;
 	}
-	q->indexer = s->client.backend->indexer;
-	q->mailbox = sr->selected->id;
+	q->indexer = s->client.backend->partitions[partition_of(sr->selected->id)].indexer;
+	q->mailbox = untagged(sr->selected->id);
 	q->limit = range * HITS_EACH + HITS_MIN;
 	q->search = sr;
 	client_work(&s->client, ask, told, q);
@@ -142,25 +142,26 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 bool search_prefilter_excludes(const struct search *sr, const struct search_key *k, const struct message *msg)
 {
 	struct search_plan *p = k->plan;
+	const lsn_t body = untagged(msg->body);
 	size_t from = 0, to = p->hit_count;
 
 	if (!p->is_known || msg->uid >= sr->indexed)
 		return false;
 	/* Bodies mostly come in order: it is often where the last one was, or the one after it. */
-	if (p->at > 0 && p->hits[p->at - 1] < msg->body)
+	if (p->at > 0 && p->hits[p->at - 1] < body)
 		from = p->at;
-	if (from < to && p->hits[from] >= msg->body)
+	if (from < to && p->hits[from] >= body)
 		to = from;
-	else if (from + 1 < to && p->hits[from + 1] >= msg->body)
+	else if (from + 1 < to && p->hits[from + 1] >= body)
 		from = to = from + 1;
 	while (from < to) {
 		size_t middle = from + (to - from) / 2;
 
-		if (p->hits[middle] < msg->body)
+		if (p->hits[middle] < body)
 			from = middle + 1;
 		else
 			to = middle;
 	}
 	p->at = from;
-	return from == p->hit_count || p->hits[from] != msg->body;
+	return from == p->hit_count || p->hits[from] != body;
 }

@@ -32,7 +32,7 @@ struct bytes session_reader(struct session *s, struct bytes internal)
 
 struct store_view *session_open_view(struct session *s, struct fault *why)
 {
-	struct store_view *v = store_view_open(s->client.backend->store, why);
+	struct store_view *v = backend_view(s->client.backend, why);
 
 	if (v != NULL)
 		store_view_as(v, &s->names);
@@ -87,12 +87,23 @@ bool session_mailbox(struct session *s, struct command *cmd, struct store_view *
 	return session_allows(cmd, part, *rights_r);
 }
 
+bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root)
+{
+	struct store_view *v = session_view(s, cmd);
+	bool is = v != NULL && __builtin_popcount(store_view_partitions_below(v, root)) <= 1;
+
+	if (v != NULL && !is)
+		(void)answer_no(cmd, "CANNOT", "mailboxes below it are on another partition");
+	store_view_close(&v);
+	return is;
+}
+
 void session_take_rights(struct session *s)
 {
 	struct fault why;
 	struct mailbox m;
 	acl_rights_t rights;
-	struct store_view *v = store_view_open(s->client.backend->store, &why);
+	struct store_view *v = backend_view(s->client.backend, &why);
 
 	s->selected->has_new_rights = false;
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {

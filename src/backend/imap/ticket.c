@@ -44,8 +44,8 @@ static void add_mailbox(struct buffer *to, struct session *s)
 	struct mailbox m;
 	struct fault why;
 
-	if (store_format_level(s->client.backend->store) >= MOVE_LEVEL)
-		v = store_view_open(s->client.backend->store, &why);
+	if (store_set_level(s->client.backend->stores) >= MOVE_LEVEL)
+		v = backend_view(s->client.backend, &why);
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
 		buffer_add_str(to, "2 ");
 		session_mailbox_id(s, &m, to);

@@ -11,7 +11,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 {
 	struct backend *b = c->backend;
 	struct fault why;
-	struct store_view *v = store_view_open(b->store, &why);
+	struct store_view *v = backend_view(b, &why);
 	enum store_result result = STORE_FAILED;
 	bool is_over = false;
 

@@ -51,7 +51,7 @@ static const char *open_maildrop(struct pop3_session *s, const struct pop3_ticke
 {
 	const char *user = s->auth.line.identity.user, *refusal;
 	struct fault why;
-	struct store_view *v = store_view_open(s->client.backend->store, &why);
+	struct store_view *v = backend_view(s->client.backend, &why);
 
 	if (v == NULL) {
 		log_event(LOG_ERROR, "pop3.drop.failed", LOG_U64("conn", s->client.id), LOG_STR("user", user),

@@ -90,7 +90,7 @@ static void repaired(struct client *c, bool is_repaired)
 static enum store_result read_piece(struct pop3_session *s, struct buffer *to, struct fault *why)
 {
 	const struct pop3_sending *f = &s->sending;
-	struct store_view *v = store_view_open(s->client.backend->store, why);
+	struct store_view *v = backend_view(s->client.backend, why);
 	enum store_result result = v == NULL ? STORE_FAILED : store_view_body(v, f->body, f->off, PIECE, to, why);
 
 	store_view_close(&v);
@@ -177,7 +177,7 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 		no_such_message(s);
 		return;
 	}
-	v = store_view_open(s->client.backend->store, &why);
+	v = backend_view(s->client.backend, &why);
 	if (v != NULL)
 		result = store_view_message(v, s->drop.mailbox, item->uid, &msg, &why);
 	store_view_close(&v);
@@ -199,7 +199,7 @@ static bool may_delete(struct pop3_session *s, struct fault *why)
 {
 	const struct identity *id = &s->auth.line.identity;
 	struct names n = backend_names(s->client.backend, bytes_of(id->user), id->is_admin);
-	struct store_view *v = store_view_open(s->client.backend->store, why);
+	struct store_view *v = backend_view(s->client.backend, why);
 	struct mailbox m;
 	bool may = false;
 

@@ -13,6 +13,7 @@
 #include "base64.h"
 #include "clock.h"
 #include "dispatch.h"
+#include "move_partition.h"
 #include "move_source_private.h"
 #include "parcel.h"
 
@@ -165,6 +166,25 @@ static uint64_t total_of(struct store *store, struct bytes root)
 	return total;
 }
 
+/* What L reads, and from which partition. False: answered. */
+static bool find_tree_to_read(struct session *s, struct command *cmd, const struct leaving *l,
+                              struct parcel_tree *tree_r, size_t *partition_r)
+{
+	struct store_view *v = session_view(s, cmd);
+	bool is_one = v != NULL && move_partition_of_source(v, bytes_of(l->root), l->kept, partition_r);
+
+	if (is_one)
+		*tree_r = (struct parcel_tree){ bytes_of(l->root),
+			                        bytes_of(store_view_home(v, bytes_of(l->user)) == *partition_r ? l->user
+			                                                                                       : ""),
+			                        bytes_of(s->client.backend->partitions[*partition_r].origin) };
+	else if (v != NULL)
+		(void)answer_no(cmd, "CANNOT",
+		                "the mailboxes are on several partitions: move them to one of these first");
+	store_view_close(&v);
+	return is_one;
+}
+
 static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 {
 	struct backend *b = s->client.backend;
@@ -172,16 +192,20 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 	struct parcel_tree tree;
 	struct reading *r;
 	struct fault why;
+	size_t partition;
 	char *line;
 
 	if (l == NULL)
 		return CMD_DONE;
+	if (!find_tree_to_read(s, cmd, l, &tree, &partition)) {
+		release_job(l);
+		return CMD_DONE;
+	}
 	r = must_calloc(1, sizeof(*r));
-	r->store = b->store;
-	tree = (struct parcel_tree){ bytes_of(l->root), bytes_of(l->user), bytes_of(b->server) };
+	r->store = b->stores->stores[partition];
 	r->source = parcel_source_new(&tree, buffer_bytes(&l->position), l->state == LEAVING_FROZEN, &why);
 	line = arena_printf(&cmd->arena, "* XCARRY TOTAL %llu\r\n",
-	                    (unsigned long long)total_of(b->store, bytes_of(l->root)));
+	                    (unsigned long long)total_of(r->store, bytes_of(l->root)));
 	release_job(l);
 	cmd->state = r;
 	arena_on_free(&cmd->arena, free_reading, r);

@@ -13,7 +13,15 @@ struct gate_tree {
 	struct list in_gate;
 	char *root, *user; /* USER: whose INBOX ROOT is; NULL: it is shared */
 	enum move_gate_state state;
-	struct list waiting; /* struct member_request */
+	bool is_held;        /* by move_gate_hold() */
+	struct list waiting; /* struct gate_waiter */
+};
+
+struct gate_waiter {
+	struct list in_tree;
+	struct backend *backend;
+	size_t partition;
+	struct member_request *request;
 };
 
 struct move_gate {
@@ -61,7 +69,7 @@ static bool has_name(const struct gate_tree *t, struct bytes name)
 	struct bytes root = bytes_of(t->root), was;
 
 	/* The copy that is left here has another name until it is removed. */
-	if (names_is_deleted(name, &was, NULL))
+	if (names_is_stale(name, &was))
 		name = was;
 	return bytes_equal(name, root) || names_is_below(name, root);
 }
@@ -141,10 +149,12 @@ static void refuse(struct member_request *r)
 	loop_post(r->loop, r->done, r->arg);
 }
 
-static struct gate_tree *tree_of(struct move_gate *g, const struct intent *in)
+static struct gate_tree *tree_of(struct move_gate *g, size_t partition, const struct intent *in)
 {
 	struct fault why;
-	struct store_view *v = store_view_open(g->backend->store, &why);
+	struct store_view *v = partition == PARTITION_NONE
+	                               ? backend_view(g->backend, &why)
+	                               : store_view_open(g->backend->stores->stores[partition], &why);
 	struct gate_tree *found = NULL;
 
 	LIST_EACH(at, &g->trees)
@@ -158,65 +168,57 @@ static struct gate_tree *tree_of(struct move_gate *g, const struct intent *in)
 	return found;
 }
 
-bool move_gate_keeps(struct move_gate *g, struct member_request *r)
+bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r)
 {
-	struct gate_tree *t = list_is_empty(&g->trees) ? NULL : tree_of(g, r->intent);
+	struct gate_tree *t = list_is_empty(&g->trees) ? NULL : tree_of(g, partition, r->intent);
 	const struct local_member *d = atomic_load(&g->backend->local_member);
 
 	if (t == NULL)
 		return false;
 	r->loop = loop_current();
 	(void)pthread_mutex_lock(&g->lock);
-	if (t->state == MOVE_GATE_MOVED || d == NULL || !member_may_serve(d))
+	if (t->state == MOVE_GATE_MOVED || d == NULL || !member_may_serve(d)) {
 		refuse(r);
-	else
-		list_push(&t->waiting, &r->waiting);
+	} else {
+		struct gate_waiter *w = must_alloc(sizeof(*w));
+
+		*w = (struct gate_waiter){ .backend = g->backend, .partition = partition, .request = r };
+		list_push(&t->waiting, &w->in_tree);
+	}
 	(void)pthread_mutex_unlock(&g->lock);
 	return true;
+}
+
+static void submit_again(void *arg)
+{
+	struct gate_waiter *w = arg;
+
+	backend_submit_to(w->backend, w->partition, w->request);
+	free(w);
+}
+
+static void end_waiting(struct gate_tree *t, bool refuses)
+{
+	struct list *at;
+
+	while ((at = list_shift(&t->waiting)) != NULL) {
+		struct gate_waiter *w = LIST_OBJECT(at, struct gate_waiter, in_tree);
+
+		if (refuses) {
+			refuse(w->request);
+			free(w);
+		} else {
+			loop_post(w->request->loop, submit_again, w);
+		}
+	}
 }
 
 void move_gate_refuse_waiting(struct move_gate *g)
 {
 	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
 	LIST_EACH(at, &g->trees)
-	{
-		struct list *waiting = &LIST_OBJECT(at, struct gate_tree, in_gate)->waiting, *first;
-
-		while ((first = list_shift(waiting)) != NULL)
-			refuse(LIST_OBJECT(first, struct member_request, waiting));
-	}
+	end_waiting(LIST_OBJECT(at, struct gate_tree, in_gate), true);
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
-}
-
-struct let_go {
-	struct backend *backend;
-	struct member_request *request;
-};
-
-static void submit_again(void *arg)
-{
-	struct let_go *l = arg;
-
-	backend_submit(l->backend, l->request);
-	free(l);
-}
-
-static void end_waiting(struct move_gate *g, struct gate_tree *t)
-{
-	struct list *at;
-
-	while ((at = list_shift(&t->waiting)) != NULL) {
-		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
-		struct let_go *l;
-
-		if (t->state == MOVE_GATE_MOVED) {
-			refuse(r);
-			continue;
-		}
-		l = must_alloc(sizeof(*l));
-		*l = (struct let_go){ g->backend, r };
-		loop_post(r->loop, submit_again, l);
-	}
 }
 
 /* ---- trees ---- */
@@ -249,6 +251,17 @@ static struct gate_tree *add_tree(struct move_gate *g, struct bytes root)
 	return t;
 }
 
+static void follow_state(struct move_gate *g, struct gate_tree *t)
+{
+	if (t->state == MOVE_GATE_MOVED) {
+		end_waiting(t, true);
+	} else if (t->state == MOVE_GATE_OPEN && !t->is_held) {
+		end_waiting(t, false);
+		free_tree(t);
+		atomic_fetch_sub(&g->count, 1);
+	}
+}
+
 void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state state)
 {
 	struct gate_tree *t;
@@ -259,14 +272,25 @@ void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state 
 		t = add_tree(g, root);
 	if (t != NULL) {
 		t->state = state;
-		if (state != MOVE_GATE_FROZEN)
-			end_waiting(g, t);
-		if (state == MOVE_GATE_OPEN) {
-			free_tree(t);
-			atomic_fetch_sub(&g->count, 1);
-		}
+		follow_state(g, t);
 	}
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+}
+
+bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds)
+{
+	struct gate_tree *t;
+	bool is_set;
+
+	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
+	t = find_tree(g, root);
+	is_set = t != NULL;
+	if (is_set) {
+		t->is_held = holds;
+		follow_state(g, t);
+	}
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+	return is_set;
 }
 
 bool move_gate_is_idle(const struct move_gate *g)

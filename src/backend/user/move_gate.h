@@ -20,9 +20,11 @@ enum move_gate_state {
 /* From now on changes of ROOT and all below it, and of what belongs to its user, are treated so; those that wait, too.
  * What was let through before has been handed to the writer. */
 void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state state);
+/* While ROOT is held it does not open, but stays as if frozen. False: it is open, and so is not held. */
+bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds);
 
 /* For client.c, under the backend's member_lock. Whether R is not to be handed in: it waits, or is answered. */
-bool move_gate_keeps(struct move_gate *g, struct member_request *r);
+bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r);
 
 /* This member serves no more. What waits is sent to the next master, and must not be done here again some day. */
 void move_gate_refuse_waiting(struct move_gate *g);

@@ -14,6 +14,7 @@ struct leftovers {
 	move_is_wanted_fn *is_wanted;
 	loop_fn *done;
 	void *arg;
+	size_t partition;
 	struct buffer root, after;
 	struct arena arena;
 	struct intent intent;
@@ -35,7 +36,7 @@ static void remove_next(void *arg)
 {
 	struct leftovers *w = arg;
 	struct fault why;
-	struct store_view *v = store_view_open(w->backend->store, &why);
+	struct store_view *v = store_view_open(w->backend->stores->stores[w->partition], &why);
 	bool has = v != NULL && backend_may_serve(w->backend);
 
 	while (has) {
@@ -47,6 +48,11 @@ static void remove_next(void *arg)
 			break;
 	}
 	store_view_close(&v);
+	if (!has && ++w->partition < w->backend->stores->count) {
+		buffer_clear(&w->after);
+		remove_next(w);
+		return;
+	}
 	if (!has) {
 		w->done(w->arg);
 		buffer_fini(&w->root);
@@ -60,7 +66,7 @@ static void remove_next(void *arg)
 		.arrive = { .how = ARRIVE_DROP, .root = buffer_bytes(&w->root), .most = DROPPED_AT_ONCE }
 	};
 	w->request = (struct member_request){ .intent = &w->intent, .arena = &w->arena, .done = dropped, .arg = w };
-	backend_submit(w->backend, &w->request);
+	backend_submit_to(w->backend, w->partition, &w->request);
 }
 
 void move_leftovers_remove(struct backend *b, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg)

@@ -1,6 +1,9 @@
 /* move_removal.c - the mailboxes lose their names, many at a time, and go a few hundred messages at a time; then
  * the user's subscriptions, where his INBOX has moved. If this member dies in between the next one begins again,
- * with the mailboxes that have lost their names already. */
+ * with the mailboxes that have lost their names already.
+ *
+ * After a move between partitions clients wait for this. So the messages are left to whoever removes deleted mailboxes.
+ */
 #include "move_removal.h"
 
 #include <stdlib.h>
@@ -17,8 +20,10 @@ struct move_removal {
 	char *root, *user; /* USER: whose INBOX ROOT is; "": it is shared */
 	user_part_fn *done;
 	void *arg;
+	size_t kept; /* the partition that they have moved to; PARTITION_NONE: they have left the server */
 
 	/* The step at hand. */
+	size_t partition;
 	struct arena arena;
 	struct intent intent;
 	struct member_request request;
@@ -48,7 +53,7 @@ static void finish(struct move_removal *r, enum user_part_result result)
 static void submit(struct move_removal *r, loop_fn *done)
 {
 	r->request = (struct member_request){ .intent = &r->intent, .arena = &r->arena, .done = done, .arg = r };
-	backend_submit_moved(r->backend, &r->request);
+	backend_submit_moved(r->backend, r->partition, &r->request);
 }
 
 /* False: the part is over. */
@@ -101,6 +106,22 @@ static void removed(void *arg)
 		step(arg);
 }
 
+/* Whether a copy of NAME may go, as the partition that it has moved to has it. */
+static bool has_arrived(const struct move_removal *r, struct bytes name)
+{
+	struct store_view *v;
+	struct mailbox m;
+	struct fault why;
+	bool has;
+
+	if (r->kept == PARTITION_NONE)
+		return true;
+	v = store_view_open(r->backend->stores->stores[r->kept], &why);
+	has = v != NULL && store_view_mailbox(v, name, &m, &why) == STORE_OK;
+	store_view_close(&v);
+	return has;
+}
+
 /* The next mailboxes below the root. False: there are none. */
 static bool plan_mailboxes(struct move_removal *r, struct store_view *v)
 {
@@ -113,7 +134,7 @@ static bool plan_mailboxes(struct move_removal *r, struct store_view *v)
 	r->count = r->at = 0;
 	store_view_names(v, root, &it);
 	while (r->count < MAILBOXES_AT_ONCE && view_names_next(&it, &name, &id)) {
-		if (!bytes_equal(name, root) && !names_is_below(name, root))
+		if ((!bytes_equal(name, root) && !names_is_below(name, root)) || !has_arrived(r, name))
 			continue;
 		names[r->count] = arena_copy(&r->arena, name);
 		r->ids[r->count++] = id;
@@ -139,19 +160,46 @@ static bool plan_stale(struct move_removal *r, struct store_view *v)
 	return r->count > 0;
 }
 
-static bool plan_subscription(struct move_removal *r, struct store_view *v)
+struct unsubscribing {
+	struct move_removal *removal;
+	struct intent intent;
+	struct member_request request;
+	struct arena arena;
+};
+
+static void unsubscribed(void *arg)
+{
+	struct unsubscribing *u = arg;
+	struct move_removal *r = u->removal;
+
+	if (u->request.answer.result != STORE_OK)
+		r->request.answer.result = u->request.answer.result;
+	arena_fini(&u->arena);
+	if (++r->at == r->count)
+		removed(r);
+}
+
+/* Many at once, so that they share a turn. False: there are none. */
+static bool remove_subscriptions(struct move_removal *r, struct store_view *v)
 {
 	struct view_subscriptions it;
 	struct bytes name;
-	bool has;
 
+	r->request.answer.result = STORE_OK;
 	store_view_subscriptions(v, bytes_of(r->user), &it);
-	has = view_subscriptions_next(&it, &name);
-	if (has)
-		r->intent = (struct intent){ .op = INTENT_UNSUBSCRIBE,
+	for (; r->count < MAILBOXES_AT_ONCE && view_subscriptions_next(&it, &name); r->count++) {
+		struct unsubscribing *u = arena_zalloc(&r->arena, sizeof(*u));
+
+		u->removal = r;
+		u->intent = (struct intent){ .op = INTENT_UNSUBSCRIBE,
 			                     .subscribe = { bytes_of(r->user), arena_copy(&r->arena, name) } };
+		u->request = (struct member_request){
+			.intent = &u->intent, .arena = &u->arena, .done = unsubscribed, .arg = u
+		};
+		backend_submit_moved(r->backend, r->partition, &u->request);
+	}
 	view_subscriptions_end(&it);
-	return has;
+	return r->count > 0;
 }
 
 static void step(void *removal)
@@ -160,26 +208,33 @@ static void step(void *removal)
 	struct store_view *v;
 
 	arena_fini(&r->arena);
-	v = store_view_open(r->backend->store, &r->why);
+	if (r->partition == r->kept)
+		r->partition++;
+	if (r->partition == r->backend->stores->count) {
+		finish(r, USER_PART_DONE);
+		return;
+	}
+	v = store_view_open(r->backend->stores->stores[r->partition], &r->why);
 	if (v == NULL) {
 		log_event(LOG_ERROR, "backend.user.unreadable", LOG_STR("user", r->root), LOG_FAULT(&r->why));
 		finish(r, USER_PART_LEFT);
 	} else if (plan_mailboxes(r, v)) {
 		store_view_close(&v);
-		submit(r, set_aside);
-	} else if (plan_stale(r, v)) {
+		r->mailboxes += r->kept == PARTITION_NONE ? 0 : r->count;
+		submit(r, r->kept == PARTITION_NONE ? set_aside : removed);
+	} else if (r->kept == PARTITION_NONE && plan_stale(r, v)) {
 		store_view_close(&v);
 		purge(r);
-	} else if (r->user[0] != '\0' && plan_subscription(r, v)) {
+	} else if (r->user[0] != '\0' && has_arrived(r, bytes_of(r->root)) && remove_subscriptions(r, v)) {
 		store_view_close(&v);
-		submit(r, removed);
 	} else {
 		store_view_close(&v);
-		finish(r, USER_PART_DONE);
+		r->partition++;
+		step(r);
 	}
 }
 
-void move_removal_start(struct backend *b, struct bytes root, user_part_fn *done, void *arg)
+void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_part_fn *done, void *arg)
 {
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct move_removal *r = must_calloc(1, sizeof(*r));
@@ -188,6 +243,7 @@ void move_removal_start(struct backend *b, struct bytes root, user_part_fn *done
 	if (names_is_user_root(root))
 		(void)names_owner(&names, root, &user);
 	r->backend = b;
+	r->kept = kept;
 	r->root = bytes_to_str(root);
 	r->user = bytes_to_str(buffer_bytes(&user));
 	r->done = done;

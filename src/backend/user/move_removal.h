@@ -6,7 +6,8 @@
 #include "backend_private.h"
 #include "user_part.h"
 
-/* Begin; ROOT, an internal name, is copied. DONE as of user_part_start(). On a shard's loop. */
-void move_removal_start(struct backend *b, struct bytes root, user_part_fn *done, void *arg);
+/* Begin; ROOT, an internal name, is copied. DONE as of user_part_start(). On a shard's loop.
+ * KEPT: the partition that the mailboxes have moved to; PARTITION_NONE: they are another server's. */
+void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_part_fn *done, void *arg);
 
 #endif

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "log.h"
 #include "move_gate.h"
+#include "move_partition.h"
 #include "store.h"
 
 #define SILENT_MS 5000      /* the target is asked after */
@@ -63,7 +64,7 @@ static void end_sessions(const struct leaving *l)
 	struct fault why;
 	mailbox_id_t id, *ids = NULL;
 	size_t count = 0, cap = 0;
-	struct store_view *v = store_view_open(b->store, &why);
+	struct store_view *v = backend_view(b, &why);
 
 	if (v == NULL)
 		return;
@@ -115,6 +116,9 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	if (names_is_user_root(line->from))
 		(void)names_owner(&names, line->from, &user);
 	l->moves = m;
+	l->kept = m->backend->stores->count > 1 && bytes_equal(line->source, line->target)
+	                  ? move_partition_of_target(m->backend, line)
+	                  : PARTITION_NONE;
 	l->id = bytes_to_str(line->id);
 	l->root = bytes_to_str(line->from);
 	l->target = bytes_to_str(line->target);
@@ -144,7 +148,7 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 
 static void forget_soon(struct leaving *l)
 {
-	l->forget_ms = clock_mono_ms() + (l->state == LEAVING_MOVED ? REMEMBERED_MS : 0);
+	l->forget_ms = clock_mono_ms() + (l->state == LEAVING_MOVED && l->kept == PARTITION_NONE ? REMEMBERED_MS : 0);
 }
 
 /* A mupdate server may not know yet what another has begun: as long as the target could commit nothing changes here. */

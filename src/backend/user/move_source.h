@@ -20,7 +20,7 @@ void move_source_told(struct move_source *m, const struct user_job_line *line);
 void move_source_over(struct move_source *m, struct bytes id);
 /* The connection CLIENT is gone: if it has something frozen nobody is waited for. Any thread. */
 void move_source_left(struct move_source *m, uint64_t client);
-/* ROOT comes back: it is not refused any more because it has left. Any thread. */
+/* ROOT comes back, is renamed or deleted: it is not refused any more because it has left. Any thread. */
 void move_source_returns(struct move_source *m, struct bytes root);
 /* A job that brought ROOT here is over: nothing of it waits or is refused, unless another job has taken it away since.
  * Any thread. */

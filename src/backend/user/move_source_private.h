@@ -12,6 +12,7 @@ enum leaving_state { LEAVING_COPIED, LEAVING_FROZEN, LEAVING_MOVED };
 struct leaving {
 	struct move_source *moves;
 	char *id, *root, *target, *user; /* USER: whose INBOX ROOT is; "": it is shared */
+	size_t kept;                     /* the partition that it goes to; PARTITION_NONE: TARGET is another server */
 	enum leaving_state state;
 	uint64_t attempt, epoch; /* EPOCH: in which it was frozen */
 	uint64_t client;         /* who has it frozen; 0: nobody any more */

@@ -4,24 +4,24 @@
  *     journaled here while the next is read. That is repeated until little comes.
  *  2. Changes wait at the source, and the rest follows.
  *  3. The directory is asked to make the mailboxes this server's. That is the commit.
- *  4. They get their names, and are served.
+ *  4. They get their names, and are served. Where the source is another partition of this server, its copy loses them
+ *     first, and the source lets changes through when the job is over.
  *
  * Whatever goes wrong before the third step ends this attempt: the connection is closed, by which the source learns of
  * it, and the job's next attempt goes on from what has arrived. What cannot get better by itself (no room, a quota, a
  * name that is taken) has the directory give the job up. Whether the commit was made the directory is asked until it
  * answers; a member that ceases to be master leaves that to the next. */
-#include "move_target.h"
+#include "move_target_private.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "base64.h"
 #include "clock.h"
-#include "log.h"
 #include "move_gate.h"
 #include "move_link.h"
+#include "move_partition.h"
 #include "move_source.h"
 #include "parcel.h"
 #include "server_addresses.h"
@@ -36,16 +36,6 @@
 #define HOLD_MS 1000            /* the source is told that it is waited for */
 #define PROGRESS_MS 1000
 
-enum arriving_phase {
-	ARRIVING_DIALS,
-	ARRIVING_LOOKS, /* what has arrived */
-	ARRIVING_TELLS,
-	ARRIVING_READS,
-	ARRIVING_FREEZES,
-	ARRIVING_COMMITS,
-	ARRIVING_SETTLES,
-};
-
 /* A parcel on its way to the journal. */
 struct arrived {
 	struct arriving *arriving;
@@ -54,201 +44,6 @@ struct arrived {
 	struct intent intent;
 	struct member_request request;
 };
-
-/* One attempt. What is under way counts as open, and the last of it frees an attempt that is over. */
-struct arriving {
-	struct backend *backend;
-	char *id, *root, *user, *source; /* USER: whose INBOX ROOT is; "": it is shared */
-	user_part_fn *done;
-	void *arg;
-	struct timer *timer;
-
-	enum arriving_phase phase;
-	bool is_over;
-	enum user_part_result result;
-	size_t open;
-
-	struct move_link *link; /* NULL: lost */
-	bool is_saying;         /* a command is not answered yet */
-	struct buffer position; /* what has arrived, as the source is told; from POSITION_AT on it was not */
-	size_t position_at;
-
-	unsigned rounds;
-	bool is_read;     /* the source has sent all of this round */
-	bool is_stale;    /* a parcel did not fit: the source is told again what is here */
-	size_t in_flight; /* parcels */
-	uint64_t round_bytes, copied, total, told_ms;
-
-	bool is_frozen, is_asking;
-	uint64_t attempt, epoch, frozen_ms, held_ms;
-
-	/* What is done elsewhere. */
-	enum store_result worked;
-	struct fault why;
-	struct intent settle;
-	struct arena arena;
-	struct member_request request;
-	struct member_directory_request directory, progress;
-	bool is_telling;
-	char note[120]; /* what is in the way, for people */
-};
-
-/* ---- the end ---- */
-
-/* The last statement of all that is called back. */
-static void free_if_over(struct arriving *a)
-{
-	user_part_fn *done = a->done;
-	enum user_part_result result = a->result;
-	void *arg = a->arg;
-
-	if (!a->is_over || a->open > 0)
-		return;
-	buffer_fini(&a->position);
-	arena_fini(&a->arena);
-	free(a->id);
-	free(a->root);
-	free(a->user);
-	free(a->source);
-	free(a);
-	done(arg, result);
-}
-
-static void end_attempt(struct arriving *a, enum user_part_result result)
-{
-	a->is_over = true;
-	a->result = result;
-	timer_free(&a->timer);
-	move_link_free(&a->link);
-}
-
-static void fail(struct arriving *a, const char *why)
-{
-	log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", a->root), LOG_STR("why", why));
-	end_attempt(a, backend_may_serve(a->backend) ? USER_PART_LEFT : USER_PART_NOT_MASTER);
-}
-
-static void job_given_up(void *arg)
-{
-	struct arriving *a = arg;
-
-	a->open--;
-	end_attempt(a, USER_PART_LEFT);
-	free_if_over(a);
-}
-
-static void note_told(void *arg)
-{
-	struct arriving *a = arg;
-
-	a->directory = (struct member_directory_request){ .verb = MEMBER_MOVE_CANCEL,
-		                                          .name = bytes_of(a->root),
-		                                          .acl = bytes_of(a->id),
-		                                          .done = job_given_up,
-		                                          .arg = a };
-	backend_call_directory(a->backend, &a->directory);
-}
-
-/* It cannot get better by itself: the job is over, and who asked for it is told WHY. */
-static void give_up(struct arriving *a, const char *why)
-{
-	log_event(LOG_WARNING, "backend.move.refused", LOG_STR("mbox", a->root), LOG_STR("why", why));
-	(void)snprintf(a->note, sizeof(a->note), "%s", why);
-	move_link_free(&a->link);
-	a->open++;
-	a->directory = (struct member_directory_request){ .verb = MEMBER_MOVE_STATE,
-		                                          .name = bytes_of(a->root),
-		                                          .acl = bytes_of(a->id),
-		                                          .options = bytes_of(a->note),
-		                                          .copied = a->copied,
-		                                          .total = a->total,
-		                                          .done = note_told,
-		                                          .arg = a };
-	backend_call_directory(a->backend, &a->directory);
-}
-
-/* ---- the last steps ---- */
-
-/* Whether the mailboxes have their names: an earlier attempt has settled them. */
-static bool is_in_place(const struct arriving *a)
-{
-	struct fault why;
-	struct store_view *v = store_view_open(a->backend->store, &why);
-	struct bytes name, root = bytes_of(a->root);
-	struct view_names it;
-	mailbox_id_t id;
-	bool is_there = false;
-
-	if (v == NULL)
-		return false;
-	store_view_names(v, root, &it);
-	while (!is_there && view_names_next(&it, &name, &id))
-		is_there = bytes_equal(name, root) || names_is_below(name, root);
-	view_names_end(&it);
-	store_view_close(&v);
-	return is_there;
-}
-
-/* Where there is nothing at all, as after a restore of an older state, the source has to keep what it has. */
-static void settled(void *arg)
-{
-	struct arriving *a = arg;
-	enum store_result result = a->request.answer.result;
-
-	a->open--;
-	if (result == STORE_OK || (result == STORE_NO_MAILBOX && is_in_place(a))) {
-		move_gate_set(a->backend->move_gate, bytes_of(a->root), MOVE_GATE_OPEN);
-		log_event(LOG_INFO, "backend.move.arrived", LOG_STR("mbox", a->root), LOG_STR("from", a->source),
-		          LOG_U64("size", a->copied),
-		          LOG_NS("frozen", a->frozen_ms == 0 ? 0 : (clock_mono_ms() - a->frozen_ms) * 1000000));
-		end_attempt(a, USER_PART_DONE);
-	} else {
-		fail(a, store_result_name(result));
-	}
-	free_if_over(a);
-}
-
-static void settle(struct arriving *a)
-{
-	a->phase = ARRIVING_SETTLES;
-	a->settle = (struct intent){ .op = INTENT_ARRIVE,
-		                     .arrive = { .how = ARRIVE_SETTLE, .root = bytes_of(a->root) } };
-	a->request = (struct member_request){ .intent = &a->settle, .arena = &a->arena, .done = settled, .arg = a };
-	a->open++;
-	backend_submit(a->backend, &a->request);
-}
-
-static void commit_answered(void *arg)
-{
-	struct arriving *a = arg;
-
-	a->open--;
-	a->is_asking = false;
-	if (a->directory.outcome == MUPDATE_OUTCOME_OK) {
-		settle(a);
-	} else if (a->directory.outcome != MUPDATE_OUTCOME_LOST) {
-		move_gate_set(a->backend->move_gate, bytes_of(a->root), MOVE_GATE_OPEN);
-		fail(a, a->directory.text);
-	} else if (!backend_may_serve(a->backend)) {
-		end_attempt(a, USER_PART_NOT_MASTER);
-	}
-	free_if_over(a);
-}
-
-static void ask_for_commit(struct arriving *a)
-{
-	a->phase = ARRIVING_COMMITS;
-	a->is_asking = true;
-	a->open++;
-	a->directory = (struct member_directory_request){ .verb = MEMBER_MOVE_COMMIT,
-		                                          .name = bytes_of(a->root),
-		                                          .acl = bytes_of(a->id),
-		                                          .attempt = a->attempt,
-		                                          .epoch = a->epoch,
-		                                          .done = commit_answered,
-		                                          .arg = a };
-	backend_call_directory(a->backend, &a->directory);
-}
 
 /* ---- what the source is asked ---- */
 
@@ -266,7 +61,7 @@ static void say(struct arriving *a, const char *what, const struct bytes *more, 
 static void freeze(struct arriving *a)
 {
 	if (!user_jobs_begin_freeze(a->backend->user_jobs, a->id)) {
-		fail(a, "a user is being renamed or deleted, or the move was given up");
+		arriving_fail(a, "a user is being renamed or deleted, or the move was given up");
 		return;
 	}
 	a->phase = ARRIVING_FREEZES;
@@ -306,7 +101,7 @@ static struct parcel_tree tree_of(const struct arriving *a)
 static void find_position(void *arg)
 {
 	struct arriving *a = arg;
-	struct store_view *v = store_view_open(a->backend->store, &a->why);
+	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &a->why);
 	struct parcel_tree tree = tree_of(a);
 
 	a->worked = v == NULL ? STORE_FAILED : parcel_position(v, &tree, &a->position, &a->why);
@@ -319,10 +114,10 @@ static void position_found(void *arg)
 
 	a->open--;
 	if (!a->is_over && a->worked != STORE_OK)
-		fail(a, a->why.what);
+		arriving_fail(a, a->why.what);
 	else if (!a->is_over)
 		tell_position(a);
-	free_if_over(a);
+	arriving_free_if_over(a);
 }
 
 static void begin_round(struct arriving *a)
@@ -341,7 +136,7 @@ static void begin_round(struct arriving *a)
 static void check_arrived(void *arg)
 {
 	struct arriving *a = arg;
-	struct store_view *v = store_view_open(a->backend->store, &a->why);
+	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &a->why);
 
 	a->worked = v == NULL ? STORE_FAILED : parcel_check(v, bytes_of(a->root), &a->why);
 	store_view_close(&v);
@@ -355,10 +150,10 @@ static void checked(void *arg)
 	if (!a->is_over && a->worked == STORE_OK)
 		freeze(a);
 	else if (!a->is_over && a->worked == STORE_FAILED)
-		fail(a, a->why.what);
+		arriving_fail(a, a->why.what);
 	else if (!a->is_over)
-		give_up(a, a->why.what);
-	free_if_over(a);
+		arriving_give_up(a, a->why.what);
+	arriving_free_if_over(a);
 }
 
 static void drop_some(struct arriving *a);
@@ -371,8 +166,8 @@ static void dropped_some(void *arg)
 	if (a->request.answer.result == STORE_OK && a->request.answer.is_partial)
 		drop_some(a);
 	else
-		fail(a, "what the source sends does not fit what has arrived: it is copied anew");
-	free_if_over(a);
+		arriving_fail(a, "what the source sends does not fit what has arrived: it is copied anew");
+	arriving_free_if_over(a);
 }
 
 static void drop_some(struct arriving *a)
@@ -383,7 +178,7 @@ static void drop_some(struct arriving *a)
 	a->request =
 		(struct member_request){ .intent = &a->settle, .arena = &a->arena, .done = dropped_some, .arg = a };
 	a->open++;
-	backend_submit(a->backend, &a->request);
+	backend_submit_to(a->backend, a->partition, &a->request);
 }
 
 static void round_over(struct arriving *a)
@@ -396,8 +191,8 @@ static void round_over(struct arriving *a)
 		begin_round(a);
 	} else if (a->is_frozen) {
 		/* From the commit on frontends come, who must not hear that there is nothing yet. */
-		move_gate_set(a->backend->move_gate, bytes_of(a->root), MOVE_GATE_MOVED);
-		ask_for_commit(a);
+		arriving_set_gate(a, MOVE_GATE_MOVED);
+		arriving_commit(a);
 	} else {
 		a->open++;
 		loop_work(loop_current(), check_arrived, checked, a);
@@ -422,11 +217,11 @@ static void parcel_journaled(void *arg)
 		if (result == STORE_CONFLICT)
 			a->is_stale = true;
 		else if (result == STORE_NO_SPACE)
-			give_up(a, "there is no room on the disk of the new server");
+			arriving_give_up(a, "there is no room on the disk of the new server");
 		else if (result == STORE_LIMIT || result == STORE_BAD)
-			give_up(a, "the new server cannot take what it was sent");
+			arriving_give_up(a, "the new server cannot take what it was sent");
 		else if (result != STORE_OK)
-			fail(a, store_result_name(result));
+			arriving_fail(a, store_result_name(result));
 	}
 	if (!a->is_over && a->link != NULL) {
 		tell_progress(a);
@@ -434,7 +229,7 @@ static void parcel_journaled(void *arg)
 		if (a->is_read && a->in_flight == 0)
 			round_over(a);
 	}
-	free_if_over(a);
+	arriving_free_if_over(a);
 }
 
 static void parcel_came(void *arg, struct buffer parcel)
@@ -448,13 +243,13 @@ static void parcel_came(void *arg, struct buffer parcel)
 		                     .arrive = { .how = ARRIVE_PARCEL,
 		                                 .root = bytes_of(a->root),
 		                                 .parcel = buffer_bytes(&p->bytes),
-		                                 .partition = bytes_of(a->backend->partition) } };
+		                                 .partition = bytes_of(a->backend->stores->names[a->partition]) } };
 	p->request =
 		(struct member_request){ .intent = &p->intent, .arena = &p->arena, .done = parcel_journaled, .arg = p };
 	a->round_bytes += parcel.n;
 	a->open++;
 	a->in_flight++;
-	backend_submit(a->backend, &p->request);
+	backend_submit_to(a->backend, a->partition, &p->request);
 	move_link_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
 }
 
@@ -466,7 +261,7 @@ static void progress_told(void *arg)
 
 	a->open--;
 	a->is_telling = false;
-	free_if_over(a);
+	arriving_free_if_over(a);
 }
 
 static void tell_progress(struct arriving *a)
@@ -519,8 +314,10 @@ static void answered(void *arg, bool is_ok, struct bytes code, struct bytes text
 	a->is_saying = false;
 	if (a->phase == ARRIVING_COMMITS || a->phase == ARRIVING_SETTLES) {
 		/* That changes go on waiting; if they do not, the directory knows. */
+	} else if (!is_ok && bytes_equal_str(code, "CANNOT")) {
+		arriving_give_up(a, why);
 	} else if (!is_ok) {
-		fail(a, why);
+		arriving_fail(a, why);
 	} else if (a->phase == ARRIVING_TELLS) {
 		tell_position(a);
 	} else if (a->phase == ARRIVING_READS) {
@@ -532,10 +329,10 @@ static void answered(void *arg, bool is_ok, struct bytes code, struct bytes text
 		if (a->is_frozen)
 			begin_round(a);
 		else
-			fail(a, "what it says is not understood");
+			arriving_fail(a, "what it says is not understood");
 	}
 	free(why);
-	free_if_over(a);
+	arriving_free_if_over(a);
 }
 
 static void lost(void *arg, const char *why)
@@ -545,8 +342,8 @@ static void lost(void *arg, const char *why)
 	a->link = NULL;
 	a->is_saying = false;
 	if (a->phase != ARRIVING_COMMITS && a->phase != ARRIVING_SETTLES)
-		fail(a, why);
-	free_if_over(a);
+		arriving_fail(a, why);
+	arriving_free_if_over(a);
 }
 
 static const struct move_link_events link_events = { ready, total_told, parcel_came, answered, lost };
@@ -558,17 +355,9 @@ static void tick(void *arg)
 	struct arriving *a = arg;
 
 	if (a->phase == ARRIVING_COMMITS && !a->is_asking)
-		ask_for_commit(a);
+		arriving_commit(a);
 	if (a->phase == ARRIVING_COMMITS && a->link != NULL && !a->is_saying && clock_mono_ms() >= a->held_ms + HOLD_MS)
 		say(a, "FREEZE", NULL, 0);
-}
-
-static void start_moved(void *arg)
-{
-	struct arriving *a = arg;
-
-	a->open--;
-	settle(a);
 }
 
 static void start(void *arg)
@@ -577,14 +366,18 @@ static void start(void *arg)
 	char address[SERVICE_ADDRESS_MAX + 1];
 
 	a->open--;
-	if (server_addresses_find(a->backend->server_addresses, a->source, address)) {
+	if (a->partition == PARTITION_NONE) {
+		arriving_give_up(a, "the new server has no such partition");
+	} else if (a->phase == ARRIVING_SETTLES) {
+		arriving_settle(a);
+	} else if (server_addresses_find(a->backend->server_addresses, a->source, address)) {
 		a->timer = timer_new(loop_current(), tick, a);
 		timer_start(a->timer, AGAIN_MS, AGAIN_MS);
 		a->link = move_link_new(a->backend, address, &link_events, a);
 	} else {
-		fail(a, "its server has no master now");
+		arriving_fail(a, "its server has no master now");
 	}
-	free_if_over(a);
+	arriving_free_if_over(a);
 }
 
 void move_target_start(struct backend *b, const struct user_job_line *job, user_part_fn *done, void *arg)
@@ -602,9 +395,12 @@ void move_target_start(struct backend *b, const struct user_job_line *job, user_
 	a->user = bytes_to_str(buffer_bytes(&user));
 	a->done = done;
 	a->arg = arg;
+	a->partition = move_partition_of_target(b, job);
+	a->is_local = bytes_equal(job->source, job->target);
+	a->phase = job->is_moved ? ARRIVING_SETTLES : ARRIVING_DIALS;
 	a->open = 1;
 	buffer_fini(&user);
-	loop_post(loop_current(), job->is_moved ? start_moved : start, a);
+	loop_post(loop_current(), start, a);
 }
 
 void move_target_told(struct backend *b, const struct user_job_line *job)
@@ -613,6 +409,7 @@ void move_target_told(struct backend *b, const struct user_job_line *job)
 	bool is_awaited = job->is_moved && bytes_has_word(job->missing, job->target);
 	struct fault why;
 	struct store_view *v;
+	size_t partition;
 
 	move_source_returns(b->move_source, job->from);
 	if (!is_awaited) {
@@ -621,7 +418,8 @@ void move_target_told(struct backend *b, const struct user_job_line *job)
 			move_source_serve(b->move_source, job->from);
 		return;
 	}
-	v = store_view_open(b->store, &why);
+	partition = move_partition_of_target(b, job);
+	v = partition == PARTITION_NONE ? NULL : store_view_open(b->stores->stores[partition], &why);
 	if (v != NULL && parcel_arrived(v, job->from, &arrived, &why) == STORE_OK && arrived.mailboxes > 0)
 		move_gate_set(b->move_gate, job->from, MOVE_GATE_MOVED);
 	store_view_close(&v);

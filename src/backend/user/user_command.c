@@ -6,8 +6,10 @@
 
 #include "alloc.h"
 #include "answer.h"
+#include "location.h"
 #include "move_target.h"
 #include "option_words.h"
+#include "placement.h"
 #include "store.h"
 #include "user_jobs.h"
 #include "user_part.h"
@@ -119,7 +121,7 @@ static void add_request(struct buffer *options, const struct client *c)
 	buffer_fini(&id);
 }
 
-/* Ask for a job of kind VERB. */
+/* Ask for a job of kind VERB. TO of a move is "server" or "server!partition". */
 static enum cmd_step ask(struct session *s, enum member_directory_verb verb, struct bytes from, struct bytes to,
                          cmd_fn *only_mailboxes)
 {
@@ -129,7 +131,9 @@ static enum cmd_step ask(struct session *s, enum member_directory_verb verb, str
 	a->client = s->client.id;
 	a->only_mailboxes = only_mailboxes;
 	buffer_add(&a->from, from);
-	buffer_add(&a->to, to);
+	buffer_add(&a->to, verb == MEMBER_MOVE ? location_of(to).server : to);
+	if (verb == MEMBER_MOVE && location_of(to).partition.n > 0)
+		option_words_add(&a->options, "partition", location_of(to).partition);
 	add_request(&a->options, &s->client);
 	a->request = (struct member_directory_request){ .verb = verb,
 		                                        .name = buffer_bytes(&a->from),
@@ -147,7 +151,7 @@ enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes 
 {
 	if (!s->identity.is_admin || !names_is_user_root(from) || (to.n > 0 && !names_is_user_root(to)) ||
 	    (to.n > 0 && names_is_inbox(&s->names, from, bytes_of(s->identity.user))) ||
-	    store_format_level(s->client.backend->store) < USER_PART_LEVEL)
+	    store_set_level(s->client.backend->stores) < USER_PART_LEVEL)
 		return only_mailboxes(s, cmd);
 	return ask(s, MEMBER_USER, from, to, only_mailboxes);
 }
@@ -160,9 +164,25 @@ static enum cmd_step cannot_move(struct session *s, struct command *cmd)
 
 enum cmd_step user_command_move(struct session *s, struct command *cmd, struct bytes root, struct bytes where)
 {
+	struct backend *b = s->client.backend;
+	size_t partition;
+
+	if (placement_is_here(b, where, &partition)) {
+		struct store_view *v = session_view(s, cmd);
+		uint32_t now;
+
+		if (v == NULL)
+			return CMD_DONE;
+		now = store_view_partitions_below(v, root);
+		store_view_close(&v);
+		if (partition == PARTITION_NONE || b->stores->count == 1 ||
+		    (s->identity.is_admin && now == 1u << partition))
+			return answer_ok(cmd, "it is there already");
+		where = bytes_of(arena_printf(&cmd->arena, "%s!%s", b->server, b->stores->names[partition]));
+	}
 	if (!s->identity.is_admin)
 		return answer_no(cmd, "NOPERM", "only administrators move mailboxes to another server");
-	if (store_format_level(s->client.backend->store) < MOVE_LEVEL)
+	if (store_set_level(s->client.backend->stores) < MOVE_LEVEL)
 		return cannot_move(s, cmd);
-	return ask(s, MEMBER_MOVE, root, bytes_sub(where, 0, bytes_find(where, '!')), cannot_move);
+	return ask(s, MEMBER_MOVE, root, where, cannot_move);
 }

@@ -37,7 +37,7 @@ struct open_job {
 	enum user_job_kind kind;
 	char *id, *from, *to, *missing, *down;
 	bool purges, is_running;
-	char *source, *target, *note; /* of a move */
+	char *source, *target, *note, *options; /* of a move */
 	bool is_moved;
 	bool is_closing; /* of a move to here: its present attempt has been allowed to freeze */
 	unsigned round;
@@ -65,6 +65,7 @@ static void free_job(struct open_job *o)
 	free(o->source);
 	free(o->target);
 	free(o->note);
+	free(o->options);
 	free(o);
 }
 
@@ -233,7 +234,7 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 /* A server that gives mailboxes away has nothing to do for it but to answer, until the other serves them. */
 static bool has_part(const struct user_jobs *j, const struct open_job *o)
 {
-	uint64_t level = store_format_level(j->backend->store);
+	uint64_t level = store_set_level(j->backend->stores);
 
 	if (!waits_for(o, j->server))
 		return false;
@@ -255,6 +256,7 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .from = bytes_of(o->from),
 		                            .source = bytes_of(o->source),
 		                            .target = bytes_of(o->target),
+		                            .options = bytes_of(o->options),
 		                            .is_moved = o->is_moved };
 
 	if (o->kind != USER_JOB_MOVE)
@@ -262,7 +264,7 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, part_over, r);
 	else
-		move_removal_start(j->backend, bytes_of(o->from), part_over, r);
+		move_removal_start(j->backend, bytes_of(o->from), PARTITION_NONE, part_over, r);
 }
 
 /* ---- what moves have left that are over ---- */
@@ -306,7 +308,7 @@ static void sweep_if_due(struct user_jobs *j)
 			return;
 	}
 	j->wants_sweep = false;
-	if (store_format_level(j->backend->store) < MOVE_LEVEL)
+	if (store_set_level(j->backend->stores) < MOVE_LEVEL)
 		return;
 	j->is_sweeping = true;
 	move_leftovers_remove(j->backend, is_arriving, swept, j);
@@ -435,10 +437,13 @@ void user_jobs_told(struct user_jobs *j, const struct user_job_line *line)
 		move_source_told(j->backend->move_source, line);
 	else if (line->kind == USER_JOB_MOVE && bytes_equal_str(line->target, j->server))
 		move_target_told(j->backend, line);
+	else if (line->kind != USER_JOB_MOVE && line->missing.n > 0)
+		move_source_returns(j->backend->move_source, line->from);
 	*o = (struct open_job){ .kind = line->kind,
 		                .source = bytes_to_str(line->source),
 		                .target = bytes_to_str(line->target),
 		                .note = bytes_to_str(line->note),
+		                .options = bytes_to_str(line->options),
 		                .is_moved = line->is_moved,
 		                .id = bytes_to_str(line->id),
 		                .from = bytes_to_str(line->from),

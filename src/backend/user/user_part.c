@@ -31,6 +31,7 @@ struct user_part {
 	user_part_fn *done;
 	void *arg;
 
+	size_t partition; /* that is worked on; the last comes first */
 	struct user_plan plan;
 	struct fault why;
 	bool is_planned, is_final; /* FINAL: the plan is what the directory is told at the end */
@@ -71,7 +72,7 @@ static void plan_done(struct user_part *p)
 	user_plan_fini(&p->plan);
 	if (p->is_deposed || p->has_failed)
 		finish(p, p->is_deposed ? USER_PART_NOT_MASTER : USER_PART_LEFT);
-	else if (is_last)
+	else if (is_last && p->partition-- == 0)
 		finish(p, USER_PART_DONE);
 	else
 		plan(p);
@@ -116,6 +117,7 @@ static void tell(struct part_step *s)
 	s->directory = (struct member_directory_request){ .verb = is_new ? MEMBER_ACTIVATE : MEMBER_DELETE,
 		                                          .name = is_new ? s->activate : s->remove,
 		                                          .acl = s->acl,
+		                                          .partition = s->part->partition,
 		                                          .done = told,
 		                                          .arg = s };
 	backend_call_directory(s->part->backend, &s->directory);
@@ -160,7 +162,7 @@ static void begin_steps(struct user_part *p)
 		s->request = (struct member_request){
 			.intent = &s->intent, .arena = &s->arena, .done = committed, .arg = s
 		};
-		backend_submit(p->backend, &s->request);
+		backend_submit_to(p->backend, p->partition, &s->request);
 	}
 	if (p->open == 0)
 		plan_done(p);
@@ -249,10 +251,10 @@ static void make_plan(void *arg)
 {
 	struct user_part *p = arg;
 
-	p->is_planned = user_plan_make(p->backend->store, &p->change, &p->plan, &p->why);
+	p->is_planned = user_plan_make(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
 	p->is_final = p->is_planned && user_plan_is_empty(&p->plan);
 	if (p->is_final)
-		p->is_planned = user_plan_made(p->backend->store, &p->change, &p->plan, &p->why);
+		p->is_planned = user_plan_made(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
 }
 
 static void planned(void *arg)
@@ -285,6 +287,7 @@ void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_
 	struct buffer from = { 0 }, to = { 0 };
 
 	p->backend = b;
+	p->partition = b->stores->count - 1;
 	p->done = done;
 	p->arg = arg;
 	(void)names_owner(&names, from_root, &from);

@@ -206,6 +206,18 @@ static enum fe_step choose_any(struct fe_imap *s, struct bytes internal)
 	return fe_imap_choose(s, server);
 }
 
+static bool is_server(struct fe_imap *s, struct bytes name)
+{
+	char server[LOCATIONS_SERVER_MAX];
+
+	for (bool has = locations_first_server(fe_imap_locations(s), server); has;
+	     has = locations_next_server(fe_imap_locations(s), server, server)) {
+		if (bytes_equal_nocase_str(name, server))
+			return true;
+	}
+	return false;
+}
+
 /* CREATE: where asked, else with its nearest parent, else anywhere. */
 enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 {
@@ -222,7 +234,7 @@ enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 	has_above = !f.is_there && find_above(s, &above, 0, server);
 	if (f.is_there) /* whether he may be told so its server knows */
 		step = fe_imap_choose_for(s, f.internal, f.place.server);
-	else if (partition.n > 0)
+	else if (bytes_find(partition, '!') < partition.n || (partition.n > 0 && is_server(s, partition)))
 		step = choose_named(s, server);
 	else
 		step = has_above ? fe_imap_choose_for(s, above, server) : choose_any(s, f.internal);
@@ -376,18 +388,6 @@ static const char *is_split(struct fe_imap *s, const struct found *f)
 		text = arena_printf(&s->cmd.arena, "[CANNOT] %.*s", BYTES_FMT(buffer_bytes(&e.why)));
 	buffer_fini(&e.why);
 	return text;
-}
-
-static bool is_server(struct fe_imap *s, struct bytes name)
-{
-	char server[LOCATIONS_SERVER_MAX];
-
-	for (bool has = locations_first_server(fe_imap_locations(s), server); has;
-	     has = locations_next_server(fe_imap_locations(s), server, server)) {
-		if (bytes_equal_nocase_str(name, server))
-			return true;
-	}
-	return false;
 }
 
 /* RENAME with a server or partition behind it, as Cyrus has it: mailboxes stay on their server, SERVER, which knows its

@@ -7,10 +7,10 @@
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
-#include "member_private.h"
 #include "names.h"
 #include "store_compact.h"
 #include "store_view.h"
+#include "writer.h"
 
 #define LOOK_MS 500
 #define PURGE_REST_MS 100 /* between two, while there are more */
@@ -70,8 +70,8 @@ static void find_due(struct deleted_mailboxes *d, struct store_view *v, int64_t 
 
 void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 {
-	struct local_member *m = d->partition->member;
-	const int64_t now = clock_wall_s(), delay = (int64_t)config_number(m->o.config, "expunge_delay");
+	struct writer *w = d->partition->writer;
+	const int64_t now = clock_wall_s(), delay = (int64_t)config_number(w->o->config, "expunge_delay");
 	bool is_early = store_lacks_garbage(d->partition->store);
 	struct store_view *v;
 	struct fault why;
@@ -91,7 +91,7 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 	d->is_purging = true;
 	d->intent = (struct intent){ .op = INTENT_PURGE, .purge = { d->ids, d->count, PURGE_MESSAGES } };
 	d->request = (struct member_request){ .intent = &d->intent, .arena = &d->arena, .done = purged, .arg = d };
-	member_submit(m, &d->request);
+	writer_submit(w, &d->request);
 }
 
 struct deleted_mailboxes *deleted_mailboxes_new(struct member_partition *p)

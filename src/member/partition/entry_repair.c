@@ -81,13 +81,13 @@ struct entry_repair_counts entry_repair_counts(const struct member_partition *p)
 	return p->repairs->counts;
 }
 
-static void answer_waiting(struct member_repair *w, bool is_repaired)
+static void answer_waiting(struct member_repair *wish, bool is_repaired)
 {
-	w->is_repaired = is_repaired;
-	if (w->done == NULL)
-		free(w);
+	wish->is_repaired = is_repaired;
+	if (wish->done == NULL)
+		free(wish);
 	else
-		loop_post(w->loop, w->done, w->arg);
+		loop_post(wish->loop, wish->done, wish->arg);
 }
 
 static void note_given_up(struct member_partition *p, lsn_t lsn)
@@ -135,30 +135,30 @@ static void finish_repair(struct repair *r, bool is_repaired)
 static bool is_patient(const struct repair *r)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	LIST_EACH(l, &r->waiting)
 	{
 		if (LIST_OBJECT(l, struct member_repair, waiting)->done != NULL)
 			return false;
 	}
-	return r->asked == 0 && m->count > 1 && clock_mono_ms() < r->began_ms + PATIENT_MS;
+	return r->asked == 0 && w->count > 1 && clock_mono_ms() < r->began_ms + PATIENT_MS;
 }
 
 /* Ask the next member that was not asked yet; if there is none it is over. */
 static void ask_next_member(struct repair *r)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
-	const struct peer_message wanted = { .type = MESSAGE_WANTED, .epoch = replica_epoch(m->core), .lsn = r->lsn };
+	struct writer *w = p->writer;
+	const struct peer_message wanted = { .type = MESSAGE_WANTED, .epoch = replica_epoch(w->core), .lsn = r->lsn };
 
-	for (size_t i = 0; i < m->count; i++) {
-		if (i == m->self || (r->asked >> i & 1) != 0 || m->peers[i].link == NULL)
+	for (size_t i = 0; i < w->count; i++) {
+		if (i == w->self || (r->asked >> i & 1) != 0 || w->peers[i].link == NULL)
 			continue;
 		r->asked |= (member_set_t)1 << i;
 		r->peer = i;
 		r->until_ms = clock_mono_ms() + ASK_MS;
-		links_send(m, i, &wanted);
+		links_send(w, i, &wanted);
 		return;
 	}
 	r->peer = NOBODY;
@@ -197,28 +197,28 @@ static bool was_given_up(const struct member_partition *p, lsn_t lsn)
 
 static void begin_repair(void *arg)
 {
-	struct member_repair *w = arg;
-	struct member_partition *p = only_partition(w->member);
+	struct member_repair *wish = arg;
+	struct member_partition *p = wish->writer->partition;
 	struct repairs *repairs = p->repairs;
-	struct local_member *m = p->member;
-	struct repair *r = find_repair(p, w->lsn);
+	struct writer *w = p->writer;
+	struct repair *r = find_repair(p, wish->lsn);
 
-	if (r == NULL && (m->is_closed || repairs->running_count == REPAIRS_MAX || was_given_up(p, w->lsn))) {
-		answer_waiting(w, false);
+	if (r == NULL && (w->is_closed || repairs->running_count == REPAIRS_MAX || was_given_up(p, wish->lsn))) {
+		answer_waiting(wish, false);
 		return;
 	}
 	if (r != NULL) {
-		list_push(&r->waiting, &w->waiting);
+		list_push(&r->waiting, &wish->waiting);
 		if (r->peer == NOBODY)
 			ask_next_member(r);
 		return;
 	}
 	r = must_calloc(1, sizeof(*r));
 	r->partition = p;
-	r->lsn = w->lsn;
+	r->lsn = wish->lsn;
 	r->began_ms = clock_mono_ms();
 	list_init(&r->waiting);
-	list_push(&r->waiting, &w->waiting);
+	list_push(&r->waiting, &wish->waiting);
 	list_push(&repairs->running, &r->running);
 	repairs->running_count++;
 	repairs->counts.damaged++;
@@ -226,12 +226,14 @@ static void begin_repair(void *arg)
 	ask_next_member(r);
 }
 
-void member_repair(struct local_member *m, struct member_repair *repair)
+void member_repair(struct local_member *m, size_t partition, struct member_repair *repair)
 {
-	repair->member = m;
+	struct writer *w = m->writers[partition];
+
+	repair->writer = w;
 	repair->loop = loop_current();
 	repair->is_repaired = false;
-	loop_post(m->loop, begin_repair, repair);
+	loop_post(w->loop, begin_repair, repair);
 }
 
 /* On the pool. */
@@ -248,19 +250,19 @@ static void write_done(void *arg)
 {
 	struct repair *r = arg;
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	r->is_writing = false;
 	buffer_fini(&r->raw);
 	if (r->result == STORE_OK) {
 		log_event(LOG_WARNING, "driver.entry.mended", LOG_U64("lsn", r->lsn),
-		          LOG_STR("from", m->peers[r->peer].name));
+		          LOG_STR("from", w->peers[r->peer].name));
 		finish_repair(r, true);
 		return;
 	}
 	log_event(LOG_ERROR, "driver.entry.not_mended", LOG_U64("lsn", r->lsn), LOG_FAULT(&r->why));
 	/* Another member's may be the right one; the disk will not be another. */
-	if (r->result == STORE_BAD && !m->is_closed)
+	if (r->result == STORE_BAD && !w->is_closed)
 		ask_next_member(r);
 	else
 		finish_repair(r, false);
@@ -268,7 +270,7 @@ static void write_done(void *arg)
 
 static void take_answer(struct member_partition *p, size_t peer, const struct peer_message *said)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct repair *r = find_repair(p, said->lsn);
 
 	if (journal_gap_message(p, peer, said))
@@ -282,7 +284,7 @@ static void take_answer(struct member_partition *p, size_t peer, const struct pe
 	buffer_add(&r->raw, said->raw);
 	r->is_writing = true;
 	partition_reader_begin(p);
-	loop_work(m->loop, write_back, write_done, r);
+	loop_work(w->loop, write_back, write_done, r);
 }
 
 /* On the pool. */
@@ -302,8 +304,8 @@ static void read_for_other(void *arg)
 /* No more is made to wait for who does not take what waits already. */
 static bool may_serve(const struct member_partition *p, size_t peer)
 {
-	struct local_member *m = p->member;
-	const struct link *l = m->peers[peer].link;
+	struct writer *w = p->writer;
+	const struct link *l = w->peers[peer].link;
 
 	return !p->is_replacing && l != NULL && conn_pending(l->conn) < CONN_OUTPUT_HIGH;
 }
@@ -313,16 +315,16 @@ static void read_done(void *arg)
 	struct serving *s = arg;
 	struct member_partition *p = s->partition;
 	struct repairs *repairs = p->repairs;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	bool is_given = s->is_there && may_serve(p, s->peer);
 	const struct peer_message msg = { .type = is_given ? MESSAGE_ENTRY : MESSAGE_NONE,
-		                          .epoch = replica_epoch(m->core),
+		                          .epoch = replica_epoch(w->core),
 		                          .lsn = s->lsn,
 		                          .raw = is_given ? buffer_bytes(&s->raw) : BYTES_NONE };
 
 	repairs->serving_count--;
-	if (!m->is_closed)
-		links_send(m, s->peer, &msg);
+	if (!w->is_closed)
+		links_send(w, s->peer, &msg);
 	buffer_fini(&s->raw);
 	free(s);
 }
@@ -330,12 +332,12 @@ static void read_done(void *arg)
 static void serve_other(struct member_partition *p, size_t peer, lsn_t lsn)
 {
 	struct repairs *repairs = p->repairs;
-	struct local_member *m = p->member;
-	const struct peer_message none = { .type = MESSAGE_NONE, .epoch = replica_epoch(m->core), .lsn = lsn };
+	struct writer *w = p->writer;
+	const struct peer_message none = { .type = MESSAGE_NONE, .epoch = replica_epoch(w->core), .lsn = lsn };
 	struct serving *s;
 
 	if (repairs->serving_count >= SERVINGS_MAX || !may_serve(p, peer)) {
-		links_send(m, peer, &none);
+		links_send(w, peer, &none);
 		return;
 	}
 	s = must_calloc(1, sizeof(*s));
@@ -344,7 +346,7 @@ static void serve_other(struct member_partition *p, size_t peer, lsn_t lsn)
 	s->lsn = lsn;
 	repairs->serving_count++;
 	partition_reader_begin(p);
-	loop_work(m->loop, read_for_other, read_done, s);
+	loop_work(w->loop, read_for_other, read_done, s);
 }
 
 bool entry_repair_message(struct member_partition *p, size_t peer, const struct peer_message *msg)
@@ -365,7 +367,7 @@ bool entry_repair_message(struct member_partition *p, size_t peer, const struct 
 void entry_repair_tick(struct member_partition *p)
 {
 	struct repairs *repairs = p->repairs;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t now = clock_mono_ms();
 
 	LIST_EACH(l, &repairs->running)
@@ -373,10 +375,10 @@ void entry_repair_tick(struct member_partition *p)
 		struct repair *r = LIST_OBJECT(l, struct repair, running);
 
 		/* A large one comes on a slow line for longer. */
-		if (r->peer != NOBODY && m->peers[r->peer].link != NULL &&
-		    link_is_moving(m->peers[r->peer].link, &r->had))
+		if (r->peer != NOBODY && w->peers[r->peer].link != NULL &&
+		    link_is_moving(w->peers[r->peer].link, &r->had))
 			r->until_ms = now + ASK_MS;
-		if (!r->is_writing && (r->peer == NOBODY || now >= r->until_ms || m->peers[r->peer].link == NULL))
+		if (!r->is_writing && (r->peer == NOBODY || now >= r->until_ms || w->peers[r->peer].link == NULL))
 			ask_next_member(r);
 	}
 }

@@ -9,9 +9,9 @@
 #include "clock.h"
 #include "deleted_mailboxes.h"
 #include "log.h"
-#include "member_private.h"
 #include "store_compact.h"
 #include "undelete.h"
+#include "writer.h"
 
 #define LOOK_MS 500
 /* At once: so few are let go of on a nearly full disk, too (store_room.c), and it is there that it matters. */
@@ -47,12 +47,12 @@ static void reclaimed(void *arg)
 
 static void reclaim(struct member_partition *p, struct expunged_mail *x)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	/* On a full disk before their time, the oldest first, as many as it takes. */
 	bool is_early = store_lacks_garbage(p->store);
 	int64_t before = is_early ? clock_wall_s() + 1
-	                          : clock_wall_s() - (int64_t)config_number(m->o.config, "expunge_delay");
+	                          : clock_wall_s() - (int64_t)config_number(w->o->config, "expunge_delay");
 
 	if (x->is_reclaiming || clock_mono_ms() < x->reclaim_ms)
 		return;
@@ -67,7 +67,7 @@ static void reclaim(struct member_partition *p, struct expunged_mail *x)
 	x->reclaim = (struct member_request){
 		.intent = &x->reclaim_intent, .arena = &x->reclaim_arena, .done = reclaimed, .arg = x
 	};
-	member_submit(m, &x->reclaim);
+	writer_submit(w, &x->reclaim);
 }
 
 static void answer_operator(struct expunged_mail *x, const char *text)
@@ -103,11 +103,11 @@ static void undeleted(void *arg)
 
 static void undelete(struct member_partition *p, struct expunged_mail *x)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	if (x->is_undeleting || !undelete_take(x->dir, &x->asked))
 		return;
-	if (!member_may_serve(m)) {
+	if (!writer_may_serve(w)) {
 		answer_operator(x, "no this member is not the master; ask at the other\n");
 		return;
 	}
@@ -116,7 +116,7 @@ static void undelete(struct member_partition *p, struct expunged_mail *x)
 	x->undelete = (struct member_request){
 		.intent = &x->undelete_intent, .arena = &x->undelete_arena, .done = undeleted, .arg = x
 	};
-	member_submit(m, &x->undelete);
+	writer_submit(w, &x->undelete);
 }
 
 void expunged_mail_open(struct member_partition *p)
@@ -128,12 +128,12 @@ void expunged_mail_open(struct member_partition *p)
 
 void expunged_mail_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct expunged_mail *x = p->expunged;
 
-	if (m->is_stopping)
+	if (w->is_stopping)
 		return;
-	if (member_may_serve(m)) {
+	if (writer_may_serve(w)) {
 		reclaim(p, x);
 		deleted_mailboxes_tick(x->mailboxes);
 	}

@@ -8,8 +8,8 @@
 #include "core_events.h"
 #include "entry_stream.h"
 #include "log.h"
-#include "member_private.h"
 #include "turn.h"
+#include "writer.h"
 
 /* A disk that has not taken the journal for so many leases hangs; a replica has as long (replica/on_tick.c). */
 #define HANG_LEASES 10
@@ -33,7 +33,7 @@ static void flushed(void *arg);
 static void *flusher_main(void *arg)
 {
 	struct member_partition *p = arg;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct flusher *f = p->flusher;
 
 	(void)pthread_mutex_lock(&f->lock);
@@ -50,7 +50,7 @@ static void *flusher_main(void *arg)
 		f->is_telling = true;
 		(void)pthread_cond_signal(&f->done);
 		(void)pthread_mutex_unlock(&f->lock);
-		loop_post(m->loop, flushed, p); /* which takes the lock at once */
+		loop_post(w->loop, flushed, p); /* which takes the lock at once */
 		(void)pthread_mutex_lock(&f->lock);
 		f->is_telling = false;
 		(void)pthread_cond_signal(&f->done);
@@ -123,45 +123,46 @@ void flusher_begin(struct member_partition *p)
 void flusher_tick(struct member_partition *p)
 {
 	struct flusher *f = p->flusher;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t ms = clock_mono_ms() - f->flush_ms;
 	struct fault why;
 
 	if (!f->is_flushing ||
-	    ms < config_number(m->o.config, "lease_ms") * HANG_LEASES + store_flushing_bytes(p->store) / SLOWEST_DISK ||
-	    m->has_given_up || m->is_closed || replica_role(m->core) != REPLICA_MASTER || !member_sees_successor(m))
+	    ms < config_number(w->o->config, "lease_ms") * HANG_LEASES +
+	                    store_flushing_bytes(p->store) / SLOWEST_DISK ||
+	    w->has_given_up || w->is_closed || replica_role(w->core) != REPLICA_MASTER || !writer_sees_successor(w))
 		return;
 	(void)fault_set(&why, FAULT_OPERATOR,
 	                "the disk has not taken the journal for %llu s: another member takes over",
 	                (unsigned long long)(ms / 1000));
 	log_event(LOG_ERROR, "driver.journal.hangs", LOG_FAULT(&why));
 	store_fail(p->store, &why);
-	core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-	member_end_process(m);
+	core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+	writer_end_process(w);
 }
 
 /* The flush has been run: tell the store, then the core. */
 static void finish_flush(struct member_partition *p)
 {
 	struct flusher *f = p->flusher;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct fault why;
 
 	f->is_flushing = false;
 	if (!store_flush_done(p->store, &why)) {
 		log_event(LOG_ERROR, "driver.journal.failed", LOG_FAULT(&why));
-		core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-		member_end_process(m);
+		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+		writer_end_process(w);
 		return;
 	}
-	core_event_lsn(m, EVENT_LOCAL_DURABLE, store_durable_lsn(p->store), 0);
+	core_event_lsn(w, EVENT_LOCAL_DURABLE, store_durable_lsn(p->store), 0);
 }
 
 static void flushed(void *arg)
 {
 	struct member_partition *p = arg;
 	struct flusher *f = p->flusher;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	(void)pthread_mutex_lock(&f->lock);
 	/* Somebody may have waited for it and taken it already. */
@@ -172,10 +173,10 @@ static void flushed(void *arg)
 	f->is_done = false;
 	(void)pthread_mutex_unlock(&f->lock);
 	finish_flush(p);
-	if (m->is_closed)
+	if (w->is_closed)
 		return;
 	flusher_begin(p); /* what was appended meanwhile, on a follower */
-	entry_stream_pump_all(m);
+	entry_stream_pump_all(w);
 	turn_run(p);
 }
 

@@ -10,9 +10,9 @@
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
-#include "member_private.h"
 #include "salvage_file.h"
 #include "salvager.h"
+#include "writer.h"
 
 struct follower {
 	lsn_t apply_to;   /* committed by the master */
@@ -39,7 +39,7 @@ bool follower_is_applying(const struct member_partition *p)
 static bool append_one(struct member_partition *p, size_t peer, struct bytes raw, lsn_t lsn, epoch_t epoch,
                        lsn_t *untold)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct fault why;
 	enum store_follow result;
 	uint64_t times;
@@ -47,28 +47,28 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 	/* BUSY at most twice: what is being flushed, and what was appended since. */
 	while ((result = store_follow_append(p->store, raw, &why)) == STORE_FOLLOW_BUSY) {
 		if (*untold != 0)
-			core_event_lsn(m, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
+			core_event_lsn(w, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
 		*untold = 0;
 		flusher_begin(p);
 		flusher_wait(p);
 	}
 	if (result == STORE_FOLLOW_DUPLICATE)
 		return true;
-	if (result == STORE_FOLLOW_FAILED && m->has_given_up)
+	if (result == STORE_FOLLOW_FAILED && w->has_given_up)
 		return false; /* that was told, and the connection is gone */
 	if (result != STORE_FOLLOW_OK) {
-		if (links_tell(m, peer, why.what, &times))
+		if (links_tell(w, peer, why.what, &times))
 			log_event(result == STORE_FOLLOW_GAP ? LOG_WARNING : LOG_ERROR, "driver.follow.refused",
 			          LOG_U64("lsn", lsn), LOG_FAULT(&why), LOG_U64("times", times));
-		links_note_refused(m, result == STORE_FOLLOW_NO_SPACE);
-		links_disconnect(m, peer);
+		links_note_refused(w, result == STORE_FOLLOW_NO_SPACE);
+		links_disconnect(w, peer);
 		return false;
 	}
 	/* The core must hear of the first entry of each epoch, and of the last of all. */
 	if (lsn == 1 || store_epoch_at(p->store, lsn - 1) != epoch) {
 		if (*untold != 0)
-			core_event_lsn(m, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
-		core_event_lsn(m, EVENT_FOLLOWED, lsn, epoch);
+			core_event_lsn(w, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
+		core_event_lsn(w, EVENT_FOLLOWED, lsn, epoch);
 		*untold = 0;
 	} else {
 		*untold = lsn;
@@ -78,7 +78,7 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 
 void follower_append(struct member_partition *p, size_t peer, const struct peer_message *message)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct bytes raw = message->raw;
 	lsn_t untold = 0;
 
@@ -90,9 +90,9 @@ void follower_append(struct member_partition *p, size_t peer, const struct peer_
 		/* A master has entries of its own and earlier terms only. And an event is queued for each epoch: a real
 		 * stretch of a journal has few. */
 		if (!store_entry_peek(raw, &lsn, &epoch, &n) || n > raw.n || epoch > message->epoch ||
-		    core_is_crowded(m)) {
-			log_event(LOG_ERROR, "driver.follow.broken", LOG_STR("peer", m->peers[peer].name));
-			links_disconnect(m, peer);
+		    core_is_crowded(w)) {
+			log_event(LOG_ERROR, "driver.follow.broken", LOG_STR("peer", w->peers[peer].name));
+			links_disconnect(w, peer);
 			break;
 		}
 		if (!append_one(p, peer, bytes_sub(raw, 0, (size_t)n), lsn, epoch, &untold))
@@ -100,7 +100,7 @@ void follower_append(struct member_partition *p, size_t peer, const struct peer_
 		raw = bytes_from(raw, (size_t)n);
 	}
 	if (untold != 0)
-		core_event_lsn(m, EVENT_FOLLOWED, untold, store_epoch_at(p->store, untold));
+		core_event_lsn(w, EVENT_FOLLOWED, untold, store_epoch_at(p->store, untold));
 	flusher_begin(p);
 }
 
@@ -108,17 +108,17 @@ static void apply_more(void *arg)
 {
 	struct member_partition *p = arg;
 	struct follower *f = p->follower;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	f->is_applying = false;
-	if (!m->is_closed && replica_role(m->core) == REPLICA_FOLLOWER)
+	if (!w->is_closed && replica_role(w->core) == REPLICA_FOLLOWER)
 		follower_apply(p, f->apply_to);
 }
 
 void follower_apply(struct member_partition *p, lsn_t lsn)
 {
 	struct follower *f = p->follower;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct store_changes changes = { 0 };
 	struct fault why;
 	lsn_t before = store_applied_lsn(p->store);
@@ -128,29 +128,29 @@ void follower_apply(struct member_partition *p, lsn_t lsn)
 	if (f->is_applying)
 		return;
 	result = store_apply_committed(p->store, lsn, &changes, &why);
-	m->o.events->on_changes(m->o.arg, &changes);
+	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	store_changes_fini(&changes);
 	if (result != STORE_OK) {
 		log_event(LOG_ERROR, "driver.apply.failed", LOG_FAULT(&why));
-		core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
+		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
 		/* What the master sent does not fit what is here, now or ever: stay, say so, and stay away from it. */
-		links_note_refused(m, true);
-		if (result == STORE_BAD && replica_master(m->core) >= 0)
-			links_disconnect(m, (size_t)replica_master(m->core));
+		links_note_refused(w, true);
+		if (result == STORE_BAD && replica_master(w->core) >= 0)
+			links_disconnect(w, (size_t)replica_master(w->core));
 		if (result != STORE_BAD)
-			member_end_process(m);
+			writer_end_process(w);
 		return;
 	}
-	core_event_lsn(m, EVENT_APPLIED, store_applied_lsn(p->store), 0);
+	core_event_lsn(w, EVENT_APPLIED, store_applied_lsn(p->store), 0);
 	if (store_applied_lsn(p->store) < lsn && store_applied_lsn(p->store) > before) {
 		f->is_applying = true;
-		loop_post(m->loop, apply_more, p);
+		loop_post(w->loop, apply_more, p);
 	}
 }
 
 void follower_truncate(struct member_partition *p, lsn_t lsn)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct fault why;
 
 	flusher_wait(p);
@@ -159,15 +159,15 @@ void follower_truncate(struct member_partition *p, lsn_t lsn)
 	          LOG_U64("had", store_last_lsn(p->store)));
 	if (store_truncate_after(p->store, lsn, &why) != STORE_OK) {
 		log_event(LOG_ERROR, "driver.truncate.failed", LOG_FAULT(&why));
-		core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-		member_end_process(m);
+		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+		writer_end_process(w);
 	}
 }
 
 void follower_quarantine(struct member_partition *p, lsn_t lsn)
 {
 	struct follower *f = p->follower;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct fault why;
 	enum store_result result;
 
@@ -175,24 +175,24 @@ void follower_quarantine(struct member_partition *p, lsn_t lsn)
 	partition_wait_readers(p);
 	/* A checkpoint under way may be one of what goes. */
 	if (maintenance_is_busy(p)) {
-		links_note_refused(m, true);
+		links_note_refused(w, true);
 		return;
 	}
 	f->apply_to = lsn; /* what was committed by the old journal's numbers */
 	result = store_save_after(p->store, lsn, &why);
-	m->o.events->on_replaced(m->o.arg);
+	w->o->events->on_replaced(w->o->arg, w->number);
 	if (result == STORE_OK) {
 		salvage_want_no_more(store_salvage_dir(p->store));
 		salvager_look(p);
-		core_event_lsn(m, EVENT_SAVED, lsn, 0);
+		core_event_lsn(w, EVENT_SAVED, lsn, 0);
 		return;
 	}
 	log_event(LOG_ERROR, "driver.suffix.unsaved", LOG_U64("after", lsn), LOG_U64("had", store_last_lsn(p->store)),
 	          LOG_FAULT(&why));
 	if (result != STORE_FAILED) {
-		links_note_refused(m, true); /* not at once again */
+		links_note_refused(w, true); /* not at once again */
 		return;
 	}
-	core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-	member_end_process(m);
+	core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+	writer_end_process(w);
 }

@@ -15,8 +15,8 @@
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
-#include "member_private.h"
 #include "store_gap.h"
+#include "writer.h"
 
 #define ASK_MS 10000
 #define AGAIN_MS 10000
@@ -64,16 +64,16 @@ static void gap_failed(struct gap *g, const char *why)
 static void ask_for_entry(struct gap *g)
 {
 	struct member_partition *p = g->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	const struct peer_message wanted = { .type = MESSAGE_WANTED,
-		                             .epoch = replica_epoch(m->core),
+		                             .epoch = replica_epoch(w->core),
 		                             .lsn = g->wanted };
 
 	g->ask_ms = 0;
 	g->until_ms = clock_mono_ms() + ASK_MS;
 	/* Else as soon as it is back: journal_gap_connected(). */
-	if (m->peers[g->peer].link != NULL)
-		links_send(m, g->peer, &wanted);
+	if (w->peers[g->peer].link != NULL)
+		links_send(w, g->peer, &wanted);
 }
 
 void journal_gap_connected(struct member_partition *p, size_t peer)
@@ -99,30 +99,30 @@ static void write_done(void *arg)
 {
 	struct gap *g = arg;
 	struct member_partition *p = g->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	g->is_stepping = false;
 	buffer_clear(&g->raw);
-	if (m->is_closed) {
+	if (w->is_closed) {
 		end_gap(g);
 	} else if (g->result != STORE_OK) {
 		gap_failed(g, g->why.what);
 	} else if (g->wanted != 0) {
 		ask_for_entry(g);
 	} else {
-		log_event(LOG_WARNING, "driver.gap.mended", LOG_STR("from", m->peers[g->peer].name));
+		log_event(LOG_WARNING, "driver.gap.mended", LOG_STR("from", w->peers[g->peer].name));
 		end_gap(g);
 		p->gap->again_ms = 0;
 		/* What compaction relies on, the index can be made from what is left, has to become so. */
 		maintenance_want_checkpoint(p);
-		core_event_journal(m, EVENT_COPIED);
+		core_event_journal(w, EVENT_COPIED);
 	}
 }
 
 static void write_next(struct gap *g)
 {
 	struct member_partition *p = g->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	if (!store_gap_is_missed(g->of)) {
 		end_gap(g);
@@ -130,7 +130,7 @@ static void write_next(struct gap *g)
 	}
 	g->is_stepping = true;
 	partition_reader_begin(p);
-	loop_work(m->loop, write_entry, write_done, g);
+	loop_work(w->loop, write_entry, write_done, g);
 }
 
 bool journal_gap_message(struct member_partition *p, size_t peer, const struct peer_message *msg)
@@ -178,13 +178,13 @@ bool journal_gap_is_busy(const struct member_partition *p)
 
 void journal_gap_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct fault why = { 0 };
 	struct gap *g = p->gap->running;
-	int from = replica_master(m->core);
+	int from = replica_master(w->core);
 
 	if (g != NULL) {
-		if (m->peers[g->peer].link != NULL && link_is_moving(m->peers[g->peer].link, &g->had))
+		if (w->peers[g->peer].link != NULL && link_is_moving(w->peers[g->peer].link, &g->had))
 			g->until_ms = clock_mono_ms() + ASK_MS;
 		if (!g->is_stepping && g->ask_ms != 0 && clock_mono_ms() >= g->ask_ms)
 			ask_for_entry(g);
@@ -192,9 +192,9 @@ void journal_gap_tick(struct member_partition *p)
 			gap_failed(g, "the other member does not answer");
 		return;
 	}
-	if (m->is_closed || m->is_stopping || flusher_is_busy(p) || maintenance_is_busy(p) ||
-	    clock_mono_ms() < p->gap->again_ms || !store_has_gap(p->store) || from < 0 || (size_t)from == m->self ||
-	    m->peers[from].link == NULL)
+	if (w->is_closed || w->is_stopping || flusher_is_busy(p) || maintenance_is_busy(p) ||
+	    clock_mono_ms() < p->gap->again_ms || !store_has_gap(p->store) || from < 0 || (size_t)from == w->self ||
+	    w->peers[from].link == NULL)
 		return;
 	g = must_calloc(1, sizeof(*g));
 	*g = (struct gap){ .partition = p, .peer = (size_t)from };

@@ -10,11 +10,11 @@
 #include "clock.h"
 #include "flusher.h"
 #include "log.h"
-#include "member_private.h"
 #include "snapshot_send.h"
 #include "store_compact.h"
 #include "store_copy.h"
 #include "turn.h"
+#include "writer.h"
 
 /* After a job that failed; what made it fail (a full disk) may be repaired by then. */
 #define RETRY_MS 60000
@@ -46,7 +46,7 @@ static void job_done(void *arg);
 static void *maintenance_main(void *arg)
 {
 	struct member_partition *p = arg;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct maintenance *t = p->maintenance;
 	enum maintenance_job job;
 
@@ -65,7 +65,7 @@ static void *maintenance_main(void *arg)
 			store_compact_run(p->store);
 		(void)pthread_mutex_lock(&t->lock);
 		t->job = MAINTENANCE_IDLE;
-		loop_post(m->loop, job_done, p);
+		loop_post(w->loop, job_done, p);
 	}
 	(void)pthread_mutex_unlock(&t->lock);
 	return NULL;
@@ -119,11 +119,11 @@ static void stop_on_loop(void *arg)
 
 void maintenance_stop(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct maintenance *t = p->maintenance;
 
 	/* In this order: what fails because of the second is found done after the first. */
-	loop_post(m->loop, stop_on_loop, t);
+	loop_post(w->loop, stop_on_loop, t);
 	store_background_stop(p->store);
 	(void)pthread_join(t->thread, NULL);
 }
@@ -143,9 +143,9 @@ static void begin_job(struct member_partition *p, enum maintenance_job job)
 /* JOB could not be done; not to be tried at once again. */
 static void job_failed(struct member_partition *p, enum maintenance_job job, const struct fault *why)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	if (m->is_closed || p->maintenance->is_stopping)
+	if (w->is_closed || p->maintenance->is_stopping)
 		return;
 	if (job == MAINTENANCE_CHECKPOINT)
 		log_event(LOG_WARNING, "driver.checkpoint.failed", LOG_FAULT(why));
@@ -222,16 +222,16 @@ static bool is_full(struct member_partition *p)
 
 void maintenance_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	bool full = is_full(p);
-	const struct store_compact_options o = { .keep = full ? 0 : config_number(m->o.config, "journal_keep"),
+	const struct store_compact_options o = { .keep = full ? 0 : config_number(w->o->config, "journal_keep"),
 		                                 .hold = snapshot_send_first_wanted(p),
-		                                 .rate = config_number(m->o.config, "compact_rate") };
-	uint64_t after = p->maintenance->wants_checkpoint ? 0 : config_number(m->o.config, "journal_checkpoint");
-	uint64_t segment = config_number(m->o.config, "journal_segment_size");
+		                                 .rate = config_number(w->o->config, "compact_rate") };
+	uint64_t after = p->maintenance->wants_checkpoint ? 0 : config_number(w->o->config, "journal_checkpoint");
+	uint64_t segment = config_number(w->o->config, "journal_segment_size");
 	bool wants_checkpoint, wants_compaction;
 
-	store_note_replicated(p->store, replica_replicated(m->core));
+	store_note_replicated(p->store, replica_replicated(w->core));
 	if (p->maintenance->running != MAINTENANCE_IDLE || p->maintenance->is_stopping)
 		return;
 	/* Only what lies below two checkpoints can be given back. */

@@ -10,7 +10,6 @@
 #include "follower.h"
 #include "journal_gap.h"
 #include "maintenance.h"
-#include "member_private.h"
 #include "salvage_merge.h"
 #include "salvager.h"
 #include "scrub.h"
@@ -18,16 +17,18 @@
 #include "snapshot_send.h"
 #include "store_copy.h"
 #include "turn.h"
+#include "writer.h"
 
-struct member_partition *partition_new(struct local_member *m, struct store *store)
+struct member_partition *partition_new(struct writer *w)
 {
 	struct member_partition *p = must_calloc(1, sizeof(*p));
-	const char *name;
+	const struct own_partitions *all = w->o->partitions;
 
-	p->member = m;
-	p->store = store;
-	(void)config_family(m->o.config, "partition-", 0, &name, &p->dir);
-	p->location = must_printf("%s!%s", m->server, config_string(m->o.config, "defaultpartition"));
+	p->writer = w;
+	p->store = all->set.stores[w->number];
+	p->name = all->set.names[w->number];
+	p->dir = all->at[w->number].dir;
+	p->location = must_printf("%s!%s", w->server, p->name);
 	(void)pthread_mutex_init(&p->lock, NULL);
 	(void)pthread_cond_init(&p->no_readers, NULL);
 	turn_open(p);

@@ -7,13 +7,12 @@
 #include "list.h"
 #include "store.h"
 
-struct local_member;
+struct writer;
 
 struct member_partition {
-	struct list all; /* in the member's partitions */
-	struct local_member *member;
+	struct writer *writer;
 	struct store *store;
-	const char *dir;
+	const char *name, *dir;
 	char *location; /* "server!partition", as the directory has it */
 
 	/* How entries come into the journal: a master's turn, a follower's copy of it; both flushed by one thread. */
@@ -41,8 +40,8 @@ struct member_partition {
 	unsigned readers;
 };
 
-/* All but the threads, which start with partition_start(): other members may connect before. STORE is lent. */
-struct member_partition *partition_new(struct local_member *m, struct store *store);
+/* All but the threads, which start with partition_start(): other members may connect before. */
+struct member_partition *partition_new(struct writer *w);
 /* Start its threads. False with WHY: none runs. */
 bool partition_start(struct member_partition *p, struct fault *why);
 /* What is to be done from time to time. Not while it is replaced. */

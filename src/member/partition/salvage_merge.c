@@ -43,12 +43,12 @@ static void free_merge(struct merge *merge)
 {
 	struct member_partition *p = merge->partition;
 	struct salvage_merges *merges = p->merges;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	list_remove(&merge->all);
 	merges->bytes -= merge->size;
 	if (merge->is_named)
-		member_name_end(m, merge->item.name);
+		member_name_end(w->member, merge->item.name);
 	arena_fini(&merge->arena);
 	free(merge->bytes);
 	free(merge);
@@ -57,7 +57,7 @@ static void free_merge(struct merge *merge)
 static void finish_merge(struct merge *merge, enum salvage_outcome outcome)
 {
 	struct member_partition *p = merge->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	lsn_t lsn = 0;
 	epoch_t epoch = 0;
 
@@ -67,7 +67,7 @@ static void finish_merge(struct merge *merge, enum salvage_outcome outcome)
 		lsn = merge->request.answer.lsn != 0 ? merge->request.answer.lsn : store_applied_lsn(p->store);
 		epoch = store_epoch_at(p->store, lsn);
 	}
-	if (!m->is_closed)
+	if (!w->is_closed)
 		merge->merged(p, merge->peer, bytes_make(merge->id, SALVAGE_ITEM_ID), outcome, lsn, epoch);
 	free_merge(merge);
 }
@@ -77,17 +77,17 @@ static void merge_committed(void *arg);
 static void submit_merge(struct merge *merge)
 {
 	struct member_partition *p = merge->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	/* What came now might be missing at the other server, and go with the copy here. */
-	if (mailbox_list_is_moving(m, merge->item.name)) {
+	if (mailbox_list_is_moving(w->member, merge->item.name)) {
 		finish_merge(merge, SALVAGE_RETRY);
 		return;
 	}
 	merge->request = (struct member_request){
 		.intent = &merge->intent, .arena = &merge->arena, .done = merge_committed, .arg = merge
 	};
-	member_submit(m, &merge->request);
+	writer_submit(w, &merge->request);
 }
 
 static void name_reserved(void *arg)
@@ -106,38 +106,46 @@ static void name_reserved(void *arg)
 static void reserve_name(struct merge *merge)
 {
 	struct member_partition *p = merge->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	/* The comparison with the directory leaves the name alone meanwhile. */
 	merge->is_named = true;
-	member_name_begin(m, merge->item.name);
-	merge->directory = (struct member_directory_request){
-		.verb = MEMBER_RESERVE, .name = merge->item.name, .done = name_reserved, .arg = merge
-	};
-	member_directory(m, &merge->directory);
+	member_name_begin(w->member, merge->item.name);
+	merge->directory = (struct member_directory_request){ .verb = MEMBER_RESERVE,
+		                                              .name = merge->item.name,
+		                                              .partition = w->number,
+		                                              .done = name_reserved,
+		                                              .arg = merge };
+	member_directory(w->member, &merge->directory);
+}
+
+static void compare_lists(struct writer *w, const void *data)
+{
+	(void)data;
+	mailbox_list_compare(w->member);
 }
 
 static void merge_committed(void *arg)
 {
 	struct merge *merge = arg;
 	struct member_partition *p = merge->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	const struct intent_answer *a = &merge->request.answer;
 	enum salvage_outcome outcome = a->result == STORE_OK ? a->salvage : SALVAGE_RETRY;
 
-	if (outcome == SALVAGE_NEEDS_NAME && !merge->intent.salvage.has_name) {
+	if (outcome == SALVAGE_NEEDS_NAME && !merge->intent.salvage.has_name && !w->is_closed) {
 		reserve_name(merge);
 		return;
 	}
 	if (outcome == SALVAGE_MERGED && a->new_name.n > 0 && !names_is_deleted(a->new_name, NULL, NULL))
-		mailbox_list_announce(m, a->new_name, a->new_acl);
+		mailbox_list_changed(w, a->new_name);
 	if (outcome == SALVAGE_MERGED && a->gone_name.n > 0)
-		mailbox_list_retract(m, a->gone_name);
+		mailbox_list_changed(w, a->gone_name);
 	if (outcome != SALVAGE_MERGED && merge->intent.salvage.has_name && merge->is_named) {
 		/* Reserved for nothing; or a client was quicker, whose mailbox it is now. */
 		merge->is_named = false;
-		member_name_end(m, merge->item.name);
-		mailbox_list_compare(m);
+		member_name_end(w->member, merge->item.name);
+		writer_report(w, compare_lists, NULL, 0);
 	}
 	finish_merge(merge, outcome);
 }

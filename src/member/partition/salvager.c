@@ -15,9 +15,9 @@
 #include "cursor.h"
 #include "links.h"
 #include "log.h"
-#include "member_private.h"
 #include "salvage_file.h"
 #include "salvage_merge.h"
+#include "writer.h"
 
 #define LOOK_MS 1000
 #define LAST_LOOK_MS 15000
@@ -256,7 +256,7 @@ static void put_id(uint8_t to[SALVAGE_ITEM_ID], struct salvage_name name, uint64
 static void send_item(struct member_partition *p, struct held *h, size_t i, const struct salvage_item *item,
                       bool is_forced)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct salvager *s = p->salvager;
 	struct buffer bytes = { 0 }, raw = { 0 };
 	uint8_t id[SALVAGE_ITEM_ID];
@@ -267,17 +267,17 @@ static void send_item(struct member_partition *p, struct held *h, size_t i, cons
 	s->has_names_sent = s->has_names_sent || item->kind == SALVAGE_MAILBOX || item->kind == SALVAGE_RENAME;
 	put_id(id, salvage_file_name(h->file), i);
 	salvage_item_write(&bytes, item);
-	if (replica_role(m->core) == REPLICA_MASTER) {
-		salvage_merge(p, buffer_bytes(&bytes), item->body, is_forced, m->self, bytes_make(id, sizeof(id)),
+	if (replica_role(w->core) == REPLICA_MASTER) {
+		salvage_merge(p, buffer_bytes(&bytes), item->body, is_forced, w->self, bytes_make(id, sizeof(id)),
 		              take_answer);
 	} else {
-		const struct peer_message msg = { .type = MESSAGE_SALVAGE, .epoch = replica_epoch(m->core) };
+		const struct peer_message msg = { .type = MESSAGE_SALVAGE, .epoch = replica_epoch(w->core) };
 
 		/* u8 forced, 24 bytes that name it, bytes32 item, the message's bytes */
 		buffer_add_u8(&raw, is_forced);
 		buffer_add(&raw, bytes_make(id, sizeof(id)));
 		buffer_add_bytes32(&raw, buffer_bytes(&bytes));
-		links_send_with(m, (size_t)replica_master(m->core), &msg, buffer_bytes(&raw), item->body);
+		links_send_with(w, (size_t)replica_master(w->core), &msg, buffer_bytes(&raw), item->body);
 	}
 	buffer_fini(&bytes);
 	buffer_fini(&raw);
@@ -285,14 +285,14 @@ static void send_item(struct member_partition *p, struct held *h, size_t i, cons
 
 static bool may_send(struct member_partition *p)
 {
-	struct local_member *m = p->member;
-	int master = replica_master(m->core);
+	struct writer *w = p->writer;
+	int master = replica_master(w->core);
 
-	if (m->is_closed || m->is_stopping || clock_mono_ms() < p->salvager->not_before_ms)
+	if (w->is_closed || w->is_stopping || clock_mono_ms() < p->salvager->not_before_ms)
 		return false;
-	if (replica_role(m->core) == REPLICA_MASTER)
-		return m->is_serving && m->is_gate_open;
-	return replica_role(m->core) == REPLICA_FOLLOWER && master >= 0 && m->peers[master].link != NULL;
+	if (replica_role(w->core) == REPLICA_MASTER)
+		return w->is_serving && w->is_gate_open;
+	return replica_role(w->core) == REPLICA_FOLLOWER && master >= 0 && w->peers[master].link != NULL;
 }
 
 static bool is_names(enum salvage_kind kind)
@@ -379,37 +379,37 @@ void salvager_forget_sent(struct member_partition *p)
 static void answer_peer(struct member_partition *p, size_t peer, struct bytes id, enum salvage_outcome outcome,
                         lsn_t lsn, epoch_t epoch)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	const struct peer_message msg = { .type = MESSAGE_SALVAGED,
-		                          .epoch = replica_epoch(m->core),
+		                          .epoch = replica_epoch(w->core),
 		                          .lsn = lsn,
 		                          .committed = epoch,
 		                          .time_ms = outcome,
 		                          .raw = id };
 
-	links_send(m, peer, &msg);
+	links_send(w, peer, &msg);
 }
 
 void salvager_message(struct member_partition *p, size_t peer, const struct peer_message *msg)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct cursor c = cursor_of(msg->raw);
 	struct bytes id, item;
 	uint8_t is_forced;
 
 	if (msg->type == MESSAGE_SALVAGED) {
 		if (msg->raw.n == SALVAGE_ITEM_ID && msg->time_ms < SALVAGE_OUTCOMES &&
-		    replica_role(m->core) == REPLICA_FOLLOWER)
+		    replica_role(w->core) == REPLICA_FOLLOWER)
 			take_answer(p, peer, msg->raw, (enum salvage_outcome)msg->time_ms, msg->lsn, msg->committed);
 		return;
 	}
 	if (!cursor_u8(&c, &is_forced) || !cursor_bytes(&c, SALVAGE_ITEM_ID, &id) ||
 	    !cursor_bytes32(&c, ENTRY_HEAD_MAX, &item)) {
-		log_event(LOG_ERROR, "driver.salvage.broken", LOG_STR("member", m->peers[peer].name));
-		links_disconnect(m, peer);
+		log_event(LOG_ERROR, "driver.salvage.broken", LOG_STR("member", w->peers[peer].name));
+		links_disconnect(w, peer);
 		return;
 	}
-	if (replica_role(m->core) != REPLICA_MASTER || !m->is_serving)
+	if (replica_role(w->core) != REPLICA_MASTER || !w->is_serving)
 		answer_peer(p, peer, id, SALVAGE_RETRY, 0, 0);
 	else
 		salvage_merge(p, item, cursor_rest(&c), is_forced != 0, peer, id, answer_peer);
@@ -417,12 +417,12 @@ void salvager_message(struct member_partition *p, size_t peer, const struct peer
 
 void salvager_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct salvager *s = p->salvager;
 	uint64_t now = clock_mono_ms();
 	struct fault why;
 
-	if (now < s->look_ms || m->is_closed)
+	if (now < s->look_ms || w->is_closed)
 		return;
 	s->look_ms = now + LOOK_MS;
 	load_files(p);

@@ -11,9 +11,9 @@
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
-#include "member_private.h"
 #include "pace.h"
 #include "store_repair.h"
+#include "writer.h"
 
 #define PIECES_PER_S 10
 #define PIECE_MIN (64u << 10)
@@ -68,9 +68,9 @@ static void read_piece(void *arg)
 
 static void pass_over(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
-	uint64_t interval_ms = config_number(m->o.config, "verify_interval_s") * 1000;
+	uint64_t interval_ms = config_number(w->o->config, "verify_interval_s") * 1000;
 
 	s->counts.passes++;
 	log_event(LOG_INFO, "driver.scrub.passed", LOG_U64("lsn", s->next - 1), LOG_U64("octets", s->pass_bytes),
@@ -83,17 +83,17 @@ static void pass_over(struct member_partition *p)
 static void piece_done(void *arg)
 {
 	struct member_partition *p = arg;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
 
 	s->is_running = false;
-	if (m->is_closed)
+	if (w->is_closed)
 		return;
 	for (size_t i = 0; i < s->found_count; i++) {
 		struct member_repair *repair = must_calloc(1, sizeof(*repair));
 
 		repair->lsn = s->found[i];
-		member_repair(m, repair);
+		member_repair(w->member, w->number, repair);
 	}
 	s->pass_bytes += s->piece;
 	s->pass_found += s->found_count;
@@ -106,11 +106,11 @@ static void piece_done(void *arg)
 
 void scrub_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
 	uint64_t now = clock_mono_ms();
 
-	if (s->is_running || m->is_stopping || s->pace.rate == 0 || now < s->due_ms)
+	if (s->is_running || w->is_stopping || s->pace.rate == 0 || now < s->due_ms)
 		return;
 	if (s->next == 1) {
 		s->began_ms = now;
@@ -118,14 +118,14 @@ void scrub_tick(struct member_partition *p)
 	}
 	s->is_running = true;
 	partition_reader_begin(p);
-	loop_work(m->loop, read_piece, piece_done, p);
+	loop_work(w->loop, read_piece, piece_done, p);
 }
 
 void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));
 	p->scrub->next = 1;
-	pace_init(&p->scrub->pace, config_number(p->member->o.config, "verify_rate"));
+	pace_init(&p->scrub->pace, config_number(p->writer->o->config, "verify_rate"));
 }
 
 void scrub_free(struct member_partition *p)

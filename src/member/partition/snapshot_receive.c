@@ -30,12 +30,11 @@
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
-#include "member_join.h"
-#include "member_private.h"
 #include "progress.h"
 #include "snapshot_send.h"
 #include "store_copy.h"
 #include "turn.h"
+#include "writer.h"
 
 /* Beside what is left of the snapshot, for the index that is made of it. */
 #define ROOM_BESIDE (16u << 20)
@@ -118,16 +117,16 @@ static void stop_receiving(struct snapshot_receiver *r)
 static void receiving_failed(struct snapshot_receiver *r)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct link *l = r->link;
 
 	log_event(LOG_ERROR, "driver.copy.failed", LOG_U64("lsn", r->lsn), LOG_U64("stored", r->stored),
 	          LOG_U64("left", r->progress.left), LOG_FAULT(&r->why));
-	links_note_refused(m, true);
+	links_note_refused(w, true);
 	r->room = r->progress.left + ROOM_BESIDE;
 	stop_receiving(r);
 	if (l != NULL)
-		links_disconnect(m, l->peer);
+		links_disconnect(w, l->peer);
 }
 
 bool snapshot_receive_has_room(const struct member_partition *p)
@@ -145,21 +144,21 @@ bool snapshot_receive_has_room(const struct member_partition *p)
 static void start_job(struct snapshot_receiver *r, loop_fn *job, loop_fn *done)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	r->is_working = true;
-	loop_work(m->loop, job, done, r);
+	loop_work(w->loop, job, done, r);
 }
 
 static void open_job(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	lsn_t begun = r->has_asked ? 0 : store_incoming_begun(r->dir);
 
 	r->opened = begun != 0 ? begun : r->offered;
-	r->in = store_incoming_open(r->dir, r->opened, config_number(m->o.config, "journal_segment_size"), &r->why);
+	r->in = store_incoming_open(r->dir, r->opened, config_number(w->o->config, "journal_segment_size"), &r->why);
 	r->is_ok = r->in != NULL;
 }
 
@@ -208,10 +207,10 @@ static void place_job(void *arg)
 static void send_message(struct snapshot_receiver *r, enum message_type type)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	const struct peer_message msg = {
 		.type = type,
-		.epoch = replica_epoch(m->core),
+		.epoch = replica_epoch(w->core),
 		.copy = { .lsn = r->lsn, .offset = store_incoming_size(r->in), .next = store_incoming_next(r->in) }
 	};
 
@@ -222,10 +221,10 @@ static void send_message(struct snapshot_receiver *r, enum message_type type)
 static bool job_succeeded(struct snapshot_receiver *r)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	r->is_working = false;
-	if (m->is_closed || r->link == NULL) {
+	if (w->is_closed || r->link == NULL) {
 		stop_receiving(r);
 		return false;
 	}
@@ -239,14 +238,14 @@ static void open_done(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	r->lsn = r->opened;
 	if (!job_succeeded(r))
 		return;
 	r->has_asked = true;
 	r->state = RECEIVE_RUNNING;
-	log_event(LOG_INFO, "driver.copy.begun", LOG_STR("member", m->peers[r->link->peer].name),
+	log_event(LOG_INFO, "driver.copy.begun", LOG_STR("member", w->peers[r->link->peer].name),
 	          LOG_U64("lsn", r->lsn), LOG_U64("offset", store_incoming_size(r->in)),
 	          LOG_U64("next", store_incoming_next(r->in)));
 	send_message(r, MESSAGE_TAKE);
@@ -258,7 +257,7 @@ static void piece_done(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	bool is_last = r->piece->type == MESSAGE_BODIES && r->piece->next == 0;
 	uint64_t n = r->piece->raw.n;
 	struct link *l;
@@ -278,7 +277,7 @@ static void piece_done(void *arg)
 	l->is_receiving = false;
 	r->link = NULL;
 	r->state = RECEIVE_READY;
-	links_disconnect(m, l->peer);
+	links_disconnect(w, l->peer);
 }
 
 static void next_piece(struct snapshot_receiver *r)
@@ -294,7 +293,7 @@ static void next_piece(struct snapshot_receiver *r)
 static void tell_deferred_term(struct snapshot_receiver *r)
 {
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct replica_event ev = { .type = EVENT_CONFIG };
 
 	if (!r->has_term)
@@ -303,28 +302,28 @@ static void tell_deferred_term(struct snapshot_receiver *r)
 	ev.term.epoch = r->epoch;
 	ev.term.master = buffer_bytes(&r->master);
 	ev.term.in_sync = buffer_bytes(&r->in_sync);
-	core_event(m, &ev);
+	core_event(w, &ev);
 }
 
 static void place_done(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	struct member_partition *p = r->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	r->is_working = false;
 	p->is_replacing = false;
-	if (m->is_closed) {
+	if (w->is_closed) {
 		stop_receiving(r);
 		return;
 	}
 	if (r->is_ok && !r->is_placed) {
 		log_event(LOG_ERROR, "driver.copy.unusable", LOG_FAULT(&r->why));
-		member_end_process(m);
+		writer_end_process(w);
 		return;
 	}
 	store_reopen_done(p->store);
-	m->o.events->on_replaced(m->o.arg);
+	w->o->events->on_replaced(w->o->arg, w->number);
 	if (!r->is_ok) {
 		receiving_failed(r);
 	} else {
@@ -333,26 +332,25 @@ static void place_done(void *arg)
 		          LOG_NS("dur", (clock_mono_ms() - r->began_ms) * 1000000));
 		r->room = 0;
 		r->state = RECEIVE_IDLE;
-		core_event_journal(m, EVENT_COPIED);
+		core_event_journal(w, EVENT_COPIED);
 	}
 	tell_deferred_term(r);
-	member_join_deferred(m);
-	links_dial_again(m);
+	links_dial_again(w);
 }
 
 /* Orders. */
 
 void snapshot_receive_begin(struct member_partition *p, size_t peer, const struct peer_message *msg)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct snapshot_receiver *r = p->receiver;
-	struct link *l = m->peers[peer].link;
+	struct link *l = w->peers[peer].link;
 
 	if (l == NULL)
 		return;
 	/* A job for an earlier snapshot may still be under way: the master offers again. */
 	if (r->is_working || r->state == RECEIVE_READY || (r->state == RECEIVE_RUNNING && r->link != l)) {
-		links_disconnect(m, peer);
+		links_disconnect(w, peer);
 		return;
 	}
 	/* Another offer on one connection: what was asked for is away. */
@@ -372,7 +370,7 @@ void snapshot_receive_begin(struct member_partition *p, size_t peer, const struc
 
 void snapshot_receive_message(struct link *l, const struct peer_message *msg)
 {
-	struct snapshot_receiver *r = only_partition(l->member)->receiver;
+	struct snapshot_receiver *r = l->writer->partition->receiver;
 	struct piece *piece;
 
 	if (msg->type == MESSAGE_PIECE && msg->raw.n == 0)
@@ -419,7 +417,7 @@ void snapshot_receive_discard(struct member_partition *p)
 
 void snapshot_receive_end(struct link *l)
 {
-	struct snapshot_receiver *r = only_partition(l->member)->receiver;
+	struct snapshot_receiver *r = l->writer->partition->receiver;
 
 	if (!l->is_receiving)
 		return;
@@ -433,27 +431,27 @@ void snapshot_receive_end(struct link *l)
 /* Nothing of this member's own work is under way, and nobody else's: what is there can be put aside. */
 static bool partition_is_quiet(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	return replica_role(m->core) != REPLICA_MASTER && !turn_is_open(p) && !flusher_is_busy(p) &&
+	return replica_role(w->core) != REPLICA_MASTER && !turn_is_open(p) && !flusher_is_busy(p) &&
 	       !follower_is_applying(p) && !maintenance_is_busy(p) && !journal_gap_is_busy(p) &&
 	       snapshot_send_is_idle(p) && !partition_has_readers(p);
 }
 
 void snapshot_receive_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct snapshot_receiver *r = p->receiver;
 
 	if (r->state != RECEIVE_READY)
 		return;
-	if (replica_role(m->core) == REPLICA_MASTER) {
+	if (replica_role(w->core) == REPLICA_MASTER) {
 		stop_receiving(r); /* by an operator's order, with what it had */
 		return;
 	}
-	for (size_t i = 0; i < m->count; i++) {
+	for (size_t i = 0; i < w->count; i++) {
 		snapshot_send_forget_kept(p, i);
-		links_disconnect(m, i); /* who has called us meanwhile; nobody else gets in until it is done */
+		links_disconnect(w, i); /* who has called us meanwhile; nobody else gets in until it is done */
 	}
 	journal_gap_close(p); /* of what goes */
 	if (!partition_is_quiet(p) || !store_reopen_begin(p->store))

@@ -23,9 +23,9 @@
 #include "link.h"
 #include "log.h"
 #include "maintenance.h"
-#include "member_private.h"
 #include "progress.h"
 #include "store_copy.h"
+#include "writer.h"
 
 /* Messages, and bytes but for the last message, that may be under way. */
 #define WINDOW_COUNT 16
@@ -98,11 +98,11 @@ uint64_t snapshot_send_bytes(const struct member_partition *p)
 static void free_sending(struct snapshot_sending *s)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct kept *kept = &p->sender->kept[s->peer];
 
 	/* Who is master no more may have to cut its journal below that checkpoint. */
-	if (s->is_accepted && !m->is_closed && replica_role(m->core) == REPLICA_MASTER) {
+	if (s->is_accepted && !w->is_closed && replica_role(w->core) == REPLICA_MASTER) {
 		store_source_close(&kept->source);
 		kept->source = s->src;
 		kept->until_ms = clock_mono_ms() + KEPT_MS;
@@ -133,10 +133,10 @@ void snapshot_send_forget_kept(struct member_partition *p, size_t peer)
 bool snapshot_send_is_idle(const struct member_partition *p)
 {
 	struct snapshot_sender *sender = p->sender;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	for (size_t i = 0; i < m->count; i++) {
-		if (sender->kept[i].source != NULL || (m->peers[i].link != NULL && m->peers[i].link->sending != NULL))
+	for (size_t i = 0; i < w->count; i++) {
+		if (sender->kept[i].source != NULL || (w->peers[i].link != NULL && w->peers[i].link->sending != NULL))
 			return false;
 	}
 	return sender->jobs == 0;
@@ -225,9 +225,9 @@ static void run_job(void *arg)
 static void send_message(struct snapshot_sending *s, struct peer_message *msg)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	msg->epoch = replica_epoch(m->core);
+	msg->epoch = replica_epoch(w->core);
 	msg->copy.lsn = s->lsn;
 	msg->copy.left = s->progress.left;
 	msg->copy.total = s->total;
@@ -238,14 +238,14 @@ static void send_message(struct snapshot_sending *s, struct peer_message *msg)
 static void send_offer(struct snapshot_sending *s)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
-	struct peer_message msg = { .type = MESSAGE_OFFER, .lsn = s->common, .committed = replica_committed(m->core) };
+	struct writer *w = p->writer;
+	struct peer_message msg = { .type = MESSAGE_OFFER, .lsn = s->common, .committed = replica_committed(w->core) };
 
 	s->is_offered = true;
 	s->is_accepted = false;
 	s->progress.left = s->total += store_source_size(s->src);
 	send_message(s, &msg);
-	log_event(LOG_INFO, "driver.copy.offered", LOG_STR("member", m->peers[s->peer].name), LOG_U64("lsn", s->lsn),
+	log_event(LOG_INFO, "driver.copy.offered", LOG_STR("member", w->peers[s->peer].name), LOG_U64("lsn", s->lsn),
 	          LOG_U64("octets", s->total));
 }
 
@@ -253,14 +253,14 @@ static void note_sent(struct snapshot_sending *s, uint64_t bytes)
 {
 	struct member_partition *p = s->partition;
 	struct snapshot_sender *sender = p->sender;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	s->sizes[(s->first + s->count) % WINDOW_COUNT] = bytes;
 	s->count++;
 	s->under_way += bytes;
 	if (s->count == 1)
 		s->heard_ms = clock_mono_ms();
-	copy_rate_note(m, bytes);
+	copy_rate_note(w, bytes);
 	sender->bytes += bytes;
 	buffer_clear(&s->raw);
 }
@@ -283,7 +283,7 @@ static void send_piece(struct snapshot_sending *s)
 static void send_bodies(struct snapshot_sending *s)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	/* What was expunged by now may be missing in what was sent: no snapshot is complete before its receiver knows
 	 * that, too.
@@ -299,14 +299,14 @@ static void send_bodies(struct snapshot_sending *s)
 	send_message(s, &msg);
 	note_sent(s, msg.raw.n);
 	if (s->is_all_sent)
-		log_event(LOG_INFO, "driver.copy.given", LOG_STR("member", m->peers[s->peer].name),
+		log_event(LOG_INFO, "driver.copy.given", LOG_STR("member", w->peers[s->peer].name),
 		          LOG_U64("lsn", s->lsn), LOG_U64("floor", msg.committed));
 }
 
 static void job_failed(struct snapshot_sending *s)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	if (s->why.kind == FAULT_CLIENT) {
 		link_drop(s->link, s->why.what);
@@ -314,7 +314,7 @@ static void job_failed(struct snapshot_sending *s)
 		maintenance_want_checkpoint(p); /* and then again: snapshot_send_tick() */
 		s->not_before_ms = clock_mono_ms() + 200;
 	} else {
-		log_event(LOG_ERROR, "driver.copy.unreadable", LOG_STR("member", m->peers[s->peer].name),
+		log_event(LOG_ERROR, "driver.copy.unreadable", LOG_STR("member", w->peers[s->peer].name),
 		          LOG_FAULT(&s->why));
 		p->sender->kept[s->peer].not_before_ms = clock_mono_ms() + RETRY_MS;
 		link_drop(s->link, NULL);
@@ -326,13 +326,13 @@ static void job_done(void *arg)
 	struct snapshot_sending *s = arg;
 	struct member_partition *p = s->partition;
 	struct snapshot_sender *sender = p->sender;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct link *l = s->link;
 	enum send_job job = s->job;
 
 	s->job = JOB_NONE;
 	sender->jobs--;
-	if (l == NULL || l->is_dead || m->is_closed) {
+	if (l == NULL || l->is_dead || w->is_closed) {
 		if (l != NULL)
 			l->sending = NULL;
 		free_sending(s);
@@ -362,34 +362,34 @@ static void start_job(struct snapshot_sending *s, enum send_job job)
 {
 	struct member_partition *p = s->partition;
 	struct snapshot_sender *sender = p->sender;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	s->job = job;
 	sender->jobs++;
 	partition_reader_begin(p);
-	loop_work(m->loop, run_job, job_done, s);
+	loop_work(w->loop, run_job, job_done, s);
 }
 
 void snapshot_send_more(struct link *l)
 {
 	struct snapshot_sending *s = l->sending;
-	struct local_member *m = l->member;
+	struct writer *w = l->writer;
 
-	if (s == NULL || s->job != JOB_NONE || l->is_dead || m->is_closed || s->partition->sender->jobs >= JOBS_MAX)
+	if (s == NULL || s->job != JOB_NONE || l->is_dead || w->is_closed || s->partition->sender->jobs >= JOBS_MAX)
 		return;
 	if (s->src == NULL) {
 		if (clock_mono_ms() >= s->not_before_ms)
 			start_job(s, JOB_OPEN);
 	} else if (s->is_accepted && !s->is_all_sent && s->count < WINDOW_COUNT && s->under_way < WINDOW_BYTES &&
-	           conn_pending(l->conn) < CONN_OUTPUT_HIGH && copy_rate_allows(m)) {
+	           conn_pending(l->conn) < CONN_OUTPUT_HIGH && copy_rate_allows(w)) {
 		start_job(s, s->offset < store_source_size(s->src) ? JOB_PIECE : JOB_BODIES);
 	}
 }
 
 void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
 {
-	struct local_member *m = p->member;
-	struct link *l = m->peers[peer].link;
+	struct writer *w = p->writer;
+	struct link *l = w->peers[peer].link;
 	struct snapshot_sending *s;
 
 	if (l == NULL)
@@ -410,7 +410,7 @@ void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
 static void begin_sending(struct snapshot_sending *s, const struct peer_message *msg)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct kept *kept = &p->sender->kept[s->peer];
 
 	if (!s->is_offered || s->is_accepted || s->job != JOB_NONE) {
@@ -425,7 +425,7 @@ static void begin_sending(struct snapshot_sending *s, const struct peer_message 
 	s->wanted = msg->copy.lsn;
 	s->offset = msg->copy.offset;
 	s->next = msg->copy.next;
-	log_event(LOG_INFO, "driver.copy.begun", LOG_STR("member", m->peers[s->peer].name),
+	log_event(LOG_INFO, "driver.copy.begun", LOG_STR("member", w->peers[s->peer].name),
 	          LOG_U64("lsn", msg->copy.lsn), LOG_U64("offset", msg->copy.offset), LOG_U64("next", msg->copy.next));
 	start_job(s, JOB_BEGIN);
 }
@@ -452,7 +452,7 @@ void snapshot_send_message(struct link *l, const struct peer_message *msg)
 static void sending_tick(struct snapshot_sending *s, uint64_t now)
 {
 	struct member_partition *p = s->partition;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct peer_message alive = { .type = MESSAGE_PIECE, .copy.offset = s->offset };
 
 	/* A large body is on its way. */
@@ -464,18 +464,18 @@ static void sending_tick(struct snapshot_sending *s, uint64_t now)
 		link_drop(s->link, "it takes a copy and has stored nothing for a minute");
 		return;
 	}
-	if (now >= s->said_ms + config_number(m->o.config, "lease_ms"))
+	if (now >= s->said_ms + config_number(w->o->config, "lease_ms"))
 		send_message(s, &alive);
 	snapshot_send_more(s->link);
 }
 
 void snapshot_send_tick(struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t now = clock_mono_ms();
 
-	for (size_t i = 0; i < m->count; i++) {
-		const struct link *l = m->peers[i].link;
+	for (size_t i = 0; i < w->count; i++) {
+		const struct link *l = w->peers[i].link;
 		const struct kept *kept = &p->sender->kept[i];
 
 		if (kept->source != NULL && now >= kept->until_ms)
@@ -501,11 +501,11 @@ static void hold_from(lsn_t *hold, lsn_t from)
 
 lsn_t snapshot_send_first_wanted(const struct member_partition *p)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	lsn_t hold = 0;
 
-	for (size_t i = 0; i < m->count; i++) {
-		const struct link *l = m->peers[i].link;
+	for (size_t i = 0; i < w->count; i++) {
+		const struct link *l = w->peers[i].link;
 		const struct store_source *kept = p->sender->kept[i].source;
 
 		if (kept != NULL)
@@ -520,8 +520,8 @@ lsn_t snapshot_send_first_wanted(const struct member_partition *p)
 
 void snapshot_send_status(const struct member_partition *p, size_t peer, struct buffer *to)
 {
-	struct local_member *m = p->member;
-	const struct snapshot_sending *s = m->peers[peer].link == NULL ? NULL : m->peers[peer].link->sending;
+	struct writer *w = p->writer;
+	const struct snapshot_sending *s = w->peers[peer].link == NULL ? NULL : w->peers[peer].link->sending;
 
 	if (s == NULL)
 		return;

@@ -15,7 +15,7 @@
 #include "flusher.h"
 #include "format_level.h"
 #include "log.h"
-#include "member_private.h"
+#include "writer.h"
 
 #define TURN_BYTES (16u << 20)
 #define TURN_INTENTS 2048
@@ -49,7 +49,7 @@ struct extras {
 
 void turn_open(struct member_partition *p)
 {
-	const struct config *c = p->member->o.config;
+	const struct config *c = p->writer->o->config;
 	struct turn *t = p->turn = must_calloc(1, sizeof(*t));
 
 	list_init(&t->waiting);
@@ -69,10 +69,10 @@ void turn_free(struct member_partition *p)
 void turn_want_term(struct member_partition *p, const struct replica_action *a)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	(void)snprintf(t->epoch_master, sizeof(t->epoch_master), "%s", m->peers[a->master].name);
-	member_names(m, a->in_sync, t->epoch_in_sync, sizeof(t->epoch_in_sync));
+	(void)snprintf(t->epoch_master, sizeof(t->epoch_master), "%s", w->peers[a->master].name);
+	member_names(w, a->in_sync, t->epoch_in_sync, sizeof(t->epoch_in_sync));
 	t->epoch_intent = (struct intent){ .op = INTENT_EPOCH,
 		                           .epoch = { a->epoch, bytes_of(t->epoch_master), bytes_of(t->epoch_in_sync),
 		                                      a->skips ? AHEAD_SKIP : 0 } };
@@ -135,11 +135,11 @@ void turn_fail_waiting(struct member_partition *p)
 static uint64_t gather_requests(struct member_partition *p)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t cost = t->wants_epoch ? intent_cost(&t->epoch_intent) : 0;
 	size_t count = 0;
 
-	while (m->is_gate_open && !list_is_empty(&t->waiting) && count < TURN_INTENTS) {
+	while (w->is_gate_open && !list_is_empty(&t->waiting) && count < TURN_INTENTS) {
 		struct member_request *r = LIST_OBJECT(t->waiting.next, struct member_request, waiting);
 
 		if (count > 0 && cost + r->cost > TURN_BYTES)
@@ -251,19 +251,19 @@ static void close_turn(struct member_partition *p)
 static bool digest_is_due(const struct member_partition *p)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
-	return m->is_gate_open && t->digest_due_ms != 0 && clock_mono_ms() >= t->digest_due_ms &&
+	return w->is_gate_open && t->digest_due_ms != 0 && clock_mono_ms() >= t->digest_due_ms &&
 	       store_last_lsn(p->store) > store_digest_lsn(p->store);
 }
 
 static void put_off_digest(struct member_partition *p)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	if (t->digest_due_ms != 0)
-		t->digest_due_ms = clock_mono_ms() + config_number(m->o.config, "digest_interval_s") * 1000;
+		t->digest_due_ms = clock_mono_ms() + config_number(w->o->config, "digest_interval_s") * 1000;
 }
 
 static enum store_result add_digest(struct member_partition *p)
@@ -291,13 +291,13 @@ static void fail_turn(struct member_partition *p, bool had_epoch)
 /* The store has failed, and the turn is over. */
 static void fail_commit(struct member_partition *p, const struct fault *why, bool had_no_effect)
 {
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 
 	log_event(LOG_ERROR, "driver.commit.failed", LOG_FAULT(why));
 	refuse_requests(p, STORE_FAILED, had_no_effect);
 	close_turn(p);
-	core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-	member_end_process(m);
+	core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+	writer_end_process(w);
 }
 
 /* Nothing was changed, so there is nothing to be made durable. */
@@ -316,12 +316,14 @@ static void end_empty_turn(struct member_partition *p)
 }
 
 /* Whether mailboxes come from another server: that one removes its copy, and of what a lost master had alone salvage
- * leaves them out. */
-static bool brings_mailboxes(const struct turn *t)
+ * leaves them out. Or whether such a copy is removed, which must not come back. */
+static bool moves_mailboxes(const struct turn *t)
 {
 	LIST_EACH(at, &t->requests)
 	{
-		if (LIST_OBJECT(at, struct member_request, waiting)->intent->op == INTENT_ARRIVE)
+		const struct intent *in = LIST_OBJECT(at, struct member_request, waiting)->intent;
+
+		if (in->op == INTENT_ARRIVE || (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale))
 			return true;
 	}
 	return false;
@@ -331,30 +333,30 @@ static bool brings_mailboxes(const struct turn *t)
 static uint64_t needed_by_in_sync(struct member_partition *p, const struct extras *with)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t needs;
 
-	if (!m->is_async || (store_format_level(p->store) == 0 && !with->level))
+	if (!w->is_async || (store_format_level(p->store) == 0 && !with->level))
 		return 0;
-	if (with->level || (with->epoch && !m->is_gate_open)) {
+	if (with->level || (with->epoch && !w->is_gate_open)) {
 		ahead_begin(&t->ahead, AHEAD_MOST, t->last);
 		return t->last;
 	}
 	needs = ahead_note(&t->ahead, t->last, store_turn_numbers(p->store));
-	return brings_mailboxes(t) ? t->last : needs;
+	return moves_mailboxes(t) ? t->last : needs;
 }
 
 /* Whether there is something to do, and it can be committed now. */
 static bool has_work(const struct member_partition *p, const struct extras *with)
 {
 	const struct turn *t = p->turn;
-	const struct local_member *m = p->member;
+	const struct writer *w = p->writer;
 
-	if (!with->epoch && !with->digest && !with->level && (!m->is_gate_open || list_is_empty(&t->waiting)))
+	if (!with->epoch && !with->digest && !with->level && (!w->is_gate_open || list_is_empty(&t->waiting)))
 		return false;
 	/* What changes nothing is answered without a commit: not from what may be out of date. And what cannot be
 	 * committed now had better wait here, where it has had no effect yet. */
-	if (!with->epoch && !replica_may_act(m->core, clock_mono_ms()))
+	if (!with->epoch && !replica_may_act(w->core, clock_mono_ms()))
 		return false;
 	return !store_is_failed(p->store);
 }
@@ -362,14 +364,14 @@ static bool has_work(const struct member_partition *p, const struct extras *with
 static void put_off_extras(struct member_partition *p)
 {
 	put_off_digest(p);
-	format_level_put_off(p->member);
+	format_level_put_off(p->writer);
 }
 
 /* Gather requests, reserve the room for them, and open the turn. False: they were refused. */
 static bool begin_turn(struct member_partition *p, struct extras *with)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	uint64_t cost = gather_requests(p) + (with->digest ? intent_cost(&t->digest_intent) : 0);
 	enum store_result result;
 	struct fault why;
@@ -381,7 +383,7 @@ static bool begin_turn(struct member_partition *p, struct extras *with)
 		with->digest = with->level = false;
 	}
 	if (result == STORE_OK)
-		result = store_turn_begin(p->store, replica_epoch(m->core), &why);
+		result = store_turn_begin(p->store, replica_epoch(w->core), &why);
 	if (result == STORE_OK) {
 		t->is_open = true;
 		t->wants_epoch = false;
@@ -393,8 +395,8 @@ static bool begin_turn(struct member_partition *p, struct extras *with)
 	/* A store that has failed stays so: whoever starts us again recovers, and an in-sync member takes over
 	 * meanwhile. */
 	if (result == STORE_FAILED) {
-		core_event_lsn(m, EVENT_LOCAL_FAILED, 0, 0);
-		member_end_process(m);
+		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
+		writer_end_process(w);
 	}
 	return false;
 }
@@ -419,22 +421,22 @@ static bool add_intents(struct member_partition *p, const struct extras *with)
 		t->counts.intents++;
 	}
 	return (!with->digest || add_digest(p) != STORE_FAILED) &&
-	       (!with->level || format_level_add(p->member, &t->arena) != STORE_FAILED);
+	       (!with->level || format_level_add(p->writer, &t->arena) != STORE_FAILED);
 }
 
 void turn_run(struct member_partition *p)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
-	struct replica_event appended = { .type = EVENT_LOCAL_APPENDED, .epoch = replica_epoch(m->core) };
+	struct writer *w = p->writer;
+	struct replica_event appended = { .type = EVENT_LOCAL_APPENDED, .epoch = replica_epoch(w->core) };
 	struct extras with = { .epoch = t->wants_epoch };
 	size_t count;
 
-	if (t->is_open || flusher_is_busy(p) || core_is_acting(m) || m->is_closed ||
-	    replica_role(m->core) != REPLICA_MASTER)
+	if (t->is_open || flusher_is_busy(p) || core_is_acting(w) || w->is_closed ||
+	    replica_role(w->core) != REPLICA_MASTER)
 		return;
 	with.digest = digest_is_due(p);
-	with.level = format_level_is_due(m);
+	with.level = format_level_is_due(w);
 	if (!has_work(p, &with))
 		return;
 	/* What was followed until now, and is not on the disk yet, becomes part of the turn, which reads it from there.
@@ -460,15 +462,15 @@ void turn_run(struct member_partition *p)
 	/* The followers get the entries while they are being written here: the two syncs run side by side. */
 	appended.lsn = t->last;
 	appended.needs = needed_by_in_sync(p, &with);
-	core_event(m, &appended);
-	entry_stream_pump_all(m);
+	core_event(w, &appended);
+	entry_stream_pump_all(w);
 	flusher_begin(p);
 }
 
 void turn_commit(struct member_partition *p, lsn_t lsn)
 {
 	struct turn *t = p->turn;
-	struct local_member *m = p->member;
+	struct writer *w = p->writer;
 	struct store_changes changes = { 0 };
 	struct fault why;
 
@@ -479,11 +481,11 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 		return;
 	}
 	/* Watchers hear before the answers leave: who was told OK finds others told, too. */
-	m->o.events->on_changes(m->o.arg, &changes);
+	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	store_changes_fini(&changes);
 	answer_requests(p);
 	close_turn(p);
-	core_event_lsn(m, EVENT_APPLIED, store_applied_lsn(p->store), 0);
+	core_event_lsn(w, EVENT_APPLIED, store_applied_lsn(p->store), 0);
 }
 
 void turn_abort(struct member_partition *p)

@@ -2,23 +2,23 @@
 #include "copy_rate.h"
 
 #include "clock.h"
-#include "member_private.h"
+#include "writer.h"
 
 /* So much time of copy_rate may be spent at once. */
 #define PACE_BURST_NS 100000000u
 
-bool copy_rate_allows(const struct local_member *m)
+bool copy_rate_allows(const struct writer *w)
 {
-	return clock_mono_ns() + PACE_BURST_NS >= m->paced_until_ns;
+	return clock_mono_ns() + PACE_BURST_NS >= w->paced_until_ns;
 }
 
-void copy_rate_note(struct local_member *m, uint64_t bytes)
+void copy_rate_note(struct writer *w, uint64_t bytes)
 {
-	uint64_t rate = config_number(m->o.config, "copy_rate"), now = clock_mono_ns();
+	uint64_t rate = config_number(w->o->config, "copy_rate"), now = clock_mono_ns();
 
 	if (rate == 0)
 		return;
-	if (m->paced_until_ns < now)
-		m->paced_until_ns = now;
-	m->paced_until_ns += (uint64_t)((double)bytes * 1e9 / (double)rate);
+	if (w->paced_until_ns < now)
+		w->paced_until_ns = now;
+	w->paced_until_ns += (uint64_t)((double)bytes * 1e9 / (double)rate);
 }

@@ -5,10 +5,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct local_member;
+struct writer;
 
 /* Whether more may be read now; and that BYTES were. */
-bool copy_rate_allows(const struct local_member *m);
-void copy_rate_note(struct local_member *m, uint64_t bytes);
+bool copy_rate_allows(const struct writer *w);
+void copy_rate_note(struct writer *w, uint64_t bytes);
 
 #endif

@@ -13,9 +13,9 @@
 #include "copy_rate.h"
 #include "link.h"
 #include "log.h"
-#include "member_private.h"
 #include "snapshot_send.h"
 #include "turn.h"
+#include "writer.h"
 
 struct reading {
 	struct member_partition *partition;
@@ -32,10 +32,10 @@ struct reading {
 /* Sends what is in RAW, which is empty then. */
 static void send_entries(struct link *l, struct buffer *raw)
 {
-	struct local_member *m = l->member;
+	struct writer *w = l->writer;
 	const struct peer_message msg = { .type = MESSAGE_ENTRIES,
-		                          .epoch = replica_epoch(m->core),
-		                          .committed = replica_committed(m->core),
+		                          .epoch = replica_epoch(w->core),
+		                          .committed = replica_committed(w->core),
 		                          .raw = buffer_bytes(raw) };
 
 	if (raw->n >= HELD_MIN)
@@ -49,7 +49,7 @@ static void send_entries(struct link *l, struct buffer *raw)
 static void send_turn(struct link *l)
 {
 	size_t count;
-	const struct store_entry *e = store_turn_entries(only_partition(l->member)->store, &count);
+	const struct store_entry *e = store_turn_entries(l->writer->partition->store, &count);
 	struct buffer raw = { 0 };
 
 	for (size_t i = 0; i < count; i++) {
@@ -59,7 +59,7 @@ static void send_turn(struct link *l)
 			send_entries(l, &raw);
 	}
 	buffer_fini(&raw);
-	l->next = turn_last_lsn(only_partition(l->member)) + 1;
+	l->next = turn_last_lsn(l->writer->partition) + 1;
 }
 
 static void read_piece(void *arg)
@@ -75,19 +75,19 @@ static void read_piece(void *arg)
 static void piece_read(void *arg)
 {
 	struct reading *r = arg;
-	struct local_member *m = r->partition->member;
+	struct writer *w = r->partition->writer;
 	struct link *l = r->link;
 
 	if (l != NULL)
 		l->reading = NULL;
 	if (l != NULL && l->is_streaming && !l->is_dead && l->next == r->from) {
 		if (r->result != STORE_OK) {
-			log_event(LOG_ERROR, "driver.stream.unreadable", LOG_STR("member", m->peers[l->peer].name),
+			log_event(LOG_ERROR, "driver.stream.unreadable", LOG_STR("member", w->peers[l->peer].name),
 			          LOG_FAULT(&r->why));
 			l->is_streaming = false;
 			link_drop(l, NULL);
 		} else if (r->last >= r->from) {
-			copy_rate_note(m, r->raw.n);
+			copy_rate_note(w, r->raw.n);
 			send_entries(l, &r->raw);
 			l->next = r->last + 1;
 		}
@@ -102,12 +102,12 @@ static void begin_reading(struct link *l)
 {
 	struct reading *r = must_calloc(1, sizeof(*r));
 
-	r->partition = only_partition(l->member);
+	r->partition = l->writer->partition;
 	r->link = l;
 	r->from = l->next;
 	l->reading = r;
 	partition_reader_begin(r->partition);
-	loop_work(l->member->loop, read_piece, piece_read, r);
+	loop_work(l->writer->loop, read_piece, piece_read, r);
 }
 
 void entry_stream_end(struct link *l)
@@ -119,44 +119,44 @@ void entry_stream_end(struct link *l)
 
 void entry_stream_pump(struct link *l)
 {
-	struct local_member *m = l->member;
-	struct member_partition *p = only_partition(m);
-	bool is_waited_for = (replica_in_sync(m->core) >> l->peer & 1) != 0;
+	struct writer *w = l->writer;
+	struct member_partition *p = w->partition;
+	bool is_waited_for = (replica_in_sync(w->core) >> l->peer & 1) != 0;
 
-	if (m->is_closed || !l->is_streaming || l->is_dead || l->reading != NULL ||
+	if (w->is_closed || !l->is_streaming || l->is_dead || l->reading != NULL ||
 	    conn_pending(l->conn) >= CONN_OUTPUT_HIGH)
 		return;
 	if (turn_is_open(p) && l->next == turn_first_lsn(p))
 		send_turn(l);
-	else if (l->next <= store_durable_lsn(p->store) && (is_waited_for || copy_rate_allows(m)))
+	else if (l->next <= store_durable_lsn(p->store) && (is_waited_for || copy_rate_allows(w)))
 		begin_reading(l);
 }
 
-void entry_stream_begin(struct local_member *m, size_t peer, lsn_t from)
+void entry_stream_begin(struct writer *w, size_t peer, lsn_t from)
 {
-	struct link *l = m->peers[peer].link;
+	struct link *l = w->peers[peer].link;
 
 	if (l == NULL)
 		return;
 	snapshot_send_end(l);
-	snapshot_send_forget_kept(only_partition(m), peer);
+	snapshot_send_forget_kept(w->partition, peer);
 	l->is_streaming = true;
 	l->next = from;
 	entry_stream_pump(l);
 }
 
-void entry_stream_stop_all(struct local_member *m)
+void entry_stream_stop_all(struct writer *w)
 {
-	for (size_t i = 0; i < m->count; i++) {
-		if (m->peers[i].link != NULL)
-			m->peers[i].link->is_streaming = false;
+	for (size_t i = 0; i < w->count; i++) {
+		if (w->peers[i].link != NULL)
+			w->peers[i].link->is_streaming = false;
 	}
 }
 
-void entry_stream_pump_all(struct local_member *m)
+void entry_stream_pump_all(struct writer *w)
 {
-	for (size_t i = 0; i < m->count; i++) {
-		if (m->peers[i].link != NULL)
-			entry_stream_pump(m->peers[i].link);
+	for (size_t i = 0; i < w->count; i++) {
+		if (w->peers[i].link != NULL)
+			entry_stream_pump(w->peers[i].link);
 	}
 }

@@ -5,14 +5,14 @@
 #include "store.h"
 
 struct link;
-struct local_member;
+struct writer;
 
 /* Send PEER the entries from FROM on. */
-void entry_stream_begin(struct local_member *m, size_t peer, lsn_t from);
-void entry_stream_stop_all(struct local_member *m);
+void entry_stream_begin(struct writer *w, size_t peer, lsn_t from);
+void entry_stream_stop_all(struct writer *w);
 /* Send what can be sent. */
 void entry_stream_pump(struct link *l);
-void entry_stream_pump_all(struct local_member *m);
+void entry_stream_pump_all(struct writer *w);
 /* L ends. */
 void entry_stream_end(struct link *l);
 

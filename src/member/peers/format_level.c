@@ -15,11 +15,13 @@
 #include "link.h"
 #include "links.h"
 #include "log.h"
-#include "member_private.h"
+#include "writer.h"
 
 /* Between two lines about a member that comes again and again. */
 #define TELL_MS 60000
 #define AGAIN_MS 3000
+/* Whoever knows of several partitions reads so much. */
+#define LEVEL_OF_PARTITIONS 3
 
 struct format_level {
 	struct peer_level {
@@ -32,32 +34,31 @@ struct format_level {
 	uint64_t needed;        /* what the master has, if that is more than this program reads; else 0 */
 };
 
-void format_level_open(struct local_member *m)
+void format_level_open(struct writer *w)
 {
-	m->level = must_calloc(1, sizeof(*m->level));
+	w->level = must_calloc(1, sizeof(*w->level));
 }
 
-void format_level_free(struct local_member *m)
+void format_level_free(struct writer *w)
 {
-	free(m->level);
-	m->level = NULL;
+	free(w->level);
+	w->level = NULL;
 }
 
-void format_level_connected(struct local_member *m, size_t peer)
+void format_level_connected(struct writer *w, size_t peer)
 {
-	m->level->peers[peer].has_told = false;
+	w->level->peers[peer].has_told = false;
 }
 
-static void refuse_follower(struct local_member *m, struct link *l, const struct peer_message *hello)
+static void refuse_follower(struct writer *w, struct link *l, const struct peer_message *hello)
 {
-	struct format_level *f = m->level;
-	const struct peer_message msg = { .type = MESSAGE_REFUSE, .epoch = replica_epoch(m->core) };
+	struct format_level *f = w->level;
+	const struct peer_message msg = { .type = MESSAGE_REFUSE, .epoch = replica_epoch(w->core) };
 
 	if (f->refused_ms == 0 || clock_mono_ms() > f->refused_ms + TELL_MS) {
 		f->refused_ms = clock_mono_ms();
-		log_event(LOG_ERROR, "driver.level.refused", LOG_STR("member", m->peers[l->peer].name),
-		          LOG_U64("reads", hello->reads),
-		          LOG_U64("needs", store_format_level(only_partition(m)->store)));
+		log_event(LOG_ERROR, "driver.level.refused", LOG_STR("member", w->peers[l->peer].name),
+		          LOG_U64("reads", hello->reads), LOG_U64("needs", store_format_level(w->partition->store)));
 	}
 	/* One of the first release would dial again at once. So it waits for an answer, until it takes this connection
 	 * for dead. */
@@ -66,28 +67,28 @@ static void refuse_follower(struct local_member *m, struct link *l, const struct
 }
 
 /* Follower: the master's entries are beyond us. */
-static void stay_away(struct local_member *m, struct link *l, uint64_t needs)
+static void stay_away(struct writer *w, struct link *l, uint64_t needs)
 {
-	struct format_level *f = m->level;
+	struct format_level *f = w->level;
 
 	if (f->needed != needs)
-		log_event(LOG_ERROR, "driver.level.unread", LOG_STR("master", m->peers[l->peer].name),
+		log_event(LOG_ERROR, "driver.level.unread", LOG_STR("master", w->peers[l->peer].name),
 		          LOG_U64("needs", needs), LOG_U64("reads", STORE_FORMAT_LEVEL),
 		          LOG_STR("do", "run the version that the other members run"));
 	f->needed = needs;
-	links_note_refused(m, true);
-	links_disconnect(m, l->peer);
+	links_note_refused(w, true);
+	links_disconnect(w, l->peer);
 }
 
 bool format_level_message(struct link *l, const struct peer_message *msg)
 {
-	struct local_member *m = l->member;
-	struct format_level *f = m->level;
+	struct writer *w = l->writer;
+	struct format_level *f = w->level;
 	struct peer_level *told = &f->peers[l->peer];
 	bool is_answer = msg->type == MESSAGE_WELCOME || msg->type == MESSAGE_OFFER || msg->type == MESSAGE_REFUSE;
 
 	if (is_answer && msg->needs > STORE_FORMAT_LEVEL) {
-		stay_away(m, l, msg->needs);
+		stay_away(w, l, msg->needs);
 		return false;
 	}
 	if (is_answer)
@@ -96,79 +97,86 @@ bool format_level_message(struct link *l, const struct peer_message *msg)
 		return true;
 	told->reads = msg->reads;
 	told->has_told = true;
-	if (replica_role(m->core) != REPLICA_MASTER || msg->reads >= store_format_level(only_partition(m)->store))
+	if (replica_role(w->core) != REPLICA_MASTER || msg->reads >= store_format_level(w->partition->store))
 		return true;
-	refuse_follower(m, l, msg);
+	refuse_follower(w, l, msg);
 	return false;
 }
 
 /* Member I is here and reads more than is in force. */
-static bool is_ready(const struct local_member *m, size_t i)
+static bool is_ready(const struct writer *w, size_t i)
 {
-	const struct peer_level *told = &m->level->peers[i];
+	const struct peer_level *told = &w->level->peers[i];
 
-	return i == m->self || (m->peers[i].link != NULL && told->has_told &&
-	                        told->reads > store_format_level(only_partition(m)->store));
+	return i == w->self ||
+	       (w->peers[i].link != NULL && told->has_told && told->reads > store_format_level(w->partition->store));
 }
 
-bool format_level_is_due(const struct local_member *m)
+bool format_level_is_too_low(const struct writer *w)
 {
-	struct format_level *f = m->level;
+	return w->number > 0 && store_format_level(w->partition->store) < LEVEL_OF_PARTITIONS;
+}
 
-	if (!m->is_gate_open || store_format_level(only_partition(m)->store) >= STORE_FORMAT_LEVEL ||
+bool format_level_is_due(const struct writer *w)
+{
+	struct format_level *f = w->level;
+
+	if (!w->is_gate_open || store_format_level(w->partition->store) >= STORE_FORMAT_LEVEL ||
 	    clock_mono_ms() < f->not_before_ms)
 		return false;
-	for (size_t i = 0; i < m->count; i++) {
-		if (!is_ready(m, i))
-			return false;
+	for (size_t i = 0; i < w->count; i++) {
+		if (!is_ready(w, i))
+			return format_level_is_too_low(w);
 	}
 	return true;
 }
 
-void format_level_put_off(struct local_member *m)
+void format_level_put_off(struct writer *w)
 {
-	struct format_level *f = m->level;
+	struct format_level *f = w->level;
 
 	f->not_before_ms = clock_mono_ms() + AGAIN_MS;
 }
 
-enum store_result format_level_add(struct local_member *m, struct arena *a)
+enum store_result format_level_add(struct writer *w, struct arena *a)
 {
-	struct format_level *f = m->level;
+	struct format_level *f = w->level;
 	struct intent_answer answer;
 	uint64_t level = STORE_FORMAT_LEVEL;
 
-	for (size_t i = 0; i < m->count; i++) {
-		if (i != m->self && f->peers[i].reads < level)
+	for (size_t i = 0; i < w->count; i++) {
+		if (i != w->self && f->peers[i].reads < level)
 			level = f->peers[i].reads;
 	}
+	if (format_level_is_too_low(w))
+		level = LEVEL_OF_PARTITIONS;
 	f->intent = (struct intent){ .op = INTENT_LEVEL, .level = { level } };
-	store_turn_add(only_partition(m)->store, &f->intent, a, &answer);
+	store_turn_add(w->partition->store, &f->intent, a, &answer);
 	if (answer.result != STORE_OK)
-		format_level_put_off(m);
+		format_level_put_off(w);
 	else
 		log_event(LOG_INFO, "driver.level.raised", LOG_U64("level", level), LOG_U64("lsn", answer.lsn));
 	return answer.result;
 }
 
-void format_level_status(const struct local_member *m, struct buffer *to)
+void format_level_status(const struct writer *w, struct buffer *to)
 {
-	struct format_level *f = m->level;
-	uint64_t level = store_format_level(only_partition(m)->store);
-	bool is_master = replica_role(m->core) == REPLICA_MASTER;
+	struct format_level *f = w->level;
+	uint64_t level = store_format_level(w->partition->store);
+	bool is_master = replica_role(w->core) == REPLICA_MASTER;
 	member_set_t holding = 0, unable = 0;
 	char words[512];
 
-	for (size_t i = 0; is_master && i < m->count; i++) {
-		if (level < STORE_FORMAT_LEVEL && !is_ready(m, i))
+	for (size_t i = 0; is_master && i < w->count; i++) {
+		if (level < STORE_FORMAT_LEVEL && !is_ready(w, i))
 			holding |= (member_set_t)1 << i;
-		if (i != m->self && m->peers[i].link != NULL && f->peers[i].has_told && f->peers[i].reads < level)
+		if (i != w->self && w->peers[i].link != NULL && f->peers[i].has_told && f->peers[i].reads < level)
 			unable |= (member_set_t)1 << i;
 	}
 	json_key_u64(to, "format_level", level);
-	member_names(m, holding, words, sizeof(words));
+	member_names(w, holding, words, sizeof(words));
 	json_key_string(to, "format_level_held_by", bytes_of(words));
-	member_names(m, unable, words, sizeof(words));
+	member_names(w, unable, words, sizeof(words));
 	json_key_string(to, "format_level_too_old", bytes_of(words));
 	json_key_u64(to, "format_level_needed", f->needed);
 }

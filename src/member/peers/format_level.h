@@ -8,22 +8,24 @@
 #include "store.h"
 
 struct link;
-struct local_member;
+struct writer;
 
-void format_level_open(struct local_member *m);
-void format_level_free(struct local_member *m);
+void format_level_open(struct writer *w);
+void format_level_free(struct writer *w);
 
 /* PEER has connected, and has not said yet what it reads. */
-void format_level_connected(struct local_member *m, size_t peer);
+void format_level_connected(struct writer *w, size_t peer);
 /* MESSAGE has come over L. False: one of the two cannot read what the other has; that was dealt with. */
 bool format_level_message(struct link *l, const struct peer_message *message);
 
 /* Whether the server's can be raised; then format_level_add() does it within the present turn, whose arena is A. */
-bool format_level_is_due(const struct local_member *m);
-enum store_result format_level_add(struct local_member *m, struct arena *a);
+bool format_level_is_due(const struct writer *w);
+enum store_result format_level_add(struct writer *w, struct arena *a);
 /* That did not come about. */
-void format_level_put_off(struct local_member *m);
+void format_level_put_off(struct writer *w);
 
-void format_level_status(const struct local_member *m, struct buffer *to);
+void format_level_status(const struct writer *w, struct buffer *to);
+/* A partition but the first has yet to journal what all who follow it read: so long it does not serve. */
+bool format_level_is_too_low(const struct writer *w);
 
 #endif

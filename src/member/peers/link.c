@@ -13,12 +13,12 @@
 #include "link_login.h"
 #include "links.h"
 #include "log.h"
-#include "member_private.h"
 #include "process_end.h"
 #include "salvager.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
 #include "store_copy.h"
+#include "writer.h"
 
 #define AUTH_FRAME_MAX 4096
 
@@ -55,7 +55,7 @@ bool link_tells(struct link *l, const char *why, uint64_t *times_r)
 	*times_r = 1;
 	if (l->is_incoming && !l->is_authed)
 		return true; /* it may be anybody */
-	return links_tell(l->member, l->peer, why, times_r);
+	return links_tell(l->writer, l->peer, why, times_r);
 }
 
 void link_drop(struct link *l, const char *why)
@@ -76,7 +76,7 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 
 	head.raw = BYTES_NONE; /* not copied twice */
 	head.reads = STORE_FORMAT_LEVEL;
-	head.needs = (uint32_t)store_format_level(only_partition(l->member)->store);
+	head.needs = (uint32_t)store_format_level(l->writer->partition->store);
 	if (msg->type == MESSAGE_ACK)
 		head.time_ms = ACK_READS_WITNESSED;
 	message_write(to, &head);
@@ -105,11 +105,11 @@ void link_send_held(struct link *l, const struct peer_message *msg, struct buffe
 /* What a follower can be given. A checkpoint that has most of the journal is quicker to receive than all that led to
  * it.
  */
-static void note_kept(const struct local_member *m, struct replica_event *ev)
+static void note_kept(const struct writer *w, struct replica_event *ev)
 {
-	struct store *s = only_partition(m)->store;
+	struct store *s = w->partition->store;
 
-	if (replica_role(m->core) != REPLICA_MASTER)
+	if (replica_role(w->core) != REPLICA_MASTER)
 		return;
 	ev->kept.first = store_first_lsn(s);
 	ev->kept.prefers_copy = store_checkpoint_lsn(s) > store_last_lsn(s) / 2;
@@ -117,8 +117,8 @@ static void note_kept(const struct local_member *m, struct replica_event *ev)
 
 static void take_message(struct link *l, struct bytes frame)
 {
-	struct local_member *m = l->member;
-	struct member_partition *p = only_partition(m);
+	struct writer *w = l->writer;
+	struct member_partition *p = w->partition;
 	struct history *history = must_calloc(1, sizeof(*history));
 	struct replica_event ev = { .type = EVENT_MESSAGE, .peer = l->peer };
 	struct peer_message msg;
@@ -140,10 +140,10 @@ static void take_message(struct link *l, struct bytes frame)
 		ev.message = &msg;
 		ev.history = history;
 		if (msg.type == MESSAGE_HELLO)
-			note_kept(m, &ev);
-		else if (msg.type == MESSAGE_ACK && replica_role(m->core) == REPLICA_MASTER)
+			note_kept(w, &ev);
+		else if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER)
 			process_end_offer(l, &msg);
-		core_event(m, &ev);
+		core_event(w, &ev);
 		if (msg.type == MESSAGE_WELCOME)
 			snapshot_receive_discard(p);
 	}

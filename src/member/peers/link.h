@@ -8,7 +8,7 @@
 #include "sasl.h"
 #include "store.h"
 
-struct local_member;
+struct writer;
 
 #define LINK_MAGIC "ROOSTSY1"
 #define LINK_MAGIC_SIZE 8
@@ -16,7 +16,7 @@ struct local_member;
 #define STREAM_PIECE (256u << 10)
 
 struct link {
-	struct local_member *member;
+	struct writer *writer;
 	struct conn *conn;
 	bool is_incoming, has_magic, is_authed, is_streaming, is_dead;
 	bool is_over;        /* what still comes is not looked at */

@@ -8,8 +8,8 @@
 #include "link.h"
 #include "links.h"
 #include "log.h"
-#include "member_private.h"
 #include "process_end.h"
+#include "writer.h"
 
 static void refuse_login(struct link *l, const char *text)
 {
@@ -26,18 +26,18 @@ static void login_late(void *arg)
 /* The whole of it has to be over in time: a byte now and then is no sign of life. */
 void link_await_login(struct link *l)
 {
-	l->login = timer_new(l->member->loop, login_late, l);
-	timer_start(l->login, config_number(l->member->o.config, "sync_login_timeout_s") * 1000, 0);
+	l->login = timer_new(l->writer->loop, login_late, l);
+	timer_start(l->login, config_number(l->writer->o->config, "sync_login_timeout_s") * 1000, 0);
 }
 
 /* Acceptor: is it one of us? Its account is ours, its authorization id says which member it is. False: it is refused.
  */
 static bool is_member(struct link *l)
 {
-	struct local_member *m = l->member;
+	struct writer *w = l->writer;
 	struct bytes authcid = sasl_server_authcid(l->server), authzid = sasl_server_authzid(l->server);
 
-	if (bytes_equal_str(authcid, config_string(m->o.config, "mupdate_authname")) && links_find(m, authzid) >= 0)
+	if (bytes_equal_str(authcid, config_string(w->o->config, "mupdate_authname")) && links_find(w, authzid) >= 0)
 		return true;
 	log_event(LOG_WARNING, "driver.sync.refused", LOG_STR("peer", conn_peer(l->conn)),
 	          LOG_BYTES("account", authcid), LOG_BYTES("as", authzid),
@@ -48,13 +48,13 @@ static bool is_member(struct link *l)
 
 static void check_identity(struct link *l)
 {
-	struct local_member *m = l->member;
-	int peer = links_find(m, sasl_server_authzid(l->server));
+	struct writer *w = l->writer;
+	int peer = links_find(w, sasl_server_authzid(l->server));
 
 	if (!is_member(l))
 		return;
 	l->peer = (size_t)peer;
-	link_frame(l, BYTES_LIT("O"), bytes_of(m->name));
+	link_frame(l, BYTES_LIT("O"), bytes_of(w->name));
 	links_authenticated(l);
 }
 
@@ -92,12 +92,15 @@ void link_login_accept(struct link *l, struct bytes frame)
 		struct bytes mechanism = bytes_sub(rest, 0, n);
 
 		if (bytes_equal_str(mechanism, "SCRAM-SHA-256"))
-			l->server = sasl_server_new(&(const struct sasl_options){ .users = l->member->o.users },
+			l->server = sasl_server_new(&(const struct sasl_options){ .users = l->writer->o->users },
 			                            mechanism);
 		if (l->server == NULL)
 			link_drop(l, "a mechanism that is not offered");
 		else
 			server_step(l, bytes_from(rest, n + 1));
+	} else if (frame.n > 0 && frame.p[0] == 'P' && l->server == NULL) {
+		if (!links_pass_on(l, rest))
+			refuse_login(l, "it has no partition of that name, or it is its first one");
 	} else if (frame.n > 0 && frame.p[0] == 'W' && l->server == NULL) {
 		process_end_accept(l, rest);
 	} else if (frame.n > 0 && frame.p[0] == 'C' && l->server != NULL) {
@@ -117,6 +120,22 @@ static void login_refused(struct link *l, struct bytes text)
 	link_drop(l, why);
 }
 
+void link_login_begin(struct link *l)
+{
+	const struct config *cfg = l->writer->o->config;
+	struct buffer first = { 0 };
+	struct fault why;
+
+	l->client = sasl_client_new("SCRAM-SHA-256", bytes_of(config_string(cfg, "mupdate_authname")),
+	                            bytes_of(l->writer->name), bytes_of(config_string(cfg, "mupdate_password")));
+	if (l->client == NULL || sasl_client_step(l->client, BYTES_NONE, &first, &why) == SASL_FAIL) {
+		link_drop(l, "cannot authenticate: mupdate_authname and mupdate_password are needed");
+		return;
+	}
+	link_frame(l, BYTES_LIT("ASCRAM-SHA-256\0"), buffer_bytes(&first));
+	buffer_fini(&first);
+}
+
 void link_login_dial(struct link *l, struct bytes frame)
 {
 	struct bytes rest = bytes_from(frame, 1);
@@ -127,7 +146,7 @@ void link_login_dial(struct link *l, struct bytes frame)
 	if (frame.n > 0 && frame.p[0] == 'O') {
 		if (!l->is_proven)
 			link_drop(l, "it has not proved that it knows the password");
-		else if (!bytes_equal_str(rest, l->member->peers[l->peer].name))
+		else if (!bytes_equal_str(rest, l->writer->peers[l->peer].name))
 			link_drop(l, "another member than the one dialled answers");
 		else
 			links_authenticated(l);
@@ -137,7 +156,11 @@ void link_login_dial(struct link *l, struct bytes frame)
 		login_refused(l, rest);
 		return;
 	}
-	if (frame.n == 0 || frame.p[0] != 'C') {
+	if (bytes_equal_str(frame, "P") && l->client == NULL) {
+		link_login_begin(l);
+		return;
+	}
+	if (frame.n == 0 || frame.p[0] != 'C' || l->client == NULL) {
 		link_drop(l, "not an authentication");
 		return;
 	}

@@ -11,5 +11,7 @@ void link_await_login(struct link *l);
 /* A frame from who was dialled; from who called. When all is well links_authenticated() hears of it. */
 void link_login_dial(struct link *l, struct bytes frame);
 void link_login_accept(struct link *l, struct bytes frame);
+/* Dialler: send the first frame of the login. */
+void link_login_begin(struct link *l);
 
 #endif

@@ -1,7 +1,8 @@
 /* links.c - connections between the members of a server (docs/reference/formats.md, "Sync stream").
  *
  * The follower dials: magic, then frames (link.c), of which the first ones are the login (link_login.c). TLS from the
- * first byte if this member has a certificate. */
+ * first byte if this member has a certificate. The first writer listens for all: who wants another partition names it
+ * before the login, and its connection goes to that writer's loop. */
 #include "links.h"
 
 #include <stdlib.h>
@@ -47,19 +48,19 @@ struct links {
 	struct backoff backoffs[REPLICA_MEMBERS_MAX];
 };
 
-const char *links_address(const struct local_member *m)
+const char *links_address(const struct writer *w)
 {
-	return m->links->listener != NULL ? listener_address(m->links->listener) : "";
+	return w->links->listener != NULL ? listener_address(w->links->listener) : "";
 }
 
-void links_note_refused(struct local_member *m, bool is_refused)
+void links_note_refused(struct writer *w, bool is_refused)
 {
-	m->links->has_refused = is_refused;
+	w->links->has_refused = is_refused;
 }
 
-bool links_tell(struct local_member *m, size_t peer, const char *why, uint64_t *times_r)
+bool links_tell(struct writer *w, size_t peer, const char *why, uint64_t *times_r)
 {
-	return backoff_tells(&m->links->backoffs[peer], why, clock_mono_ms(), times_r);
+	return backoff_tells(&w->links->backoffs[peer], why, clock_mono_ms(), times_r);
 }
 
 /* No snapshot is sent or received over L any more. */
@@ -71,20 +72,20 @@ static void end_snapshots(struct link *l)
 
 void links_authenticated(struct link *l)
 {
-	struct local_member *m = l->member;
-	struct links *links = m->links;
-	struct peer *peer = &m->peers[l->peer];
+	struct writer *w = l->writer;
+	struct links *links = w->links;
+	struct peer *peer = &w->peers[l->peer];
 	const struct replica_event down = { .type = EVENT_PEER_DOWN, .peer = l->peer };
 	const struct replica_event up = { .type = EVENT_PEER_UP, .peer = l->peer };
 	uint64_t times;
 
 	/* What it would have us read or append is being put aside. */
-	if (snapshot_receive_is_waiting(only_partition(m))) {
+	if (snapshot_receive_is_waiting(w->partition)) {
 		link_drop(l, NULL);
 		return;
 	}
 	l->is_authed = true;
-	format_level_connected(m, l->peer);
+	format_level_connected(w, l->peer);
 	timer_free(&l->login);
 	list_remove(&l->calling);
 	if (l == links->dialled)
@@ -96,23 +97,23 @@ void links_authenticated(struct link *l)
 		end_snapshots(old);
 		peer->link = NULL;
 		conn_abort(old->conn);
-		core_event(m, &down);
+		core_event(w, &down);
 	}
 	peer->link = l;
-	conn_set_timeout(l->conn, config_number(m->o.config, "lease_ms") * SILENT_LEASES);
+	conn_set_timeout(l->conn, config_number(w->o->config, "lease_ms") * SILENT_LEASES);
 	backoff_worked(&links->backoffs[l->peer], clock_mono_ms());
-	entry_repair_retry(only_partition(m));
-	journal_gap_connected(only_partition(m), l->peer);
+	entry_repair_retry(w->partition);
+	journal_gap_connected(w->partition, l->peer);
 	if (link_tells(l, "connected", &times))
 		log_event(LOG_INFO, "driver.sync.connected", LOG_STR("member", peer->name),
 		          LOG_STR("peer", conn_peer(l->conn)), LOG_U64("times", times));
-	core_event(m, &up);
+	core_event(w, &up);
 }
 
-int links_find(const struct local_member *m, struct bytes name)
+int links_find(const struct writer *w, struct bytes name)
 {
-	for (size_t i = 0; i < m->count; i++) {
-		if (i != m->self && bytes_equal_str(name, m->peers[i].name))
+	for (size_t i = 0; i < w->count; i++) {
+		if (i != w->self && bytes_equal_str(name, w->peers[i].name))
 			return (int)i;
 	}
 	return -1;
@@ -122,10 +123,10 @@ int links_find(const struct local_member *m, struct bytes name)
 static void tell_end(struct link *l, const struct fault *why)
 {
 	const char *text = why != NULL ? why->what : "closed by the other member before the login was complete";
-	const char *member = l->member->peers[l->peer].name;
+	const char *member = l->writer->peers[l->peer].name;
 	uint64_t times;
 
-	if (l->is_over || l->is_dead || l->member->is_closed || (why == NULL && l->is_authed) ||
+	if (l->is_over || l->is_dead || l->writer->is_closed || (why == NULL && l->is_authed) ||
 	    (l->is_incoming && !l->is_authed))
 		return;
 	if (!link_tells(l, text, &times))
@@ -138,9 +139,9 @@ static void tell_end(struct link *l, const struct fault *why)
 		          LOG_U64("times", times));
 }
 
-static void dial_later(struct local_member *m)
+static void dial_later(struct writer *w)
 {
-	struct links *links = m->links;
+	struct links *links = w->links;
 	uint64_t ms = backoff_failed(&links->backoffs[links->connect_to], clock_mono_ms());
 
 	timer_start(links->redial, links->has_refused && ms < REFUSED_MS ? REFUSED_MS : ms, 0);
@@ -149,17 +150,17 @@ static void dial_later(struct local_member *m)
 static void on_closed(struct conn *c, void *arg, const struct fault *why)
 {
 	struct link *l = arg;
-	struct local_member *m = l->member;
-	struct links *links = m->links;
+	struct writer *w = l->writer;
+	struct links *links = w->links;
 	const struct replica_event down = { .type = EVENT_PEER_DOWN, .peer = l->peer };
 
 	(void)c;
 	tell_end(l, why);
 	if (l == links->dialled)
 		links->dialled = NULL;
-	if (!l->is_dead && l->is_authed && m->peers[l->peer].link == l) {
-		m->peers[l->peer].link = NULL;
-		core_event(m, &down);
+	if (!l->is_dead && l->is_authed && w->peers[l->peer].link == l) {
+		w->peers[l->peer].link = NULL;
+		core_event(w, &down);
 	}
 	timer_free(&l->login);
 	list_remove(&l->calling);
@@ -168,9 +169,9 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	entry_stream_end(l);
 	end_snapshots(l);
 	free(l);
-	if (!m->is_closed && links->connect_to >= 0 && links->dialled == NULL &&
-	    m->peers[links->connect_to].link == NULL)
-		dial_later(m);
+	if (!w->is_closed && links->connect_to >= 0 && links->dialled == NULL &&
+	    w->peers[links->connect_to].link == NULL)
+		dial_later(w);
 }
 
 static void on_drained(struct conn *c, void *arg)
@@ -183,24 +184,18 @@ static void on_drained(struct conn *c, void *arg)
 static void on_ready(struct conn *c, void *arg)
 {
 	struct link *l = arg;
-	const struct config *cfg = l->member->o.config;
-	struct buffer first = { 0 };
+	const struct config *cfg = l->writer->o->config;
 	const char *refusal;
-	struct fault why;
 
 	if (!peer_link_may_login(cfg, c, conn_peer(c), &refusal)) {
 		link_drop(l, NULL);
 		return;
 	}
-	l->client = sasl_client_new("SCRAM-SHA-256", bytes_of(config_string(cfg, "mupdate_authname")),
-	                            bytes_of(l->member->name), bytes_of(config_string(cfg, "mupdate_password")));
-	if (l->client == NULL || sasl_client_step(l->client, BYTES_NONE, &first, &why) == SASL_FAIL) {
-		link_drop(l, "cannot authenticate: mupdate_authname and mupdate_password are needed");
-		return;
-	}
 	conn_write(c, BYTES_LIT(LINK_MAGIC));
-	link_frame(l, BYTES_LIT("ASCRAM-SHA-256\0"), buffer_bytes(&first));
-	buffer_fini(&first);
+	if (l->writer->number > 0)
+		link_frame(l, BYTES_LIT("P"), bytes_of(l->writer->partition->name));
+	else
+		link_login_begin(l);
 	link_await_login(l);
 }
 
@@ -210,33 +205,58 @@ static const struct conn_events events = {
 
 static void accept_member(struct conn *c, void *arg)
 {
-	struct local_member *m = arg;
-	struct links *links = m->links;
+	struct writer *w = arg;
+	struct links *links = w->links;
 	struct link *l = must_calloc(1, sizeof(*l));
 
-	l->member = m;
+	l->writer = w;
 	l->conn = c;
 	l->is_incoming = true;
 	conn_mark_daemon(c);
 	list_push(&links->callers, &l->calling);
 	conn_set_events(c, &events, l);
 	link_await_login(l);
-	if (m->is_closed)
+	if (w->ticker == NULL) /* it has not started yet, or is closed */
 		conn_abort(c);
-	else if (m->o.tls_server == NULL && !auth_may_link(m->o.config, false, conn_is_loopback(c)))
+	else if (w->o->tls_server == NULL && !auth_may_link(w->o->config, false, conn_is_loopback(c)))
 		link_drop(l, "no TLS: set tls_server_cert, or allowplaintext_daemons on a network that is trusted");
+}
+
+static void accept_moved(struct conn *c, void *arg)
+{
+	struct link *l;
+
+	accept_member(c, arg);
+	l = conn_arg(c);
+	l->has_magic = true;
+	link_frame(l, BYTES_LIT("P"), BYTES_NONE);
+}
+
+bool links_pass_on(struct link *l, struct bytes partition)
+{
+	struct writer *w = l->writer;
+	size_t number = store_set_find(&w->o->partitions->set, partition);
+
+	if (w->number != 0 || number == 0 || number == PARTITION_NONE)
+		return false;
+	l->is_over = true;
+	timer_free(&l->login);
+	list_remove(&l->calling);
+	conn_move(l->conn, w->member->writers[number]->loop, accept_moved, w->member->writers[number]);
+	loop_post(w->loop, free, l); /* who has read the frame still looks at it */
+	return true;
 }
 
 static void redial(void *arg)
 {
-	struct local_member *m = arg;
-	struct links *links = m->links;
-	struct member_partition *p = only_partition(m);
+	struct writer *w = arg;
+	struct links *links = w->links;
+	struct member_partition *p = w->partition;
 	struct fault why;
 	struct link *l;
 
-	if (links->connect_to < 0 || links->dialled != NULL || m->peers[links->connect_to].link != NULL ||
-	    m->is_closed || snapshot_receive_is_waiting(p) || m->has_given_up)
+	if (links->connect_to < 0 || links->dialled != NULL || w->peers[links->connect_to].link != NULL ||
+	    w->is_closed || snapshot_receive_is_waiting(p) || w->has_given_up)
 		return;
 	/* While it stays away its lease at the master runs out, and the master goes on without it. */
 	if (links->has_refused && (flusher_is_busy(p) || !snapshot_receive_has_room(p) ||
@@ -246,17 +266,17 @@ static void redial(void *arg)
 	}
 	links->has_refused = false;
 	l = must_calloc(1, sizeof(*l));
-	l->member = m;
+	l->writer = w;
 	l->peer = (size_t)links->connect_to;
 	list_init(&l->calling);
 	links->dialled = l;
-	l->conn = conn_dial(m->loop, m->peers[l->peer].address, m->o.tls_server != NULL ? m->o.tls_client : NULL,
+	l->conn = conn_dial(w->loop, w->peers[l->peer].address, w->o->tls_server != NULL ? w->o->tls_client : NULL,
 	                    DIAL_MS, &events, l);
 }
 
-void links_dial(struct local_member *m, int peer)
+void links_dial(struct writer *w, int peer)
 {
-	struct links *links = m->links;
+	struct links *links = w->links;
 
 	if (links->dialled != NULL && (peer < 0 || links->dialled->peer != (size_t)peer)) {
 		struct link *l = links->dialled;
@@ -274,44 +294,43 @@ void links_dial(struct local_member *m, int peer)
 	timer_start(links->redial, 0, 0);
 }
 
-void links_dial_again(struct local_member *m)
+void links_dial_again(struct writer *w)
 {
-	links_dial(m, m->links->connect_to);
+	links_dial(w, w->links->connect_to);
 }
 
-void links_disconnect(struct local_member *m, size_t peer)
+void links_disconnect(struct writer *w, size_t peer)
 {
-	struct link *l = m->peers[peer].link;
+	struct link *l = w->peers[peer].link;
 
 	if (l == NULL)
 		return;
 	l->is_dead = true; /* its end is no news to the core */
 	l->is_streaming = false;
 	end_snapshots(l);
-	m->peers[peer].link = NULL;
+	w->peers[peer].link = NULL;
 	conn_abort(l->conn);
 	{
 		const struct replica_event down = { .type = EVENT_PEER_DOWN, .peer = peer };
 
-		core_event(m, &down);
+		core_event(w, &down);
 	}
 }
 
-void links_note_arriving(struct local_member *m)
+void links_note_arriving(struct writer *w)
 {
-	int master = replica_master(m->core);
-	struct link *l = master < 0 ? NULL : m->peers[master].link;
+	int master = replica_master(w->core);
+	struct link *l = master < 0 ? NULL : w->peers[master].link;
 	const struct replica_event arriving = { .type = EVENT_ARRIVING, .peer = (size_t)master };
 
 	/* No beacon passes a large entry, which takes long on a slow line or a busy machine. */
 	if (l != NULL && (link_is_moving(l, &l->had) || conn_has_unread(l->conn)))
-		core_event(m, &arriving);
+		core_event(w, &arriving);
 }
 
-void links_send_with(struct local_member *m, size_t peer, const struct peer_message *msg, struct bytes raw,
-                     struct bytes body)
+void links_send_with(struct writer *w, size_t peer, const struct peer_message *msg, struct bytes raw, struct bytes body)
 {
-	struct link *l = m->peers[peer].link;
+	struct link *l = w->peers[peer].link;
 	struct buffer out = { 0 };
 
 	if (l == NULL)
@@ -322,14 +341,14 @@ void links_send_with(struct local_member *m, size_t peer, const struct peer_mess
 	buffer_fini(&out);
 }
 
-void links_send(struct local_member *m, size_t peer, const struct peer_message *msg)
+void links_send(struct writer *w, size_t peer, const struct peer_message *msg)
 {
-	if (m->peers[peer].link != NULL)
-		link_send(m->peers[peer].link, msg);
+	if (w->peers[peer].link != NULL)
+		link_send(w->peers[peer].link, msg);
 }
 
 struct opening {
-	struct local_member *member;
+	struct writer *writer;
 	struct fault *why;
 	bool is_done, is_ok;
 	pthread_mutex_t lock;
@@ -339,18 +358,18 @@ struct opening {
 static void open_on_loop(void *arg)
 {
 	struct opening *o = arg;
-	struct local_member *m = o->member;
-	struct links *links = m->links;
-	const char *address = config_string(m->o.config, "sync_listen");
+	struct writer *w = o->writer;
+	struct links *links = w->links;
+	const char *address = config_string(w->o->config, "sync_listen");
 	bool ok = true;
 
-	for (size_t i = 0; i < m->count; i++)
+	for (size_t i = 0; i < w->count; i++)
 		backoff_init(&links->backoffs[i], REDIAL_FIRST_MS, REDIAL_LAST_MS);
-	links->redial = timer_new(m->loop, redial, m);
-	if (address != NULL) {
-		links->listener = listener_open(m->loop, &links->loops, address, m->o.tls_server, 64, accept_member, m,
+	links->redial = timer_new(w->loop, redial, w);
+	if (address != NULL && w->number == 0) {
+		links->listener = listener_open(w->loop, &links->loops, address, w->o->tls_server, 64, accept_member, w,
 		                                o->why);
-		ok = links->listener != NULL || config_fault(m->o.config, "sync_listen", o->why, "%s", o->why->what);
+		ok = links->listener != NULL || config_fault(w->o->config, "sync_listen", o->why, "%s", o->why->what);
 	}
 	if (!ok)
 		timer_free(&links->redial);
@@ -361,19 +380,19 @@ static void open_on_loop(void *arg)
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
-bool links_open(struct local_member *m, struct fault *why)
+bool links_open(struct writer *w, struct fault *why)
 {
 	struct opening o = {
-		.member = m, .why = why, .lock = PTHREAD_MUTEX_INITIALIZER, .done = PTHREAD_COND_INITIALIZER
+		.writer = w, .why = why, .lock = PTHREAD_MUTEX_INITIALIZER, .done = PTHREAD_COND_INITIALIZER
 	};
 
-	m->links = must_calloc(1, sizeof(*m->links));
-	m->links->loops = (struct loops){ &m->loop, 1 };
-	m->links->connect_to = -1;
-	list_init(&m->links->callers);
-	if (m->count > 1 && config_string(m->o.config, "sync_listen") == NULL)
-		return config_fault(m->o.config, "sync_listen", why, "is missing; the other members connect to it");
-	loop_post(m->loop, open_on_loop, &o);
+	w->links = must_calloc(1, sizeof(*w->links));
+	w->links->loops = (struct loops){ &w->loop, 1 };
+	w->links->connect_to = -1;
+	list_init(&w->links->callers);
+	if (w->count > 1 && config_string(w->o->config, "sync_listen") == NULL)
+		return config_fault(w->o->config, "sync_listen", why, "is missing; the other members connect to it");
+	loop_post(w->loop, open_on_loop, &o);
 	(void)pthread_mutex_lock(&o.lock);
 	while (!o.is_done)
 		(void)pthread_cond_wait(&o.done, &o.lock);
@@ -381,14 +400,9 @@ bool links_open(struct local_member *m, struct fault *why)
 	return o.is_ok;
 }
 
-void links_stop_listening(struct local_member *m)
+void links_close(struct writer *w)
 {
-	listener_close(&m->links->listener);
-}
-
-void links_close(struct local_member *m)
-{
-	struct links *links = m->links;
+	struct links *links = w->links;
 
 	listener_close(&links->listener);
 	links->connect_to = -1;
@@ -396,20 +410,20 @@ void links_close(struct local_member *m)
 		conn_abort(links->dialled->conn);
 	LIST_EACH(at, &links->callers)
 	conn_abort(LIST_OBJECT(at, struct link, calling)->conn);
-	for (size_t i = 0; i < m->count; i++) {
-		snapshot_send_forget_kept(only_partition(m), i);
-		if (m->peers[i].link != NULL) {
-			m->peers[i].link->is_dead = true;
-			end_snapshots(m->peers[i].link);
-			conn_close(m->peers[i].link->conn);
-			m->peers[i].link = NULL;
+	for (size_t i = 0; i < w->count; i++) {
+		snapshot_send_forget_kept(w->partition, i);
+		if (w->peers[i].link != NULL) {
+			w->peers[i].link->is_dead = true;
+			end_snapshots(w->peers[i].link);
+			conn_close(w->peers[i].link->conn);
+			w->peers[i].link = NULL;
 		}
 	}
 	timer_free(&links->redial);
 }
 
-void links_free(struct local_member *m)
+void links_free(struct writer *w)
 {
-	free(m->links);
-	m->links = NULL;
+	free(w->links);
+	w->links = NULL;
 }

@@ -20,20 +20,20 @@ static uint64_t incarnation_of(const uint8_t digest[WITNESS_DIGEST])
 
 void process_end_offer(struct link *l, const struct peer_message *ack)
 {
-	struct local_member *m = l->member;
-	struct peer_message msg = { .type = MESSAGE_WITNESSED, .epoch = replica_epoch(m->core) };
+	struct writer *w = l->writer;
+	struct peer_message msg = { .type = MESSAGE_WITNESSED, .epoch = replica_epoch(w->core) };
 
-	if (ack->time_ms != ACK_READS_WITNESSED || m->o.witness == NULL || l->is_witnessed)
+	if (ack->time_ms != ACK_READS_WITNESSED || w->o->witness == NULL || l->is_witnessed)
 		return;
 	l->is_witnessed = true;
-	witness_add(m->o.witness, (unsigned)l->peer, m->peers[l->peer].address);
-	msg.raw = bytes_make(witness_digest(m->o.witness), WITNESS_DIGEST);
+	witness_add(w->o->witness, (unsigned)l->peer, w->peers[l->peer].address);
+	msg.raw = bytes_make(witness_digest(w->o->witness), WITNESS_DIGEST);
 	link_send(l, &msg);
 }
 
 void process_end_note(struct link *l, const struct peer_message *witnessed)
 {
-	struct peer *peer = &l->member->peers[l->peer];
+	struct peer *peer = &l->writer->peers[l->peer];
 	struct replica_event ev = { .type = EVENT_WITNESSED, .peer = l->peer };
 
 	if (witnessed->raw.n != WITNESS_DIGEST) {
@@ -42,28 +42,33 @@ void process_end_note(struct link *l, const struct peer_message *witnessed)
 	}
 	memcpy(peer->witness, witnessed->raw.p, WITNESS_DIGEST);
 	ev.incarnation = incarnation_of(peer->witness);
-	core_event(l->member, &ev);
+	core_event(l->writer, &ev);
+}
+
+static void note_ended(struct writer *w, const void *digest)
+{
+	struct replica_event ev = { .type = EVENT_ENDED };
+
+	for (size_t i = 0; i < w->count; i++) {
+		if (memcmp(w->peers[i].witness, digest, WITNESS_DIGEST) != 0)
+			continue;
+		log_event(LOG_INFO, "driver.witness.told", LOG_STR("member", w->peers[i].name));
+		ev.incarnation = incarnation_of(digest);
+		core_event(w, &ev);
+		return;
+	}
 }
 
 void process_end_accept(struct link *l, struct bytes secret)
 {
-	struct local_member *m = l->member;
-	struct replica_event ev = { .type = EVENT_ENDED };
 	uint8_t digest[WITNESS_DIGEST];
 
 	l->is_over = true;
 	conn_close(l->conn);
-	if (secret.n != WITNESS_SECRET)
+	if (secret.n != WITNESS_SECRET || l->writer->number != 0)
 		return;
 	witness_digest_of(secret, digest);
-	for (size_t i = 0; i < m->count; i++) {
-		if (memcmp(m->peers[i].witness, digest, WITNESS_DIGEST) != 0)
-			continue;
-		log_event(LOG_INFO, "driver.witness.told", LOG_STR("member", m->peers[i].name));
-		ev.incarnation = incarnation_of(digest);
-		core_event(m, &ev);
-		return;
-	}
+	member_tell_all(l->writer->member, note_ended, digest, sizeof(digest));
 }
 
 void process_end_write(struct buffer *to, struct bytes secret)

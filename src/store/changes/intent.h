@@ -101,6 +101,7 @@ struct intent_create {
 	struct bytes partition;              /* at most 255 bytes */
 	struct attribute_changes attributes; /* of the new mailbox */
 	const struct quota_limits *limits; /* it becomes a quota root with these, unless it is one; NULL: it does not */
+	uint32_t uidvalidity_above;        /* the highest of the server's other partitions */
 };
 
 /* Remove a mailbox with all its messages. OK, NO_MAILBOX. */
@@ -207,6 +208,10 @@ struct intent_place {
 	mailbox_id_t source; /* 0: nothing is replaced */
 	uint32_t replaced;   /* UID there */
 	struct bytes reader; /* has seen those whose flags say so */
+	/* Without SOURCE: the UIDs of what they are copies of, or replace, on another partition. These are answer.uids
+	 * then, also when the command is sent again. */
+	struct uid_range *origins;
+	size_t origin_count;
 };
 
 /* Set, add or take flags. answer.uids: the messages that changed (a message that had them already gets no new modseq);

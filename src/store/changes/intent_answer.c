@@ -48,7 +48,8 @@ static void write_answer(struct buffer *to, const struct intent_answer *out, boo
 
 bool intent_answer_write(struct buffer *to, const struct intent *in, const struct intent_answer *out)
 {
-	const bool is_copy = in->op == INTENT_COPY || in->op == INTENT_MOVE;
+	const bool is_copy = in->op == INTENT_COPY || in->op == INTENT_MOVE ||
+	                     (in->op == INTENT_PLACE && in->place.origin_count > 0);
 	const size_t start = to->n;
 
 	write_answer(to, out, is_copy);

@@ -93,6 +93,8 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 		result = STORE_LIMIT;
 	if (result == STORE_OK)
 		result = next_uidvalidity(s, 0, 1, &e.uidvalidity);
+	if (e.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
+		e.uidvalidity = in->uidvalidity_above + 1;
 	if (result == STORE_OK)
 		result = result_of_kv(index_meta(s->turn.txn, "mailbox", &last));
 	if (result != STORE_OK)

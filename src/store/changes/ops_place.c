@@ -208,6 +208,9 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 		out->uids = arena_array(a, 1, sizeof(*out->uids));
 		out->uids[0] = (struct uid_range){ in->replaced, in->replaced };
 		out->uid_count = 1;
+	} else {
+		out->uids = in->origins;
+		out->uid_count = in->origin_count;
 	}
 	out->mailbox = to.id;
 	out->uidvalidity = to.uidvalidity;

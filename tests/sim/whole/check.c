@@ -143,7 +143,7 @@ void check_all(void)
 void check_answer(const struct whole_member *m, uint64_t op)
 {
 	/* One that is closing serves nobody any more, but may still say what is committed under its lease. */
-	if (!replica_may_act(m->local_member->core, member_ms(m)))
+	if (!replica_may_act(m->local_member->writers[0]->core, member_ms(m)))
 		problem("%s answers operation %llu, and does not act", node_names[m->self], (unsigned long long)op);
 }
 
@@ -188,9 +188,10 @@ void check_tell_state(void)
 		tell("%s: last %llu, durable %llu, applied %llu; role %d in epoch %llu, committed %llu%s%s",
 		     node_names[i], (unsigned long long)store_last_lsn(m->store),
 		     (unsigned long long)store_durable_lsn(m->store), (unsigned long long)store_applied_lsn(m->store),
-		     (int)replica_role(m->local_member->core), (unsigned long long)replica_epoch(m->local_member->core),
-		     (unsigned long long)replica_committed(m->local_member->core), member_acts(m) ? ", acts" : "",
-		     directory_in_sync((int)i) ? ", in sync" : "");
+		     (int)replica_role(m->local_member->writers[0]->core),
+		     (unsigned long long)replica_epoch(m->local_member->writers[0]->core),
+		     (unsigned long long)replica_committed(m->local_member->writers[0]->core),
+		     member_acts(m) ? ", acts" : "", directory_in_sync((int)i) ? ", in sync" : "");
 	}
 }
 

@@ -501,3 +501,18 @@ void net_break(int a, int b)
 		packet_send(a, b, &to_b);
 	}
 }
+
+void *conn_arg(const struct conn *c)
+{
+	return c->arg;
+}
+
+/* Members have one partition here. */
+void conn_move(struct conn *c, struct loop *to, void (*arrived)(struct conn *c, void *arg), void *arg)
+{
+	(void)c;
+	(void)to;
+	(void)arrived;
+	(void)arg;
+	abort();
+}

@@ -108,15 +108,17 @@ static void on_serving(void *arg, bool may_serve)
 	(void)may_serve;
 }
 
-static void on_changes(void *arg, const struct store_changes *changes)
+static void on_changes(void *arg, size_t partition, const struct store_changes *changes)
 {
+	(void)partition;
 	(void)arg;
 	(void)changes;
 }
 
 /* There is no search index here that would have to forget. */
-static void on_replaced(void *arg)
+static void on_replaced(void *arg, size_t partition)
 {
+	(void)partition;
 	(void)arg;
 }
 
@@ -184,7 +186,9 @@ static void start_member(struct whole_member *m)
 		        (unsigned long long)w.acked_last);
 	m->checked = 0;
 	m->is_starting = true;
-	o.store = m->store;
+	m->partitions = (struct own_partitions){ .set = { .count = 1, .stores = { m->store }, .names = { "default" } },
+		                                 .at = { { .dir = m->disk.dir } } };
+	o.partitions = &m->partitions;
 	o.witness = witness_of_next_life(m);
 	m->local_member = member_start(&o, &why);
 	m->is_starting = false;

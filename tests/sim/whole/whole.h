@@ -123,6 +123,7 @@ struct whole_member {
 	double rate;
 	uint64_t offset_ms, ghost_ms;
 	struct config *config;
+	struct own_partitions partitions;
 	struct store *store;
 	struct local_member *local_member;
 	struct loop loop;
@@ -137,7 +138,7 @@ struct whole_member {
 	bool was_acting;
 };
 
-struct writer {
+struct sim_client {
 	uint64_t op, conn;
 	int to;
 	uint64_t first_complete_lsn, next_at, give_up_at;
@@ -162,7 +163,7 @@ struct world {
 	size_t count;
 	struct whole_member members[MEMBERS_MAX];
 	struct whole_member *current;
-	struct writer writers[WRITERS];
+	struct sim_client writers[WRITERS];
 	bool writers_rest;
 	struct packet *to[NODES];
 	uint64_t cut_until[NODES][NODES];
@@ -217,7 +218,7 @@ void check_dumps(void);
 /* writers.c */
 void writer_take_write(struct whole_member *m, const struct packet *p);
 void writer_take_result(const struct packet *p);
-uint64_t writer_due(const struct writer *r);
+uint64_t writer_due(const struct sim_client *r);
 void writers_run(void);
 
 /* net.c */

@@ -182,7 +182,7 @@ void writer_take_write(struct whole_member *m, const struct packet *p)
 	d->kind = (enum write_kind)p->outcome;
 	d->intent = intent_of(d);
 	d->request = (struct member_request){ .intent = &d->intent, .arena = &d->arena, .done = delivered, .arg = d };
-	member_submit(m->local_member, &d->request);
+	member_submit(m->local_member, 0, &d->request);
 }
 
 /* Something that nobody waits for, so that the index sees more than messages that come. */
@@ -198,7 +198,7 @@ static void write_by_the_way(int to)
 		packet_send(CLIENTS, to, &p);
 }
 
-static void writer_submit(struct writer *r, bool creates)
+static void writer_submit(struct sim_client *r, bool creates)
 {
 	struct packet p = {
 		.kind = PACKET_WRITE, .conn = ++w.conns, .id = r->op, .outcome = creates ? WRITE_CREATE : WRITE_APPEND
@@ -210,7 +210,7 @@ static void writer_submit(struct writer *r, bool creates)
 	packet_send(CLIENTS, r->to, &p);
 }
 
-uint64_t writer_due(const struct writer *r)
+uint64_t writer_due(const struct sim_client *r)
 {
 	if (r->conn != 0)
 		return r->give_up_at;
@@ -220,7 +220,7 @@ uint64_t writer_due(const struct writer *r)
 void writers_run(void)
 {
 	for (size_t i = 0; i < WRITERS; i++) {
-		struct writer *r = &w.writers[i];
+		struct sim_client *r = &w.writers[i];
 
 		if (writer_due(r) > w.now)
 			continue;
@@ -239,7 +239,7 @@ void writers_run(void)
 
 void writer_take_result(const struct packet *p)
 {
-	struct writer *r = NULL;
+	struct sim_client *r = NULL;
 
 	for (size_t i = 0; i < WRITERS; i++) {
 		if (w.writers[i].conn == p->conn && p->conn != 0)

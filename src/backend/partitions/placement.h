@@ -1,0 +1,15 @@
+/* placement.h - on which partition a new mailbox is made. Any thread. */
+#ifndef ROOST_BACKEND_PARTITIONS_PLACEMENT_H
+#define ROOST_BACKEND_PARTITIONS_PLACEMENT_H
+
+#include "backend_private.h"
+
+/* Whether C's partitions, `defaultpartition` and `placement-` rows fit together. False with WHY. */
+bool placement_check(const struct config *c, struct fault *why);
+/* The partition that NAME is on, or shall be: with the mailboxes near it, else as the configuration says. */
+size_t placement_of(struct backend *b, struct bytes name);
+/* Whether WHERE, as CREATE, RENAME and XFER have it ("", "server", "partition" or "server!partition"), is on this
+ * server. *PARTITION_R is PARTITION_NONE where it names none. */
+bool placement_is_here(const struct backend *b, struct bytes where, size_t *partition_r);
+
+#endif

@@ -1,0 +1,156 @@
+/* member_term.c - see member_term.h. A core never hears that an answer was lost: its question stays open until the
+ * directory has answered it again, or has told of a later epoch. */
+#include "member_term.h"
+
+#include "clock.h"
+#include "core_events.h"
+#include "log.h"
+#include "member_join.h"
+#include "member_private.h"
+#include "snapshot_receive.h"
+
+_Static_assert(PARTITIONS_MAX <= BALLOT_CORES_MAX, "each partition has a vote");
+
+static void give_event(struct writer *w, const void *event)
+{
+	core_event(w, event);
+}
+
+static void answer_cores(struct local_member *m, core_set_t cores, uint64_t epoch, bool is_granted)
+{
+	const struct replica_event ev = { .type = EVENT_ASK_ANSWERED, .epoch = epoch, .is_granted = is_granted };
+
+	for (size_t i = 0; i < m->count; i++) {
+		if ((cores >> i & 1) != 0)
+			member_tell(m->writers[i], give_event, &ev, sizeof(ev));
+	}
+}
+
+static void count_votes(struct local_member *m);
+
+static void term_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct local_member *m = arg;
+	uint64_t epoch = m->ballot.asked.epoch;
+
+	if (m->is_closed)
+		return;
+	log_event(LOG_INFO, "driver.reign.answered", LOG_U64("epoch", epoch), LOG_BYTES("text", text));
+	m->is_answer_lost = outcome == MUPDATE_OUTCOME_LOST;
+	if (m->is_answer_lost)
+		return;
+	answer_cores(m, ballot_answered(&m->ballot), epoch, outcome == MUPDATE_OUTCOME_OK);
+	count_votes(m);
+}
+
+static void ask_for_term(struct local_member *m)
+{
+	const struct vote *v = &m->ballot.asked;
+	const struct writer *w = m->writers[0];
+	struct buffer epoch = { 0 };
+	char words[REPLICA_MEMBERS_MAX * (REPLICA_NAME_MAX + 1)];
+	struct bytes args[4];
+
+	buffer_add_u64(&epoch, v->epoch);
+	member_names(w, v->in_sync, words, sizeof(words));
+	args[0] = bytes_of(m->server);
+	args[1] = buffer_bytes(&epoch);
+	args[2] = bytes_of(w->peers[v->master].name);
+	args[3] = bytes_of(words);
+	log_event(LOG_INFO, "driver.reign.asked", LOG_U64("epoch", v->epoch), LOG_BYTES("master", args[2]),
+	          LOG_STR("in_sync", words));
+	m->is_answer_lost = !mupdate_client_send(m->directory, "XREIGN", args, 4, NULL, term_answered, m);
+	buffer_fini(&epoch);
+}
+
+static void count_votes(struct local_member *m)
+{
+	for (size_t i = 0; i < m->count; i++)
+		m->ballot.able_in[i] = atomic_load(&m->writers[i]->able_in);
+	if (member_has_joined(m) && ballot_decide(&m->ballot, clock_mono_ms()))
+		ask_for_term(m);
+}
+
+static void take_vote(struct writer *w, const void *vote)
+{
+	w->member->ballot.votes[w->number] = *(const struct vote *)vote;
+	count_votes(w->member);
+}
+
+static enum vote_kind kind_of_vote(const struct writer *w, const struct replica_action *a)
+{
+	if (replica_role(w->core) != REPLICA_MASTER)
+		return w->number > 0 && replica_acked(w->core, w->self) == 0 ? VOTE_TAKE_EMPTY : VOTE_TAKE;
+	if (a->master != w->self)
+		return VOTE_HAND_OVER;
+	return (a->in_sync & ~replica_in_sync(w->core)) != 0 ? VOTE_ADD : VOTE_DROP;
+}
+
+void member_term_ask(struct writer *w, const struct replica_action *a)
+{
+	const struct vote v = { kind_of_vote(w, a), a->epoch, a->master, a->in_sync, clock_mono_ms() };
+
+	writer_report(w, take_vote, &v, sizeof(v));
+}
+
+void member_term_tick(struct local_member *m)
+{
+	uint64_t now = clock_mono_ms(); /* what has waited long enough by then is counted first */
+
+	count_votes(m);
+	for (size_t i = 0; i < m->count; i++) {
+		if (ballot_expire(&m->ballot, i, now))
+			answer_cores(m, (core_set_t)1 << i, m->ballot.votes[i].epoch, false);
+	}
+}
+
+struct told_term {
+	uint64_t epoch;
+	size_t master, in_sync; /* bytes of NAMES */
+	uint8_t names[];
+};
+
+static void give_term(struct writer *w, const void *data)
+{
+	const struct told_term *t = data;
+	const struct replica_event ev = { .type = EVENT_CONFIG,
+		                          .term = { t->epoch, bytes_make(t->names, t->master),
+		                                    bytes_make(t->names + t->master, t->in_sync) } };
+
+	if (w->partition->is_replacing)
+		snapshot_receive_defer_term(w->partition, t->epoch, ev.term.master, ev.term.in_sync);
+	else
+		core_event(w, &ev);
+}
+
+void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
+{
+	const struct told_term head = { epoch, master.n, in_sync.n };
+	struct buffer told = { 0 };
+
+	buffer_add(&told, bytes_make(&head, offsetof(struct told_term, names)));
+	buffer_add(&told, master);
+	buffer_add(&told, in_sync);
+	member_tell_all(m, give_term, told.p, told.n);
+	buffer_fini(&told);
+	if (m->is_answer_lost && m->ballot.asked.epoch < epoch) {
+		m->is_answer_lost = false;
+		answer_cores(m, ballot_answered(&m->ballot), m->ballot.asked.epoch, false);
+	}
+}
+
+void member_term_directory(struct local_member *m, bool is_up)
+{
+	const struct replica_event ev = { .type = is_up ? EVENT_DIRECTORY_UP : EVENT_DIRECTORY_DOWN };
+
+	if (is_up && m->is_answer_lost)
+		ask_for_term(m);
+	member_tell_all(m, give_event, &ev, sizeof(ev));
+}
+
+void member_term_hand_over(struct local_member *m, size_t peer)
+{
+	const struct replica_event ev = { .type = EVENT_PROMOTE, .peer = peer };
+
+	member_tell_all(m, give_event, &ev, sizeof(ev));
+}

@@ -1,0 +1,17 @@
+/* member_term.h - one term for all writers: their questions go through the ballot (ballot.h) to the directory, and each
+ * core hears what that says. On the member's loop, but for the first function. */
+#ifndef ROOST_MEMBER_MEMBER_TERM_H
+#define ROOST_MEMBER_MEMBER_TERM_H
+
+#include "writer.h"
+
+/* W's core asks for the term that ACTION (ACTION_ASK) describes, and will hear an answer. On W's loop. */
+void member_term_ask(struct writer *w, const struct replica_action *action);
+/* The directory says which configuration is in force. */
+void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync);
+/* The member has joined the directory, or has lost it. */
+void member_term_directory(struct local_member *m, bool is_up);
+void member_term_hand_over(struct local_member *m, size_t peer);
+void member_term_tick(struct local_member *m);
+
+#endif

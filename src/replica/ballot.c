@@ -1,0 +1,70 @@
+/* ballot.c - see ballot.h. A core takes a configuration that it has not asked for like the late grant of what an
+ * earlier process has asked: it waits for the leases that it has given. */
+#include "ballot.h"
+
+#include <assert.h>
+
+static bool is_overdue(const struct ballot *b, const struct vote *v, uint64_t now_ms)
+{
+	return now_ms >= v->since_ms + (v->kind == VOTE_HAND_OVER ? 2 * b->lease_ms : b->lease_ms / 5);
+}
+
+static core_set_t agreeing_with(const struct ballot *b, const struct vote *v)
+{
+	core_set_t set = 0;
+
+	for (size_t i = 0; i < b->count; i++) {
+		const struct vote *o = &b->votes[i];
+
+		if (o->kind != VOTE_NONE && o->epoch == v->epoch && o->master == v->master && o->in_sync == v->in_sync)
+			set |= (core_set_t)1 << i;
+	}
+	return set;
+}
+
+static bool is_carried(const struct ballot *b, const struct vote *v, uint64_t now_ms)
+{
+	if ((size_t)__builtin_popcount(agreeing_with(b, v)) == b->count)
+		return true;
+	/* A member that lacks a partition must not put aside one that has it. */
+	for (size_t i = 0; i < b->count; i++) {
+		if (b->able_in[i] != v->epoch)
+			return false;
+	}
+	return v->kind == VOTE_DROP || (v->kind == VOTE_TAKE && is_overdue(b, v, now_ms));
+}
+
+bool ballot_decide(struct ballot *b, uint64_t now_ms)
+{
+	for (size_t i = 0; b->voters == 0 && i < b->count; i++) {
+		if (b->votes[i].kind == VOTE_NONE || !is_carried(b, &b->votes[i], now_ms))
+			continue;
+		b->asked = b->votes[i];
+		b->voters = agreeing_with(b, &b->asked);
+		for (size_t k = 0; k < b->count; k++) {
+			if ((b->voters >> k & 1) != 0)
+				b->votes[k].kind = VOTE_NONE;
+		}
+		return true;
+	}
+	return false;
+}
+
+core_set_t ballot_answered(struct ballot *b)
+{
+	core_set_t voters = b->voters;
+
+	b->voters = 0;
+	return voters;
+}
+
+bool ballot_expire(struct ballot *b, size_t core, uint64_t now_ms)
+{
+	struct vote *v = &b->votes[core];
+
+	assert(core < b->count);
+	if (v->kind == VOTE_NONE || !is_overdue(b, v, now_ms))
+		return false;
+	v->kind = VOTE_NONE;
+	return true;
+}

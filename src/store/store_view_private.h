@@ -1,0 +1,47 @@
+/* store_view_private.h - a view's inside. */
+#ifndef ROOST_STORE_STORE_VIEW_PRIVATE_H
+#define ROOST_STORE_STORE_VIEW_PRIVATE_H
+
+#include "index.h"
+#include "index_seen.h"
+#include "store_private.h"
+#include "store_set.h"
+
+struct store_view {
+	struct store *store;
+	struct kv_txn *txn;
+	struct journal_pin pin;
+	lsn_t lsn;
+	lsn_t last_body; /* the record of the body that was asked for last: a body and its structure are asked for in
+	                    turn */
+	struct index_body last;
+	lsn_t ahead_body; /* where BODIES stands, if not 0, and its record */
+	struct bytes ahead;
+	struct kv_cursor *bodies;  /* stands where the last one was found: the next is often on the same page */
+	const struct names *names; /* whose view it is; NULL: nobody's */
+	struct seen_reader reader; /* as he sees the mailbox that was asked for last; mailbox 0: none was */
+
+	/* A view of a set is that of its first partition, with those of the others behind it. */
+	const struct store_set *set;
+	size_t number;
+	struct store_view *next; /* owned */
+};
+
+/* The view of the partition that *ID is of; *ID loses its tag. An id of no partition stays, and is found nowhere. */
+static inline struct store_view *view_part(struct store_view *v, uint64_t *id)
+{
+	if (partition_of(*id) == 0)
+		return v;
+	for (struct store_view *part = v; part != NULL; part = part->next) {
+		if (part->number == partition_of(*id)) {
+			*id = untagged(*id);
+			return part;
+		}
+	}
+	return v;
+}
+
+/* The view of that partition; of the first for PARTITION_NONE. */
+struct store_view *view_numbered(struct store_view *v, size_t partition);
+
+#endif

@@ -210,6 +210,8 @@ const struct config_key config_keys[] = {
 	  "Seconds after which a client whose machine no longer answers counts as gone and its session is closed" },
 
 	/* INBOXes that are created automatically */
+	{ "serverlist", "F", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Servers that get new users and new shared names, unless CREATE names a server; empty: all" },
 	{ "autocreate", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Create an INBOX, and the folders below, for a user without one when he logs in by IMAP" },
 	{ "autocreate_post", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,

@@ -114,8 +114,8 @@ bool locations_is_down(struct locations *p, const char *server);
 /* Whether to connect to SERVER: to one that is down only now and then, as a member that cannot reach the directory may
  * serve. */
 bool locations_is_worth_trying(struct locations *p, const char *server);
-/* A server for something new: one that is up if any is, and that has not clearly more users than others; the same for
- * the same KEY while that holds. False: none is known. */
+/* A server for something new, of those in `serverlist`: one that is up if any is, and that has not clearly more users
+ * than others; the same for the same KEY while that holds. False: none is known. */
 bool locations_any_server(struct locations *p, struct bytes key, char server_r[LOCATIONS_SERVER_MAX]);
 
 /* Have DONE(ARG) posted to the calling loop once everything that the directory had told anybody before this call is in

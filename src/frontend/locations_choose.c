@@ -104,6 +104,23 @@ static uint64_t affinity(struct bytes key, struct bytes server)
 	return h;
 }
 
+static bool is_in_serverlist(const struct locations *p, struct bytes server)
+{
+	struct bytes word;
+	size_t i;
+
+	for (i = 0; config_word(p->o.config, "serverlist", i, &word); i++) {
+		if (location_same_server(word, server))
+			return true;
+	}
+	return i == 0;
+}
+
+static bool is_candidate(const struct locations *p, struct bytes name, const struct known_server *s, bool is_up)
+{
+	return (s->down_ms == 0) == is_up && is_in_serverlist(p, name);
+}
+
 /* How many users a server may have to get another one: some more than the one that has fewest. So servers fill evenly,
  * and all frontends still choose the same for one key, though they count a moment apart. */
 static uint64_t most_inboxes(const struct locations *p, bool is_up)
@@ -116,7 +133,7 @@ static uint64_t most_inboxes(const struct locations *p, bool is_up)
 	while (map_next(&p->servers, &it, &name, &value)) {
 		uint64_t n = inboxes_of(p, name);
 
-		if ((((const struct known_server *)value)->down_ms == 0) == is_up && n < least)
+		if (is_candidate(p, name, value, is_up) && n < least)
 			least = n;
 	}
 	return least == UINT64_MAX ? 0 : least + least / 10 + 20;
@@ -133,8 +150,7 @@ static bool choose(const struct locations *p, struct bytes key, bool is_up, char
 	while (map_next(&p->servers, &it, &name, &value)) {
 		uint64_t h = affinity(key, name);
 
-		if ((((const struct known_server *)value)->down_ms == 0) != is_up || inboxes_of(p, name) > most ||
-		    (found && h <= best))
+		if (!is_candidate(p, name, value, is_up) || inboxes_of(p, name) > most || (found && h <= best))
 			continue;
 		best = h;
 		found = true;

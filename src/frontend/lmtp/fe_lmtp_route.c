@@ -45,11 +45,13 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 		result = locations_find(fe->locations, buffer_bytes(&name), a, place);
 	}
 	/* The server that would get his INBOX says whether there is to be one. */
-	if (result == LOCATIONS_NONE && user->n > 0 && may_have_inbox(fe, buffer_bytes(user)) &&
-	    locations_any_server(fe->locations, buffer_bytes(&name), place->server)) {
+	if (result == LOCATIONS_NONE && user->n > 0 && may_have_inbox(fe, buffer_bytes(user))) {
+		bool has_server = locations_any_server(fe->locations, buffer_bytes(&name), place->server);
+
 		place->is_active = true;
 		place->location = BYTES_NONE; /* it is nowhere yet */
-		result = LOCATIONS_FOUND;
+		/* A mistake in serverlist must not bounce his mail. */
+		result = has_server ? LOCATIONS_FOUND : LOCATIONS_FAILED;
 	}
 	buffer_fini(&name);
 	return result;

@@ -1,6 +1,7 @@
 /* acl.c - a walk over "identifier TAB rights TAB" pairs, on which everything else is built. */
 #include "acl.h"
 
+#include "names.h"
 #include "user_name.h"
 
 #define GROUP "group:"
@@ -139,15 +140,24 @@ bool acl_is_group(struct bytes identifier)
 	return bytes_starts(without_minus(identifier), BYTES_LIT(GROUP));
 }
 
-/* Whether the entry of WHO, without its '-', is for USER. */
+/* Whether the entry of WHO, without its '-', is for USER. Either name may be encoded. */
 static bool is_for(const struct acl_user *user, struct bytes who)
 {
+	struct buffer a = { 0 }, b = { 0 };
+	struct bytes login;
+	bool is;
+
 	if (bytes_equal(who, user->name) || bytes_equal_str(who, "anyone"))
 		return true;
+	login = names_decode_user(user->name, &a);
 	if (acl_is_group(who))
-		return user->groups != NULL &&
-		       user->groups->has(user->groups->arg, bytes_from(who, sizeof(GROUP) - 1), user->name);
-	return is_same(user->config, who, user->name);
+		is = user->groups != NULL &&
+		     user->groups->has(user->groups->arg, bytes_from(who, sizeof(GROUP) - 1), login);
+	else
+		is = is_same(user->config, names_decode_user(who, &b), login);
+	buffer_fini(&a);
+	buffer_fini(&b);
+	return is;
 }
 
 acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner)

@@ -293,12 +293,15 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 /* Whether what INTERNAL is shown as leads back to it: "Other Users/fred/INBOX" does not, as Fred has it as INBOX. */
 static bool leads_back(const struct names *n, struct bytes internal)
 {
-	struct buffer shown = { 0 }, again = { 0 };
+	struct buffer shown = { 0 }, again = { 0 }, encoded = { 0 };
 	struct fault why;
 	bool ok;
 
 	to_external(n, internal, &shown);
-	ok = personal(n, buffer_bytes(&shown), &again, &why) && bytes_equal(buffer_bytes(&again), internal);
+	ok = personal(n, buffer_bytes(&shown), &again, &why) &&
+	     (bytes_equal(buffer_bytes(&again), internal) ||
+	      bytes_equal(buffer_bytes(&again), names_encode_owner(internal, &encoded)));
+	buffer_fini(&encoded);
 	buffer_fini(&shown);
 	buffer_fini(&again);
 	return ok;
@@ -498,7 +501,7 @@ static void spell(const struct names *n, struct buffer *user)
 {
 	struct buffer spelled = { 0 };
 
-	names_spell_user(n, buffer_bytes(user), &spelled);
+	names_stored_user(n, buffer_bytes(user), &spelled);
 	buffer_fini(user);
 	*user = spelled;
 }
@@ -538,8 +541,8 @@ void names_recipient(const struct config *config, const struct names_source *sou
 
 static void to_external(const struct names *n, struct bytes internal, struct buffer *to)
 {
-	struct buffer inbox = { 0 };
-	struct bytes domain, local = split_domain(internal, &domain);
+	struct buffer inbox = { 0 }, encoded = { 0 };
+	struct bytes domain, local = split_domain(names_encode_owner(internal, &encoded), &domain);
 
 	if (n->is_admin) {
 		if (domain.n > 0 && names_is_deleted(internal, NULL, NULL)) {
@@ -551,6 +554,7 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 			buffer_add_u8(to, '@');
 			buffer_add(to, domain);
 		}
+		buffer_fini(&encoded);
 		return;
 	}
 	names_inbox(n, n->user, &inbox);
@@ -574,6 +578,7 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 		add_external(n, to, local);
 	}
 	buffer_fini(&inbox);
+	buffer_fini(&encoded);
 }
 
 const char *names_special_use(const struct names *n, struct bytes internal)

@@ -2,7 +2,7 @@
  *
  * Internal (Cyrus's own): levels separated by '.', "user.fred.Work" is Fred's, anything else is shared; with virtual
  * domains "example.com!user.fred", but for the default domain's. A '.' within a level is '^'. Names stay in modified
- * UTF-7 (RFC 3501 section 5.1.3).
+ * UTF-7 (RFC 3501 section 5.1.3), but for the owner's level, which is his login in UTF-8 (names_encoding.c).
  *
  * External, with altnamespace: INBOX, Work, "Other Users/bob/x", "Shared Folders/x"; without: INBOX, INBOX/Work,
  * user/bob/x, x. The separator is '/' with unixhierarchysep, else '.'. Administrators see user/fred/Work and x. Pure.
@@ -52,10 +52,13 @@ void names_to_external(const struct names *n, struct bytes internal, struct buff
  * were stored under a name with capitals, before that key was set, are still found: of the names that mean USER the one
  * is taken under which N's source has mailboxes, first as it is written, then in lower case. */
 void names_spell_user(const struct names *n, struct bytes user, struct buffer *to);
+/* The same, but a user whose INBOX is stored under his encoded name only is called by that. It names his mailboxes and
+ * what he has in them, not his account. */
+void names_stored_user(const struct names *n, struct bytes user, struct buffer *to);
 /* Put the domain of USER into its ASCII form (IDNA), unless it is no domain or his mailboxes are stored under it as it
  * is. */
 void names_spell_domain(const struct names *n, struct buffer *user);
-/* The same for the owner's name in INTERNAL. */
+/* Spell the owner's name in INTERNAL, from START on. An encoded one is decoded, unless N's source has it so. */
 void names_spell_internal(const struct names *n, struct buffer *internal, size_t start);
 
 /* Whether N's user can name INTERNAL at all: other domains than his own only an administrator can. What is not visible
@@ -66,7 +69,7 @@ bool names_is_visible(const struct names *n, struct bytes internal);
  * append the user to USER, and to FOLDER the internal name of the folder, which need not be there. Levels are separated
  * as in all names, whatever the namespace. IN_LOWER_CASE: what stands before '+' is taken so. With `postuser` before
  * '+' it is a shared folder, and there is no user. What there is not, or cannot be, stays empty. With SOURCE the user
- * is spelled as names_spell_user() says. */
+ * is spelled as names_stored_user() says. */
 void names_recipient(const struct config *config, const struct names_source *source, struct bytes address,
                      bool in_lower_case, struct buffer *user, struct buffer *folder);
 
@@ -132,5 +135,19 @@ void names_mutf7_to_utf8(struct bytes mutf7, struct buffer *to);
 bool names_is_canonical(struct bytes mutf7);
 /* Modified UTF-7 with nothing that should have been plain ASCII. */
 bool names_is_mutf7(struct bytes text);
+
+/* Whether USER is another name in modified UTF-7, as "m&APw-ller" and "r&-d" are. */
+bool names_is_encoded(struct bytes user);
+/* Append USER in modified UTF-7; as he is if he is in that already, or cannot be. */
+void names_encode_user(struct bytes user, struct buffer *to);
+/* The login that USER stands for. The result of this and the next two is the argument, or is lent by SCRATCH. */
+struct bytes names_decode_user(struct bytes user, struct buffer *scratch);
+/* INTERNAL, also a deleted one, with its owner's level encoded, or decoded. */
+struct bytes names_encode_owner(struct bytes internal, struct buffer *scratch);
+struct bytes names_decode_owner(struct bytes internal, struct buffer *scratch);
+/* That level, the part of INTERNAL at *offset_r. Empty and 0 for a shared mailbox. */
+struct bytes names_owner_level(struct bytes internal, size_t *offset_r);
+/* As user_name_same(), where either name may be encoded. */
+bool names_same_user(const struct config *config, struct bytes a, struct bytes b);
 
 #endif

@@ -64,8 +64,15 @@ static void add_beginning(struct bytes name, size_t most, struct buffer *to)
 
 void names_add_deleted(struct bytes internal, int64_t time, struct buffer *to)
 {
+	const size_t most = NAMES_MAX - (sizeof(DELETED) - 1) - 1 - DELETED_TIME;
+	size_t at;
+	struct bytes owner = names_owner_level(internal, &at);
+	/* A login is no modified UTF-7, and its beginning is another user's name. */
+	size_t kept = !names_is_mutf7(owner) && at + owner.n < most ? at + owner.n : 0;
+
 	buffer_add_str(to, DELETED);
-	add_beginning(internal, NAMES_MAX - (sizeof(DELETED) - 1) - 1 - DELETED_TIME, to);
+	buffer_add(to, bytes_sub(internal, 0, kept));
+	add_beginning(bytes_from(internal, kept), most - kept, to);
 	buffer_addf(to, ".%08X", (unsigned)time);
 }
 

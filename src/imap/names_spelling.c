@@ -38,6 +38,15 @@ static bool has_tree(const struct names *n, struct bytes root)
 	return has;
 }
 
+static bool has_mailbox(const struct names *n, struct bytes internal)
+{
+	struct buffer name = { 0 };
+	bool has = n->source->first(n->source->arg, internal, &name) && bytes_equal(buffer_bytes(&name), internal);
+
+	buffer_fini(&name);
+	return has;
+}
+
 /* Find a tree that is called ROOT but for capitals. TRIED has the first letters, as they are there. */
 static bool find_alike(const struct names *n, struct bytes root, struct buffer *tried, unsigned *questions)
 {
@@ -89,6 +98,12 @@ void names_spell_user(const struct names *n, struct bytes user, struct buffer *t
 	size_t start = to->n, at = n->virt ? bytes_rfind(user, '@') : user.n;
 	struct buffer canonical = { 0 }, inbox = { 0 }, found = { 0 };
 
+	/* Capitals in modified UTF-7 are not letters of the name. */
+	if (names_is_encoded(bytes_sub(user, 0, at))) {
+		buffer_add(to, bytes_sub(user, 0, at));
+		user_name_canonical(n->config, bytes_from(user, at), to);
+		return;
+	}
 	user_name_canonical(n->config, user, &canonical);
 	if (n->source != NULL && user.n > 0 && config_switch(n->config, "username_tolower") &&
 	    find_inbox(n, user, buffer_bytes(&canonical), &inbox) && names_owner(n, buffer_bytes(&inbox), &found) &&
@@ -103,6 +118,45 @@ void names_spell_user(const struct names *n, struct bytes user, struct buffer *t
 	buffer_fini(&canonical);
 	buffer_fini(&inbox);
 	buffer_fini(&found);
+}
+
+/* Put into FOUND the encoded name under which USER has mailboxes. False: he has none, or an INBOX under his login. */
+static bool find_encoded(const struct names *n, struct bytes user, struct buffer *found)
+{
+	size_t at = n->virt ? bytes_rfind(user, '@') : user.n;
+	struct buffer encoded = { 0 }, inbox = { 0 }, login = { 0 };
+	bool is_found;
+
+	if (n->source == NULL || names_is_mutf7(bytes_sub(user, 0, at)))
+		return false;
+	names_inbox(n, user, &inbox);
+	is_found = !has_mailbox(n, buffer_bytes(&inbox));
+	buffer_clear(&inbox);
+	names_encode_user(bytes_sub(user, 0, at), &encoded);
+	buffer_add(&encoded, bytes_from(user, at));
+	is_found = is_found && find_inbox(n, buffer_bytes(&encoded), buffer_bytes(&encoded), &inbox) &&
+	           names_owner(n, buffer_bytes(&inbox), found);
+	if (is_found) {
+		if (n->virt)
+			found->n = bytes_rfind(buffer_bytes(found), '@');
+		buffer_add(found, bytes_from(user, at));
+		/* With other capitals it may encode other letters. */
+		is_found = user_name_same(n->config, names_decode_user(buffer_bytes(found), &login), user);
+	}
+	buffer_fini(&encoded);
+	buffer_fini(&inbox);
+	buffer_fini(&login);
+	return is_found;
+}
+
+void names_stored_user(const struct names *n, struct bytes user, struct buffer *to)
+{
+	struct buffer spelled = { 0 }, encoded = { 0 };
+
+	names_spell_user(n, user, &spelled);
+	buffer_add(to, buffer_bytes(find_encoded(n, buffer_bytes(&spelled), &encoded) ? &encoded : &spelled));
+	buffer_fini(&spelled);
+	buffer_fini(&encoded);
 }
 
 void names_spell_domain(const struct names *n, struct buffer *user)
@@ -125,23 +179,41 @@ void names_spell_domain(const struct names *n, struct buffer *user)
 	buffer_fini(&inbox);
 }
 
-void names_spell_internal(const struct names *n, struct buffer *internal, size_t start)
+/* Append INTERNAL with its owner spelled; IS_AS_STORED: as by names_stored_user(). */
+static void add_spelled(const struct names *n, struct bytes internal, bool is_as_stored, struct buffer *to)
 {
 	struct buffer owner = { 0 }, spelled = { 0 }, inbox = { 0 };
-	struct bytes root = bytes_from(buffer_bytes(internal), start);
+	size_t at, length = names_owner_level(internal, &at).n;
 
-	if (names_is_deleted(root, NULL, NULL))
-		return;
-	while (root.n > 0 && !names_is_user_root(root))
-		root = names_above(root);
-	/* Capitals in modified UTF-7 are not letters of the name. */
-	if (root.n > 0 && bytes_find(root, '&') == root.n && names_owner(n, root, &owner)) {
-		names_spell_user(n, buffer_bytes(&owner), &spelled);
-		names_inbox(n, buffer_bytes(&spelled), &inbox);
-		if (bytes_equal_nocase(buffer_bytes(&inbox), root))
-			memcpy(internal->p + start, inbox.p, inbox.n);
+	if (names_owner(n, internal, &owner))
+		names_inbox(n, buffer_bytes(&owner), &inbox);
+	if (inbox.n > 0 && bytes_equal_nocase(buffer_bytes(&inbox), bytes_sub(internal, 0, at + length))) {
+		if (is_as_stored)
+			names_stored_user(n, buffer_bytes(&owner), &spelled);
+		else
+			names_spell_user(n, buffer_bytes(&owner), &spelled);
+		names_inbox(n, buffer_bytes(&spelled), to);
+		internal = bytes_from(internal, inbox.n);
 	}
+	buffer_add(to, internal);
 	buffer_fini(&owner);
 	buffer_fini(&spelled);
 	buffer_fini(&inbox);
+}
+
+void names_spell_internal(const struct names *n, struct buffer *internal, size_t start)
+{
+	struct buffer scratch = { 0 }, spelled = { 0 };
+	struct bytes written = bytes_from(buffer_bytes(internal), start),
+		     decoded = names_decode_owner(written, &scratch);
+	bool may_be_encoded = n->source != NULL && !bytes_equal(written, decoded);
+
+	/* Each mailbox is found under the name that it has; a new one goes to the INBOX that its owner uses. */
+	if (!may_be_encoded || !has_mailbox(n, written)) {
+		add_spelled(n, decoded, may_be_encoded && !has_mailbox(n, decoded), &spelled);
+		internal->n = start;
+		buffer_add(internal, buffer_bytes(&spelled));
+	}
+	buffer_fini(&scratch);
+	buffer_fini(&spelled);
 }

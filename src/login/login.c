@@ -266,6 +266,8 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 		return true;
 	if (auth_only_delivers(cfg, authcid) || auth_only_delivers(cfg, authzid))
 		return fault_set(why, FAULT_CLIENT, "one of lmtp_admins may only deliver mail");
+	if (!auth_is_privileged(cfg, authcid) && names_is_encoded(authcid))
+		return fault_set(why, FAULT_CLIENT, "the user's name is another user's in modified UTF-7");
 	return auth_is_privileged(cfg, authzid) || names_check_user(&names, authzid, why);
 }
 
@@ -279,12 +281,36 @@ static void spell(void *arg, struct bytes name, struct buffer *to)
 	names_spell_user(&n, name, to);
 }
 
+/* The name under which AUTHZID has his mailboxes; the caller frees it. */
+static char *stored_name(const struct login *l, struct bytes authzid)
+{
+	struct names n = names_of(l->service->config, authzid, false);
+	struct buffer stored = { 0 };
+	char *name;
+
+	if (!l->class->has_mailboxes || names_is_mutf7(authzid) || auth_is_privileged(n.config, authzid))
+		return bytes_to_str(authzid);
+	n.source = l->service->mailboxes;
+	names_stored_user(&n, authzid, &stored);
+	name = bytes_to_str(buffer_bytes(&stored));
+	buffer_fini(&stored);
+	return name;
+}
+
+static bool has_known_groups(const struct login *l)
+{
+	struct buffer login = { 0 };
+	bool has = groups_are_known(l->service->groups, names_decode_user(bytes_of(l->identity->user), &login));
+
+	buffer_fini(&login);
+	return has;
+}
+
 static void look_for_groups(void *arg)
 {
 	struct login *l = arg;
 
-	if (!groups_are_known(l->service->groups, bytes_of(l->identity->user)) &&
-	    clock_mono_ms() < l->groups_until_ms) {
+	if (!has_known_groups(l) && clock_mono_ms() < l->groups_until_ms) {
 		wait_for(l, LOGIN_LOOKING_UP, look_for_groups, GROUPS_LOOK_MS);
 		return;
 	}
@@ -298,8 +324,7 @@ static enum login_result let_in(struct login *l)
 {
 	struct bytes user = bytes_of(l->identity->user);
 
-	if (l->class->takes_any_authzid || auth_is_privileged(l->service->config, user) ||
-	    groups_are_known(l->service->groups, user)) {
+	if (l->class->takes_any_authzid || auth_is_privileged(l->service->config, user) || has_known_groups(l)) {
 		end_attempt(l);
 		return LOGIN_OK;
 	}
@@ -322,7 +347,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	if (!may_be(l, authcid, authzid, &why))
 		return refuse(l, REASON_AUTHORIZATION, &why);
 	identity_fini(id);
-	id->user = bytes_to_str(authzid);
+	id->user = stored_name(l, authzid);
 	id->authcid = bytes_to_str(authcid);
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid);

@@ -283,5 +283,5 @@ void cluster_spell_user(const struct config *config, struct bytes user, struct b
 	struct names n = names_of(config, user, true);
 
 	n.source = &source;
-	names_spell_user(&n, user, to);
+	names_stored_user(&n, user, to);
 }

@@ -46,7 +46,7 @@ bool last_logins_ask(struct imap_asker *frontend, struct bytes user, last_login_
 	if (ok) {
 		buffer_addf(&k.prefix, "user%c", separator);
 		buffer_add(&pattern, buffer_bytes(&k.prefix));
-		buffer_add(&pattern, user.n > 0 ? user : BYTES_LIT("%"));
+		names_encode_user(user.n > 0 ? user : BYTES_LIT("%"), &pattern);
 		buffer_add_str(&command, "LIST \"\" ");
 		imap_write_string(&command, buffer_bytes(&pattern), true);
 		buffer_add_str(&command, " RETURN (METADATA (" ENTRY "))");

@@ -12,6 +12,7 @@
 #include "cluster.h"
 #include "http_get.h"
 #include "murder_private.h"
+#include "names.h"
 
 #define READY_MS 60000
 #define STEP_MS 30
@@ -125,8 +126,13 @@ static bool make_inbox(struct murder *m, const char *user, size_t server, const 
 	bool ok = cluster_command(m->client, "FIND", args, 1, FIND_MS, count_record, &found, why);
 
 	if (ok && found == 0) {
-		char *command = must_printf("CREATE \"user/%s\" backend%c", user, (int)('a' + server));
+		struct buffer encoded = { 0 };
+		char *command;
 
+		names_encode_user(bytes_of(user), &encoded);
+		command = must_printf("CREATE \"user/%.*s\" backend%c", BYTES_FMT(buffer_bytes(&encoded)),
+		                      (int)('a' + server));
+		buffer_fini(&encoded);
 		ok = imap_do(m, front, command, why);
 		free(command);
 	}

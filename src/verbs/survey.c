@@ -70,7 +70,7 @@ static void add_size(void *arg, struct bytes line)
 	struct asked *q = arg;
 	struct cursor c = cursor_of(line);
 	struct arena a = { 0 };
-	struct buffer internal = { 0 };
+	struct buffer internal = { 0 }, encoded = { 0 };
 	struct survey_part *p;
 	struct bytes name;
 	struct fault why;
@@ -83,8 +83,11 @@ static void add_size(void *arg, struct bytes line)
 	q->names.virt = bytes_find(name, '@') < name.n;
 	if (cursor_take_nocase(&c, BYTES_LIT(" (SIZE ")) && imap_take_number(&c, UINT64_MAX, &n, &why) &&
 	    names_to_internal(&q->names, name, &internal, &why) &&
-	    (p = part_of(q->survey, buffer_bytes(&internal), bytes_of(q->server), false)) != NULL)
+	    ((p = part_of(q->survey, buffer_bytes(&internal), bytes_of(q->server), false)) != NULL ||
+	     (p = part_of(q->survey, names_encode_owner(buffer_bytes(&internal), &encoded), bytes_of(q->server),
+	                  false)) != NULL))
 		p->bytes += n;
+	buffer_fini(&encoded);
 	buffer_fini(&internal);
 	arena_fini(&a);
 }

@@ -66,12 +66,12 @@ static struct user *user_of(struct user_list *l, struct bytes name)
 static void count_mailbox(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	const struct names n = { .virt = true };
-	struct buffer owner = { 0 };
+	struct buffer owner = { 0 }, decoded = { 0 };
 	struct user *u;
 
 	(void)is_active;
 	(void)acl;
-	if (names_owner(&n, name, &owner)) {
+	if (names_owner(&n, names_decode_owner(name, &decoded), &owner)) {
 		u = user_of(arg, buffer_bytes(&owner));
 		u->mailboxes++;
 		/* In the directory's order an INBOX comes before what is below it. */
@@ -81,6 +81,7 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 			u->elsewhere++;
 	}
 	buffer_fini(&owner);
+	buffer_fini(&decoded);
 }
 
 static void note_login(void *arg, struct bytes user, struct bytes when)
@@ -205,7 +206,8 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 
 	if (!imap_asker_separator(s->frontend, &s->separator, why))
 		return false;
-	buffer_addf(&s->root, "user%c%.*s", s->separator, BYTES_FMT(s->user));
+	buffer_addf(&s->root, "user%c", s->separator);
+	names_encode_user(s->user, &s->root);
 	buffer_add(&below, buffer_bytes(&s->root));
 	buffer_addf(&below, "%c*", s->separator);
 	buffer_add_str(&command, "LIST \"\" (");

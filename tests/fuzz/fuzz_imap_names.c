@@ -62,10 +62,12 @@ static void check_internal(const struct names *n, struct bytes internal)
 {
 	size_t mark = bytes_find(internal, '!');
 	struct bytes local = mark < internal.n ? bytes_from(internal, mark + 1) : internal;
+	struct buffer encoded = { 0 };
 
 	FUZZ_CHECK(internal.n > 0 && internal.n <= NAMES_MAX && mark > 0);
 	FUZZ_CHECK(n->virt || mark == internal.n);
-	FUZZ_CHECK(names_is_mutf7(local));
+	FUZZ_CHECK(names_is_mutf7(bytes_from(names_encode_owner(internal, &encoded), internal.n - local.n)));
+	buffer_fini(&encoded);
 	FUZZ_CHECK(local.n > 0 && local.p[0] != '.' && local.p[local.n - 1] != '.');
 	FUZZ_CHECK(bytes_search(local, BYTES_LIT("..")) == local.n);
 	for (size_t i = 0; i < internal.n; i++)

@@ -19,6 +19,8 @@ static const char *const stored[] = {
 	"user.both",
 	"user.fred",
 	"user.fred-x",
+	"user.j&APY-rg",
+	"user.jörg.Far",
 	"user.mC^D",
 };
 
@@ -84,7 +86,13 @@ static void mailboxes_of_users_are_found(void **state)
 		{ "user/Fred/Work", "user.fred.Work" },
 		{ "user/greta/New", "user.Greta.New" },
 		{ "News/Fred", "News.Fred" },
-		{ "user/M&APw-ller", "user.M&APw-ller" }, /* no letters of the name */
+		{ "user/M&APw-ller/B&APw-ro", "user.müller.B&APw-ro" },
+		{ "user/r&-d", "user.r&d" },
+		{ "user/r&--d", "user.r&--d" }, /* "r&-d" is no login */
+		{ "user/J&APY-rg/New", "user.j&APY-rg.New" },
+		{ "user/j&APY-rg/Far", "user.jörg.Far" },
+		{ "user/j&ApY-rg", "user.jʖrg" }, /* another letter */
+		{ "DELETED/user/r&-d/67A1B2C3", "DELETED.user.r&d.67A1B2C3" },
 	};
 	struct fault why;
 	struct config *c = config_parse(BYTES_NONE, "test", &why);

@@ -107,7 +107,7 @@ static bool is_owner(const struct session *s, struct bytes internal, struct byte
 	struct buffer user = { 0 };
 	bool is;
 
-	names_spell_user(&s->names, who, &user);
+	names_stored_user(&s->names, who, &user);
 	is = names_is_owner(&s->names, internal, buffer_bytes(&user));
 	buffer_fini(&user);
 	return is;

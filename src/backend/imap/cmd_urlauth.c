@@ -115,7 +115,7 @@ static bool is_own_rump(const struct session *s, struct command *cmd, struct byt
 		return false;
 	}
 	if (url_is_here(s->client.backend->cfg, u) &&
-	    user_name_same(s->client.backend->cfg, u->user, bytes_of(s->identity.user)))
+	    names_same_user(s->client.backend->cfg, u->user, bytes_of(s->identity.user)))
 		return true;
 	(void)answer_no(cmd, NULL, "the URL is not one of yours here");
 	return false;
@@ -264,7 +264,7 @@ static bool is_for(const struct session *s, const struct imap_url *u)
 	case URL_ACCESS_SUBMIT:
 		return user_name_is_listed(cfg, "submitservers", user);
 	case URL_ACCESS_USER:
-		return user_name_same(cfg, u->access_user, user);
+		return names_same_user(cfg, u->access_user, user);
 	case URL_ACCESS_AUTHUSER:
 	case URL_ACCESS_ANONYMOUS:
 		return true;
@@ -297,7 +297,7 @@ static struct bytes name_of_user(const struct backend *b, struct command *cmd, s
 	struct buffer name = { 0 };
 	struct bytes copy;
 
-	names_spell_user(&n, user, &name);
+	names_stored_user(&n, user, &name);
 	copy = arena_copy(&cmd->arena, buffer_bytes(&name));
 	buffer_fini(&name);
 	return copy;
@@ -316,7 +316,7 @@ static bool fetch_url(struct session *s, struct command *cmd, struct store_view 
 		return false;
 	if (u.access == URL_ACCESS_NONE) {
 		/* A frontend puts a message together for its user (CATENATE). */
-		if (!s->identity.is_proxy || (u.user.p != NULL && !user_name_same(b->cfg, u.user, reader.user)))
+		if (!s->identity.is_proxy || (u.user.p != NULL && !names_same_user(b->cfg, u.user, reader.user)))
 			return false;
 	} else {
 		if (u.user.p == NULL || u.mailbox.p == NULL || !is_for(s, &u))

@@ -8,7 +8,7 @@
 #include "fe_imap.h"
 #include "imap_writer.h"
 #include "log.h"
-#include "user_name.h"
+#include "names.h"
 
 struct sessions_asked {
 	struct frontend *fe;
@@ -44,7 +44,7 @@ static void look_at_loop(void *arg, size_t i)
 			continue;
 		s->class->describe(s, &f);
 		if (f.user == NULL || conn_id(f.conn) == a->session ||
-		    (a->user != NULL && !user_name_same(a->fe->config, bytes_of(f.user), bytes_of(a->user))))
+		    (a->user != NULL && !names_same_user(a->fe->config, bytes_of(f.user), bytes_of(a->user))))
 			continue;
 		write_session(&a->lines[i], s, &f);
 		if (a->is_end)

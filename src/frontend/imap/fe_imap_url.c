@@ -88,7 +88,7 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 	struct names n = frontend_names(fe, user, auth_is_admin(fe->config, user));
 	struct buffer name = { 0 };
 
-	names_spell_user(&n, user, &name);
+	names_stored_user(&n, user, &name);
 	n.user = arena_copy(&s->cmd.arena, buffer_bytes(&name));
 	buffer_fini(&name);
 	return n;

@@ -1,4 +1,4 @@
-/* move_partition.c - see move_partition.h. */
+/* move_partition.c - each attempt of a move finds the same ones. */
 #include "move_partition.h"
 
 #include "option_words.h"

@@ -9,11 +9,13 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "location.h"
 #include "mupdate_visit.h"
 #include "option_words.h"
 
 #define QUIET_MS 600000 /* without news of any: a source may have a very large mailbox to read */
 #define TELL_MS 2000    /* between two lines about one that is under way */
+#define ROUNDS_MOST 5   /* of a drain: meanwhile somebody may have got new mailboxes there */
 
 struct move_visit {
 	struct mupdate_visit visit;
@@ -60,9 +62,23 @@ static void print_progress(const struct user_job_line *job)
 		(void)printf("; %.*s", BYTES_FMT(job->note));
 }
 
+/* As a wish has it. The caller frees. */
+static char *target_of_job(const struct user_job_line *job)
+{
+	struct bytes partition = option_words_find(job->options, "partition");
+
+	/* After a move to another server the directory names a partition that nobody may have asked for. */
+	if (partition.n == 0 || (job->is_moved && !bytes_equal(job->source, job->target)))
+		return bytes_to_str(job->target);
+	return must_printf("%.*s!%.*s", BYTES_FMT(job->target), BYTES_FMT(partition));
+}
+
 void move_job_print(const struct user_job_line *job)
 {
-	(void)printf("%.*s\tfrom %.*s to %.*s\t", BYTES_FMT(job->from), BYTES_FMT(job->source), BYTES_FMT(job->target));
+	char *target = target_of_job(job);
+
+	(void)printf("%.*s\tfrom %.*s to %s\t", BYTES_FMT(job->from), BYTES_FMT(job->source), target);
+	free(target);
 	if (job->is_moved)
 		(void)printf("moved; waits for %.*s", BYTES_FMT(job->missing));
 	else
@@ -143,8 +159,11 @@ static void ask(struct move_visit *v, struct move_wish *w)
 	struct buffer options = { 0 };
 	struct bytes args[3] = { bytes_of(w->root), bytes_of(w->root) };
 	struct asked *a = must_alloc(sizeof(*a));
+	const struct location to = location_of(bytes_of(w->target));
 
-	option_words_add(&options, "move", bytes_of(w->target));
+	option_words_add(&options, "move", to.server);
+	if (to.partition.n > 0)
+		option_words_add(&options, "partition", to.partition);
 	if (w->source != NULL)
 		option_words_add(&options, "source", bytes_of(w->source));
 	args[2] = buffer_bytes(&options);
@@ -170,8 +189,11 @@ static void begin_more(struct move_visit *v)
 
 static bool is_about(const struct move_wish *w, const struct user_job_line *job)
 {
+	const struct location to = location_of(bytes_of(w->target));
+
 	return (w->state == MOVE_ASKED || w->state == MOVE_OPEN) && bytes_equal_str(job->from, w->root) &&
-	       bytes_equal_nocase_str(job->target, w->target);
+	       location_same_server(job->target, to.server) &&
+	       (to.partition.n == 0 || bytes_equal(to.partition, option_words_find(job->options, "partition")));
 }
 
 static void tell(struct move_wish *w, const struct user_job_line *job)
@@ -211,7 +233,7 @@ static void adopt(struct move_wishes *w, const struct user_job_line *job)
 		if (w->at[i].source != NULL && bytes_equal_str(job->from, w->at[i].root) &&
 		    bytes_equal_nocase_str(job->source, w->at[i].source)) {
 			free(w->at[i].target);
-			w->at[i].target = bytes_to_str(job->target);
+			w->at[i].target = target_of_job(job);
 		}
 	}
 }
@@ -313,6 +335,18 @@ bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at
 	struct move_visit v = { .why = why, .wishes = w, .at_once = at_once };
 
 	return w->count == 0 || visit(&v, config);
+}
+
+bool move_jobs_drain(const struct config *config, const char *name, size_t round, struct move_wishes *w, size_t at_once,
+                     struct fault *why)
+{
+	if (w->count == 0)
+		(void)printf("%s has no mailboxes\n", name);
+	else if (round == ROUNDS_MOST)
+		return fault_set(why, FAULT_TRANSIENT, "%s gets new mailboxes all the time: run it again", name);
+	else
+		(void)printf("%s: %zu users and shared names to move\n", name, w->count);
+	return move_jobs_run(config, w, at_once, why);
 }
 
 bool move_job_cancel(const struct config *config, const char *root, struct fault *why)

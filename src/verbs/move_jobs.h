@@ -6,7 +6,10 @@
 #include "fault.h"
 #include "mupdate_client.h"
 
-/* All that SOURCE has at and below ROOT (internal) goes to TARGET; or, where it is on its way already, to another. */
+#define MOVES_AT_ONCE 2 /* where --at-once does not say */
+
+/* All that SOURCE has at and below ROOT (internal) goes to TARGET, "server" or "server!partition"; or, where it is on
+ * its way already, to another. */
 struct move_wish {
 	char *root, *source, *target; /* owned; SOURCE is NULL: where ROOT is */
 	enum { MOVE_WAITS, MOVE_ASKED, MOVE_OPEN, MOVE_OVER } state;
@@ -24,6 +27,9 @@ void move_wishes_fini(struct move_wishes *w);
  * interrupted leaves what has begun under way; the same wish again waits for it. False with WHY: some could not be
  * made. */
 bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at_once, struct fault *why);
+/* The same as round ROUND, from 0, of emptying NAME. The caller repeats it until W is empty. */
+bool move_jobs_drain(const struct config *config, const char *name, size_t round, struct move_wishes *w, size_t at_once,
+                     struct fault *why);
 /* Give up the move of ROOT. False with WHY: also where there is none, or it is made. */
 bool move_job_cancel(const struct config *config, const char *root, struct fault *why);
 

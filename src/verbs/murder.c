@@ -12,12 +12,14 @@
 #include "file.h"
 #include "log.h"
 #include "murder_private.h"
+#include "store_set.h"
 #include "verb_args.h"
 #include "verbs.h"
 
 #define DEFAULT_PORT_BASE 14300
 #define WATCH_MS 200
-#define USAGE "--dir DIR [--pairs N] [--frontends N] [--port-base P] [--user NAME[:PASSWORD]]... [--no-restart]"
+#define USAGE \
+	"--dir DIR [--pairs N] [--frontends N] [--partitions N] [--port-base P] [--user NAME[:PASSWORD]]... [--no-restart]"
 
 static bool take_number(const char *text, uint64_t least, uint64_t most, const char *option, uint64_t *v_r,
                         struct fault *why)
@@ -79,6 +81,8 @@ static int take_arguments(struct murder *m, int argc, char **argv, struct fault 
 		} else if (strcmp(option, "--frontends") == 0) {
 			ok = take_number(value, 1, MURDER_FRONTENDS_MAX, option, &v, why);
 			m->fronts = ok ? (size_t)v : 0;
+		} else if (strcmp(option, "--partitions") == 0) {
+			ok = take_number(value, 1, PARTITIONS_MAX, option, &m->partitions, why);
 		} else if (strcmp(option, "--port-base") == 0) {
 			ok = take_number(value, 0, 65535, option, &m->port_base, why);
 		} else if (strcmp(option, "--user") == 0) {

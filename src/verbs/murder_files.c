@@ -185,6 +185,19 @@ static bool write_mupdate(struct murder *m, struct ports *p, struct fault *why)
 	return settle(m->mupdate, &text, why);
 }
 
+static void add_partitions(const struct murder *m, struct buffer *text, const char *member)
+{
+	buffer_addf(text, "partition-default: %s/%s/mail\n", m->dir, member);
+	if (m->partitions < 2)
+		return;
+	for (unsigned i = 2; i <= m->partitions; i++)
+		buffer_addf(text, "partition-p%u: %s/%s/mail%u\n", i, m->dir, member, i);
+	buffer_add_str(text, "defaultpartition: default");
+	for (unsigned i = 2; i <= m->partitions; i++)
+		buffer_addf(text, " p%u", i);
+	buffer_add_u8(text, '\n');
+}
+
 /* Both members of server I in one go: all that differs is the member's name, its directories and addresses. */
 static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault *why)
 {
@@ -206,7 +219,7 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 		add_common(m, &text, pair[k].name);
 		buffer_addf(&text, "servername: %s\nmember: %s\nsync_peers:%.*s\n", pair[k].server, pair[k].name,
 		            BYTES_FMT(buffer_bytes(&peers)));
-		buffer_addf(&text, "partition-default: %s/%s/mail\n", m->dir, pair[k].name);
+		add_partitions(m, &text, pair[k].name);
 		buffer_addf(&text,
 		            "mupdate_server: 127.0.0.1\nmupdate_port: %s\nmupdate_authname: %s\nmupdate_password: %s\n",
 		            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")), pair[k].server, password);

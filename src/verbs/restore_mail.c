@@ -7,12 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <openssl/evp.h>
 
 #include "acl.h"
 #include "alloc.h"
 #include "backup_reader.h"
+#include "backup_set.h"
 #include "base64.h"
 #include "cluster.h"
 #include "imap_ask.h"
@@ -331,8 +333,8 @@ static const struct services *choose_daemon(const struct cluster *c)
 	return NULL;
 }
 
-static bool restore_to(const struct config *config, const struct services *at, struct store *backup, const char *user,
-                       const char *mailbox, struct fault *why)
+static bool restore_to(const struct config *config, const struct services *at, struct store_set *backup,
+                       const char *user, const char *mailbox, struct fault *why)
 {
 	struct restoring r = { .names = names_of(config, BYTES_NONE, true) };
 	struct buffer root = { 0 };
@@ -343,7 +345,7 @@ static bool restore_to(const struct config *config, const struct services *at, s
 		names_inbox(&r.names, bytes_of(user), &root);
 	else
 		buffer_add_str(&root, mailbox);
-	r.v = store_view_open(backup, why);
+	r.v = store_set_view(backup, why);
 	r.to = r.v == NULL ? NULL : imap_asker_new(config, at, why);
 	ok = r.to != NULL && imap_asker_separator(r.to, &r.names.sep, why);
 	r.names.unix_sep = r.names.sep == '/';
@@ -357,25 +359,61 @@ static bool restore_to(const struct config *config, const struct services *at, s
 	return ok;
 }
 
-bool restore_mail(const struct config *config, const char *dir, uint64_t lsn, const char *user, const char *mailbox,
-                  struct fault *why)
+/* PATH is given. */
+static bool add_backup_reader(struct store_set *set, char *path, lsn_t lsn, struct fault *why)
 {
 	const char *tmp = getenv("TMPDIR");
 	char *scratch = must_printf("%s/roost-restore.XXXXXX", tmp == NULL ? "/var/tmp" : tmp);
-	struct cluster c = { 0 };
-	const struct services *at;
-	struct store *backup = NULL;
-	bool ok = cluster_read(config, &c, why);
+	bool ok = mkdtemp(scratch) != NULL || fault_set(why, FAULT_OPERATOR, "%s cannot be made: set TMPDIR", scratch);
 
-	at = ok ? choose_daemon(&c) : NULL;
+	ok = ok && (set->stores[set->count] = backup_reader_open(path, scratch, lsn, why)) != NULL;
+	set->count += ok;
+	free(scratch);
+	free(path);
+	return ok;
+}
+
+static bool open_named_backup(const struct verb_args *a, struct store_set *set, struct fault *why)
+{
+	char *path = backup_set_path(a->from, 1, a->partition);
+	struct backup_cut cut;
+
+	if (access(path, F_OK) == 0)
+		return add_backup_reader(set, path, a->lsn, why);
+	free(path);
+	if (!backup_cut_read(a->from, &cut, why))
+		return false;
+	if (cut.count > 0 && strcmp(cut.at[0].name, a->partition) != 0)
+		return fault_set(why, FAULT_CLIENT, "the backup has no partition %s", a->partition);
+	return add_backup_reader(set, must_strdup(a->from), a->lsn, why);
+}
+
+/* All partitions are read, as a user's folders may be on several. */
+static bool open_backup(const struct verb_args *a, struct store_set *set, struct fault *why)
+{
+	struct backup_cut cut;
+	bool ok;
+
+	if (a->partition != NULL)
+		return open_named_backup(a, set, why);
+	ok = backup_set_read(a->from, a->lsn, &cut, why);
+	for (size_t i = 0; ok && i < cut.count; i++)
+		ok = add_backup_reader(set, backup_set_path(a->from, i, cut.at[i].name), cut.at[i].lsn, why);
+	return ok;
+}
+
+bool restore_mail(const struct verb_args *a, struct fault *why)
+{
+	struct store_set backup = { .config = a->config };
+	struct cluster c = { 0 };
+	bool ok = cluster_read(a->config, &c, why);
+	const struct services *at = ok ? choose_daemon(&c) : NULL;
+
 	if (ok && at == NULL)
 		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
-	if (ok && mkdtemp(scratch) == NULL)
-		ok = fault_set(why, FAULT_OPERATOR, "%s cannot be made: set TMPDIR", scratch);
-	ok = ok && (backup = backup_reader_open(dir, scratch, lsn, why)) != NULL &&
-	     restore_to(config, at, backup, user, mailbox, why);
-	backup_reader_close(&backup);
+	ok = ok && open_backup(a, &backup, why) && restore_to(a->config, at, &backup, a->user, a->mailbox, why);
+	for (size_t i = 0; i < backup.count; i++)
+		backup_reader_close(&backup.stores[i]);
 	cluster_fini(&c);
-	free(scratch);
 	return ok;
 }

@@ -54,7 +54,9 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 
 	(void)is_active;
 	(void)acl;
-	p->mailboxes++;
+	if (p->mailboxes++ == 0)
+		p->partition = bytes_to_str(location_of(location).partition);
+	p->is_spread = p->is_spread || !bytes_equal_str(location_of(location).partition, p->partition);
 	p->has_root = p->has_root || bytes_equal_str(name, p->root);
 }
 
@@ -168,6 +170,7 @@ void survey_fini(struct survey *s)
 	for (size_t i = 0; i < s->part_count; i++) {
 		free(s->parts[i].root);
 		free(s->parts[i].server);
+		free(s->parts[i].partition);
 	}
 	for (size_t i = 0; i < s->server_count; i++)
 		free(s->servers[i].name);

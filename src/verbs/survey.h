@@ -8,8 +8,10 @@
 
 /* All that SERVER has of one user, or below one shared name. */
 struct survey_part {
-	char *root;   /* internal: the INBOX, or the first part of the shared names */
-	char *server; /* in lower case */
+	char *root;      /* internal: the INBOX, or the first part of the shared names */
+	char *server;    /* in lower case */
+	char *partition; /* of its first mailbox */
+	bool is_spread;  /* others are on another partition: it cannot leave the server so */
 	size_t mailboxes;
 	uint64_t bytes;
 	bool has_root; /* ROOT itself is among the mailboxes */

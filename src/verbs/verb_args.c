@@ -92,6 +92,10 @@ static bool parse_args(struct verb_args *a, int argc, char **argv, unsigned take
 		} else if ((takes & VERB_AT_ONCE) != 0 && strcmp(argv[i], "--at-once") == 0) {
 			if (++i == argc || !bytes_to_u64(bytes_of(argv[i]), 100, &a->at_once) || a->at_once == 0)
 				return false;
+		} else if ((takes & VERB_PARTITION) != 0 && strcmp(argv[i], "--partition") == 0) {
+			if (++i == argc || a->partition != NULL || argv[i][0] == '\0')
+				return false;
+			a->partition = argv[i];
 		} else if ((takes & VERB_RATE) != 0 && strcmp(argv[i], "--rate") == 0) {
 			if (++i == argc || !read_rate(argv[i], &a->rate))
 				return false;

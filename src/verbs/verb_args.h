@@ -22,6 +22,7 @@ struct verb_args {
 	bool is_exact;              /* --exact */
 	const char *since, *uids;   /* NULL: not given */
 	const char *as;             /* --as; likewise */
+	const char *partition;      /* --partition; likewise */
 	bool is_list;
 	bool is_cancel;        /* --cancel */
 	uint64_t at_once;      /* 0: not given */
@@ -34,14 +35,15 @@ enum verb_takes {
 	VERB_MURDER = 2, /* --murder DIR: DIR/cli.conf; the default where neither is given is ~/roost-murder, else
 	                    /etc/roost.conf */
 	VERB_JSON = 4,
-	VERB_YES = 256,      /* --yes */
-	VERB_RATE = 8,       /* --rate OCTETS, with an optional K, M or G */
-	VERB_VERIFY = 16,    /* --verify: no configuration is read then */
-	VERB_FROM = 32,      /* --from DIR, --lsn N, --exact, --user NAME, --mailbox NAME */
-	VERB_PURGE = 512,    /* --purge */
-	VERB_CANCEL = 1024,  /* --cancel */
-	VERB_AT_ONCE = 2048, /* --at-once N */
-	VERB_UNDELETE = 64,  /* --since TIME, --uid SET, --as NAME, --list */
+	VERB_YES = 256,        /* --yes */
+	VERB_RATE = 8,         /* --rate OCTETS, with an optional K, M or G */
+	VERB_VERIFY = 16,      /* --verify: no configuration is read then */
+	VERB_FROM = 32,        /* --from DIR, --lsn N, --exact, --user NAME, --mailbox NAME */
+	VERB_PURGE = 512,      /* --purge */
+	VERB_CANCEL = 1024,    /* --cancel */
+	VERB_AT_ONCE = 2048,   /* --at-once N */
+	VERB_UNDELETE = 64,    /* --since TIME, --uid SET, --as NAME, --list */
+	VERB_PARTITION = 4096, /* --partition NAME */
 };
 
 /* Read ARGV and the configuration it leads to. LEAST..MOST: how many words. Returns 0, or the exit status after
@@ -49,9 +51,6 @@ enum verb_takes {
 int verb_args_read(struct verb_args *a, int argc, char **argv, unsigned takes, size_t least, size_t most,
                    const char *usage);
 void verb_args_fini(struct verb_args *a);
-/* The partition of a member, by its configuration. False with WHY: it is not one of a backend. */
-struct store_options;
-bool verb_store_options(const struct config *c, struct store_options *o, struct fault *why);
 #define VERB_PASSWORD_MAX 1024
 /* One line of standard input into LINE; on a terminal without showing it, after PROMPT. */
 bool verb_ask_password(const char *prompt, char line[VERB_PASSWORD_MAX], struct fault *why);

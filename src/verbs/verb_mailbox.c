@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "chosen_partitions.h"
 #include "cluster.h"
 #include "location.h"
 #include "map.h"
@@ -79,8 +80,10 @@ static char *record_text(struct bytes location, bool is_active, struct bytes acl
 struct comparison {
 	const struct config *config;
 	const char *server;
-	struct map *records; /* what the directory holds for the server: texts by name; those met are taken out */
-	size_t differences, lookups;
+	struct map *records;   /* what the directory holds for the server: texts by name; those met are taken out */
+	const char *partition; /* that is being read; NULL: there is only one */
+	struct map met;        /* the partition of each name */
+	size_t differences, twice, lookups;
 };
 
 static void keep_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -136,12 +139,25 @@ static void compare_capitals(struct comparison *c, struct bytes name)
 	buffer_fini(&canonical);
 }
 
+static bool is_second_copy(struct comparison *c, struct bytes name)
+{
+	const char *other = c->partition == NULL ? NULL : map_put(&c->met, name, (void *)(uintptr_t)c->partition);
+
+	if (other == NULL)
+		return false;
+	(void)printf("%.*s: here twice, on the partitions %s and %s\n", BYTES_FMT(name), other, c->partition);
+	c->twice++;
+	return true;
+}
+
 static void compare_one(void *arg, struct bytes name, struct bytes partition, struct bytes acl)
 {
 	struct comparison *c = arg;
 	char *here, *there;
 
 	if (names_is_deleted(name, NULL, NULL)) /* it is kept; the directory does not know it */
+		return;
+	if (is_second_copy(c, name))
 		return;
 	here = must_printf("active %s!%.*s %.*s", c->server, BYTES_FMT(partition), BYTES_FMT(acl));
 	there = map_take(c->records, name);
@@ -173,17 +189,25 @@ static size_t print_left(struct map *records)
 	return n;
 }
 
-static bool check_against(const struct config *config, const char *server, const struct store_options *o,
+static bool check_against(const struct config *config, const char *server, const struct partition_options *all,
                           struct fault *why)
 {
 	struct bytes args[1] = { bytes_of(server) };
 	struct map records = { 0 };
 	struct comparison c = { .config = config, .server = server, .records = &records };
-	bool ok = cluster_command(config, "LIST", args, 1, LIST_MS, keep_record, &c, why) &&
-	          store_each_mailbox(o, compare_one, &c, why);
+	bool ok = cluster_command(config, "LIST", args, 1, LIST_MS, keep_record, &c, why);
 
+	for (size_t i = 0; ok && i < all->count; i++) {
+		c.partition = all->count > 1 ? all->names[i] : NULL;
+		ok = store_each_mailbox(&all->at[i], compare_one, &c, why);
+	}
+	map_fini(&c.met);
 	c.differences += ok ? print_left(&records) : 0;
 	map_fini(&records);
+	if (ok && c.twice > 0)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%zu mailboxes are here twice; unless they are being moved, see docs/partitions.md",
+		                 c.twice);
 	return ok &&
 	       (c.differences == 0 ||
 	        fault_set(
@@ -195,7 +219,7 @@ static bool check_against(const struct config *config, const char *server, const
 static int check_mailboxes(const struct verb_args *a)
 {
 	const char *server = config_string(a->config, "servername"), *name, *dir;
-	struct store_options o;
+	struct chosen_partitions p;
 	struct fault why;
 
 	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir)) {
@@ -203,8 +227,7 @@ static int check_mailboxes(const struct verb_args *a)
 		                   "is missing; give -C the configuration of a backend to check");
 		return verb_failed("mailbox", &why);
 	}
-	o = (struct store_options){ .dir = dir, .map_size = config_number(a->config, "index_map_size") };
-	if (!check_against(a->config, server, &o, &why))
+	if (!chosen_partitions_read(a, &p, &why) || !check_against(a->config, server, &p.all, &why))
 		return verb_failed("mailbox", &why);
 	(void)printf("no difference\n");
 	return 0;

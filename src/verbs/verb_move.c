@@ -7,6 +7,8 @@
 #include <strings.h>
 
 #include "alloc.h"
+#include "cluster.h"
+#include "location.h"
 #include "move_jobs.h"
 #include "names.h"
 #include "survey.h"
@@ -15,35 +17,68 @@
 #include "verbs.h"
 
 #define WHERE "   [-C FILE | --murder DIR]"
-#define AT_ONCE 2     /* moves, where --at-once does not say */
-#define ROUNDS_MOST 5 /* of a drain: meanwhile somebody may have got new mailboxes there */
-#define EVEN 10       /* servers are even if they differ by less than this part of what they have on average */
+#define MOVE_USAGE "move NAME SERVER[!PARTITION] | move NAME [SERVER] --partition NAME | move --cancel NAME" WHERE
+#define EVEN 10 /* servers are even if they differ by less than this part of what they have on average */
+#define FIND_MS 10000
+
+static bool names_one_target(const struct verb_args *a)
+{
+	if (a->partition == NULL)
+		return a->is_cancel == (a->count == 2);
+	return !a->is_cancel && (a->count == 2 || strchr(a->words[2], '!') == NULL);
+}
+
+static void add_server_name(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)name;
+	(void)is_active;
+	(void)acl;
+	buffer_add(arg, location_of(location).server);
+}
+
+static bool move_user(const struct verb_args *a, const char *root, struct fault *why)
+{
+	const struct bytes name = bytes_of(root);
+	struct move_wishes w = { 0 };
+	struct buffer target = { 0 };
+	bool ok = true;
+
+	if (a->count == 3)
+		buffer_add_str(&target, a->words[2]);
+	else
+		ok = cluster_command(a->config, "FIND", &name, 1, FIND_MS, add_server_name, &target, why) &&
+		     (target.n > 0 || fault_set(why, FAULT_CLIENT, "there is no mailbox %s", root));
+	if (a->partition != NULL)
+		buffer_addf(&target, "!%s", a->partition);
+	buffer_add_u8(&target, '\0');
+	move_wishes_add(&w, root, NULL, (const char *)target.p);
+	ok = ok && move_jobs_run(a->config, &w, 1, why);
+	move_wishes_fini(&w);
+	buffer_fini(&target);
+	return ok;
+}
 
 int verb_user_move(int argc, char **argv)
 {
 	struct verb_args a;
-	struct move_wishes w = { 0 };
 	struct buffer root = { 0 };
 	struct fault why;
 	char *name = NULL;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_CANCEL, 2, 3,
-	                            "move NAME SERVER | move --cancel NAME" WHERE);
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_CANCEL | VERB_PARTITION, 2, 3,
+	                            MOVE_USAGE);
 
-	if (status == 0 && a.is_cancel != (a.count == 2)) {
-		(void)fprintf(stderr, "usage: roost user move NAME SERVER | move --cancel NAME" WHERE "\n");
+	if (status == 0 && !names_one_target(&a)) {
+		(void)fprintf(stderr, "usage: roost user " MOVE_USAGE "\n");
 		status = EXIT_USAGE;
 	}
 	if (status == 0 && !user_job_inbox(a.config, a.words[1], false, &root, &why))
 		status = verb_failed("user", &why);
 	if (status == 0) {
 		name = bytes_to_str(buffer_bytes(&root));
-		if (!a.is_cancel)
-			move_wishes_add(&w, name, NULL, a.words[2]);
-		if (!(a.is_cancel ? move_job_cancel(a.config, name, &why) : move_jobs_run(a.config, &w, 1, &why)))
+		if (!(a.is_cancel ? move_job_cancel(a.config, name, &why) : move_user(&a, name, &why)))
 			status = verb_failed("user", &why);
 	}
 	free(name);
-	move_wishes_fini(&w);
 	buffer_fini(&root);
 	verb_args_fini(&a);
 	return status;
@@ -124,13 +159,7 @@ static bool drain(const struct config *config, const char *name, size_t at_once,
 
 		ok = survey_make(&s, config, round == 0, why) && wish_all_away(&s, name, &w, why);
 		count = w.count;
-		if (ok && count == 0)
-			(void)printf("%s has no mailboxes\n", name);
-		else if (ok && round == ROUNDS_MOST)
-			ok = fault_set(why, FAULT_TRANSIENT, "%s gets new mailboxes all the time: run it again", name);
-		else if (ok)
-			(void)printf("%s: %zu users and shared names to move\n", name, count);
-		ok = ok && move_jobs_run(config, &w, at_once, why);
+		ok = ok && move_jobs_drain(config, name, round, &w, at_once, why);
 		move_wishes_fini(&w);
 		survey_fini(&s);
 		if (count == 0)
@@ -146,7 +175,7 @@ int verb_server_drain(int argc, char **argv)
 	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE, 2, 2,
 	                            "drain SERVER [--at-once N]" WHERE);
 
-	if (status == 0 && !drain(a.config, a.words[1], a.at_once > 0 ? a.at_once : AT_ONCE, &why))
+	if (status == 0 && !drain(a.config, a.words[1], a.at_once > 0 ? a.at_once : MOVES_AT_ONCE, &why))
 		status = verb_failed("server", &why);
 	verb_args_fini(&a);
 	return status;
@@ -184,7 +213,7 @@ static struct survey_part *choose_user(const struct survey *s, const struct surv
 		struct survey_part *p = &s->parts[i];
 		uint64_t weight = survey_weight(s, p->mailboxes, p->bytes);
 
-		if (!p->has_root || !names_is_user_root(bytes_of(p->root)) || weight > gap ||
+		if (!p->has_root || p->is_spread || !names_is_user_root(bytes_of(p->root)) || weight > gap ||
 		    strcmp(p->server, source->name) != 0 || distance(gap, 2 * weight) >= left)
 			continue;
 		left = distance(gap, 2 * weight);
@@ -260,7 +289,7 @@ int verb_rebalance(int argc, char **argv)
 			(void)printf("the servers are even\n");
 		else
 			(void)printf("%zu users to move\n", w.count);
-		if (!move_jobs_run(a.config, &w, a.at_once > 0 ? a.at_once : AT_ONCE, &why))
+		if (!move_jobs_run(a.config, &w, a.at_once > 0 ? a.at_once : MOVES_AT_ONCE, &why))
 			status = verb_failed("rebalance", &why);
 		else if (w.count > 0)
 			print_servers(&s, "now has");

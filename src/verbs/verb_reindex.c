@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "chosen_partitions.h"
 #include "file.h"
 #include "store_tool.h"
 #include "verb_args.h"
@@ -12,17 +13,17 @@
 int verb_reindex(int argc, char **argv)
 {
 	struct verb_args a;
-	struct store_options o;
+	struct chosen_partitions p;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG, 0, 0, "-C FILE");
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION, 0, 0, "-C FILE [--partition NAME]");
 
 	if (status == 0) {
-		bool ok = verb_store_options(a.config, &o, &why);
+		bool ok = chosen_partitions_read(&a, &p, &why);
 
 		if (ok && !config_switch(a.config, "search_index"))
 			ok = fault_set(&why, FAULT_OPERATOR, "search_index is off: there is no index");
-		if (ok) {
-			char *dir = must_printf("%s/search", o.dir), *path = must_printf("%s/anew", dir);
+		for (size_t i = p.first; ok && i < p.end; i++) {
+			char *dir = must_printf("%s/search", p.all.at[i].dir), *path = must_printf("%s/anew", dir);
 
 			ok = file_make_dirs(dir, 0700, &why) && file_replace(path, BYTES_NONE, 0600, &why);
 			free(path);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chosen_partitions.h"
 #include "cluster.h"
 #include "store_identity.h"
 #include "store_tool.h"
@@ -14,8 +15,9 @@
 
 struct replacement {
 	const char *server, *member, *dir;
-	bool is_meant; /* --yes */
-	bool is_only;  /* nobody else is in sync */
+	bool is_meant;    /* --yes */
+	bool is_only;     /* nobody else is in sync */
+	bool has_several; /* partitions */
 };
 
 static bool is_up(const struct cluster *c, const struct replacement *r)
@@ -38,6 +40,12 @@ static bool check_replacement(struct replacement *r, const struct cluster *c, st
 		if (strcasecmp(c->servers[i].name, r->server) == 0)
 			r->is_only = strcmp(c->servers[i].in_sync, r->member) == 0;
 	}
+	if (r->is_only && !r->is_meant && r->has_several && !store_has_journal(r->dir))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"nothing was changed. Only %s has all that was acknowledged, and %s is empty: use its own disk, or restore a "
+			"backup there. With --yes %s goes on without the mail of the empty partitions",
+			r->member, r->dir, r->server);
 	if (r->is_only && !r->is_meant && !store_has_journal(r->dir))
 		return fault_set(
 			why, FAULT_CLIENT,
@@ -55,28 +63,40 @@ static bool check_replacement(struct replacement *r, const struct cluster *c, st
 
 static bool replace(const struct verb_args *a, struct fault *why)
 {
-	struct replacement r = { config_string(a->config, "servername"), config_string(a->config, "member"), NULL,
-		                 a->is_meant, false };
-	struct store_options o;
+	struct replacement r = { config_string(a->config, "servername"),
+		                 config_string(a->config, "member"),
+		                 NULL,
+		                 a->is_meant,
+		                 false,
+		                 false };
+	struct chosen_partitions p;
 	struct cluster c;
 	bool ok;
 
 	if (r.server == NULL || r.member == NULL)
 		return config_fault(a->config, "member", why,
 		                    "or servername is missing; use the configuration of a backend");
-	if (!verb_store_options(a->config, &o, why))
+	if (!chosen_partitions_read(a, &p, why))
 		return false;
-	r.dir = o.dir;
+	r.dir = p.all.at[p.first].dir;
+	/* An empty one is what the operator has to hear of. */
+	for (size_t i = p.first; i < p.end; i++) {
+		if (!store_has_journal(p.all.at[i].dir))
+			r.dir = p.all.at[i].dir;
+	}
+	r.has_several = p.all.count > 1;
 	if (!cluster_read(a->config, &c, why))
 		return fault_context(why, "whether the member runs elsewhere cannot be told");
 	ok = check_replacement(&r, &c, why);
 	cluster_fini(&c);
-	if (!ok || !store_identity_replace(r.dir, r.server, r.member, r.is_meant, why))
-		return false;
-	(void)printf(
-		"%s is the partition of member %s of %s from now on. Start the member: `roost status` shows how far it is.\n",
-		r.dir, r.member, r.server);
-	return true;
+	for (size_t i = p.first; ok && i < p.end; i++) {
+		ok = store_identity_replace(p.all.at[i].dir, r.server, r.member, r.is_meant, why);
+		if (ok)
+			(void)printf("%s is the partition of member %s of %s from now on.%s\n", p.all.at[i].dir,
+			             r.member, r.server,
+			             i + 1 < p.end ? "" : " Start the member: `roost status` shows how far it is.");
+	}
+	return ok;
 }
 
 int verb_replace(int argc, char **argv)

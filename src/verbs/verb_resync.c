@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chosen_partitions.h"
 #include "cluster.h"
 #include "http_get.h"
 #include "store_tool.h"
@@ -72,6 +73,7 @@ static bool is_dispensable(struct resync *r, const struct cluster *c, struct fau
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s, the master of %s, is not there, or does not serve: nobody to take the mail from",
 		                 s->master, s->name);
+	free(r->master);
 	r->master = bytes_to_str(bytes_of(s->master));
 	return true;
 }
@@ -96,34 +98,51 @@ static bool confirm(void *arg, struct fault *why)
 	return ok;
 }
 
+static bool resync_partition(struct resync *r, const char *dir, bool is_last, struct fault *why)
+{
+	char *aside;
+
+	if (!store_quarantine(dir, confirm, r, &aside, why))
+		return false;
+	(void)printf("%s: what was here is in %s\n", r->member, aside);
+	if (is_last)
+		(void)printf("Start the member: it takes everything from %s. `roost status` shows how far it is.\n",
+		             r->master);
+	(void)printf("When it is in sync, and nothing in there is wanted, remove %s.\n", aside);
+	free(aside);
+	return true;
+}
+
+static bool resync_chosen(const struct verb_args *a, struct fault *why)
+{
+	struct resync r = { a->config, config_string(a->config, "servername"), config_string(a->config, "member"),
+		            a->is_meant, NULL };
+	struct chosen_partitions p;
+	bool ok = chosen_partitions_read(a, &p, why);
+
+	if (ok && (r.server == NULL || r.member == NULL))
+		return config_fault(a->config, "member", why,
+		                    "or servername is missing; use the configuration of a backend");
+	/* Empty ones are passed over, unless all are. */
+	while (p.end > p.first + 1 && !store_has_content(p.all.at[p.end - 1].dir))
+		p.end--;
+	for (size_t i = p.first; ok && i < p.end; i++) {
+		if (i + 1 == p.end || store_has_content(p.all.at[i].dir))
+			ok = resync_partition(&r, p.all.at[i].dir, i + 1 == p.end, why);
+	}
+	free(r.master);
+	return ok;
+}
+
 int verb_resync(int argc, char **argv)
 {
 	struct verb_args a;
-	struct store_options o;
-	struct resync r = { 0 };
 	struct fault why;
-	char *aside = NULL;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES, 0, 0, "-C FILE [--yes]");
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES | VERB_PARTITION, 0, 0,
+	                            "-C FILE [--yes] [--partition NAME]");
 
-	if (status == 0) {
-		bool ok = verb_store_options(a.config, &o, &why);
-
-		r = (struct resync){ a.config, config_string(a.config, "servername"), config_string(a.config, "member"),
-			             a.is_meant, NULL };
-		if (ok && (r.server == NULL || r.member == NULL))
-			ok = config_fault(a.config, "member", &why,
-			                  "or servername is missing; use the configuration of a backend");
-		ok = ok && store_quarantine(o.dir, confirm, &r, &aside, &why);
-		if (ok)
-			(void)printf(
-				"%s: what was here is in %s\nStart the member: it takes everything from %s. `roost status` shows how far it is.\n"
-				"When it is in sync, and nothing in there is wanted, remove %s.\n",
-				r.member, aside, r.master, aside);
-		else
-			status = verb_failed(argv[0], &why);
-	}
-	free(aside);
-	free(r.master);
+	if (status == 0 && !resync_chosen(&a, &why))
+		status = verb_failed(argv[0], &why);
 	verb_args_fini(&a);
 	return status;
 }

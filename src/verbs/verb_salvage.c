@@ -8,13 +8,15 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "chosen_partitions.h"
+#include "partition_list.h"
 #include "salvage_file.h"
 #include "store_salvage_from.h"
 #include "store_tool.h"
 #include "verb_args.h"
 #include "verbs.h"
 
-#define USAGE "list | show ITEM | apply [ITEM...] | discard ITEM... | take [DIR]   -C FILE"
+#define USAGE "list | show ITEM | apply [ITEM...] | discard ITEM... | take [DIR]   -C FILE [--partition NAME]"
 /* How long a running member is waited for. */
 #define TAKEN_MS 5000
 
@@ -207,16 +209,12 @@ static bool salvage_from(const struct config *c, const struct store_options *o, 
 	return true;
 }
 
-static bool run_salvage(const struct verb_args *a, struct fault *why)
+static bool salvage_partition(const struct verb_args *a, const struct store_options *o, struct fault *why)
 {
 	const char *what = a->words[0];
-	struct store_options o;
-	char *dir;
-	bool ok = verb_store_options(a->config, &o, why);
+	char *dir = must_printf("%s/salvage", o->dir);
+	bool ok;
 
-	if (!ok)
-		return false;
-	dir = must_printf("%s/salvage", o.dir);
 	if (strcmp(what, "list") == 0 && a->count == 1)
 		ok = each_file(dir, list_file, why);
 	else if (strcmp(what, "show") == 0 && a->count == 2)
@@ -226,7 +224,7 @@ static bool run_salvage(const struct verb_args *a, struct fault *why)
 	else if (strcmp(what, "discard") == 0 && a->count > 1)
 		ok = decide_words(dir, a, false, why);
 	else if (strcmp(what, "take") == 0 && a->count <= 2)
-		ok = salvage_from(a->config, &o, dir, a->count == 2 ? a->words[1] : NULL, why);
+		ok = salvage_from(a->config, o, dir, a->count == 2 ? a->words[1] : NULL, why);
 	else
 		ok = fault_set(why, FAULT_CLIENT, "usage: roost salvage " USAGE);
 	if (ok && fflush(stdout) != 0)
@@ -235,11 +233,41 @@ static bool run_salvage(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
+/* Journals of different partitions look alike, so only the disk can say which one it is. */
+static bool choose_by_disk(struct chosen_partitions *p, const struct verb_args *a, struct fault *why)
+{
+	char has[PARTITION_NAME_MAX + 1];
+	const char *name;
+
+	if (!partition_name_read(a->words[1], has, why))
+		return false;
+	name = has[0] != '\0' ? has : p->all.names[0];
+	if (a->partition != NULL && strcmp(a->partition, name) != 0)
+		return fault_set(why, FAULT_CLIENT, "%s is the partition \"%s\"", a->words[1], name);
+	return chosen_partitions_narrow(p, name, why);
+}
+
+static bool run_salvage(const struct verb_args *a, struct fault *why)
+{
+	const struct bytes what = bytes_of(a->words[0]);
+	struct chosen_partitions p;
+
+	if (!chosen_partitions_read(a, &p, why))
+		return false;
+	if (!bytes_has_word(bytes_of(a->count == 1 ? "list apply take" : "show apply discard take"), what))
+		return fault_set(why, FAULT_CLIENT, "usage: roost salvage " USAGE);
+	if (a->count > 1 && bytes_equal_str(what, "take") && !choose_by_disk(&p, a, why))
+		return false;
+	if (a->count > 1 && p.end - p.first > 1)
+		return fault_set(why, FAULT_CLIENT, "each partition numbers its own items: give --partition NAME");
+	return chosen_partitions_each(&p, a, salvage_partition, why);
+}
+
 int verb_salvage(int argc, char **argv)
 {
 	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG, 1, VERB_WORDS_MAX, USAGE);
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION, 1, VERB_WORDS_MAX, USAGE);
 
 	if (status == 0 && !run_salvage(&a, &why)) {
 		status = verb_failed("salvage", &why);

@@ -164,6 +164,44 @@ static bool is_set(const json_t *j, const char *key)
 	return json_is_true(json_object_get(j, key));
 }
 
+/* What member M says of PARTITION; NULL: of its only one. */
+static const json_t *partition_page(const json_t *m, const char *partition)
+{
+	const json_t *own = json_object_get(m, "status");
+
+	return partition == NULL ? own : json_object_get(json_object_get(own, "partitions"), partition);
+}
+
+/* S: the server of member M. */
+typedef void partition_print_fn(const json_t *s, const json_t *m, const char *partition);
+
+/* For each partition that the member OF tells of. */
+static void print_partitions(const json_t *s, const json_t *m, const json_t *of, partition_print_fn *print)
+{
+	json_t *all = json_object_get(partition_page(of, NULL), "partitions"), *page;
+	const char *name;
+
+	if (all == NULL)
+		print(s, m, NULL);
+	json_object_foreach(all, name, page) print(s, m, name);
+}
+
+static json_int_t page_number(const json_t *page, const char *peer, const char *key)
+{
+	return json_number(peer == NULL ? page : json_object_get(json_object_get(page, "peers"), peer), key);
+}
+
+/* The sum over M's partitions of what it says of PEER; NULL: of itself. */
+static json_int_t member_sum(const json_t *m, const char *peer, const char *key)
+{
+	json_t *all = json_object_get(partition_page(m, NULL), "partitions"), *page;
+	json_int_t sum = 0;
+	const char *name;
+
+	json_object_foreach(all, name, page) sum += page_number(page, peer, key);
+	return all != NULL ? sum : page_number(partition_page(m, NULL), peer, key);
+}
+
 /* How far a member is behind the master, as the master sees it; "-" where nobody can tell. */
 static void lag_text(const json_t *members, const char *name, char *to, size_t size)
 {
@@ -176,7 +214,7 @@ static void lag_text(const json_t *members, const char *name, char *to, size_t s
 		json_t *peer = json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name);
 
 		if (strcmp(json_text(m, "role"), "master") == 0 && peer != NULL)
-			(void)snprintf(to, size, "%" JSON_INTEGER_FORMAT, json_number(peer, "lag"));
+			(void)snprintf(to, size, "%" JSON_INTEGER_FORMAT, member_sum(m, name, "lag"));
 		else if (is_set(m, "joins") && strcmp(json_text(m, "role"), "master") == 0 &&
 		         strcmp(json_text(m, "name"), name) == 0)
 			(void)snprintf(to, size, "0");
@@ -191,8 +229,8 @@ static const char *state_text(const json_t *m)
 	return !is_set(m, "up") ? "down" : is_set(m, "in_sync") ? "in-sync" : "behind";
 }
 
-/* What the master says of NAME; NULL: nobody says that he is master. */
-static const json_t *seen_by_master(const json_t *members, const char *name)
+/* NULL: nobody says that he is master. */
+static const json_t *serving_master(const json_t *members)
 {
 	size_t i;
 	json_t *m;
@@ -200,7 +238,7 @@ static const json_t *seen_by_master(const json_t *members, const char *name)
 	json_array_foreach(members, i, m)
 	{
 		if (strcmp(json_text(m, "role"), "master") == 0)
-			return json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name);
+			return m;
 	}
 	return NULL;
 }
@@ -232,26 +270,28 @@ static void time_text(const json_t *p, char *to, size_t size)
 }
 
 /* Below a member that is not there yet: how far it is. */
-static void print_progress(const json_t *members, const json_t *m)
+static void print_progress(const json_t *s, const json_t *m, const char *partition)
 {
-	const json_t *seen = seen_by_master(members, json_text(m, "name"));
-	const json_t *copy = json_object_get(json_object_get(m, "status"), "copy"),
+	const json_t *master = partition_page(serving_master(json_object_get(s, "members")), partition);
+	const json_t *seen = json_object_get(json_object_get(master, "peers"), json_text(m, "name"));
+	const json_t *copy = json_object_get(partition_page(m, partition), "copy"),
 		     *lag = json_object_get(seen, "catching_up");
 	char total[24], rate[24], left[48];
 
 	if (copy == NULL)
 		copy = json_object_get(seen, "copy");
+	if (copy != NULL || lag != NULL)
+		(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
 	if (copy != NULL) {
 		size_text(json_number(copy, "total"), total, sizeof(total));
 		size_text(json_number(copy, "rate"), rate, sizeof(rate));
 		time_text(copy, left, sizeof(left));
-		(void)printf("%19scopy, %.10s: %lld%% of %s, %s/s, %s\n", "", json_text(copy, "state"),
+		(void)printf("copy, %.10s: %lld%% of %s, %s/s, %s\n", json_text(copy, "state"),
 		             (long long)json_number(copy, "percent"), total, rate, left);
 	} else if (lag != NULL) {
 		time_text(lag, left, sizeof(left));
-		(void)printf("%19scatches up: %lld%% of %lld entries, %lld/s, %s\n", "",
-		             (long long)json_number(lag, "percent"), (long long)json_number(lag, "total"),
-		             (long long)json_number(lag, "rate"), left);
+		(void)printf("catches up: %lld%% of %lld entries, %lld/s, %s\n", (long long)json_number(lag, "percent"),
+		             (long long)json_number(lag, "total"), (long long)json_number(lag, "rate"), left);
 	}
 }
 
@@ -262,17 +302,48 @@ static void print_server(const json_t *s)
 
 	json_array_foreach(members, i, m)
 	{
-		json_t *own = json_object_get(m, "status");
 		char lag[24];
 
 		lag_text(members, json_text(m, "name"), lag, sizeof(lag));
 		(void)printf("%-12.12s %5" JSON_INTEGER_FORMAT " %-13.13s %-7s %-7s %7s %10" JSON_INTEGER_FORMAT
 		             " %9" JSON_INTEGER_FORMAT " %.21s\n",
 		             json_text(s, "name"), json_number(s, "epoch"), json_text(m, "name"), json_text(m, "role"),
-		             state_text(m), lag, json_number(own, "applied"), json_number(own, "mailboxes"),
+		             state_text(m), lag, member_sum(m, NULL, "applied"), member_sum(m, NULL, "mailboxes"),
 		             json_text(m, "imap"));
-		print_progress(members, m);
+		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
 	}
+}
+
+/* The caller frees. */
+static char *name_with_partition(const json_t *of, const char *partition)
+{
+	return partition == NULL ? must_strdup(json_text(of, "name"))
+	                         : must_printf("%s!%s", json_text(of, "name"), partition);
+}
+
+static void print_partition_notes(const json_t *s, const json_t *m, const char *partition)
+{
+	const json_t *own = partition_page(m, partition);
+	char *server = name_with_partition(s, partition), *member = name_with_partition(m, partition);
+	json_int_t kept = json_number(own, "salvage_kept"), pending = json_number(own, "salvage_pending");
+
+	if (json_object_get(own, "no_room") != NULL)
+		(void)printf("%s has no room for mail: %s\n", server, json_text(own, "no_room"));
+	if (kept + pending > 0)
+		(void)printf("%s has %" JSON_INTEGER_FORMAT " salvaged items for the master, and %" JSON_INTEGER_FORMAT
+		             " to be decided: roost salvage list\n",
+		             member, pending, kept);
+	if (json_number(own, "damaged") > 0)
+		(void)printf("%s: %" JSON_INTEGER_FORMAT " damaged entries were found, %" JSON_INTEGER_FORMAT
+		             " of them not mended: replace the disk\n",
+		             member, json_number(own, "damaged"), json_number(own, "not_mended"));
+	if (json_object_get(own, "differs_in") != NULL)
+		(void)printf("%s differs from its master, last in %s: roost verify\n", member,
+		             json_text(own, "differs_in"));
+	if (json_object_get(own, "failed") != NULL)
+		(void)printf("%s acts no more: %s\n", member, json_text(own, "failed"));
+	free(server);
+	free(member);
 }
 
 /* What is not as one would think. */
@@ -290,18 +361,10 @@ static void print_notes(const json_t *s)
 	json_array_foreach(members, i, m)
 	{
 		json_t *own = json_object_get(m, "status");
-		json_int_t kept = json_number(own, "salvage_kept"), pending = json_number(own, "salvage_pending");
 
 		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)
 			(void)printf("%s is asynchronous: the master's disk alone has what the others lag behind\n",
 			             json_text(s, "name"));
-		if (json_object_get(own, "no_room") != NULL)
-			(void)printf("%s has no room for mail: %s\n", json_text(s, "name"), json_text(own, "no_room"));
-		if (kept + pending > 0)
-			(void)printf("%s has %" JSON_INTEGER_FORMAT
-			             " salvaged items for the master, and %" JSON_INTEGER_FORMAT
-			             " to be decided: roost salvage list\n",
-			             json_text(m, "name"), pending, kept);
 		if (*json_text(own, "format_level_held_by") != '\0')
 			(void)printf("%s is at format level %" JSON_INTEGER_FORMAT
 			             ": what newer versions can do is off until these are upgraded and "
@@ -316,15 +379,7 @@ static void print_notes(const json_t *s)
 			(void)printf("%s does not follow, it is too old for format level %" JSON_INTEGER_FORMAT
 			             ": upgrade it\n",
 			             json_text(m, "name"), json_number(own, "format_level_needed"));
-		if (json_number(own, "damaged") > 0)
-			(void)printf("%s: %" JSON_INTEGER_FORMAT " damaged entries were found, %" JSON_INTEGER_FORMAT
-			             " of them not mended: replace the disk\n",
-			             json_text(m, "name"), json_number(own, "damaged"), json_number(own, "not_mended"));
-		if (json_object_get(own, "differs_in") != NULL)
-			(void)printf("%s differs from its master, last in %s: roost verify\n", json_text(m, "name"),
-			             json_text(own, "differs_in"));
-		if (json_object_get(own, "failed") != NULL)
-			(void)printf("%s acts no more: %s\n", json_text(m, "name"), json_text(own, "failed"));
+		print_partitions(s, m, m, print_partition_notes);
 	}
 }
 

@@ -1,8 +1,9 @@
-/* verb_store.c - `roost dump|verify|rebuild -C FILE`: the partition of a member, named by the member's own
+/* verb_store.c - `roost dump|verify|rebuild -C FILE`: the partitions of a member, named by the member's own
  * configuration. */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "chosen_partitions.h"
 #include "store_tool.h"
 #include "verb_args.h"
 #include "verbs.h"
@@ -10,31 +11,17 @@
 /* Bytes a second that verify reads where --rate does not say: the member beside it has the rest of the disk. */
 #define VERIFY_RATE (64u << 20)
 
-bool verb_store_options(const struct config *c, struct store_options *o, struct fault *why)
+static bool dump(const struct verb_args *a, const struct store_options *o, struct fault *why)
 {
-	const char *name, *dir;
-
-	if (!config_family(c, "partition-", 0, &name, &dir))
-		return config_fault(c, "partition-", why,
-		                    "no partition-NAME is given; use the configuration of a backend");
-	*o = (struct store_options){ .dir = dir,
-		                     .map_size = config_number(c, "index_map_size"),
-		                     .segment_size = config_number(c, "journal_segment_size"),
-		                     .keywords_max = (unsigned)config_number(c, "imap_max_keywords") };
-	return true;
-}
-
-typedef bool tool_fn(const struct store_options *o, struct fault *why);
-
-static bool dump(const struct store_options *o, struct fault *why)
-{
+	(void)a;
 	return store_dump(o, stdout, why);
 }
 
-static bool verify_partition(const struct store_options *o, struct fault *why)
+static bool verify_partition(const struct verb_args *a, const struct store_options *o, struct fault *why)
 {
 	uint64_t problems;
 
+	(void)a;
 	if (!store_verify(o, stdout, &problems, why))
 		return false;
 	return problems == 0 ||
@@ -44,23 +31,25 @@ static bool verify_partition(const struct store_options *o, struct fault *why)
 	                 o->dir, problems);
 }
 
-static bool rebuild(const struct store_options *o, struct fault *why)
+static bool rebuild(const struct verb_args *a, const struct store_options *o, struct fault *why)
 {
+	(void)a;
 	return store_rebuild(o, stdout, why);
 }
 
-static int run_tool(int argc, char **argv, unsigned takes, const char *usage, tool_fn *tool)
+static int run_tool(int argc, char **argv, unsigned takes, const char *usage, chosen_partition_fn *tool)
 {
 	struct verb_args a;
-	struct store_options o;
+	struct chosen_partitions p;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | takes, 0, 0, usage);
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION | takes, 0, 0, usage);
 
 	if (status == 0) {
-		bool ok = verb_store_options(a.config, &o, &why);
+		bool ok = chosen_partitions_read(&a, &p, &why);
 
-		o.verify_rate = a.has_rate ? a.rate : VERIFY_RATE;
-		ok = ok && tool(&o, &why);
+		for (size_t i = p.first; i < p.end; i++)
+			p.all.at[i].verify_rate = a.has_rate ? a.rate : VERIFY_RATE;
+		ok = ok && chosen_partitions_each(&p, &a, tool, &why);
 
 		if (ok && fflush(stdout) != 0)
 			ok = fault_set(&why, FAULT_OPERATOR, "the output could not be written");
@@ -73,15 +62,15 @@ static int run_tool(int argc, char **argv, unsigned takes, const char *usage, to
 
 int verb_dump(int argc, char **argv)
 {
-	return run_tool(argc, argv, 0, "-C FILE", dump);
+	return run_tool(argc, argv, 0, "-C FILE [--partition NAME]", dump);
 }
 
 int verb_verify(int argc, char **argv)
 {
-	return run_tool(argc, argv, VERB_RATE, "-C FILE [--rate OCTETS]", verify_partition);
+	return run_tool(argc, argv, VERB_RATE, "-C FILE [--rate OCTETS] [--partition NAME]", verify_partition);
 }
 
 int verb_rebuild(int argc, char **argv)
 {
-	return run_tool(argc, argv, 0, "-C FILE", rebuild);
+	return run_tool(argc, argv, 0, "-C FILE [--partition NAME]", rebuild);
 }

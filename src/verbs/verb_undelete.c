@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "buffer.h"
+#include "chosen_partitions.h"
 #include "clock.h"
 #include "undelete.h"
 #include "undelete_mailboxes.h"
@@ -69,19 +70,27 @@ static bool ask_undelete(const struct store_options *o, const struct intent_unde
 	return ok;
 }
 
+static bool undelete_messages(const struct verb_args *a, const struct intent_undelete *in, struct fault *why)
+{
+	struct chosen_partitions p;
+	size_t i = 0;
+
+	if (!chosen_partitions_read(a, &p, why) || (p.all.count > 1 && !store_readers_find(&p.all, in->name, &i, why)))
+		return false;
+	return a->is_list ? undelete_list(&p.all.at[i], in->name, stdout, why) : ask_undelete(&p.all.at[i], in, why);
+}
+
 /* By a member's configuration its expunged messages are meant, by an administrator's deleted mailboxes. */
 static bool undelete(const struct verb_args *a, const struct intent_undelete *in, struct fault *why)
 {
 	const struct undelete_wish wish = { a->words[0], in->since, a->as };
 	const char *name, *dir;
-	struct store_options o;
 
 	if (config_family(a->config, "partition-", 0, &name, &dir)) {
 		if (a->as != NULL)
 			return fault_set(why, FAULT_CLIENT,
 			                 "--as is for deleted mailboxes: give -C an administrator's configuration");
-		return verb_store_options(a->config, &o, why) &&
-		       (a->is_list ? undelete_list(&o, in->name, stdout, why) : ask_undelete(&o, in, why));
+		return undelete_messages(a, in, why);
 	}
 	if (a->uids != NULL)
 		return fault_set(why, FAULT_CLIENT,

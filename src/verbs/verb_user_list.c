@@ -34,10 +34,19 @@ static const struct services *find_frontend(const struct cluster *c)
 	return at;
 }
 
+/* A murder that does not use partitions is not told of them. */
+static bool is_partition_shown(struct bytes location)
+{
+	struct bytes partition = location_of(location).partition;
+
+	return partition.n > 0 && !bytes_equal_str(partition, "default");
+}
+
 /* ---- list ---- */
 
 struct user {
 	char *name, *server; /* SERVER: of the INBOX; NULL: there is none */
+	char *partition;     /* likewise */
 	char *last_login;    /* NULL: it is not known */
 	size_t mailboxes, elsewhere;
 };
@@ -46,6 +55,7 @@ struct user_list {
 	struct map by_name; /* place in AT plus 1, as a pointer */
 	struct user *at;
 	size_t count, room;
+	bool shows_partitions;
 };
 
 static struct user *user_of(struct user_list *l, struct bytes name)
@@ -67,13 +77,16 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 {
 	const struct names n = { .virt = true };
 	struct buffer owner = { 0 }, decoded = { 0 };
+	struct user_list *l = arg;
 	struct user *u;
 
 	(void)is_active;
 	(void)acl;
 	if (names_owner(&n, names_decode_owner(name, &decoded), &owner)) {
-		u = user_of(arg, buffer_bytes(&owner));
-		u->mailboxes++;
+		u = user_of(l, buffer_bytes(&owner));
+		l->shows_partitions = l->shows_partitions || is_partition_shown(location);
+		if (u->mailboxes++ == 0)
+			u->partition = bytes_to_str(location_of(location).partition);
 		/* In the directory's order an INBOX comes before what is below it. */
 		if (u->server == NULL)
 			u->server = bytes_to_str(location_of(location).server);
@@ -110,6 +123,17 @@ static void read_logins(const struct config *config, struct user_list *l)
 	cluster_fini(&c);
 }
 
+static void print_user(const struct user *u, bool with_partition)
+{
+	const char *login = u->last_login != NULL ? u->last_login : UNKNOWN;
+
+	(void)printf("%-24s %-12s %9zu %9zu ", u->name, u->server, u->mailboxes, u->elsewhere);
+	if (with_partition)
+		(void)printf("%-20s %s\n", login, u->partition);
+	else
+		(void)printf("%s\n", login);
+}
+
 static int list_users(const struct config *config)
 {
 	struct user_list l = { 0 };
@@ -118,12 +142,13 @@ static int list_users(const struct config *config)
 
 	if (ok && l.count > 0) {
 		read_logins(config, &l);
-		(void)printf("%-24s %-12s %9s %s %s\n", "USER", "SERVER", "MAILBOXES", "ELSEWHERE", "LAST-LOGIN");
+		(void)printf("%-24s %-12s %9s %s %s\n", "USER", "SERVER", "MAILBOXES", "ELSEWHERE",
+		             l.shows_partitions ? "LAST-LOGIN           PARTITION" : "LAST-LOGIN");
 	}
 	for (size_t i = 0; i < l.count; i++) {
 		if (ok)
-			(void)printf("%-24s %-12s %9zu %9zu %s\n", l.at[i].name, l.at[i].server, l.at[i].mailboxes,
-			             l.at[i].elsewhere, l.at[i].last_login != NULL ? l.at[i].last_login : UNKNOWN);
+			print_user(&l.at[i], l.shows_partitions);
+		free(l.at[i].partition);
 		free(l.at[i].name);
 		free(l.at[i].server);
 		free(l.at[i].last_login);
@@ -228,6 +253,8 @@ static void print_server(void *arg, struct bytes name, struct bytes location, bo
 	(void)is_active;
 	(void)acl;
 	(void)printf("server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));
+	if (is_partition_shown(location))
+		(void)printf("partition of the INBOX: %.*s\n", BYTES_FMT(location_of(location).partition));
 }
 
 static void print_login(void *arg, struct bytes user, struct bytes when)

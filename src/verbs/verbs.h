@@ -35,11 +35,15 @@ int verb_user_jobs(int argc, char **argv);
 int verb_user_move(int argc, char **argv);
 int verb_server_drain(int argc, char **argv);
 int verb_rebalance(int argc, char **argv);
-/* `roost dump|verify|rebuild`: a member's partition. */
+/* `roost partition list|drain|remove`. */
+int verb_partition_list(int argc, char **argv);
+int verb_partition_drain(int argc, char **argv);
+int verb_partition_remove(int argc, char **argv);
+/* `roost dump|verify|rebuild`: a member's partitions. */
 int verb_dump(int argc, char **argv);
 int verb_verify(int argc, char **argv);
 int verb_rebuild(int argc, char **argv);
-/* `roost backup DIR`, `roost restore --from DIR`: copies of a member's partition. */
+/* `roost backup DIR`, `roost restore --from DIR`: copies of a member's partitions. */
 int verb_backup(int argc, char **argv);
 int verb_restore(int argc, char **argv);
 /* `roost resync`: have a stopped member take everything again from the master. */

@@ -18,7 +18,7 @@
  * has come of a copy. The journal goes first: without it, and with an index, nothing starts. */
 static const char *const parts[] = { "journal", "journal.old", "index.boot", "index", "floor", "restored" };
 
-static bool has_any(const char *dir)
+bool store_has_content(const char *dir)
 {
 	bool has = false;
 
@@ -46,21 +46,31 @@ static bool move_parts(const char *dir, const char *aside, struct fault *why)
 	return ok;
 }
 
-bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, char **aside_r, struct fault *why)
+int store_lock_stopped(const char *dir, struct fault *why)
 {
-	char *lock = must_printf("%s/lock", dir), *aside;
-	char stamp[UTC_TEXT];
+	char *lock = must_printf("%s/lock", dir);
 	int fd = file_open(lock, O_RDWR | O_CREAT, 0600, why);
-	bool ok = fd >= 0;
 
 	free(lock);
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop the member first", dir);
+		file_close(&fd);
+	}
+	return fd;
+}
+
+bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, char **aside_r, struct fault *why)
+{
+	char *aside;
+	char stamp[UTC_TEXT];
+	int fd = store_lock_stopped(dir, why);
+	bool ok = fd >= 0;
+
 	if (!ok)
 		return false;
 	utc_text(clock_wall_s(), UTC_IN_NAMES, stamp);
 	aside = must_printf("%s/set-aside-%s", dir, stamp);
-	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop the member first", dir);
-	else if (!has_any(dir))
+	if (!store_has_content(dir))
 		ok = fault_set(why, FAULT_OPERATOR, "%s: there is nothing of a member in it", dir);
 	/* Asked with the lock: nothing can start meanwhile. */
 	ok = ok && confirm(arg, why);

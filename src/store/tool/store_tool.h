@@ -31,5 +31,9 @@ bool store_rebuild(const struct store_options *options, FILE *out, struct fault 
  * (its WHY), nothing is there, or the disk. */
 typedef bool store_confirm_fn(void *arg, struct fault *why);
 bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, char **aside_r, struct fault *why);
+/* Whether DIR has anything that store_quarantine() would move. */
+bool store_has_content(const char *dir);
+/* Keep daemons from opening DIR until the descriptor is closed. -1 with WHY: also where one has it open. */
+int store_lock_stopped(const char *dir, struct fault *why);
 
 #endif

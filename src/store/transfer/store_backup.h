@@ -24,5 +24,7 @@ bool store_backup_verify(const char *dir, FILE *out, uint64_t *problems_r, struc
  * that was begun must then be emptied. */
 bool store_restore(const struct store_options *o, const char *dir, lsn_t lsn, bool is_exact, FILE *out,
                    struct fault *why);
+/* Whether the partition is empty, as store_restore() needs it. False with WHY. */
+bool store_restore_check_empty(const struct store_options *o, struct fault *why);
 
 #endif

@@ -13,7 +13,7 @@
 #include "store_copy.h"
 #include "store_restored.h"
 
-static bool is_empty(const struct store_options *o, struct fault *why)
+bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 {
 	static const char *const names[] = { "journal", "index", "incoming" };
 	bool ok = true;
@@ -140,7 +140,8 @@ bool store_restore(const struct store_options *o, const char *dir, lsn_t lsn, bo
 	lsn_t base = 0;
 	bool ok;
 
-	if (!file_make_dirs(o->dir, 0700, why) || !is_empty(o, why) || !backup_choose_base(dir, &lsn, &base, &j, why))
+	if (!file_make_dirs(o->dir, 0700, why) || !store_restore_check_empty(o, why) ||
+	    !backup_choose_base(dir, &lsn, &base, &j, why))
 		return false;
 	/* Marked before there is anything that could be served. */
 	ok = (is_exact ? store_unmark_restored(o->dir, why) : store_mark_restored(o->dir, lsn, why)) &&

@@ -1,0 +1,169 @@
+/* backup_set.c - all partitions are copied, a cut is taken, and what they lack of it is added. So no snapshot of an
+ * index stays open while another partition is copied. */
+#include "backup_set.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "backup_base.h"
+#include "file.h"
+#include "store_backup.h"
+
+char *backup_set_path(const char *dir, size_t number, const char *name)
+{
+	return number == 0 ? must_strdup(dir) : must_printf("%s/partitions/%s", dir, name);
+}
+
+static bool has_other_partitions(const char *dir)
+{
+	char *path = must_printf("%s/partitions", dir);
+	bool has = access(path, F_OK) == 0;
+
+	free(path);
+	return has;
+}
+
+bool backup_set_read(const char *dir, lsn_t lsn, struct backup_cut *cut_r, struct fault *why)
+{
+	if (!backup_cut_read(dir, cut_r, why))
+		return false;
+	if (cut_r->count == 0 && has_other_partitions(dir))
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s: no backup of all partitions was completed: repeat it, or restore each with --partition",
+			dir);
+	if (cut_r->count > 1)
+		return lsn == 0 ||
+		       fault_set(why, FAULT_CLIENT, "each partition has its own LSNs: --lsn needs --partition");
+	cut_r->count = 1;
+	cut_r->at[0].lsn = lsn;
+	return true;
+}
+
+/* Whether partition I of the backup can be restored to the cut. */
+static bool reaches_cut(const char *dir, const struct backup_cut *cut, size_t i, struct fault *why)
+{
+	char *path = backup_set_path(dir, i, cut->at[i].name);
+	lsn_t lsn = cut->at[i].lsn, base;
+	struct journal j;
+	bool ok = backup_choose_base(path, &lsn, &base, &j, why);
+
+	if (ok)
+		journal_close(&j);
+	free(path);
+	return ok;
+}
+
+static bool back_up_numbered(const struct partition_options *all, size_t i, const char *dir, FILE *out,
+                             struct fault *why)
+{
+	char *path = backup_set_path(dir, i, all->names[i]);
+	bool ok;
+
+	(void)fprintf(out, "partition %s\n", all->names[i]);
+	ok = store_backup(&all->at[i], path, out, why);
+	free(path);
+	return ok;
+}
+
+bool backup_set_make(const struct partition_options *all, const char *dir, FILE *out, struct fault *why)
+{
+	struct backup_cut cut;
+	bool ok = true;
+
+	if (all->count == 1 && !has_other_partitions(dir) && backup_cut_read(dir, &cut, why) && cut.count == 0)
+		return store_backup(&all->at[0], dir, out, why);
+	for (size_t i = 0; ok && i < all->count; i++)
+		ok = back_up_numbered(all, i, dir, out, why);
+	ok = ok && backup_cut_take(all, &cut, why);
+	for (size_t i = 0; ok && i < all->count; i++) {
+		if (!reaches_cut(dir, &cut, i, why))
+			ok = back_up_numbered(all, i, dir, out, why) && reaches_cut(dir, &cut, i, why);
+	}
+	return (ok && backup_cut_write(dir, &cut, why)) || fault_context(why, "the backup is not complete, repeat it");
+}
+
+bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why)
+{
+	struct backup_cut cut;
+
+	if (!backup_set_read(dir, 0, &cut, why))
+		return false;
+	if (cut.count == 1)
+		return store_backup_verify(dir, out, problems_r, why);
+	*problems_r = 0;
+	for (size_t i = 0; i < cut.count; i++) {
+		char *path = backup_set_path(dir, i, cut.at[i].name);
+		uint64_t problems = 0;
+
+		(void)fprintf(out, "partition %s\n", cut.at[i].name);
+		if (!store_backup_verify(path, out, &problems, why) || !reaches_cut(dir, &cut, i, why)) {
+			(void)fprintf(out, "%s\n", why->what);
+			problems++;
+		}
+		*problems_r += problems;
+		free(path);
+	}
+	return true;
+}
+
+/* The name is written first: a journal without one passes for a first partition. */
+bool backup_set_restore_one(const struct partition_options *all, size_t number, const struct restore_request *r,
+                            struct fault *why)
+{
+	const struct store_options *o = &all->at[number];
+	char *path = backup_set_path(r->dir, number, all->names[number]);
+	bool ok = number == 0 || (store_restore_check_empty(o, why) && file_make_dirs(o->dir, 0700, why) &&
+	                          partition_name_write(o->dir, all->names[number], why));
+
+	ok = ok && store_restore(o, path, r->lsn, r->is_exact, r->out, why);
+	free(path);
+	return ok;
+}
+
+/* Sets the LSN of each partition that the cut has. */
+static bool match_cut(const struct partition_options *all, const struct backup_cut *cut, const char *dir,
+                      const lsn_t *lsns[PARTITIONS_MAX], struct fault *why)
+{
+	lsns[0] = &cut->at[0].lsn;
+	for (size_t i = 1; i < cut->count; i++) {
+		size_t k = 1;
+
+		while (k < all->count && strcmp(all->names[k], cut->at[i].name) != 0)
+			k++;
+		if (k == all->count)
+			return fault_set(
+				why, FAULT_OPERATOR,
+				"the backup has a partition \"%s\": give partition-%s, behind the first partition",
+				cut->at[i].name, cut->at[i].name);
+		if (!reaches_cut(dir, cut, i, why))
+			return false;
+		lsns[k] = &cut->at[i].lsn;
+	}
+	return true;
+}
+
+bool backup_set_restore(const struct partition_options *all, const struct restore_request *r, struct fault *why)
+{
+	const lsn_t *lsns[PARTITIONS_MAX] = { NULL };
+	struct restore_request one = *r;
+	struct backup_cut cut;
+	bool ok = backup_set_read(r->dir, r->lsn, &cut, why) && match_cut(all, &cut, r->dir, lsns, why);
+
+	for (size_t i = 0; ok && i < all->count; i++)
+		ok = store_restore_check_empty(&all->at[i], why);
+	for (size_t i = 0; ok && i < all->count; i++) {
+		if (all->count > 1)
+			(void)fprintf(r->out, "partition %s\n", all->names[i]);
+		if (lsns[i] == NULL) {
+			(void)fprintf(r->out,
+			              "not in the backup: `roost replace --yes` lets the member start with it empty\n");
+			continue;
+		}
+		one.lsn = *lsns[i];
+		ok = backup_set_restore_one(all, i, &one, why);
+	}
+	return ok;
+}

@@ -51,8 +51,14 @@ static bool restore_partitions(const struct verb_args *a, struct fault *why)
 
 	if (!chosen_partitions_read(a, &p, why))
 		return false;
-	return a->partition != NULL ? backup_set_restore_one(&p.all, p.first, &r, why)
-	                            : backup_set_restore(&p.all, &r, why);
+	if (a->partition == NULL)
+		return backup_set_restore(&p.all, &r, why);
+	if (!backup_set_restore_one(&p.all, p.first, &r, why))
+		return false;
+	if (p.all.count > 1)
+		(void)printf(
+			"Run `roost mailbox check` before you start the member: a user who has moved since may be here twice.\n");
+	return true;
 }
 
 int verb_restore(int argc, char **argv)

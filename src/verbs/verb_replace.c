@@ -103,7 +103,8 @@ int verb_replace(int argc, char **argv)
 {
 	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES, 0, 0, "-C FILE [--yes]");
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES | VERB_PARTITION, 0, 0,
+	                            "-C FILE [--yes] [--partition NAME]");
 
 	if (status == 0 && !replace(&a, &why))
 		status = verb_failed(argv[0], &why);

@@ -4,8 +4,8 @@
  * bits are the partition's number, which is 0 for the first. Tags mean something in this process only. A single store,
  * its views and its intents know nothing of them.
  *
- * A user's subscriptions, and his attributes of the server, are on the partition of his INBOX. Without an INBOX they
- * are on the first one, as are the server's shared attributes. */
+ * A user's subscriptions are on the partition of his INBOX; without an INBOX they are on the first one. All attributes
+ * of the server are on the first one: a move does not carry them. */
 #ifndef ROOST_STORE_STORE_SET_H
 #define ROOST_STORE_STORE_SET_H
 
@@ -60,7 +60,7 @@ size_t store_view_partition(struct store_view *v, struct bytes name);
 size_t store_view_partition_near(struct store_view *v, struct bytes name);
 /* A bit for each partition that has ROOT, or a mailbox below it. */
 uint32_t store_view_partitions_below(struct store_view *v, struct bytes root);
-/* Where USER's subscriptions and attributes of the server are; empty: the shared attributes. */
+/* Where USER's subscriptions are. */
 size_t store_view_home(struct store_view *v, struct bytes user);
 /* The partition that has the answer to ID; the first if none has. */
 size_t store_view_partition_of_operation(struct store_view *v, const struct operation_id *id);

@@ -503,15 +503,10 @@ bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct by
 	return is;
 }
 
-static struct store_view *view_of_attributes(struct store_view *v, mailbox_id_t *mailbox, struct bytes user)
-{
-	return *mailbox != 0 ? view_part(v, mailbox) : view_numbered(v, store_view_home(v, user));
-}
-
 void store_view_attributes(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                            struct view_attributes *it_r)
 {
-	v = view_of_attributes(v, &mailbox, user);
+	v = view_part(v, &mailbox);
 	*it_r = (struct view_attributes){ .view = v, .mailbox = mailbox, .uid = uid, .user = user };
 }
 
@@ -535,7 +530,7 @@ void view_attributes_end(struct view_attributes *it)
 enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbox, const struct attribute *of,
                                        struct bytes *value_r, struct fault *why)
 {
-	v = view_of_attributes(v, &mailbox, of->user);
+	v = view_part(v, &mailbox);
 	return result(v, index_attribute(v->txn, mailbox, of, value_r), why);
 }
 

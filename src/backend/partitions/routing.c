@@ -20,7 +20,7 @@ struct share {
 	struct intent intent;
 	struct member_request request;
 	struct arena arena;    /* of the answer, where other writers answer at the same time */
-	size_t *places, count; /* of its targets or changes among those of the whole */
+	size_t *places, count; /* of its targets among those of the whole */
 };
 
 static size_t partition_or_first(size_t partition)
@@ -130,27 +130,6 @@ static void share_targets(struct routed *r, struct store_view *v, const struct i
 	}
 }
 
-/* They have no id: where one share was done, the command would not be done again for the other. */
-static void share_server_attributes(struct routed *r, struct store_view *v, const struct intent *in)
-{
-	const struct attribute_changes *all = &in->attribute.changes;
-	struct attribute_change *of[PARTITIONS_MAX] = { NULL };
-
-	for (size_t i = 0; i < all->count; i++) {
-		struct share *s = share_of(r, store_view_home(v, all->at[i].user), in);
-
-		if (of[s->partition] == NULL) {
-			s->intent.operation.number = 0;
-			s->places = arena_array(&r->arena, all->count, sizeof(*s->places));
-			s->intent.attribute.changes.at = of[s->partition] = arena_array(&r->arena, all->count,
-			                                                                sizeof(*all->at));
-		}
-		s->places[s->count] = i;
-		of[s->partition][s->count] = all->at[i];
-		s->intent.attribute.changes.count = ++s->count;
-	}
-}
-
 static void make_shares(struct routed *r, const struct store_set *stores, struct store_view *v)
 {
 	struct intent in = *r->whole->intent;
@@ -160,9 +139,6 @@ static void make_shares(struct routed *r, const struct store_set *stores, struct
 			(void)share_of(r, i, &in);
 	} else if (in.op == INTENT_APPEND && !in.only_repeats) {
 		share_targets(r, v, &in);
-	} else if (in.op == INTENT_ATTRIBUTE && in.attribute.name.n == 0 && in.attribute.mailbox == 0 &&
-	           in.attribute.changes.count > 0) {
-		share_server_attributes(r, v, &in);
 	} else {
 		uint32_t set = partitions_of_intent(stores, v, &in);
 
@@ -211,8 +187,7 @@ static void share_answered(void *arg)
 		whole->answer = *a;
 		whole->answer.mailbox = tagged(s->partition, a->mailbox);
 	} else if (s->intent.op != INTENT_APPEND && a->result != STORE_OK) {
-		whole->answer = (struct intent_answer){ .result = a->result,
-			                                .at = a->at < s->count ? s->places[a->at] : 0 };
+		whole->answer.result = a->result;
 	}
 	arena_fini(&s->arena);
 	if (--r->open == 0)

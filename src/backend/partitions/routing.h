@@ -1,8 +1,8 @@
 /* routing.h - a session's intent goes to the writer of the partition that it is about. Its ids, and the answer's, are
  * tagged (store_set.h).
  *
- * Three may be about several partitions, and are done on each by itself: an APPEND with several targets, attributes of
- * the server, and a BARRIER. Any other such intent is answered BAD. */
+ * Two may be about several partitions, and are done on each by itself: an APPEND with several targets, and a BARRIER.
+ * Any other such intent is answered BAD. */
 #ifndef ROOST_BACKEND_PARTITIONS_ROUTING_H
 #define ROOST_BACKEND_PARTITIONS_ROUTING_H
 

@@ -226,6 +226,8 @@ enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 	enum fe_step step;
 	struct bytes above;
 	struct found f;
+	const bool names_server = bytes_find(partition, '!') < partition.n ||
+	                          (partition.n > 0 && is_server(s, partition));
 	bool has_above;
 
 	if (!find(s, s->cmd.c.mailbox, &f, &step))
@@ -234,12 +236,12 @@ enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 	has_above = !f.is_there && find_above(s, &above, 0, server);
 	if (f.is_there) /* whether he may be told so its server knows */
 		step = fe_imap_choose_for(s, f.internal, f.place.server);
-	else if (bytes_find(partition, '!') < partition.n || (partition.n > 0 && is_server(s, partition)))
+	else if (names_server)
 		step = choose_named(s, server);
 	else
 		step = has_above ? fe_imap_choose_for(s, above, server) : choose_any(s, f.internal);
 	/* The server is ours to choose; it gets what it knows itself. */
-	if (step == FE_FORWARD && partition.n > 0)
+	if (step == FE_FORWARD && names_server)
 		rewrite_with_partition(s, bytes_from(partition, bytes_find(partition, '!') + 1));
 	return step;
 }

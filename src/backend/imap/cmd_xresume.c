@@ -192,7 +192,7 @@ static bool has_id(const struct session *s, const struct mailbox *m, struct byte
 	return has;
 }
 
-/* Any mailbox with the ticket's id: it has got another name since. */
+/* Any mailbox with the ticket's id: it has got another name since. The copy that a move has left has that id, too. */
 static enum store_result search_mailbox(const struct session *s, struct store_view *v, const struct ticket *t,
                                         struct mailbox *m_r, struct fault *why)
 {
@@ -203,7 +203,8 @@ static enum store_result search_mailbox(const struct session *s, struct store_vi
 
 	store_view_names(v, BYTES_NONE, &it);
 	while (result == STORE_NO_MAILBOX && view_names_next(&it, &name, &id)) {
-		if (store_view_mailbox_by_id(v, id, m_r, why) == STORE_OK && has_id(s, m_r, t->id))
+		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, m_r, why) == STORE_OK &&
+		    has_id(s, m_r, t->id))
 			result = STORE_OK;
 	}
 	view_names_end(&it);

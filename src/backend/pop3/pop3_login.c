@@ -3,6 +3,7 @@
 #include "acl.h"
 #include "last_login.h"
 #include "log.h"
+#include "move_gate.h"
 #include "names.h"
 #include "policy.h"
 #include "pop3_private.h"
@@ -47,12 +48,28 @@ static const char *open_inbox(struct pop3_session *s, struct store_view *v, cons
 	return "-ERR [SYS/TEMP] the mail store has a problem";
 }
 
+static bool has_inbox_moved(struct backend *b, struct bytes user)
+{
+	const struct names n = backend_names(b, user, false);
+	struct buffer inbox = { 0 };
+	bool has;
+
+	names_inbox(&n, user, &inbox);
+	has = move_gate_has_moved(b, buffer_bytes(&inbox));
+	buffer_fini(&inbox);
+	return has;
+}
+
 static const char *open_maildrop(struct pop3_session *s, const struct pop3_ticket *ticket)
 {
 	const char *user = s->auth.line.identity.user, *refusal;
 	struct fault why;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v;
 
+	/* Before the view is opened, which might have the copy that a move leaves behind. */
+	if (has_inbox_moved(s->client.backend, bytes_of(user)))
+		return "-ERR [SYS/TEMP] your INBOX is being moved, try again later";
+	v = backend_view(s->client.backend, &why);
 	if (v == NULL) {
 		log_event(LOG_ERROR, "pop3.drop.failed", LOG_U64("conn", s->client.id), LOG_STR("user", user),
 		          LOG_FAULT(&why));

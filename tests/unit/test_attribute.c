@@ -725,7 +725,7 @@ static void a_copy_leaves_what_is_not_its_users(void **state)
 	(void)run(s,
 	          (struct intent){ .op = INTENT_RENAME_INBOX,
 	                           .rename_inbox = { BYTES_LIT("user.fred"), BYTES_LIT("user.fred.old"),
-	                                             BYTES_LIT("fred\tlrs\t"), BYTES_LIT("default"), 2 } },
+	                                             BYTES_LIT("fred\tlrs\t"), BYTES_LIT("default"), 2, 0 } },
 	          &a);
 	assert_string_equal(value_of(s, "user.fred.old", 1, "fred", "/y"), "freds");
 	assert_string_equal(value_of(s, "user.fred.old", 1, "", "/y"), "all");

@@ -190,7 +190,7 @@ void mailbox_op_rename_inbox(struct mailbox_op *op, struct bytes from, struct by
 	set_names(op, &op->activate, &op->activate_count, 1);
 	op->reserve[0] = op->activate[0] = (struct op_name){ to, acl };
 	set_intents(op, 1, INTENT_RENAME_INBOX)->rename_inbox =
-		(struct intent_rename_inbox){ copy(op, from), to, acl, place_with(op, from), messages };
+		(struct intent_rename_inbox){ copy(op, from), to, acl, place_with(op, from), messages, 0 };
 }
 
 void mailbox_op_set_acl(struct mailbox_op *op, struct bytes name, struct bytes old_acl, struct bytes new_acl)

@@ -71,6 +71,7 @@ static uint32_t partitions_of_intent(const struct store_set *stores, struct stor
 		}
 		break;
 	case INTENT_RENAME_INBOX:
+		in->rename_inbox.uidvalidity_above = store_view_last_uidvalidity(v);
 		add_partition_of(v, in->rename_inbox.from, &set);
 		add_partition_of(v, in->rename_inbox.to, &set);
 		break;

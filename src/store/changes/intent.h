@@ -145,6 +145,7 @@ struct intent_rename_inbox {
 	struct bytes from, to;
 	struct bytes acl, partition; /* of the new mailbox */
 	uint64_t messages;           /* about so many are there: what is reserved */
+	uint32_t uidvalidity_above;  /* as in intent_create */
 };
 
 /* Replace the ACL if it still is OLD. OK, NO_MAILBOX, CONFLICT, BAD. */

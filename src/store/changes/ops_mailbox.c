@@ -197,7 +197,9 @@ static enum store_result run_rename_inbox(struct store *s, struct intent *intent
                                           struct intent_answer *out)
 {
 	const struct intent_rename_inbox *in = &intent->rename_inbox;
-	const struct intent_create create = { .name = in->to, .acl = in->acl, .partition = in->partition };
+	const struct intent_create create = {
+		.name = in->to, .acl = in->acl, .partition = in->partition, .uidvalidity_above = in->uidvalidity_above
+	};
 	struct intent_answer moved = { 0 };
 	struct mailbox m;
 	const struct uid_range all = { 1, UINT32_MAX };

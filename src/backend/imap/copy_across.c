@@ -17,6 +17,8 @@
 struct crossing {
 	uint32_t *uids;
 	size_t count, at; /* those before AT are done with */
+	uint64_t batch_bytes;
+	uint8_t batches; /* that are done */
 	struct intent_answer sum;
 	size_t uid_cap, new_uid_cap;
 	copy_done_fn *done;
@@ -47,18 +49,68 @@ static void add_uid_range(struct arena *a, struct uid_range **at, size_t *count,
 
 /* ---- the end ---- */
 
-void copy_across_expunge(struct session *s, const struct uid_range *uids, size_t count, submission_fn *answered)
+static void submit_expunge(struct session *s, struct intent_expunge in, submission_fn *answered)
 {
 	struct submission *sub = submission_new(&s->client);
-	struct uid_range *kept = arena_array(&sub->arena, count, sizeof(*kept));
+	struct uid_range *kept = arena_array(&sub->arena, in.uid_count, sizeof(*kept));
 
-	memcpy(kept, uids, count * sizeof(*kept));
-	sub->intent = (struct intent){
-		.op = INTENT_EXPUNGE,
-		.expunge = { .mailbox = s->selected->id, .uids = kept, .uid_count = count, .most = s->selected->count }
-	};
-	s->client.has_operation = false; /* it is done again without harm, and must not be taken for a batch */
+	in.uids = memcpy(kept, in.uids, in.uid_count * sizeof(*kept));
+	sub->intent = (struct intent){ .op = INTENT_EXPUNGE, .expunge = in };
 	client_submit(&s->client, sub, answered);
+}
+
+void copy_across_expunge(struct session *s, const struct uid_range *uids, size_t count, submission_fn *answered)
+{
+	const struct intent_expunge in = {
+		.mailbox = s->selected->id, .uids = uids, .uid_count = count, .most = s->selected->count
+	};
+
+	s->client.has_operation = false; /* it is done again without harm, and must not be taken for a batch */
+	submit_expunge(s, in, answered);
+}
+
+static void crossing_abandoned(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+	const enum store_result result = sub->request.answer.result;
+
+	session_resume(s, result == STORE_OK || result == STORE_NO_MAILBOX ? CMD_DONE : answer_result(s, s->cmd, sub));
+}
+
+/* Whether the mailbox that took the earlier batches is still there. */
+static bool has_copies(struct session *s, const struct crossing *x)
+{
+	struct mailbox m;
+	struct fault why;
+	struct store_view *v = backend_view(s->client.backend, &why);
+	bool has = v != NULL && store_view_mailbox_by_id(v, x->sum.mailbox, &m, &why) == STORE_OK &&
+	           !names_is_deleted(m.name, NULL, NULL);
+
+	store_view_close(&v);
+	return has;
+}
+
+/* The command's refusal is set. No message shall stay in both mailboxes. */
+static enum cmd_step abandon_crossing(struct session *s, struct command *cmd)
+{
+	const struct crossing *x = cmd->state;
+	const struct intent_expunge copies = { .mailbox = x->sum.mailbox,
+		                               .uids = x->sum.new_uids,
+		                               .uid_count = x->sum.new_uid_count,
+		                               .most = x->sum.message_count };
+
+	if (x->batches == 0 || s->state != SESSION_SELECTED)
+		return CMD_DONE;
+	if (cmd->c.verb == IMAP_COPY) {
+		/* In the place of the next batch: the next master must not go on behind copies that are gone. */
+		s->client.operation.step = x->batches;
+		submit_expunge(s, copies, crossing_abandoned);
+	} else if (has_copies(s, x)) {
+		copy_across_expunge(s, x->sum.uids, x->sum.uid_count, crossing_abandoned);
+	} else {
+		return CMD_DONE;
+	}
+	return CMD_WANT_COMMIT;
 }
 
 static void originals_expunged(struct client *c, struct submission *sub)
@@ -80,6 +132,21 @@ static enum cmd_step finish_crossing(struct session *s, struct command *cmd)
 	return CMD_WANT_COMMIT;
 }
 
+static enum cmd_step batch_refused(struct session *s, struct command *cmd, const struct submission *sub)
+{
+	const struct intent_answer *a = &sub->request.answer;
+
+	if (a->result == STORE_NOT_MASTER || a->result == STORE_FAILED)
+		return answer_result(s, cmd, sub); /* the next master goes on */
+	if (a->result == STORE_OK && a->new_uid_count == 0)
+		return answer_no(cmd, NULL, "not all could be copied, so nothing was"); /* by an earlier attempt */
+	if (a->no_target || a->result == STORE_OK)
+		(void)answer_no(cmd, "TRYCREATE", "no such mailbox");
+	else
+		(void)answer_result(s, cmd, sub);
+	return abandon_crossing(s, cmd);
+}
+
 /* The answer says how far it has come: it may be that of an earlier attempt. */
 static void batch_placed(struct client *c, struct submission *sub)
 {
@@ -88,19 +155,22 @@ static void batch_placed(struct client *c, struct submission *sub)
 	struct crossing *x = cmd->state;
 	const struct intent_answer *a = &sub->request.answer;
 
-	if (a->result != STORE_OK || (x->sum.message_count > 0 && a->uidvalidity != x->sum.uidvalidity)) {
-		session_resume(s, a->no_target || a->result == STORE_OK ? answer_no(cmd, "TRYCREATE", "no such mailbox")
-		                                                        : answer_result(s, cmd, sub));
+	if (a->result != STORE_OK ||
+	    (x->batches > 0 && (a->new_uid_count == 0 || a->uidvalidity != x->sum.uidvalidity))) {
+		session_resume(s, batch_refused(s, cmd, sub));
 		return;
 	}
+	x->batches++;
+	x->sum.mailbox = a->mailbox;
 	x->sum.uidvalidity = a->uidvalidity;
 	x->sum.message_count += a->message_count;
 	for (size_t i = 0; i < a->uid_count; i++)
 		add_uid_range(&cmd->arena, &x->sum.uids, &x->sum.uid_count, &x->uid_cap, a->uids[i]);
 	for (size_t i = 0; i < a->new_uid_count; i++)
 		add_uid_range(&cmd->arena, &x->sum.new_uids, &x->sum.new_uid_count, &x->new_uid_cap, a->new_uids[i]);
-	/* Only a copy within a partition, which is complete, has too many UIDs to keep. */
-	while (x->at < x->count && (a->uid_count == 0 || x->uids[x->at] <= a->uids[a->uid_count - 1].last))
+	/* A command that was complete leaves alone what its set has gained since. */
+	while (x->at < x->count &&
+	       (!a->has_more || a->uid_count == 0 || x->uids[x->at] <= a->uids[a->uid_count - 1].last))
 		x->at++;
 	session_resume(s, next_batch(s, cmd));
 }
@@ -136,8 +206,9 @@ static void original_repaired(struct client *c, bool is_repaired)
 {
 	struct session *s = (struct session *)c;
 
-	session_resume(s,
-	               is_repaired ? next_batch(s, s->cmd) : answer_no(s->cmd, "CORRUPTION", "a message is damaged"));
+	if (!is_repaired)
+		(void)answer_no(s->cmd, "CORRUPTION", "a message is damaged");
+	session_resume(s, is_repaired ? next_batch(s, s->cmd) : abandon_crossing(s, s->cmd));
 }
 
 static void batch_read(struct client *c, void *arg)
@@ -149,11 +220,12 @@ static void batch_read(struct client *c, void *arg)
 		client_submit(c, b->sub, batch_placed);
 		return;
 	}
-	if (c != NULL && b->result == STORE_DAMAGED)
+	if (c != NULL && b->result == STORE_DAMAGED) {
 		client_repair(c, b->bodies[b->read - 1], original_repaired);
-	else if (c != NULL)
-		session_resume(s, b->result == STORE_NO_MAILBOX ? answer_expunged(s->cmd)
-		                                                : answer_fault(s, s->cmd, &b->why));
+	} else if (c != NULL) {
+		(void)(b->result == STORE_NO_MAILBOX ? answer_expunged(s->cmd) : answer_fault(s, s->cmd, &b->why));
+		session_resume(s, abandon_crossing(s, s->cmd));
+	}
 	submission_free(b->sub);
 }
 
@@ -200,11 +272,6 @@ static struct place_message copy_message(const struct mailbox *from, const struc
 	return m;
 }
 
-static bool is_batch_full(size_t messages, uint64_t bytes)
-{
-	return messages == ACROSS_MESSAGES || bytes >= ACROSS_BYTES;
-}
-
 /* The next messages that are there. */
 static enum store_result fill_batch(struct session *s, struct store_view *v, acl_rights_t rights,
                                     struct crossing_batch *b)
@@ -220,9 +287,10 @@ static enum store_result fill_batch(struct session *s, struct store_view *v, acl
 		return result;
 	in->messages = b->messages = arena_array(a, most, sizeof(*b->messages));
 	b->bodies = arena_array(a, most, sizeof(*b->bodies));
-	for (size_t i = x->at; i < x->count && !is_batch_full(b->count, b->bytes); i++) {
+	for (size_t i = x->at; i < x->count && b->count < most && b->bytes < x->batch_bytes; i++) {
 		struct message msg;
 
+		in->has_more = i + 1 < x->count;
 		result = store_view_message(v, from.id, x->uids[i], &msg, &b->why);
 		if (result == STORE_FAILED)
 			return result;
@@ -256,7 +324,7 @@ static bool may_cross(struct session *s, struct command *cmd, struct store_view 
 	}
 	if (more[QUOTA_MESSAGE] < x->count && cmd->c.verb == IMAP_COPY && !cmd->c.is_uid)
 		(void)answer_expunged(cmd); /* RFC 2180 section 4.4.1 */
-	else if (more[QUOTA_MESSAGE] / ACROSS_MESSAGES + more[QUOTA_STORAGE] / ACROSS_BYTES >= ACROSS_BATCHES)
+	else if (more[QUOTA_MESSAGE] / ACROSS_MESSAGES + more[QUOTA_STORAGE] / x->batch_bytes >= ACROSS_BATCHES)
 		(void)answer_no(cmd, "LIMIT", "too much mail at once for another partition");
 	else if (store_view_quota_of(v, target, &quota, &why) == STORE_OK && quota_is_exceeded_by(&quota, more))
 		(void)answer_store_result(s, cmd, STORE_OVER_QUOTA, true);
@@ -278,7 +346,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	if (!session_name(s, cmd, cmd->c.target, &target) ||
 	    !session_mailbox(s, cmd, v, target, ACCESS_TARGET, &m, &rights) ||
 	    (x->at == 0 && !may_cross(s, cmd, v, target)))
-		return CMD_DONE;
+		return abandon_crossing(s, cmd);
 	sub = submission_new(&s->client);
 	sub->intent.op = INTENT_PLACE;
 	sub->intent.place.target = arena_copy(&sub->arena, target);
@@ -287,12 +355,14 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	b->sub = sub;
 	b->result = fill_batch(s, v, rights, b);
 	if (b->result != STORE_OK) {
-		step = b->result == STORE_FAILED ? answer_fault(s, cmd, &b->why)
-		                                 : answer_store_result(s, cmd, b->result, true);
+		(void)(b->result == STORE_FAILED ? answer_fault(s, cmd, &b->why)
+		                                 : answer_store_result(s, cmd, b->result, true));
+		step = abandon_crossing(s, cmd);
 	} else if (b->count == 0) {
 		step = finish_crossing(s, cmd);
-	} else if (!inflight_set(&s->client.backend->inflight, &sub->share, b->bytes)) {
-		step = answer_no(cmd, "LIMIT", "too many messages at once, try later");
+	} else if (x->batches == ACROSS_BATCHES || !inflight_set(&s->client.backend->inflight, &sub->share, b->bytes)) {
+		(void)answer_no(cmd, "LIMIT", "too many messages at once, try later");
+		step = abandon_crossing(s, cmd);
 	} else {
 		recent_note(&s->client.backend->recent, m.id, m.uidnext);
 		client_work(&s->client, read_batch, batch_read, b);
@@ -331,9 +401,11 @@ enum cmd_step copy_across(struct session *s, struct command *cmd, const uint32_t
                           copy_done_fn *done)
 {
 	struct crossing *x = cmd->state = arena_alloc(&cmd->arena, sizeof(*x));
+	const uint64_t share = atomic_load(&s->client.backend->inflight.max) / 4;
 
 	*x = (struct crossing){ .uids = arena_array(&cmd->arena, count, sizeof(*x->uids)),
 		                .count = count,
+		                .batch_bytes = share < ACROSS_BYTES ? share : ACROSS_BYTES,
 		                .done = done };
 	for (size_t i = 0; i < count; i++)
 		x->uids[i] = s->selected->uids[index[i]];

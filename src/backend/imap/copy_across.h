@@ -3,7 +3,11 @@
  * The messages are read and journaled again, in batches; MOVE then expunges them. Each batch is a step of the command
  * (struct operation_id) and keeps the UIDs of its originals, so the next master goes on behind the last one.
  *
- * BUGS: if a later batch is refused, as on a full disk, the earlier ones stay copied. */
+ * If a later batch is refused, COPY takes the earlier ones back (RFC 3501 section 6.4.7), and MOVE expunges their
+ * originals (RFC 6851 section 3.3).
+ *
+ * BUGS: if the session ends in between, and no frontend sends the command again, what was copied is in both mailboxes.
+ */
 #ifndef ROOST_BACKEND_IMAP_COPY_ACROSS_H
 #define ROOST_BACKEND_IMAP_COPY_ACROSS_H
 

@@ -213,6 +213,7 @@ struct intent_place {
 	 * then, also when the command is sent again. */
 	struct uid_range *origins;
 	size_t origin_count;
+	bool has_more; /* the command has another batch; kept as answer.has_more */
 };
 
 /* Set, add or take flags. answer.uids: the messages that changed (a message that had them already gets no new modseq);
@@ -354,6 +355,7 @@ struct intent_answer {
 	size_t at;             /* INTENT_RENAME: the pair that failed; INTENT_ATTRIBUTE: the change */
 	struct bytes taken_by; /* in the arena */
 	bool no_target;
+	bool has_more;   /* INTENT_PLACE */
 	bool is_partial; /* of EXPUNGE and DELETE, on a full disk: some messages are gone, and it has to be done again
 	                    for the others */
 	enum salvage_outcome salvage;              /* INTENT_SALVAGE, as what follows */

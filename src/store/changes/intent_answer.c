@@ -54,6 +54,8 @@ bool intent_answer_write(struct buffer *to, const struct intent *in, const struc
 
 	write_answer(to, out, is_copy);
 	write_ranges(to, out->new_uids, out->new_uid_count);
+	if (out->has_more)
+		buffer_add_varint(to, 1);
 	if (to->n - start > OPERATION_ANSWER_MAX && is_copy) {
 		to->n = start;
 		write_answer(to, out, false);
@@ -68,7 +70,7 @@ bool intent_answer_write(struct buffer *to, const struct intent *in, const struc
 bool intent_answer_read(struct bytes b, struct arena *a, struct intent *in, struct intent_answer *out_r)
 {
 	struct cursor c = cursor_of(b);
-	uint64_t uidvalidity, count;
+	uint64_t uidvalidity, count, more;
 
 	*out_r = (struct intent_answer){ .result = STORE_OK };
 	if (!cursor_varint(&c, &out_r->mailbox) || !cursor_varint(&c, &uidvalidity) || uidvalidity > UINT32_MAX ||
@@ -77,6 +79,7 @@ bool intent_answer_read(struct bytes b, struct arena *a, struct intent *in, stru
 	    !read_ranges(&c, a, &out_r->new_uids, &out_r->new_uid_count))
 		return false;
 	out_r->uidvalidity = (uint32_t)uidvalidity;
+	out_r->has_more = cursor_varint(&c, &more) && more == 1;
 	out_r->message_count = (size_t)count;
 	if (in->op == INTENT_APPEND && in->append.target_count == 1 && out_r->new_uid_count == 1) {
 		struct append_target *t = &in->append.targets[0];

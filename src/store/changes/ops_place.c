@@ -211,6 +211,7 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 	} else {
 		out->uids = in->origins;
 		out->uid_count = in->origin_count;
+		out->has_more = in->has_more;
 	}
 	out->mailbox = to.id;
 	out->uidvalidity = to.uidvalidity;

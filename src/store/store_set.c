@@ -31,6 +31,8 @@ struct store_view *store_set_view(struct store_set *set, struct fault *why)
 		unsigned moves = atomic_load(&set->moves);
 		struct store_view *v = open_views(set, why);
 
+		if (v != NULL)
+			v->moves = moves;
 		if (moves == atomic_load(&set->moves))
 			return v;
 		store_view_close(&v);
@@ -129,6 +131,19 @@ size_t store_view_partition_of_operation(struct store_view *v, const struct oper
 			return v->number;
 	}
 	return 0;
+}
+
+unsigned store_view_moves(const struct store_view *v)
+{
+	return v->moves;
+}
+
+bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox)
+{
+	struct mailbox m;
+
+	v = view_part(v, &mailbox);
+	return mailbox != 0 && index_mailbox(v->txn, mailbox, &m) == KV_OK && names_is_stale(m.name, NULL);
 }
 
 uint32_t store_view_last_uidvalidity(struct store_view *v)

@@ -64,6 +64,10 @@ uint32_t store_view_partitions_below(struct store_view *v, struct bytes root);
 size_t store_view_home(struct store_view *v, struct bytes user);
 /* The partition that has the answer to ID; the first if none has. */
 size_t store_view_partition_of_operation(struct store_view *v, const struct operation_id *id);
+/* The set's MOVES when V was opened. */
+unsigned store_view_moves(const struct store_view *v);
+/* Whether MAILBOX is the copy that a move has left behind. */
+bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox);
 /* The highest UIDVALIDITY that any partition has given. */
 uint32_t store_view_last_uidvalidity(struct store_view *v);
 

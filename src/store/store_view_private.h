@@ -23,6 +23,7 @@ struct store_view {
 
 	/* A view of a set is that of its first partition, with those of the others behind it. */
 	const struct store_set *set;
+	unsigned moves; /* of SET, when it was opened */
 	size_t number;
 	struct store_view *next; /* owned */
 };

@@ -231,10 +231,6 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 	struct fault why;
 	acl_rights_t rights;
 
-	if (t->id.n > 0 && move_gate_has_moved(s->client.backend, t->name)) {
-		(void)answer_store_result(s, cmd, STORE_NOT_MASTER, true);
-		return NULL;
-	}
 	if (find_mailbox(s, v, t, &m, &why) != STORE_OK || m.uidvalidity != t->uidvalidity ||
 	    (!s->identity.is_admin && names_is_deleted(m.name, NULL, NULL))) {
 		(void)answer_no(cmd, "NONEXISTENT", "the selected mailbox was deleted");
@@ -282,6 +278,9 @@ enum cmd_step cmd_xresume(struct session *s, struct command *cmd)
 		return answer_bad(cmd, "those saved UIDs cannot be read");
 	if (s->state == SESSION_SELECTED)
 		session_enter(s, SESSION_AUTHED);
+	/* Before the view is opened: one from before the gate opened may lack the mailbox, or have its old copy. */
+	if (t.id.n > 0 && move_gate_has_moved(s->client.backend, t.name))
+		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
 	v = session_view(s, cmd);
 	if (v == NULL)
 		return CMD_DONE;

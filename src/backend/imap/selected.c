@@ -226,6 +226,7 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	selected = must_calloc(1, sizeof(*selected));
 	selected->id = m->id;
 	selected->was_deleted = names_is_deleted(m->name, NULL, NULL);
+	selected->moves = store_view_moves(v);
 	selected->uidvalidity = m->uidvalidity;
 	selected->reader = session_reader(s, m->name);
 	selected->is_examine = is_examine;

@@ -42,6 +42,7 @@ struct selected {
 	uint32_t *saved; /* owned; UIDs that SEARCH RETURN (SAVE) found, ascending (RFC 5182) */
 	size_t saved_count;
 	unsigned keyword_count; /* told in FLAGS */
+	unsigned moves;         /* store_view_moves() when it was selected */
 	bool was_deleted;       /* when it was selected: an administrator looks into what is kept */
 	bool tags_are_new;      /* of CONTEXTS; likewise */
 	bool saved_is_new;      /* no ticket has it yet */

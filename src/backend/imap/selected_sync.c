@@ -246,6 +246,16 @@ static bool is_muted(const struct session *s, const struct command *cmd)
 	        (cmd->c.verb != IMAP_EXPUNGE && cmd->c.verb != IMAP_MOVE && cmd->c.verb != IMAP_REPLACE));
 }
 
+/* The mailbox is not there. If it may have moved, a frontend resumes the session, and so learns whether it has. */
+static void end_without_mailbox(struct session *s, struct store_view *v)
+{
+	bool may_have_moved = store_view_is_stale(v, s->selected->id) ||
+	                      (s->identity.is_proxy && store_view_moves(v) != s->selected->moves);
+
+	session_bye(s, may_have_moved ? "[UNAVAILABLE] the selected mailbox is served elsewhere"
+	                              : "[NONEXISTENT] the selected mailbox was deleted");
+}
+
 static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 {
 	struct selected *selected = s->selected;
@@ -285,16 +295,14 @@ static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 			contexts_tell(s);
 		}
 	}
-	store_view_close(&v);
-	if (result == STORE_OK)
-		return true;
 	if (result == STORE_NO_MAILBOX) {
-		session_bye(s, "[NONEXISTENT] the selected mailbox was deleted");
-	} else {
+		end_without_mailbox(s, v);
+	} else if (result != STORE_OK) {
 		log_event(LOG_ERROR, "imap.select.failed", LOG_U64("conn", s->client.id), LOG_FAULT(&why));
 		session_bye(s, "[SERVERBUG] the mail store has a problem");
 	}
-	return false;
+	store_view_close(&v);
+	return result == STORE_OK;
 }
 
 bool selected_sync(struct session *s, const struct command *cmd, bool may_expunge)

@@ -11,6 +11,8 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 {
 	struct backend *b = c->backend;
 	struct fault why;
+	/* The gate may open between the look at the view and the next one at the gate. */
+	const bool was_moving = lmtp_route_has_moved(b, address);
 	struct store_view *v = backend_view(b, &why);
 	enum store_result result = STORE_FAILED;
 	bool is_over = false;
@@ -21,7 +23,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 		is_over = !r->ignores_quota && !r->may_be_again && lmtp_quota_is_over(b, v, r->mailbox, size);
 	store_view_close(&v);
 	*is_unknown_r = false;
-	if (result == STORE_NO_MAILBOX && lmtp_route_has_moved(b, address))
+	if (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address)))
 		return "450 4.3.2 [XNOTMASTER] the mailbox is at another server now";
 	*is_unknown_r = result == STORE_NO_MAILBOX;
 	if (result == STORE_NO_MAILBOX)

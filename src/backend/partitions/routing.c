@@ -195,19 +195,43 @@ static void share_answered(void *arg)
 		finish_routed(r);
 }
 
+/* The mailbox that IN names by its id; 0: none. */
+static mailbox_id_t mailbox_of_intent(const struct intent *in)
+{
+	switch (in->op) {
+	case INTENT_STORE:
+		return in->store.mailbox;
+	case INTENT_EXPUNGE:
+		return in->expunge.mailbox;
+	case INTENT_COPY:
+	case INTENT_MOVE:
+		return in->copy.mailbox;
+	case INTENT_PLACE:
+		return in->place.source;
+	case INTENT_ATTRIBUTE:
+		return in->attribute.mailbox;
+	default:
+		return 0;
+	}
+}
+
 void routing_submit(struct local_member *m, struct store_set *stores, struct member_request *request)
 {
 	struct routed *r = must_calloc(1, sizeof(*r));
 	struct fault why;
 	struct store_view *v = store_set_view(stores, &why);
+	/* A move may be over, and its gate open, before a busy loop has told the session. */
+	const bool has_moved = v != NULL && store_view_is_stale(v, mailbox_of_intent(request->intent));
 
 	r->whole = request;
 	request->answer = (struct intent_answer){ .result = STORE_OK };
 	request->had_no_effect = true;
-	if (v != NULL)
+	if (v != NULL && !has_moved)
 		make_shares(r, stores, v);
 	if (r->count == 0) {
-		request->answer.result = v != NULL ? STORE_BAD : member_may_serve(m) ? STORE_FAILED : STORE_NOT_MASTER;
+		request->answer.result = has_moved || !member_may_serve(m) ? STORE_NOT_MASTER
+		                         : v != NULL                       ? STORE_BAD
+		                                                           : STORE_FAILED;
 		loop_post(loop_current(), finish_routed, r);
 	}
 	store_view_close(&v);

@@ -45,6 +45,7 @@ void fe_moved_follow(struct fe_imap *s)
 struct gone {
 	struct fe_shard *shard;
 	uint64_t session;
+	char server[LOCATIONS_SERVER_MAX]; /* that said so; the session may follow the mailbox meanwhile */
 };
 
 static void looked(void *arg)
@@ -55,7 +56,7 @@ static void looked(void *arg)
 
 	free(arg);
 	if (s != NULL && !s->is_leaving && fe_has_selected(s) && s->selected.link == NULL &&
-	    !is_elsewhere(s, buffer_bytes(&s->selected.name), s->selected.server, server))
+	    !is_elsewhere(s, buffer_bytes(&s->selected.name), g.server, server))
 		fe_imap_bye(s, "[NONEXISTENT] the selected mailbox was deleted");
 }
 
@@ -63,6 +64,7 @@ void fe_moved_ask(struct fe_imap *s)
 {
 	struct gone *g = must_alloc(sizeof(*g));
 
-	*g = (struct gone){ s->base.shard, s->id };
+	*g = (struct gone){ .shard = s->base.shard, .session = s->id };
+	(void)snprintf(g->server, sizeof(g->server), "%s", s->selected.server);
 	locations_sync(fe_imap_locations(s), looked, g);
 }

@@ -98,7 +98,7 @@ layer_sources = files(
   'user/move_gate.c',
   'user/move_leftovers.c',
   'user/move_link.c',
-  'user/move_partition.c',
+  'user/move_partition.c', 'user/move_purge.c',
   'user/move_removal.c',
   'user/move_source.c',
   'user/move_target.c',

@@ -2,8 +2,7 @@
  * the user's subscriptions, where his INBOX has moved. If this member dies in between the next one begins again,
  * with the mailboxes that have lost their names already.
  *
- * After a move between partitions clients wait for this. So the messages are left to whoever removes deleted mailboxes.
- */
+ * After a move between partitions clients wait for this. So the messages are left to move_purge.h. */
 #include "move_removal.h"
 
 #include <stdlib.h>

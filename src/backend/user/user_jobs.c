@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "move_leftovers.h"
+#include "move_purge.h"
 #include "move_removal.h"
 #include "move_source.h"
 #include "move_target.h"
@@ -31,6 +32,7 @@ struct user_jobs {
 	struct timer *ticker;
 	bool is_stopping;
 	bool is_sweeping, wants_sweep; /* of what moves have left that are over */
+	struct move_purge purge;
 };
 
 struct open_job {
@@ -335,6 +337,7 @@ static void look(struct user_jobs *j)
 	}
 	look_at_waiters(j);
 	sweep_if_due(j);
+	move_purge_if_wanted(&j->purge, j->backend);
 	if (!move_source_tick(j->backend->move_source) && j->ticker != NULL && j->all.n == 0)
 		timer_stop(j->ticker);
 }
@@ -361,7 +364,7 @@ static void drop_job(struct user_jobs *j, const char *id)
 		move_source_over(j->backend->move_source, bytes_of(id));
 		if (strcmp(o->target, j->server) == 0)
 			move_source_serve(j->backend->move_source, bytes_of(o->from));
-		j->wants_sweep = true;
+		j->wants_sweep = j->purge.is_wanted = true;
 	}
 	free_job(o);
 }
@@ -399,7 +402,7 @@ static void end_round(struct user_jobs *j)
 			drop_job(j, ((struct open_job *)value)->id);
 	}
 	j->round++;
-	j->wants_sweep = true;
+	j->wants_sweep = j->purge.is_wanted = true;
 }
 
 static void told_here(void *arg)

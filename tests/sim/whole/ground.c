@@ -147,3 +147,8 @@ struct bytes sasl_server_authzid(const struct sasl_server *s)
 {
 	return bytes_of(s->authzid);
 }
+
+void log_set_partition(const char *name)
+{
+	(void)name;
+}

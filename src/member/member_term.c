@@ -77,18 +77,9 @@ static void take_vote(struct writer *w, const void *vote)
 	count_votes(w->member);
 }
 
-static enum vote_kind kind_of_vote(const struct writer *w, const struct replica_action *a)
-{
-	if (replica_role(w->core) != REPLICA_MASTER)
-		return w->number > 0 && replica_acked(w->core, w->self) == 0 ? VOTE_TAKE_EMPTY : VOTE_TAKE;
-	if (a->master != w->self)
-		return VOTE_HAND_OVER;
-	return (a->in_sync & ~replica_in_sync(w->core)) != 0 ? VOTE_ADD : VOTE_DROP;
-}
-
 void member_term_ask(struct writer *w, const struct replica_action *a)
 {
-	const struct vote v = { kind_of_vote(w, a), a->epoch, a->master, a->in_sync, clock_mono_ms() };
+	const struct vote v = ballot_vote(w->core, w->number, a, clock_mono_ms());
 
 	writer_report(w, take_vote, &v, sizeof(v));
 }

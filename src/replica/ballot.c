@@ -4,6 +4,21 @@
 
 #include <assert.h>
 
+static enum vote_kind kind_of_vote(const struct replica *r, size_t core, const struct replica_action *ask)
+{
+	/* A follower names only itself. */
+	if (replica_role(r) != REPLICA_MASTER)
+		return core > 0 && replica_acked(r, ask->master) == 0 ? VOTE_TAKE_EMPTY : VOTE_TAKE;
+	if ((int)ask->master != replica_master(r))
+		return VOTE_HAND_OVER;
+	return (ask->in_sync & ~replica_in_sync(r)) != 0 ? VOTE_ADD : VOTE_DROP;
+}
+
+struct vote ballot_vote(const struct replica *r, size_t core, const struct replica_action *ask, uint64_t now_ms)
+{
+	return (struct vote){ kind_of_vote(r, core, ask), ask->epoch, ask->master, ask->in_sync, now_ms };
+}
+
 static bool is_overdue(const struct ballot *b, const struct vote *v, uint64_t now_ms)
 {
 	return now_ms >= v->since_ms + (v->kind == VOTE_HAND_OVER ? 2 * b->lease_ms : b->lease_ms / 5);

@@ -35,6 +35,8 @@ struct ballot {
 	core_set_t voters;                   /* and for whom; none: nothing is asked */
 };
 
+/* What ASK, an action of R, which is the member's core number CORE, comes to. */
+struct vote ballot_vote(const struct replica *r, size_t core, const struct replica_action *ask, uint64_t now_ms);
 /* Whether the directory is to be asked b->asked now. Until ballot_answered() nothing else is; if the answer is lost the
  * same is asked again, as it may have been granted. */
 bool ballot_decide(struct ballot *b, uint64_t now_ms);

@@ -201,11 +201,10 @@ void replica_on_ask_answered(struct replica *r, const struct replica_event *ev)
 		return; /* settled by a configuration that came before the answer */
 	was_hand_over = r->role == REPLICA_MASTER && r->hand_over_to >= 0 && r->ask.master == (size_t)r->hand_over_to;
 	r->ask.is_open = false;
-	/* A member that another partition cannot take in keeps no other one out. */
-	for (size_t i = 0; i < r->o.count; i++) {
-		if ((r->ask.in_sync & ~r->in_sync & MEMBER_BIT(i)) != 0)
-			r->ready_from = i + 1;
-	}
+	/* A member that another partition cannot take in keeps no other one out. The clock says whose turn it is: cores
+	 * that each went on to the next member might never want the same one. */
+	if ((r->ask.in_sync & ~r->in_sync) != 0)
+		r->ready_from = (size_t)(2 * r->now_ms / r->o.lease_ms % r->o.count);
 	if (was_hand_over && !ev->is_granted) {
 		r->hand_over_to = -1;
 		replica_act(r, ACTION_REPORT)->text = "the directory refused the hand-over; the reign goes on";

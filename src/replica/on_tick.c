@@ -78,7 +78,8 @@ static void hand_over(struct replica *r)
 {
 	size_t to = (size_t)r->hand_over_to;
 
-	if (!r->peers[to].is_welcomed || r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
+	if (!r->peers[to].is_welcomed || (r->in_sync & MEMBER_BIT(to)) == 0 ||
+	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
 		if (r->ask.is_open)
 			return; /* it may have been granted: nothing is accepted until we know */
 		r->hand_over_to = -1;

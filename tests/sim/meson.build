@@ -14,6 +14,13 @@ else # some schedules show what is done to memory
   test('sim_fixed', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
 endif
 
+cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_dirs_of['base'], layer_dirs_of['replica']],
+  dependencies: [layer_dep_of['replica'], dep_threads])
+test('sim_cores', cores, args: ['1', get_option('b_sanitize') == 'none' ? '300' : '10'], suite: 'sim', timeout: 300)
+if get_option('b_sanitize') == 'none'
+  test('sim_cores_weakened', cores, args: ['--weakened'], suite: 'sim', timeout: 300)
+endif
+
 # Whole members: what the daemon gets from src/net, src/peer, src/auth and the system is put in its place here, at link time. A sanitizer
 # knows nothing of coroutines.
 if get_option('b_sanitize') != 'none'

@@ -26,7 +26,8 @@ struct local_member {
 	uint64_t stop_ms;
 
 	/* For other threads. */
-	atomic_bool is_ending; /* the process */
+	atomic_bool is_ending;               /* the process */
+	atomic_uint_fast64_t paced_until_ns; /* copy_rate.c: it is used up until then */
 	pthread_mutex_t lock;
 };
 

@@ -10,6 +10,7 @@
 #include <openssl/sha.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -166,11 +167,12 @@ void witness_add(struct witness *w, unsigned peer, const char *address)
 {
 	char *line;
 
-	if ((w->added >> peer & 1) != 0)
+	/* Each writer tells of the same member. */
+	if ((atomic_fetch_or(&w->added, 1u << peer) >> peer & 1) != 0)
 		return;
 	line = must_printf("%s\n", address);
 	/* A pipe holds far more than the addresses of all members. Without a witness at its other end it fails. */
-	if (write(w->to, line, strlen(line)) == (ssize_t)strlen(line))
-		w->added |= 1u << peer;
+	if (write(w->to, line, strlen(line)) != (ssize_t)strlen(line))
+		w->added &= ~(1u << peer);
 	free(line);
 }

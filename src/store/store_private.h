@@ -79,7 +79,7 @@ struct store_garbage {
 /* transfer/: where this partition's content comes from. */
 struct store_origin {
 	lsn_t first_complete_lsn; /* of the snapshot that was received; 0: none was, or it is passed */
-	lsn_t restored;           /* from a backup, up to here; 0: it was not, or a term has begun since */
+	_Atomic lsn_t restored;   /* from a backup, up to here; 0: it was not, or a term has begun since */
 };
 
 struct store {

@@ -33,6 +33,8 @@
 #define REFUSED_MS 3000
 #define REFUSED_ROOM (1u << 20)
 #define DIAL_MS 3000
+/* Connections at the sync port, beside those of the members for further partitions. */
+#define CALLERS_MAX 64
 /* A member that hears nothing for so many leases drops the connection. */
 #define SILENT_LEASES 10
 
@@ -367,7 +369,8 @@ static void open_on_loop(void *arg)
 		backoff_init(&links->backoffs[i], REDIAL_FIRST_MS, REDIAL_LAST_MS);
 	links->redial = timer_new(w->loop, redial, w);
 	if (address != NULL && w->number == 0) {
-		links->listener = listener_open(w->loop, &links->loops, address, w->o->tls_server, 64, accept_member, w,
+		links->listener = listener_open(w->loop, &links->loops, address, w->o->tls_server,
+		                                CALLERS_MAX + w->count * (w->member->count - 1), accept_member, w,
 		                                o->why);
 		ok = links->listener != NULL || config_fault(w->o->config, "sync_listen", o->why, "%s", o->why->what);
 	}

@@ -49,9 +49,11 @@ bool store_unmark_restored(const char *dir, struct fault *why)
 bool store_read_restored(struct store *s, struct fault *why)
 {
 	char *path = mark_path(s->dir);
-	bool ok = store_read_lsn(path, &s->origin.restored, why);
+	lsn_t restored = 0;
+	bool ok = store_read_lsn(path, &restored, why);
 
 	free(path);
+	s->origin.restored = restored;
 	/* Applied is committed: it is never cut off in the face of a term that has it not. */
 	if (ok && s->origin.restored != 0 && store_applied_lsn(s) > s->origin.restored) {
 		s->origin.restored = 0;

@@ -148,6 +148,7 @@ void core_publish_role(struct writer *w)
 	atomic_store(&w->is_ready,
 	             serves || (replica_role(w->core) == REPLICA_FOLLOWER && replica_master(w->core) >= 0 &&
 	                        replica_is_connected(w->core, (size_t)replica_master(w->core))));
+	atomic_store(&w->is_used, replica_committed(w->core) > 0);
 	atomic_store(&w->has_successor, serves && writer_sees_successor(w));
 	if (serves == w->is_serving)
 		return;

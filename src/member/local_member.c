@@ -37,7 +37,12 @@ bool member_has_successor(const struct local_member *m)
 bool member_is_ready(const struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++) {
-		if (!atomic_load(&m->writers[i]->is_ready))
+		/* The master may not have it yet, and a rolling restart waits for this member before it gets to that
+		 * one. */
+		bool is_ahead = m->o.partitions->at[i].is_new && !atomic_load(&m->writers[i]->is_used) &&
+		                !writer_may_serve(m->writers[0]);
+
+		if (!atomic_load(&m->writers[i]->is_ready) && !is_ahead)
 			return false;
 	}
 	return true;

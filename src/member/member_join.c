@@ -24,10 +24,12 @@
 
 struct join {
 	bool is_joined;
-	bool replaces;                     /* one of the partitions is meant to take the place of what the member had */
-	struct store_identity identity;    /* of the partition; no id: it has none that could be told */
-	bool has_settled;                  /* the partition's file knows that this process has joined */
-	bool is_old;                       /* the partition is an older copy, and was given an id of its own */
+	bool replaces;                  /* one of the partitions is meant to take the place of what the member had */
+	struct store_identity identity; /* of the partition; no id: it has none that could be told */
+	bool has_settled;               /* the partition's file knows that this process has joined */
+	bool is_old;                    /* the partition is an older copy, and was given an id of its own */
+	bool is_writing;                /* one of the partitions' files */
+	bool is_listed_used[PARTITIONS_MAX];
 	bool has_warned;                   /* of an old mupdate server */
 	uint64_t again_ms, waits_since_ms; /* 0: not */
 };
@@ -62,6 +64,7 @@ struct noting {
 	struct local_member *member;
 	struct store_identity identity;
 	struct fault why;
+	size_t used; /* the partition that is new no longer */
 	bool renews, is_ok;
 };
 
@@ -88,6 +91,7 @@ static void write_done(void *arg)
 	struct local_member *m = n->member;
 	struct join *j = m->join;
 
+	j->is_writing = false;
 	if (!n->is_ok)
 		log_event(LOG_WARNING, "backend.identity.unwritten", LOG_FAULT(&n->why));
 	if (n->renews && !m->is_closed) {
@@ -107,7 +111,32 @@ static void write_identity(struct local_member *m, bool renews)
 	n->member = m;
 	n->renews = renews;
 	n->identity = j->identity;
+	j->is_writing = true;
 	loop_work(m->loop, write_job, write_done, n);
+}
+
+static void list_used_job(void *arg)
+{
+	struct noting *n = arg;
+
+	n->is_ok = own_partitions_note_used(n->member->o.partitions, n->used, &n->why);
+}
+
+static void list_used_partition(struct local_member *m)
+{
+	struct join *j = m->join;
+
+	for (size_t i = 1; i < m->count && j->has_settled && !j->is_writing; i++) {
+		struct noting *n;
+
+		if (!m->o.partitions->at[i].is_new || j->is_listed_used[i] || !atomic_load(&m->writers[i]->is_used))
+			continue;
+		n = must_calloc(1, sizeof(*n));
+		n->member = m;
+		n->used = i;
+		j->is_writing = j->is_listed_used[i] = true;
+		loop_work(m->loop, list_used_job, write_done, n);
+	}
 }
 
 static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -249,4 +278,5 @@ void member_join_tick(struct local_member *m)
 
 	if (j->again_ms != 0 && clock_mono_ms() >= j->again_ms)
 		member_join(m);
+	list_used_partition(m);
 }

@@ -95,13 +95,14 @@ static bool check_none_is_missing(const struct own_partitions *p, const struct p
 	return true;
 }
 
-static void list_partition(const struct own_partitions *p, size_t number, uint64_t run, struct partition_list *list)
+static void list_partition(const struct own_partitions *p, size_t number, const struct store_identity *id,
+                           struct partition_list *list)
 {
 	struct listed_partition *row = &list->at[list->count++];
 
-	*row = (struct listed_partition){ .run = run, .is_new = p->at[number].is_new };
+	*row = (struct listed_partition){ .run = id->run, .is_new = p->at[number].is_new };
 	(void)snprintf(row->name, sizeof(row->name), "%s", p->set.names[number]);
-	memcpy(row->id, p->at[number].identity.id, sizeof(row->id));
+	memcpy(row->id, id->id, sizeof(row->id));
 }
 
 /* It is listed before it can acknowledge anything: else it would be taken for new again if it was lost. */
@@ -116,7 +117,7 @@ static bool add_partition(struct own_partitions *p, size_t number, struct partit
 			why, FAULT_OPERATOR,
 			"%s is restored from a backup, and %s is empty: restore it, too; \"roost replace --yes\" goes on without its mail",
 			p->at[0].dir, one->dir);
-	list_partition(p, number, one->identity.run, list);
+	list_partition(p, number, &one->identity, list);
 	return partition_list_write(p->at[0].dir, list, why);
 }
 
@@ -129,10 +130,10 @@ static bool compare_with_list(struct own_partitions *p, size_t number, struct pa
 		return fault_set(why, FAULT_OPERATOR, "a partition's identity cannot be written: see the line before");
 	if (row == NULL)
 		return add_partition(p, number, list, why);
-	if (strcmp(row->id, one->identity.id) == 0 && one->identity.run >= row->run) {
-		one->is_new = row->is_new && store_last_lsn(p->set.stores[number]) == 0;
+	/* Also on another disk: a master that has no such partition yet could never fill it. */
+	one->is_new = row->is_new && store_last_lsn(p->set.stores[number]) == 0;
+	if (strcmp(row->id, one->identity.id) == 0 && one->identity.run >= row->run)
 		return true;
-	}
 	log_event(LOG_WARNING, "backend.partition.other", LOG_STR("partition", row->name), LOG_STR("dir", one->dir),
 	          LOG_STR("why", "it is not the disk that this member had, or an older copy of it"));
 	return store_identity_change(&p->at[0].identity, why);
@@ -180,9 +181,30 @@ bool own_partitions_settle(const struct own_partitions *p, const struct store_id
 	if (!store_identity_settle(p->at[0].dir, first, why))
 		return false;
 	for (size_t i = 1; i < p->set.count; i++) {
-		if (!store_identity_settle(p->at[i].dir, &p->at[i].identity, why))
+		struct store_identity id = p->at[i].identity;
+
+		/* Where the member has joined as another disk this may be an old copy. Under its old id the disk that
+		 * it has displaced would pass for it. */
+		if (first->run == 1 && id.run > 1 && !store_identity_change(&id, why))
 			return false;
-		list_partition(p, i, p->at[i].identity.run + 1, &list);
+		if (!store_identity_settle(p->at[i].dir, &id, why))
+			return false;
+		id.run++;
+		list_partition(p, i, &id, &list);
 	}
 	return list.count == 0 || partition_list_write(p->at[0].dir, &list, why);
+}
+
+bool own_partitions_note_used(const struct own_partitions *p, size_t number, struct fault *why)
+{
+	struct partition_list list;
+	struct listed_partition *row;
+
+	if (!partition_list_read(p->at[0].dir, &list, why))
+		return false;
+	row = partition_list_find(&list, p->set.names[number]);
+	if (row == NULL)
+		return true;
+	row->is_new = false;
+	return partition_list_write(p->at[0].dir, &list, why);
 }

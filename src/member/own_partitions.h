@@ -27,5 +27,8 @@ bool own_partitions_open(struct own_partitions *p, const struct config *c, const
 void own_partitions_close(struct own_partitions *p);
 /* The member has joined, with FIRST as its identity: these partitions are its own from now on. Blocks. */
 bool own_partitions_settle(const struct own_partitions *p, const struct store_identity *first, struct fault *why);
+/* The new partition NUMBER has committed entries: if it is ever empty again, it has lost them. Blocks; after the
+ * former. */
+bool own_partitions_note_used(const struct own_partitions *p, size_t number, struct fault *why);
 
 #endif

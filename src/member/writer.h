@@ -43,7 +43,6 @@ struct writer {
 	struct peer peers[REPLICA_MEMBERS_MAX];
 	struct links *links;
 	struct format_level *level;
-	uint64_t paced_until_ns; /* copy_rate.c: it is used up until then */
 
 	/* The term. The core counts the entries of one journal. */
 	struct replica *core;
@@ -59,6 +58,7 @@ struct writer {
 	atomic_uint_fast64_t act_until; /* writer_may_serve(): 0: not, UINT64_MAX: while the process lives */
 	atomic_uint_fast64_t able_in;   /* as in struct ballot */
 	atomic_bool is_ready, has_successor;
+	atomic_bool is_used;        /* the partition has committed entries */
 	struct journal_claim claim; /* under the member's lock */
 	struct status *status;
 };

@@ -15,7 +15,7 @@ struct partition_list {
 		char name[PARTITION_NAME_MAX + 1];
 		char id[17];  /* of its identity, */
 		uint64_t run; /* whose run is at least this */
-		bool is_new;  /* it has been empty at each start since it was added */
+		bool is_new;  /* it has had no entries since it was added */
 	} at[PARTITIONS_MAX];
 };
 

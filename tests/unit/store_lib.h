@@ -123,8 +123,10 @@ static inline struct intent_answer place(struct store *s, const char *name, size
 	struct arena a = { 0 };
 	struct bytes keyword = BYTES_LIT("k2");
 	struct place_message *m = arena_array(&a, count, sizeof(*m));
-	struct intent in = { .op = INTENT_PLACE,
-		             .place = { bytes_of(name), m, count, replaced == 0 ? 0 : source, replaced, BYTES_NONE } };
+	struct intent in = {
+		.op = INTENT_PLACE,
+		.place = { .target = bytes_of(name), m, count, replaced == 0 ? 0 : source, replaced, BYTES_NONE }
+	};
 	struct intent_answer out;
 
 	for (size_t i = 0; i < count; i++)

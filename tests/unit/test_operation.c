@@ -153,7 +153,8 @@ static void very_scattered_copy_is_remembered_without_its_uids(void **state)
 	struct arena a = { 0 };
 	struct uid_range *odd = arena_array(&a, RANGES, sizeof(*odd));
 	struct place_message *m = arena_array(&a, 2 * RANGES, sizeof(*m));
-	struct intent in = { .op = INTENT_PLACE, .place = { BYTES_LIT("user.from"), m, 2 * RANGES, 0, 0, BYTES_NONE } };
+	struct intent in = { .op = INTENT_PLACE,
+		             .place = { .target = BYTES_LIT("user.from"), m, 2 * RANGES, 0, 0, BYTES_NONE } };
 	struct intent_answer first, again;
 	mailbox_id_t from;
 

@@ -77,7 +77,8 @@ static void what_cannot_be_done_leaves_nothing(void **state)
 	struct store *s = must_open("none");
 	struct place_message m[2] = { { .body = BYTES_LIT("a") }, { .body = BYTES_LIT("b") } };
 	struct bytes bad = BYTES_LIT("a(b");
-	struct intent in = { .op = INTENT_PLACE, .place = { BYTES_LIT("user.fred"), m, 2, 0, 0, BYTES_NONE } };
+	struct intent in = { .op = INTENT_PLACE,
+		             .place = { .target = BYTES_LIT("user.fred"), m, 2, 0, 0, BYTES_NONE } };
 	struct intent_answer out;
 	struct arena a = { 0 };
 	mailbox_id_t fred;
@@ -109,7 +110,8 @@ static void too_many_keywords_leave_nothing(void **state)
 {
 	struct store *s = must_open("words");
 	struct place_message m[2] = { { .body = BYTES_LIT("a") }, { .body = BYTES_LIT("b") } };
-	struct intent in = { .op = INTENT_PLACE, .place = { BYTES_LIT("user.fred"), m, 2, 0, 0, BYTES_NONE } };
+	struct intent in = { .op = INTENT_PLACE,
+		             .place = { .target = BYTES_LIT("user.fred"), m, 2, 0, 0, BYTES_NONE } };
 	struct arena a = { 0 };
 	struct bytes words[2][KEYWORDS_MAX];
 	lsn_t last;

@@ -410,8 +410,9 @@ static void place_two(struct store *s, epoch_t number)
 	};
 
 	assert_int_equal(result_in(s, number,
-	                           (struct intent){ .op = INTENT_PLACE,
-	                                            .place = { BYTES_LIT("user.fred.new"), m, 2, 1, 3, BYTES_NONE } }),
+	                           (struct intent){
+					   .op = INTENT_PLACE,
+					   .place = { .target = BYTES_LIT("user.fred.new"), m, 2, 1, 3, BYTES_NONE } }),
 	                 STORE_OK);
 }
 

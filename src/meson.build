@@ -7,6 +7,7 @@ layer_uses = {
   'base': [],
   'mime': ['base'],
   'imap': ['base', 'mime'],
+  'sieve': ['base', 'mime'],
   'lmtp': ['base'],
   'pop3': ['base'],
   'mupdate': ['base'],
@@ -26,7 +27,7 @@ layer_uses = {
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
   'member': ['base', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'indexer': ['base', 'mime', 'fulltext', 'store'],
-  'backend': ['base', 'mime', 'imap', 'lmtp', 'pop3', 'mupdate', 'net', 'auth', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
+  'backend': ['base', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'mupdate', 'net', 'auth', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
   'frontend': ['base', 'imap', 'lmtp', 'pop3', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'peer', 'admin', 'role'],
   'verbs': ['base', 'imap', 'mupdate', 'net', 'auth', 'store', 'peer'],
 }

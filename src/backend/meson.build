@@ -110,4 +110,4 @@ layer_sources = files(
   'user/user_plan.c',
   'user_names.c',
 )
-layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'user']
+layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'sieve', 'user']

@@ -1,7 +1,7 @@
 layer_sources = files(
   'changes/intent.c',
   'changes/intent_answer.c',
-  'changes/ops_arrive.c',
+  'changes/ops_append.c', 'changes/ops_arrive.c', 'changes/ops_memory.c', 'entries/entry_decisions.c',
   'changes/ops_attribute.c',
   'changes/ops_deleted.c',
   'changes/ops_expunged.c',

@@ -78,7 +78,8 @@ struct view_names {
 	struct names_head *heads; /* owned; one for each partition */
 	size_t count;
 	struct bytes prefix, from;
-	bool with_moving; /* set it to see mailboxes that come from another server, too (names_is_moving()) */
+	bool with_moving; /* set it to see mailboxes that come from another server, too (names_is_moving()), and the
+	                     outbox */
 	enum store_result result;
 };
 void store_view_names(struct store_view *v, struct bytes prefix, struct view_names *it_r);

@@ -76,7 +76,7 @@ bool view_names_next(struct view_names *it, struct bytes *name_r, mailbox_id_t *
 	if (it->heads == NULL)
 		start_names(it);
 	while (take_least_name(it, name_r, id_r)) {
-		if (it->with_moving || !names_is_moving(*name_r))
+		if (it->with_moving || (!names_is_moving(*name_r) && !bytes_equal_str(*name_r, OUTBOX_NAME)))
 			return true;
 	}
 	return false;

@@ -82,6 +82,17 @@ static bool has_mailbox(const struct gate_tree *t, struct store_view *v, mailbox
 	return id != 0 && v != NULL && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && has_name(t, m.name);
 }
 
+static bool has_target(const struct gate_tree *t, const struct append_target *target)
+{
+	const struct append_decision *d = target->decision;
+
+	for (size_t i = 0; d != NULL && i < d->filing_count; i++) {
+		if (has_name(t, d->filings[i].mailbox))
+			return true;
+	}
+	return has_name(t, target->mailbox) || (d != NULL && has_name(t, d->inbox));
+}
+
 static bool is_users(const struct gate_tree *t, struct bytes user)
 {
 	return t->user != NULL && bytes_equal_str(user, t->user);
@@ -111,7 +122,7 @@ static bool concerns(const struct gate_tree *t, struct store_view *v, const stru
 		return has_name(t, in->set_acl.name);
 	case INTENT_APPEND:
 		for (size_t i = 0; i < in->append.target_count; i++)
-			is = is || has_name(t, in->append.targets[i].mailbox);
+			is = is || has_target(t, &in->append.targets[i]);
 		return is;
 	case INTENT_STORE:
 		return has_mailbox(t, v, in->store.mailbox);

@@ -14,6 +14,7 @@
 
 #include "arena.h"
 #include "salvage.h"
+#include "sieve_records.h"
 #include "store_types.h"
 
 /* All intents, each with its row (intent_row.h). */
@@ -154,6 +155,21 @@ struct intent_set_acl {
 	struct bytes old_acl, new_acl;
 };
 
+/* What a recipient's scripts have decided: all of it is done, in the message's entry, or nothing. From
+ * STORE_LEVEL_SIEVE on. */
+struct append_decision {
+	struct bytes inbox;
+	bool is_rejected;              /* the message is taken after all if it comes again and is not */
+	struct append_target *filings; /* on this partition; OUTBOX_NAME may be one */
+	size_t filing_count;
+	const struct append_memory {
+		struct bytes key;
+		int64_t until; /* seconds since 1970 UTC */
+		bool is_new;   /* the scripts have counted on its not being remembered */
+	} * memories;
+	size_t memory_count;
+};
+
 struct append_target {
 	struct bytes mailbox;
 	uint32_t flags; /* enum imap_flag */
@@ -168,6 +184,9 @@ struct append_target {
 
 	struct attribute_changes attributes; /* of the message, once it is there; count is at most most */
 	struct bytes reader;                 /* has seen it, if FLAGS says so */
+	/* Not NULL: this is done instead, and MAILBOX only remembers the OP_ID. The result is that of the first filing
+	 * that cannot be; or CONFLICT: another delivery has remembered the same since, run the scripts again. */
+	const struct append_decision *decision;
 
 	/* answered: */
 	enum store_result result; /* OK, NO_MAILBOX, LIMIT, OVER_QUOTA */

@@ -80,216 +80,6 @@ enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct 
 	return turn_entry(s, &e);
 }
 
-static bool was_delivered(struct store *s, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
-{
-	struct buffer key = { 0 };
-	uint8_t be[8];
-	struct bytes value;
-	enum kv_result r;
-
-	if (op_id.n == 0)
-		return false;
-	(void)key_u64(be, mailbox);
-	buffer_add(&key, bytes_make(be, 8));
-	buffer_add(&key, op_id);
-	r = kv_get(s->turn.txn, T_OP, buffer_bytes(&key), &value);
-	buffer_fini(&key);
-	if (r != KV_OK || value.n != 12)
-		return false;
-	*uid_r = (uint32_t)value.p[8] | (uint32_t)value.p[9] << 8 | (uint32_t)value.p[10] << 16 |
-	         (uint32_t)value.p[11] << 24;
-	return true;
-}
-
-/* What an intent's earlier targets bring to a root: the entry is applied only when all are known. */
-struct root_sum {
-	struct bytes root;
-	uint64_t more[QUOTA_RESOURCES];
-	struct root_sum *next;
-};
-
-struct appending {
-	struct arena a;
-	struct entry e;
-	struct root_sum *sums;
-	bool has_readers; /* somebody who has a \Seen of his own has seen the message */
-};
-
-static struct root_sum *sum_of(struct appending *p, struct bytes root)
-{
-	struct root_sum *sum = p->sums;
-
-	while (sum != NULL && !bytes_equal(sum->root, root))
-		sum = sum->next;
-	if (sum != NULL)
-		return sum;
-	sum = arena_zalloc(&p->a, sizeof(*sum));
-	sum->root = arena_copy(&p->a, root);
-	sum->next = p->sums;
-	p->sums = sum;
-	return sum;
-}
-
-/* Whether one more message of OCTETS fits in the root of MAILBOX; it counts there from now on. */
-static enum store_result take_quota(struct store *s, struct bytes mailbox, enum quota_check check, uint64_t bytes,
-                                    struct appending *p)
-{
-	const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = bytes, [QUOTA_MESSAGE] = 1 };
-	struct quota q;
-	struct root_sum *sum;
-	enum kv_result r = index_quota_of(s->turn.txn, mailbox, &q);
-
-	if (r != KV_OK)
-		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
-	sum = sum_of(p, q.root);
-	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
-		q.used[i] += sum->more[i];
-	if ((check == QUOTA_CHECK && quota_is_exceeded_by(&q, one)) || (check == QUOTA_CHECK_OVER && quota_is_over(&q)))
-		return STORE_OVER_QUOTA;
-	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
-		sum->more[i] += one[i];
-	return STORE_OK;
-}
-
-static enum store_result prepare_target(struct store *s, const struct intent_append *in, struct append_target *t,
-                                        struct appending *p)
-{
-	struct entry *e = &p->e;
-	struct entry_delivery *d = &e->deliveries[e->count];
-	struct mailbox m;
-	uint64_t keywords;
-	enum store_result result = find_mailbox(s, t->mailbox, &m);
-
-	if (result != STORE_OK)
-		return result;
-	t->mailbox_id = m.id;
-	t->uidvalidity = m.uidvalidity;
-	t->was_done = was_delivered(s, in->op_id, m.id, &t->uid) || was_delivered(s, in->also_id, m.id, &t->uid);
-	if (t->was_done)
-		return STORE_OK;
-	if (m.uidnext >= UINT32_MAX - 1)
-		return STORE_LIMIT;
-	/* The same mailbox twice in one intent is one delivery. */
-	for (size_t i = 0; i < e->count; i++) {
-		if (e->deliveries[i].mailbox == m.id) {
-			t->uid = e->deliveries[i].uid;
-			return STORE_OK;
-		}
-	}
-	result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
-	if (result == STORE_OK)
-		result = keyword_mask(s, &m, t->keywords, t->keyword_count, true, &keywords);
-	if (result != STORE_OK)
-		return result;
-	t->uid = m.uidnext;
-	t->modseq = m.highestmodseq + 1;
-	*d = (struct entry_delivery){
-		m.id, m.uidnext, m.highestmodseq + 1, t->internaldate, (uint8_t)(t->flags & IMAP_FLAGS_ALL), keywords
-	};
-	e->count++;
-	if ((t->flags & IMAP_FLAG_SEEN) == 0)
-		return STORE_OK;
-	if (!seen_is_own(s, m.id, t->reader))
-		return seen_keep_common(s, m.id, &p->a);
-	d->flags &= (uint8_t)~IMAP_FLAG_SEEN;
-	p->has_readers = true;
-	return STORE_OK;
-}
-
-/* The messages are there: who brought them has seen them, if he says so. Where the master dies before this is written
- * he has not. */
-static enum store_result note_seen(struct store *s, const struct intent_append *in, struct appending *p)
-{
-	enum store_result result = STORE_OK;
-
-	for (size_t i = 0; p->has_readers && result == STORE_OK && i < in->target_count; i++) {
-		const struct append_target *t = &in->targets[i];
-		struct uid_list uids = { .a = &p->a };
-
-		if (t->result != STORE_OK || t->was_done || (t->flags & IMAP_FLAG_SEEN) == 0 ||
-		    !seen_is_own(s, t->mailbox_id, t->reader))
-			continue;
-		uid_list_add(&uids, t->uid);
-		result = seen_come(s, t->mailbox_id, t->reader, t->modseq, &uids, &p->a);
-	}
-	return result == STORE_FAILED ? result : STORE_OK;
-}
-
-/* To the delivery of each target. */
-static void give_attributes(const struct intent_append *in, struct appending *p)
-{
-	struct entry *e = &p->e;
-	size_t count = 0;
-
-	for (size_t i = 0; i < in->target_count; i++)
-		count += in->targets[i].attributes.count;
-	e->given = arena_array(&p->a, count, sizeof(*e->given));
-	for (size_t i = 0; count > 0 && i < in->target_count; i++) {
-		const struct append_target *t = &in->targets[i];
-		uint32_t at = 0;
-
-		if (t->result != STORE_OK || t->was_done)
-			continue;
-		while (e->deliveries[at].mailbox != t->mailbox_id)
-			at++;
-		attributes_add_new(e, at, &t->attributes);
-	}
-}
-
-static enum store_result run_append(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
-{
-	struct intent_append *in = &intent->append;
-	struct appending p = { .e = { .type = ENTRY_APPEND,
-		                      .body = in->body,
-		                      .op_id = in->op_id,
-		                      .structure = in->structure,
-		                      .time = clock_wall_s() } };
-	enum store_result result = STORE_NO_MAILBOX;
-	bool any_ok = false;
-
-	if (in->body.n > ENTRY_BODY_MAX || in->structure.n > STRUCTURE_MAX || in->op_id.n > OP_ID_MAX)
-		return STORE_LIMIT;
-	p.e.deliveries = arena_array(&p.a, in->target_count, sizeof(*p.e.deliveries));
-	for (size_t i = 0; i < in->target_count; i++) {
-		struct append_target *t = &in->targets[i];
-
-		t->result = attributes_check_new(s, &t->attributes, &p.a);
-		if (t->result == STORE_OK)
-			t->result = prepare_target(s, in, t, &p);
-		if (t->result == STORE_FAILED) {
-			arena_fini(&p.a);
-			return STORE_FAILED;
-		}
-		if (t->result == STORE_OK && !any_ok) {
-			any_ok = true;
-			out->mailbox = t->mailbox_id;
-			out->uidvalidity = t->uidvalidity;
-			out->modseq = t->modseq;
-			out->new_uids = arena_array(a, 1, sizeof(*out->new_uids));
-			out->new_uids[0] = (struct uid_range){ t->uid, t->uid };
-			out->new_uid_count = 1;
-		}
-	}
-	if (any_ok)
-		result = STORE_OK;
-	else if (in->target_count > 0)
-		result = in->targets[0].result;
-	if (p.e.count > 0) {
-		struct buffer sums = { 0 };
-
-		give_attributes(in, &p);
-		p.e.body_hash = entry_hash(in->body);
-		entry_sums(in->body, &sums);
-		p.e.sums = buffer_bytes(&sums);
-		result = turn_entry(s, &p.e);
-		buffer_fini(&sums);
-		if (result == STORE_OK)
-			result = note_seen(s, in, &p);
-	}
-	arena_fini(&p.a);
-	return result;
-}
-
 /* STORE. */
 
 struct store_op {
@@ -437,6 +227,8 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 
 	if (result != STORE_OK)
 		return result;
+	if (bytes_equal_str(m.name, OUTBOX_NAME))
+		e.type = ENTRY_EXPUNGE;
 	out->mailbox = in->mailbox;
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
@@ -618,19 +410,6 @@ static enum store_result run_copy(struct store *s, struct intent *in, struct are
 	return copy_messages(s, &in->copy, in->op == INTENT_MOVE, false, a, out);
 }
 
-static uint64_t cost_of_append(const struct intent *in)
-{
-	uint64_t cost = in->append.body.n + in->append.structure.n + in->append.target_count * 1024;
-
-	for (size_t i = 0; i < in->append.target_count; i++) {
-		const struct append_target *t = &in->append.targets[i];
-
-		/* Keywords that are new to the mailbox are an entry of all that it has then. */
-		cost += attributes_cost(&t->attributes) + (t->keyword_count > 0 ? KEYWORDS_MAX * KEYWORD_NAME_MAX : 0);
-	}
-	return cost;
-}
-
 static uint64_t cost_of_store(const struct intent *in)
 {
 	return intent_count_uids(in->store.uids, in->store.uid_count) * 13 + KEYWORDS_MAX * KEYWORD_NAME_MAX;
@@ -650,7 +429,6 @@ static uint64_t cost_of_copy(const struct intent *in)
 	       KEYWORDS_MAX * KEYWORD_NAME_MAX + COPIED_ATTRIBUTES(0);
 }
 
-const struct intent_row intent_append = { INTENT_GROWS, cost_of_append, run_append };
 const struct intent_row intent_store = { INTENT_CHANGES, cost_of_store, run_store };
 const struct intent_row intent_expunge = { INTENT_FREES, cost_of_expunge, run_expunge };
 const struct intent_row intent_copy = { INTENT_CHANGES, cost_of_copy, run_copy };

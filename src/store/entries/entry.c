@@ -85,7 +85,8 @@ void entry_write(struct buffer *to, const struct entry *e)
 	buffer_add_u8(to,
 	              (uint8_t)((e->sums.n > 0 ? ENTRY_PART_SUMS : 0) | (e->time != 0 ? ENTRY_PART_TIME : 0) |
 	                        (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) | (e->skipped != 0 ? ENTRY_PART_SKIPS : 0) |
-	                        (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0)));
+	                        (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
+	                        (e->decision_count > 0 ? ENTRY_PART_DECISIONS : 0)));
 	buffer_add_u16le(to, 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
@@ -123,6 +124,7 @@ bool entry_header_read(struct bytes raw, struct entry_header *h_r)
 	h_r->has_given = (flags & ENTRY_PART_GIVEN) != 0;
 	h_r->has_skips = (flags & ENTRY_PART_SKIPS) != 0;
 	h_r->has_operation = (flags & ENTRY_PART_OPERATION) != 0;
+	h_r->has_decisions = (flags & ENTRY_PART_DECISIONS) != 0;
 	row = entry_row(h_r->type);
 	/* What a later version may mean by other flags is not known here. */
 	if (row == NULL || (flags & ~(row->parts & ENTRY_PART_FLAGS)) != 0 || zero != 0 ||

@@ -44,8 +44,8 @@ enum entry_type {
 
 /* The format level that this program reads and writes: 0 is the first release; 1 added LEVEL entries and whatever else
  * asks store_format_level(); 2 the types from 20 on, and names for deleted mailboxes that are kept; 3 types 22 and 23,
- * and MAILBOXIDs of other servers. A new type, or a new field of one, belongs to the next. */
-#define STORE_FORMAT_LEVEL 3
+ * and MAILBOXIDs of other servers; 4 what Sieve needs. A new type, or a new field of one, belongs to the next. */
+#define STORE_FORMAT_LEVEL 4
 #define STORE_LEVEL_UNKNOWN \
 	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
 
@@ -98,6 +98,20 @@ struct entry_given {
 	struct bytes user, name, value; /* as in struct attribute */
 };
 
+/* A script has run for the recipient whose mail goes to MAILBOX. That counts as a delivery there, under one of these
+ * numbers, which no message has. */
+#define UID_OF_FILTERED (UINT32_MAX - 1)
+#define UID_OF_REJECTED UINT32_MAX
+struct entry_decision {
+	mailbox_id_t mailbox, inbox;
+	bool is_rejected;
+	struct entry_memory {
+		struct bytes key;
+		int64_t until; /* 0: it is forgotten */
+	} * memories;          /* of INBOX */
+	size_t memory_count;
+};
+
 /* Messages that a reader has seen, or has not. */
 struct entry_seen {
 	struct uid_range *ranges;
@@ -133,6 +147,9 @@ struct entry {
 
 	struct entry_given *given; /* CREATE APPEND COPY PLACE: attributes of what it makes, there from the beginning */
 	size_t given_count;
+
+	struct entry_decision *decisions; /* APPEND */
+	size_t decision_count;
 
 	struct entry_operation operation; /* of what sessions ask for: ENTRY_PART_OPERATION in the row */
 
@@ -184,7 +201,7 @@ bool entry_read(struct bytes head, struct bytes body, bool check_body, struct ar
 struct entry_header {
 	uint32_t head_size, body_size;
 	enum entry_type type;
-	bool has_sums, has_time, has_given, has_skips, has_operation;
+	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions;
 	lsn_t lsn;
 	epoch_t epoch;
 	lsn_t committed;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "apply_private.h"
+#include "entry_decisions.h"
 #include "entry_row.h"
 #include "index_operation.h"
 #include "salvage_private.h"
@@ -30,6 +31,8 @@ static void write_append(struct buffer *to, const struct entry *e)
 		buffer_add_u8(to, d->flags);
 		buffer_add_u64le(to, d->keywords);
 	}
+	if (e->decision_count > 0)
+		decisions_write(to, e);
 }
 
 static bool read_append(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
@@ -48,7 +51,7 @@ static bool read_append(struct cursor *c, struct arena *a, const struct entry_he
 		    !entry_read_time(c, &d->internaldate) || !cursor_u8(c, &d->flags) || !cursor_u64le(c, &d->keywords))
 			return false;
 	}
-	return true;
+	return !h->has_decisions || decisions_read(c, a, e);
 }
 
 static bool check_append(const struct entry *e)
@@ -82,10 +85,12 @@ static bool is_forgotten(struct bytes key, struct bytes value, const struct entr
 
 static enum kv_result forget_ops(struct kv_txn *t, const struct entry *e)
 {
+	/* Older members forget four, and all have to forget the same. */
+	const size_t most = 4 + (e->decision_count > 0 ? e->decision_count + e->count : 0);
 	struct bytes key, value;
 	enum kv_result r = KV_OK;
 
-	for (int i = 0; r == KV_OK && i < 4 && e->lsn > OP_KEEP_LSNS; i++) {
+	for (size_t i = 0; r == KV_OK && i < most && e->lsn > OP_KEEP_LSNS; i++) {
 		uint8_t order[KV_KEY_MAX];
 		struct kv_cursor *c = kv_seek(t, T_OP_ORDER, BYTES_NONE, &key, &value);
 		bool is_old;
@@ -136,6 +141,8 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 	const struct index_body body = { (uint32_t)e->body.n, e->body_hash, (uint32_t)e->count, e->structure };
 	enum kv_result r = index_put_body(t, e->lsn, &body);
 
+	if (r == KV_OK)
+		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_delivery *d = &e->deliveries[i];
 		const struct message msg = { d->uid,    d->flags,        d->keywords,
@@ -180,7 +187,8 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 }
 
 const struct entry_row entry_append = {
-	.parts = ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION,
+	.parts = ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION |
+	         ENTRY_PART_DECISIONS,
 	.write = write_append,
 	.read = read_append,
 	.check = check_append,

@@ -19,9 +19,11 @@ enum entry_part {
 	ENTRY_PART_SKIPS = 1 << 3,     /* numbers that are left out */
 	ENTRY_PART_BODY = 1 << 4,      /* no flag: its size says it */
 	ENTRY_PART_OPERATION = 1 << 5, /* whose command it is, and the answer; from format level 1 on */
+	ENTRY_PART_DECISIONS = 1 << 6, /* of scripts; from format level 4 on */
 };
 #define ENTRY_PART_FLAGS \
-	(ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_SKIPS | ENTRY_PART_OPERATION)
+	(ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_SKIPS | ENTRY_PART_OPERATION | \
+	 ENTRY_PART_DECISIONS)
 
 /* About what an index holds of one message, its pages half full; and of one that is gone. */
 #define ENTRY_RECORD_BYTES 600

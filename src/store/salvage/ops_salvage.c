@@ -81,21 +81,22 @@ static enum store_result make_target(struct store *s, const struct intent_salvag
 {
 	const struct salvage_item *item = in->item;
 	const struct intent_create create = { .name = item->name, .acl = item->acl, .partition = item->partition };
+	const bool is_outbox = bytes_equal_str(item->name, OUTBOX_NAME); /* the directory does not know it */
 	uint8_t key[SALVAGED_KEY_MAX];
 	struct intent_answer made = { 0 };
 	enum store_result result = find_mailbox(s, item->name, m_r);
 
-	if (result == STORE_OK && !in->is_forced)
+	if (result == STORE_OK && !in->is_forced && !is_outbox)
 		return end(out, SALVAGE_NAME_TAKEN);
 	if (result == STORE_NO_MAILBOX) {
-		if (!in->has_name)
+		if (!in->has_name && !is_outbox)
 			return end(out, SALVAGE_NEEDS_NAME);
 		result = intent_run(s, &(struct intent){ .op = INTENT_CREATE, .create = create }, a, &made);
 		if (is_refusal(result))
 			return end(out, SALVAGE_REFUSED);
 		if (result == STORE_OK)
 			result = find_mailbox(s, item->name, m_r);
-		out->new_name = item->name;
+		out->new_name = is_outbox ? BYTES_NONE : item->name;
 		out->new_acl = item->acl;
 	}
 	if (result != STORE_OK)

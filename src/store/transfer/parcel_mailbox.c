@@ -197,7 +197,7 @@ static bool add_changes(struct filling *f, enum kv_result *r)
 	return is_done;
 }
 
-/* Under which operation ids the new messages were delivered. */
+/* Under which operation ids new messages were delivered, also those that scripts have put elsewhere. */
 static void add_delivered(struct filling *f)
 {
 	uint8_t prefix[KEY_MAX], order[KV_KEY_MAX];
@@ -253,8 +253,7 @@ static void add_rest(struct filling *f)
 	struct buffer all = { 0 };
 	uint64_t hash;
 
-	if (f->at.pass_uid != 0)
-		add_delivered(f);
+	add_delivered(f);
 	f->at.pass_uid = 0;
 	f->at.pass = 0;
 	f->at.changed = f->m.highestmodseq;
@@ -324,7 +323,7 @@ static enum parcel_next write_filled(struct parcel_source *p, struct filling *f,
 	index_write_mailbox(&record, &f->m);
 	f->at.record = entry_hash(buffer_bytes(&record));
 	if (is_complete && f->at.record == old->record && !f->has_rest && !f->has_kept && f->messages.count == 0 &&
-	    f->gone.count == 0) {
+	    f->gone.count == 0 && f->delivered.count == 0) {
 		next = PARCEL_END;
 	} else {
 		h.records = f->messages.count + f->gone.count + f->delivered.count +

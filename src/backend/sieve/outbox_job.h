@@ -1,0 +1,32 @@
+/* outbox_job.h - what remains to be done with a message of the outbox (sieve_records.h). Pure. */
+#ifndef ROOST_BACKEND_SIEVE_OUTBOX_JOB_H
+#define ROOST_BACKEND_SIEVE_OUTBOX_JOB_H
+
+#include "arena.h"
+#include "buffer.h"
+
+/* The numbers are stored. */
+enum outbox_kind {
+	OUTBOX_REDIRECT = 1, /* to the MTA, at least once */
+	OUTBOX_REPLY = 2,    /* to the MTA, at most once: of vacation and notify */
+	OUTBOX_FILE = 3,     /* into MAILBOX, on whichever server that is, exactly once; else into USER's INBOX */
+};
+
+/* Its attribute's name is its id: 32 hexadecimal digits that no other job has. */
+struct outbox_job {
+	enum outbox_kind kind;
+	struct bytes user;   /* whose script has asked for it */
+	struct bytes header; /* takes the place of the message's, with its empty line; empty: nothing does */
+	struct bytes text;   /* takes the place of the whole message */
+	struct bytes sender; /* of the envelope */
+	const struct bytes *recipients;
+	size_t recipient_count;
+	struct bytes mailbox; /* an internal name */
+	struct bytes flags;   /* separated by blanks */
+};
+
+void outbox_job_write(struct buffer *to, const struct outbox_job *job);
+/* *JOB_R borrows from VALUE, and lives in A. False: malformed. */
+bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job_r);
+
+#endif

@@ -1,0 +1,136 @@
+/* sieve.h - Sieve (RFC 5228) and its extensions: a script and a message go in, actions come out. No I/O and no clock:
+ * what a script asks about the world, the host answers. docs/reference/sieve.md lists the extensions. */
+#ifndef ROOST_SIEVE_SIEVE_H
+#define ROOST_SIEVE_SIEVE_H
+
+#include "arena.h"
+#include "buffer.h"
+#include "fault.h"
+
+/* ---- scripts ---- */
+
+/* A bit for each extension. */
+typedef uint64_t sieve_extensions_t;
+#define SIEVE_ALL_EXTENSIONS UINT64_MAX
+/* Those that WORDS names, as `require` or Cyrus's `sieve_extensions` does. False with WHY: one is not known. */
+bool sieve_extensions_read(struct bytes words, sieve_extensions_t *set_r, struct fault *why);
+/* Append their names, separated by blanks: ManageSieve's capability SIEVE. */
+void sieve_extensions_write(struct buffer *to, sieve_extensions_t set);
+
+/* A compiled script. It never changes, so any number of threads run it at once. */
+struct sieve_script;
+
+/* TEXT is not kept. Time and memory are linear in it. NULL with WHY (FAULT_CLIENT): "line 3: ...". */
+struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed, struct fault *why);
+/* Sets *S to NULL; NULL is allowed. */
+void sieve_script_free(struct sieve_script **s);
+/* Bytes of memory that it takes, roughly. */
+size_t sieve_script_size(const struct sieve_script *s);
+
+/* ---- the host ---- */
+
+/* What `vacation` and `duplicate` remember stands under a hash. */
+#define SIEVE_KEY_SIZE 16
+
+/* A mailbox as a script names it; each may be empty. NAME is UTF-8, as the user sees it in IMAP. */
+struct sieve_mailbox {
+	struct bytes name, special_use, id;
+};
+
+/* Each function may be NULL, which answers no. What they hand out lives until the run ends. */
+struct sieve_host {
+	/* Whether the user may file into a mailbox that has all that is given of M. */
+	bool (*has_mailbox)(void *arg, const struct sieve_mailbox *m);
+	/* The metadata entry NAME of MAILBOX; empty: of the server. False: there is none. */
+	bool (*metadata)(void *arg, struct bytes mailbox, struct bytes name, struct bytes *value_r);
+	/* A script to be included. NULL: there is none, or, if WHY has a kind, it cannot be had. */
+	const struct sieve_script *(*script)(void *arg, struct bytes name, bool is_global, struct fault *why);
+	/* Whether KEY was remembered, and its time is not over. */
+	bool (*remembers)(void *arg, const uint8_t key[SIEVE_KEY_SIZE]);
+	/* The members of the external list NAME, each ended by '\n'. False: as for SCRIPT. */
+	bool (*list)(void *arg, struct bytes name, struct bytes *members_r, struct fault *why);
+	/* An item of the environment (RFC 5183, 6785). False: there is none. */
+	bool (*environment)(void *arg, struct bytes name, struct bytes *value_r);
+};
+
+struct sieve_options {
+	uint64_t max_steps; /* all work counts; a step takes some 10 ns */
+	size_t max_actions, max_redirects, max_notifications;
+	uint64_t vacation_min_s, vacation_max_s, duplicate_max_s;
+	struct bytes spam_field; /* whose first number is the score; empty: mail is not tested */
+	uint64_t spam_max;       /* the score of certain spam */
+	struct bytes virus_field;
+};
+
+/* All is borrowed while the result is used. */
+struct sieve_input {
+	struct bytes message;           /* lines end with CRLF */
+	struct bytes sender, recipient; /* of the envelope, without brackets */
+	struct bytes address;           /* the user's own, with a domain */
+	struct bytes unique;            /* "left@right", which no other run has: for Message-IDs */
+	int64_t now;                    /* seconds since 1970 UTC */
+	int zone;                       /* of local time, minutes east of UTC */
+	bool is_of_imap;                /* an event of IMAP (RFC 6785), not a delivery */
+	struct bytes flags;             /* that the message has, separated by blanks */
+	const struct sieve_options *options;
+	const struct sieve_host *host;
+	void *arg;
+};
+
+/* ---- actions ---- */
+
+enum sieve_action_kind {
+	SIEVE_KEEP, /* also the implicit one */
+	SIEVE_FILE, /* fileinto; with TEXT: the :fcc of a reply or notification */
+	SIEVE_REDIRECT,
+	SIEVE_REPLY, /* of vacation */
+	SIEVE_NOTIFY,
+	SIEVE_REJECT, /* reject and ereject */
+	SIEVE_LOG,
+};
+
+struct sieve_action {
+	enum sieve_action_kind kind;
+	unsigned line;
+	/* KEEP, FILE, REDIRECT: what takes the place of the message's header, with its empty line; empty: nothing. That
+	 * of a redirect has the field by which loops are found, and no Return-Path. */
+	struct bytes header;
+	/* REPLY, NOTIFY, a :fcc: the complete message. REJECT: the reason. LOG: what is logged. */
+	struct bytes text;
+	struct sieve_mailbox mailbox; /* FILE: by its id, else by its use, else by its name */
+	bool creates;                 /* FILE */
+	struct bytes flags;           /* KEEP, FILE: valid ones, each once, separated by blanks */
+	/* REDIRECT, REPLY, NOTIFY: the envelope. Addresses are valid, without brackets and control characters. */
+	struct bytes sender;
+	const struct bytes *recipients;
+	size_t recipient_count;
+};
+
+struct sieve_memory {
+	uint8_t key[SIEVE_KEY_SIZE];
+	uint64_t seconds;
+	bool was_known; /* the host has said so: the time begins again */
+};
+
+struct sieve_result {
+	const struct sieve_action *actions; /* in their order, none twice; none but LOG: the message is discarded */
+	size_t action_count;
+	const struct sieve_memory *memories; /* to be remembered together with the actions; each key once */
+	size_t memory_count;
+};
+
+enum sieve_outcome {
+	SIEVE_DONE,
+	SIEVE_ERROR,        /* WHY says "line 3: ...", and there is no action: the host keeps the message */
+	SIEVE_OUT_OF_STEPS, /* the same; with more steps it may end */
+};
+
+/* Run COUNT scripts one after the other, each as long as the one before has kept the message. Flags and header are
+ * passed on. The result lives in A, and borrows from IN, not from the scripts. */
+enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
+                             struct arena *a, struct sieve_result *result_r, struct fault *why);
+
+/* Append the actions as people read them, a line each, in Sieve's words: `fileinto :flags "\\Seen" "Work"`. */
+void sieve_result_write(struct buffer *to, const struct sieve_result *result);
+
+#endif

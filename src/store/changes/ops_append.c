@@ -1,0 +1,328 @@
+/* ops_append.c - a message is delivered or appended: one entry for all its mailboxes, and all that scripts decide. */
+#include "arena_grow.h"
+#include "clock.h"
+#include "imap_flags.h"
+#include "index.h"
+#include "index_quota.h"
+#include "intent_row.h"
+#include "ops_attribute.h"
+#include "ops_mailbox.h"
+#include "ops_memory.h"
+#include "ops_message.h"
+#include "ops_seen.h"
+#include "quota.h"
+#include "store_level.h"
+#include "store_private.h"
+#include "store_turn.h"
+
+static bool was_delivered(struct store *s, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
+{
+	struct buffer key = { 0 };
+	uint8_t be[8];
+	struct bytes value;
+	enum kv_result r;
+
+	if (op_id.n == 0)
+		return false;
+	(void)key_u64(be, mailbox);
+	buffer_add(&key, bytes_make(be, 8));
+	buffer_add(&key, op_id);
+	r = kv_get(s->turn.txn, T_OP, buffer_bytes(&key), &value);
+	buffer_fini(&key);
+	if (r != KV_OK || value.n != 12)
+		return false;
+	*uid_r = (uint32_t)value.p[8] | (uint32_t)value.p[9] << 8 | (uint32_t)value.p[10] << 16 |
+	         (uint32_t)value.p[11] << 24;
+	return true;
+}
+
+/* What an intent's earlier targets bring to a root: the entry is applied only when all are known. */
+struct root_sum {
+	struct bytes root;
+	uint64_t more[QUOTA_RESOURCES];
+	struct root_sum *next;
+};
+
+struct appending {
+	struct arena a;
+	struct entry e;
+	struct root_sum *sums;
+	struct append_target **made; /* those that get the message by this entry */
+	size_t made_count, made_cap;
+	bool has_readers; /* somebody who has a \Seen of his own has seen the message */
+};
+
+static struct root_sum *sum_of(struct appending *p, struct bytes root)
+{
+	struct root_sum *sum = p->sums;
+
+	while (sum != NULL && !bytes_equal(sum->root, root))
+		sum = sum->next;
+	if (sum != NULL)
+		return sum;
+	sum = arena_zalloc(&p->a, sizeof(*sum));
+	sum->root = arena_copy(&p->a, root);
+	sum->next = p->sums;
+	p->sums = sum;
+	return sum;
+}
+
+/* Whether one more message of OCTETS fits in the root of MAILBOX; it counts there from now on. */
+static enum store_result take_quota(struct store *s, struct bytes mailbox, enum quota_check check, uint64_t bytes,
+                                    struct appending *p)
+{
+	const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = bytes, [QUOTA_MESSAGE] = 1 };
+	struct quota q;
+	struct root_sum *sum;
+	enum kv_result r = index_quota_of(s->turn.txn, mailbox, &q);
+
+	if (r != KV_OK)
+		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
+	sum = sum_of(p, q.root);
+	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
+		q.used[i] += sum->more[i];
+	if ((check == QUOTA_CHECK && quota_is_exceeded_by(&q, one)) || (check == QUOTA_CHECK_OVER && quota_is_over(&q)))
+		return STORE_OVER_QUOTA;
+	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
+		sum->more[i] += one[i];
+	return STORE_OK;
+}
+
+/* Whether the recipient of MAILBOX has had this message, be it that a script has put it elsewhere. */
+static bool was_accepted(struct store *s, const struct intent_append *in, mailbox_id_t mailbox, uint32_t *uid_r)
+{
+	*uid_r = 0;
+	return (was_delivered(s, in->op_id, mailbox, uid_r) || was_delivered(s, in->also_id, mailbox, uid_r)) &&
+	       *uid_r != UID_OF_REJECTED;
+}
+
+static enum store_result find_outbox(struct store *s, struct arena *a, struct mailbox *m_r)
+{
+	struct intent make = { .op = INTENT_CREATE, .create.name = BYTES_LIT(OUTBOX_NAME) };
+	struct intent_answer made = { 0 };
+	enum store_result result = find_mailbox(s, make.create.name, m_r);
+
+	if (result == STORE_NO_MAILBOX && store_level_in_turn(s) >= STORE_LEVEL_SIEVE &&
+	    (result = intent_run(s, &make, a, &made)) == STORE_OK)
+		result = find_mailbox(s, make.create.name, m_r);
+	return result;
+}
+
+static enum store_result prepare_delivery(struct store *s, const struct intent_append *in, struct append_target *t,
+                                          bool is_filing, struct appending *p)
+{
+	const bool is_outbox = bytes_equal_str(t->mailbox, OUTBOX_NAME);
+	struct entry *e = &p->e;
+	struct entry_delivery *d = &e->deliveries[e->count];
+	struct mailbox m;
+	uint64_t keywords;
+	enum store_result result = is_outbox ? find_outbox(s, &p->a, &m) : find_mailbox(s, t->mailbox, &m);
+
+	if (result != STORE_OK)
+		return result;
+	t->mailbox_id = m.id;
+	t->uidvalidity = m.uidvalidity;
+	/* The outbox may have the message for another recipient's jobs. */
+	t->was_done = was_accepted(s, in, m.id, &t->uid) && !(is_filing && (is_outbox || t->uid == UID_OF_FILTERED));
+	if (t->was_done)
+		return STORE_OK;
+	if (m.uidnext >= UINT32_MAX - 1)
+		return STORE_LIMIT;
+	/* The same mailbox twice in one intent is one delivery. */
+	for (size_t i = 0; i < e->count; i++) {
+		if (e->deliveries[i].mailbox == m.id) {
+			t->uid = e->deliveries[i].uid;
+			return STORE_OK;
+		}
+	}
+	result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
+	if (result == STORE_OK)
+		result = keyword_mask(s, &m, t->keywords, t->keyword_count, true, &keywords);
+	if (result != STORE_OK)
+		return result;
+	t->uid = m.uidnext;
+	t->modseq = m.highestmodseq + 1;
+	*d = (struct entry_delivery){
+		m.id, m.uidnext, m.highestmodseq + 1, t->internaldate, (uint8_t)(t->flags & IMAP_FLAGS_ALL), keywords
+	};
+	e->count++;
+	if ((t->flags & IMAP_FLAG_SEEN) == 0)
+		return STORE_OK;
+	if (!seen_is_own(s, m.id, t->reader))
+		return seen_keep_common(s, m.id, &p->a);
+	d->flags &= (uint8_t)~IMAP_FLAG_SEEN;
+	p->has_readers = true;
+	return STORE_OK;
+}
+
+static enum store_result prepare_target(struct store *s, const struct intent_append *in, struct append_target *t,
+                                        bool is_filing, struct appending *p)
+{
+	t->result = attributes_check_new(s, &t->attributes, &p->a);
+	if (t->result == STORE_OK)
+		t->result = prepare_delivery(s, in, t, is_filing, p);
+	if (t->result == STORE_OK && !t->was_done) {
+		p->made = arena_grow(&p->a, p->made, p->made_count, &p->made_cap, sizeof(*p->made));
+		p->made[p->made_count++] = t;
+	}
+	return t->result;
+}
+
+static enum store_result prepare_decision(struct store *s, const struct intent_append *in, struct append_target *t,
+                                          struct appending *p)
+{
+	const struct append_decision *wanted = t->decision;
+	const size_t count = p->e.count, made_count = p->made_count;
+	struct entry_decision *d = &p->e.decisions[p->e.decision_count];
+	enum store_result result = store_level_in_turn(s) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
+
+	*d = (struct entry_decision){ .is_rejected = wanted->is_rejected };
+	if (result == STORE_OK)
+		result = result_of_kv(index_name(s->turn.txn, t->mailbox, &d->mailbox));
+	if (result == STORE_OK)
+		result = result_of_kv(index_name(s->turn.txn, wanted->inbox, &d->inbox));
+	if (result != STORE_OK)
+		return result;
+	t->mailbox_id = d->mailbox;
+	t->was_done = was_accepted(s, in, d->mailbox, &t->uid);
+	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
+		return STORE_OK;
+	result = memories_decide(s, wanted, &p->e, &p->a, d);
+	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++)
+		result = prepare_target(s, in, &wanted->filings[i], true, p);
+	if (result == STORE_OK) {
+		p->e.decision_count++;
+	} else {
+		p->e.count = count;
+		p->made_count = made_count;
+	}
+	return result;
+}
+
+/* The messages are there: who brought them has seen them, if he says so. Where the master dies before this is written
+ * he has not. */
+static enum store_result note_seen(struct store *s, struct appending *p)
+{
+	enum store_result result = STORE_OK;
+
+	for (size_t i = 0; p->has_readers && result == STORE_OK && i < p->made_count; i++) {
+		const struct append_target *t = p->made[i];
+		struct uid_list uids = { .a = &p->a };
+
+		if ((t->flags & IMAP_FLAG_SEEN) == 0 || !seen_is_own(s, t->mailbox_id, t->reader))
+			continue;
+		uid_list_add(&uids, t->uid);
+		result = seen_come(s, t->mailbox_id, t->reader, t->modseq, &uids, &p->a);
+	}
+	return result == STORE_FAILED ? result : STORE_OK;
+}
+
+/* To the delivery of each target. */
+static void give_to_deliveries(struct appending *p)
+{
+	struct entry *e = &p->e;
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->made_count; i++)
+		count += p->made[i]->attributes.count;
+	e->given = arena_array(&p->a, count, sizeof(*e->given));
+	for (size_t i = 0; count > 0 && i < p->made_count; i++) {
+		const struct append_target *t = p->made[i];
+		uint32_t at = 0;
+
+		while (e->deliveries[at].mailbox != t->mailbox_id)
+			at++;
+		attributes_add_new(e, at, &t->attributes);
+	}
+}
+
+static void make_room_for_targets(const struct intent_append *in, struct appending *p)
+{
+	size_t deliveries = in->target_count;
+
+	for (size_t i = 0; i < in->target_count; i++)
+		deliveries += in->targets[i].decision != NULL ? in->targets[i].decision->filing_count : 0;
+	p->e.deliveries = arena_array(&p->a, deliveries, sizeof(*p->e.deliveries));
+	p->e.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.decisions));
+}
+
+static enum store_result write_appended(struct store *s, struct appending *p)
+{
+	struct buffer sums = { 0 };
+	enum store_result result;
+
+	if (p->e.count == 0) /* it is discarded */
+		p->e.body = p->e.structure = BYTES_NONE;
+	give_to_deliveries(p);
+	p->e.body_hash = entry_hash(p->e.body);
+	entry_sums(p->e.body, &sums);
+	p->e.sums = buffer_bytes(&sums);
+	result = turn_entry(s, &p->e);
+	buffer_fini(&sums);
+	return result == STORE_OK ? note_seen(s, p) : result;
+}
+
+static enum store_result run_append(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+{
+	struct intent_append *in = &intent->append;
+	struct appending p = { .e = { .type = ENTRY_APPEND,
+		                      .body = in->body,
+		                      .op_id = in->op_id,
+		                      .structure = in->structure,
+		                      .time = clock_wall_s() } };
+	enum store_result result = STORE_NO_MAILBOX;
+	bool any_ok = false;
+
+	if (in->body.n > ENTRY_BODY_MAX || in->structure.n > STRUCTURE_MAX || in->op_id.n > OP_ID_MAX)
+		return STORE_LIMIT;
+	make_room_for_targets(in, &p);
+	for (size_t i = 0; i < in->target_count; i++) {
+		struct append_target *t = &in->targets[i];
+
+		t->result = t->decision != NULL ? prepare_decision(s, in, t, &p) : prepare_target(s, in, t, false, &p);
+		if (t->result == STORE_FAILED) {
+			arena_fini(&p.a);
+			return STORE_FAILED;
+		}
+		if (t->result == STORE_OK && !any_ok) {
+			any_ok = true;
+			out->mailbox = t->mailbox_id;
+			out->uidvalidity = t->uidvalidity;
+			out->modseq = t->modseq;
+			out->new_uids = arena_array(a, 1, sizeof(*out->new_uids));
+			out->new_uids[0] = (struct uid_range){ t->uid, t->uid };
+			out->new_uid_count = 1;
+		}
+	}
+	if (any_ok)
+		result = STORE_OK;
+	else if (in->target_count > 0)
+		result = in->targets[0].result;
+	if (p.e.count > 0 || p.e.decision_count > 0)
+		result = write_appended(s, &p);
+	arena_fini(&p.a);
+	return result;
+}
+
+static uint64_t cost_of_target(const struct append_target *t)
+{
+	const struct append_decision *d = t->decision;
+	/* Keywords that are new to the mailbox are an entry of all that it has then. */
+	uint64_t cost = 1024 + attributes_cost(&t->attributes) +
+	                (t->keyword_count > 0 ? KEYWORDS_MAX * KEYWORD_NAME_MAX : 0);
+
+	for (size_t i = 0; d != NULL && i < d->filing_count; i++)
+		cost += cost_of_target(&d->filings[i]);
+	return d == NULL ? cost : cost + d->memory_count * MEMORY_COST;
+}
+
+static uint64_t cost_of_append(const struct intent *in)
+{
+	uint64_t cost = in->append.body.n + in->append.structure.n;
+
+	for (size_t i = 0; i < in->append.target_count; i++)
+		cost += cost_of_target(&in->append.targets[i]);
+	return cost;
+}
+
+const struct intent_row intent_append = { INTENT_GROWS, cost_of_append, run_append };

@@ -1,0 +1,74 @@
+/* ops_memory.c - each memory that is written looks at the next few of its user, and removes those whose time is over.
+ * Keys are hashes, so it is the turn of each. */
+#include "ops_memory.h"
+
+#include <string.h>
+
+#include "index_attribute.h"
+#include "store_private.h"
+
+#define MEMORIES_LOOKED_AT 4
+
+bool memory_holds(struct bytes value, int64_t now)
+{
+	uint64_t until;
+
+	return bytes_to_u64(value, INT64_MAX, &until) && now < (int64_t)until;
+}
+
+/* By an earlier decision of E, which is not applied yet. */
+static bool is_being_remembered(const struct entry *e, mailbox_id_t inbox, struct bytes key)
+{
+	for (const struct entry_decision *d = e->decisions; d < e->decisions + e->decision_count; d++) {
+		for (size_t i = 0; d->inbox == inbox && i < d->memory_count; i++) {
+			if (d->memories[i].until > e->time && bytes_equal(d->memories[i].key, key))
+				return true;
+		}
+	}
+	return false;
+}
+
+static void forget_behind(struct kv_txn *t, struct bytes name, const struct entry *e, struct arena *a,
+                          struct entry_decision *d)
+{
+	uint8_t start[KV_KEY_MAX];
+	struct bytes prefix = bytes_make(start, key_attributes(start, d->inbox, 0, BYTES_LIT(MEMORY_USER))), key, value;
+	struct kv_cursor *c;
+	struct attribute of;
+
+	memcpy(start + prefix.n, name.p, name.n);
+	c = kv_seek(t, T_ATTRIBUTE, bytes_make(start, prefix.n + name.n), &key, &value);
+	for (int i = 0; c != NULL && i < MEMORIES_LOOKED_AT && bytes_starts(key, prefix); i++) {
+		if (index_decode_attribute(key, value, &of) && !memory_holds(of.value, e->time) &&
+		    !is_being_remembered(e, d->inbox, of.name))
+			d->memories[d->memory_count++] = (struct entry_memory){ .key = arena_copy(a, of.name) };
+		if (!kv_next(c, &key, &value))
+			break;
+	}
+	kv_cursor_end(&c);
+}
+
+enum store_result memories_decide(struct store *s, const struct append_decision *wanted, const struct entry *e,
+                                  struct arena *a, struct entry_decision *d)
+{
+	d->memories = arena_array(a, wanted->memory_count * (1 + MEMORIES_LOOKED_AT), sizeof(*d->memories));
+	for (size_t i = 0; i < wanted->memory_count; i++) {
+		const struct append_memory *m = &wanted->memories[i];
+		struct bytes value;
+		enum kv_result r =
+			index_attribute(s->turn.txn, d->inbox,
+		                        &(struct attribute){ .user = BYTES_LIT(MEMORY_USER), .name = m->key }, &value);
+
+		if (r == KV_FAILED)
+			return STORE_FAILED;
+		if (m->is_new &&
+		    ((r == KV_OK && memory_holds(value, e->time)) || is_being_remembered(e, d->inbox, m->key)))
+			return STORE_CONFLICT;
+		forget_behind(s->turn.txn, m->key, e, a, d);
+	}
+	/* Behind those that go, one of which may have the same key. */
+	for (size_t i = 0; i < wanted->memory_count; i++)
+		d->memories[d->memory_count++] = (struct entry_memory){ wanted->memories[i].key,
+			                                                wanted->memories[i].until };
+	return STORE_OK;
+}

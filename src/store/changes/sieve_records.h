@@ -1,0 +1,17 @@
+/* sieve_records.h - where a partition keeps what Sieve needs (docs/reference/formats.md, "Sieve"). */
+#ifndef ROOST_STORE_CHANGES_SIEVE_RECORDS_H
+#define ROOST_STORE_CHANGES_SIEVE_RECORDS_H
+
+/* From this format level on. */
+#define STORE_LEVEL_SIEVE 4
+
+/* Attributes of these two users, under whose names nobody logs in. Those of an INBOX are its user's, and so are
+ * renamed, moved, deleted and restored with him; global scripts are the server's. */
+#define SCRIPTS_USER "-sieve"
+#define MEMORY_USER "-sieve-memory" /* a key in hexadecimal -> until when, seconds since 1970 UTC in decimal */
+
+/* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
+ * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */
+#define OUTBOX_NAME ".outbox"
+
+#endif

@@ -1,0 +1,108 @@
+/* entry_decisions.c - a decision is noted like a delivery, and its memories are attributes.
+ *
+ * BUGS: memories that only a lost master had are not salvaged. */
+#include "entry_decisions.h"
+
+#include <stdio.h>
+
+#include "apply_private.h"
+#include "index_attribute.h"
+#include "sieve_records.h"
+
+#define DECISION_LEAST (8 + 8 + 1 + 4)
+#define MEMORY_LEAST (4 + 1 + 8)
+
+void decisions_write(struct buffer *to, const struct entry *e)
+{
+	buffer_add_u32le(to, (uint32_t)e->decision_count);
+	for (size_t i = 0; i < e->decision_count; i++) {
+		const struct entry_decision *d = &e->decisions[i];
+
+		buffer_add_u64le(to, d->mailbox);
+		buffer_add_u64le(to, d->inbox);
+		buffer_add_u8(to, d->is_rejected);
+		buffer_add_u32le(to, (uint32_t)d->memory_count);
+		for (size_t k = 0; k < d->memory_count; k++) {
+			buffer_add_bytes32(to, d->memories[k].key);
+			buffer_add_u64le(to, (uint64_t)d->memories[k].until);
+		}
+	}
+}
+
+static bool read_decision(struct cursor *c, struct arena *a, struct entry_decision *d)
+{
+	uint32_t count;
+	uint8_t is_rejected;
+
+	if (!cursor_u64le(c, &d->mailbox) || d->mailbox == 0 || !cursor_u64le(c, &d->inbox) || d->inbox == 0 ||
+	    !cursor_u8(c, &is_rejected) || is_rejected > 1 || !cursor_u32le(c, &count) ||
+	    count > cursor_left(c) / MEMORY_LEAST)
+		return false;
+	d->is_rejected = is_rejected != 0;
+	d->memory_count = count;
+	d->memories = arena_array(a, count, sizeof(*d->memories));
+	for (size_t i = 0; i < count; i++) {
+		struct entry_memory *m = &d->memories[i];
+
+		if (!cursor_bytes32(c, ATTRIBUTE_NAME_MAX, &m->key) || !entry_is_name(m->key) ||
+		    !entry_read_time(c, &m->until) || m->until < 0)
+			return false;
+	}
+	return true;
+}
+
+bool decisions_read(struct cursor *c, struct arena *a, struct entry *e)
+{
+	uint32_t count;
+
+	if (!cursor_u32le(c, &count) || count == 0 || count > cursor_left(c) / DECISION_LEAST)
+		return false;
+	e->decision_count = count;
+	e->decisions = arena_array(a, count, sizeof(*e->decisions));
+	for (size_t i = 0; i < count; i++) {
+		if (!read_decision(c, a, &e->decisions[i]))
+			return false;
+	}
+	return true;
+}
+
+static enum kv_result apply_memory(struct kv_txn *t, mailbox_id_t inbox, const struct entry_memory *m)
+{
+	char until[24];
+	enum kv_result r;
+
+	(void)snprintf(until, sizeof(until), "%lld", (long long)m->until);
+	r = index_put_attribute(t, inbox,
+	                        &(struct attribute){
+					.user = BYTES_LIT(MEMORY_USER), .name = m->key, .value = bytes_of(until) },
+	                        m->until != 0);
+	return r == KV_NOT_FOUND ? KV_OK : r;
+}
+
+static bool delivers_to(const struct entry *e, mailbox_id_t mailbox)
+{
+	for (size_t i = 0; i < e->count; i++) {
+		if (e->deliveries[i].mailbox == mailbox)
+			return true;
+	}
+	return false;
+}
+
+enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
+{
+	enum kv_result r = KV_OK;
+
+	for (size_t i = 0; r == KV_OK && i < e->decision_count; i++) {
+		const struct entry_decision *d = &e->decisions[i];
+		struct mailbox inbox;
+
+		if (d->memory_count > 0)
+			r = index_mailbox(t, d->inbox, &inbox);
+		for (size_t k = 0; r == KV_OK && k < d->memory_count; k++)
+			r = apply_memory(t, d->inbox, &d->memories[k]);
+		if (r == KV_OK && e->op_id.n > 0 && !delivers_to(e, d->mailbox))
+			r = apply_note_delivery(t, e->lsn, e->time, e->op_id, d->mailbox,
+			                        d->is_rejected ? UID_OF_REJECTED : UID_OF_FILTERED);
+	}
+	return r;
+}

@@ -53,7 +53,7 @@ static int take_zone(struct cursor *c)
 	return 0;
 }
 
-bool mime_date(struct bytes body, int64_t *seconds_r, int64_t *local_days_r)
+bool mime_date_and_zone(struct bytes body, int64_t *seconds_r, int64_t *local_days_r, int *zone_r)
 {
 	struct cursor c = cursor_of(body);
 	int day, month = 0, year, hour = 0, minute = 0, second = 0;
@@ -82,6 +82,14 @@ bool mime_date(struct bytes body, int64_t *seconds_r, int64_t *local_days_r)
 	if (hour > 24 || minute > 60 || second > 61)
 		return false;
 	*local_days_r = days_of(year, month, day);
-	*seconds_r = *local_days_r * 86400 + hour * 3600 + minute * 60 + second - take_zone(&c);
+	*zone_r = take_zone(&c) / 60;
+	*seconds_r = *local_days_r * 86400 + hour * 3600 + minute * 60 + second - *zone_r * 60;
 	return true;
+}
+
+bool mime_date(struct bytes body, int64_t *seconds_r, int64_t *local_days_r)
+{
+	int zone;
+
+	return mime_date_and_zone(body, seconds_r, local_days_r, &zone);
 }

@@ -8,7 +8,7 @@
 #define UTC_READABLE "%Y-%m-%dT%H:%M:%SZ"
 #define UTC_IN_NAMES "%Y%m%dT%H%M%SZ" /* of files and mailboxes */
 
-/* Write SECONDS since 1970-01-01 as FORMAT, one of these, says; "?" if there is no such date. */
+/* Write SECONDS since 1970-01-01 as FORMAT, one for strftime(), says; "?" if there is no such date. */
 void utc_text(int64_t seconds, const char *format, char text[UTC_TEXT]);
 
 #endif

@@ -26,9 +26,9 @@ IN_SRC_ONLY = {"sscanf", "scanf", "fscanf", "usleep", "rand", "srand"}
 # Put together, so that this file does not hold them itself.
 BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
-VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext"}
+VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve"}
 # By which layers a pure one is known: no socket, no clock, no file.
-PURE = ["mime", "imap", "lmtp", "pop3", "mupdate", "replica"]
+PURE = ["mime", "imap", "sieve", "lmtp", "pop3", "mupdate", "replica"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
                   "clock.h", "file.h", "log.h", "poll.h", "netdb.h"}
 

@@ -1,0 +1,147 @@
+/* sieve_actions.c - the list of actions with its limits and conflicts, and the commands that send no mail. */
+#include "arena_grow.h"
+#include "sieve_run_private.h"
+
+#define LOG_LINES_MAX 32
+#define LOG_TEXT_MAX 1000
+#define MAILBOX_TEXT_MAX 4096
+
+static bool is_same_action(const struct sieve_action *a, const struct sieve_action *b)
+{
+	if (a->kind != b->kind || a->kind == SIEVE_REJECT)
+		return false;
+	if (a->kind == SIEVE_REDIRECT)
+		return bytes_equal_nocase(a->recipients[0], b->recipients[0]);
+	return bytes_equal(a->text, b->text) && bytes_equal(a->mailbox.name, b->mailbox.name) &&
+	       bytes_equal(a->mailbox.id, b->mailbox.id) &&
+	       bytes_equal_nocase(a->mailbox.special_use, b->mailbox.special_use);
+}
+
+static bool check_actions(struct sieve_state *r)
+{
+	const struct sieve_options *o = r->in->options;
+	const size_t *of = r->count_of;
+
+	/* RFC 5429 section 2.4. */
+	if (of[SIEVE_REJECT] > 0 && (r->has_vacation || r->action_count - of[SIEVE_LOG] - of[SIEVE_NOTIFY] > 1))
+		return sieve_fail(r, FAULT_CLIENT,
+		                  "reject does not go with keep, fileinto, redirect, vacation or another reject");
+	if (of[SIEVE_REDIRECT] > o->max_redirects)
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu redirects", o->max_redirects);
+	if (of[SIEVE_NOTIFY] > o->max_notifications)
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu notifications", o->max_notifications);
+	if (r->action_count - of[SIEVE_LOG] - of[SIEVE_KEEP] > o->max_actions)
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu actions", o->max_actions);
+	return true;
+}
+
+bool sieve_act(struct sieve_state *r, struct sieve_action action)
+{
+	if (!sieve_spend(r, r->action_count * (2 + action.mailbox.name.n / 64)))
+		return false;
+	for (size_t i = 0; i < r->action_count; i++) {
+		if (is_same_action(&r->actions[i], &action)) {
+			r->actions[i].flags = action.flags; /* the last ones win: RFC 5232 section 3 */
+			r->actions[i].creates |= action.creates;
+			return true;
+		}
+	}
+	action.line = r->line;
+	r->actions = arena_grow(r->arena, r->actions, r->action_count, &r->action_cap, sizeof(action));
+	r->actions[r->action_count++] = action;
+	r->count_of[action.kind]++;
+	return check_actions(r);
+}
+
+static struct bytes edited_header(struct sieve_state *r)
+{
+	struct buffer b = { 0 };
+
+	if (r->is_edited)
+		sieve_header_write(r, &b, NULL);
+	return sieve_settle(r, &b);
+}
+
+bool sieve_keep(struct sieve_state *r, struct bytes flags)
+{
+	/* A message that IMAP has shown never changes. */
+	struct bytes header = r->in->is_of_imap ? BYTES_NONE : edited_header(r);
+
+	r->is_keep_cancelled = true;
+	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_KEEP, .header = header, .flags = flags });
+}
+
+/* Complete ACTION with the mailbox NAME and with N's tags. */
+static bool file_into(struct sieve_state *r, const struct sieve_node *n, struct bytes name, struct sieve_action action)
+{
+	struct bytes id = sieve_tag_string(r, n, TAG_MAILBOXID);
+
+	if (name.n == 0 || name.n > MAILBOX_TEXT_MAX || !sieve_is_printable(name))
+		return sieve_fail(r, FAULT_CLIENT, "\"%.*s\" is not a valid mailbox name", SIEVE_SHOWN(name));
+	action.kind = SIEVE_FILE;
+	action.mailbox.name = bytes_equal_nocase_str(name, "INBOX") ? BYTES_LIT("INBOX") : sieve_copy(r, name);
+	action.mailbox.special_use = sieve_copy(r, sieve_tag_string(r, n, TAG_SPECIALUSE));
+	if (sieve_is_printable(id))
+		action.mailbox.id = sieve_copy(r, id);
+	action.creates = HAS_TAG(n, CREATE);
+	action.flags = sieve_flags_of(r, n, action.flags);
+	return sieve_act(r, action);
+}
+
+bool sieve_act_with_copy(struct sieve_state *r, const struct sieve_node *n, struct sieve_action action)
+{
+	if (!sieve_act(r, action))
+		return false;
+	return !HAS_TAG(n, FCC) ||
+	       file_into(r, n, sieve_tag_string(r, n, TAG_FCC), (struct sieve_action){ .text = action.text });
+}
+
+static bool run_keep(struct sieve_state *r, const struct sieve_node *n)
+{
+	return sieve_keep(r, sieve_flags_of(r, n, r->flags));
+}
+
+static bool run_discard(struct sieve_state *r, const struct sieve_node *n)
+{
+	r->is_keep_cancelled = true;
+	return true;
+}
+
+static bool run_fileinto(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct sieve_action action = { .header = edited_header(r), .flags = r->flags };
+
+	r->is_keep_cancelled |= !HAS_TAG(n, COPY);
+	return file_into(r, n, sieve_string(r, n->at[0]), action);
+}
+
+static bool run_reject(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct buffer b = { 0 };
+
+	if (!sieve_needs_delivery(r, n))
+		return false;
+	r->is_keep_cancelled = true;
+	sieve_write_clean(&b, sieve_string(r, n->at[0]), "\r\n");
+	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_REJECT, .text = sieve_settle(r, &b) });
+}
+
+static bool run_log(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct buffer b = { 0 };
+
+	if (r->count_of[SIEVE_LOG] == LOG_LINES_MAX)
+		return true;
+	sieve_write_clean(&b, sieve_cut(sieve_string(r, n->at[0]), LOG_TEXT_MAX), " ");
+	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_LOG, .text = sieve_settle(r, &b) });
+}
+
+const struct sieve_row sieve_action_rows[] = {
+	{ "keep", SHAPE_COMMAND, 0, "", TAG(FLAGS), 0, run_keep },
+	{ "discard", SHAPE_COMMAND, 0, "", 0, 0, run_discard },
+	{ "fileinto", SHAPE_COMMAND, EXT(FILEINTO), "s", TAGS_FILING | TAG(COPY), 0, run_fileinto },
+	{ "reject", SHAPE_COMMAND, EXT(REJECT), "s", 0, 0, run_reject },
+	{ "ereject", SHAPE_COMMAND, EXT(EREJECT), "s", 0, 0, run_reject },
+	{ "log", SHAPE_COMMAND, EXT(LOG), "s", 0, 0, run_log },
+	{ 0 },
+};

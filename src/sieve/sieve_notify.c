@@ -1,0 +1,179 @@
+/* sieve_notify.c - enotify (RFC 5435) with the method mailto (RFC 5436, RFC 6068). */
+#include "sieve_run_private.h"
+
+#define MAILTO_RECIPIENTS_MAX 8
+
+struct mailto {
+	struct bytes recipients[MAILTO_RECIPIENTS_MAX];
+	bool is_cc[MAILTO_RECIPIENTS_MAX];
+	size_t count;
+	struct bytes subject, body; /* p NULL: not given */
+};
+
+static struct bytes take_until(struct bytes *text, uint8_t separator)
+{
+	struct bytes piece = bytes_sub(*text, 0, bytes_find(*text, separator));
+
+	*text = bytes_from(*text, piece.n + 1);
+	return piece;
+}
+
+static struct bytes percent_decoded(struct bytes text, struct arena *a)
+{
+	struct buffer b = { 0 };
+
+	if (bytes_find(text, '%') == text.n)
+		return text;
+	mime_decode_escapes(text, '%', false, &b);
+	text = arena_copy(a, buffer_bytes(&b));
+	buffer_fini(&b);
+	return text;
+}
+
+static bool add_recipients(struct mailto *m, struct bytes list, bool is_cc)
+{
+	while (list.n > 0) {
+		struct bytes address = bytes_trim(take_until(&list, ','));
+		size_t i = 0;
+
+		while (i < m->count && !bytes_equal_nocase(m->recipients[i], address))
+			i++;
+		if (i == MAILTO_RECIPIENTS_MAX || !sieve_is_address(address))
+			return false;
+		if (i == m->count) {
+			m->is_cc[i] = is_cc;
+			m->recipients[m->count++] = address;
+		}
+	}
+	return true;
+}
+
+static bool is_uri_text(struct bytes uri)
+{
+	uint8_t byte;
+
+	for (size_t i = 0; i < uri.n; i++) {
+		if (uri.p[i] <= ' ' || (uri.p[i] == '%' && !bytes_read_hex(bytes_sub(uri, i + 1, 2), &byte, 1)))
+			return false;
+	}
+	return true;
+}
+
+/* M, which is zeroed, borrows from URI and A. Fields other than these four are ignored. */
+static bool read_mailto(struct bytes uri, struct arena *a, struct mailto *m)
+{
+	if (!is_uri_text(uri) || !bytes_equal_nocase_str(take_until(&uri, ':'), "mailto") ||
+	    !add_recipients(m, percent_decoded(take_until(&uri, '?'), a), false))
+		return false;
+	while (uri.n > 0) {
+		struct bytes value = take_until(&uri, '&'), name = take_until(&value, '=');
+		bool is_cc = bytes_equal_nocase_str(name, "cc");
+
+		value = percent_decoded(value, a);
+		if (bytes_equal_nocase_str(name, "subject"))
+			m->subject = value;
+		else if (bytes_equal_nocase_str(name, "body"))
+			m->body = value;
+		else if ((is_cc || bytes_equal_nocase_str(name, "to")) && !add_recipients(m, value, is_cc))
+			return false;
+	}
+	return m->count > 0;
+}
+
+bool sieve_is_method(struct bytes uri)
+{
+	struct arena scratch = { 0 };
+	bool is_valid = read_mailto(uri, &scratch, &(struct mailto){ 0 });
+
+	arena_fini(&scratch);
+	return is_valid;
+}
+
+static void write_recipients(struct buffer *to, const struct mailto *m, bool is_cc)
+{
+	const char *name = is_cc ? "Cc:" : "To:";
+	size_t start = to->n;
+
+	for (size_t i = 0; i < m->count; i++) {
+		if (m->is_cc[i] == is_cc)
+			buffer_addf(to, "%s %.*s", to->n == start ? name : ",\r\n", BYTES_FMT(m->recipients[i]));
+	}
+	if (to->n > start)
+		buffer_add_str(to, "\r\n");
+}
+
+static struct bytes default_notice(struct sieve_state *r)
+{
+	struct buffer b = { 0 };
+
+	buffer_add_str(&b, "You have a new message.\r\n\r\nFrom: ");
+	buffer_add(&b, sieve_first_text(r, BYTES_LIT("From")));
+	buffer_add_str(&b, "\r\nSubject: ");
+	buffer_add(&b, sieve_first_text(r, BYTES_LIT("Subject")));
+	return sieve_settle(r, &b);
+}
+
+static struct bytes compose_notice(struct sieve_state *r, const struct sieve_node *n, const struct mailto *m)
+{
+	struct bytes importance = sieve_tag_string(r, n, TAG_IMPORTANCE);
+	struct buffer b = { 0 };
+
+	buffer_add_str(&b, "Auto-Submitted: auto-notified; owner-email=");
+	sieve_write_quoted(&b, r->in->address);
+	buffer_add_str(&b, "\r\n");
+	sieve_write_origin(r, &b, sieve_tag_string(r, n, TAG_FROM),
+	                   m->subject.p != NULL ? m->subject : sieve_first_text(r, BYTES_LIT("Subject")));
+	write_recipients(&b, m, false);
+	write_recipients(&b, m, true);
+	if (importance.n > 0 && importance.p[0] != '2')
+		buffer_addf(&b, "Importance: %s\r\n", importance.p[0] == '1' ? "high" : "low");
+	sieve_write_text(&b, m->body.p != NULL ? m->body : default_notice(r));
+	return sieve_settle(r, &b);
+}
+
+static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct bytes uri = sieve_string(r, n->at[0]), message = sieve_tag_string(r, n, TAG_MESSAGE);
+	struct sieve_memory same = sieve_memory_of(r, (const struct bytes[]){ uri, message }, 2);
+	struct sieve_action notice = { .kind = SIEVE_NOTIFY, .sender = BYTES_LIT("") };
+	struct mailto *m;
+
+	if (sieve_is_auto_submitted(r) || map_put(&r->notified, bytes_make(same.key, sizeof(same.key)), r) != NULL)
+		return false;
+	m = arena_zalloc(r->arena, sizeof(*m));
+	if (!read_mailto(sieve_copy(r, uri), r->arena, m))
+		return false;
+	if (HAS_TAG(n, MESSAGE))
+		m->subject = message;
+	/* The notification of a bounce must not bounce. */
+	if (r->in->sender.n > 0 && sieve_is_address(r->in->address))
+		notice.sender = r->in->address;
+	notice.recipients = m->recipients;
+	notice.recipient_count = m->count;
+	notice.text = compose_notice(r, n, m);
+	return sieve_act_with_copy(r, n, notice);
+}
+
+static bool run_valid_method(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct sieve_list uris = sieve_strings(r, n->at[0]);
+	size_t i = 0;
+
+	while (i < uris.count && sieve_spend(r, 2 * uris.at[i].n) && sieve_is_method(uris.at[i]))
+		i++;
+	return i == uris.count;
+}
+
+static bool run_method_capability(struct sieve_state *r, const struct sieve_node *n)
+{
+	return run_valid_method(r, n) && bytes_equal_nocase_str(sieve_string(r, n->at[1]), "online") &&
+	       sieve_match_one(r, n, BYTES_LIT("maybe"));
+}
+
+const struct sieve_row sieve_notify_rows[] = {
+	{ "notify", SHAPE_COMMAND, EXT(ENOTIFY), "m",
+	  TAG(FROM) | TAG(IMPORTANCE) | TAG(OPTIONS) | TAG(MESSAGE) | TAG(FCC) | TAGS_FILING, 0, run_notify },
+	{ "valid_notify_method", SHAPE_TEST, EXT(ENOTIFY), "S", 0, 0, run_valid_method },
+	{ "notify_method_capability", SHAPE_TEST, EXT(ENOTIFY), "ssK", TAGS_MATCH, 0, run_method_capability },
+	{ 0 },
+};

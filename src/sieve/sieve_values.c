@@ -1,0 +1,166 @@
+/* sieve_values.c - the syntax of what stands within strings. A constant is checked when the script is compiled, a
+ * string with variables when it is used. */
+#include <string.h>
+
+#include "sieve_script_private.h"
+#include "utf8.h"
+#include "words.h"
+
+#define ADDRESS_MAX 254 /* RFC 5321 section 4.5.3.1.3, without the brackets */
+#define FIELD_NAME_MAX 200
+
+/* How many bytes at the start of TEXT are letters, digits or among OTHERS. */
+static size_t span_of(struct bytes text, const char *others, bool with_utf8)
+{
+	size_t n = 0;
+
+	while (n < text.n && (ascii_is_alnum(text.p[n]) || (with_utf8 && text.p[n] > 127) ||
+	                      (text.p[n] != 0 && strchr(others, text.p[n]) != NULL)))
+		n++;
+	return n;
+}
+
+static bool consists_of(struct bytes text, const char *others, bool with_utf8)
+{
+	return text.n > 0 && span_of(text, others, with_utf8) == text.n;
+}
+
+bool sieve_is_identifier(struct bytes text)
+{
+	return consists_of(text, "_", false) && !ascii_is_digit(text.p[0]);
+}
+
+bool sieve_is_printable(struct bytes text)
+{
+	while (text.n > 0) {
+		size_t n = utf8_valid(text);
+
+		if (n == 0 || text.p[0] < ' ' || text.p[0] == 127)
+			return false;
+		text = bytes_from(text, n);
+	}
+	return true;
+}
+
+bool sieve_is_field_name(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] <= ' ' || text.p[i] >= 127 || text.p[i] == ':')
+			return false;
+	}
+	return text.n > 0 && text.n <= FIELD_NAME_MAX;
+}
+
+static bool is_local_part(struct bytes text)
+{
+	size_t i = 1;
+
+	if (text.n == 0 || text.p[0] != '"')
+		return consists_of(text, ".!#$%&'*+-/=?^_`{|}~", true);
+	while (i < text.n && text.p[i] != '"')
+		i += text.p[i] == '\\' ? 2 : 1;
+	return i == text.n - 1 && bytes_find(text, '<') == text.n && bytes_find(text, '>') == text.n;
+}
+
+static bool is_domain(struct bytes text)
+{
+	if (text.n > 2 && text.p[0] == '[' && text.p[text.n - 1] == ']')
+		return consists_of(bytes_sub(text, 1, text.n - 2), ".:", false);
+	return consists_of(text, ".-_", true) && text.p[0] != '.' && text.p[text.n - 1] != '.' &&
+	       bytes_search(text, BYTES_LIT("..")) == text.n;
+}
+
+bool sieve_is_address(struct bytes text)
+{
+	size_t at = bytes_rfind(text, '@');
+
+	return text.n <= ADDRESS_MAX && sieve_is_printable(text) && is_local_part(bytes_sub(text, 0, at)) &&
+	       is_domain(bytes_from(text, at + 1));
+}
+
+struct bytes sieve_bare_address(struct bytes text)
+{
+	struct bytes all = bytes_trim(text);
+	size_t open = bytes_rfind(all, '<');
+
+	return open < all.n && all.p[all.n - 1] == '>' ? bytes_sub(all, open + 1, all.n - open - 2) : all;
+}
+
+struct bytes sieve_cut(struct bytes text, size_t most)
+{
+	for (int i = 0; i < 3 && most > 0 && most < text.n && (text.p[most] & 0xc0) == 0x80; i++)
+		most--;
+	return bytes_sub(text, 0, most);
+}
+
+/* RFC 5229 section 3: a number, or an identifier that further names may follow behind dots. */
+static bool is_reference(struct bytes name)
+{
+	size_t digits = 0;
+
+	while (digits < name.n && ascii_is_digit(name.p[digits]))
+		digits++;
+	return digits > 0 ? digits == name.n : is_domain(name);
+}
+
+bool sieve_next_reference(struct bytes *text, struct bytes *before_r, struct bytes *name_r)
+{
+	for (size_t i = 0; i + 3 < text->n; i++) {
+		size_t end;
+
+		if (text->p[i] != '$' || text->p[i + 1] != '{')
+			continue;
+		*name_r = bytes_sub(*text, i + 2, span_of(bytes_from(*text, i + 2), "_.", false));
+		end = i + 2 + name_r->n;
+		if (end < text->n && text->p[end] == '}' && is_reference(*name_r)) {
+			*before_r = bytes_sub(*text, 0, i);
+			*text = bytes_from(*text, end + 1);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* What V should be; NULL: it is. */
+static const char *lacking_type(char type, struct bytes v)
+{
+	int zone;
+
+	switch (type) {
+	case 'v':
+		return sieve_is_identifier(v) || bytes_starts_nocase(v, BYTES_LIT("global.")) ? NULL : "variable name";
+	case 'a':
+	case 'f':
+		return (type == 'f' && v.n == 0) || sieve_is_address(sieve_bare_address(v)) ? NULL : "address";
+	case 'h':
+		return sieve_is_field_name(v) ? NULL : "field name";
+	case 'e':
+		return words_have(BYTES_LIT("from to auth"), v) ? NULL : "envelope part";
+	case 'd':
+		return sieve_is_date_part(v) ? NULL : "date part";
+	case 'z':
+		return sieve_zone_read(v, &zone) ? NULL : "time zone";
+	case 'm':
+		return sieve_is_method(v) ? NULL : "mailto URI";
+	case 'i':
+		return words_have(BYTES_LIT("1 2 3"), v) ? NULL : "importance";
+	case 'o':
+		return span_of(v, ".-_", false) > 0 &&
+		                       bytes_starts(bytes_from(v, span_of(v, ".-_", false)), BYTES_LIT("="))
+		               ? NULL
+		               : "option";
+	case 'u':
+		return consists_of(bytes_from(v, 1), "-_.", false) && v.p[0] == '\\' ? NULL : "special use";
+	case 'p':
+		return v.n > 0 && sieve_is_printable(v) ? NULL : "script name";
+	default:
+		return NULL;
+	}
+}
+
+bool sieve_value_check(char type, struct bytes value, struct fault *why)
+{
+	const char *what = lacking_type(type, value);
+
+	return what == NULL || fault_set(why, FAULT_CLIENT, "\"%.*s\" is not a valid %s", SIEVE_SHOWN(value), what);
+}

@@ -23,6 +23,7 @@
 #include "pop3_session.h"
 #include "renewal.h"
 #include "role.h"
+#include "scripts.h"
 #include "server_addresses.h"
 #include "store.h"
 #include "user_jobs.h"
@@ -186,6 +187,7 @@ static void metrics(void *arg, struct buffer *to)
 	struct local_member *d = atomic_load(&b->local_member);
 
 	partitions_metrics(b, d, to);
+	scripts_metrics(b, to);
 	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions", "gauge", role_connections(b->role, "lmtp_listen"));
 	metric_add(to, "roost_pop3_sessions", "gauge", pop3_connections(b));
@@ -260,7 +262,8 @@ static bool open_disk(void *arg, struct role *r, struct fault *why)
 	b->mailbox_names.groups = login_service_groups(b->login_service);
 	login_service_know_mailboxes(b->login_service, &b->mailbox_names);
 	b->tls = r->tls_server;
-	return open_partitions(b, why);
+	b->scripts = scripts_new(b->cfg, why);
+	return b->scripts != NULL && open_partitions(b, why);
 }
 
 static bool begin(void *arg, struct fault *why)
@@ -321,6 +324,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "backend.tls.unreadable", LOG_FAULT(tls_why));
 	backend_take_limits(b);
+	scripts_reload(b);
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
 
@@ -436,6 +440,7 @@ bool backend_run(const struct config *config, struct fault *why)
 	column_cache_init(&b->columns, (size_t)config_number(config, "mailbox_cache"));
 	(void)pthread_rwlock_init(&b->member_lock, NULL);
 	ok = role_run(&backend_class, b, config, why);
+	scripts_free(&b->scripts);
 	recent_fini(&b->recent);
 	column_cache_fini(&b->columns);
 	(void)pthread_rwlock_destroy(&b->member_lock);

@@ -31,6 +31,7 @@ struct move_gate;
 struct move_source;
 struct renewal;
 struct role;
+struct scripts;
 struct server_addresses;
 struct submission;
 struct user_jobs;
@@ -143,6 +144,7 @@ struct backend {
 	struct inflight inflight;
 	struct recent recent;
 	struct column_cache columns;
+	struct scripts *scripts;
 	struct user_jobs *user_jobs;
 	struct move_gate *move_gate;
 	struct move_source *move_source;

@@ -94,6 +94,8 @@ layer_sources = files(
   'pop3/pop3_transaction.c',
   'recent.c',
   'renewal.c',
+  'sieve/script_cache.c',
+  'sieve/scripts.c',
   'user/cmd_xcarry.c',
   'user/move_gate.c',
   'user/move_leftovers.c',

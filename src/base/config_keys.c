@@ -340,6 +340,36 @@ const struct config_key config_keys[] = {
 	{ "pop3_timeout_s", "BF", CONFIG_NUMBER, "600", 1, 1u << 20, NULL,
 	  "Seconds after which a silent POP3 client is disconnected, and nothing is deleted" },
 
+	/* Sieve scripts */
+	{ "sieve_extensions", "BFT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Extensions that scripts may require; without it, all. Give frontends and backends the same" },
+	{ "sieve_default", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "File with the script of users who have no active one" },
+	{ "sieve_before", "BT", CONFIG_STRING, NULL, 0, 0, NULL, "File with a script that runs before each user's" },
+	{ "sieve_after", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "File with a script that runs after each user's, if the message is still kept" },
+	{ "sieve_maxscriptsize", "BT", CONFIG_STRING, "32K", 0, 0, NULL,
+	  "Largest script that may be stored, up to 1M; a bare number is KiB" },
+	{ "sieve_vacation_min_response", "BT", CONFIG_STRING, "3d", 0, 0, NULL,
+	  "Shortest time between two vacation replies to one sender: seconds, or with d, h, m, s" },
+	{ "sieve_vacation_max_response", "BT", CONFIG_STRING, "90d", 0, 0, NULL,
+	  "Longest time between two vacation replies that a script may ask for" },
+	{ "sieve_duplicate_max_expiration", "BT", CONFIG_STRING, "90d", 0, 0, NULL,
+	  "Longest time for which the test duplicate remembers a message" },
+	{ "sieve_max_steps", "BT", CONFIG_NUMBER, "50M", 1000, 1ull << 40, NULL,
+	  "Most steps of the scripts for one recipient; a step takes some 10 ns" },
+	{ "sieve_max_actions", "BT", CONFIG_NUMBER, "32", 1, 1000, NULL,
+	  "Most actions of the scripts for one recipient" },
+	{ "sieve_max_redirects", "BT", CONFIG_NUMBER, "10", 0, 1000, NULL, "Most redirects among them" },
+	{ "sieve_max_notifications", "BT", CONFIG_NUMBER, "4", 0, 1000, NULL, "Most notifications among them" },
+	{ "sieve_spam_header", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Header field whose first number is the score for spamtest, such as X-Spam-Score" },
+	{ "sieve_spam_max", "BT", CONFIG_NUMBER, "10", 1, 1u << 20, NULL, "Score of a message that is certainly spam" },
+	{ "sieve_virus_header", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Header field with the scanner's result for virustest" },
+	{ "sieve_cache", "B", CONFIG_NUMBER, "32M", 0, 1ull << 40, NULL,
+	  "Bytes of memory for compiled scripts that are not in use" },
+
 	/* Limits between daemons */
 	{ "mupdate_login_timeout_s", "M", CONFIG_NUMBER, "60", 1, 1u << 20, NULL,
 	  "Seconds a client of the mupdate server may take to log in" },
@@ -363,7 +393,7 @@ const char config_keys_of_start[] =
 	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "
 	/* what threads, caches, files and checks are made of */
 	"loops verify_rate digest_interval_s mailbox_cache index_map_size journal_segment_size imap_max_keywords expunge_delay search_index mime_max_parts mime_max_depth "
-	"mime_max_header sasl_pwcheck_method sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
+	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "

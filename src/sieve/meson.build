@@ -26,3 +26,5 @@ layer_sources = files(
   'sieve_variables.c',
 )
 layer_deps = [dep_pcre2, dep_xxhash]
+layer_sources = files()
+layer_sources += files('sieve_config.c')

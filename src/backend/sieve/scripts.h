@@ -4,7 +4,7 @@
 #define ROOST_BACKEND_SIEVE_SCRIPTS_H
 
 #include "backend_private.h"
-#include "sieve.h"
+#include "sieve_config.h"
 
 /* The operator's first one, the user's own or the default, the operator's last one. */
 #define SCRIPTS_AT_DELIVERY 3
@@ -20,5 +20,22 @@ const struct sieve_script *scripts_find(struct backend *b, struct store_view *v,
                                         struct arena *a, struct fault *why);
 /* As the configuration has them. Lent until the backend ends. */
 const struct sieve_options *scripts_options(const struct backend *b);
+const struct sieve_config *scripts_config(const struct backend *b);
+
+/* The name of the active script; the record of one (sieve_records.h). Lent by V. NO_MAILBOX: there is none. */
+enum store_result scripts_active(struct store_view *v, mailbox_id_t inbox, struct bytes *name_r, struct fault *why);
+enum store_result scripts_record(struct store_view *v, mailbox_id_t inbox, struct bytes name, struct bytes *record_r,
+                                 struct fault *why);
+void scripts_metrics(struct backend *b, struct buffer *to);
+
+/* ---- on the main thread; these read the operator's files ---- */
+
+bool scripts_check_config(const struct config *c, struct fault *why);
+/* NULL with WHY. */
+struct scripts *scripts_new(const struct config *c, struct fault *why);
+/* A fault is logged, and changes nothing. */
+void scripts_reload(struct backend *b);
+/* When no script is in use. Sets *S to NULL; NULL is allowed. */
+void scripts_free(struct scripts **s);
 
 #endif

@@ -10,6 +10,12 @@
 #define SCRIPTS_USER "-sieve"
 #define MEMORY_USER "-sieve-memory" /* a key in hexadecimal -> until when, seconds since 1970 UTC in decimal */
 
+/* The attributes of SCRIPTS_USER. */
+#define SCRIPT_ACTIVE "active" /* -> the name of the active script */
+#define SCRIPT_MARK ':'        /* and a script's name -> its record: the SHA-256 of its text, then the text */
+#define SCRIPT_DIGEST_SIZE 32
+#define SCRIPT_NAME_MAX 399
+
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */
 #define OUTBOX_NAME ".outbox"

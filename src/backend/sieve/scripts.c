@@ -1,0 +1,179 @@
+/* scripts.c - which scripts run: those of the store, and the operator's files. */
+#include "scripts.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "file.h"
+#include "log.h"
+#include "script_cache.h"
+#include "sieve_records.h"
+
+/* Replaced as one on SIGHUP. */
+struct script_settings {
+	struct sieve_config config;
+	const struct sieve_script *before, *preset, *after; /* each may be NULL */
+};
+
+struct scripts {
+	struct script_cache cache;
+	struct arena kept; /* all settings so far, since a delivery may still use any; the main thread's */
+	const struct script_settings *_Atomic settings;
+};
+
+static bool load_script_file(struct scripts *s, const struct config *c, const char *key, sieve_extensions_t allowed,
+                             const struct sieve_script **script_r, struct fault *why)
+{
+	const char *path = config_string(c, key);
+	struct buffer text = { 0 };
+	struct arena a = { 0 };
+	struct fault what;
+
+	if (path == NULL)
+		return true;
+	if (file_read_all(path, SIEVE_SCRIPT_MAX, &text, NULL, &what)) {
+		*script_r = script_cache_get(&s->cache, script_record(buffer_bytes(&text), &a), allowed, &s->kept,
+		                             &what);
+		if (*script_r == NULL)
+			(void)fault_context(&what, "%s", path);
+	}
+	arena_fini(&a);
+	buffer_fini(&text);
+	return *script_r != NULL || config_fault(c, key, why, "%s", what.what);
+}
+
+static bool load_script_settings(struct scripts *s, const struct config *c, struct fault *why)
+{
+	struct script_settings *t = arena_zalloc(&s->kept, sizeof(*t));
+
+	if (!sieve_config_read(c, &t->config, why) ||
+	    !load_script_file(s, c, "sieve_before", t->config.extensions, &t->before, why) ||
+	    !load_script_file(s, c, "sieve_default", t->config.extensions, &t->preset, why) ||
+	    !load_script_file(s, c, "sieve_after", t->config.extensions, &t->after, why))
+		return false;
+	atomic_store(&s->settings, t);
+	return true;
+}
+
+struct scripts *scripts_new(const struct config *c, struct fault *why)
+{
+	struct scripts *s = must_calloc(1, sizeof(*s));
+
+	script_cache_init(&s->cache, (size_t)config_number(c, "sieve_cache"));
+	if (!load_script_settings(s, c, why))
+		scripts_free(&s);
+	return s;
+}
+
+void scripts_free(struct scripts **s)
+{
+	if (*s == NULL)
+		return;
+	arena_fini(&(*s)->kept);
+	script_cache_fini(&(*s)->cache);
+	free(*s);
+	*s = NULL;
+}
+
+bool scripts_check_config(const struct config *c, struct fault *why)
+{
+	struct scripts *s = scripts_new(c, why);
+	bool ok = s != NULL;
+
+	scripts_free(&s);
+	return ok;
+}
+
+void scripts_reload(struct backend *b)
+{
+	struct fault why;
+
+	if (!load_script_settings(b->scripts, b->cfg, &why))
+		log_event(LOG_ERROR, "backend.scripts.unreadable", LOG_FAULT(&why));
+}
+
+void scripts_metrics(struct backend *b, struct buffer *to)
+{
+	script_cache_metrics(&b->scripts->cache, to);
+}
+
+const struct sieve_config *scripts_config(const struct backend *b)
+{
+	return &atomic_load(&b->scripts->settings)->config;
+}
+
+const struct sieve_options *scripts_options(const struct backend *b)
+{
+	return &scripts_config(b)->options;
+}
+
+enum store_result scripts_active(struct store_view *v, mailbox_id_t inbox, struct bytes *name_r, struct fault *why)
+{
+	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = BYTES_LIT(SCRIPT_ACTIVE) };
+
+	return store_view_attribute(v, inbox, &of, name_r, why);
+}
+
+enum store_result scripts_record(struct store_view *v, mailbox_id_t inbox, struct bytes name, struct bytes *record_r,
+                                 struct fault *why)
+{
+	uint8_t key[1 + SCRIPT_NAME_MAX] = { SCRIPT_MARK };
+	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = { key, 1 + name.n } };
+
+	if (name.n == 0 || name.n > SCRIPT_NAME_MAX)
+		return STORE_NO_MAILBOX;
+	memcpy(key + 1, name.p, name.n);
+	return store_view_attribute(v, inbox, &of, record_r, why);
+}
+
+const struct sieve_script *scripts_find(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
+                                        struct arena *a, struct fault *why)
+{
+	const struct sieve_script *script = NULL;
+	struct bytes record;
+	enum store_result result = scripts_record(v, inbox, name, &record, why);
+
+	if (result == STORE_OK)
+		script = script_cache_get(&b->scripts->cache, record, scripts_config(b)->extensions, a, why);
+	if (result == STORE_NO_MAILBOX)
+		why->kind = FAULT_NONE;
+	else if (script == NULL)
+		(void)fault_context(why, "script \"%.*s\"", BYTES_FMT(name));
+	return script;
+}
+
+bool scripts_apply(struct backend *b, struct store_view *v, mailbox_id_t inbox)
+{
+	const struct script_settings *t = atomic_load(&b->scripts->settings);
+	struct bytes name;
+	struct fault why;
+
+	return t->before != NULL || t->preset != NULL || t->after != NULL ||
+	       scripts_active(v, inbox, &name, &why) != STORE_NO_MAILBOX;
+}
+
+bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct arena *a,
+                          const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], size_t *count_r, struct fault *why)
+{
+	const struct script_settings *t = atomic_load(&b->scripts->settings);
+	const struct sieve_script *own = t->preset;
+	struct bytes name;
+	enum store_result result = scripts_active(v, inbox, &name, why);
+
+	*count_r = 0;
+	if (result != STORE_OK && result != STORE_NO_MAILBOX)
+		return false;
+	if (result == STORE_OK && (own = scripts_find(b, v, inbox, name, a, why)) == NULL) {
+		if (why->kind == FAULT_NONE)
+			(void)fault_set(why, FAULT_CLIENT, "the active script \"%.*s\" is missing", BYTES_FMT(name));
+		return false;
+	}
+	if (t->before != NULL)
+		scripts_r[(*count_r)++] = t->before;
+	if (own != NULL)
+		scripts_r[(*count_r)++] = own;
+	if (t->after != NULL)
+		scripts_r[(*count_r)++] = t->after;
+	return true;
+}

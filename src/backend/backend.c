@@ -16,6 +16,7 @@
 #include "json.h"
 #include "lmtp_session.h"
 #include "log.h"
+#include "managesieve_session.h"
 #include "metric.h"
 #include "move_gate.h"
 #include "move_source.h"
@@ -174,6 +175,7 @@ static void status_json(void *arg, struct buffer *to)
 		member_problems_json(d, to);
 	json_key_u64(to, "imap_sessions", imap_connections(b));
 	json_key_u64(to, "lmtp_sessions", role_connections(b->role, "lmtp_listen"));
+	json_key_u64(to, "managesieve_sessions", role_connections(b->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", pop3_connections(b));
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
 	json_key_u64(to, "lmtp_refused", atomic_load(&b->counters.lmtp_refused));
@@ -190,6 +192,7 @@ static void metrics(void *arg, struct buffer *to)
 	scripts_metrics(b, to);
 	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions", "gauge", role_connections(b->role, "lmtp_listen"));
+	metric_add(to, "roost_managesieve_sessions", "gauge", role_connections(b->role, "sieve_listen"));
 	metric_add(to, "roost_pop3_sessions", "gauge", pop3_connections(b));
 	metric_add(to, "roost_imap_commands_total", "counter", atomic_load(&b->counters.imap_commands));
 	metric_add(to, "roost_logins_total", "counter", atomic_load(&b->counters.logins));
@@ -396,6 +399,7 @@ static const struct role_service services[] = {
 	{ .key = "lmtp_listen", .accept = lmtp_session_accept, .too_many = LMTP_FULL },
 	{ .key = "pop3_listen", .accept = pop3_session_accept, .too_many = POP3_FULL },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = pop3_session_accept, .too_many = POP3_FULL },
+	{ .key = "sieve_listen", .accept = managesieve_session_accept, .too_many = MANAGESIEVE_FULL },
 	{ .key = NULL },
 };
 

@@ -42,6 +42,7 @@ layer_sources = files(
   'imap/cmd_thread.c',
   'imap/cmd_unauthenticate.c',
   'imap/cmd_urlauth.c',
+  'imap/cmd_xaddscript.c',
   'imap/cmd_xfer.c',
   'imap/cmd_xresume.c',
   'imap/column.c',
@@ -84,6 +85,8 @@ layer_sources = files(
   'lmtp/lmtp_route.c',
   'lmtp/lmtp_session.c',
   'lmtp/lmtp_trace.c',
+  'managesieve/managesieve_scripts.c',
+  'managesieve/managesieve_session.c',
   'number_list.c',
   'partitions/placement.c',
   'partitions/routing.c',
@@ -112,4 +115,4 @@ layer_sources = files(
   'user/user_plan.c',
   'user_names.c',
 )
-layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'sieve', 'user']
+layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'sieve', 'user']

@@ -28,6 +28,8 @@ const struct config_key config_keys[] = {
 	{ "pop3_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for POP3; STLS is offered if there is a certificate" },
 	{ "pop3s_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for POP3 over TLS" },
+	{ "sieve_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address for ManageSieve, which clients expect at port 4190; a frontend needs it at the backends, too" },
 	{ "sync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL, "Address for the other members of the server" },
 	{ "admin_listen", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for health, role, metrics and status over HTTP" },
@@ -350,6 +352,11 @@ const struct config_key config_keys[] = {
 	  "File with a script that runs after each user's, if the message is still kept" },
 	{ "sieve_maxscriptsize", "BT", CONFIG_STRING, "32K", 0, 0, NULL,
 	  "Largest script that may be stored, up to 1M; a bare number is KiB" },
+	{ "sieve_maxscripts", "B", CONFIG_NUMBER, "5", 0, 1000, NULL, "Most scripts of one user" },
+	{ "sieve_login_timeout_s", "BF", CONFIG_NUMBER, "60", 1, 1u << 20, NULL,
+	  "Seconds a ManageSieve client may be silent before its login, or within a large script" },
+	{ "sieve_timeout_s", "BF", CONFIG_NUMBER, "1800", 1, 1u << 20, NULL,
+	  "Seconds after which a silent ManageSieve client is logged out" },
 	{ "sieve_vacation_min_response", "BT", CONFIG_STRING, "3d", 0, 0, NULL,
 	  "Shortest time between two vacation replies to one sender: seconds, or with d, h, m, s" },
 	{ "sieve_vacation_max_response", "BT", CONFIG_STRING, "90d", 0, 0, NULL,
@@ -360,7 +367,7 @@ const struct config_key config_keys[] = {
 	  "Most steps of the scripts for one recipient; a step takes some 10 ns" },
 	{ "sieve_max_actions", "BT", CONFIG_NUMBER, "32", 1, 1000, NULL,
 	  "Most actions of the scripts for one recipient" },
-	{ "sieve_max_redirects", "BT", CONFIG_NUMBER, "10", 0, 1000, NULL, "Most redirects among them" },
+	{ "sieve_max_redirects", "BFT", CONFIG_NUMBER, "10", 0, 1000, NULL, "Most redirects among them" },
 	{ "sieve_max_notifications", "BT", CONFIG_NUMBER, "4", 0, 1000, NULL, "Most notifications among them" },
 	{ "sieve_spam_header", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Header field whose first number is the score for spamtest, such as X-Spam-Score" },
@@ -387,7 +394,7 @@ const struct config_key config_keys[] = {
 const char config_keys_of_start[] =
 	/* who, where, and on which disk */
 	"servername member configdirectory partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
-	"pop3s_listen sync_listen admin_listen advertised_host users_file "
+	"pop3s_listen sieve_listen sync_listen admin_listen advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "
 	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "config_advice.h"
 #include "fe_imap.h"
+#include "fe_managesieve.h"
 #include "fe_pop3.h"
 #include "frontend_private.h"
 #include "json.h"
@@ -20,6 +21,7 @@
 #include "policy.h"
 #include "probe.h"
 #include "role.h"
+#include "sieve_config.h"
 
 /* Between two looks. In the first time a failover may be under way. */
 #define RETRY_FIRST_MS 20
@@ -84,6 +86,7 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_bool(to, "draining", role_is_draining(fe->role));
 	json_key_u64(to, "imap_sessions", atomic_load(&fe->imap_sessions));
 	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));
+	json_key_u64(to, "managesieve_sessions", role_connections(fe->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", atomic_load(&fe->pop3_sessions));
 	json_key_u64(to, "accepted", atomic_load(&fe->accepted));
 	json_key_u64(to, "refused", atomic_load(&fe->refused));
@@ -98,6 +101,7 @@ static void metrics(void *arg, struct buffer *to)
 
 	metric_add(to, "roost_frontend_imap_sessions", "gauge", atomic_load(&fe->imap_sessions));
 	metric_add(to, "roost_frontend_lmtp_sessions", "gauge", atomic_load(&fe->lmtp_sessions));
+	metric_add(to, "roost_frontend_managesieve_sessions", "gauge", role_connections(fe->role, "sieve_listen"));
 	metric_add(to, "roost_frontend_pop3_sessions", "gauge", atomic_load(&fe->pop3_sessions));
 	metric_add(to, "roost_frontend_draining", "gauge", role_is_draining(fe->role));
 	metric_add(to, "roost_frontend_logins_total", "counter", atomic_load(&fe->logins));
@@ -444,8 +448,16 @@ static const struct role_service services[] = {
 	{ .key = "lmtp_listen", .accept = fe_lmtp_accept, .too_many = LMTP_FULL },
 	{ .key = "pop3_listen", .accept = fe_pop3_accept, .too_many = POP3_FULL },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, .too_many = POP3_FULL },
+	{ .key = "sieve_listen", .accept = fe_managesieve_accept, .too_many = MANAGESIEVE_FULL },
 	{ .key = NULL },
 };
+
+static bool check_sieve_keys(const struct config *c, struct fault *why)
+{
+	struct sieve_config ignored;
+
+	return sieve_config_read(c, &ignored, why);
+}
 
 static const struct role_class frontend_class = {
 	.noun = "a frontend",
@@ -455,6 +467,7 @@ static const struct role_class frontend_class = {
 	.serves_people = true,
 	.has_successors = true,
 	.admin = { role, NULL, is_ready, status_json, metrics, NULL },
+	.check = check_sieve_keys,
 	.open = open_role,
 	.begin = begin,
 	.can_succeed = can_succeed,

@@ -36,9 +36,11 @@ layer_sources = files(
   'locations.c',
   'locations_choose.c',
   'locations_update.c',
+  'managesieve/fe_managesieve.c',
+  'managesieve/sieve_link.c',
   'pop3/fe_pop3_link.c',
   'pop3/fe_pop3_relay.c',
   'pop3/fe_pop3_session.c',
   'probe.c',
 )
-layer_dirs = ['imap', 'lmtp', 'pop3']
+layer_dirs = ['imap', 'lmtp', 'managesieve', 'pop3']

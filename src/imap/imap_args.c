@@ -415,6 +415,15 @@ static bool parse_operation(struct imap_parser *p)
 	return true;
 }
 
+static bool xaddscript_args(struct imap_parser *p, struct imap_command *c)
+{
+	c->script = arena_zalloc(p->a, sizeof(*c->script));
+	if (!astring(p, &c->mailbox) || !astring(p, &c->script->name) || !astring(p, &c->script->text))
+		return false;
+	c->script->is_active = cursor_take_nocase(&p->c, BYTES_LIT(" ACTIVE"));
+	return true;
+}
+
 bool imap_parse_args(struct imap_parser *p)
 {
 	struct imap_command *c = p->cmd;
@@ -457,6 +466,8 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_RENAME:
 		return astring(p, &c->mailbox) && astring(p, &c->target) &&
 		       (cursor_at_end(&p->c) || astring(p, &c->partition));
+	case IMAP_XADDSCRIPT:
+		return xaddscript_args(p, c);
 	case IMAP_XFER:
 		return astring(p, &c->mailbox) && astring(p, &c->partition);
 	case IMAP_DELETEACL:

@@ -61,6 +61,7 @@ enum imap_verb {
 	IMAP_UNSELECT,
 	IMAP_UNSUBSCRIBE,
 	IMAP_URLFETCH,    /* RFC 4467 */
+	IMAP_XADDSCRIPT,  /* an administrator's: restore a Sieve script */
 	IMAP_XCARRY,      /* another server's master: give it the mailboxes that a job says (move_source.c) */
 	IMAP_XFER,        /* an administrator's, as Cyrus has it: move a user, or a shared tree, to another server */
 	IMAP_XAUTOCREATE, /* a frontend's: have the user's INBOX made here, if he has none (docs/reference/formats.md)
@@ -430,6 +431,11 @@ struct imap_command {
 	bool wants_vanished; /* FETCH */
 	bool is_condstore, hears_annotations; /* SELECT, EXAMINE */
 	struct qresync_args *qresync;         /* SELECT, EXAMINE; NULL: none */
+
+	struct imap_script {
+		struct bytes name, text;
+		bool is_active;
+	} * script; /* XADDSCRIPT */
 
 	struct annotation *annotations; /* STORE */
 	size_t annotation_count;

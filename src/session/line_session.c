@@ -89,14 +89,23 @@ void line_session_refusef(struct line_session *s, const char *fmt, ...)
 	count_error(s);
 }
 
+static void send_challenge(struct line_session *s, struct bytes base64)
+{
+	if (s->class->send_challenge != NULL) {
+		s->class->send_challenge(s, base64);
+		return;
+	}
+	conn_write(s->conn, bytes_of(s->class->challenge));
+	conn_write(s->conn, base64);
+	conn_write(s->conn, BYTES_LIT("\r\n"));
+}
+
 void line_session_login(struct line_session *s, enum login_result result)
 {
 	const char *text;
 
 	if (result == LOGIN_CONTINUE) {
-		conn_write(s->conn, bytes_of(s->class->challenge));
-		conn_write(s->conn, login_challenge(&s->login));
-		conn_write(s->conn, BYTES_LIT("\r\n"));
+		send_challenge(s, login_challenge(&s->login));
 		line_session_enter(s, LINE_SASL);
 		return;
 	}

@@ -34,6 +34,8 @@ struct line_class {
 	void (*resume)(struct line_session *s);
 	/* Longest command with its line end, bytes. Lines of a login may have LOGIN_LINE_MAX in any case. */
 	size_t (*line_max)(const struct line_session *s);
+	/* NULL: a challenge is one line that begins with CHALLENGE. */
+	void (*send_challenge)(struct line_session *s, struct bytes base64);
 
 	const char *challenge;          /* what stands before the base64 of a challenge */
 	const char *const *login_texts; /* by enum login_result, from LOGIN_REFUSED to LOGIN_NEEDS_TLS */

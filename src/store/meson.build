@@ -9,7 +9,7 @@ layer_sources = files(
   'changes/ops_message.c',
   'changes/ops_place.c',
   'changes/ops_quota.c',
-  'changes/ops_seen.c',
+  'changes/ops_script.c', 'changes/ops_seen.c',
   'changes/store_room.c',
   'changes/undelete.c',
   'entries/apply.c',
@@ -100,7 +100,7 @@ layer_sources = files(
   'transfer/store_incoming.c',
   'transfer/store_restore.c',
   'transfer/store_restored.c',
-  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c',
+  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c', 'view_scripts.c',
 )
 layer_deps = [dep_xxhash]
 layer_dirs = ['changes', 'entries', 'index', 'journal', 'salvage', 'tool', 'transfer']

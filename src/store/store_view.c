@@ -213,16 +213,19 @@ enum store_result store_view_operation(struct store_view *v, const struct operat
 
 enum store_result store_view_quota(struct store_view *v, struct bytes root, struct quota *q_r, struct fault *why)
 {
+	enum kv_result r;
+
 	if (v->next != NULL)
 		v = view_numbered(v, store_view_partition_near(v, root));
-	return result(v, index_quota(v->txn, root, q_r), why);
+	r = index_quota(v->txn, root, q_r);
+	return result(v, r == KV_OK ? index_quota_in_use(v->txn, root, q_r) : r, why);
 }
 
 enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox, struct quota *q_r, struct fault *why)
 {
 	if (v->next != NULL)
 		v = view_numbered(v, store_view_partition_near(v, mailbox));
-	return result(v, index_quota_of(v->txn, mailbox, q_r), why);
+	return result(v, index_quota_in_use(v->txn, mailbox, q_r), why);
 }
 
 /* Step an iterator's cursor: to START at first, then on. */

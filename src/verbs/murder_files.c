@@ -15,7 +15,7 @@
 /* A listening address of a new configuration, held open until all are chosen so that none is chosen twice. */
 struct ports {
 	uint64_t base;
-	int held[256];
+	int held[320];
 	size_t count;
 };
 
@@ -53,7 +53,8 @@ static bool choose_address(struct ports *p, uint64_t offset, char to[SERVICE_ADD
 /* Where a member or frontend serves: ports from FIRST on, in this order. */
 static bool choose_services(struct ports *p, bool is_member, uint64_t first, struct services *at_r, struct fault *why)
 {
-	static const enum service served[] = { SERVICE_IMAP, SERVICE_LMTP, SERVICE_SYNC, SERVICE_ADMIN, SERVICE_POP3 };
+	static const enum service served[] = { SERVICE_IMAP,  SERVICE_LMTP, SERVICE_SYNC,
+		                               SERVICE_ADMIN, SERVICE_POP3, SERVICE_SIEVE };
 
 	*at_r = (struct services){ 0 };
 	for (size_t i = 0; i < sizeof(served) / sizeof(served[0]); i++) {

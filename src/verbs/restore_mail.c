@@ -25,6 +25,7 @@
 #include "map.h"
 #include "names.h"
 #include "store_view.h"
+#include "view_scripts.h"
 
 #define EMAIL_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
 
@@ -275,6 +276,34 @@ static bool have_mailbox(struct restoring *r, const struct mailbox *box, bool *i
 	       imap_asker_send(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
 }
 
+/* A script that is there under its name stays as it is. */
+static bool restore_scripts(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct view_scripts it;
+	size_t added = 0, all = 0;
+	bool ok = true;
+
+	buffer_clear(&r->extern_name);
+	names_to_external(&r->names, box->name, &r->extern_name);
+	for (store_view_scripts(r->v, box->id, &it); ok && view_scripts_next(&it); all++) {
+		begin(r, "XADDSCRIPT");
+		buffer_add_u8(&r->command, ' ');
+		add_literal(&r->command, it.name);
+		buffer_add_u8(&r->command, ' ');
+		add_literal(&r->command, it.text);
+		buffer_add_str(&r->command, it.is_active ? " ACTIVE" : "");
+		if (ask(r, NULL, NULL, why))
+			added++;
+		else
+			ok = strstr(why->what, "[ALREADYEXISTS]") != NULL;
+	}
+	if (view_scripts_end(&it) != STORE_OK)
+		ok = fault_set(why, FAULT_OPERATOR, "the backup's scripts cannot be read");
+	if (all > 0)
+		(void)printf("%.*s: %zu of %zu scripts added\n", BYTES_FMT(box->name), added, all);
+	return ok;
+}
+
 static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *why)
 {
 	struct view_messages it;
@@ -303,6 +332,7 @@ static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *
 static bool restore_tree(struct restoring *r, struct bytes root, struct fault *why)
 {
 	struct view_names it;
+	struct mailbox top;
 	struct bytes name;
 	mailbox_id_t id;
 	size_t count = 0;
@@ -316,6 +346,9 @@ static bool restore_tree(struct restoring *r, struct bytes root, struct fault *w
 		count++;
 	}
 	view_names_end(&it);
+	/* Last, so that a daemon too old for scripts does not keep mail from coming back. */
+	if (ok && store_view_mailbox(r->v, root, &top, why) == STORE_OK)
+		ok = restore_scripts(r, &top, why);
 	return count > 0 ? ok : fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(root));
 }
 

@@ -221,9 +221,10 @@ def kill_together(*daemons):
 class Murder:
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
-    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=()):
+    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
-        PARTITIONS: names of those beside "default"."""
+        PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve."""
+        self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
         self.dir = scratch.directory("roost-test.")
         self.expected = set()
         backends = backends or {"backenda": ["backenda1"]}
@@ -241,7 +242,7 @@ class Murder:
         os.mkdir(self.dir + "/mupdate")
         self.members, self.servers = {}, backends
         for server, names in backends.items():
-            ports = {n: {k: free_port() for k in ("imap", "lmtp", "pop3", "sync", "admin")} for n in names}
+            ports = {n: {k: free_port() for k in (*self.services, "sync")} for n in names}
             peers = " ".join(f"{n}=127.0.0.1:{p['sync']}" for n, p in ports.items())
             for n, p in ports.items():
                 config = {"servername": server, "member": n, "configdirectory": f"{self.dir}/{n}",
@@ -256,6 +257,7 @@ class Murder:
                 config.update(limits or {})
                 d = Daemon(self.dir, "backend", n, config)
                 d.imap, d.lmtp, d.pop3, d.admin = p["imap"], p["lmtp"], p["pop3"], p["admin"]
+                d.sieve = p.get("sieve")
                 self.members[n] = d
         self.first = next(iter(self.members.values()))
         self.frontends = []
@@ -263,7 +265,7 @@ class Murder:
     def add_frontend(self, limits=None, executable=ROOST):
         """A frontend beside it, serving when this returns."""
         name = f"frontend{len(self.frontends) + 1}"
-        ports = {k: free_port() for k in ("imap", "lmtp", "pop3", "admin")}
+        ports = {k: free_port() for k in self.services}
         config = {"member": name, "configdirectory": f"{self.dir}/{name}", "users_file": self.users, "admins": "admin",
                   "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": PASSWORD,
                   "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port, "mupdate_authname": "frontend",
@@ -272,6 +274,7 @@ class Murder:
         config.update(limits or {})
         d = Daemon(self.dir, "frontend", name, config)
         d.imap, d.lmtp, d.pop3, d.admin = ports["imap"], ports["lmtp"], ports["pop3"], ports["admin"]
+        d.sieve = ports.get("sieve")
         d.executable = executable
         self.frontends.append(d)
         d.start()

@@ -28,8 +28,9 @@ def status(d):
 class World:
     """A pair and a server of one member, each with a user; and an administrator's configuration."""
 
-    def __init__(self, **limits):
-        self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits)
+    def __init__(self, sieve=False, **limits):
+        self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
+                        sieve=sieve)
         self.m.mupdate.start()
         for name in "backenda1", "backendb1", "backenda2":  # the first of a server is its master
             self.m.members[name].start()

@@ -54,6 +54,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_UNSELECT] = cmd_unselect,
 	[IMAP_UNSUBSCRIBE] = cmd_subscribe,
 	[IMAP_URLFETCH] = cmd_urlfetch,
+	[IMAP_XADDSCRIPT] = cmd_xaddscript,
 	[IMAP_XCARRY] = cmd_xcarry,
 	[IMAP_XFER] = cmd_xfer,
 	[IMAP_XAUTOCREATE] = cmd_xautocreate,

@@ -95,6 +95,9 @@ static uint32_t partitions_of_intent(const struct store_set *stores, struct stor
 	case INTENT_ATTRIBUTE:
 		add_partition_of(v, in->attribute.name, &set);
 		return in->attribute.mailbox == 0 ? set : set | 1u << take_tag(&in->attribute.mailbox);
+	case INTENT_SCRIPT:
+		add_partition_of(v, in->script.inbox, &set);
+		break;
 	case INTENT_SET_QUOTA:
 		return 1u << partition_or_first(store_view_partition_near(v, in->set_quota.name));
 	default:

@@ -138,6 +138,8 @@ static bool concerns(const struct gate_tree *t, struct store_view *v, const stru
 		return is_users(t, in->subscribe.user);
 	case INTENT_ATTRIBUTE:
 		return has_name(t, in->attribute.name) || has_mailbox(t, v, in->attribute.mailbox);
+	case INTENT_SCRIPT:
+		return has_name(t, in->script.inbox);
 	case INTENT_SET_QUOTA:
 		return has_name(t, in->set_quota.name);
 	case INTENT_PLACE:

@@ -45,6 +45,7 @@
 	INTENT(INTENT_PURGE, intent_purge) \
 	INTENT(INTENT_RENEW, intent_renew)     /* entry_renew.c */ \
 	INTENT(INTENT_BARRIER, intent_barrier) /* no fields, no effect: answered when no change is half done */ \
+	INTENT(INTENT_SCRIPT, intent_script) \
 	INTENT(INTENT_ARRIVE, intent_arrive)
 
 #define NAME_OF_INTENT(op, row) op,
@@ -312,6 +313,24 @@ struct intent_attribute {
 	bool only_new; /* an attribute that is there already is left as it is */
 };
 
+enum script_change {
+	SCRIPT_PUT,      /* LIMIT: it would be one more than MOST; OVER_QUOTA */
+	SCRIPT_ACTIVATE, /* without a NAME: none is active */
+	SCRIPT_DELETE,   /* CONFLICT: it is active */
+	SCRIPT_RENAME,   /* EXISTS */
+	SCRIPT_RESTORE,  /* whatever the limits; EXISTS */
+};
+/* Change a Sieve script (sieve_records.h). OK; NO_MAILBOX; GONE: there is no such script; BAD: the format level is too
+ * low. */
+struct intent_script {
+	enum script_change how;
+	struct bytes inbox;          /* empty: a global one */
+	struct bytes name, new_name; /* valid ones */
+	struct bytes record;         /* PUT, RESTORE */
+	size_t most;
+	bool was_active; /* RESTORE: it becomes active, unless another one is */
+};
+
 /* Give the quota root NAME these limits and no others; it is made where it is not there. OK, also where it was so
  * already; NO_MAILBOX: there is no mailbox NAME, and none below; BAD. */
 struct intent_set_quota {
@@ -403,6 +422,7 @@ struct intent {
 		struct intent_undelete undelete;
 		struct intent_copy copy; /* INTENT_COPY, INTENT_MOVE */
 		struct intent_attribute attribute;
+		struct intent_script script;
 		struct intent_subscribe subscribe; /* INTENT_SUBSCRIBE, INTENT_UNSUBSCRIBE */
 		struct intent_salvage salvage;
 		struct intent_set_quota set_quota;

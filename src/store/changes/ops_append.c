@@ -74,7 +74,7 @@ static enum store_result take_quota(struct store *s, struct bytes mailbox, enum 
 	const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = bytes, [QUOTA_MESSAGE] = 1 };
 	struct quota q;
 	struct root_sum *sum;
-	enum kv_result r = index_quota_of(s->turn.txn, mailbox, &q);
+	enum kv_result r = index_quota_in_use(s->turn.txn, mailbox, &q);
 
 	if (r != KV_OK)
 		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;

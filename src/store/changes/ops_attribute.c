@@ -11,6 +11,7 @@
 #include "map.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
+#include "sieve_records.h"
 #include "store_private.h"
 #include "store_turn.h"
 
@@ -356,8 +357,12 @@ enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, stru
 	for (; has && bytes <= RENAMED_BYTES_MAX && bytes_starts(key, prefix); has = kv_next(k, &key, &value)) {
 		struct attribute of;
 
+		/* What Sieve keeps is the user's, not the mailbox's. */
+		if (!index_decode_attribute(key, value, &of) || bytes_equal_str(of.user, SCRIPTS_USER) ||
+		    bytes_equal_str(of.user, MEMORY_USER))
+			continue;
 		bytes += 17 + key.n + value.n;
-		if (key_read_u32(key, 8) == 0 && index_decode_attribute(key, value, &of))
+		if (of.uid == 0)
 			add_given(e, &cap, a, 0, &of);
 	}
 	kv_cursor_end(&k);

@@ -41,7 +41,7 @@ static enum store_result check_room(struct store *s, const struct intent_place *
 {
 	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_MESSAGE] = in->count };
 	struct quota there, here;
-	enum kv_result r = index_quota_of(s->turn.txn, in->target, &there), r2 = KV_NOT_FOUND;
+	enum kv_result r = index_quota_in_use(s->turn.txn, in->target, &there), r2 = KV_NOT_FOUND;
 
 	if (r == KV_OK && in->source != 0)
 		r2 = index_quota_of(s->turn.txn, from->name, &here);

@@ -47,7 +47,7 @@ const struct intent_row intent_set_quota = { INTENT_GROWS, cost_of_quota, run_se
 enum store_result check_quota(struct store *s, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
 {
 	struct quota q;
-	enum kv_result r = index_quota_of(s->turn.txn, name, &q);
+	enum kv_result r = index_quota_in_use(s->turn.txn, name, &q);
 
 	if (r == KV_NOT_FOUND)
 		return STORE_OK;
@@ -59,7 +59,7 @@ enum store_result check_quota(struct store *s, struct bytes name, const uint64_t
 /* The length of the name of its root; 0: it has none. */
 static enum store_result root_of(struct store *s, struct bytes name, struct quota *q)
 {
-	enum kv_result r = index_quota_of(s->turn.txn, name, q);
+	enum kv_result r = index_quota_in_use(s->turn.txn, name, q);
 
 	if (r == KV_NOT_FOUND)
 		*q = (struct quota){ 0 };

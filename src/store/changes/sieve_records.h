@@ -15,6 +15,7 @@
 #define SCRIPT_MARK ':'        /* and a script's name -> its record: the SHA-256 of its text, then the text */
 #define SCRIPT_DIGEST_SIZE 32
 #define SCRIPT_NAME_MAX 399
+#define SCRIPT_TEXT_MAX (ATTRIBUTE_VALUE_MAX - SCRIPT_DIGEST_SIZE)
 
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "index.h"
+#include "sieve_records.h"
 
 _Static_assert(8 + 4 + 1 + ATTRIBUTE_USER_AND_NAME_MAX <= KV_KEY_MAX, "an attribute's key must fit");
 
@@ -96,4 +97,21 @@ enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, ui
 		++*count_r;
 	kv_cursor_end(&c);
 	return kv_has_failed(t) ? KV_FAILED : KV_OK;
+}
+
+struct script_usage index_script_usage(struct kv_txn *t, mailbox_id_t inbox)
+{
+	uint8_t start[KV_KEY_MAX];
+	struct bytes prefix = bytes_make(start, key_attributes(start, inbox, 0, BYTES_LIT(SCRIPTS_USER))), key, value;
+	struct script_usage usage = { 0 };
+	struct kv_cursor *c;
+
+	start[prefix.n++] = SCRIPT_MARK;
+	c = kv_seek(t, T_ATTRIBUTE, prefix, &key, &value);
+	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &value)) {
+		usage.count++;
+		usage.bytes += bytes_from(value, SCRIPT_DIGEST_SIZE).n;
+	}
+	kv_cursor_end(&c);
+	return usage;
 }

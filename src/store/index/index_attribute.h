@@ -19,4 +19,11 @@ enum kv_result index_drop_attributes(struct kv_txn *t, struct bytes prefix);
 enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                                       size_t most, size_t *count_r);
 
+struct script_usage {
+	size_t count;
+	uint64_t bytes; /* of their texts */
+};
+/* The Sieve scripts of INBOX; 0: the global ones. kv_has_failed() tells of a failure. */
+struct script_usage index_script_usage(struct kv_txn *t, mailbox_id_t inbox);
+
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "index.h"
+#include "index_attribute.h"
 #include "quota.h"
 
 /* ROOT is borrowed by q_r. */
@@ -38,6 +39,16 @@ enum kv_result index_quota_of(struct kv_txn *t, struct bytes mailbox, struct quo
 		r = index_quota(t, mailbox, q_r);
 	} while (r == KV_NOT_FOUND && quota_above(&mailbox));
 	return r;
+}
+
+enum kv_result index_quota_in_use(struct kv_txn *t, struct bytes mailbox, struct quota *q_r)
+{
+	enum kv_result r = index_quota_of(t, mailbox, q_r);
+	mailbox_id_t inbox;
+
+	if (r == KV_OK && index_name(t, q_r->root, &inbox) == KV_OK)
+		q_r->used[QUOTA_STORAGE] += index_script_usage(t, inbox).bytes;
+	return kv_has_failed(t) ? KV_FAILED : r;
 }
 
 static enum kv_result put_root(struct kv_txn *t, const struct quota *q)

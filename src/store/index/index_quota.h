@@ -10,6 +10,9 @@ struct mailbox;
  * MAILBOX are borrowed by q_r. */
 enum kv_result index_quota(struct kv_txn *t, struct bytes root, struct quota *q_r);
 enum kv_result index_quota_of(struct kv_txn *t, struct bytes mailbox, struct quota *q_r);
+/* The same as users see it and limits judge it: a root that is an INBOX has its scripts, too. The stored counters do
+ * not, since attributes come and go in many ways. */
+enum kv_result index_quota_in_use(struct kv_txn *t, struct bytes mailbox, struct quota *q_r);
 /* Mailbox ID is about to have record M (NULL: none any more): its roots are charged with the difference. */
 enum kv_result index_recount(struct kv_txn *t, mailbox_id_t id, const struct mailbox *m);
 /* Give ROOT these limits, and make it where it does not exist. */

@@ -1,0 +1,197 @@
+/* managesieve_scripts.c - the commands about scripts. Changes are decided by the writer (ops_script.c). */
+#include "log.h"
+#include "managesieve_session.h"
+#include "quota.h"
+#include "script_cache.h"
+#include "scripts.h"
+#include "sieve_records.h"
+#include "view_scripts.h"
+
+#define GLOBAL_SCRIPTS_MAX 1000
+
+_Static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
+
+void managesieve_answer_result(struct managesieve_session *s, enum store_result result)
+{
+	static const char *const answers[STORE_FAILED + 1] = {
+		[STORE_OK] = "OK\r\n",
+		[STORE_GONE] = "NO (NONEXISTENT) \"there is no such script\"\r\n",
+		[STORE_EXISTS] = "NO (ALREADYEXISTS) \"another script has that name\"\r\n",
+		[STORE_CONFLICT] = "NO (ACTIVE) \"the active script cannot be deleted\"\r\n",
+		[STORE_LIMIT] = "NO (QUOTA/MAXSCRIPTS) \"you may not have more scripts\"\r\n",
+		[STORE_OVER_QUOTA] = "NO (QUOTA) \"your quota has no room for the script\"\r\n",
+		[STORE_NO_SPACE] = "NO (TRYLATER) \"the server's disk is full\"\r\n",
+		[STORE_BAD] =
+			"NO (TRYLATER) \"scripts cannot be stored until all members of the server are upgraded\"\r\n",
+	};
+
+	if (result == STORE_LIMIT)
+		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	if (result == STORE_OVER_QUOTA)
+		atomic_fetch_add(&s->client.backend->counters.over_quota, 1);
+	if (answers[result] != NULL)
+		managesieve_answer_lines(&s->front, bytes_of(answers[result]));
+	else if (result == STORE_NO_MAILBOX)
+		line_session_end(&s->front.line, "BYE \"you have no INBOX here\"");
+	else if (result == STORE_NOT_MASTER)
+		line_session_end(&s->front.line, "BYE (TRYLATER) \"this member is not the master\"");
+	else
+		line_session_end(&s->front.line, "BYE (TRYLATER) \"the mail store has a problem\"");
+}
+
+static size_t most_scripts(const struct managesieve_session *s)
+{
+	return s->inbox.n == 0 ? GLOBAL_SCRIPTS_MAX : (size_t)config_number(s->client.backend->cfg, "sieve_maxscripts");
+}
+
+/* False: answered. */
+static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
+{
+	if (size <= scripts_config(s->client.backend)->max_script_size && size <= SCRIPT_TEXT_MAX)
+		return true;
+	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large");
+	return false;
+}
+
+/* False: answered. */
+static bool script_compiles(struct managesieve_session *s, struct bytes text)
+{
+	struct fault why;
+	struct sieve_script *script = sieve_compile(text, scripts_config(s->client.backend)->extensions, &why);
+
+	if (script == NULL) {
+		managesieve_answer(&s->front, "NO", why.what);
+		return false;
+	}
+	sieve_script_free(&script);
+	return true;
+}
+
+static enum store_result room_for_script(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
+                                         struct bytes wanted, uint64_t size)
+{
+	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = size };
+	struct view_scripts it;
+	struct quota q;
+	struct fault why;
+	size_t count = 0;
+	bool is_new = true;
+
+	for (store_view_scripts(v, inbox, &it); view_scripts_next(&it); count++) {
+		if (bytes_equal(it.name, wanted)) {
+			is_new = false;
+			more[QUOTA_STORAGE] = size > it.text.n ? size - it.text.n : 0;
+		}
+	}
+	if (view_scripts_end(&it) != STORE_OK)
+		return STORE_FAILED;
+	if (is_new && count >= most_scripts(s))
+		return STORE_LIMIT;
+	if (inbox != 0 && store_view_quota_of(v, buffer_bytes(&s->inbox), &q, &why) == STORE_OK &&
+	    quota_is_exceeded_by(&q, more))
+		return STORE_OVER_QUOTA;
+	return STORE_OK;
+}
+
+static enum store_result send_script_names(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox)
+{
+	struct buffer out = { 0 };
+	struct view_scripts it;
+
+	store_view_scripts(v, inbox, &it);
+	while (view_scripts_next(&it)) {
+		managesieve_write_string(&out, it.name);
+		buffer_add_str(&out, it.is_active ? " ACTIVE\r\n" : "\r\n");
+	}
+	conn_write(s->client.conn, buffer_bytes(&out));
+	buffer_fini(&out);
+	return view_scripts_end(&it);
+}
+
+static enum store_result send_script(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
+                                     struct bytes name)
+{
+	struct buffer out = { 0 };
+	struct bytes record;
+	struct fault why;
+	enum store_result result = scripts_record(v, inbox, name, &record, &why);
+
+	if (result != STORE_OK)
+		return result == STORE_NO_MAILBOX ? STORE_GONE : result;
+	managesieve_write_literal(&out, bytes_from(record, SCRIPT_DIGEST_SIZE));
+	buffer_add_str(&out, "\r\n");
+	conn_write(s->client.conn, buffer_bytes(&out));
+	buffer_fini(&out);
+	return STORE_OK;
+}
+
+static void script_changed(struct client *c, struct submission *sub)
+{
+	static const char *const words[] = { [SCRIPT_PUT] = "put",
+		                             [SCRIPT_ACTIVATE] = "activate",
+		                             [SCRIPT_DELETE] = "delete",
+		                             [SCRIPT_RENAME] = "rename" };
+	struct managesieve_session *s = (struct managesieve_session *)c;
+
+	if (sub->request.answer.result == STORE_OK)
+		log_event(LOG_INFO, "backend.managesieve.changed", LOG_U64("conn", c->id),
+		          LOG_STR("user", s->front.line.identity.user), LOG_STR("how", words[sub->intent.script.how]),
+		          LOG_BYTES("script", sub->intent.script.name));
+	managesieve_answer_result(s, sub->request.answer.result);
+}
+
+static void change_script(struct managesieve_session *s, enum script_change how, const struct managesieve_command *cmd)
+{
+	struct submission *sub = submission_new(&s->client);
+
+	sub->intent.op = INTENT_SCRIPT;
+	sub->intent.script = (struct intent_script){
+		.how = how,
+		.inbox = arena_copy(&sub->arena, buffer_bytes(&s->inbox)),
+		.name = arena_copy(&sub->arena, cmd->args[0]),
+		.new_name = how == SCRIPT_RENAME ? arena_copy(&sub->arena, cmd->args[1]) : BYTES_NONE,
+		.record = how == SCRIPT_PUT ? script_record(cmd->args[1], &sub->arena) : BYTES_NONE,
+		.most = most_scripts(s),
+	};
+	client_submit(&s->client, sub, script_changed);
+}
+
+void managesieve_do(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
+                    const struct managesieve_command *cmd)
+{
+	switch (cmd->verb) {
+	case MANAGESIEVE_HAVESPACE:
+		if (script_size_is_allowed(s, cmd->number))
+			managesieve_answer_result(s, room_for_script(s, v, inbox, cmd->args[0], cmd->number));
+		break;
+	case MANAGESIEVE_CHECKSCRIPT:
+		if (script_compiles(s, cmd->args[0]))
+			managesieve_answer_result(s, STORE_OK);
+		break;
+	case MANAGESIEVE_LISTSCRIPTS:
+		managesieve_answer_result(s, send_script_names(s, v, inbox));
+		break;
+	case MANAGESIEVE_GETSCRIPT:
+		managesieve_answer_result(s, send_script(s, v, inbox, cmd->args[0]));
+		break;
+	case MANAGESIEVE_PUTSCRIPT:
+		if (cmd->args[1].n == 0) /* RFC 5804 section 2.6 */
+			managesieve_answer(&s->front, "NO", "the script is empty");
+		else if (script_size_is_allowed(s, cmd->args[1].n) && script_compiles(s, cmd->args[1]))
+			change_script(s, SCRIPT_PUT, cmd);
+		break;
+	case MANAGESIEVE_SETACTIVE:
+		change_script(s, SCRIPT_ACTIVATE, cmd);
+		break;
+	case MANAGESIEVE_DELETESCRIPT:
+		change_script(s, SCRIPT_DELETE, cmd);
+		break;
+	case MANAGESIEVE_RENAMESCRIPT:
+		change_script(s, SCRIPT_RENAME, cmd);
+		break;
+	default:
+		managesieve_answer(&s->front, "NO", "unknown command");
+		break;
+	}
+}

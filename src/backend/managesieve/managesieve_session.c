@@ -1,0 +1,169 @@
+/* managesieve_session.c - whose scripts a session has, and whether they are here. If they are not, or the outcome of a
+ * change is unknown, the answer is BYE: a frontend then sends the command to where they are. */
+#include "managesieve_session.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "autocreate.h"
+#include "log.h"
+#include "move_gate.h"
+
+static struct managesieve_session *managesieve_session_of(struct managesieve_front *f)
+{
+	return LIST_OBJECT(f, struct managesieve_session, front);
+}
+
+/* The caller closes *VIEW_R, whatever the result. */
+static enum store_result find_scripts(struct managesieve_session *s, struct store_view **view_r, mailbox_id_t *inbox_r)
+{
+	struct backend *b = s->client.backend;
+	struct mailbox m = { 0 };
+	struct fault why;
+	enum store_result result = STORE_OK;
+
+	*view_r = NULL;
+	/* Before the view is opened, which might have the copy that a move leaves behind. */
+	if (!backend_may_serve(b) || (s->inbox.n > 0 && move_gate_has_moved(b, buffer_bytes(&s->inbox))))
+		result = STORE_NOT_MASTER;
+	else if (s->inbox.n > NAMES_MAX)
+		result = STORE_NO_MAILBOX;
+	else if ((*view_r = backend_view(b, &why)) == NULL)
+		result = STORE_FAILED;
+	else if (s->inbox.n > 0)
+		result = store_view_mailbox(*view_r, buffer_bytes(&s->inbox), &m, &why);
+	if (result == STORE_FAILED)
+		log_event(LOG_ERROR, "backend.managesieve.failed", LOG_U64("conn", s->client.id), LOG_FAULT(&why));
+	*inbox_r = m.id;
+	return result;
+}
+
+static void managesieve_welcome(struct managesieve_session *s)
+{
+	struct store_view *v;
+	mailbox_id_t inbox;
+	enum store_result result = find_scripts(s, &v, &inbox);
+
+	store_view_close(&v);
+	if (result == STORE_NO_MAILBOX)
+		managesieve_refuse_login(&s->front, "NO", "you have no INBOX here");
+	else
+		managesieve_answer_result(s, result);
+}
+
+static void managesieve_inbox_made(struct client *c, struct mailbox_op *op)
+{
+	autocreate_note(c, op);
+	managesieve_welcome((struct managesieve_session *)c);
+}
+
+static void managesieve_have_inbox(struct managesieve_session *s)
+{
+	struct bytes user = bytes_of(s->front.line.identity.user);
+
+	if (autocreate_is_due(s->client.backend, user, false))
+		autocreate_start(&s->client, user, managesieve_inbox_made);
+	else
+		managesieve_welcome(s);
+}
+
+static void managesieve_logged_in(struct managesieve_front *f)
+{
+	struct managesieve_session *s = managesieve_session_of(f);
+	const struct identity *id = &f->line.identity;
+	const struct names n = backend_names(s->client.backend, bytes_of(id->user), false);
+
+	atomic_fetch_add(&s->client.backend->counters.logins, 1);
+	s->client.has_operation = false;
+	buffer_clear(&s->inbox);
+	if (!id->is_admin)
+		names_inbox(&n, bytes_of(id->user), &s->inbox);
+	if (id->is_proxy) /* it says when an INBOX is to be made */
+		managesieve_answer_result(s, STORE_OK);
+	else
+		managesieve_have_inbox(s);
+}
+
+static void managesieve_note_operation(struct managesieve_session *s, const struct managesieve_command *cmd)
+{
+	s->client.operation = (struct operation_id){ .number = (uint32_t)cmd->number };
+	s->client.has_operation = bytes_read_hex(cmd->args[0], s->client.operation.session, SESSION_ID_SIZE);
+	managesieve_answer_lines(&s->front, BYTES_NONE);
+}
+
+static void managesieve_on_scripts(struct managesieve_session *s, const struct managesieve_command *cmd)
+{
+	struct store_view *v;
+	mailbox_id_t inbox;
+	enum store_result result = find_scripts(s, &v, &inbox);
+
+	if (result == STORE_OK)
+		managesieve_do(s, v, inbox, cmd);
+	else
+		managesieve_answer_result(s, result);
+	store_view_close(&v);
+	s->client.has_operation = false;
+}
+
+static void managesieve_on_command(struct managesieve_front *f, const struct managesieve_command *cmd,
+                                   struct bytes line)
+{
+	struct managesieve_session *s = managesieve_session_of(f);
+
+	(void)line;
+	if (cmd->verb == MANAGESIEVE_XOPERATION)
+		managesieve_note_operation(s, cmd);
+	else if (cmd->verb == MANAGESIEVE_XAUTOCREATE)
+		managesieve_have_inbox(s);
+	else
+		managesieve_on_scripts(s, cmd);
+}
+
+static void managesieve_closed(struct managesieve_front *f)
+{
+	struct managesieve_session *s = managesieve_session_of(f);
+
+	client_leave(&s->client);
+	buffer_fini(&s->inbox);
+	free(s);
+}
+
+static void managesieve_notice(struct client *c, enum notice why)
+{
+	struct managesieve_session *s = (struct managesieve_session *)c;
+
+	if (why == NOTICE_STOPPING)
+		line_session_end(&s->front.line, "BYE (TRYLATER) \"shutting down\"");
+	else if (why == NOTICE_USER)
+		line_session_end(&s->front.line, "BYE \"this user was renamed or deleted\"");
+	else
+		managesieve_answer_result(s, STORE_NOT_MASTER);
+}
+
+static const char *managesieve_user(const struct client *c)
+{
+	const struct identity *id = &((const struct managesieve_session *)c)->front.line.identity;
+
+	return id->is_admin ? NULL : id->user;
+}
+
+void managesieve_session_accept(struct conn *conn, void *backend)
+{
+	static const struct client_class class = { .notice = managesieve_notice, .user = managesieve_user };
+	static const struct managesieve_role hooks = { managesieve_logged_in, managesieve_on_command,
+		                                       managesieve_closed, true };
+	struct backend *b = backend;
+	const struct line_server server = {
+		b->cfg, b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit
+	};
+	struct managesieve_session *s = must_calloc(1, sizeof(*s));
+
+	s->client.class = &class;
+	managesieve_init(&s->front, &hooks, &server, &b->inflight, conn);
+	if (!client_enter(&s->client, b, conn))
+		managesieve_notice(&s->client, NOTICE_STOPPING);
+	else if (!backend_may_serve(b))
+		managesieve_notice(&s->client, NOTICE_NOT_MASTER);
+	else
+		managesieve_greet(&s->front);
+}

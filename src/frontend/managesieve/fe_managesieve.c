@@ -1,0 +1,362 @@
+/* fe_managesieve.c - a backend keeps nothing of a session but its user. So each command looks for the master of the
+ * INBOX again, and is sent until one answers or FRONTEND_PATIENCE_MS are over; a change has an id, and is done once.
+ *
+ * An administrator's scripts are the global ones, of which each server has its own copy: his changes go to all servers
+ * in turn, his questions to the first that answers. */
+#include "fe_managesieve.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "log.h"
+#include "peer_link.h"
+#include "sieve_link.h"
+
+struct fe_sieve {
+	struct fe_session base;
+	struct managesieve_front front;
+	struct sieve_link *link;
+	struct timer *retry;
+	struct buffer inbox; /* internal name; empty: an administrator */
+	char server[LOCATIONS_SERVER_MAX];
+	struct sieve_request request;
+	struct sieve_task {
+		enum { TASK_NONE, TASK_LOGIN, TASK_COMMAND } kind;
+		uint64_t deadline_ms;
+		struct fe_wait wait;
+		bool has_synced, has_asked_for_inbox;
+		/* Of a command that goes round the servers: */
+		bool is_done_somewhere, is_unknown_somewhere;
+		struct buffer missed;  /* the names of those that have not done it */
+		struct buffer refusal; /* of one of them */
+	} task;
+	bool is_syncing, is_dead;
+};
+
+static void task_route(void *arg);
+
+static struct locations *task_locations(const struct fe_sieve *s)
+{
+	return s->base.shard->fe->locations;
+}
+
+static void task_clear(struct fe_sieve *s)
+{
+	timer_free(&s->retry);
+	buffer_fini(&s->request.line);
+	buffer_fini(&s->task.missed);
+	buffer_fini(&s->task.refusal);
+	s->task = (struct sieve_task){ .kind = TASK_NONE };
+}
+
+static void task_finish(struct fe_sieve *s, struct bytes lines)
+{
+	task_clear(s);
+	managesieve_answer_lines(&s->front, lines);
+}
+
+static void task_fail(struct fe_sieve *s, const char *status, const char *text)
+{
+	const bool is_login = s->task.kind == TASK_LOGIN;
+
+	task_clear(s);
+	if (is_login)
+		managesieve_refuse_login(&s->front, status, text);
+	else
+		managesieve_answer(&s->front, status, text);
+}
+
+static void fe_sieve_end(struct fe_sieve *s, const char *bye)
+{
+	sieve_link_drop(&s->link);
+	task_clear(s);
+	line_session_end(&s->front.line, bye);
+}
+
+static void task_start(struct fe_sieve *s)
+{
+	s->task.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
+	task_route(s);
+}
+
+/* ---- round the servers ---- */
+
+static void round_finish(struct fe_sieve *s)
+{
+	const struct sieve_task *t = &s->task;
+	struct buffer out = { 0 }, text = { 0 };
+
+	if (!t->is_done_somewhere && !t->is_unknown_somewhere) {
+		buffer_add(&out, buffer_bytes(&t->refusal));
+	} else if (t->missed.n == 0) {
+		buffer_add_str(&out, "OK\r\n");
+	} else {
+		buffer_add_str(&text, "these servers have not confirmed it:");
+		buffer_add(&text, buffer_bytes(&t->missed));
+		managesieve_write_response(&out, "NO (TRYLATER)", buffer_bytes(&text));
+	}
+	task_finish(s, buffer_bytes(&out));
+	buffer_fini(&out);
+	buffer_fini(&text);
+}
+
+static void round_next(struct fe_sieve *s, bool is_missed)
+{
+	if (is_missed)
+		buffer_addf(&s->task.missed, " %s", s->server);
+	sieve_link_drop(&s->link);
+	if (locations_next_server(task_locations(s), s->server, s->server))
+		task_start(s);
+	else
+		round_finish(s);
+}
+
+static void round_answered(struct fe_sieve *s, struct bytes lines, const struct managesieve_response *last)
+{
+	/* A server that has deleted or renamed it at an earlier attempt does not make this one fail. */
+	const bool is_missed = last->status != MANAGESIEVE_OK && !bytes_equal_nocase_str(last->code, "NONEXISTENT");
+
+	if (last->status == MANAGESIEVE_OK) {
+		s->task.is_done_somewhere = true;
+	} else if (is_missed || s->task.refusal.n == 0) {
+		buffer_clear(&s->task.refusal);
+		buffer_add(&s->task.refusal, lines);
+	}
+	round_next(s, is_missed);
+}
+
+/* ---- the way to one server ---- */
+
+static void task_give_up(struct fe_sieve *s, const char *why)
+{
+	log_event(LOG_WARNING, "frontend.managesieve.given_up", LOG_U64("conn", conn_id(s->front.line.conn)),
+	          LOG_STR("server", s->server), LOG_STR("why", why));
+	if (s->inbox.n > 0) {
+		task_fail(s, "NO (TRYLATER)",
+		          s->request.changes ? "your server has not confirmed the change"
+		                             : "your server cannot be reached");
+		return;
+	}
+	s->task.is_unknown_somewhere = true;
+	round_next(s, true);
+}
+
+static void task_retry(struct fe_sieve *s, const char *why)
+{
+	uint64_t now = loop_now_ms(s->base.shard->loop);
+
+	sieve_link_drop(&s->link);
+	if (now >= s->task.deadline_ms || locations_is_down(task_locations(s), s->server)) {
+		task_give_up(s, why);
+		return;
+	}
+	s->retry = timer_new(s->base.shard->loop, task_route, s);
+	timer_start(s->retry, fe_wait_ms(&s->task.wait, s->task.deadline_ms, now), 0);
+}
+
+static void task_answered(void *arg, struct bytes lines, const struct managesieve_response *last)
+{
+	struct fe_sieve *s = arg;
+
+	if (s->task.kind == TASK_LOGIN) { /* the list shows what came of it */
+		sieve_link_drop(&s->link);
+		s->task.has_asked_for_inbox = true;
+		s->task.has_synced = false;
+		task_route(s);
+	} else if (s->inbox.n == 0 && s->request.changes) {
+		round_answered(s, lines, last);
+	} else {
+		task_finish(s, lines);
+	}
+}
+
+static void task_link_lost(void *arg, const char *why, bool may_repeat)
+{
+	struct fe_sieve *s = arg;
+
+	s->link = NULL;
+	if (s->task.kind == TASK_NONE)
+		return;
+	if (may_repeat)
+		task_retry(s, why);
+	else
+		task_give_up(s, why);
+}
+
+static void task_send(struct fe_sieve *s)
+{
+	static const struct sieve_link_events owner = { task_answered, task_link_lost };
+	char address[LOCATIONS_ADDRESS_MAX];
+	uint64_t before, epoch;
+	const bool has_master = locations_master(task_locations(s), s->server, SERVICE_IMAP, address, &before);
+
+	if (!locations_master(task_locations(s), s->server, SERVICE_SIEVE, address, &epoch)) {
+		if (has_master && epoch == before)
+			task_give_up(s, "the server's master has no sieve_listen");
+		else
+			task_retry(s, "the server has no master");
+		return;
+	}
+	if (s->link != NULL && !bytes_equal_str(bytes_of(address), sieve_link_address(s->link)))
+		sieve_link_drop(&s->link);
+	if (s->link == NULL && peer_link_rests(address)) {
+		task_retry(s, "TLS with the server fails");
+		return;
+	}
+	if (s->link == NULL)
+		s->link = sieve_link_dial(s->base.shard, address, s->front.line.identity.user, &owner, s);
+	sieve_link_ask(s->link, &s->request);
+}
+
+static void task_synced(void *arg)
+{
+	struct fe_sieve *s = arg;
+
+	s->is_syncing = false;
+	if (s->is_dead)
+		free(s);
+	else if (s->task.kind != TASK_NONE)
+		task_route(s);
+}
+
+static void task_without_inbox(struct fe_sieve *s, enum locations_result found)
+{
+	sieve_link_drop(&s->link);
+	s->server[0] = '\0';
+	if (!s->task.has_synced) {
+		s->task.has_synced = s->is_syncing = true;
+		locations_sync(task_locations(s), task_synced, s);
+	} else if (found != LOCATIONS_NONE) {
+		task_retry(s, "the mailbox list is not complete");
+	} else if (s->task.kind != TASK_LOGIN) {
+		fe_sieve_end(s, "BYE \"you have no INBOX\"");
+	} else if (!s->task.has_asked_for_inbox && config_switch(s->base.shard->fe->config, "autocreate") &&
+	           locations_any_server(task_locations(s), buffer_bytes(&s->inbox), s->server)) {
+		task_send(s);
+	} else {
+		task_fail(s, "NO", "you have no INBOX");
+	}
+}
+
+static void task_route(void *arg)
+{
+	struct fe_sieve *s = arg;
+	enum locations_result found = LOCATIONS_NONE;
+	struct arena a = { 0 };
+	struct place place;
+
+	timer_free(&s->retry);
+	if (s->inbox.n == 0) {
+		task_send(s);
+		return;
+	}
+	if (s->inbox.n <= NAMES_MAX)
+		found = locations_find(task_locations(s), buffer_bytes(&s->inbox), &a, &place);
+	arena_fini(&a);
+	if (found != LOCATIONS_FOUND) {
+		task_without_inbox(s, found);
+		return;
+	}
+	(void)snprintf(s->server, sizeof(s->server), "%s", place.server);
+	if (s->task.kind == TASK_LOGIN)
+		task_finish(s, BYTES_LIT("OK\r\n"));
+	else if (!place.is_active)
+		task_retry(s, "the INBOX is being made or moved");
+	else
+		task_send(s);
+}
+
+/* ---- the session ---- */
+
+static void fe_sieve_logged_in(struct managesieve_front *f)
+{
+	struct fe_sieve *s = LIST_OBJECT(f, struct fe_sieve, front);
+	struct frontend *fe = s->base.shard->fe;
+	const struct bytes user = bytes_of(f->line.identity.user);
+	const struct names n = frontend_names(fe, user, false);
+
+	(void)atomic_fetch_add(&fe->logins, 1);
+	sieve_link_drop(&s->link); /* of the user before UNAUTHENTICATE */
+	buffer_clear(&s->inbox);
+	if (!locations_is_ready(fe->locations)) {
+		managesieve_refuse_login(f, "NO (TRYLATER)", "the mailbox list is not there yet");
+	} else if (f->line.identity.is_admin) {
+		task_finish(s, BYTES_LIT("OK\r\n"));
+	} else {
+		names_inbox(&n, user, &s->inbox);
+		s->task.kind = TASK_LOGIN;
+		s->request.changes = false;
+		buffer_add_str(&s->request.line, "XAUTOCREATE\r\n");
+		task_start(s);
+	}
+}
+
+static void fe_sieve_command(struct managesieve_front *f, const struct managesieve_command *cmd, struct bytes line)
+{
+	struct fe_sieve *s = LIST_OBJECT(f, struct fe_sieve, front);
+
+	s->task.kind = TASK_COMMAND;
+	s->request.number++;
+	s->request.changes = (cmd->traits & MANAGESIEVE_T_CHANGES) != 0;
+	buffer_add(&s->request.line, line);
+	if (s->inbox.n == 0 && !locations_first_server(task_locations(s), s->server))
+		task_fail(s, "NO (TRYLATER)", "no server is known");
+	else
+		task_start(s);
+}
+
+static void fe_sieve_closed(struct managesieve_front *f)
+{
+	struct fe_sieve *s = LIST_OBJECT(f, struct fe_sieve, front);
+
+	sieve_link_drop(&s->link);
+	task_clear(s);
+	buffer_fini(&s->inbox);
+	list_remove(&s->base.in_shard);
+	s->is_dead = true;
+	if (!s->is_syncing) /* else task_synced() frees it */
+		free(s);
+}
+
+static void fe_sieve_notice(struct fe_session *base, enum fe_notice why)
+{
+	fe_sieve_end(LIST_OBJECT(base, struct fe_sieve, base),
+	             why == FE_NOTICE_ENDED ? "BYE \"an administrator has ended this session\""
+	                                    : "BYE (TRYLATER) \"the frontend is stopping\"");
+}
+
+static void fe_sieve_master_changed(struct fe_session *base, const char *server)
+{
+	struct fe_sieve *s = LIST_OBJECT(base, struct fe_sieve, base);
+
+	if (s->link != NULL && bytes_equal_nocase_str(bytes_of(server), s->server) &&
+	    locations_is_gone(task_locations(s), server, SERVICE_SIEVE, sieve_link_address(s->link)))
+		sieve_link_hurry(s->link);
+}
+
+static void fe_sieve_describe(const struct fe_session *base, struct fe_session_facts *f_r)
+{
+	const struct line_session *line = &LIST_OBJECT(base, const struct fe_sieve, base)->front.line;
+
+	*f_r = (struct fe_session_facts){ .protocol = "sieve", .user = line->identity.user, .conn = line->conn };
+}
+
+void fe_managesieve_accept(struct conn *c, void *frontend)
+{
+	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_master_changed, fe_sieve_describe };
+	static const struct managesieve_role hooks = { fe_sieve_logged_in, fe_sieve_command, fe_sieve_closed, false };
+	struct frontend *fe = frontend;
+	const struct line_server server = {
+		fe->config, fe->name, fe->login_service, fe->tls, &fe->login_failures, NULL
+	};
+	struct fe_sieve *s = must_calloc(1, sizeof(*s));
+
+	fe_choose_id(s->request.session);
+	managesieve_init(&s->front, &hooks, &server, &fe->inflight, c);
+	fe_session_begin(&s->base, &class, fe, c);
+	if (s->base.shard->is_ending)
+		fe_session_notice(&s->base, FE_NOTICE_STOPPING);
+	else
+		managesieve_greet(&s->front);
+}

@@ -1,0 +1,9 @@
+/* fe_managesieve.h - ManageSieve (RFC 5804) through the frontend. */
+#ifndef ROOST_FRONTEND_MANAGESIEVE_FE_MANAGESIEVE_H
+#define ROOST_FRONTEND_MANAGESIEVE_FE_MANAGESIEVE_H
+
+#include "managesieve_front.h"
+
+void fe_managesieve_accept(struct conn *c, void *frontend);
+
+#endif

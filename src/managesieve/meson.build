@@ -1,0 +1,1 @@
+layer_sources = files('managesieve_command.c', 'managesieve_wire.c')

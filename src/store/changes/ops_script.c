@@ -1,0 +1,124 @@
+/* ops_script.c - changes of stored scripts. They are decided in the turn and are one entry, so that two sessions cannot
+ * rename onto each other's script or delete the one that becomes active. */
+#include "index_attribute.h"
+#include "intent_row.h"
+#include "ops_mailbox.h"
+#include "ops_quota.h"
+#include "sieve_records.h"
+#include "store_private.h"
+
+struct script_plan {
+	struct store *s;
+	struct arena *a;
+	const struct intent_script *in;
+	mailbox_id_t inbox;
+	struct bytes key, record, active; /* the last two are lent by the index; empty: there is none */
+	struct attribute_change changes[3];
+	size_t count;
+};
+
+static struct bytes script_key(struct arena *a, struct bytes name)
+{
+	return bytes_of(arena_printf(a, "%c%s", SCRIPT_MARK, arena_str(a, name)));
+}
+
+static struct bytes script_value(const struct script_plan *p, struct bytes key)
+{
+	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = key };
+	struct bytes value;
+
+	return index_attribute(p->s->turn.txn, p->inbox, &of, &value) == KV_OK ? value : BYTES_NONE;
+}
+
+/* An empty VALUE removes it. */
+static void plan_script_value(struct script_plan *p, struct bytes key, struct bytes value)
+{
+	p->changes[p->count++] = (struct attribute_change){
+		.user = BYTES_LIT(SCRIPTS_USER), .name = key, .value = value, .is_set = value.n > 0
+	};
+}
+
+static enum store_result plan_script_put(struct script_plan *p)
+{
+	const struct intent_script *in = p->in;
+	const size_t had = p->record.n > 0 ? p->record.n : SCRIPT_DIGEST_SIZE;
+	struct script_usage usage = index_script_usage(p->s->turn.txn, p->inbox);
+
+	if (p->record.n == 0 && usage.count >= in->most)
+		return STORE_LIMIT;
+	plan_script_value(p, p->key, in->record);
+	if (p->inbox == 0 || in->record.n <= had)
+		return STORE_OK;
+	return check_quota(p->s, in->inbox, (uint64_t[QUOTA_RESOURCES]){ [QUOTA_STORAGE] = in->record.n - had });
+}
+
+static enum store_result plan_script_restore(struct script_plan *p)
+{
+	if (p->record.n > 0)
+		return STORE_EXISTS;
+	plan_script_value(p, p->key, p->in->record);
+	if (p->in->was_active && p->active.n == 0)
+		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->name);
+	return STORE_OK;
+}
+
+static enum store_result plan_script_rename(struct script_plan *p)
+{
+	struct bytes to = script_key(p->a, p->in->new_name);
+
+	if (script_value(p, to).n > 0)
+		return STORE_EXISTS;
+	plan_script_value(p, to, arena_copy(p->a, p->record));
+	plan_script_value(p, p->key, BYTES_NONE);
+	if (bytes_equal(p->active, p->in->name))
+		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->new_name);
+	return STORE_OK;
+}
+
+static enum store_result plan_script(struct script_plan *p)
+{
+	switch (p->in->how) {
+	case SCRIPT_PUT:
+		return plan_script_put(p);
+	case SCRIPT_RESTORE:
+		return plan_script_restore(p);
+	case SCRIPT_RENAME:
+		return p->record.n == 0 ? STORE_GONE : plan_script_rename(p);
+	case SCRIPT_ACTIVATE:
+		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->name);
+		return p->record.n == 0 && p->in->name.n > 0 ? STORE_GONE : STORE_OK;
+	case SCRIPT_DELETE:
+		plan_script_value(p, p->key, BYTES_NONE);
+		return p->record.n == 0 ? STORE_GONE : bytes_equal(p->active, p->in->name) ? STORE_CONFLICT : STORE_OK;
+	}
+	return STORE_BAD;
+}
+
+static enum store_result run_script(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+{
+	const struct intent_script *in = &intent->script;
+	struct script_plan p = { .s = s, .a = a, .in = in, .key = script_key(a, in->name) };
+	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute.name = in->inbox };
+	struct mailbox m = { 0 };
+	enum store_result result = in->inbox.n > 0 ? find_mailbox(s, in->inbox, &m) : STORE_OK;
+
+	if (result != STORE_OK)
+		return result;
+	if (store_format_level(s) < STORE_LEVEL_SIEVE)
+		return STORE_BAD;
+	p.inbox = m.id;
+	p.record = script_value(&p, p.key);
+	p.active = script_value(&p, BYTES_LIT(SCRIPT_ACTIVE));
+	result = plan_script(&p);
+	if (kv_has_failed(s->turn.txn))
+		return STORE_FAILED;
+	set.attribute.changes = (struct attribute_changes){ .at = p.changes, .count = p.count };
+	return result == STORE_OK ? intent_run(s, &set, a, out) : result;
+}
+
+static uint64_t cost_of_script(const struct intent *in)
+{
+	return 3 * ATTRIBUTE_NAME_MAX + (in->script.how == SCRIPT_RENAME ? ATTRIBUTE_VALUE_MAX : in->script.record.n);
+}
+
+const struct intent_row intent_script = { INTENT_GROWS, cost_of_script, run_script };

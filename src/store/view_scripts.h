@@ -1,0 +1,20 @@
+/* view_scripts.h - the stored scripts of an INBOX (0: the global ones), in the byte order of their names. */
+#ifndef ROOST_STORE_VIEW_SCRIPTS_H
+#define ROOST_STORE_VIEW_SCRIPTS_H
+
+#include "store_view.h"
+
+struct view_scripts {
+	struct bytes name, text; /* of the one at hand; lent until the view is closed */
+	bool is_active;
+
+	struct view_attributes attributes;
+	struct bytes active;
+};
+
+void store_view_scripts(struct store_view *v, mailbox_id_t inbox, struct view_scripts *it_r);
+bool view_scripts_next(struct view_scripts *it);
+/* OK, or FAILED: some may have been left out. */
+enum store_result view_scripts_end(struct view_scripts *it);
+
+#endif

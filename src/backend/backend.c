@@ -14,6 +14,7 @@
 #include "imap_session.h"
 #include "indexer.h"
 #include "json.h"
+#include "lists.h"
 #include "lmtp_session.h"
 #include "log.h"
 #include "managesieve_session.h"
@@ -279,6 +280,7 @@ static bool begin(void *arg, struct fault *why)
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_init(&b->shards[i], b, b->loops.at[i]);
 	b->move_gate = move_gate_new(b);
+	b->lists = lists_new();
 	b->move_source = move_source_new(b);
 	b->server_addresses = server_addresses_new();
 	b->user_jobs = user_jobs_new(b);
@@ -368,6 +370,7 @@ static bool close_disk(void *arg, struct fault *why)
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
 	server_addresses_free(&b->server_addresses);
+	lists_free(&b->lists);
 	move_source_free(&b->move_source);
 	move_gate_free(&b->move_gate);
 	for (size_t i = 0; i < b->shard_count; i++)

@@ -27,6 +27,7 @@
 struct backend;
 struct client;
 struct indexer;
+struct lists;
 struct move_gate;
 struct move_source;
 struct renewal;
@@ -146,6 +147,7 @@ struct backend {
 	struct column_cache columns;
 	struct scripts *scripts;
 	struct user_jobs *user_jobs;
+	struct lists *lists;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;

@@ -99,6 +99,8 @@ layer_sources = files(
   'renewal.c',
   'sieve/script_cache.c',
   'sieve/scripts.c',
+  'sieve/lists.c',
+  'sieve/outbox_job.c',
   'user/cmd_xcarry.c',
   'user/move_gate.c',
   'user/move_leftovers.c',

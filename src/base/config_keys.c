@@ -248,6 +248,12 @@ const struct config_key config_keys[] = {
 	{ "log_level", "MBF", CONFIG_CHOICE, "info", 0, 0, "error warning info debug", "Lowest level that is logged" },
 	{ "loops", "BF", CONFIG_NUMBER, "0", 0, 256, NULL, "Threads that serve connections; 0: one per core" },
 
+	/* Sieve's lists and outbox */
+	{ "sieve_list-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "An external list: its name in scripts, then /PATH or ldap:BASE?ATTRIBUTE?(FILTER), with %u, %U and %d as in ldap_filter" },
+	{ "sieve_list_cache_s", "B", CONFIG_NUMBER, "300", 0, 1u << 20, NULL,
+	  "Seconds for which a list from LDAP is cached" },
+
 	/* Journal, index and disk */
 	{ "journal_checkpoint", "B", CONFIG_NUMBER, "256M", 1u << 16, 1ull << 44, NULL,
 	  "Bytes of journal after which a checkpoint of the index is written; a start or a snapshot begins from it" },

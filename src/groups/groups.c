@@ -313,3 +313,12 @@ const struct acl_groups *groups_for_rights(struct groups *g)
 {
 	return g == NULL ? NULL : &g->for_rights;
 }
+
+#ifndef HAVE_LDAP
+bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
+                   struct buffer *values, struct fault *why)
+{
+	(void)config, (void)what, (void)user, (void)values;
+	return fault_set(why, FAULT_OPERATOR, "this program was built without LDAP");
+}
+#endif

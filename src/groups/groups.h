@@ -28,4 +28,13 @@ bool groups_are_known(struct groups *g, struct bytes user);
 /* For those who look at lists of rights; lent for the life of G. NULL for NULL. */
 const struct acl_groups *groups_for_rights(struct groups *g);
 
+/* A search in LDAP; BASE and FILTER may name the user as `ldap_filter` does. */
+struct groups_search {
+	const char *base, *attribute, *filter;
+};
+/* Append the values that it finds to VALUES, each with a TAB behind it. It has a connection of its own, and blocks for
+ * at most `ldap_timeout` a step. False with WHY: there is no answer. */
+bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
+                   struct buffer *values, struct fault *why);
+
 #endif

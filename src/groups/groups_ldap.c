@@ -78,23 +78,22 @@ static int connect_to(struct directory *d)
 	return rc;
 }
 
-/* A value in a filter (RFC 4515 section 3). */
+/* A value in a filter (RFC 4515 section 3) or in an entry's name (RFC 4514 section 2.4). */
 static void add_escaped(struct buffer *to, struct bytes value)
 {
 	for (size_t i = 0; i < value.n; i++) {
 		uint8_t c = value.p[i];
 
-		if (c == '*' || c == '(' || c == ')' || c == '\\' || c == '\0')
+		if (c == '\0' || strchr("*()\\,+\"<>;=# ", c) != NULL)
 			buffer_addf(to, "\\%02x", c);
 		else
 			buffer_add_u8(to, c);
 	}
 }
 
-/* The filter of KEY: %u is USER, %U and %d what stands before and behind his '@', %D the name of his entry. */
-static char *filter_of(const struct directory *d, const char *key, struct bytes user, const char *dn)
+/* In PATTERN %u is USER, %U and %d what stands before and behind his '@', %D the name of his entry. */
+static char *filled_in(const char *pattern, struct bytes user, const char *dn)
 {
-	const char *pattern = config_string(d->config, key);
 	size_t at = bytes_rfind(user, '@');
 	struct buffer to = { 0 };
 	char *filter;
@@ -164,19 +163,27 @@ static int search(struct directory *d, const char *base, const char *filter, con
 	                         LDAP_NO_LIMIT, found);
 }
 
+static int add_found(struct directory *d, const char *base, const char *filter, const char *attribute,
+                     struct buffer *values)
+{
+	LDAPMessage *found = NULL;
+	int rc = search(d, base, filter, attribute, &found);
+
+	for (LDAPMessage *e = rc == LDAP_SUCCESS ? ldap_first_entry(d->ld, found) : NULL; e != NULL;
+	     e = ldap_next_entry(d->ld, e))
+		add_values(d, e, attribute, false, values);
+	(void)ldap_msgfree(found);
+	return rc;
+}
+
 /* The groups that name the user, whose entry is DN. */
 static int add_groups_with(struct directory *d, struct bytes user, const char *dn, struct buffer *names)
 {
 	const char *attribute = config_string(d->config, "ldap_member_attribute");
 	const char *named = attribute == NULL ? "cn" : attribute;
-	char *filter = filter_of(d, "ldap_member_filter", user, dn);
-	LDAPMessage *found = NULL;
-	int rc = search(d, config_string(d->config, "ldap_member_base"), filter, named, &found);
+	char *filter = filled_in(config_string(d->config, "ldap_member_filter"), user, dn);
+	int rc = add_found(d, config_string(d->config, "ldap_member_base"), filter, named, names);
 
-	for (LDAPMessage *e = rc == LDAP_SUCCESS ? ldap_first_entry(d->ld, found) : NULL; e != NULL;
-	     e = ldap_next_entry(d->ld, e))
-		add_values(d, e, named, false, names);
-	(void)ldap_msgfree(found);
 	free(filter);
 	return rc;
 }
@@ -186,7 +193,7 @@ static int find_groups(struct directory *d, struct bytes user, struct buffer *na
 	bool by_filter = bytes_equal_str(bytes_of(config_string(d->config, "ldap_member_method")), "filter");
 	const char *attribute = config_string(d->config, "ldap_member_attribute");
 	const char *named = attribute == NULL ? "memberOf" : attribute;
-	char *filter = filter_of(d, "ldap_filter", user, NULL), *dn;
+	char *filter = filled_in(config_string(d->config, "ldap_filter"), user, NULL), *dn;
 	LDAPMessage *found = NULL, *entry;
 	int rc = search(d, config_string(d->config, "ldap_base"), filter, by_filter ? LDAP_NO_ATTRS : named, &found);
 
@@ -231,3 +238,19 @@ static bool find(void *own, struct bytes user, struct buffer *names, struct faul
 }
 
 const struct groups_source groups_ldap = { "LDAP", open_directory, find, close_directory };
+
+bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
+                   struct buffer *values, struct fault *why)
+{
+	struct directory d = { .config = config };
+	char *base = filled_in(what->base, user, NULL), *filter = filled_in(what->filter, user, NULL);
+	int rc = connect_to(&d);
+
+	if (rc == LDAP_SUCCESS)
+		rc = add_found(&d, base, filter, what->attribute, values);
+	disconnect(&d);
+	free(base);
+	free(filter);
+	return rc == LDAP_SUCCESS || rc == LDAP_NO_SUCH_OBJECT ||
+	       fault_set(why, FAULT_TRANSIENT, "%s: %s", config_string(config, "ldap_uri"), ldap_err2string(rc));
+}

@@ -4,6 +4,12 @@
 
 #include "backend_private.h"
 
+/* Whether the keys sieve_list-* are well formed. */
+bool lists_check(const struct config *c, struct fault *why);
+/* The backend's cache. lists_free() sets *L to NULL; NULL is allowed. */
+struct lists *lists_new(void);
+void lists_free(struct lists **l);
+
 /* As `list` of struct sieve_host, for USER; *MEMBERS_R lives as long as A. It may block for a bounded time: a pool
  * thread. */
 bool lists_members(struct backend *b, struct bytes user, struct bytes name, struct arena *a, struct bytes *members_r,

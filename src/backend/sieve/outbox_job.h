@@ -7,9 +7,11 @@
 
 /* The numbers are stored. */
 enum outbox_kind {
-	OUTBOX_REDIRECT = 1, /* to the MTA, at least once */
-	OUTBOX_REPLY = 2,    /* to the MTA, at most once: of vacation and notify */
-	OUTBOX_FILE = 3,     /* into MAILBOX, on whichever server that is, exactly once; else into USER's INBOX */
+	OUTBOX_REDIRECT = 1,   /* to the MTA, at least once */
+	OUTBOX_REPLY = 2,      /* to the MTA, at most once: of vacation and notify */
+	OUTBOX_FILE = 3,       /* into MAILBOX, on whichever server that is, exactly once; else into USER's INBOX */
+	OUTBOX_LEARN_SPAM = 4, /* to the program sieve_learn_spam */
+	OUTBOX_LEARN_HAM = 5,
 };
 
 /* Its attribute's name is its id: 32 hexadecimal digits that no other job has. */

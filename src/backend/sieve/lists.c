@@ -1,0 +1,259 @@
+/* lists.c - a file is read each time. LDAP's answers are cached, and old ones count while LDAP gives none. */
+#include "lists.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "file.h"
+#include "groups.h"
+#include "words.h"
+
+#define LIST_BYTES_MAX (4u << 20)
+#define LISTS_CACHE_BYTES (32u << 20)
+#define LISTS_LDAP_REST_MS 30000 /* after a search has hung: deliveries must not each wait for the timeout */
+#define LISTS_URN BYTES_LIT("urn:ietf:params:sieve:")
+#define LISTS_LDAP BYTES_LIT("ldap:")
+#define LISTS_BOM BYTES_LIT("\xef\xbb\xbf")
+
+struct cached_list {
+	struct list by_age;
+	struct buffer key, members;
+	uint64_t made_ms;
+};
+
+struct lists {
+	pthread_mutex_t lock; /* guards all below */
+	struct map cached;    /* search and user -> struct cached_list, owned */
+	struct list by_age;
+	size_t bytes;
+	uint64_t rests_until_ms;
+};
+
+/* RFC 6134 section 2.5: a colon in front stands for the URN. */
+static struct bytes short_list_name(struct bytes name)
+{
+	return bytes_starts_nocase(name, LISTS_URN) ? bytes_from(name, LISTS_URN.n - 1) : name;
+}
+
+static bool configured_list(const struct config *c, size_t i, const char **label_r, struct bytes *name_r,
+                            struct bytes *source_r)
+{
+	const char *value;
+
+	if (!config_family(c, "sieve_list-", i, label_r, &value))
+		return false;
+	*source_r = bytes_of(value);
+	(void)words_next(source_r, name_r);
+	*source_r = bytes_trim(*source_r);
+	return true;
+}
+
+/* False: SOURCE is not ldap:BASE?ATTRIBUTE?FILTER. */
+static bool read_list_search(struct bytes source, struct arena *a, struct groups_search *search_r)
+{
+	const struct bytes base = bytes_from(source, LISTS_LDAP.n);
+	const struct bytes attribute = bytes_from(base, bytes_find(base, '?') + 1);
+	const struct bytes filter = bytes_from(attribute, bytes_find(attribute, '?') + 1);
+
+	if (!bytes_starts(source, LISTS_LDAP) || !bytes_starts(filter, BYTES_LIT("(")))
+		return false;
+	search_r->base = arena_str(a, bytes_sub(base, 0, bytes_find(base, '?')));
+	search_r->attribute = arena_str(a, bytes_sub(attribute, 0, bytes_find(attribute, '?')));
+	search_r->filter = arena_str(a, filter);
+	return true;
+}
+
+bool lists_check(const struct config *c, struct fault *why)
+{
+	struct groups_search search;
+	struct arena a = { 0 };
+	struct bytes name, source;
+	const char *label;
+	bool ok = true;
+
+	for (size_t i = 0; ok && configured_list(c, i, &label, &name, &source); i++) {
+		if (!bytes_starts(source, BYTES_LIT("/")) && !read_list_search(source, &a, &search))
+			ok = config_fault(c, arena_printf(&a, "sieve_list-%s", label), why,
+			                  "expected a list's name, then /PATH or ldap:BASE?ATTRIBUTE?(FILTER)");
+	}
+	arena_fini(&a);
+	return ok;
+}
+
+/* TEXT's pieces between SEPARATORs, but for comments, each ended by '\n'. */
+static void add_list_members(struct buffer *to, struct bytes text, uint8_t separator)
+{
+	if (bytes_starts(text, LISTS_BOM))
+		text = bytes_from(text, LISTS_BOM.n);
+	while (text.n > 0) {
+		const size_t n = bytes_find(text, separator);
+		const struct bytes member = bytes_trim(bytes_sub(text, 0, n));
+
+		if (member.n > 0 && member.p[0] != '#' && bytes_find(member, '\n') == member.n) {
+			buffer_add(to, member);
+			buffer_add_u8(to, '\n');
+		}
+		text = bytes_from(text, n + 1);
+	}
+}
+
+/* False: USER's name would lead into another directory. */
+static bool write_list_path(struct buffer *to, struct bytes pattern, struct bytes user)
+{
+	const size_t at = bytes_rfind(user, '@');
+
+	for (size_t i = 0; i < pattern.n; i++) {
+		const uint8_t c = pattern.p[i] == '%' && i + 1 < pattern.n ? pattern.p[++i] : 0;
+		const struct bytes part = c == 'U'   ? bytes_sub(user, 0, at)
+		                          : c == 'd' ? bytes_from(user, at + 1)
+		                                     : user;
+
+		if (c != 'u' && c != 'U' && c != 'd')
+			buffer_add_u8(to, pattern.p[i]);
+		else if (bytes_find(part, '/') < part.n || bytes_find(part, '\0') < part.n ||
+		         bytes_starts(part, BYTES_LIT(".")))
+			return false;
+		else
+			buffer_add(to, part);
+	}
+	buffer_add_u8(to, '\0');
+	return true;
+}
+
+/* A user need not have a file of his own. */
+static bool read_list_file(struct bytes pattern, struct bytes user, struct buffer *members, struct fault *why)
+{
+	struct buffer path = { 0 }, text = { 0 };
+	int error;
+	const bool ok = !write_list_path(&path, pattern, user) ||
+	                file_read_all((const char *)path.p, LIST_BYTES_MAX, &text, &error, why) ||
+	                (error == ENOENT && bytes_find(pattern, '%') < pattern.n);
+
+	add_list_members(members, buffer_bytes(&text), '\n');
+	buffer_fini(&path);
+	buffer_fini(&text);
+	return ok;
+}
+
+static void uncache_list(struct lists *l, struct cached_list *c)
+{
+	(void)map_take(&l->cached, buffer_bytes(&c->key));
+	list_remove(&c->by_age);
+	l->bytes -= sizeof(*c) + 2 * c->key.cap + c->members.cap;
+	buffer_fini(&c->key);
+	buffer_fini(&c->members);
+	free(c);
+}
+
+static void shrink_lists(struct lists *l, size_t bytes)
+{
+	while (l->bytes > bytes)
+		uncache_list(l, LIST_OBJECT(list_shift(&l->by_age), struct cached_list, by_age));
+}
+
+static void cache_list(struct lists *l, struct bytes key, struct bytes values)
+{
+	struct cached_list *c = map_get(&l->cached, key);
+
+	if (c != NULL)
+		uncache_list(l, c);
+	shrink_lists(l, LISTS_CACHE_BYTES);
+	c = must_calloc(1, sizeof(*c));
+	c->made_ms = clock_mono_ms();
+	buffer_add(&c->key, key);
+	add_list_members(&c->members, values, '\t');
+	(void)map_put(&l->cached, key, c);
+	list_push(&l->by_age, &c->by_age);
+	l->bytes += sizeof(*c) + 2 * c->key.cap + c->members.cap;
+}
+
+/* Under the lock, which is released while LDAP is asked. */
+static void refresh_list(struct backend *b, const struct groups_search *search, struct bytes user, struct bytes key,
+                         struct fault *why)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	struct buffer values = { 0 };
+	bool ok;
+
+	if (began_ms < b->lists->rests_until_ms) {
+		(void)fault_set(why, FAULT_TRANSIENT, "LDAP does not answer");
+		return;
+	}
+	(void)pthread_mutex_unlock(&b->lists->lock);
+	ok = groups_search(b->cfg, search, user, &values, why);
+	(void)pthread_mutex_lock(&b->lists->lock);
+	if (values.n > LIST_BYTES_MAX)
+		(void)fault_set(why, FAULT_LIMIT, "the list is larger than %u bytes", LIST_BYTES_MAX);
+	else if (ok)
+		cache_list(b->lists, key, buffer_bytes(&values));
+	else if (clock_mono_ms() - began_ms > 500)
+		b->lists->rests_until_ms = clock_mono_ms() + LISTS_LDAP_REST_MS;
+	buffer_fini(&values);
+}
+
+static bool read_list(struct backend *b, struct bytes source, struct bytes user, struct arena *a,
+                      struct buffer *members, struct fault *why)
+{
+	const struct cached_list *c;
+	struct groups_search search;
+	struct bytes key = source;
+
+	if (!read_list_search(source, a, &search))
+		return read_list_file(source, user, members, why);
+	if (bytes_find(source, '%') < source.n)
+		key = bytes_of(arena_printf(a, "%.*s\n%.*s", BYTES_FMT(source), BYTES_FMT(user)));
+	(void)pthread_mutex_lock(&b->lists->lock);
+	c = map_get(&b->lists->cached, key);
+	if (c == NULL || clock_mono_ms() - c->made_ms >= config_number(b->cfg, "sieve_list_cache_s") * 1000)
+		refresh_list(b, &search, user, key, why);
+	c = map_get(&b->lists->cached, key);
+	if (c != NULL)
+		buffer_add(members, buffer_bytes(&c->members));
+	(void)pthread_mutex_unlock(&b->lists->lock);
+	return c != NULL;
+}
+
+bool lists_members(struct backend *b, struct bytes user, struct bytes name, struct arena *a, struct bytes *members_r,
+                   struct fault *why)
+{
+	struct bytes known, source;
+	const char *label;
+
+	*members_r = BYTES_NONE;
+	why->kind = FAULT_NONE;
+	for (size_t i = 0; configured_list(b->cfg, i, &label, &known, &source); i++) {
+		struct buffer members = { 0 };
+
+		if (!bytes_equal_nocase(short_list_name(known), short_list_name(name)))
+			continue;
+		if (read_list(b, source, user, a, &members, why)) {
+			why->kind = FAULT_NONE;
+			*members_r = arena_copy(a, buffer_bytes(&members));
+		}
+		buffer_fini(&members);
+		return why->kind == FAULT_NONE;
+	}
+	return bytes_equal_nocase_str(short_list_name(name), ":addrbook:default"); /* everybody has that one */
+}
+
+struct lists *lists_new(void)
+{
+	struct lists *l = must_calloc(1, sizeof(*l));
+
+	(void)pthread_mutex_init(&l->lock, NULL);
+	list_init(&l->by_age);
+	return l;
+}
+
+void lists_free(struct lists **l)
+{
+	if (*l == NULL)
+		return;
+	shrink_lists(*l, 0);
+	map_fini(&(*l)->cached);
+	(void)pthread_mutex_destroy(&(*l)->lock);
+	free(*l);
+	*l = NULL;
+}

@@ -1,0 +1,41 @@
+/* outbox_job.c - the bytes of a job (docs/reference/formats.md, "Sieve"). */
+#include "outbox_job.h"
+
+#include "cursor.h"
+
+void outbox_job_write(struct buffer *to, const struct outbox_job *job)
+{
+	buffer_add_u8(to, (uint8_t)job->kind);
+	buffer_add_bytes32(to, job->user);
+	buffer_add_bytes32(to, job->header);
+	buffer_add_bytes32(to, job->text);
+	buffer_add_bytes32(to, job->sender);
+	buffer_add_bytes32(to, job->mailbox);
+	buffer_add_bytes32(to, job->flags);
+	buffer_add_u32le(to, (uint32_t)job->recipient_count);
+	for (size_t i = 0; i < job->recipient_count; i++)
+		buffer_add_bytes32(to, job->recipients[i]);
+}
+
+bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job_r)
+{
+	struct cursor c = cursor_of(value);
+	struct bytes *recipients;
+	uint32_t count;
+	uint8_t kind;
+
+	if (!cursor_u8(&c, &kind) || kind < OUTBOX_REDIRECT || kind > OUTBOX_LEARN_HAM ||
+	    !cursor_bytes32(&c, value.n, &job_r->user) || !cursor_bytes32(&c, value.n, &job_r->header) ||
+	    !cursor_bytes32(&c, value.n, &job_r->text) || !cursor_bytes32(&c, value.n, &job_r->sender) ||
+	    !cursor_bytes32(&c, value.n, &job_r->mailbox) || !cursor_bytes32(&c, value.n, &job_r->flags) ||
+	    !cursor_u32le(&c, &count) || count > cursor_left(&c) / sizeof(count))
+		return false;
+	job_r->kind = (enum outbox_kind)kind;
+	job_r->recipients = recipients = arena_array(a, count, sizeof(*recipients));
+	job_r->recipient_count = count;
+	for (size_t i = 0; i < count; i++) {
+		if (!cursor_bytes32(&c, value.n, &recipients[i]))
+			return false;
+	}
+	return cursor_at_end(&c);
+}

@@ -21,6 +21,7 @@
 #include "metric.h"
 #include "move_gate.h"
 #include "move_source.h"
+#include "outbox.h"
 #include "peer_link.h"
 #include "pop3_session.h"
 #include "renewal.h"
@@ -50,6 +51,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
+	outbox_changed(b->outbox, partition, changes);
 	if (b->partitions[partition].indexer != NULL)
 		indexer_changed(b->partitions[partition].indexer, changes);
 }
@@ -172,8 +174,14 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_string(to, "role", bytes_of(role(b)));
 	json_key_bool(to, "ready", is_ready(b));
 	partitions_json(b, d, to);
-	if (d != NULL)
+	if (d != NULL) {
+		json_key(to, "problems");
+		buffer_add_u8(to, '[');
 		member_problems_json(d, to);
+		outbox_problems_json(b->outbox, to);
+		buffer_add_u8(to, ']');
+		outbox_status_json(b->outbox, to);
+	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
 	json_key_u64(to, "lmtp_sessions", role_connections(b->role, "lmtp_listen"));
 	json_key_u64(to, "managesieve_sessions", role_connections(b->role, "sieve_listen"));
@@ -191,6 +199,8 @@ static void metrics(void *arg, struct buffer *to)
 
 	partitions_metrics(b, d, to);
 	scripts_metrics(b, to);
+	if (d != NULL)
+		outbox_metrics(b->outbox, to);
 	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions", "gauge", role_connections(b->role, "lmtp_listen"));
 	metric_add(to, "roost_managesieve_sessions", "gauge", role_connections(b->role, "sieve_listen"));
@@ -287,7 +297,8 @@ static bool begin(void *arg, struct fault *why)
 	for (size_t i = 0; i < b->stores->count; i++)
 		b->partitions[i].renewal = renewal_new(b, i);
 	b->witness = witness_start(b->cfg);
-	return start_member(b, why);
+	b->outbox = outbox_new(b, why);
+	return b->outbox != NULL && start_member(b, why);
 }
 
 #define HANG_LEASES 10 /* as with the journal (flusher.c) */
@@ -339,6 +350,7 @@ static void stop(void *arg)
 
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
+	outbox_stop(b->outbox);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++)
@@ -359,6 +371,9 @@ static void end(void *arg)
 	(void)pthread_rwlock_unlock(&b->member_lock);
 	member_stop(&local_member);
 	witness_stop(&b->witness);
+	if (b->move_gate != NULL)
+		move_gate_refuse_waiting(b->move_gate);
+	outbox_join(b->outbox);
 }
 
 /* False with WHY: a store has failed. */
@@ -370,6 +385,7 @@ static bool close_disk(void *arg, struct fault *why)
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
 	server_addresses_free(&b->server_addresses);
+	outbox_free(&b->outbox);
 	lists_free(&b->lists);
 	move_source_free(&b->move_source);
 	move_gate_free(&b->move_gate);

@@ -6,6 +6,7 @@
 #include "autocreate.h"
 #include "backend_private.h"
 #include "lists.h"
+#include "outbox.h"
 #include "placement.h"
 #include "scripts.h"
 
@@ -15,7 +16,8 @@ bool backend_check_config(const struct config *c, struct fault *why)
 
 	if (!config_word(c, "mupdate_server", 0, &word))
 		return config_fault(c, "mupdate_server", why, "is missing; a backend needs it");
-	if (!placement_check(c, why) || !scripts_check_config(c, why) || !lists_check(c, why))
+	if (!placement_check(c, why) || !scripts_check_config(c, why) || !lists_check(c, why) ||
+	    !outbox_check(c, why))
 		return false;
 	if (config_string(c, "imap_listen") == NULL && config_string(c, "imaps_listen") == NULL)
 		return config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");

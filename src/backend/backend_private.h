@@ -30,6 +30,7 @@ struct indexer;
 struct lists;
 struct move_gate;
 struct move_source;
+struct outbox;
 struct renewal;
 struct role;
 struct scripts;
@@ -148,6 +149,7 @@ struct backend {
 	struct scripts *scripts;
 	struct user_jobs *user_jobs;
 	struct lists *lists;
+	struct outbox *outbox;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;

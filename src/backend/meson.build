@@ -99,8 +99,17 @@ layer_sources = files(
   'renewal.c',
   'sieve/script_cache.c',
   'sieve/scripts.c',
+  'sieve/cmd_xfile.c',
+  'sieve/learner.c',
   'sieve/lists.c',
+  'sieve/outbox.c',
+  'sieve/outbox_calls.c',
+  'sieve/outbox_file.c',
   'sieve/outbox_job.c',
+  'sieve/outbox_lane.c',
+  'sieve/outbox_mta.c',
+  'sieve/outbox_program.c',
+  'sieve/outbox_work.c',
   'user/cmd_xcarry.c',
   'user/move_gate.c',
   'user/move_leftovers.c',
@@ -118,3 +127,5 @@ layer_sources = files(
   'user_names.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'sieve', 'user']
+layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'sieve', 'user']
+layer_deps = [dep_curl]

@@ -445,6 +445,7 @@ bool imap_parse_args(struct imap_parser *p)
 		return parse_operation(p);
 	case IMAP_CANCELUPDATE:
 	case IMAP_XCARRY:
+	case IMAP_XFILE:
 	case IMAP_XRESUME:
 	case IMAP_XSESSIONS:
 		return parse_strings(p);

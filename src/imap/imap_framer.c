@@ -30,7 +30,8 @@ static bool has_messages(struct bytes in, size_t *arguments_r)
 	struct bytes rest = bytes_from(line, bytes_find(line, ' ') + 1);
 
 	*arguments_r = 2;
-	if (bytes_starts_nocase(rest, BYTES_LIT("APPEND ")) || bytes_starts_nocase(rest, BYTES_LIT("LOCALAPPEND ")))
+	if (bytes_starts_nocase(rest, BYTES_LIT("APPEND ")) || bytes_starts_nocase(rest, BYTES_LIT("LOCALAPPEND ")) ||
+	    bytes_starts_nocase(rest, BYTES_LIT("XFILE ")))
 		return true;
 	*arguments_r = 3;
 	if (bytes_starts_nocase(rest, BYTES_LIT("REPLACE ")))

@@ -150,7 +150,8 @@ void member_directory(struct local_member *m, struct member_directory_request *r
 void member_name_begin(struct local_member *m, struct bytes name);
 void member_name_end(struct local_member *m, struct bytes name);
 
-/* Append members of a JSON object: a partition's ("epoch":..., ...); "problems", of all. Prometheus lines. Any thread.
+/* Append members of a JSON object: a partition's ("epoch":..., ...); of the array "problems", of all. Prometheus lines.
+ * Any thread.
  */
 void member_status_json(struct local_member *m, size_t partition, struct buffer *to);
 void member_problems_json(struct local_member *m, struct buffer *to);

@@ -275,11 +275,8 @@ void member_status_json(struct local_member *m, size_t partition, struct buffer 
 
 void member_problems_json(struct local_member *m, struct buffer *to)
 {
-	json_key(to, "problems");
-	buffer_add_u8(to, '[');
 	for (size_t i = 0; i < m->count; i++)
 		add_figures(m->writers[i]->status, &m->writers[i]->status->problems, to);
-	buffer_add_u8(to, ']');
 }
 
 void member_metrics(struct local_member *m, size_t partition, struct buffer *to)

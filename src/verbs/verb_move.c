@@ -1,6 +1,7 @@
 /* verb_move.c - `roost user move NAME SERVER`, `roost server drain SERVER`, `roost rebalance`: users go to other
  * servers while they work. */
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "http_get.h"
 #include "location.h"
 #include "move_jobs.h"
 #include "names.h"
@@ -148,6 +150,45 @@ static bool wish_all_away(const struct survey *s, const char *name, struct move_
 	return true;
 }
 
+/* -1: it does not tell. */
+static json_int_t outbox_jobs_of(const struct cluster_node *member)
+{
+	const char *admin = member->at.at[SERVICE_ADMIN];
+	struct buffer body = { 0 };
+	json_t *status = NULL;
+	json_int_t jobs;
+
+	if (admin[0] != '\0' && http_get(admin, "/status.json", FIND_MS, &body) == 200)
+		status = json_loadb((const char *)body.p, body.n, 0, NULL);
+	jobs = status == NULL ? -1 : json_integer_value(json_object_get(status, "outbox_jobs"));
+	json_decref(status);
+	buffer_fini(&body);
+	return jobs;
+}
+
+/* Jobs do not move with their users. */
+static bool check_outbox_is_empty(const struct config *config, const char *server, struct fault *why)
+{
+	json_int_t most = -1;
+	struct cluster c;
+
+	if (!cluster_read(config, &c, why))
+		return false;
+	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
+		const json_int_t jobs = m->is_up && strcasecmp(m->server, server) == 0 ? outbox_jobs_of(m) : -1;
+
+		most = jobs > most ? jobs : most;
+	}
+	cluster_fini(&c);
+	if (most < 0)
+		(void)fprintf(stderr,
+		              "%s does not tell whether jobs wait in its outbox: admin_listen does not answer\n",
+		              server);
+	return most <= 0 || fault_set(why, FAULT_TRANSIENT,
+	                              "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
+	                              (long long)most, server);
+}
+
 static bool drain(const struct config *config, const char *name, size_t at_once, struct fault *why)
 {
 	bool ok = true;
@@ -165,7 +206,7 @@ static bool drain(const struct config *config, const char *name, size_t at_once,
 		if (count == 0)
 			break;
 	}
-	return ok;
+	return ok && check_outbox_is_empty(config, name, why);
 }
 
 int verb_server_drain(int argc, char **argv)

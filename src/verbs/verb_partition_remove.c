@@ -32,14 +32,18 @@ static bool check_nothing_is_lost(struct chosen_partitions *p, const struct list
 {
 	struct mailboxes_left left = { 0 };
 	struct store_identity id;
+	uint64_t jobs;
 
 	if (!chosen_partitions_narrow(p, row->name, why) || !store_identity_read(p->all.at[p->first].dir, &id, why))
 		return false;
 	if (strcmp(id.id, row->id) != 0 || id.run < row->run)
 		return fault_set(why, FAULT_OPERATOR, "%s is not the disk that this member had",
 		                 p->all.at[p->first].dir);
-	if (!store_each_mailbox(&p->all.at[p->first], count_left, &left, why))
+	if (!store_each_mailbox(&p->all.at[p->first], count_left, &left, why) ||
+	    !store_count_jobs(&p->all.at[p->first], &jobs, why))
 		return false;
+	if (jobs > 0)
+		return fault_set(why, FAULT_CLIENT, "%llu jobs wait in its outbox", (unsigned long long)jobs);
 	return left.live + left.deleted == 0 ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "it has %zu mailboxes, which `roost partition drain` moves, and %zu deleted ones", left.live,

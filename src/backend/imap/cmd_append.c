@@ -13,6 +13,7 @@
 #include "copy_across.h"
 #include "dispatch.h"
 #include "email_id.h"
+#include "learner.h"
 #include "limit.h"
 #include "imap_flags.h"
 #include "operation.h"
@@ -84,6 +85,8 @@ static void placed(struct client *c, struct submission *sub)
 	struct command *cmd = s->cmd;
 	const struct intent_answer *a = &sub->request.answer;
 
+	if (a->result == STORE_OK)
+		learner_note_arrival(s, cmd, a);
 	if (a->result == STORE_NO_MAILBOX && a->no_target) {
 		session_resume(s, answer_no(cmd, "TRYCREATE", "no such mailbox"));
 	} else if (a->result == STORE_CONFLICT) {
@@ -109,6 +112,7 @@ static void appended(struct client *c, struct submission *sub)
 	enum store_result result = sub->request.answer.result;
 
 	if (result == STORE_OK) {
+		learner_note_arrival(s, cmd, &sub->request.answer);
 		(void)answer_ok(cmd, "kept");
 		buffer_addf(answer_code(cmd), "APPENDUID %u %u", t->uidvalidity, t->uid);
 	} else if (result == STORE_NO_MAILBOX) {

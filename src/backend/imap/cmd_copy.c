@@ -4,6 +4,7 @@
 #include "copy_across.h"
 #include "dispatch.h"
 #include "imap_flags.h"
+#include "learner.h"
 #include "limit.h"
 #include "operation.h"
 #include "seqset.h"
@@ -34,6 +35,7 @@ static enum cmd_step answer_copied(struct session *s, struct command *cmd, const
 
 	if (a->uid_count == 0 && a->message_count == 0 && !cmd->c.is_uid && !cmd->is_repeated)
 		return answer_expunged(cmd);
+	learner_note_arrival(s, cmd, a);
 	if (a->uid_count > 0 && cmd->c.verb == IMAP_MOVE) {
 		/* Before the EXPUNGEs (RFC 6851 section 4.3). */
 		buffer_add_str(&line, "* OK [");

@@ -210,28 +210,6 @@ static void take_subscriptions(struct listing *l)
 	view_subscriptions_end(&it);
 }
 
-/* What the user has set his own mailboxes to be for. */
-static void take_uses(struct session *s, struct store_view *v, struct special_uses *uses)
-{
-	const struct attribute of = { .user = bytes_of(s->identity.user), .name = BYTES_LIT(METADATA_SPECIAL_USE) };
-	struct buffer inbox = { 0 };
-	struct view_names it;
-	struct bytes name, value;
-	struct fault why;
-	mailbox_id_t id;
-	unsigned set;
-
-	names_inbox(&s->names, of.user, &inbox);
-	store_view_names(v, buffer_bytes(&inbox), &it);
-	while (view_names_next(&it, &name, &id)) {
-		if (names_is_below(name, buffer_bytes(&inbox)) &&
-		    store_view_attribute(v, id, &of, &value, &why) == STORE_OK && special_use_parse(value, &set))
-			special_uses_add(uses, name, set);
-	}
-	view_names_end(&it);
-	buffer_fini(&inbox);
-}
-
 /* More of the next mailbox's entries. One that is gone meanwhile has none. */
 static void tell_some(struct session *s, struct command *cmd, struct store_view *v, struct metadata_wants *w,
                       struct buffer *out)
@@ -316,7 +294,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if ((cmd->c.list_options & LIST_RETURN_METADATA) != 0)
 		l->wants = arena_zalloc(&cmd->arena, sizeof(*l->wants));
-	take_uses(s, l->v, &l->uses);
+	metadata_special_uses(&s->names, l->v, &l->uses);
 	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
 	lister_init(&l->lister, &s->names, &cmd->c, &l->source);
 	for (size_t i = 0; i < cmd->c.pattern_count; i++)

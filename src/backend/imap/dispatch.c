@@ -56,6 +56,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_URLFETCH] = cmd_urlfetch,
 	[IMAP_XADDSCRIPT] = cmd_xaddscript,
 	[IMAP_XCARRY] = cmd_xcarry,
+	[IMAP_XFILE] = cmd_xfile,
 	[IMAP_XFER] = cmd_xfer,
 	[IMAP_XAUTOCREATE] = cmd_xautocreate,
 	[IMAP_XOPERATION] = cmd_xoperation,

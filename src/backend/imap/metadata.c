@@ -195,3 +195,24 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 		buffer_add_str(to, ")\r\n");
 	return rows->next == rows->count;
 }
+
+void metadata_special_uses(const struct names *names, struct store_view *v, struct special_uses *uses)
+{
+	const struct attribute of = { .user = names->user, .name = BYTES_LIT(METADATA_SPECIAL_USE) };
+	struct buffer inbox = { 0 };
+	struct view_names it;
+	struct bytes name, value;
+	struct fault why;
+	mailbox_id_t id;
+	unsigned set;
+
+	names_inbox(names, of.user, &inbox);
+	store_view_names(v, buffer_bytes(&inbox), &it);
+	while (view_names_next(&it, &name, &id)) {
+		if (names_is_below(name, buffer_bytes(&inbox)) &&
+		    store_view_attribute(v, id, &of, &value, &why) == STORE_OK && special_use_parse(value, &set))
+			special_uses_add(uses, name, set);
+	}
+	view_names_end(&it);
+	buffer_fini(&inbox);
+}

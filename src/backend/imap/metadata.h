@@ -7,6 +7,7 @@
 #define ROOST_BACKEND_IMAP_METADATA_H
 
 #include "imap_session.h"
+#include "special_use.h"
 
 #define METADATA_SPECIAL_USE "/private/specialuse"
 #define METADATA_ADMIN "/shared/admin"
@@ -31,6 +32,8 @@ struct bytes metadata_user(struct session *s, struct arena *a, struct bytes inte
 /* Make C, which sets USER's special uses of INTERNAL, what is stored: refused where another mailbox of his has one of
  * them. All lives in A. False: a use that is not served, or a mailbox that is not his own, or is his INBOX. */
 bool metadata_use_change(struct session *s, struct arena *a, struct bytes internal, struct attribute_change *c);
+/* Add what NAMES's user has set his own mailboxes to be for. Any thread. */
+void metadata_special_uses(const struct names *names, struct store_view *v, struct special_uses *uses);
 /* Which rows ARGS asks for: MAILBOX is INTERNAL, EXTERNAL to the client (all empty, 0: the server). All lives in A. */
 void metadata_collect(struct session *s, struct store_view *v, struct arena *a, mailbox_id_t mailbox,
                       struct bytes internal, struct bytes external, const struct metadata_args *args,

@@ -68,14 +68,14 @@ static void read_line(struct move_link *l, struct bytes line, bool has_literal, 
 {
 	struct imap_response r;
 
-	if (has_literal && bytes_starts_nocase(line, BYTES_LIT("* XCARRY "))) {
+	if (has_literal && l->events->parcel != NULL && bytes_starts_nocase(line, BYTES_LIT("* XCARRY "))) {
 		begin_parcel(l, literal);
 	} else if (has_literal || !imap_response_parse(line, &r)) {
 		lose(l, "what it says is not understood");
 	} else if (r.is_untagged) {
 		if (bytes_equal_nocase_str(r.word, "BYE"))
 			lose(l, "it ends the connection");
-		else if (bytes_equal_nocase_str(r.word, "XCARRY"))
+		else if (l->events->total != NULL && bytes_equal_nocase_str(r.word, "XCARRY"))
 			read_total(l, r.rest);
 	} else if (bytes_equal_str(r.tag, "XC")) {
 		conn_set_timeout(l->conn, 0);
@@ -224,11 +224,11 @@ void move_link_free(struct move_link **lp)
 	conn_abort(l->conn);
 }
 
-void move_link_say(struct move_link *l, const struct bytes *words, size_t count)
+void move_link_command(struct move_link *l, const char *verb, const struct bytes *words, size_t count)
 {
 	struct buffer out = { 0 };
 
-	buffer_add_str(&out, "XC XCARRY");
+	buffer_addf(&out, "XC %s", verb);
 	for (size_t i = 0; i < count; i++) {
 		buffer_addf(&out, " {%zu+}\r\n", words[i].n);
 		buffer_add(&out, words[i]);
@@ -237,6 +237,11 @@ void move_link_say(struct move_link *l, const struct bytes *words, size_t count)
 	conn_set_timeout(l->conn, TALK_MS);
 	conn_write(l->conn, buffer_bytes(&out));
 	buffer_fini(&out);
+}
+
+void move_link_say(struct move_link *l, const struct bytes *words, size_t count)
+{
+	move_link_command(l, "XCARRY", words, count);
 }
 
 void move_link_pause(struct move_link *l, bool is_paused)

@@ -27,6 +27,8 @@ void move_link_free(struct move_link **l);
 
 /* Say XCARRY with COUNT words. */
 void move_link_say(struct move_link *l, const struct bytes *words, size_t count);
+/* The same with another command; TOTAL and PARCEL may be NULL then. */
+void move_link_command(struct move_link *l, const char *verb, const struct bytes *words, size_t count);
 /* Read no more for now, or go on. */
 void move_link_pause(struct move_link *l, bool is_paused);
 

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "imap_flags.h"
 #include "names.h"
+#include "sieve_records.h"
 
 static struct salvage_item *add_item(struct salvage *s, enum salvage_kind kind, epoch_t epoch, lsn_t lsn)
 {
@@ -75,6 +77,10 @@ static bool compare_new_mail(struct salvage *s, const struct mail *m, struct fau
 	item->keywords = keyword_names(s, m->box, m->keywords, &item->keyword_count);
 	item->internaldate = m->internaldate;
 	item->op_id = m->op_id;
+	if (bytes_equal_str(m->box->name, OUTBOX_NAME)) {
+		item->flags |= IMAP_FLAG_FLAGGED; /* it must stay until its jobs have come */
+		item->op_id = BYTES_NONE;         /* the master may have had it, with another recipient's jobs */
+	}
 	if (body == NULL)
 		return s->before.body(s->before.arg, m->body, &item->body, &item->structure) ||
 		       fault_set(why, FAULT_OPERATOR,
@@ -93,6 +99,8 @@ static bool compare_mail(struct salvage *s, const struct mail *m, struct fault *
 		return true; /* went with its mailbox */
 	if (m->made_epoch != 0)
 		return m->gone_lsn != 0 || compare_new_mail(s, m, why);
+	if (bytes_equal_str(m->box->name, OUTBOX_NAME))
+		return true; /* the master has worked on it itself */
 	if (m->gone_lsn != 0) {
 		item = add_box_item(s, SALVAGE_EXPUNGE, m->gone_epoch, m->gone_lsn, m->box);
 	} else if (m->flags != m->first_flags || m->keywords != m->first_keywords) {
@@ -118,6 +126,8 @@ static void compare_value(struct salvage *s, const struct value *v)
 		return;
 	if (v->is_set == v->was_set && bytes_equal(v->is, v->was))
 		return;
+	if (v->was_set && v->box != NULL && bytes_equal_str(v->box->name, OUTBOX_NAME))
+		return; /* the master has that job, too */
 	item = v->box != NULL ? add_box_item(s, SALVAGE_ATTRIBUTE, v->epoch, v->lsn, v->box)
 	                      : add_item(s, SALVAGE_ATTRIBUTE, v->epoch, v->lsn);
 	item->uid = v->of.uid;

@@ -2,7 +2,9 @@
 #include "store_tool.h"
 
 #include "store_private.h"
+#include "sieve_records.h"
 #include "store_reader.h"
+#include "view_outbox.h"
 
 bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *fn, void *arg, struct fault *why)
 {
@@ -28,6 +30,23 @@ bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *f
 	if (s != NULL)
 		store_close_reader(s);
 	return ok;
+}
+
+bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, struct fault *why)
+{
+	struct store *s = store_open_reader(options, NULL, why);
+	struct store_view *v = s == NULL ? NULL : store_view_open(s, why);
+	struct outbox_tally tally = { .uid = 1 };
+	struct mailbox m;
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox(v, BYTES_LIT(OUTBOX_NAME), &m, why);
+
+	if (result == STORE_OK)
+		store_view_tally_outbox(v, m.id, SIZE_MAX, &tally);
+	*jobs_r = tally.jobs;
+	store_view_close(&v);
+	if (s != NULL)
+		store_close_reader(s);
+	return result != STORE_FAILED;
 }
 
 bool store_rebuild(const struct store_options *options, FILE *out, struct fault *why)

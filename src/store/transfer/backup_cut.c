@@ -17,6 +17,7 @@
 #include "clock.h"
 #include "file.h"
 #include "names.h"
+#include "sieve_records.h"
 #include "store_private.h"
 #include "store_view_private.h"
 #include "words.h"
@@ -89,7 +90,7 @@ static bool check_cut(struct store_view *v, struct fault *why)
 	while (ok && view_names_next(&it, &name, &id)) {
 		if (names_is_moving(name))
 			ok = check_not_between(v, id, &later[partition_of(id)], why);
-		else if (!names_is_deleted(name, NULL, NULL))
+		else if (!names_is_deleted(name, NULL, NULL) && !bytes_equal_str(name, OUTBOX_NAME))
 			ok = check_not_twice(v, name, partition_of(id), why);
 	}
 	view_names_end(&it);

@@ -1,0 +1,160 @@
+/* learner.c - arrivals become jobs of the outbox, each with a copy of its message.
+ *
+ * BUGS: a message is not learned if it is expunged, or the master is lost, before its job is journaled. */
+#include "learner.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "alloc.h"
+#include "log.h"
+#include "metadata.h"
+#include "outbox_private.h"
+#include "selected.h"
+#include "special_use.h"
+
+#define ARRIVALS_BYTES_MAX (4u << 20)
+
+struct noted_arrival {
+	struct list in_outbox;
+	size_t size;
+	char *user;
+	mailbox_id_t from, to; /* FROM 0: they were appended */
+	bool is_move;
+	size_t count;
+	struct uid_range uids[]; /* in TO */
+};
+
+void learner_note_arrival(struct session *s, const struct command *cmd, const struct intent_answer *a)
+{
+	const struct backend *b = s->client.backend;
+	const size_t size = sizeof(struct noted_arrival) + a->new_uid_count * sizeof(*a->new_uids);
+	struct outbox *o = b->outbox;
+
+	if (a->new_uid_count == 0 ||
+	    (config_string(b->cfg, "sieve_learn_spam") == NULL && config_string(b->cfg, "sieve_learn_ham") == NULL))
+		return;
+	(void)pthread_mutex_lock(&o->lock);
+	if (o->arrival_bytes < ARRIVALS_BYTES_MAX) {
+		struct noted_arrival *n = must_calloc(1, size);
+
+		n->size = size;
+		n->user = must_strdup(s->identity.user);
+		n->is_move = cmd->c.verb == IMAP_MOVE;
+		n->from = (n->is_move || cmd->c.verb == IMAP_COPY) && s->selected != NULL ? s->selected->id : 0;
+		n->to = a->mailbox;
+		n->count = a->new_uid_count;
+		memcpy(n->uids, a->new_uids, size - sizeof(*n));
+		list_push(&o->arrivals, &n->in_outbox);
+		o->arrival_bytes += size;
+	} else {
+		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", s->identity.user),
+		          LOG_STR("why", "too many wait"));
+	}
+	(void)pthread_mutex_unlock(&o->lock);
+	outbox_wake(o);
+}
+
+/* False: it teaches nothing. */
+static bool lesson_of_arrival(const struct backend *b, const struct noted_arrival *n, enum outbox_kind *kind_r)
+{
+	const struct names names = backend_names(b, bytes_of(n->user), false);
+	struct special_uses uses = { 0 };
+	unsigned from = 0, to = 0;
+	struct mailbox m;
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+
+	if (v == NULL)
+		return false;
+	metadata_special_uses(&names, v, &uses);
+	if (n->from != 0 && store_view_mailbox_by_id(v, n->from, &m, &why) == STORE_OK)
+		from = special_use_of(&uses, &names, m.name);
+	if (store_view_mailbox_by_id(v, n->to, &m, &why) == STORE_OK)
+		to = special_use_of(&uses, &names, m.name);
+	special_uses_fini(&uses);
+	store_view_close(&v);
+	*kind_r = (to & SPECIAL_USE_JUNK) != 0 ? OUTBOX_LEARN_SPAM : OUTBOX_LEARN_HAM;
+	if (*kind_r == OUTBOX_LEARN_SPAM)
+		return (from & SPECIAL_USE_JUNK) == 0 && config_string(b->cfg, "sieve_learn_spam") != NULL;
+	return n->is_move && (from & SPECIAL_USE_JUNK) != 0 && (to & SPECIAL_USE_TRASH) == 0 &&
+	       config_string(b->cfg, "sieve_learn_ham") != NULL;
+}
+
+static struct bytes new_lesson_id(struct arena *a)
+{
+	unsigned long long random[2] = { 0 };
+
+	(void)!getrandom(random, sizeof(random), 0); /* its message has no other job, so any id would do */
+	return bytes_of(arena_printf(a, "%016llx%016llx", random[0], random[1]));
+}
+
+/* OK also if the message is gone. */
+static enum store_result queue_lesson(struct outbox *o, mailbox_id_t mailbox, uint32_t uid, struct bytes job)
+{
+	struct arena a = { 0 };
+	const struct attribute_change change = { .name = new_lesson_id(&a), .value = job, .is_set = true };
+	struct append_target t = { .mailbox = BYTES_LIT(OUTBOX_NAME),
+		                   .quota = QUOTA_CHECK_NONE,
+		                   .attributes = { &change, 1, 0 } };
+	struct intent in = { .op = INTENT_APPEND, .append = { .targets = &t, .target_count = 1 } };
+	enum store_result result = STORE_OK;
+	struct buffer body = { 0 };
+	struct bytes structure;
+	struct message m;
+	struct fault why;
+	struct store_view *v = backend_view(o->backend, &why);
+
+	if (v != NULL && store_view_message(v, mailbox, uid, &m, &why) == STORE_OK &&
+	    (result = store_view_structure(v, m.body, &structure, &why)) == STORE_OK &&
+	    (result = store_view_body(v, m.body, 0, UINT32_MAX, &body, &why)) == STORE_OK) {
+		t.internaldate = m.internaldate;
+		in.append.body = buffer_bytes(&body);
+		in.append.structure = arena_copy(&a, structure);
+	}
+	store_view_close(&v);
+	if (body.n > 0)
+		result = outbox_commit(o, partition_of(mailbox), &in, &a).result;
+	buffer_fini(&body);
+	arena_fini(&a);
+	return result;
+}
+
+static void queue_lessons(struct outbox *o, const struct noted_arrival *n)
+{
+	struct outbox_job job = { .user = bytes_of(n->user) };
+	enum store_result result = STORE_OK;
+	struct buffer value = { 0 };
+
+	if (!lesson_of_arrival(o->backend, n, &job.kind))
+		return;
+	outbox_job_write(&value, &job);
+	for (const struct uid_range *r = n->uids; r < n->uids + n->count; r++) {
+		for (uint32_t uid = r->first; uid <= r->last && result == STORE_OK; uid++)
+			result = queue_lesson(o, n->to, uid, buffer_bytes(&value));
+	}
+	if (result != STORE_OK)
+		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", n->user),
+		          LOG_STR("why", store_result_name(result)));
+	buffer_fini(&value);
+}
+
+bool learner_queue_next(struct outbox *o)
+{
+	struct noted_arrival *n = NULL;
+
+	(void)pthread_mutex_lock(&o->lock);
+	if (!list_is_empty(&o->arrivals)) {
+		n = LIST_OBJECT(list_shift(&o->arrivals), struct noted_arrival, in_outbox);
+		o->arrival_bytes -= n->size;
+	}
+	(void)pthread_mutex_unlock(&o->lock);
+	if (n == NULL)
+		return false;
+	if (!o->is_stopping)
+		queue_lessons(o, n);
+	free(n->user);
+	free(n);
+	return true;
+}

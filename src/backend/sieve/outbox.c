@@ -1,0 +1,210 @@
+/* outbox.c - the outbox's life, and its figures. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "json.h"
+#include "metric.h"
+#include "outbox_private.h"
+
+#define OUTBOX_IDLE_MS 1000
+#define OUTBOX_STOP_MS 1000
+#define COUNTED_PER_MS 20 /* jobs, on average: a long queue is counted less often */
+
+void outbox_wake(struct outbox *o)
+{
+	(void)pthread_mutex_lock(&o->lock);
+	o->wakes++;
+	(void)pthread_cond_broadcast(&o->woken);
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms)
+{
+	const struct timespec until = clock_deadline(ms);
+
+	(void)pthread_mutex_lock(&o->lock);
+	if (o->wakes == seen)
+		(void)pthread_cond_timedwait(&o->woken, &o->lock, &until);
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes)
+{
+	const mailbox_id_t id = o->counts[partition].mailbox;
+
+	for (size_t i = 0; i < changes->n; i++) {
+		if (id == 0 ? (changes->of[i].what & STORE_CHANGE_CREATED) != 0 : changes->of[i].mailbox == id) {
+			outbox_wake(o);
+			return;
+		}
+	}
+}
+
+struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r)
+{
+	struct fault why;
+	struct store_view *v = store_view_open(o->backend->stores->stores[partition], &why);
+
+	if (v != NULL && store_view_mailbox(v, BYTES_LIT(OUTBOX_NAME), m_r, &why) != STORE_OK)
+		store_view_close(&v);
+	return v;
+}
+
+static void count_outbox(struct outbox *o, size_t partition)
+{
+	struct outbox_count *c = &o->counts[partition];
+	struct outbox_tally tally = { .uid = 1 };
+	struct mailbox m = { 0 };
+	struct store_view *v = outbox_view(o, partition, &m);
+
+	store_view_close(&v);
+	c->mailbox = m.id;
+	for (size_t i = 0; m.exists > 0 && i < LANE_KINDS && backend_may_serve(o->backend); i++)
+		lane_start(&o->lanes[i]);
+	if (m.exists > 0 && (m.highestmodseq == c->modseq || clock_mono_ms() < c->next_ms))
+		return;
+	c->modseq = m.highestmodseq;
+	while (m.exists > 0 && tally.uid != 0 && !o->is_stopping && (v = outbox_view(o, partition, &m)) != NULL) {
+		store_view_tally_outbox(v, m.id, OUTBOX_WALK_STEP, &tally);
+		store_view_close(&v);
+	}
+	c->oldest = tally.oldest;
+	c->jobs = tally.jobs;
+	c->next_ms = clock_mono_ms() + (tally.jobs + m.exists) / COUNTED_PER_MS;
+}
+
+static void *watch_outboxes(void *arg)
+{
+	struct outbox *o = arg;
+
+	(void)pthread_setname_np(pthread_self(), "outbox");
+	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
+		for (size_t i = 0; i < o->backend->stores->count; i++)
+			count_outbox(o, i);
+		if (!learner_queue_next(o))
+			outbox_sleep(o, seen, OUTBOX_IDLE_MS);
+	}
+	return NULL;
+}
+
+struct outbox *outbox_new(struct backend *b, struct fault *why)
+{
+	struct outbox *o = must_calloc(1, sizeof(*o));
+	pthread_condattr_t monotonic;
+	int error;
+
+	o->backend = b;
+	list_init(&o->arrivals);
+	(void)pthread_mutex_init(&o->lock, NULL);
+	(void)pthread_condattr_init(&monotonic);
+	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&o->woken, &monotonic);
+	(void)pthread_condattr_destroy(&monotonic);
+	for (size_t i = 0; i < LANE_KINDS; i++) {
+		o->lanes[i].outbox = o;
+		o->lanes[i].kind = (enum lane_kind)i;
+		(void)pthread_mutex_init(&o->lanes[i].lock, NULL);
+	}
+	error = pthread_create(&o->thread, NULL, watch_outboxes, o);
+	if (error != 0) {
+		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot start the outbox's thread");
+		outbox_free(&o);
+	}
+	return o;
+}
+
+void outbox_stop(struct outbox *o)
+{
+	const uint64_t until = clock_mono_ms() + OUTBOX_STOP_MS;
+
+	if (o == NULL)
+		return;
+	o->is_stopping = true;
+	outbox_wake(o);
+	while (o->busy > 0 && clock_mono_ms() < until)
+		outbox_sleep(o, o->wakes, 5);
+	o->is_broken_off = true;
+}
+
+void outbox_join(struct outbox *o)
+{
+	if (o == NULL)
+		return;
+	(void)pthread_join(o->thread, NULL);
+	for (size_t i = 0; i < LANE_KINDS; i++) {
+		for (size_t k = 0; k < o->lanes[i].worker_count; k++)
+			(void)pthread_join(o->lanes[i].workers[k].thread, NULL);
+	}
+}
+
+void outbox_free(struct outbox **o)
+{
+	if (*o == NULL)
+		return;
+	while (learner_queue_next(*o))
+		;
+	for (size_t i = 0; i < LANE_KINDS; i++)
+		(void)pthread_mutex_destroy(&(*o)->lanes[i].lock);
+	(void)pthread_cond_destroy(&(*o)->woken);
+	(void)pthread_mutex_destroy(&(*o)->lock);
+	free(*o);
+	*o = NULL;
+}
+
+static uint64_t waiting_jobs(const struct outbox *o)
+{
+	uint64_t jobs = 0;
+
+	for (size_t i = 0; i < PARTITIONS_MAX; i++)
+		jobs += o->counts[i].jobs;
+	return jobs;
+}
+
+static uint64_t oldest_job_s(const struct outbox *o)
+{
+	const int64_t now = clock_wall_s();
+	int64_t oldest = now;
+
+	for (size_t i = 0; i < PARTITIONS_MAX; i++) {
+		const int64_t time = o->counts[i].oldest;
+
+		if (time != 0 && time < oldest)
+			oldest = time;
+	}
+	return (uint64_t)(now - oldest);
+}
+
+void outbox_status_json(struct outbox *o, struct buffer *to)
+{
+	json_key_u64(to, "outbox_jobs", waiting_jobs(o));
+	json_key_u64(to, "outbox_oldest_s", oldest_job_s(o));
+	json_key_u64(to, "outbox_sent", o->sent);
+	json_key_u64(to, "outbox_failed", o->failed);
+}
+
+void outbox_problems_json(struct outbox *o, struct buffer *to)
+{
+	const uint64_t age = oldest_job_s(o);
+	char *text;
+
+	if (age < config_number(o->backend->cfg, "outbox_warn_s") || !backend_may_serve(o->backend))
+		return;
+	(void)pthread_mutex_lock(&o->lock);
+	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %s",
+	                   (unsigned long long)waiting_jobs(o), (unsigned long long)age,
+	                   o->deferred > 0 ? o->last_deferral.what : "no attempt has failed");
+	(void)pthread_mutex_unlock(&o->lock);
+	json_sep(to);
+	json_add_text(to, bytes_of(text));
+	free(text);
+}
+
+void outbox_metrics(struct outbox *o, struct buffer *to)
+{
+	metric_add(to, "roost_outbox_jobs", "gauge", waiting_jobs(o));
+	metric_add(to, "roost_outbox_oldest_seconds", "gauge", oldest_job_s(o));
+	metric_add(to, "roost_outbox_sent_total", "counter", o->sent);
+	metric_add(to, "roost_outbox_deferred_total", "counter", o->deferred);
+	metric_add(to, "roost_outbox_failed_total", "counter", o->failed);
+}

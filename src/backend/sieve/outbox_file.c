@@ -1,0 +1,138 @@
+/* outbox_file.c - the job's id is the delivery's, so a second attempt finds the first one's message. */
+#include "outbox_file.h"
+
+#include "access.h"
+#include "email_id.h"
+#include "imap_flags.h"
+#include "imap_lex.h"
+#include "move_gate.h"
+#include "words.h"
+
+static struct bytes mailbox_to_file_in(const struct backend *b, const struct bytes *words, struct arena *a)
+{
+	const struct names names = backend_names(b, words[XFILE_USER], false);
+	struct bytes name = words[XFILE_MAILBOX];
+	struct buffer inbox = { 0 };
+
+	if (name.n > 0)
+		return name;
+	names_inbox(&names, words[XFILE_USER], &inbox);
+	name = arena_copy(a, buffer_bytes(&inbox));
+	buffer_fini(&inbox);
+	return name;
+}
+
+static bool can_be_filed_keyword(struct bytes word)
+{
+	for (size_t i = 0; i < word.n; i++) {
+		if (!imap_is_atom_char(word.p[i]))
+			return false;
+	}
+	return word.n <= KEYWORD_NAME_MAX;
+}
+
+static void give_allowed_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a)
+{
+	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	struct bytes *keywords = arena_array(a, KEYWORDS_MAX, sizeof(*keywords)), word;
+
+	t->keywords = keywords;
+	while (words_next(&flags, &word)) {
+		for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
+			if (bytes_equal_nocase_str(word, by_bit[i]))
+				t->flags |= (1u << i) & access_flags(rights);
+		}
+		if ((rights & ACL_WRITE) != 0 && t->keyword_count < KEYWORDS_MAX && can_be_filed_keyword(word))
+			keywords[t->keyword_count++] = word;
+	}
+}
+
+static enum attempt admit_filing(struct backend *b, const struct bytes *words, const struct mailbox *m,
+                                 struct append_target *t, struct arena *a, struct fault *why)
+{
+	const struct bytes user = words[XFILE_USER];
+	const struct names names = backend_names(b, user, false);
+	acl_rights_t rights = ACL_ALL;
+
+	t->quota = QUOTA_CHECK_NONE;
+	if (words[XFILE_MAILBOX].n > 0) {
+		if (bytes_search(m->acl, BYTES_LIT("group:")) < m->acl.n &&
+		    !login_service_knows_groups(b->login_service, user)) {
+			(void)fault_set(why, FAULT_TRANSIENT, "the user's groups are not known yet");
+			return ATTEMPT_LATER;
+		}
+		rights = names_rights(&names, m->name, m->acl);
+		t->quota = config_switch(b->cfg, "lmtp_strict_quota") ? QUOTA_CHECK : QUOTA_CHECK_OVER;
+	}
+	if ((rights & (ACL_POST | ACL_INSERT)) == 0) {
+		(void)fault_set(why, FAULT_CLIENT, "the user has neither the right p nor i");
+		return ATTEMPT_REFUSED;
+	}
+	give_allowed_flags(t, words[XFILE_FLAGS], rights, a);
+	t->reader = names_is_owner(&names, m->name, user) ? BYTES_NONE : user;
+	recent_note(&b->recent, m->id, m->uidnext);
+	return ATTEMPT_DONE;
+}
+
+enum attempt outbox_file_result(enum store_result result, struct fault *why)
+{
+	if (result == STORE_OK)
+		return ATTEMPT_DONE;
+	(void)fault_set(why, FAULT_TRANSIENT, "%s", store_result_name(result));
+	return result == STORE_OVER_QUOTA || result == STORE_LIMIT || result == STORE_BAD ? ATTEMPT_REFUSED
+	                                                                                  : ATTEMPT_LATER;
+}
+
+enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFILE_WORDS], struct arena *a,
+                                 struct intent *in_r, struct fault *why)
+{
+	struct append_target *t = arena_zalloc(a, sizeof(*t));
+	struct buffer structure = { 0 };
+	enum store_result found;
+	enum attempt result;
+	struct store_view *v;
+	struct mailbox m;
+	uint64_t date;
+
+	if (!bytes_to_u64(words[XFILE_DATE], UINT32_MAX, &date) || words[XFILE_ID].n == 0 ||
+	    words[XFILE_MESSAGE].n == 0 || words[XFILE_USER].n == 0 || words[XFILE_USER].n > MAILBOX_NAME_MAX ||
+	    words[XFILE_MAILBOX].n > MAILBOX_NAME_MAX)
+		return outbox_file_result(STORE_BAD, why);
+	t->internaldate = (int64_t)date;
+	t->mailbox = mailbox_to_file_in(b, words, a);
+	if ((v = backend_view(b, why)) == NULL)
+		return ATTEMPT_LATER;
+	found = store_view_mailbox(v, t->mailbox, &m, why);
+	result = found == STORE_OK ? admit_filing(b, words, &m, t, a, why) : outbox_file_result(found, why);
+	store_view_close(&v);
+	if (result != ATTEMPT_DONE)
+		return found == STORE_NO_MAILBOX && !move_gate_has_moved(b, t->mailbox) ? ATTEMPT_NO_MAILBOX : result;
+	mime_blob_write(&structure, words[XFILE_MESSAGE], &b->mime_limits);
+	email_id_keep(b, &structure, words[XFILE_MESSAGE]);
+	*in_r = (struct intent){ .op = INTENT_APPEND,
+		                 .append = { .targets = t,
+		                             .target_count = 1,
+		                             .op_id = words[XFILE_ID],
+		                             .body = words[XFILE_MESSAGE],
+		                             .structure = arena_copy(a, buffer_bytes(&structure)) } };
+	buffer_fini(&structure);
+	return ATTEMPT_DONE;
+}
+
+enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS], struct arena *a, struct fault *why)
+{
+	const struct bytes mailbox = mailbox_to_file_in(o->backend, words, a);
+	struct intent in;
+	const char *server;
+	enum attempt result = outbox_file_prepare(o->backend, words, a, &in, why);
+
+	if (result == ATTEMPT_NO_MAILBOX || move_gate_has_moved(o->backend, mailbox)) {
+		result = outbox_locate(o, mailbox, a, &server, why);
+		if (result == ATTEMPT_DONE)
+			return outbox_xfile(o, server, words, XFILE_WORDS, why);
+		if (result == ATTEMPT_NO_MAILBOX) /* it may have moved here meanwhile */
+			result = outbox_file_prepare(o->backend, words, a, &in, why);
+	}
+	return result == ATTEMPT_DONE ? outbox_file_result(outbox_commit(o, PARTITION_NONE, &in, a).result, why)
+	                              : result;
+}

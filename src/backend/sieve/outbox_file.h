@@ -1,0 +1,18 @@
+/* outbox_file.h - a job of the kind OUTBOX_FILE, on the server that has it and on the one that has its mailbox. */
+#ifndef ROOST_BACKEND_SIEVE_OUTBOX_FILE_H
+#define ROOST_BACKEND_SIEVE_OUTBOX_FILE_H
+
+#include "outbox_private.h"
+
+/* A filing, as the arguments of XFILE. An empty mailbox is the user's INBOX, whatever its rights and quota. */
+enum xfile_word { XFILE_ID, XFILE_USER, XFILE_MAILBOX, XFILE_FLAGS, XFILE_DATE, XFILE_MESSAGE, XFILE_WORDS };
+
+/* Do it, on whichever server. A thread of the outbox. */
+enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS], struct arena *a, struct fault *why);
+/* The intent that does it here; it borrows from WORDS and lives in A. Parses the message: not on a loop. */
+enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFILE_WORDS], struct arena *a,
+                                 struct intent *in_r, struct fault *why);
+/* What that intent's RESULT comes to. */
+enum attempt outbox_file_result(enum store_result result, struct fault *why);
+
+#endif

@@ -1,0 +1,122 @@
+/* outbox_private.h - what the outbox's threads share. One counts the jobs and queues the learner's; the workers start
+ * with the first job. All of them may block. What needs a loop they hand to one, and wait. */
+#ifndef ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
+#define ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
+
+#include "outbox.h"
+#include "outbox_job.h"
+#include "view_outbox.h"
+
+#define LANE_WORKERS 4
+#define OUTBOX_WALK_STEP 1000 /* messages that are looked at in one view */
+
+/* Each has its own workers, so that an MTA that hangs holds up no filing. */
+enum lane_kind { LANE_MTA, LANE_FILE, LANE_LEARN, LANE_KINDS };
+
+/* What came of an attempt. All but the first come with a fault. */
+enum attempt {
+	ATTEMPT_DONE,
+	ATTEMPT_LATER,   /* it may work another time; an MTA has certainly not accepted it */
+	ATTEMPT_UNKNOWN, /* it may have been accepted */
+	ATTEMPT_REFUSED, /* for good */
+	ATTEMPT_NO_MAILBOX,
+};
+
+/* Names a job. Without an id: a message that has none left, or the place before its first one. */
+struct job_place {
+	size_t partition;
+	mailbox_id_t mailbox; /* without a tag */
+	uint32_t uid;
+	char id[OP_ID_MAX + 1];
+};
+
+struct lane_worker {
+	struct lane *lane;
+	pthread_t thread;
+	bool is_busy, is_retry; /* under the lane's lock, as changes of AT */
+	struct job_place at;
+};
+
+struct lane {
+	struct outbox *outbox;
+	enum lane_kind kind;
+	size_t worker_count;
+	struct lane_worker workers[LANE_WORKERS];
+
+	pthread_mutex_t lock; /* guards all below */
+	struct lane_walk {
+		uint64_t epoch;
+		struct job_place fresh; /* jobs behind it were never tried */
+		struct job_place pass;  /* of the pass over the others; UID 0: none is under way */
+		uint32_t pass_end;
+		int64_t pass_s, last_pass_s; /* when it began, and the one before; 0: all jobs are due */
+		uint64_t next_pass_ms, passed_messages;
+		bool is_hurried; /* all jobs are due in the next pass */
+	} walks[PARTITIONS_MAX];
+	size_t turn;       /* partition that is looked at first */
+	uint64_t failures; /* in a row */
+	uint64_t next_retry_ms, next_hurry_ms;
+};
+
+struct outbox {
+	struct backend *backend;
+	pthread_t thread;
+	struct lane lanes[LANE_KINDS];
+	atomic_bool is_stopping, is_broken_off;
+	atomic_uint busy;
+	atomic_uint_fast64_t sent, failed, deferred;
+	struct outbox_count {
+		_Atomic mailbox_id_t mailbox; /* 0: the partition has no outbox */
+		atomic_uint_fast64_t jobs;
+		_Atomic int64_t oldest;   /* seconds since 1970 */
+		uint64_t modseq, next_ms; /* the counting thread's */
+	} counts[PARTITIONS_MAX];
+
+	pthread_mutex_t lock; /* guards all below, and is never held over I/O */
+	pthread_cond_t woken;
+	atomic_uint wakes;
+	struct fault last_deferral;
+	struct list arrivals; /* learner.c's; owned */
+	size_t arrival_bytes;
+};
+
+/* outbox.c */
+void outbox_wake(struct outbox *o);
+/* Sleep for MS, or until o->wakes is not SEEN any more. */
+void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms);
+/* A view of PARTITION alone, and its outbox. NULL: it has none. */
+struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r);
+
+/* outbox_lane.c: start the workers that are missing. */
+void lane_start(struct lane *l);
+
+/* outbox_work.c: try the job AT, and journal what came of it. False: it waits for another attempt. */
+bool outbox_work(struct outbox *o, const struct job_place *at);
+/* Whether M can go once it has no job. */
+bool outbox_may_expunge(const struct message *m);
+
+/* outbox_calls.c: as backend_submit_to(); the answer's lists live in A. */
+struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct intent *in, struct arena *a);
+/* The other server that has MAILBOX, in A. DONE, LATER, NO_MAILBOX. */
+enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,
+                           struct fault *why);
+/* Say XFILE with COUNT words to SERVER's master. */
+enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
+                          struct fault *why);
+
+/* outbox_program.c: run ARGV, which ends with NULL, with INPUT. */
+enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why);
+
+/* outbox_mta.c: MAY_SEND(ARG) is asked once, as late as possible, before the MTA can accept MESSAGE. */
+struct outgoing {
+	const struct outbox_job *job;
+	struct bytes message;
+	bool (*may_send)(void *arg);
+	void *arg;
+};
+enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
+
+/* learner.c: make jobs of the next arrival, or only free it if the outbox stops. False: there is none. */
+bool learner_queue_next(struct outbox *o);
+
+#endif

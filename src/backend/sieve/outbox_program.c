@@ -1,0 +1,131 @@
+/* outbox_program.c - runs sendmail or a learner. Its input is a file in memory: from a pipe it would take half a
+ * message for a complete one if this process died. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "file.h"
+#include "outbox_private.h"
+
+#define PROGRAM_SAID_MAX 200
+#define PROGRAM_LOOK_MS 50
+#define STATUS_OF_SIGNALS 128 /* above it a shell tells that its child was killed */
+
+/* -1 with errno. */
+static int file_in_memory(struct bytes content)
+{
+	int fd = memfd_create("message", MFD_CLOEXEC);
+
+	for (size_t at = 0; fd >= 0 && at < content.n;) {
+		const ssize_t n = pwrite(fd, content.p + at, content.n - at, (off_t)at);
+
+		if (n > 0)
+			at += (size_t)n;
+		else if (errno != EINTR)
+			file_close(&fd);
+	}
+	return fd;
+}
+
+/* In a process group of its own, so that a timeout ends its children, too. 0, or an errno. */
+static int spawn_program(const char *const *argv, int input, int output, pid_t *pid_r)
+{
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t how;
+	sigset_t signals;
+	int error;
+
+	(void)posix_spawnattr_init(&how);
+	(void)sigemptyset(&signals);
+	(void)posix_spawnattr_setsigmask(&how, &signals);
+	(void)sigfillset(&signals);
+	(void)posix_spawnattr_setsigdefault(&how, &signals);
+	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+	(void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+	error = posix_spawn(pid_r, argv[0], &files, &how, (char *const *)(uintptr_t)argv, environ);
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&how);
+	return error;
+}
+
+/* Wait at most MS for output, and keep its start. *OUTPUT is closed at its end. */
+static void hear_program(int *output, int ms, struct buffer *said)
+{
+	struct pollfd p = { .fd = *output, .events = POLLIN };
+	uint8_t piece[4096];
+	ssize_t n;
+
+	if (poll(&p, 1, ms) <= 0)
+		return;
+	n = read(*output, piece, sizeof(piece));
+	if (n > 0)
+		buffer_add(said, bytes_sub(bytes_make(piece, (size_t)n), 0, PROGRAM_SAID_MAX - said->n));
+	else if (n == 0)
+		file_close(output);
+}
+
+static enum attempt attempt_of_exit(int status, struct bytes said, struct fault *why)
+{
+	const int code = WIFEXITED(status) ? WEXITSTATUS(status) : STATUS_OF_SIGNALS + WTERMSIG(status);
+
+	if (code == EX_OK)
+		return ATTEMPT_DONE;
+	(void)fault_set(why, FAULT_TRANSIENT, "status %d", code);
+	if (said.n > 0)
+		(void)fault_context(why, "%.*s", BYTES_FMT(said));
+	if (code == EX_DATAERR || code == EX_NOUSER || code == EX_NOHOST || code == EX_NOPERM)
+		return ATTEMPT_REFUSED;
+	return code > STATUS_OF_SIGNALS ? ATTEMPT_UNKNOWN : ATTEMPT_LATER;
+}
+
+static enum attempt await_program(struct outbox *o, pid_t pid, int *output, struct fault *why)
+{
+	const uint64_t until = clock_mono_ms() + config_number(o->backend->cfg, "outbox_timeout_s") * 1000;
+	enum attempt result = ATTEMPT_UNKNOWN;
+	struct buffer said = { 0 };
+	pid_t ended;
+	int status;
+
+	while ((ended = waitpid(pid, &status, WNOHANG)) == 0 && clock_mono_ms() < until && !o->is_broken_off)
+		hear_program(output, *output < 0 ? 1 : PROGRAM_LOOK_MS, &said);
+	hear_program(output, 0, &said);
+	if (ended == pid)
+		result = attempt_of_exit(status, bytes_trim(buffer_bytes(&said)), why);
+	else
+		(void)fault_set(why, FAULT_TRANSIENT, "it did not end in time");
+	if (ended == 0 && kill(-pid, SIGKILL) == 0)
+		(void)waitpid(pid, NULL, 0);
+	buffer_fini(&said);
+	return result;
+}
+
+enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why)
+{
+	int file = file_in_memory(input), output[2] = { -1, -1 };
+	enum attempt result = ATTEMPT_LATER;
+	pid_t pid = 0;
+	const int error = file < 0 || pipe2(output, O_CLOEXEC) != 0 ? errno
+	                                                            : spawn_program(argv, file, output[1], &pid);
+
+	file_close(&file);
+	file_close(&output[1]);
+	if (error == 0 && pid > 0)
+		result = await_program(o, pid, &output[0], why);
+	else
+		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot be run");
+	file_close(&output[0]);
+	if (result != ATTEMPT_DONE)
+		(void)fault_context(why, "%s", argv[0]);
+	return result;
+}

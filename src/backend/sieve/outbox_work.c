@@ -1,0 +1,269 @@
+/* outbox_work.c - one attempt at one job, and what is journaled about it:
+ *
+ *  - a job that is over is removed, with the last one its message;
+ *  - a reply is emptied before the MTA can accept it, and written again if the MTA certainly has not;
+ *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both. */
+#include "clock.h"
+#include "imap_flags.h"
+#include "log.h"
+#include "outbox_file.h"
+
+#define SALVAGED_KEEP_S (7 * 86400)
+#define NO_SPACE_PAUSE_MS 1000
+
+struct job_work {
+	struct outbox *outbox;
+	const struct job_place *at;
+	struct arena arena;
+	struct message message;
+	struct bytes value;
+	struct outbox_job job;
+	struct buffer text; /* as it goes out */
+	bool is_taken;      /* the journal has the reply as empty */
+	struct fault why;
+};
+
+/* Salvage flags a message, and brings its jobs later, one by one. */
+bool outbox_may_expunge(const struct message *m)
+{
+	return (m->flags & IMAP_FLAG_FLAGGED) == 0 || clock_wall_s() - m->savedate > SALVAGED_KEEP_S;
+}
+
+/* Whether IN has changed the message. A full disk is waited for, or what is sent would be sent again and again. */
+static bool commit_for_job(struct job_work *w, struct intent *in)
+{
+	for (;;) {
+		const struct intent_answer answer = outbox_commit(w->outbox, w->at->partition, in, &w->arena);
+
+		if (answer.result != STORE_NO_SPACE || w->outbox->is_stopping)
+			return answer.result == STORE_OK && answer.uid_count > 0;
+		outbox_sleep(w->outbox, w->outbox->wakes, NO_SPACE_PAUSE_MS);
+	}
+}
+
+static bool set_job_value(struct job_work *w, struct bytes value, bool is_set)
+{
+	const struct attribute_change change = { .name = bytes_of(w->at->id), .value = value, .is_set = is_set };
+	const struct uid_range uid = { w->at->uid, w->at->uid };
+	struct intent in = {
+		.op = INTENT_ATTRIBUTE,
+		.attribute = { .mailbox = w->at->mailbox, .uids = &uid, .uid_count = 1, .changes = { &change, 1, 0 } }
+	};
+
+	return commit_for_job(w, &in);
+}
+
+/* False: it is gone. */
+static bool load_job(struct job_work *w)
+{
+	const struct attribute of = { .uid = w->at->uid, .name = bytes_of(w->at->id) };
+	struct bytes value = BYTES_NONE;
+	struct mailbox m;
+	struct store_view *v = outbox_view(w->outbox, w->at->partition, &m);
+	const bool is_there = v != NULL && m.id == w->at->mailbox &&
+	                      store_view_message(v, m.id, of.uid, &w->message, &w->why) == STORE_OK &&
+	                      (of.name.n == 0 || store_view_attribute(v, m.id, &of, &value, &w->why) == STORE_OK);
+
+	w->value = arena_copy(&w->arena, value);
+	store_view_close(&v);
+	return is_there;
+}
+
+static bool load_job_text(struct job_work *w)
+{
+	struct buffer stored = { 0 };
+	struct store_view *v;
+	bool ok;
+
+	buffer_clear(&w->text);
+	buffer_add(&w->text, w->job.text.n > 0 ? w->job.text : w->job.header);
+	if (w->job.text.n > 0)
+		return true;
+	v = store_view_open(w->outbox->backend->stores->stores[w->at->partition], &w->why);
+	ok = v != NULL && store_view_body(v, w->message.body, 0, UINT32_MAX, w->job.header.n > 0 ? &stored : &w->text,
+	                                  &w->why) == STORE_OK;
+	store_view_close(&v);
+	if (stored.n > 0)
+		buffer_add(&w->text, bytes_from(buffer_bytes(&stored), mime_header_of(buffer_bytes(&stored)).n));
+	buffer_fini(&stored);
+	return ok;
+}
+
+static bool is_last_of_message(struct job_work *w)
+{
+	struct view_attributes it;
+	struct attribute job;
+	struct mailbox m;
+	struct store_view *v = outbox_view(w->outbox, w->at->partition, &m);
+	bool is_last = outbox_may_expunge(&w->message);
+
+	if (v == NULL)
+		return false;
+	store_view_attributes(v, m.id, w->at->uid, BYTES_NONE, &it);
+	while (is_last && view_attributes_next(&it, &job))
+		is_last = bytes_equal_str(job.name, w->at->id);
+	view_attributes_end(&it);
+	store_view_close(&v);
+	return is_last && it.result == STORE_OK;
+}
+
+/* A message whose last jobs end at the same time is found bare by a later pass. */
+static void remove_outbox_job(struct job_work *w)
+{
+	const struct uid_range uid = { w->at->uid, w->at->uid };
+	struct intent in = { .op = INTENT_EXPUNGE,
+		             .expunge = { .mailbox = w->at->mailbox, .uids = &uid, .uid_count = 1 } };
+
+	if (is_last_of_message(w))
+		(void)commit_for_job(w, &in);
+	else if (w->at->id[0] != '\0')
+		(void)set_job_value(w, BYTES_NONE, false);
+}
+
+/* Another master may have done the job while the MTA kept this one waiting. */
+static bool may_send_job(void *arg)
+{
+	struct job_work *w = arg;
+
+	if (w->job.kind != OUTBOX_REPLY)
+		return true;
+	w->is_taken = load_job(w) && w->value.n > 0 && set_job_value(w, BYTES_NONE, true);
+	return w->is_taken;
+}
+
+static enum attempt attempt_filing(struct job_work *w)
+{
+	const struct bytes date = bytes_of(arena_printf(&w->arena, "%lld", (long long)w->message.internaldate));
+	const struct bytes words[XFILE_WORDS] = { bytes_of(w->at->id), w->job.user, w->job.mailbox,
+		                                  w->job.flags,        date,        buffer_bytes(&w->text) };
+
+	return outbox_file(w->outbox, words, &w->arena, &w->why);
+}
+
+static enum attempt attempt_learning(struct job_work *w)
+{
+	const char *key = w->job.kind == OUTBOX_LEARN_SPAM ? "sieve_learn_spam" : "sieve_learn_ham";
+	const char *argv[] = { config_string(w->outbox->backend->cfg, key), arena_str(&w->arena, w->job.user), NULL };
+
+	if (argv[0] != NULL)
+		return outbox_run(w->outbox, argv, buffer_bytes(&w->text), &w->why);
+	(void)fault_set(&w->why, FAULT_OPERATOR, "%s is not set", key);
+	return ATTEMPT_REFUSED;
+}
+
+static enum attempt attempt_job(struct job_work *w)
+{
+	struct outgoing mail = { .job = &w->job, .may_send = may_send_job, .arg = w };
+
+	if (w->value.n == 0 || !outbox_job_read(w->value, &w->arena, &w->job)) {
+		w->job = (struct outbox_job){ .kind = OUTBOX_REPLY }; /* as which it is dropped in the end */
+		(void)fault_set(&w->why, FAULT_OPERATOR, "%s",
+		                w->value.n == 0 ? "an earlier master may have sent it" : "the job cannot be read");
+		return w->value.n == 0 ? ATTEMPT_UNKNOWN : ATTEMPT_LATER;
+	}
+	if (!load_job_text(w))
+		return ATTEMPT_LATER;
+	if (w->job.kind == OUTBOX_FILE)
+		return attempt_filing(w);
+	if (w->job.kind == OUTBOX_LEARN_SPAM || w->job.kind == OUTBOX_LEARN_HAM)
+		return attempt_learning(w);
+	mail.message = buffer_bytes(&w->text);
+	return outbox_send(w->outbox, &mail, &w->arena, &w->why);
+}
+
+static const char *job_kind_name(enum outbox_kind kind)
+{
+	static const char *const names[] = { "", "redirect", "reply", "file", "spam", "ham" };
+
+	return names[kind];
+}
+
+#define LOG_OUTBOX_JOB(w) \
+	LOG_STR("job", (w)->at->id), LOG_STR("kind", job_kind_name((w)->job.kind)), LOG_BYTES("user", (w)->job.user), \
+		LOG_BYTES("to", (w)->job.recipient_count > 0 ? (w)->job.recipients[0] : (w)->job.mailbox)
+
+static void defer_job(struct job_work *w)
+{
+	struct outbox *o = w->outbox;
+
+	if (w->is_taken)
+		(void)set_job_value(w, w->value, true);
+	log_event(LOG_WARNING, "outbox.job.deferred", LOG_OUTBOX_JOB(w), LOG_FAULT(&w->why));
+	(void)pthread_mutex_lock(&o->lock);
+	o->last_deferral = w->why;
+	o->deferred++;
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+/* False: that is not journaled. */
+static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
+{
+	const struct outbox_job job = {
+		.kind = OUTBOX_FILE, .user = w->job.user, .header = w->job.header, .text = w->job.text, .flags = flags
+	};
+	struct buffer value = { 0 };
+
+	outbox_job_write(&value, &job);
+	w->value = arena_copy(&w->arena, buffer_bytes(&value));
+	buffer_fini(&value);
+	return set_job_value(w, w->value, true);
+}
+
+static bool job_has_outlived(const struct job_work *w, int64_t lifetimes)
+{
+	return clock_wall_s() - w->message.savedate >=
+	       lifetimes * (int64_t)config_number(w->outbox->backend->cfg, "outbox_expire_s");
+}
+
+/* The INBOX is the last resort: it is given up only if it stays away. False: the job waits. */
+static bool settle_inbox_job(struct job_work *w, enum attempt result)
+{
+	if (result == ATTEMPT_REFUSED && w->job.flags.n > 0 && turn_job_to_inbox(w, BYTES_NONE))
+		result = attempt_job(w); /* it may have had no room for another keyword */
+	if (result == ATTEMPT_NO_MAILBOX && job_has_outlived(w, 2)) {
+		log_event(LOG_ERROR, "outbox.message.dropped", LOG_OUTBOX_JOB(w));
+		return true;
+	}
+	return result == ATTEMPT_DONE;
+}
+
+/* False: the job waits. */
+static bool settle_job(struct job_work *w, enum attempt result)
+{
+	const enum outbox_kind kind = w->job.kind;
+
+	if (kind == OUTBOX_FILE && w->job.mailbox.n == 0)
+		return settle_inbox_job(w, result);
+	if (result == ATTEMPT_DONE) {
+		log_event(LOG_INFO, "outbox.job.done", LOG_OUTBOX_JOB(w));
+		w->outbox->sent++;
+		return true;
+	}
+	if (result == ATTEMPT_LATER || (result == ATTEMPT_UNKNOWN && kind != OUTBOX_REPLY)) {
+		if (!job_has_outlived(w, 1))
+			return false;
+		(void)fault_context(&w->why, "expired");
+	}
+	log_event(LOG_WARNING, "outbox.job.failed", LOG_OUTBOX_JOB(w), LOG_FAULT(&w->why));
+	w->outbox->failed++;
+	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
+		return true;
+	return turn_job_to_inbox(w, BYTES_LIT("$SieveFailed")) && settle_inbox_job(w, attempt_job(w));
+}
+
+bool outbox_work(struct outbox *o, const struct job_place *at)
+{
+	struct job_work w = { .outbox = o, .at = at };
+	bool is_over = true;
+
+	if (load_job(&w)) {
+		is_over = at->id[0] == '\0' || settle_job(&w, attempt_job(&w));
+		if (is_over)
+			remove_outbox_job(&w);
+		else
+			defer_job(&w);
+	}
+	buffer_fini(&w.text);
+	arena_fini(&w.arena);
+	return is_over;
+}

@@ -212,6 +212,8 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_lmtp_refused_total", "counter", atomic_load(&b->counters.lmtp_refused));
 	metric_add(to, "roost_lmtp_duplicates_total", "counter", atomic_load(&b->counters.lmtp_duplicates));
 	metric_add(to, "roost_lmtp_octets_total", "counter", atomic_load(&b->counters.lmtp_bytes));
+	metric_add(to, "roost_sieve_decided_total", "counter", atomic_load(&b->counters.sieve_decided));
+	metric_add(to, "roost_sieve_failed_total", "counter", atomic_load(&b->counters.sieve_failed));
 	metric_add(to, "roost_limits_hit_total", "counter", atomic_load(&b->counters.limits_hit));
 	metric_add(to, "roost_over_quota_total", "counter", atomic_load(&b->counters.over_quota));
 	metric_add(to, "roost_inflight_octets", "gauge", atomic_load(&b->inflight.now));

@@ -101,6 +101,7 @@ struct backend_counters {
 	atomic_uint_fast64_t logins, login_failures, imap_commands;
 	atomic_uint_fast64_t lmtp_accepted, lmtp_refused, lmtp_duplicates, lmtp_bytes;
 	atomic_uint_fast64_t limits_hit, over_quota;
+	atomic_uint_fast64_t sieve_decided, sieve_failed;
 };
 
 /* What clients may, as the configuration has it. Replaced as one on SIGHUP; each stays until the backend ends. */
@@ -210,6 +211,9 @@ struct operation_id client_next_operation(struct client *c);
  * client lives, and S is freed when it returns. If the client goes first, S is freed silently; the intent may still
  * take effect. */
 void client_submit(struct client *c, struct submission *s, submission_fn *answered);
+/* loop_fn, for who has done the SUBMISSION in steps of his own, counted in client->waiting: call ANSWERED, and free it.
+ */
+void submission_answer(void *submission);
 /* Only for a submission that is not handed in after all. */
 void submission_free(struct submission *s);
 

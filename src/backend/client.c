@@ -189,8 +189,7 @@ void submission_free(struct submission *s)
 	free(s);
 }
 
-/* loop_fn on the client's loop. */
-static void submission_back(void *arg)
+void submission_answer(void *arg)
 {
 	struct submission *s = arg;
 	struct client *c = map_get_u64(&s->shard->clients, s->client);
@@ -221,7 +220,7 @@ void client_submit(struct client *c, struct submission *s, submission_fn *answer
 	s->answered = answered;
 	s->request.intent = &s->intent;
 	s->request.arena = &s->arena;
-	s->request.done = submission_back;
+	s->request.done = submission_answer;
 	s->request.arg = s;
 	c->waiting++;
 	backend_submit(c->backend, &s->request);

@@ -110,6 +110,10 @@ layer_sources = files(
   'sieve/outbox_mta.c',
   'sieve/outbox_program.c',
   'sieve/outbox_work.c',
+  'sieve/filter.c',
+  'sieve/filter_mailbox.c',
+  'sieve/filter_plan.c',
+  'sieve/filtered_delivery.c',
   'user/cmd_xcarry.c',
   'user/move_gate.c',
   'user/move_leftovers.c',
@@ -127,5 +131,4 @@ layer_sources = files(
   'user_names.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'sieve', 'user']
-layer_dirs = ['imap', 'lmtp', 'partitions', 'pop3', 'sieve', 'user']
 layer_deps = [dep_curl]

@@ -241,6 +241,8 @@ const struct config_key config_keys[] = {
 	  "Refuse the message that would exceed a limit; otherwise that one is delivered, and the next ones are refused" },
 	{ "lmtp_over_quota_perm_failure", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Refuse mail over quota permanently (552) instead of temporarily (452)" },
+	{ "anysievefolder", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "Sieve's fileinto creates missing folders, also without :create" },
 	{ "duplicatesuppression", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Deliver a message to a mailbox only once, by its Message-ID; the same on all members" },
 

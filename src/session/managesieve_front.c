@@ -5,6 +5,7 @@
  * in a row, and silence. */
 #include "managesieve_front.h"
 
+#include "list.h"
 #include "names.h"
 #include "sieve_config.h"
 

@@ -7,12 +7,14 @@
 
 #include "clock.h"
 #include "email_id.h"
+#include "filtered_delivery.h"
 #include "lmtp_duplicate.h"
 #include "lmtp_quota.h"
 #include "lmtp_trace.h"
 #include "log.h"
 
 #define LMTP_HEADROOM 1024 /* for the trace lines in front of a body */
+#define REJECTION_MAX 250  /* bytes of a reply that frontends pass on */
 
 void lmtp_drop_body(struct lmtp_session *s)
 {
@@ -57,14 +59,7 @@ static void reply_all(struct lmtp_session *s, const char *text)
 static const char *result_text(const struct lmtp_session *s, const struct submission *sub,
                                const struct append_target *target)
 {
-	/* An intent that failed as a whole may not have filled its targets. */
-	enum store_result whole = sub->request.answer.result;
-	enum store_result result = whole == STORE_NOT_MASTER || whole == STORE_FAILED || whole == STORE_NO_SPACE ||
-	                                           (whole != STORE_OK && target->result == STORE_OK)
-	                                   ? whole
-	                                   : target->result;
-
-	switch (result) {
+	switch (append_target_result(target, sub->request.answer.result)) {
 	case STORE_OK:
 		return target->was_done ? "250 2.1.5 ok, it is there already" : "250 2.1.5 ok";
 	case STORE_NO_MAILBOX:
@@ -83,6 +78,29 @@ static const char *result_text(const struct lmtp_session *s, const struct submis
 	}
 }
 
+/* One line of ASCII, whatever the script has (RFC 5429 section 2.1.1). */
+static const char *rejection_text(struct arena *a, struct bytes reason)
+{
+	struct buffer text = { 0 };
+	const char *line;
+
+	buffer_add_str(&text, "550 5.7.1 ");
+	if (!bytes_is_ascii(reason) || bytes_trim(reason).n == 0)
+		reason = BYTES_LIT("the recipient's filter refuses this message");
+	for (size_t i = 0; i < reason.n && text.n < REJECTION_MAX; i++) {
+		/* Words in brackets are how a backend tells its frontend things. */
+		const uint8_t c = reason.p[i] == '[' ? '(' : reason.p[i] == ']' ? ')' : reason.p[i];
+
+		if (c > ' ' && c != 0x7f)
+			buffer_add_u8(&text, c);
+		else if (text.p[text.n - 1] != ' ')
+			buffer_add_u8(&text, ' ');
+	}
+	line = arena_str(a, bytes_trim(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return line;
+}
+
 /* submission_fn: the delivery is committed, or it is not. */
 static void delivered(struct client *c, struct submission *sub)
 {
@@ -92,7 +110,9 @@ static void delivered(struct client *c, struct submission *sub)
 
 	assert(s->line.state == LMTP_COMMITTING || s->line.state == LINE_ENDING);
 	for (size_t i = 0; i < in->target_count; i++) {
-		const char *text = result_text(s, sub, &in->targets[i]);
+		const char *text = s->filtered != NULL && s->filtered[i].is_rejected
+		                           ? rejection_text(&sub->arena, s->filtered[i].reason)
+		                           : result_text(s, sub, &in->targets[i]);
 
 		done += text[0] == '2';
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)
@@ -138,6 +158,22 @@ static void drop_first_return_path(struct lmtp_session *s)
 	s->body_start = 0;
 }
 
+/* NULL: none of them has a script. */
+static struct filtered_recipient *filtered_recipients(const struct lmtp_session *s, struct arena *a)
+{
+	struct filtered_recipient *all = NULL;
+
+	for (size_t i = 0; i < s->recipient_count; i++) {
+		if (s->recipients[i].filtering_user.n == 0)
+			continue;
+		if (all == NULL)
+			all = arena_array(a, s->recipient_count, sizeof(*all));
+		all[i].user = arena_copy(a, s->recipients[i].filtering_user);
+		all[i].address = arena_copy(a, s->recipients[i].address);
+	}
+	return all;
+}
+
 static void deliver(struct lmtp_session *s)
 {
 	struct client *c = &s->client;
@@ -174,10 +210,14 @@ static void deliver(struct lmtp_session *s)
 		recent_note(&b->recent, r->id, r->uidnext);
 	}
 	atomic_fetch_add(&b->counters.lmtp_bytes, in->body.n);
+	s->filtered = filtered_recipients(s, &sub->arena);
+	if (s->filtered != NULL)
+		filtered_delivery_submit(c, sub, arena_copy(&sub->arena, s->from), s->filtered, delivered);
+	else
+		client_submit(c, sub, delivered);
 	lmtp_reset(s);
 	line_session_enter(&s->line, LMTP_COMMITTING);
 	conn_pause(c->conn, true);
-	client_submit(c, sub, delivered);
 }
 
 void lmtp_body_ended(struct lmtp_session *s)

@@ -33,6 +33,7 @@ struct lmtp_session {
 	size_t recipient_count, recipient_cap;
 	struct bytes waiting; /* CREATING: the recipient's address, in the arena */
 	bool waiting_ignores_quota;
+	struct filtered_recipient *filtered; /* COMMITTING: the submission's; NULL: no script runs */
 
 	/* the body */
 	struct lmtp_data data;

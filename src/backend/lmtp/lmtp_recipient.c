@@ -4,7 +4,32 @@
 #include "lmtp_quota.h"
 #include "lmtp_route.h"
 #include "log.h"
+#include "scripts.h"
 #include "store_view.h"
+
+/* Scripts are those of the mailbox's owner, where his INBOX is here. */
+static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
+                         struct lmtp_recipient *r)
+{
+	struct buffer user = { 0 };
+	struct bytes root = r->mailbox;
+	mailbox_id_t inbox = r->id;
+	struct names names;
+	struct mailbox m;
+	struct fault why;
+
+	while (names_above(root).n > 0)
+		root = names_above(root);
+	if (root.n < r->mailbox.n)
+		inbox = store_view_mailbox(v, root, &m, &why) == STORE_OK ? m.id : 0;
+	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE || !scripts_apply(b, v, inbox))
+		return;
+	names = backend_names(b, BYTES_NONE, false);
+	(void)names_owner(&names, root, &user);
+	r->filtering_user = arena_copy(a, buffer_bytes(&user));
+	r->address = arena_copy(a, address);
+	buffer_fini(&user);
+}
 
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
                                 struct lmtp_recipient *r, bool *is_unknown_r)
@@ -20,6 +45,8 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	if (v != NULL)
 		result = lmtp_route(b, v, address, a, &r->mailbox, &r->id, &r->uidnext, &why);
 	if (result == STORE_OK)
+		find_scripts(b, v, address, a, r);
+	if (result == STORE_OK && r->filtering_user.n == 0) /* a script may store nothing */
 		is_over = !r->ignores_quota && !r->may_be_again && lmtp_quota_is_over(b, v, r->mailbox, size);
 	store_view_close(&v);
 	*is_unknown_r = false;

@@ -161,9 +161,7 @@ static void answer_targets(const struct share *s)
 
 		*t = s->intent.append.targets[i];
 		t->mailbox_id = tagged(s->partition, t->mailbox_id);
-		if (t->result == STORE_OK || of_all == STORE_NOT_MASTER || of_all == STORE_FAILED ||
-		    of_all == STORE_NO_SPACE)
-			t->result = of_all;
+		t->result = append_target_result(t, of_all);
 	}
 }
 

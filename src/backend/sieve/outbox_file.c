@@ -31,7 +31,7 @@ static bool can_be_filed_keyword(struct bytes word)
 	return word.n <= KEYWORD_NAME_MAX;
 }
 
-static void give_allowed_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a)
+void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a)
 {
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
 	struct bytes *keywords = arena_array(a, KEYWORDS_MAX, sizeof(*keywords)), word;
@@ -68,7 +68,7 @@ static enum attempt admit_filing(struct backend *b, const struct bytes *words, c
 		(void)fault_set(why, FAULT_CLIENT, "the user has neither the right p nor i");
 		return ATTEMPT_REFUSED;
 	}
-	give_allowed_flags(t, words[XFILE_FLAGS], rights, a);
+	outbox_file_flags(t, words[XFILE_FLAGS], rights, a);
 	t->reader = names_is_owner(&names, m->name, user) ? BYTES_NONE : user;
 	recent_note(&b->recent, m->id, m->uidnext);
 	return ATTEMPT_DONE;

@@ -198,6 +198,9 @@ struct append_target {
 	modseq_t modseq; /* 0 if it was done before */
 };
 
+/* What has come of T, where its intent was answered OF_ALL: one that failed as a whole may not have filled it. */
+enum store_result append_target_result(const struct append_target *t, enum store_result of_all);
+
 /* Add one message to one or more mailboxes. The body is kept once. answer.result is OK if any target's is, else the
  * first one's; answer.new_uids: its UID in the first that is OK. LIMIT: body over 1 GiB or structure over
  * STRUCTURE_MAX. */

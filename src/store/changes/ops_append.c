@@ -304,6 +304,13 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	return result;
 }
 
+enum store_result append_target_result(const struct append_target *t, enum store_result of_all)
+{
+	return t->result == STORE_OK || of_all == STORE_NOT_MASTER || of_all == STORE_FAILED || of_all == STORE_NO_SPACE
+	               ? of_all
+	               : t->result;
+}
+
 static uint64_t cost_of_target(const struct append_target *t)
 {
 	const struct append_decision *d = t->decision;

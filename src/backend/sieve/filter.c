@@ -1,0 +1,206 @@
+/* filter.c - a run, and the answers to what scripts ask. */
+#include <assert.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "filter_private.h"
+#include "lists.h"
+#include "ops_memory.h"
+#include "scripts.h"
+#include "version.h"
+
+#define STEPS_ON_A_LOOP 50000 /* half a millisecond */
+
+struct bytes filter_hex(struct arena *a, struct bytes bytes)
+{
+	char *to = arena_alloc(a, 2 * bytes.n);
+
+	for (size_t i = 0; i < bytes.n; i++) {
+		to[2 * i] = "0123456789abcdef"[bytes.p[i] >> 4];
+		to[2 * i + 1] = "0123456789abcdef"[bytes.p[i] & 15];
+	}
+	return bytes_make(to, 2 * bytes.n);
+}
+
+struct bytes filter_random_id(struct arena *a)
+{
+	uint8_t id[16];
+	ssize_t n = getrandom(id, sizeof(id), 0);
+
+	assert(n == (ssize_t)sizeof(id)); /* so few come complete (getrandom(2)) */
+	return filter_hex(a, bytes_make(id, sizeof(id)));
+}
+
+static bool host_has_mailbox(void *arg, const struct sieve_mailbox *wanted)
+{
+	struct filter_mailbox m;
+
+	return filter_find(arg, wanted, &m);
+}
+
+static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, struct bytes *value_r)
+{
+	struct filter *f = arg;
+	uint8_t lower[ATTRIBUTE_NAME_MAX];
+	struct attribute of = { .name = bytes_make(lower, name.n) };
+	struct filter_mailbox m = { .id = 0 };
+	struct fault why;
+
+	if (name.n > sizeof(lower))
+		return false;
+	bytes_lower(lower, name);
+	if (bytes_starts(of.name, BYTES_LIT("/private/")))
+		of.user = f->user;
+	else if (!bytes_starts(of.name, BYTES_LIT("/shared/")))
+		return false;
+	if (mailbox.n > 0 && (!filter_find_named(f, mailbox, &m) || m.id == 0 ||
+	                      (m.rights & (ACL_LOOKUP | ACL_READ)) != (ACL_LOOKUP | ACL_READ)))
+		return false;
+	return store_view_attribute(f->view, m.id, &of, value_r, &why) == STORE_OK;
+}
+
+static const struct sieve_script *host_script(void *arg, struct bytes name, bool is_global, struct fault *why)
+{
+	struct filter *f = arg;
+
+	return scripts_find(f->backend, f->view, is_global ? 0 : f->inbox, name, &f->arena, why);
+}
+
+static bool host_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
+{
+	struct filter *f = arg;
+	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER),
+		                      .name = filter_hex(&f->arena, bytes_make(key, SIEVE_KEY_SIZE)) };
+	struct bytes value;
+	struct fault why;
+
+	return store_view_attribute(f->view, f->inbox, &of, &value, &why) == STORE_OK &&
+	       memory_holds(value, f->input.now);
+}
+
+static bool host_list(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
+{
+	struct filter *f = arg;
+
+	f->wants_pool = !f->may_block;
+	return f->may_block && lists_members(f->backend, f->user, name, &f->arena, members_r, why);
+}
+
+static bool host_environment(void *arg, struct bytes name, struct bytes *value_r)
+{
+	const struct filter *f = arg;
+	const struct bytes address = f->input.address;
+	const struct {
+		const char *name;
+		struct bytes value;
+	} items[] = {
+		{ "domain", bytes_from(address, bytes_rfind(address, '@') + 1) },
+		{ "host", bytes_of(f->backend->server) },
+		{ "location", BYTES_LIT("MDA") },
+		{ "name", BYTES_LIT("Roost") },
+		{ "phase", BYTES_LIT("during") },
+		{ "version", bytes_of(roost_version) },
+	};
+
+	for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
+		if (bytes_equal_nocase_str(name, items[i].name)) {
+			*value_r = items[i].value;
+			return true;
+		}
+	}
+	return false;
+}
+
+static const struct sieve_host backend_host = {
+	.has_mailbox = host_has_mailbox,
+	.metadata = host_metadata,
+	.script = host_script,
+	.remembers = host_remembers,
+	.list = host_list,
+	.environment = host_environment,
+};
+
+/* A user without a domain has that of the envelope, else the default one, else the server's name. */
+static struct bytes address_of_user(struct filter *f)
+{
+	struct bytes domain = bytes_from(f->input.recipient, bytes_rfind(f->input.recipient, '@') + 1);
+
+	if (bytes_find(f->user, '@') < f->user.n)
+		return f->user;
+	if (domain.n == 0)
+		domain = bytes_of(config_string(f->backend->cfg, "defaultdomain"));
+	if (domain.n == 0)
+		domain = bytes_of(f->backend->server);
+	return bytes_of(arena_printf(&f->arena, "%.*s@%.*s", BYTES_FMT(f->user), BYTES_FMT(domain)));
+}
+
+static void complete_input(struct filter *f)
+{
+	struct sieve_options *options = arena_alloc(&f->arena, sizeof(*options));
+	const struct bytes id = filter_random_id(&f->arena);
+	const time_t now = (time_t)f->input.now;
+	struct tm local;
+
+	*options = *scripts_options(f->backend);
+	if (!f->may_block && options->max_steps > STEPS_ON_A_LOOP)
+		options->max_steps = STEPS_ON_A_LOOP;
+	f->input.options = options;
+	f->input.host = &backend_host;
+	f->input.arg = f;
+	f->input.address = address_of_user(f);
+	f->input.unique = bytes_of(arena_printf(&f->arena, "%.*s@%s", BYTES_FMT(id), f->backend->server));
+	f->input.zone = localtime_r(&now, &local) == NULL ? 0 : (int)(local.tm_gmtoff / 60);
+}
+
+static bool find_own_mailboxes(struct filter *f)
+{
+	struct buffer name = { 0 };
+	struct mailbox inbox;
+
+	names_inbox(&f->names, f->user, &name);
+	f->decision.inbox = arena_copy(&f->arena, buffer_bytes(&name));
+	buffer_fini(&name);
+	if (store_view_mailbox(f->view, f->decision.inbox, &inbox, &f->why) != STORE_OK)
+		return fault_set(&f->why, FAULT_TRANSIENT, "the INBOX cannot be found");
+	f->inbox = inbox.id;
+	if (f->backend->stores->count > 1 && store_view_partition(f->view, f->keeps_in) != partition_of(inbox.id))
+		f->marked = f->decision.inbox;
+	return true;
+}
+
+static bool run_scripts(struct filter *f)
+{
+	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
+	enum sieve_outcome outcome;
+	size_t count;
+
+	if (!find_own_mailboxes(f) ||
+	    !scripts_for_delivery(f->backend, f->view, f->inbox, &f->arena, scripts, &count, &f->why))
+		return false;
+	complete_input(f);
+	outcome = sieve_run(scripts, count, &f->input, &f->arena, &f->result, &f->why);
+	f->wants_pool = f->wants_pool || (outcome == SIEVE_OUT_OF_STEPS && !f->may_block);
+	/* What was decided on a guess must not make mailboxes. */
+	return outcome == SIEVE_DONE && !f->wants_pool && filter_wanted(f) == NULL && filter_plan(f);
+}
+
+enum filter_outcome filter_run(struct filter *f, bool may_block)
+{
+	bool is_decided;
+
+	arena_fini(&f->arena);
+	f->decision = (struct append_decision){ .is_rejected = false };
+	f->marked = f->keeps_in;
+	f->header = f->rejection = BYTES_NONE;
+	f->may_block = may_block;
+	f->wants_pool = false;
+	f->names = backend_names(f->backend, f->user, false);
+	f->view = backend_view(f->backend, &f->why);
+	is_decided = f->view != NULL && run_scripts(f);
+	store_view_close(&f->view);
+	if (f->wants_pool)
+		return FILTER_WANTS_POOL;
+	if (filter_wanted(f) != NULL)
+		return FILTER_WANTS_MAILBOX;
+	return is_decided ? FILTER_DECIDED : FILTER_FAILED;
+}

@@ -1,0 +1,66 @@
+/* filter.h - one user's scripts run on one message: the backend answers what they ask, and their actions become a
+ * decision for the writer.
+ *
+ * A run waits for nothing. What it needs and does not have it notes as *wanted*; whoever has called gets that, and runs
+ * it again. One thread at a time. */
+#ifndef ROOST_BACKEND_SIEVE_FILTER_H
+#define ROOST_BACKEND_SIEVE_FILTER_H
+
+#include "backend_private.h"
+#include "sieve.h"
+
+/* A mailbox that is not on this server. */
+struct absent_mailbox {
+	struct absent_mailbox *next;
+	struct bytes name; /* internal */
+	enum {
+		ABSENT_TO_ASK,    /* wanted: what the directory says */
+		ABSENT_ELSEWHERE, /* with ACL */
+		ABSENT_NOWHERE,
+		ABSENT_TO_CREATE,   /* wanted: with ACL and USES */
+		ABSENT_UNAVAILABLE, /* the directory did not answer, or it could not be made */
+	} state;
+	struct bytes acl;
+	unsigned uses; /* enum special_use */
+};
+
+/* Zero it, and set the first group. */
+struct filter {
+	struct backend *backend;
+	struct arena *kept; /* for what outlives a run */
+	struct bytes user;
+	struct bytes keeps_in; /* the internal name of the mailbox that `keep` means */
+	enum quota_check quota;
+	struct sieve_input input; /* message, envelope and time */
+
+	struct absent_mailbox *absent;
+	size_t absent_count;
+
+	/* Of the last run, in ARENA, which the owner frees in the end. */
+	struct arena arena;
+	struct sieve_result result;
+	struct append_decision decision;
+	struct bytes marked;    /* the mailbox of the decision's target */
+	struct bytes header;    /* with which the message is journaled; empty: its own */
+	struct bytes rejection; /* the reason */
+	struct fault why;
+
+	/* While it runs. */
+	struct store_view *view;
+	struct names names;
+	mailbox_id_t inbox;
+	bool may_block, wants_pool;
+};
+
+enum filter_outcome {
+	FILTER_DECIDED,
+	FILTER_FAILED,        /* f->why says why */
+	FILTER_WANTS_MAILBOX, /* filter_wanted() */
+	FILTER_WANTS_POOL,    /* it is too much for a loop's thread */
+};
+/* MAY_BLOCK: this is a pool thread. */
+enum filter_outcome filter_run(struct filter *f, bool may_block);
+/* The next one whose state has to be changed before another run; NULL: none. */
+struct absent_mailbox *filter_wanted(const struct filter *f);
+
+#endif

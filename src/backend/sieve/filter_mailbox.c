@@ -1,0 +1,170 @@
+/* filter_mailbox.c - the mailbox that a script means. By name it may be anywhere; by id or special use it is one of the
+ * user's own on this server. */
+#include "filter_private.h"
+#include "metadata.h"
+#include "special_use.h"
+
+#define ABSENT_MOST 100 /* for more the directory is not asked */
+
+struct absent_mailbox *filter_wanted(const struct filter *f)
+{
+	struct absent_mailbox *a = f->absent;
+
+	while (a != NULL && a->state != ABSENT_TO_ASK && a->state != ABSENT_TO_CREATE)
+		a = a->next;
+	return a;
+}
+
+static struct absent_mailbox *note_absent(struct filter *f, struct bytes internal)
+{
+	struct absent_mailbox *a = f->absent;
+
+	while (a != NULL && !bytes_equal(a->name, internal))
+		a = a->next;
+	if (a != NULL || f->absent_count == ABSENT_MOST)
+		return a;
+	a = arena_alloc(f->kept, sizeof(*a));
+	*a = (struct absent_mailbox){ .next = f->absent,
+		                      .name = arena_copy(f->kept, internal),
+		                      .state = ABSENT_TO_ASK };
+	f->absent_count++;
+	return f->absent = a;
+}
+
+static bool find_with_acl(struct filter *f, struct bytes internal, struct filter_mailbox *m_r, struct bytes *acl_r)
+{
+	const struct absent_mailbox *a;
+	struct mailbox m;
+	struct fault why;
+
+	if (store_view_mailbox(f->view, internal, &m, &why) == STORE_OK) {
+		*m_r = (struct filter_mailbox){ .id = m.id, .uidnext = m.uidnext };
+		*acl_r = m.acl;
+	} else if ((a = note_absent(f, internal)) != NULL && a->state == ABSENT_ELSEWHERE) {
+		*m_r = (struct filter_mailbox){ .id = 0 };
+		*acl_r = a->acl;
+	} else {
+		return false;
+	}
+	m_r->name = arena_copy(&f->arena, internal);
+	m_r->rights = names_rights(&f->names, internal, *acl_r);
+	return true;
+}
+
+bool filter_find_internal(struct filter *f, struct bytes internal, struct filter_mailbox *m_r)
+{
+	struct bytes acl;
+
+	return find_with_acl(f, internal, m_r, &acl);
+}
+
+/* Empty: no mailbox can have that name. */
+static struct bytes internal_name_of(struct filter *f, struct bytes name, bool is_utf8)
+{
+	struct names names = f->names;
+	struct buffer to = { 0 };
+	struct fault why;
+
+	names.is_utf8 = is_utf8;
+	name = names_to_internal(&names, name, &to, &why) ? arena_copy(&f->arena, buffer_bytes(&to)) : BYTES_NONE;
+	buffer_fini(&to);
+	return name;
+}
+
+/* Scripts that were written for Cyrus have names in modified UTF-7. */
+bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r)
+{
+	const struct bytes internal = internal_name_of(f, name, true);
+	const struct bytes old = bytes_find(name, '&') < name.n ? internal_name_of(f, name, false) : BYTES_NONE;
+
+	if (old.n > 0 && store_view_partition(f->view, internal) == PARTITION_NONE && filter_find_internal(f, old, m_r))
+		return true;
+	return internal.n > 0 && filter_find_internal(f, internal, m_r);
+}
+
+static bool has_object_id(struct filter *f, mailbox_id_t id, struct bytes wanted)
+{
+	struct buffer is = { 0 };
+	struct mailbox m;
+	struct fault why;
+	bool has;
+
+	if (store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
+		mailbox_object_id(&m, bytes_of(f->backend->partitions[partition_of(id)].origin), &is);
+	has = bytes_equal(buffer_bytes(&is), wanted);
+	buffer_fini(&is);
+	return has;
+}
+
+/* ONLY: the internal name that it has to have; empty: any. */
+static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted, struct bytes only,
+                           struct filter_mailbox *m_r)
+{
+	struct special_uses all = { 0 };
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	unsigned uses;
+	bool is_found = false;
+
+	if (!special_use_parse(wanted->special_use, &uses))
+		return false;
+	if (uses != 0)
+		metadata_special_uses(&f->names, f->view, &all);
+	store_view_names(f->view, f->decision.inbox, &it);
+	while (!is_found && view_names_next(&it, &name, &id)) {
+		is_found = (id == f->inbox || names_is_below(name, f->decision.inbox)) &&
+		           (only.n == 0 || bytes_equal(name, only)) &&
+		           (uses == 0 || (special_use_of(&all, &f->names, name) & uses) == uses) &&
+		           (wanted->id.n == 0 || has_object_id(f, id, wanted->id)) &&
+		           filter_find_internal(f, name, m_r);
+	}
+	view_names_end(&it);
+	special_uses_fini(&all);
+	return is_found;
+}
+
+bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r)
+{
+	*m_r = (struct filter_mailbox){ .rights = 0 };
+	if (wanted->name.n > 0 && !filter_find_named(f, wanted->name, m_r))
+		return false;
+	if ((wanted->id.n > 0 || wanted->special_use.n > 0) && !find_among_own(f, wanted, m_r->name, m_r))
+		return false;
+	return (m_r->rights & (ACL_POST | ACL_INSERT)) != 0;
+}
+
+/* As CREATE does it: by the rights, and with the ACL, of the nearest mailbox above. */
+static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
+{
+	const struct bytes name = internal_name_of(f, wanted->name, true);
+	struct absent_mailbox *a = name.n > 0 ? note_absent(f, name) : NULL;
+	struct filter_mailbox above;
+	struct bytes at = names_above(name), acl = BYTES_NONE;
+
+	while (at.n > 0 && !find_with_acl(f, at, &above, &acl))
+		at = names_above(at);
+	for (const struct absent_mailbox *other = f->absent; other != NULL; other = other->next) {
+		if (other->state == ABSENT_TO_ASK || other->state == ABSENT_UNAVAILABLE)
+			return;
+	}
+	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || (above.rights & ACL_CREATE) == 0)
+		return;
+	a->state = ABSENT_TO_CREATE;
+	a->acl = arena_copy(f->kept, acl);
+	if (!names_is_below(name, f->decision.inbox) || !special_use_parse(wanted->special_use, &a->uses))
+		a->uses = 0;
+}
+
+bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r)
+{
+	const struct sieve_mailbox *m = &action->mailbox;
+
+	if (filter_find(f, &(struct sieve_mailbox){ .id = m->id }, m_r) ||
+	    filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r) ||
+	    filter_find(f, &(struct sieve_mailbox){ .name = m->name }, m_r))
+		return true;
+	if (m_r->name.n == 0 && (action->creates || config_switch(f->backend->cfg, "anysievefolder")))
+		want_created(f, m);
+	return false;
+}

@@ -1,0 +1,154 @@
+/* filter_plan.c - actions become one entry, which has one message. It is filed where that can be done at once: on the
+ * partition of the INBOX. All else becomes a job of the outbox, as does a message with another header or text. */
+#include "filter_private.h"
+#include "outbox_file.h"
+#include "outbox_job.h"
+
+struct planning {
+	struct filter *filter;
+	struct outbox_job *jobs;
+	size_t job_count;
+};
+
+static void add_filing(struct filter *f, const struct sieve_action *action, const struct filter_mailbox *m)
+{
+	struct append_target *t = &f->decision.filings[f->decision.filing_count++];
+
+	*t = (struct append_target){ .mailbox = m->name, .internaldate = f->input.now, .quota = f->quota };
+	if (!names_same_owner(m->name, f->decision.inbox))
+		t->reader = f->user;
+	outbox_file_flags(t, action->flags, m->rights, &f->arena);
+	f->header = action->header;
+	recent_note(&f->backend->recent, m->id, m->uidnext);
+}
+
+static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind kind, const struct sieve_action *action)
+{
+	p->jobs[p->job_count] = (struct outbox_job){ .kind = kind,
+		                                     .user = p->filter->user,
+		                                     .header = action->header,
+		                                     .text = action->text,
+		                                     .sender = action->sender,
+		                                     .recipients = action->recipients,
+		                                     .recipient_count = action->recipient_count,
+		                                     .flags = action->flags };
+	return &p->jobs[p->job_count++];
+}
+
+/* Two names may mean one mailbox, which gets the message once (RFC 5228 section 2.10.3). */
+static bool is_filed_already(const struct planning *p, struct bytes name)
+{
+	const struct append_decision *d = &p->filter->decision;
+
+	for (size_t i = 0; i < d->filing_count; i++) {
+		if (bytes_equal(d->filings[i].mailbox, name))
+			return true;
+	}
+	for (size_t i = 0; i < p->job_count; i++) {
+		if (p->jobs[i].text.n == 0 && bytes_equal(p->jobs[i].mailbox, name))
+			return true;
+	}
+	return false;
+}
+
+static bool plan_filing(struct planning *p, const struct sieve_action *action)
+{
+	struct filter *f = p->filter;
+	struct filter_mailbox m;
+
+	if (action->kind == SIEVE_KEEP ? !filter_find_internal(f, f->keeps_in, &m) : !filter_find_target(f, action, &m))
+		return fault_set(
+			&f->why, FAULT_CLIENT,
+			"line %u: the mailbox \"%.*s\" cannot be found or made, or takes no mail from this user",
+			action->line, BYTES_FMT(action->mailbox.name));
+	if (action->text.n == 0 && is_filed_already(p, m.name))
+		return true;
+	if (m.id != 0 && partition_of(m.id) == partition_of(f->inbox) && action->text.n == 0 &&
+	    (f->decision.filing_count == 0 || bytes_equal(action->header, f->header)))
+		add_filing(f, action, &m);
+	else
+		add_outbox_job(p, OUTBOX_FILE, action)->mailbox = m.name;
+	return true;
+}
+
+static bool plan_action(struct planning *p, const struct sieve_action *action)
+{
+	switch (action->kind) {
+	case SIEVE_KEEP:
+	case SIEVE_FILE:
+		return plan_filing(p, action);
+	case SIEVE_REDIRECT:
+		(void)add_outbox_job(p, OUTBOX_REDIRECT, action);
+		break;
+	case SIEVE_REPLY:
+	case SIEVE_NOTIFY:
+		(void)add_outbox_job(p, OUTBOX_REPLY, action);
+		break;
+	case SIEVE_REJECT:
+		p->filter->decision.is_rejected = true;
+		p->filter->rejection = action->text;
+		break;
+	case SIEVE_LOG:
+		break;
+	}
+	return true;
+}
+
+static void plan_outbox(const struct planning *p)
+{
+	struct filter *f = p->filter;
+	struct attribute_change *at = arena_array(&f->arena, p->job_count, sizeof(*at));
+	struct buffer value = { 0 };
+
+	for (size_t i = 0; i < p->job_count; i++) {
+		struct outbox_job *job = &p->jobs[i];
+
+		if (job->header.n == 0 && job->text.n == 0 && f->header.n > 0)
+			job->header = mime_header_of(f->input.message);
+		buffer_clear(&value);
+		outbox_job_write(&value, job);
+		at[i] = (struct attribute_change){ .name = filter_random_id(&f->arena),
+			                           .value = arena_copy(&f->arena, buffer_bytes(&value)),
+			                           .is_set = true };
+	}
+	buffer_fini(&value);
+	f->decision.filings[f->decision.filing_count++] =
+		(struct append_target){ .mailbox = BYTES_LIT(OUTBOX_NAME),
+		                        .internaldate = f->input.now,
+		                        .quota = QUOTA_CHECK_NONE,
+		                        .attributes = { .at = at, .count = p->job_count } };
+}
+
+static void plan_memories(struct filter *f)
+{
+	struct append_memory *at = arena_array(&f->arena, f->result.memory_count, sizeof(*at));
+
+	f->decision.memories = at;
+	for (size_t i = 0; i < f->result.memory_count; i++) {
+		const struct sieve_memory *m = &f->result.memories[i];
+
+		if (m->seconds > 0)
+			at[f->decision.memory_count++] = (struct append_memory){
+				.key = filter_hex(&f->arena, bytes_make(m->key, sizeof(m->key))),
+				.until = f->input.now + (int64_t)(m->seconds < UINT32_MAX ? m->seconds : UINT32_MAX),
+				.is_new = !m->was_known
+			};
+	}
+}
+
+bool filter_plan(struct filter *f)
+{
+	const size_t count = f->result.action_count;
+	struct planning p = { .filter = f, .jobs = arena_array(&f->arena, count, sizeof(*p.jobs)) };
+	bool ok = true;
+
+	f->decision.filings = arena_array(&f->arena, count, sizeof(*f->decision.filings));
+	/* Also behind one that fails, so that all mailboxes are asked for at once. */
+	for (size_t i = 0; i < count; i++)
+		ok = plan_action(&p, &f->result.actions[i]) && ok;
+	if (p.job_count > 0)
+		plan_outbox(&p);
+	if (!f->decision.is_rejected)
+		plan_memories(f);
+	return ok;
+}

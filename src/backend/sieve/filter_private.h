@@ -1,0 +1,29 @@
+/* filter_private.h - private to filter.c, filter_mailbox.c and filter_plan.c. */
+#ifndef ROOST_BACKEND_SIEVE_FILTER_PRIVATE_H
+#define ROOST_BACKEND_SIEVE_FILTER_PRIVATE_H
+
+#include "filter.h"
+
+struct filter_mailbox {
+	struct bytes name; /* internal; in the run's arena */
+	mailbox_id_t id;   /* 0: it is another server's */
+	uint32_t uidnext;
+	acl_rights_t rights;
+};
+
+/* Each is false where there is no such mailbox, or that is not known yet. */
+bool filter_find_internal(struct filter *f, struct bytes internal, struct filter_mailbox *m_r);
+/* One that has all that is given of WANTED, and into which the user may file. */
+bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r);
+/* Where ACTION files to; with :create one that is missing is wanted. */
+bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r);
+/* NAME, as the script has it, whatever the user's rights. */
+bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r);
+
+/* Make f->decision of f->result. False with f->why. */
+bool filter_plan(struct filter *f);
+/* BYTES in hexadecimal digits; 32 random ones. */
+struct bytes filter_hex(struct arena *a, struct bytes bytes);
+struct bytes filter_random_id(struct arena *a);
+
+#endif

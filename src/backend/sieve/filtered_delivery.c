@@ -1,0 +1,326 @@
+/* filtered_delivery.c - scripts run, get what they want and run again, until all have decided. Then those recipients
+ * whose messages have the same header are journaled together, nearly always all. Whom the writer refuses goes round
+ * again. */
+#include "filtered_delivery.h"
+
+#include "email_id.h"
+#include "filter.h"
+#include "log.h"
+#include "mailbox_op.h"
+#include "metadata.h"
+#include "special_use.h"
+
+#define RUNS_MOST 16     /* for one recipient */
+#define RUNS_ON_A_LOOP 8 /* at once; more go to the pool */
+
+struct delivered_to {
+	enum {
+		TO_RUN,
+		TO_DECIDED,
+		TO_FAILED, /* it gets the message with the keyword */
+		TO_PLAIN,  /* without: no script runs, or the mailbox has no room for another keyword */
+		TO_DONE,
+	} state;
+	unsigned runs;
+	struct filter *filter;      /* NULL: no script runs */
+	struct append_target *sent; /* in the intent that is under way; else NULL */
+};
+
+/* In the submission's arena. */
+struct filtering {
+	struct submission *sub;
+	struct backend *backend;
+	struct filtered_recipient *recipients;
+	struct delivered_to *to;
+	size_t count;
+
+	struct absent_mailbox *asked;
+	struct member_directory_request directory;
+
+	struct intent intent;
+	struct member_request request;
+	struct append_target *targets;
+	struct buffer body, structure; /* with an edited header */
+};
+
+static void filtering_step(void *filtering);
+
+/* ---- running ---- */
+
+/* False: it has to be done on the pool. */
+static bool run_for(struct delivered_to *t, bool may_block)
+{
+	enum filter_outcome outcome = FILTER_FAILED;
+
+	if (t->runs++ < RUNS_MOST)
+		outcome = filter_run(t->filter, may_block);
+	else
+		(void)fault_set(&t->filter->why, FAULT_CLIENT, "the script has not come to a decision in %d runs",
+		                RUNS_MOST);
+	t->state = outcome == FILTER_DECIDED ? TO_DECIDED : outcome == FILTER_FAILED ? TO_FAILED : TO_RUN;
+	return outcome != FILTER_WANTS_POOL;
+}
+
+/* loop_fn on a pool thread. */
+static void run_on_pool(void *arg)
+{
+	struct filtering *x = arg;
+
+	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
+		if (t->state == TO_RUN && (t->filter->wants_pool || filter_wanted(t->filter) == NULL))
+			(void)run_for(t, true);
+	}
+}
+
+/* ---- what scripts want ---- */
+
+static void absent_found(void *arg)
+{
+	struct filtering *x = arg;
+	struct member_directory_request *r = &x->directory;
+
+	x->asked->state = r->is_found                        ? ABSENT_ELSEWHERE
+	                  : r->outcome == MUPDATE_OUTCOME_OK ? ABSENT_NOWHERE
+	                                                     : ABSENT_UNAVAILABLE;
+	x->asked->acl = arena_copy(&x->sub->arena, buffer_bytes(&r->found_acl));
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
+	filtering_step(x);
+}
+
+/* The next run sees whether it is there. */
+static void creation_ended(struct client *c, struct mailbox_op *op)
+{
+	(void)c;
+	(void)op;
+}
+
+static void create_absent(struct filtering *x, const struct filter *f, struct absent_mailbox *a)
+{
+	struct client *c = map_get_u64(&x->sub->shard->clients, x->sub->client);
+	struct attribute_change use = { f->user, BYTES_LIT(METADATA_SPECIAL_USE), BYTES_NONE, true, f->decision.inbox };
+	struct mailbox_op *op = mailbox_op_new(c, creation_ended);
+	struct buffer uses = { 0 };
+
+	a->state = ABSENT_UNAVAILABLE;
+	special_use_write(&uses, a->uses);
+	use.value = buffer_bytes(&uses);
+	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
+	                       true, f->user);
+	buffer_fini(&uses);
+	arena_on_free(&op->arena, filtering_step, x); /* also if the client is gone by then */
+	mailbox_op_start(op);
+}
+
+static void get_wanted(struct filtering *x, const struct filter *f, struct absent_mailbox *a)
+{
+	if (a->state == ABSENT_TO_CREATE) {
+		create_absent(x, f, a);
+		return;
+	}
+	x->asked = a;
+	x->directory = (struct member_directory_request){
+		.verb = MEMBER_FIND, .name = a->name, .done = absent_found, .arg = x
+	};
+	backend_call_directory(x->backend, &x->directory);
+}
+
+/* False: something is under way, and filtering_step() follows. */
+static bool decide_for_all(struct filtering *x)
+{
+	unsigned runs = 0;
+
+	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
+		while (t->state == TO_RUN) {
+			struct absent_mailbox *wanted = filter_wanted(t->filter);
+
+			if (wanted != NULL) {
+				get_wanted(x, t->filter, wanted);
+				return false;
+			}
+			if (runs++ == RUNS_ON_A_LOOP || t->filter->may_block || !run_for(t, false)) {
+				loop_work(loop_current(), run_on_pool, filtering_step, x);
+				return false;
+			}
+		}
+	}
+	return true;
+}
+
+/* ---- the writer ---- */
+
+static void log_filtered(const struct filtering *x, const struct delivered_to *t)
+{
+	const struct filter *f = t->filter;
+
+	atomic_fetch_add(t->state == TO_DECIDED ? &x->backend->counters.sieve_decided
+	                                        : &x->backend->counters.sieve_failed,
+	                 1);
+	if (t->state != TO_DECIDED) {
+		log_event(LOG_WARNING, "sieve.script.failed", LOG_BYTES("user", f->user), LOG_BYTES("mbox", f->marked),
+		          LOG_U64("uid", t->sent->uid), LOG_FAULT(&f->why));
+		return;
+	}
+	for (size_t i = 0; i < f->result.action_count; i++) {
+		if (f->result.actions[i].kind == SIEVE_LOG)
+			log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user),
+			          LOG_BYTES("text", f->result.actions[i].text));
+	}
+}
+
+static void note_refused_decision(struct delivered_to *t, enum store_result result)
+{
+	const struct append_decision *d = &t->filter->decision;
+	struct bytes mailbox = t->filter->marked;
+
+	for (size_t i = 0; i < d->filing_count; i++) {
+		if (d->filings[i].result != STORE_OK)
+			mailbox = d->filings[i].mailbox;
+	}
+	(void)fault_set(&t->filter->why, FAULT_CLIENT, "%.*s: %s", BYTES_FMT(mailbox), store_result_name(result));
+	t->state = TO_FAILED;
+}
+
+static void note_delivered_to(struct filtering *x, size_t i, enum store_result result)
+{
+	struct delivered_to *t = &x->to[i];
+	struct append_target *target = &x->sub->intent.append.targets[i];
+
+	if (t->state == TO_DECIDED && result == STORE_CONFLICT) {
+		t->state = TO_RUN;
+	} else if (t->state == TO_DECIDED && (result == STORE_NO_MAILBOX || result == STORE_LIMIT ||
+	                                      result == STORE_BAD || result == STORE_OVER_QUOTA)) {
+		note_refused_decision(t, result);
+	} else if (t->state == TO_FAILED && result == STORE_LIMIT) {
+		t->state = TO_PLAIN;
+	} else {
+		target->result = result;
+		target->was_done = t->sent->was_done;
+		if (t->filter != NULL && result == STORE_OK && !target->was_done) {
+			log_filtered(x, t);
+			x->recipients[i].is_rejected = t->state == TO_DECIDED && t->filter->decision.is_rejected;
+			x->recipients[i].reason = t->filter->rejection;
+		}
+		t->state = TO_DONE;
+	}
+	t->sent = NULL;
+}
+
+static void group_journaled(void *arg)
+{
+	struct filtering *x = arg;
+
+	x->sub->request.answer.lsn = x->request.answer.lsn;
+	for (size_t i = 0; i < x->count; i++) {
+		if (x->to[i].sent != NULL)
+			note_delivered_to(x, i, append_target_result(x->to[i].sent, x->request.answer.result));
+	}
+	buffer_fini(&x->body);
+	buffer_fini(&x->structure);
+	filtering_step(x);
+}
+
+static struct bytes header_for(const struct delivered_to *t)
+{
+	return t->state == TO_DECIDED ? t->filter->header : BYTES_NONE;
+}
+
+static void replace_header(struct filtering *x, struct bytes header)
+{
+	struct intent_append *in = &x->intent.append;
+
+	buffer_add(&x->body, header);
+	buffer_add(&x->body, bytes_from(in->body, mime_header_of(in->body).n));
+	in->body = buffer_bytes(&x->body);
+	mime_blob_write(&x->structure, in->body, &x->backend->mime_limits);
+	email_id_keep(x->backend, &x->structure, in->body);
+	in->structure = buffer_bytes(&x->structure);
+}
+
+static void journal_group(struct filtering *x, struct bytes header)
+{
+	static const struct bytes failed = { (const uint8_t *)"$SieveFailed", sizeof("$SieveFailed") - 1 };
+	struct intent_append *in = &x->intent.append;
+
+	x->intent = x->sub->intent;
+	in->targets = x->targets;
+	in->target_count = 0;
+	if (header.n > 0)
+		replace_header(x, header);
+	for (size_t i = 0; i < x->count; i++) {
+		struct delivered_to *t = &x->to[i];
+
+		if (t->state == TO_DONE || !bytes_equal(header_for(t), header))
+			continue;
+		t->sent = &in->targets[in->target_count++];
+		*t->sent = x->sub->intent.append.targets[i];
+		if (t->filter != NULL)
+			t->sent->mailbox = t->filter->marked;
+		t->sent->decision = t->state == TO_DECIDED ? &t->filter->decision : NULL;
+		t->sent->keywords = &failed;
+		t->sent->keyword_count = t->state == TO_FAILED;
+	}
+	x->request = (struct member_request){
+		.intent = &x->intent, .arena = &x->sub->arena, .done = group_journaled, .arg = x
+	};
+	backend_submit(x->backend, &x->request);
+}
+
+static void filtering_step(void *filtering)
+{
+	struct filtering *x = filtering;
+
+	if (map_get_u64(&x->sub->shard->clients, x->sub->client) == NULL) {
+		submission_free(x->sub); /* the sender has no answer, and comes again */
+		return;
+	}
+	if (!decide_for_all(x))
+		return;
+	for (const struct delivered_to *t = x->to; t < x->to + x->count; t++) {
+		if (t->state != TO_DONE) {
+			journal_group(x, header_for(t));
+			return;
+		}
+	}
+	submission_answer(x->sub);
+}
+
+static void free_filter(void *arg)
+{
+	arena_fini(&((struct filter *)arg)->arena);
+}
+
+void filtered_delivery_submit(struct client *c, struct submission *sub, struct bytes sender,
+                              struct filtered_recipient *recipients, submission_fn *answered)
+{
+	const struct intent_append *in = &sub->intent.append;
+	struct filtering *x = arena_alloc(&sub->arena, sizeof(*x));
+
+	*x = (struct filtering){
+		.sub = sub, .backend = c->backend, .recipients = recipients, .count = in->target_count
+	};
+	x->to = arena_array(&sub->arena, x->count, sizeof(*x->to));
+	x->targets = arena_array(&sub->arena, x->count, sizeof(*x->targets));
+	for (size_t i = 0; i < x->count; i++) {
+		struct filter *f;
+
+		x->to[i].state = recipients[i].user.n > 0 ? TO_RUN : TO_PLAIN;
+		if (x->to[i].state == TO_PLAIN)
+			continue;
+		f = x->to[i].filter = arena_alloc(&sub->arena, sizeof(*f));
+		*f = (struct filter){ .backend = c->backend,
+			              .kept = &sub->arena,
+			              .user = recipients[i].user,
+			              .keeps_in = in->targets[i].mailbox,
+			              .quota = in->targets[i].quota,
+			              .input = { .message = in->body,
+			                         .sender = sender,
+			                         .recipient = recipients[i].address,
+			                         .now = in->targets[i].internaldate } };
+		arena_on_free(&sub->arena, free_filter, f);
+	}
+	sub->answered = answered;
+	c->waiting++;
+	filtering_step(x);
+}

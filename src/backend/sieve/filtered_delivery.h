@@ -1,0 +1,22 @@
+/* filtered_delivery.h - a delivery to recipients of whom some have scripts. No script stops mail: where its decision
+ * cannot be had or done, the message is kept with the keyword $SieveFailed, and the log says why. */
+#ifndef ROOST_BACKEND_SIEVE_FILTERED_DELIVERY_H
+#define ROOST_BACKEND_SIEVE_FILTERED_DELIVERY_H
+
+#include "backend_private.h"
+
+struct filtered_recipient {
+	struct bytes user; /* whose scripts run; empty: none do */
+	struct bytes address;
+
+	/* answered, where the target's result is OK: */
+	bool is_rejected;
+	struct bytes reason; /* as the script has it */
+};
+
+/* As client_submit(), for an INTENT_APPEND. RECIPIENTS has one for each of its targets, and is in its arena, as SENDER
+ * is. Each target gets its own result; the answer's is OK. */
+void filtered_delivery_submit(struct client *c, struct submission *sub, struct bytes sender,
+                              struct filtered_recipient *recipients, submission_fn *answered);
+
+#endif

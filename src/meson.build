@@ -30,7 +30,7 @@ layer_uses = {
   'indexer': ['base', 'mime', 'fulltext', 'store'],
   'backend': ['base', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
   'frontend': ['base', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'peer', 'admin', 'role'],
-  'verbs': ['base', 'imap', 'mupdate', 'net', 'auth', 'store', 'peer'],
+  'verbs': ['base', 'mime', 'imap', 'sieve', 'mupdate', 'net', 'auth', 'store', 'peer'],
 }
 
 layer_dirs_of = {}

@@ -45,6 +45,7 @@ layer_sources = files(
   'imap/cmd_xaddscript.c',
   'imap/cmd_xfer.c',
   'imap/cmd_xresume.c',
+  'imap/cmd_xscripts.c',
   'imap/column.c',
   'imap/column_fill.c',
   'imap/column_merge.c',

@@ -26,5 +26,4 @@ layer_sources = files(
   'sieve_variables.c',
 )
 layer_deps = [dep_pcre2, dep_xxhash]
-layer_sources = files()
 layer_sources += files('sieve_config.c')

@@ -101,7 +101,6 @@ layer_sources = files(
   'transfer/store_restore.c',
   'transfer/store_restored.c',
   'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c', 'view_scripts.c',
-  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c',
   'view_outbox.c',
 )
 layer_deps = [dep_xxhash]

@@ -6,6 +6,7 @@ import contextlib
 import pathlib
 import re
 import socketserver
+import sys
 import threading
 
 Mail = collections.namedtuple("Mail", "sender recipients text")
@@ -90,17 +91,17 @@ class SmtpSession(socketserver.StreamRequestHandler):
             lines.append(line.removeprefix(b"."))
         if not line or self.server.is_down:
             return "451 down"
-        self.server.accepted.append(Mail(self.sender, self.recipients, b"".join(lines)))
+        self.server.accept(Mail(self.sender, self.recipients, b"".join(lines)))
         if self.recipients[0].startswith("hang"):
             self.rfile.read()
         return "250 queued"
 
 
 class Smtp(socketserver.ThreadingTCPServer):
-    daemon_threads = True
+    daemon_threads = allow_reuse_address = True
 
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), SmtpSession)
+    def __init__(self, port=0):
+        super().__init__(("127.0.0.1", port), SmtpSession)
         self.address = "%s:%d" % self.server_address
         self.is_down, self.tried, self.accepted, self.logins = False, [], [], set()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -114,6 +115,22 @@ class Smtp(socketserver.ThreadingTCPServer):
     def mails(self):
         return list(self.accepted)
 
+    def accept(self, mail):
+        self.accepted.append(mail)
+
     def close(self):
         self.shutdown()
         self.server_close()
+
+
+class NotingSmtp(Smtp):
+    """As a process that can be killed, `mta.py PORT FILE`: the file gets the recipient and Message-ID of each message."""
+
+    def accept(self, mail):
+        with open(sys.argv[2], "ab") as f:
+            f.write(b"%s %s\n" % (mail.recipients[0].encode(), re.search(rb"(?im)^Message-ID: (\S+)", mail.text)[1]))
+
+
+if __name__ == "__main__":
+    NotingSmtp(int(sys.argv[1]))
+    threading.Event().wait()

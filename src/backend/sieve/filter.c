@@ -41,7 +41,7 @@ static bool host_has_mailbox(void *arg, const struct sieve_mailbox *wanted)
 static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, struct bytes *value_r)
 {
 	struct filter *f = arg;
-	uint8_t lower[ATTRIBUTE_NAME_MAX];
+	uint8_t lower[ATTRIBUTE_NAME_MAX] = { 0 };
 	struct attribute of = { .name = bytes_make(lower, name.n) };
 	struct filter_mailbox m = { .id = 0 };
 	struct fault why;

@@ -8,6 +8,7 @@ import time
 from roost import PASSWORD, Raw
 
 WHERE = ["backend-imap", "backend-pop3", "backend-lmtp", "frontend-imap", "frontend-pop3", "frontend-lmtp", "mupdate"]
+QUOTING = ("mupdate", "sieve")
 
 
 def b64(b):
@@ -50,6 +51,9 @@ class Client:
             line = ""
             while not line.startswith("* OK"):
                 line = self.line()
+        elif self.protocol == "sieve":
+            while self.line().startswith('"'):
+                pass
         else:
             self.line()
         if self.protocol == "lmtp":
@@ -60,11 +64,11 @@ class Client:
         return self.raw.reply()[1]
 
     def starttls(self, context, host):
-        self.raw.send({"imap": "t STARTTLS\r\n", "pop3": "STLS\r\n", "lmtp": "STARTTLS\r\n", "mupdate": "t STARTTLS\r\n"}[self.protocol])
+        self.raw.send({"imap": "t STARTTLS\r\n", "pop3": "STLS\r\n", "mupdate": "t STARTTLS\r\n"}.get(self.protocol, "STARTTLS\r\n"))
         line = self.line()
-        assert line.startswith(("t OK", "+OK", "220")), line
+        assert line.startswith(("t OK", "+OK", "220", "OK")), line
         self.wrap(context, host)
-        if self.protocol == "mupdate":
+        if self.protocol in QUOTING:
             self.greet()
         if self.protocol == "lmtp":
             self.lhlo()
@@ -86,6 +90,8 @@ class Client:
             return words
         if self.protocol == "lmtp":
             return next((x.split()[1:] for x in self.lhlo() if x.startswith("AUTH ")), [])
+        if self.protocol == "sieve":
+            return next(x for x in reversed(self.said) if x.startswith('"SASL"')).split('"')[3].split()
         return [w.strip('"') for w in next(x for x in reversed(self.said) if x.startswith("* AUTH")).split()[2:]]
 
     def result(self, line):
@@ -94,24 +100,27 @@ class Client:
         words = {"imap": [("a OK", "ok"), ("a NO [AUTHENTICATIONFAILED]", "no"), ("a NO [UNAVAILABLE]", "busy"), ("a ", "bad")],
                  "mupdate": [("a OK", "ok"), ('a NO "authentication failed"', "no"), ('a NO "too many', "busy"), ("a ", "bad")],
                  "pop3": [("+OK", "ok"), ("-ERR [AUTH]", "no"), ("-ERR [SYS/TEMP] logins", "busy"), ("-ERR", "bad")],
+                 "sieve": [("OK", "ok"), ('NO "wrong', "no"), ("NO (TRYLATER)", "busy"), ("NO", "bad")],
                  "lmtp": [("235", "ok"), ("535", "no"), ("454", "busy"), ("5", "bad")]}[self.protocol]
         return next((r for begin, r in words if line.startswith(begin)), None)
 
     def challenge(self, line):
         """The octets that the server sent, or None if that was its answer."""
+        if self.protocol == "sieve":
+            return b"" if line == '""' else base64.b64decode(self.line(), validate=True) if line.startswith("{") else None
         begin = {"imap": "+ ", "pop3": "+ ", "lmtp": "334 ", "mupdate": ""}[self.protocol]
         if self.result(line) or not line.startswith(begin):
             return None
         return base64.b64decode(line[len(begin):], validate=True)
 
     def begin(self, mechanism, initial=None):
-        words = {"imap": "a AUTHENTICATE", "pop3": "AUTH", "lmtp": "AUTH", "mupdate": "a AUTHENTICATE"}[self.protocol]
-        quote = '"' if self.protocol == "mupdate" else ""
+        words = {"imap": "a AUTHENTICATE", "pop3": "AUTH", "lmtp": "AUTH", "mupdate": "a AUTHENTICATE", "sieve": "AUTHENTICATE"}[self.protocol]
+        quote = '"' if self.protocol in QUOTING else ""
         self.raw.send(f"{words} {quote}{mechanism}{quote}" + ("" if initial is None else f" {quote}{initial or '='}{quote}") + "\r\n")
 
     def send(self, octets):
         text = b64(octets)
-        self.raw.send((f'"{text}"' if self.protocol == "mupdate" else text) + "\r\n")
+        self.raw.send((f'"{text}"' if self.protocol in QUOTING else text) + "\r\n")
 
     def auth(self, mechanism, *answers, initial=True):
         """The first of ANSWERS goes with the command if INITIAL. The result, and the challenges."""

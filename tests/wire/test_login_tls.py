@@ -18,7 +18,7 @@ from login import WHERE, Client, port_of
 from roost import Murder, free_port, wait_for
 
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures": "1000"}
-TLS = WHERE
+TLS = [*WHERE, "backend-sieve", "frontend-sieve"]
 
 
 class Place:
@@ -38,7 +38,7 @@ class Place:
         self.logins = os.path.join(self.dir, "login-ca.pem")
         self.ca.write(self.logins, self.ca.revoke(self.certificates["revoked"][2]))
         self.values = {"tls_server_cert": cert, "tls_server_key": key, "tls_login_ca_file": self.logins, **FAST}
-        self.m = Murder(users=["fred", "bob", "mail-fred"], limits=self.values)
+        self.m = Murder(users=["fred", "bob", "mail-fred"], limits=self.values, sieve=True)
         self.m.mupdate.values.update(self.values)
         self.m.first.values.update({"imaps_listen": f"127.0.0.1:{free_port()}", "pop3s_listen": f"127.0.0.1:{free_port()}"})
         self.m.start()

@@ -35,7 +35,7 @@ class Place:
         self.on_frontend = {**common, "oauth_jwks_url": self.issuer.url + "/jwks", "oauth_jwks_refresh_s": "1", "oauth_ca_file": self.issuer.ca,
                             "oauth_introspection_url": self.issuer.url + "/introspect", "oauth_client_id": "mail server",
                             "oauth_client_secret": "s3:cret", "oauth_cache_s": "2", "oauth_username_domain": "example.org"}
-        self.m = Murder(users=["fred", "bob"], limits={**common, "oauth_jwks_file": self.file})
+        self.m = Murder(users=["fred", "bob"], limits={**common, "oauth_jwks_file": self.file}, sieve=True)
         self.m.start()
         self.m.add_frontend(self.on_frontend)
         for u in ("fred", "bob", "tess"):  # tess has no account in users_file
@@ -88,7 +88,7 @@ def try_token(place, where, t, user="", mechanism="OAUTHBEARER", initial=True, p
     return result, [json.loads(h) for h in heard if h]
 
 
-@pytest.mark.parametrize("where", WHERE)
+@pytest.mark.parametrize("where", [*WHERE, "backend-sieve", "frontend-sieve"])
 @pytest.mark.parametrize("kind", [0, 1, 2])
 def test_a_right_token_logs_in(place, where, kind):
     t = token(place.keys[kind], claims())

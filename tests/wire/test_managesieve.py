@@ -9,7 +9,7 @@ import ssl
 import pytest
 
 from issuer import Authority
-from login import b64, plain
+from login import Client, b64, plain
 from managesieve import ManageSieve, install, literal
 from roost import PASSWORD, Murder, wait_for
 
@@ -113,6 +113,15 @@ def test_kmail_after_starttls(site, port, user):
     assert c.f.read() == b"OK\r\n" * 4 + b'"USER" ACTIVE\r\nOK\r\n{5}\r\nkeep;\r\nOK\r\nOK "bye"\r\n'
 
 
+def test_thunderbird(site, user):
+    c = Client(site, "frontend-sieve", context=site.tls)
+    c.raw.send("CAPABILITY\r\n")
+    c.greet()
+    assert c.said.count('"VERSION" "1.0"') == 3 and c.scram(user)[0] == "ok"
+    c.raw.send('LISTSCRIPTS\r\nCHECKSCRIPT {5+}\r\n#ü\r\n\r\nPUTSCRIPT "a" {5+}\r\n#ü\r\n\r\nGETSCRIPT "a"\r\nNOOP\r\nLOGOUT\r\n')
+    assert c.raw.f.read().decode() == "OK\r\n" * 3 + '{5}\r\n#ü\r\n\r\nOK\r\nOK "done"\r\nOK "bye"\r\n'
+
+
 def test_two_sessions_at_once(site, user):
     one, two = ManageSieve(site.first.sieve, user), ManageSieve(site.first.sieve, user)
 
@@ -160,7 +169,7 @@ def test_sighup_checks_script_files_and_takes_limits(site):
     path = os.path.join(site.dir, "after.sieve")
     with open(path, "w") as f:
         f.write("keep;\nnonsense;\n")
-    site.expect_event("config.reload.refused")
+    site.expect_event("config.file.refused")
     reload("is not a time", sieve_vacation_min_response="1w")
     reload(f"sieve_after: {path}: line 2", sieve_vacation_min_response="1d12h", sieve_after=path)
     del site.first.values["sieve_after"]

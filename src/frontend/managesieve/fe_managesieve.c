@@ -76,6 +76,7 @@ static void fe_sieve_end(struct fe_sieve *s, const char *bye)
 
 static void task_start(struct fe_sieve *s)
 {
+	s->request.losses = 0;
 	s->task.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 	task_route(s);
 }

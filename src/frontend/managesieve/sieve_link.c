@@ -22,8 +22,8 @@ struct sieve_link {
 	char *address, *user; /* owned */
 	enum { SLINK_GREETING, SLINK_STARTTLS, SLINK_AUTH, SLINK_READY } state;
 	struct sasl_client *sasl;
-	const struct sieve_request *request; /* NULL: it is idle */
-	struct buffer answer;                /* the lines so far */
+	struct sieve_request *request; /* NULL: it is idle */
+	struct buffer answer;          /* the lines so far */
 	bool takes_ids;
 };
 
@@ -52,7 +52,7 @@ static void slink_lost(struct sieve_link *l, const char *why)
 		          l->state != SLINK_READY || l->takes_ids || l->request == NULL || !l->request->changes);
 }
 
-void sieve_link_ask(struct sieve_link *l, const struct sieve_request *r)
+void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
 {
 	struct buffer out = { 0 };
 
@@ -211,6 +211,9 @@ static void slink_on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	if (why != NULL && l->events != NULL && l->state == SLINK_STARTTLS)
 		peer_link_failed(l->address, why->what);
+	if (l->events != NULL && l->state == SLINK_READY && l->request != NULL &&
+	    ++l->request->losses > FRONTEND_LOSSES_MAX)
+		slink_end(l, "too many backends were lost over one command", false);
 	slink_lost(l, why == NULL ? "it closed the connection" : why->what);
 	sasl_client_free(&l->sasl);
 	buffer_fini(&l->answer);

@@ -13,6 +13,7 @@ struct sieve_request {
 	char session[FRONTEND_ID_SIZE]; /* with NUMBER the id of a change */
 	uint32_t number;
 	bool changes;
+	unsigned losses; /* backends that have vanished while they had it; the link counts */
 };
 
 struct sieve_link_events {
@@ -27,7 +28,7 @@ struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *address, 
                                    const struct sieve_link_events *owner, void *arg);
 const char *sieve_link_address(const struct sieve_link *l);
 /* R is borrowed until an event, or until the link is dropped. */
-void sieve_link_ask(struct sieve_link *l, const struct sieve_request *r);
+void sieve_link_ask(struct sieve_link *l, struct sieve_request *r);
 /* Another member is master: give this one only a moment more. */
 void sieve_link_hurry(struct sieve_link *l);
 /* No event comes after. Sets *L to NULL; NULL is allowed. */

@@ -176,6 +176,13 @@ static const struct {
 	{ { .type = ENTRY_ARRIVE, WHO, .name = NAME }, 0x487f748b9eaf4e8f },
 	{ { .type = ENTRY_RENEW, WHO, .value = 3, .count = 1, .renewed = &(struct renewed){ 4, 5, TEXT("structure") } },
 	  0x11fd1176a592d748 },
+	{ { .type = ENTRY_APPEND,
+	    WHO,
+	    .body_hash = 0x2d06800538d394c2,
+	    .op_id = TEXT("id"),
+	    .decision_count = 1,
+	    .decisions = &(struct entry_decision){ 4, 5, true, &(struct entry_memory){ TEXT("key"), 6 }, 1 } },
+	  0x528cc3b326163560 },
 };
 
 static void test_each_type_has_the_released_form(void **state)

@@ -33,9 +33,17 @@ struct bytes filter_random_id(struct arena *a)
 
 static bool host_has_mailbox(void *arg, const struct sieve_mailbox *wanted)
 {
+	struct filter *f = arg;
 	struct filter_mailbox m;
 
-	return filter_find(arg, wanted, &m);
+	if (!filter_find(f, wanted, &m))
+		return false;
+	/* This run has to decide as the one that has asked for it. */
+	for (const struct absent_mailbox *a = f->absent; a != NULL; a = a->next) {
+		if (a->state == ABSENT_CREATED && bytes_equal(a->name, m.name))
+			return false;
+	}
+	return true;
 }
 
 static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, struct bytes *value_r)

@@ -18,7 +18,8 @@ struct absent_mailbox {
 		ABSENT_ELSEWHERE, /* with ACL */
 		ABSENT_NOWHERE,
 		ABSENT_TO_CREATE,   /* wanted: with ACL and USES */
-		ABSENT_UNAVAILABLE, /* the directory did not answer, or it could not be made */
+		ABSENT_CREATED,     /* or that has failed */
+		ABSENT_UNAVAILABLE, /* the directory did not answer */
 	} state;
 	struct bytes acl;
 	unsigned uses; /* enum special_use */

@@ -103,7 +103,7 @@ static void create_absent(struct filtering *x, const struct filter *f, struct ab
 	struct mailbox_op *op = mailbox_op_new(c, creation_ended);
 	struct buffer uses = { 0 };
 
-	a->state = ABSENT_UNAVAILABLE;
+	a->state = ABSENT_CREATED;
 	special_use_write(&uses, a->uses);
 	use.value = buffer_bytes(&uses);
 	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },

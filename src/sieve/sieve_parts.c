@@ -16,10 +16,39 @@ static size_t list_parts(const struct mime_part *part, struct sieve_part *to, si
 	return end;
 }
 
+static size_t levels_of(const struct mime_part *part)
+{
+	size_t most = 0;
+
+	for (const struct mime_part *child = part->children; child != NULL; child = child->next) {
+		size_t levels = levels_of(child);
+
+		most = levels > most ? levels : most;
+	}
+	return most + 1;
+}
+
+/* The parser reads the lines again at each level, so it may go only as deep as the steps reach. If that cuts it short,
+ * they are used up. */
+static const struct mime_part *parse_counted(struct sieve_state *r)
+{
+	struct mime_limits limits = part_limits;
+	const struct mime_part *root;
+	uint64_t lines = 1;
+
+	for (struct bytes rest = r->in->message; rest.n > 0 && sieve_spend(r, 0); lines++)
+		mime_take_line(&rest, NULL);
+	if (r->steps / lines < limits.depth)
+		limits.depth = (size_t)(r->steps / lines);
+	root = mime_parse(r->in->message, &limits, r->arena);
+	sieve_spend(r, lines * levels_of(root));
+	return root;
+}
+
 size_t sieve_parts_end(struct sieve_state *r, size_t part)
 {
 	if (r->parts == NULL && sieve_spend(r, r->in->message.n / 16)) {
-		const struct mime_part *root = mime_parse(r->in->message, &part_limits, r->arena);
+		const struct mime_part *root = parse_counted(r);
 		size_t count = list_parts(root, NULL, 0);
 
 		sieve_reserve(r, count * (sizeof(*root) + sizeof(*r->parts)));

@@ -30,6 +30,8 @@ fuzz_targets = {
   'salvage': ['base', 'mime', 'imap', 'kv', 'store'],
   'sasl_server': ['base', 'auth'],
   'search_text': ['base', 'mime'],
+  'sieve_parse': ['base', 'sieve'],
+  'sieve_run': ['base', 'mime', 'sieve'],
   'token': ['base', 'auth'],
   'users_line': ['base', 'auth'],
 }

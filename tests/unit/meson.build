@@ -49,6 +49,7 @@ unit_tests = {
   'seen': ['base', 'mime', 'imap', 'kv', 'store'],
   'services': ['base'],
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
+  'sieve': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
   'token': ['base', 'auth'],
 }

@@ -106,6 +106,16 @@ def test_a_refused_redirect_comes_to_the_inbox(m, user):
     assert metric(m.homes[user], "roost_outbox_failed_total", "default") > 0
 
 
+def test_a_failed_job_finds_its_user_after_a_rename(m):
+    m.sendmail.set_down(True)
+    mark = send(m, "mary", Redirect="never@example.net")
+    with m.imap("admin") as c:
+        assert c.rename("user/mary", "user/maria")[0] == "OK"
+        m.sendmail.set_down(False)
+        wait_for(lambda: c.select("user/maria") and c.search(None, "SUBJECT", mark)[1][0], "it is in her INBOX")
+        assert c.rename("user/maria", "user/mary")[0] == "OK"
+
+
 def test_bad_jobs_hold_up_no_other_and_end(m):
     marks = {}
     for user, agent in m.mtas.items():

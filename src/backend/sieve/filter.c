@@ -171,6 +171,7 @@ static bool find_own_mailboxes(struct filter *f)
 	if (store_view_mailbox(f->view, f->decision.inbox, &inbox, &f->why) != STORE_OK)
 		return fault_set(&f->why, FAULT_TRANSIENT, "the INBOX cannot be found");
 	f->inbox = inbox.id;
+	f->uidvalidity = inbox.uidvalidity;
 	if (f->backend->stores->count > 1 && store_view_partition(f->view, f->keeps_in) != partition_of(inbox.id))
 		f->marked = f->decision.inbox;
 	return true;

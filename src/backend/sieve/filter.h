@@ -50,6 +50,7 @@ struct filter {
 	struct store_view *view;
 	struct names names;
 	mailbox_id_t inbox;
+	uint32_t uidvalidity; /* of INBOX */
 	bool may_block, wants_pool;
 };
 

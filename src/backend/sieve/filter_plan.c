@@ -26,6 +26,8 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 {
 	p->jobs[p->job_count] = (struct outbox_job){ .kind = kind,
 		                                     .user = p->filter->user,
+		                                     .inbox = untagged(p->filter->inbox),
+		                                     .uidvalidity = p->filter->uidvalidity,
 		                                     .header = action->header,
 		                                     .text = action->text,
 		                                     .sender = action->sender,

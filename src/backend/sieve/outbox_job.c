@@ -6,6 +6,8 @@
 void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 {
 	buffer_add_u8(to, (uint8_t)job->kind);
+	buffer_add_u64le(to, job->inbox);
+	buffer_add_u32le(to, job->uidvalidity);
 	buffer_add_bytes32(to, job->user);
 	buffer_add_bytes32(to, job->header);
 	buffer_add_bytes32(to, job->text);
@@ -25,6 +27,7 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 	uint8_t kind;
 
 	if (!cursor_u8(&c, &kind) || kind < OUTBOX_REDIRECT || kind > OUTBOX_LEARN_HAM ||
+	    !cursor_u64le(&c, &job_r->inbox) || !cursor_u32le(&c, &job_r->uidvalidity) ||
 	    !cursor_bytes32(&c, value.n, &job_r->user) || !cursor_bytes32(&c, value.n, &job_r->header) ||
 	    !cursor_bytes32(&c, value.n, &job_r->text) || !cursor_bytes32(&c, value.n, &job_r->sender) ||
 	    !cursor_bytes32(&c, value.n, &job_r->mailbox) || !cursor_bytes32(&c, value.n, &job_r->flags) ||

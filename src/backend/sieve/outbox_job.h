@@ -17,7 +17,10 @@ enum outbox_kind {
 /* Its attribute's name is its id: 32 hexadecimal digits that no other job has. */
 struct outbox_job {
 	enum outbox_kind kind;
-	struct bytes user;   /* whose script has asked for it */
+	struct bytes user; /* whose script has asked for it */
+	/* His INBOX on the partition of the job, by which he is found after a rename; 0: not known. */
+	uint64_t inbox;
+	uint32_t uidvalidity;
 	struct bytes header; /* takes the place of the message's, with its empty line; empty: nothing does */
 	struct bytes text;   /* takes the place of the whole message */
 	struct bytes sender; /* of the envelope */

@@ -131,6 +131,27 @@ static bool may_send_job(void *arg)
 	return w->is_taken;
 }
 
+/* Give the job its user's present name. False: he is deleted, and whoever has the name must not get his mail. */
+static bool follow_job_user(struct job_work *w)
+{
+	const struct backend *b = w->outbox->backend;
+	const struct names names = backend_names(b, BYTES_NONE, false);
+	struct store_view *v = store_view_open(b->stores->stores[w->at->partition], &w->why);
+	struct buffer user = { 0 };
+	struct mailbox m;
+	bool lives = true;
+
+	if (v != NULL && store_view_mailbox_by_id(v, w->job.inbox, &m, &w->why) == STORE_OK &&
+	    m.uidvalidity == w->job.uidvalidity) {
+		if (names_is_user_root(m.name) && names_owner(&names, m.name, &user))
+			w->job.user = arena_copy(&w->arena, buffer_bytes(&user));
+		lives = !names_is_deleted(m.name, NULL, NULL) || names_is_stale(m.name, &m.name);
+	}
+	buffer_fini(&user);
+	store_view_close(&v);
+	return lives || fault_set(&w->why, FAULT_CLIENT, "the user is deleted");
+}
+
 static enum attempt attempt_filing(struct job_work *w)
 {
 	const struct bytes date = bytes_of(arena_printf(&w->arena, "%lld", (long long)w->message.internaldate));
@@ -164,7 +185,7 @@ static enum attempt attempt_job(struct job_work *w)
 	if (!load_job_text(w))
 		return ATTEMPT_LATER;
 	if (w->job.kind == OUTBOX_FILE)
-		return attempt_filing(w);
+		return follow_job_user(w) ? attempt_filing(w) : ATTEMPT_NO_MAILBOX;
 	if (w->job.kind == OUTBOX_LEARN_SPAM || w->job.kind == OUTBOX_LEARN_HAM)
 		return attempt_learning(w);
 	mail.message = buffer_bytes(&w->text);
@@ -198,9 +219,13 @@ static void defer_job(struct job_work *w)
 /* False: that is not journaled. */
 static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
 {
-	const struct outbox_job job = {
-		.kind = OUTBOX_FILE, .user = w->job.user, .header = w->job.header, .text = w->job.text, .flags = flags
-	};
+	const struct outbox_job job = { .kind = OUTBOX_FILE,
+		                        .user = w->job.user,
+		                        .inbox = w->job.inbox,
+		                        .uidvalidity = w->job.uidvalidity,
+		                        .header = w->job.header,
+		                        .text = w->job.text,
+		                        .flags = flags };
 	struct buffer value = { 0 };
 
 	outbox_job_write(&value, &job);

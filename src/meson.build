@@ -12,6 +12,7 @@ layer_uses = {
   'pop3': ['base'],
   'managesieve': ['base'],
   'mupdate': ['base'],
+  'csync': ['base'],
   'replica': ['base'],
   'kv': ['base'],
   'fulltext': ['base'],
@@ -28,9 +29,9 @@ layer_uses = {
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
   'member': ['base', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'indexer': ['base', 'mime', 'fulltext', 'store'],
-  'backend': ['base', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
+  'backend': ['base', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
   'frontend': ['base', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'peer', 'admin', 'role'],
-  'verbs': ['base', 'mime', 'imap', 'sieve', 'mupdate', 'net', 'auth', 'store', 'peer'],
+  'verbs': ['base', 'mime', 'imap', 'sieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
 }
 
 layer_dirs_of = {}

@@ -1,0 +1,1 @@
+layer_sources = files('csync_read.c', 'csync_value.c', 'csync_write.c')

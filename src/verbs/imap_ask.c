@@ -131,6 +131,8 @@ static bool receive(struct imap_asker *k, size_t n, struct buffer *line, struct 
 			k->at += end + 1;
 			return true;
 		}
+		if (n == 0 && have.n > LITERAL_MAX)
+			return fault_set(why, FAULT_LIMIT, "%s sends a line without an end", k->address);
 		if (k->at > 0)
 			memmove(k->in.p, have.p, have.n);
 		k->in.n = have.n;
@@ -224,6 +226,46 @@ bool imap_asker_separator(struct imap_asker *k, char *separator_r, struct fault 
 	return imap_asker_send(k, BYTES_LIT("LIST \"\" \"\""), take_separator, separator_r, why) &&
 	       (*separator_r != '\0' ||
 	        fault_set(why, FAULT_TRANSIENT, "%s does not tell how levels of names are separated", k->address));
+}
+
+void imap_asker_act_as(struct imap_asker *k, const char *user)
+{
+	(void)curl_easy_setopt(k->curl, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
+	(void)curl_easy_setopt(k->curl, CURLOPT_SASL_AUTHZID, user);
+}
+
+struct imap_asker *imap_asker_dial(const struct imap_dial *dial, struct fault *why)
+{
+	struct imap_asker *k = must_calloc(1, sizeof(*k));
+	char *url = must_printf("%s://%s/", dial->scheme, dial->address);
+
+	k->address = dial->address;
+	k->patience_ms = dial->patience_ms;
+	k->curl = curl_easy_init(); /* NULL fails below */
+	(void)curl_easy_setopt(k->curl, CURLOPT_URL, url);
+	free(url);
+	(void)curl_easy_setopt(k->curl, CURLOPT_USE_SSL, (long)(dial->is_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
+	(void)curl_easy_setopt(k->curl, CURLOPT_SSL_VERIFYHOST, dial->is_unverified ? 0L : 2L);
+	(void)curl_easy_setopt(k->curl, CURLOPT_SSL_VERIFYPEER, dial->is_unverified ? 0L : 1L);
+	if (dial->ca_file != NULL)
+		(void)curl_easy_setopt(k->curl, CURLOPT_CAINFO, dial->ca_file);
+	(void)curl_easy_setopt(k->curl, CURLOPT_TIMEOUT_MS, dial->patience_ms);
+	(void)curl_easy_setopt(k->curl, CURLOPT_NOSIGNAL, 1L);
+	(void)curl_easy_setopt(k->curl, CURLOPT_PROXY, "");
+	(void)curl_easy_setopt(k->curl, CURLOPT_CONNECT_ONLY, 1L);
+	if (!log_in(k, why))
+		imap_asker_free(&k);
+	return k;
+}
+
+bool imap_asker_write(struct imap_asker *k, struct bytes data, struct fault *why)
+{
+	return log_in(k, why) && send_all(k, data, why);
+}
+
+bool imap_asker_read(struct imap_asker *k, size_t n, struct buffer *to, struct fault *why)
+{
+	return receive(k, n, to, why);
 }
 
 void imap_asker_free(struct imap_asker **kp)

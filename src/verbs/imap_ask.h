@@ -26,6 +26,24 @@ struct imap_asker *imap_asker_new(const struct config *config, const struct serv
 bool imap_asker_send(struct imap_asker *a, struct bytes command, imap_ask_fn *answered, void *arg, struct fault *why);
 /* What separates the levels of mailbox names there. */
 bool imap_asker_separator(struct imap_asker *a, char *separator_r, struct fault *why);
+/* Log in for USER, with his rights and names. Before the first command. */
+void imap_asker_act_as(struct imap_asker *a, const char *user);
+
+/* A server outside the murder. */
+struct imap_dial {
+	const char *scheme;  /* imap, imaps, pop3 or pop3s */
+	const char *address; /* host:port; lent until the end */
+	const char *ca_file; /* NULL: the system's authorities */
+	bool is_plain;       /* no STARTTLS */
+	bool is_unverified;  /* any certificate is taken */
+	long patience_ms;
+};
+/* Connect, read the greeting and start TLS. The login is left to the caller. NULL with WHY. */
+struct imap_asker *imap_asker_dial(const struct imap_dial *dial, struct fault *why);
+/* For callers that frame commands themselves: send DATA; append the next N bytes to TO, or with 0 the next line. */
+bool imap_asker_write(struct imap_asker *a, struct bytes data, struct fault *why);
+bool imap_asker_read(struct imap_asker *a, size_t n, struct buffer *to, struct fault *why);
+
 /* Sets *A to NULL, which may be NULL. */
 void imap_asker_free(struct imap_asker **a);
 

@@ -1,5 +1,5 @@
 /* main.c - the one executable: its first argument is the verb. Roles run in the foreground; the rest do one thing.
- * Exit status: 0 done, 1 it failed (one line on standard error says why), 2 usage, 3 a daemon whose identity is
+ * Exit status: 0 done, 1 it failed (standard error says why), 2 usage, 3 a daemon whose identity is
  * another's: to start it again is of no use. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,13 +7,14 @@
 
 #include "alloc.h"
 #include "backend.h"
-#include "config.h"
+#include "config_lines.h"
 #include "dir_move.h"
 #include "directory.h"
 #include "ending.h"
 #include "frontend.h"
 #include "log.h"
 #include "reload.h"
+#include "verb_config.h"
 #include "verbs.h"
 #include "version.h"
 
@@ -31,6 +32,18 @@ static bool import(const struct config *config, struct fault *why)
 	return directory_import(config, stdin, why);
 }
 
+static const struct config_role roles[] = {
+	{ "backend", backend_examine, true },
+	{ "frontend", frontend_examine, false },
+	{ "mupdate", directory_examine, false },
+	{ NULL, NULL, false },
+};
+
+static int run_config(int argc, char **argv)
+{
+	return verb_config(argc, argv, roles);
+}
+
 static const struct verb {
 	const char *name;
 	const char *word;                  /* a second word; NULL: none */
@@ -46,6 +59,8 @@ static const struct verb {
 	{ "mupdate", NULL, directory_run, NULL, "-C FILE", "run the mupdate server in the foreground" },
 	{ "backend", NULL, backend_run, NULL, "-C FILE", "run one member of a server in the foreground" },
 	{ "frontend", NULL, frontend_run, NULL, "-C FILE", "run one frontend in the foreground" },
+	{ "config", NULL, NULL, run_config, "check|convert FILE [--role ROLE]",
+	  "all problems of a file, or an imapd.conf in Roost's terms" },
 	{ "status", NULL, NULL, verb_status, "[-C FILE | --murder DIR] [--json]",
 	  "servers, members, roles, frontends" },
 	{ "promote", NULL, NULL, verb_promote, "SERVER MEMBER", "make MEMBER the master, in order" },
@@ -112,9 +127,14 @@ static int run_role(const struct verb *verb, int argc, char **argv)
 		(void)fprintf(stderr, "usage: roost %s %s\n", verb->name, verb->arguments);
 		return EXIT_USAGE;
 	}
-	config = config_read(argv[first + 1], &why);
+	config = (verb->word == NULL ? config_examine : config_read)(argv[first + 1], &why);
 	if (config == NULL) {
 		(void)fprintf(stderr, "roost %s: %s\n", verb->name, why.what);
+		return 1;
+	}
+	if (verb->word == NULL &&
+	    verb_config_tell_problems(verb->name, config, verb_config_role(roles, verb->name)) > 0) {
+		config_free(&config);
 		return 1;
 	}
 	reload_process(config);

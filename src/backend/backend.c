@@ -183,7 +183,8 @@ static void status_json(void *arg, struct buffer *to)
 		outbox_status_json(b->outbox, to);
 	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
-	json_key_u64(to, "lmtp_sessions", role_connections(b->role, "lmtp_listen"));
+	json_key_u64(to, "lmtp_sessions",
+	             role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
 	json_key_u64(to, "managesieve_sessions", role_connections(b->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", pop3_connections(b));
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
@@ -202,7 +203,8 @@ static void metrics(void *arg, struct buffer *to)
 	if (d != NULL)
 		outbox_metrics(b->outbox, to);
 	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
-	metric_add(to, "roost_lmtp_sessions", "gauge", role_connections(b->role, "lmtp_listen"));
+	metric_add(to, "roost_lmtp_sessions", "gauge",
+	           role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
 	metric_add(to, "roost_managesieve_sessions", "gauge", role_connections(b->role, "sieve_listen"));
 	metric_add(to, "roost_pop3_sessions", "gauge", pop3_connections(b));
 	metric_add(to, "roost_imap_commands_total", "counter", atomic_load(&b->counters.imap_commands));
@@ -229,7 +231,9 @@ static bool open_partitions(struct backend *b, struct fault *why)
 		.map_size = config_number(b->cfg, "index_map_size"),
 		.segment_size = config_number(b->cfg, "journal_segment_size"),
 		.keywords_max = (unsigned)config_number(b->cfg, "imap_max_keywords"),
-		.expunge_delay = config_number(b->cfg, "expunge_delay"),
+		.expunge_delay = bytes_equal_nocase_str(bytes_of(config_string(b->cfg, "expunge_mode")), "delayed")
+		                         ? config_number(b->cfg, "expunge_delay")
+		                         : 0,
 	};
 
 	if (!own_partitions_open(&b->own, b->cfg, &options, why))
@@ -418,6 +422,7 @@ static const struct role_service services[] = {
 	{ .key = "imap_listen", .accept = imap_session_accept, .too_many = IMAP_FULL },
 	{ .key = "imaps_listen", .is_tls = true, .accept = imap_session_accept, .too_many = IMAP_FULL },
 	{ .key = "lmtp_listen", .accept = lmtp_session_accept, .too_many = LMTP_FULL },
+	{ .key = "lmtpsocket", .is_local = true, .accept = lmtp_session_accept, .too_many = LMTP_FULL },
 	{ .key = "pop3_listen", .accept = pop3_session_accept, .too_many = POP3_FULL },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = pop3_session_accept, .too_many = POP3_FULL },
 	{ .key = "sieve_listen", .accept = managesieve_session_accept, .too_many = MANAGESIEVE_FULL },
@@ -431,7 +436,7 @@ static const struct role_class backend_class = {
 	.has_loops = true,
 	.serves_people = true,
 	.admin = { role, NULL, is_ready, status_json, metrics, NULL },
-	.check = backend_check_config,
+	.checks = backend_checks,
 	.open = open_disk,
 	.begin = begin,
 	.started = started,
@@ -444,6 +449,11 @@ static const struct role_class backend_class = {
 int backend_witness(int argc, char **argv)
 {
 	return witness_main(argc, argv);
+}
+
+void backend_examine(const struct config *config, struct fault_list *to)
+{
+	role_examine(&backend_class, config, to);
 }
 
 bool backend_run(const struct config *config, struct fault *why)

@@ -10,6 +10,8 @@
  * False with WHY where it could not start (nothing is left open), or its disk failed and it ended in order; true after
  * any other end. */
 bool backend_run(const struct config *config, struct fault *why);
+/* Append all that keeps it from running with CONFIG. Opens no port and writes nothing. */
+void backend_examine(const struct config *config, struct fault_list *to);
 
 /* What a backend starts to see it end (witness.h). */
 int backend_witness(int argc, char **argv);

@@ -2,27 +2,65 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "acl.h"
 #include "alloc.h"
 #include "autocreate.h"
 #include "backend_private.h"
+#include "cyrus_spool.h"
 #include "lists.h"
 #include "outbox.h"
 #include "placement.h"
 #include "scripts.h"
+#include "words.h"
 
-bool backend_check_config(const struct config *c, struct fault *why)
+static bool check_mupdate_server(const struct config *c, struct fault *why)
 {
 	struct bytes word;
 
-	if (!config_word(c, "mupdate_server", 0, &word))
-		return config_fault(c, "mupdate_server", why, "is missing; a backend needs it");
-	if (!placement_check(c, why) || !scripts_check_config(c, why) || !lists_check(c, why) ||
-	    !outbox_check(c, why))
-		return false;
-	if (config_string(c, "imap_listen") == NULL && config_string(c, "imaps_listen") == NULL)
-		return config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");
-	return autocreate_check(c, why);
+	return config_word(c, "mupdate_server", 0, &word) ||
+	       config_fault(c, "mupdate_server", why, "is missing; a backend needs it");
 }
+
+static bool check_imap_listen(const struct config *c, struct fault *why)
+{
+	return config_is_set(c, "imap_listen") || config_is_set(c, "imaps_listen") ||
+	       config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");
+}
+
+bool backend_default_acl(const struct config *c, struct buffer *acl_r)
+{
+	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
+
+	*acl_r = (struct buffer){ 0 };
+	while (words_next(&rest, &identifier)) {
+		struct buffer more = { 0 };
+		acl_rights_t rights = 0;
+
+		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
+		if (!words_next(&rest, &letters))
+			return bytes_equal_str(identifier, "none");
+		if (!bytes_equal_str(letters, "none") && !acl_rights_parse(letters, &rights))
+			return false;
+		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
+		buffer_fini(acl_r);
+		*acl_r = more;
+	}
+	return true;
+}
+
+static bool check_default_acl(const struct config *c, struct fault *why)
+{
+	struct buffer acl;
+	bool ok = backend_default_acl(c, &acl);
+
+	buffer_fini(&acl);
+	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
+}
+
+config_check_fn *const backend_checks[] = {
+	check_mupdate_server, placement_check,  cyrus_spool_check, scripts_check_config, lists_check, outbox_check,
+	check_imap_listen,    autocreate_check, check_default_acl, member_check_config,  NULL,
+};
 
 void backend_take_limits(struct backend *b)
 {

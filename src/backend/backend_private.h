@@ -255,7 +255,9 @@ void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *
 void shard_changed(struct shard *s, size_t partition, const struct store_changes *changes);
 
 /* Whether a backend can run with C. */
-bool backend_check_config(const struct config *c, struct fault *why);
+extern config_check_fn *const backend_checks[];
+/* `defaultacl` as a list of rights, which the caller frees in any case. False: the value is wrong. */
+bool backend_default_acl(const struct config *c, struct buffer *acl_r);
 /* Set B's limits as the configuration has them now. */
 void backend_take_limits(struct backend *b);
 void backend_free_limits(struct backend *b);

@@ -1,5 +1,4 @@
-/* config.c - reads a file line by line against the table of keys: each value is checked when it is read, so that
- * asking for it later cannot fail. The nearest known key for a misspelt one is that of the least edit distance. */
+/* config.c - the settings of a file. Each value is checked when it is read, so that asking for it later cannot fail. */
 #include "config.h"
 
 #include <assert.h>
@@ -10,17 +9,16 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "arena.h"
+#include "config_private.h"
 #include "file.h"
 #include "words.h"
-
-#define CONFIG_MAX_SIZE (1024 * 1024)
 
 struct setting {
 	struct setting *next; /* in the file's order */
 	const struct config_key *key;
 	const char *name; /* as written, lower-cased but for a family's own part */
 	const char *value;
+	const char *path;
 	unsigned line;
 };
 
@@ -39,6 +37,7 @@ struct current {
 
 struct config {
 	char *path;
+	struct config_lines lines;
 	struct current *current;
 };
 
@@ -48,133 +47,6 @@ static struct settings *settings_new(void)
 
 	s->last = &s->first;
 	return s;
-}
-
-static bool is_family(const struct config_key *key)
-{
-	return key->name[strlen(key->name) - 1] == '-';
-}
-
-static const struct config_key *key_of(struct bytes name)
-{
-	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
-		struct bytes known = bytes_of(k->name);
-
-		if (is_family(k) ? name.n > known.n && bytes_starts_nocase(name, known)
-		                 : bytes_equal_nocase(name, known))
-			return k;
-	}
-	return NULL;
-}
-
-/* Levenshtein distance of two short words; long ones are far from everything. */
-static size_t distance(struct bytes a, struct bytes b)
-{
-	size_t row[64];
-
-	if (a.n >= 64 || b.n >= 64)
-		return SIZE_MAX;
-	for (size_t j = 0; j <= b.n; j++)
-		row[j] = j;
-	for (size_t i = 1; i <= a.n; i++) {
-		size_t diagonal = row[0];
-
-		row[0] = i;
-		for (size_t j = 1; j <= b.n; j++) {
-			size_t cost = diagonal + (ascii_lower(a.p[i - 1]) != ascii_lower(b.p[j - 1]));
-
-			diagonal = row[j];
-			if (row[j] + 1 < cost)
-				cost = row[j] + 1;
-			if (row[j - 1] + 1 < cost)
-				cost = row[j - 1] + 1;
-			row[j] = cost;
-		}
-	}
-	return row[b.n];
-}
-
-static const char *nearest(struct bytes name)
-{
-	const char *best = NULL;
-	size_t least = SIZE_MAX;
-
-	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
-		size_t d = distance(name, bytes_of(k->name));
-
-		if (d < least) {
-			least = d;
-			best = k->name;
-		}
-	}
-	return best;
-}
-
-static bool parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r)
-{
-	uint64_t unit = 1;
-	uint64_t v;
-
-	if (text.n > 0) {
-		uint8_t last = ascii_lower(text.p[text.n - 1]);
-
-		unit = last == 'k' ? 1u << 10 : last == 'm' ? 1u << 20 : last == 'g' ? 1u << 30 : 1;
-		if (unit > 1)
-			text.n--;
-	}
-	if (!bytes_to_u64(text, UINT64_MAX / unit, &v))
-		return false;
-	*v_r = v * unit;
-	return *v_r >= key->min && *v_r <= key->max;
-}
-
-static bool parse_switch(struct bytes text, bool *v_r)
-{
-	static const char *const words[] = { "no", "yes", "false", "true", "off", "on", "0", "1" };
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (bytes_equal_nocase_str(text, words[i])) {
-			*v_r = i % 2 == 1;
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool is_choice(struct bytes text, const char *choices)
-{
-	struct bytes rest = bytes_of(choices);
-	struct bytes word;
-
-	while (words_next(&rest, &word)) {
-		if (bytes_equal_nocase(word, text))
-			return true;
-	}
-	return false;
-}
-
-static bool check_value(const struct config_key *key, struct bytes value, struct fault *why)
-{
-	uint64_t number;
-	bool is_on;
-
-	switch (key->type) {
-	case CONFIG_STRING:
-	case CONFIG_WORDS:
-		return true;
-	case CONFIG_NUMBER:
-		if (parse_number(value, key, &number))
-			return true;
-		return fault_set(why, FAULT_OPERATOR, "wants a number from %llu to %llu, not \"%.*s\"",
-		                 (unsigned long long)key->min, (unsigned long long)key->max, BYTES_FMT(value));
-	case CONFIG_SWITCH:
-		return parse_switch(value, &is_on) ||
-		       fault_set(why, FAULT_OPERATOR, "wants yes or no, not \"%.*s\"", BYTES_FMT(value));
-	case CONFIG_CHOICE:
-		return is_choice(value, key->choices) ||
-		       fault_set(why, FAULT_OPERATOR, "wants one of: %s; not \"%.*s\"", key->choices, BYTES_FMT(value));
-	}
-	return false;
 }
 
 static struct setting *find_in(const struct settings *all, const char *name)
@@ -192,48 +64,20 @@ static struct setting *find(const struct config *c, const char *name)
 }
 
 /* Append a copy of a setting. */
-static void add(struct settings *to, const struct config_key *key, struct bytes name, struct bytes value, unsigned line)
+static void add(struct settings *to, const struct setting *from)
 {
 	struct setting *s = arena_zalloc(&to->arena, sizeof(*s));
 
-	s->key = key;
-	s->name = arena_str(&to->arena, name);
-	s->value = arena_str(&to->arena, value);
-	s->line = line;
+	s->key = from->key;
+	s->name = arena_str(&to->arena, bytes_of(from->name));
+	s->value = arena_str(&to->arena, bytes_of(from->value));
+	s->path = arena_str(&to->arena, bytes_of(from->path));
+	s->line = from->line;
 	*to->last = s;
 	to->last = &s->next;
 }
 
-static bool parse_line(struct settings *to, struct bytes line, unsigned number, struct fault *why)
-{
-	size_t colon = bytes_find(line, ':');
-	struct bytes name = bytes_trim(bytes_sub(line, 0, colon));
-	struct bytes value = bytes_trim(bytes_from(line, colon + 1));
-	const struct config_key *key;
-	char *known;
-
-	line = bytes_trim(line);
-	if (line.n == 0 || line.p[0] == '#')
-		return true;
-	if (bytes_find(line, '\0') < line.n)
-		return fault_set(why, FAULT_OPERATOR, "holds a NUL octet");
-	if (bytes_find(line, ':') == line.n)
-		return fault_set(why, FAULT_OPERATOR,
-		                 "is not \"key: value\"; it is not shown, as it may be a password");
-	key = key_of(name);
-	if (key == NULL)
-		return fault_set(why, FAULT_OPERATOR, "unknown key \"%.*s\"; the nearest known one is \"%s\"",
-		                 BYTES_FMT(bytes_sub(name, 0, 80)), nearest(name));
-	if (!check_value(key, value, why))
-		return fault_context(why, "%.*s", BYTES_FMT(name));
-	known = arena_str(&to->arena, name);
-	if (find_in(to, known) != NULL)
-		return fault_set(why, FAULT_OPERATOR, "%s: already set in line %u", known, find_in(to, known)->line);
-	add(to, key, name, value, number);
-	return true;
-}
-
-struct config *config_parse(struct bytes text, const char *path, struct fault *why)
+static struct config *examine_text(struct bytes text, const char *path, bool is_file)
 {
 	struct config *c = must_calloc(1, sizeof(*c));
 	struct settings *all = settings_new();
@@ -241,28 +85,61 @@ struct config *config_parse(struct bytes text, const char *path, struct fault *w
 	c->path = must_strdup(path);
 	c->current = must_calloc(1, sizeof(*c->current));
 	atomic_init(&c->current->settings, all);
-	for (unsigned line = 1; text.n > 0; line++) {
-		size_t n = bytes_find(text, '\n');
-
-		if (!parse_line(all, bytes_sub(text, 0, n), line, why)) {
-			(void)fault_context(why, "%s: line %u", path, line);
-			config_free(&c);
-			return NULL;
-		}
-		text = bytes_from(text, n + 1);
+	config_lines_split(&c->lines, text, c->path, is_file);
+	config_lines_judge(&c->lines);
+	for (const struct config_line *l = c->lines.first; l != NULL; l = l->next) {
+		if (config_line_is_setting(l))
+			add(all, &(struct setting){ .key = config_key_of(bytes_of(l->name)),
+			                            .name = l->name,
+			                            .value = l->value,
+			                            .path = l->path,
+			                            .line = l->number });
 	}
 	return c;
 }
 
-struct config *config_read(const char *path, struct fault *why)
+/* C, which is given and may be NULL, unless it has a refused line. */
+static struct config *unless_refused(struct config *c, struct fault *why)
+{
+	struct fault first;
+	size_t count = 0;
+
+	for (const struct config_line *l = c != NULL ? c->lines.first : NULL; l != NULL; l = l->next) {
+		if (l->verdict == CONFIG_REFUSED && count++ == 0)
+			config_line_fault(l, &first);
+	}
+	if (count == 0)
+		return c;
+	(void)fault_set(why, FAULT_OPERATOR, "%s%s", first.what,
+	                count > 1 ? " (roost config check shows more problems)" : "");
+	config_free(&c);
+	return NULL;
+}
+
+struct config *config_parse(struct bytes text, const char *path, struct fault *why)
+{
+	return unless_refused(examine_text(text, path, false), why);
+}
+
+struct config *config_examine(const char *path, struct fault *why)
 {
 	struct buffer text = { 0 };
 	struct config *c = NULL;
 
 	if (file_read_all(path, CONFIG_MAX_SIZE, &text, NULL, why))
-		c = config_parse(buffer_bytes(&text), path, why);
+		c = examine_text(buffer_bytes(&text), path, true);
 	buffer_fini(&text);
 	return c;
+}
+
+struct config *config_read(const char *path, struct fault *why)
+{
+	return unless_refused(config_examine(path, why), why);
+}
+
+const struct config_line *config_first_line(const struct config *c)
+{
+	return c->lines.first;
 }
 
 void config_free(struct config **c)
@@ -276,6 +153,7 @@ void config_free(struct config **c)
 		arena_fini(&all->arena);
 		free(all);
 	}
+	arena_fini(&(*c)->lines.arena);
 	free((*c)->current);
 	free((*c)->path);
 	free(*c);
@@ -315,7 +193,7 @@ static void copy(struct settings *to, const struct settings *from, const struct 
 
 		if (is_fixed(s->key, also_fixed) != fixed_ones)
 			continue;
-		add(to, s->key, bytes_of(s->name), bytes_of(s->value), s->line);
+		add(to, s);
 		if (o == NULL || strcmp(o->value, s->value) != 0)
 			note(changed, s->name);
 	}
@@ -364,6 +242,13 @@ const char *config_path(const struct config *c)
 	return c->path;
 }
 
+const char *config_path_of(const struct config *c, const char *key)
+{
+	const struct setting *s = find(c, key);
+
+	return s != NULL ? s->path : NULL;
+}
+
 bool config_is_set(const struct config *c, const char *key)
 {
 	return find(c, key) != NULL;
@@ -372,7 +257,7 @@ bool config_is_set(const struct config *c, const char *key)
 /* The value as text, or NULL; checks that the table knows KEY as TYPE. */
 static const char *value_of(const struct config *c, const char *key, enum config_type type)
 {
-	const struct config_key *k = key_of(bytes_of(key));
+	const struct config_key *k = config_key_of(bytes_of(key));
 	const struct setting *s = find(c, key);
 
 	assert(k != NULL && (k->type == type || (type == CONFIG_STRING && k->type == CONFIG_CHOICE)));
@@ -390,7 +275,7 @@ uint64_t config_number(const struct config *c, const char *key)
 	uint64_t v = 0;
 
 	if (text != NULL) {
-		bool ok = parse_number(bytes_of(text), key_of(bytes_of(key)), &v);
+		bool ok = config_parse_number(bytes_of(text), config_key_of(bytes_of(key)), &v);
 
 		assert(ok);
 	}
@@ -403,7 +288,7 @@ bool config_switch(const struct config *c, const char *key)
 	bool is_on = false;
 
 	if (text != NULL) {
-		bool ok = parse_switch(bytes_of(text), &is_on);
+		bool ok = config_parse_switch(bytes_of(text), &is_on);
 
 		assert(ok);
 	}
@@ -455,5 +340,5 @@ bool config_fault(const struct config *c, const char *key, struct fault *why, co
 	va_end(ap);
 	if (s == NULL)
 		return fault_set(why, FAULT_OPERATOR, "%s: %s: %s", c->path, key, text);
-	return fault_set(why, FAULT_OPERATOR, "%s: line %u: %s: %s", c->path, s->line, key, text);
+	return fault_set(why, FAULT_OPERATOR, "%s: line %u: %s: %s", s->path, s->line, key, text);
 }

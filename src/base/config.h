@@ -2,7 +2,7 @@
  * every key with its type and default (config_keys.c), checked whole when read.
  *
  * An unknown key, a value of the wrong type or out of range, or a key given twice is a fault that names file, line and
- * (for an unknown key) the nearest known one.
+ * (for an unknown key) the nearest known one. Cyrus's keys are translated, ignored or refused (config_lines.h).
  *
  * Any thread may read a struct config at any time. Its values may be replaced by config_replace(), between two
  * questions: who needs several that fit together, or the same value twice, keeps what he got. Strings and words lent by
@@ -18,7 +18,7 @@ enum config_type {
 	CONFIG_STRING, /* the rest of the line, trimmed */
 	CONFIG_WORDS,  /* words separated by white space */
 	CONFIG_NUMBER, /* decimal within MIN..MAX, with an optional K, M or G (powers of 1024) behind it */
-	CONFIG_SWITCH, /* yes/no, true/false, on/off, 1/0 */
+	CONFIG_SWITCH, /* yes/no, true/false, on/off, 1/0, t/f */
 	CONFIG_CHOICE, /* one of the words in CHOICES */
 };
 
@@ -40,9 +40,12 @@ extern const char config_keys_of_start[];
 
 struct config;
 
+/* False with WHY: something cannot work with C. */
+typedef bool config_check_fn(const struct config *c, struct fault *why);
+
 /* Read PATH. Returns NULL with WHY set. The caller frees with config_free(). */
 struct config *config_read(const char *path, struct fault *why);
-/* The same from TEXT; PATH is for messages. */
+/* The same from TEXT, without @include; PATH is for messages. */
 struct config *config_parse(struct bytes text, const char *path, struct fault *why);
 void config_free(struct config **c);
 
@@ -56,6 +59,8 @@ void config_replace(const struct config *running, struct config **with);
 
 /* The file's path, lent for the life of C. */
 const char *config_path(const struct config *c);
+/* The path of the file, perhaps an included one, that sets KEY; NULL: none does. */
+const char *config_path_of(const struct config *c, const char *key);
 /* Whether the file itself sets KEY. */
 bool config_is_set(const struct config *c, const char *key);
 /* The value, else the default, else NULL (string) or 0. Asking for a key not in the table, or as another type than the

@@ -25,6 +25,8 @@ const struct config_key config_keys[] = {
 	  "Address for IMAP; STARTTLS is offered if there is a certificate" },
 	{ "imaps_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for IMAP over TLS" },
 	{ "lmtp_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for LMTP" },
+	{ "lmtpsocket", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Path of a UNIX socket for LMTP without a login; the permissions of its directory decide who may deliver" },
 	{ "pop3_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for POP3; STLS is offered if there is a certificate" },
 	{ "pop3s_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for POP3 over TLS" },
@@ -49,6 +51,10 @@ const struct config_key config_keys[] = {
 	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL, "Users with all rights" },
 	{ "lmtp_admins", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users who may deliver mail by LMTP from other machines, and do nothing else: MTAs" },
+	{ "defaultacl", "B", CONFIG_STRING, "anyone lrs", 0, 0, NULL,
+	  "Rights on a new shared mailbox that has no parent: pairs of identifier and rights" },
+	{ "allowusermoves", "B", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "Let administrators rename and move users with IMAP's RENAME and XFER" },
 	{ "submitservers", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Submission servers: users who may read what `urlauth=submit+` URLs name" },
 	{ "imap_url_hosts", "B", CONFIG_WORDS, "*", 0, 0, NULL,
@@ -290,6 +296,8 @@ const struct config_key config_keys[] = {
 	  "Seconds from the start of one such pass to the next, if it does not take longer" },
 	{ "expunge_delay", "B", CONFIG_NUMBER, "604800", 0, 1ull << 32, NULL,
 	  "Seconds for which expunged messages and deleted mailboxes are kept for `roost undelete`; 0: they are gone at once" },
+	{ "expunge_mode", "B", CONFIG_CHOICE, "delayed", 0, 0, "delayed immediate",
+	  "Whether an expunged message is kept for `expunge_delay` (`delayed`), or is gone at once" },
 	{ "delete_mode", "B", CONFIG_CHOICE, "delayed", 0, 0, "delayed immediate",
 	  "Whether a deleted mailbox is kept for `expunge_delay`, for administrators only (`delayed`), or is gone at once" },
 	{ "search_index", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, "Keep an index of the messages' texts for SEARCH" },
@@ -432,5 +440,6 @@ const char config_keys_of_start[] =
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
+	"lmtpsocket expunge_mode "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "
 	"ldap_base ldap_filter ldap_member_method ldap_member_attribute ldap_member_base ldap_member_filter";

@@ -3,7 +3,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "alloc.h"
 
 static void clean(char *s)
 {
@@ -54,4 +57,24 @@ bool fault_context(struct fault *f, const char *fmt, ...)
 	va_end(ap);
 	memcpy(old, f->what, sizeof(old));
 	return fault_set(f, f->kind, "%s: %s", text, old);
+}
+
+void fault_list_add(struct fault_list *l, const struct fault *f)
+{
+	if (l->at == NULL)
+		l->at = must_calloc(FAULT_LIST_MAX, sizeof(*l->at));
+	for (size_t i = 0; i < l->count; i++) {
+		if (strcmp(l->at[i].what, f->what) == 0)
+			return;
+	}
+	if (l->count < FAULT_LIST_MAX)
+		l->at[l->count++] = *f;
+	else
+		l->dropped++;
+}
+
+void fault_list_fini(struct fault_list *l)
+{
+	free(l->at);
+	*l = (struct fault_list){ 0 };
 }

@@ -8,6 +8,7 @@
 #define ROOST_BASE_FAULT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 enum fault_kind {
 	FAULT_NONE,
@@ -35,5 +36,18 @@ bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt
 	__attribute__((format(printf, 4, 5)));
 /* Put the text and ": " in front of what is there. Returns false always. */
 bool fault_context(struct fault *f, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+#define FAULT_LIST_MAX 500
+
+/* Faults that are told together. Starts as { 0 }. */
+struct fault_list {
+	struct fault *at; /* owned */
+	size_t count;
+	size_t dropped; /* beyond FAULT_LIST_MAX */
+};
+
+/* Append a copy of F, unless the list has its text. */
+void fault_list_add(struct fault_list *l, const struct fault *f);
+void fault_list_fini(struct fault_list *l);
 
 #endif

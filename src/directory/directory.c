@@ -320,6 +320,8 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
+static config_check_fn *const directory_checks[] = { check_config, NULL };
+
 static const struct role_class directory_class = {
 	.identity = "mupdate",
 	.noun = "the mupdate server",
@@ -327,7 +329,7 @@ static const struct role_class directory_class = {
 	.fixed_keys = "mupdate_server mupdate_port", /* whom it follows, if anybody */
 	.services = services,
 	.admin = { role, role_of, is_ready, status_json, metrics, NULL },
-	.check = check_config,
+	.checks = directory_checks,
 	.open = open_store,
 	.begin = begin,
 	.started = started,
@@ -336,6 +338,11 @@ static const struct role_class directory_class = {
 	.end = stop_threads,
 	.close = close_store,
 };
+
+void directory_examine(const struct config *config, struct fault_list *to)
+{
+	role_examine(&directory_class, config, to);
+}
 
 bool directory_run(const struct config *config, struct fault *why)
 {

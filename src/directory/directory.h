@@ -8,5 +8,7 @@
 /* Run the role on this thread until SIGTERM or SIGINT. False with WHY where it could not start (nothing is left open);
  * true after an orderly end. */
 bool directory_run(const struct config *config, struct fault *why);
+/* Append all that keeps it from running with CONFIG. Opens no port and writes nothing. */
+void directory_examine(const struct config *config, struct fault_list *to);
 
 #endif

@@ -446,18 +446,14 @@ static const struct role_service services[] = {
 	{ .key = "imap_listen", .accept = fe_imap_accept, .too_many = IMAP_FULL },
 	{ .key = "imaps_listen", .is_tls = true, .accept = fe_imap_accept, .too_many = IMAP_FULL },
 	{ .key = "lmtp_listen", .accept = fe_lmtp_accept, .too_many = LMTP_FULL },
+	{ .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, .too_many = LMTP_FULL },
 	{ .key = "pop3_listen", .accept = fe_pop3_accept, .too_many = POP3_FULL },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, .too_many = POP3_FULL },
 	{ .key = "sieve_listen", .accept = fe_managesieve_accept, .too_many = MANAGESIEVE_FULL },
 	{ .key = NULL },
 };
 
-static bool check_sieve_keys(const struct config *c, struct fault *why)
-{
-	struct sieve_config ignored;
-
-	return sieve_config_read(c, &ignored, why);
-}
+static config_check_fn *const frontend_checks[] = { sieve_config_check, NULL };
 
 static const struct role_class frontend_class = {
 	.noun = "a frontend",
@@ -467,7 +463,7 @@ static const struct role_class frontend_class = {
 	.serves_people = true,
 	.has_successors = true,
 	.admin = { role, NULL, is_ready, status_json, metrics, NULL },
-	.check = check_sieve_keys,
+	.checks = frontend_checks,
 	.open = open_role,
 	.begin = begin,
 	.can_succeed = can_succeed,
@@ -479,6 +475,11 @@ static const struct role_class frontend_class = {
 	.stop = stop,
 	.close = close_all,
 };
+
+void frontend_examine(const struct config *config, struct fault_list *to)
+{
+	role_examine(&frontend_class, config, to);
+}
 
 bool frontend_run(const struct config *config, struct fault *why)
 {

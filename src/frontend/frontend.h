@@ -8,5 +8,7 @@
 /* Run the role on this thread until SIGTERM or SIGINT. False with WHY where it could not start; true after an orderly
  * end. */
 bool frontend_run(const struct config *config, struct fault *why);
+/* Append all that keeps it from running with CONFIG. Opens no port and writes nothing. */
+void frontend_examine(const struct config *config, struct fault_list *to);
 
 #endif

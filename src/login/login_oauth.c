@@ -73,7 +73,7 @@ static bool has_password(const char *url)
 	return bytes_find(bytes_sub(rest, 0, end), '@') < end;
 }
 
-static bool check_config(const struct config *c, struct fault *why)
+bool oauth_check_config(const struct config *c, struct fault *why)
 {
 	static const char *const urls[] = { "oauth_jwks_url", "oauth_introspection_url" };
 	bool has_file = config_string(c, "oauth_jwks_file") != NULL,
@@ -170,7 +170,7 @@ struct oauth *oauth_open(const struct config *c, struct fault *why)
 {
 	struct oauth *o;
 
-	if (!check_config(c, why))
+	if (!oauth_check_config(c, why))
 		return NULL;
 	o = must_calloc(1, sizeof(*o));
 	o->config = c;

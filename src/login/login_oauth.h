@@ -14,6 +14,8 @@ enum oauth_result { OAUTH_RIGHT, OAUTH_WRONG, OAUTH_EXPIRED, OAUTH_SCOPE, OAUTH_
 
 /* Whether the configuration names anybody who knows about tokens. */
 bool oauth_is_wanted(const struct config *c);
+/* False with WHY: the oauth_ keys do not fit together. */
+bool oauth_check_config(const struct config *c, struct fault *why);
 /* NULL with WHY: keys are missing or do not fit each other, or the file cannot be read. URLs are not asked yet. */
 struct oauth *oauth_open(const struct config *c, struct fault *why);
 void oauth_close(struct oauth **o);

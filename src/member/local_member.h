@@ -51,6 +51,8 @@ struct member_options {
 
 /* Open the sync port and start the threads. NULL with WHY naming the configuration key or address. */
 struct local_member *member_start(const struct member_options *options, struct fault *why);
+/* False with WHY: member_start() would refuse the sync_ keys of C. */
+bool member_check_config(const struct config *c, struct fault *why);
 /* Hand the term over to an in-sync member if there is one (at most 2 s), answer what waits with NOT_MASTER, close the
  * connections, end the threads and free. Not on a loop that requests were submitted from, unless it goes on running.
  * Sets *M to NULL; NULL is allowed. */

@@ -225,6 +225,18 @@ static bool read_remote(struct writer *w, struct fault *why)
 	       config_fault(c, "sync_remote", why, "names all of sync_peers: one at least has to be able to reign");
 }
 
+bool member_check_config(const struct config *c, struct fault *why)
+{
+	const struct member_options o = { .config = c };
+	struct writer w = { .o = &o, .name = config_string(c, "member") };
+	bool ok = w.name == NULL || (read_peers(&w, why) && read_remote(&w, why));
+
+	for (size_t i = 0; i < w.count; i++)
+		free(w.peers[i].address);
+	return ok && (w.count < 2 || config_is_set(c, "sync_listen") ||
+	              config_fault(c, "sync_listen", why, "is missing; the other members connect to it"));
+}
+
 void writer_free(struct writer **wp)
 {
 	struct writer *w = *wp;

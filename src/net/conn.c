@@ -104,6 +104,10 @@ static void describe_peer(struct conn *c)
 		(void)uv_ip4_name(in, host, sizeof(host));
 		c->is_loopback = ntohl(in->sin_addr.s_addr) >> 24 == 127;
 		(void)snprintf(c->peer, sizeof(c->peer), "%s:%u", host, ntohs(in->sin_port));
+	} else if (addr.ss_family == AF_UNIX) {
+		/* Received fields and the login throttle need an address. */
+		c->is_loopback = true;
+		(void)snprintf(c->peer, sizeof(c->peer), "127.0.0.1:0");
 	} else if (addr.ss_family == AF_INET6) {
 		const struct sockaddr_in6 *in = (const struct sockaddr_in6 *)&addr;
 

@@ -15,6 +15,7 @@
 
 #include "alloc.h"
 #include "conn_private.h"
+#include "local_socket.h"
 #include "log.h"
 #include "loop_private.h"
 #include "net_address.h"
@@ -210,11 +211,19 @@ static void raise_limit(const struct listener *l)
 		          LOG_U64("descriptors", (uint64_t)limit.rlim_cur));
 }
 
+static size_t open_sockets(const char *addresses, int fds_r[NET_LISTEN_MAX], struct fault *why)
+{
+	if (addresses[0] != '/')
+		return net_address_listen(addresses, fds_r, why);
+	fds_r[0] = local_listen_for_all(addresses, why);
+	return fds_r[0] >= 0 ? 1 : 0;
+}
+
 struct listener *listener_open(struct loop *home, const struct loops *to, const char *addresses,
                                struct tls_context *tls, size_t max, listener_fn *called, void *arg, struct fault *why)
 {
 	int fds[NET_LISTEN_MAX];
-	size_t count = net_address_listen(addresses, fds, why);
+	size_t count = open_sockets(addresses, fds, why);
 	struct listener *l;
 
 	if (count == 0)

@@ -12,7 +12,7 @@ struct listener;
 typedef void listener_fn(struct conn *c, void *arg);
 
 /* Listen on ADDRESSES, separated by blanks ("127.0.0.1:143", "[::1]:143", "*:143", "mail.example.org:143"): on all that
- * they stand for, see net_address_listen().
+ * they stand for, see net_address_listen(). Or on one UNIX socket, if ADDRESSES begins with a slash.
  *
  * home      the loop that accepts; its thread, or before it runs
  * to        the loops that get the connections in turn; must outlive the listener

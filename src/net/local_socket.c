@@ -48,6 +48,50 @@ int local_listen(const char *path, int type, struct fault *why)
 	return -1;
 }
 
+bool local_check_path(const char *path, struct fault *why)
+{
+	struct sockaddr_un at;
+
+	return (path[0] == '/' && address_of(path, &at)) ||
+	       fault_set(why, FAULT_OPERATOR, "wants an absolute path of at most %zu bytes", sizeof(at.sun_path) - 1);
+}
+
+static bool is_vacant(const struct sockaddr_un *at, struct fault *why)
+{
+	struct stat file;
+	int fd, rc;
+
+	if (lstat(at->sun_path, &file) != 0)
+		return true;
+	if (!S_ISSOCK(file.st_mode))
+		return fault_set(why, FAULT_OPERATOR, "%s is not a socket: choose another path", at->sun_path);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	rc = fd >= 0 && connect(fd, (const struct sockaddr *)at, sizeof(*at)) == 0 ? 0 : errno;
+	file_close(&fd);
+	return rc == ECONNREFUSED ||
+	       fault_set(why, FAULT_OPERATOR, "%s is another program's socket: stop it, or choose another path",
+	                 at->sun_path);
+}
+
+int local_listen_for_all(const char *path, struct fault *why)
+{
+	struct sockaddr_un at;
+	int fd;
+
+	if (!local_check_path(path, why) || !address_of(path, &at))
+		return -1;
+	fd = inherited_find(-1, (const struct sockaddr *)&at,
+	                    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path) + 1));
+	if (fd >= 0 || !is_vacant(&at, why))
+		return fd;
+	fd = local_listen(path, SOCK_STREAM, why);
+	if (fd >= 0 && (listen(fd, SOMAXCONN) != 0 || chmod(path, 0666) != 0)) {
+		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot listen", path);
+		file_close(&fd);
+	}
+	return fd;
+}
+
 ino_t local_file(const char *path)
 {
 	struct stat file;

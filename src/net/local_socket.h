@@ -14,6 +14,11 @@
 /* Listen at PATH, which only this user and root can connect to. A socket that is there is replaced. The descriptor does
  * not block; -1 with WHY. */
 int local_listen(const char *path, int type, struct fault *why);
+/* False with WHY: PATH is not absolute, or too long for a socket. */
+bool local_check_path(const char *path, struct fault *why);
+/* Listen at PATH for streams of everybody who can reach its directory. An inherited socket is taken (inherited.h), and
+ * one that nobody listens at is replaced; anything else at PATH stays. -1 with WHY. */
+int local_listen_for_all(const char *path, struct fault *why);
 /* Which file is at PATH now, to tell later whether another has replaced it; 0: none. */
 ino_t local_file(const char *path);
 /* Connect to the process that listens at PATH, or wait for at most TIMEOUT_MS. -1: there is none. */

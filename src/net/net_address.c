@@ -116,6 +116,8 @@ void net_address_of(int fd, char text_r[NET_ADDRESS_MAX])
 
 		(void)inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
 		(void)snprintf(text_r, NET_ADDRESS_MAX, "%s:%u", host, ntohs(in->sin_port));
+	} else if (addr.ss_family == AF_UNIX) {
+		(void)snprintf(text_r, NET_ADDRESS_MAX, "unix");
 	} else {
 		const struct sockaddr_in6 *in = (const struct sockaddr_in6 *)&addr;
 

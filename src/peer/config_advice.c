@@ -70,7 +70,9 @@ static void advise_backend(const struct config *c)
 		advise(c, "imap_listen",
 		       "is missing: frontends cannot reach this backend, they do not use imaps_listen");
 	if (!has(c, "lmtp_listen"))
-		advise(c, "lmtp_listen", "is missing: no mail can be delivered here");
+		advise(c, "lmtp_listen",
+		       has(c, "lmtpsocket") ? "is missing: frontends cannot deliver mail here"
+		                            : "is missing: no mail can be delivered here");
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
 		if (is_for_clients((enum service)i) && !service_is_tls((enum service)i))
 			advise_on_told(c, service_key((enum service)i));
@@ -79,7 +81,7 @@ static void advise_backend(const struct config *c)
 
 static void advise_frontend(const struct config *c)
 {
-	bool is_open = false;
+	bool is_open = has(c, "lmtpsocket");
 
 	for (size_t i = 0; i < SERVICE_COUNT; i++)
 		is_open = is_open ||
@@ -95,14 +97,17 @@ static void advise_on_rights(const struct config *c)
 	static const char *const secrets[] = { "proxy_password", "mupdate_password", "etcd_password",
 		                               "oauth_client_secret" };
 	struct stat status;
-	bool has_secret = false;
 
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++)
-		has_secret = has_secret || has(c, secrets[i]);
-	if (has_secret && stat(config_path(c), &status) == 0 && (status.st_mode & S_IROTH) != 0)
-		log_event(LOG_WARNING, "config.file.readable", LOG_STR("path", config_path(c)),
+	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {
+		const char *path = config_path_of(c, secrets[i]);
+
+		if (path == NULL || stat(path, &status) != 0 || (status.st_mode & S_IROTH) == 0)
+			continue;
+		log_event(LOG_WARNING, "config.file.readable", LOG_STR("path", path),
 		          LOG_STR("why",
 		                  "it holds passwords, and every user of this machine can read it: give it mode 0600"));
+		return;
+	}
 }
 
 void config_advise(const struct config *c, enum advice_role role)

@@ -10,67 +10,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "config_lines.h"
 #include "ending.h"
 #include "inherited.h"
 #include "log.h"
 #include "reload.h"
-#include "words.h"
-
-static bool check_needed(const struct role_class *class, const struct config *c, struct fault *why)
-{
-	struct bytes rest = bytes_of(class->needed_keys), word;
-	char key[64];
-
-	while (words_next(&rest, &word)) {
-		(void)snprintf(key, sizeof(key), "%.*s", BYTES_FMT(word));
-		if (!config_is_set(c, key))
-			return config_fault(c, key, why, "is missing; %s needs it", class->noun);
-	}
-	return true;
-}
-
-/* Addresses that cannot be read are told before anything is opened, and on SIGHUP. */
-static bool check_addresses(const struct config *c, const char *key, struct fault *why)
-{
-	struct bytes rest = bytes_of(config_is_set(c, key) ? config_string(c, key) : NULL), word;
-	char host[NET_HOST_MAX];
-	unsigned port;
-	bool ok = true;
-
-	while (ok && words_next(&rest, &word)) {
-		char *address = bytes_to_str(word);
-
-		ok = net_address_split(address, host, &port, why) || config_fault(c, key, why, "%s", why->what);
-		free(address);
-	}
-	return ok;
-}
-
-static bool check_advertised(const struct config *c, struct fault *why)
-{
-	const char *host = config_string(c, "advertised_host");
-
-	return host == NULL || net_address_is_host(host) ||
-	       config_fault(c, "advertised_host", why, "\"%s\" is not one host name or address, without a port", host);
-}
 
 static bool check_config(const void *arg, const struct config *c, struct fault *why)
 {
-	const struct role_class *class = arg;
-	bool has_certificate = config_string(c, "tls_server_cert") != NULL;
+	struct fault_list all = { 0 };
+	bool ok;
 
-	if (!check_needed(class, c, why) || (class->check != NULL && !class->check(c, why)))
-		return false;
-	if (has_certificate != (config_string(c, "tls_server_key") != NULL))
-		return config_fault(c, "tls_server_cert", why, "goes with tls_server_key: set both or none");
-	for (const struct role_service *s = class->services; s->key != NULL; s++) {
-		if (!check_addresses(c, s->key, why))
-			return false;
-		if (s->is_tls && !has_certificate && config_string(c, s->key) != NULL)
-			return config_fault(c, s->key, why, "needs tls_server_cert and tls_server_key");
-	}
-	return check_addresses(c, "admin_listen", why) && check_addresses(c, "sync_listen", why) &&
-	       check_advertised(c, why) && login_service_check(c, why);
+	role_examine(arg, c, &all);
+	ok = all.count == 0;
+	if (!ok)
+		*why = all.at[0];
+	fault_list_fini(&all);
+	return ok;
 }
 
 static size_t row_of(const struct role *r, const char *key)
@@ -308,6 +264,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		log_set_identity(identity);
 	if (!check_config(class, config, why) || (r.home = loop_new(why)) == NULL)
 		return false;
+	config_log_notices(config);
 	(void)pthread_mutex_init(&r.lock, NULL);
 	r.has_started = open_all(&r, why);
 	inherited_close();

@@ -24,6 +24,7 @@ struct role;
 struct role_service {
 	const char *key;      /* such as "imap_listen" */
 	bool is_tls;          /* from the first byte: it needs a certificate */
+	bool is_local;        /* the key names a UNIX socket */
 	listener_fn *accept;  /* called with the role's ARG */
 	const char *too_many; /* what a connection over max_connections is told */
 };
@@ -43,8 +44,8 @@ struct role_class {
 	bool has_successors;
 	struct admin_source admin; /* without its ARG, which is the role's */
 
-	/* Whether the role can run with CONFIG, beyond what all need. NULL: it can. */
-	bool (*check)(const struct config *config, struct fault *why);
+	/* What the role wants of its configuration beyond what all do, ended by NULL. Needed keys may be missing. */
+	config_check_fn *const *checks;
 	/* Open what is on disk. There are users, logins and TLS contexts. */
 	bool (*open)(void *arg, struct role *r, struct fault *why);
 	/* Begin to work. All addresses are bound, the loops run, and nobody is accepted yet. */
@@ -99,6 +100,9 @@ struct role {
 	atomic_bool is_draining;     /* the same for any thread */
 	pid_t heir;                  /* a child of this process that serves in its place; 0: none */
 };
+
+/* Append all that keeps the role from running with C. Opens no port and writes nothing. */
+void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to);
 
 /* Run the role on this thread until SIGTERM or SIGINT. CONFIG lives until this returns. False with WHY where it could
  * not start (nothing is left open), or CLOSE tells of a failure; true after any other end. */

@@ -75,3 +75,10 @@ bool sieve_config_read(const struct config *c, struct sieve_config *config_r, st
 	return o->vacation_min_s <= o->vacation_max_s ||
 	       config_fault(c, "sieve_vacation_min_response", why, "is longer than sieve_vacation_max_response");
 }
+
+bool sieve_config_check(const struct config *c, struct fault *why)
+{
+	struct sieve_config ignored;
+
+	return sieve_config_read(c, &ignored, why);
+}

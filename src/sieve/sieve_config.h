@@ -16,5 +16,7 @@ struct sieve_config {
 
 /* False with WHY, which names file, line and key. */
 bool sieve_config_read(const struct config *c, struct sieve_config *config_r, struct fault *why);
+/* Whether that would succeed. */
+bool sieve_config_check(const struct config *c, struct fault *why);
 
 #endif

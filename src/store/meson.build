@@ -64,6 +64,7 @@ layer_sources = files(
   'journal/store_gap.c',
   'journal/store_level.c',
   'journal/store_repair.c',
+  'cyrus_spool.c',
   'partition_files.c',
   'salvage/ops_salvage.c',
   'salvage/salvage.c',

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cyrus_spool.h"
+
 bool chosen_partitions_read(const struct verb_args *a, struct chosen_partitions *p_r, struct fault *why)
 {
 	const struct config *c = a->config;
@@ -23,6 +25,8 @@ bool chosen_partitions_read(const struct verb_args *a, struct chosen_partitions 
 	if (p_r->end == 0)
 		return config_fault(c, "partition-", why,
 		                    "no partition-NAME is given; use the configuration of a backend");
+	if (!cyrus_spool_check(c, why))
+		return false;
 	return a->partition == NULL || chosen_partitions_narrow(p_r, a->partition, why);
 }
 

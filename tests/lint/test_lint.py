@@ -252,6 +252,11 @@ def test_configuration_keys_are_documented():
         "stale: docs/reference/generate-configuration > docs/reference/configuration.md"
 
 
+def test_cyrus_keys_are_documented():
+    made = subprocess.run([os.path.join(TOP, "docs/reference/generate-cyrus-keys")], capture_output=True, text=True, check=True)
+    assert made.stdout == read("docs/reference/cyrus-keys.md"), "stale: docs/reference/generate-cyrus-keys > docs/reference/cyrus-keys.md"
+
+
 def test_keys_that_need_a_restart_are_documented():
     listed = re.search(r"config_keys_of_start\[\] =(.*?);", read("src/base/config_keys.c"), re.S)[1]
     keys = " ".join(re.findall(r'"([^"]*)"', listed)).split()
@@ -270,7 +275,7 @@ def test_configuration_keys_have_help_and_are_unique():
 
 def test_configuration_keys_are_used():
     """A key that nothing asks for is a promise that nobody keeps."""
-    asked = "\n".join(read(n) for n in c_files("src") if n != "src/base/config_keys.c")
+    asked = "\n".join(read(n) for n in c_files("src") if not n.startswith("src/base/config"))
     one_choice = {"directory_store"}
     fail_on([f"src/base/config_keys.c: nothing asks for {k}" for k in config_keys()
              if f'"{k}"' not in asked and k not in one_choice])

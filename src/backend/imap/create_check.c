@@ -41,7 +41,7 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 	if (names_owner(&s->names, c->internal, &owner)) {
 		acl_write_default(&own, buffer_bytes(&owner));
 	} else {
-		buffer_add_str(&own, "anyone\tlrs\t");
+		(void)backend_default_acl(s->client.backend->cfg, &own); /* the role has checked it */
 	}
 	made = arena_copy(&cmd->arena, buffer_bytes(&own));
 	buffer_fini(&own);

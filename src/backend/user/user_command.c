@@ -146,6 +146,16 @@ static enum cmd_step ask(struct session *s, enum member_directory_verb verb, str
 	return CMD_WANT_COMMIT;
 }
 
+/* False: answered. */
+static bool user_command_may_move(struct session *s, struct command *cmd, struct bytes root)
+{
+	if (!s->identity.is_admin || !names_is_user_root(root) ||
+	    config_switch(s->client.backend->cfg, "allowusermoves"))
+		return true;
+	(void)answer_no(cmd, "CANNOT", "allowusermoves is off on this server");
+	return false;
+}
+
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
                            cmd_fn *only_mailboxes)
 {
@@ -153,6 +163,8 @@ enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes 
 	    (to.n > 0 && names_is_inbox(&s->names, from, bytes_of(s->identity.user))) ||
 	    store_set_level(s->client.backend->stores) < USER_PART_LEVEL)
 		return only_mailboxes(s, cmd);
+	if (to.n > 0 && !user_command_may_move(s, cmd, from))
+		return CMD_DONE;
 	return ask(s, MEMBER_USER, from, to, only_mailboxes);
 }
 
@@ -167,6 +179,8 @@ enum cmd_step user_command_move(struct session *s, struct command *cmd, struct b
 	struct backend *b = s->client.backend;
 	size_t partition;
 
+	if (!user_command_may_move(s, cmd, root))
+		return CMD_DONE;
 	if (placement_is_here(b, where, &partition)) {
 		struct store_view *v = session_view(s, cmd);
 		uint32_t now;

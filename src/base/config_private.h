@@ -1,0 +1,53 @@
+/* config_private.h - the steps from a text to settings: split it into lines, judge each, compare them. */
+#ifndef ROOST_BASE_CONFIG_PRIVATE_H
+#define ROOST_BASE_CONFIG_PRIVATE_H
+
+#include "config_lines.h"
+
+#define CONFIG_MAX_SIZE (1024 * 1024)
+
+/* config_lines.c. Append the lines of TEXT; each "key: value" is TAKEN so far. Without IS_FILE nothing is included. */
+void config_lines_split(struct config_lines *to, struct bytes text, const char *path, bool is_file);
+/* REASON lives as long as L. */
+void config_line_judge(struct config_line *l, enum config_verdict verdict, const char *reason);
+bool config_line_is_setting(const struct config_line *l);
+
+/* config_value.c. Roost's key NAME, or NULL. */
+const struct config_key *config_key_of(struct bytes name);
+/* The key, Roost's or Cyrus's, that the fewest edits make of NAME, and how many they are. */
+struct bytes config_nearest_key(struct bytes name, size_t *edits_r);
+bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r);
+bool config_parse_switch(struct bytes text, bool *v_r);
+bool config_check_value(const struct config_key *key, struct bytes value, struct fault *why);
+
+/* config_judge.c. Give each line its verdict. Those that stay settings have valid values and different keys. */
+void config_lines_judge(struct config_lines *all);
+
+/* config_cyrus_keys.c */
+enum cyrus_unit { CYRUS_SAME, CYRUS_SECONDS, CYRUS_MINUTES, CYRUS_SECONDS_AS_MS, CYRUS_BYTES, CYRUS_KIB };
+
+struct cyrus_synonym {
+	const char *name, *ours;
+	enum cyrus_unit unit; /* of a bare number */
+};
+
+enum cyrus_fate { CYRUS_IGNORED, CYRUS_DOUBTFUL, CYRUS_REFUSED };
+
+struct cyrus_group {
+	enum cyrus_fate fate;
+	const char *reason;
+	/* Words KEY or KEY=VALUE|VALUE, with the wildcards * and ?. The values are what Roost does anyway, with 0 and 1
+	 * for switches; without any it is 0. */
+	const char *keys;
+};
+
+/* Both end with a row of NULLs. The first row that matches counts. */
+extern const struct cyrus_synonym cyrus_synonyms[];
+extern const struct cyrus_group cyrus_groups[];
+
+/* config_cyrus.c. Judge L, whose name or value may be Cyrus's. False: nobody has such a key, and L is unchanged. */
+bool config_cyrus_translate(struct arena *a, struct config_line *l);
+/* The value for Roost that says what Cyrus reads in L, if L is valid for both and they read it differently; or NULL. */
+const char *config_cyrus_other_reading(struct arena *a, const struct config_line *l);
+
+#endif

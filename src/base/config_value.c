@@ -1,0 +1,145 @@
+/* config_value.c - finds keys and checks values. The nearest key for a misspelt one has the least edit distance. */
+#include <string.h>
+
+#include "config_private.h"
+#include "words.h"
+
+static bool is_family(const struct config_key *key)
+{
+	return key->name[strlen(key->name) - 1] == '-';
+}
+
+const struct config_key *config_key_of(struct bytes name)
+{
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		struct bytes known = bytes_of(k->name);
+
+		if (is_family(k) ? name.n > known.n && bytes_starts_nocase(name, known)
+		                 : bytes_equal_nocase(name, known))
+			return k;
+	}
+	return NULL;
+}
+
+/* Levenshtein distance of two short words; long ones are far from everything. */
+static size_t distance(struct bytes a, struct bytes b)
+{
+	size_t row[64];
+
+	if (a.n >= 64 || b.n >= 64)
+		return SIZE_MAX;
+	for (size_t j = 0; j <= b.n; j++)
+		row[j] = j;
+	for (size_t i = 1; i <= a.n; i++) {
+		size_t diagonal = row[0];
+
+		row[0] = i;
+		for (size_t j = 1; j <= b.n; j++) {
+			size_t cost = diagonal + (ascii_lower(a.p[i - 1]) != ascii_lower(b.p[j - 1]));
+
+			diagonal = row[j];
+			if (row[j] + 1 < cost)
+				cost = row[j] + 1;
+			if (row[j - 1] + 1 < cost)
+				cost = row[j - 1] + 1;
+			row[j] = cost;
+		}
+	}
+	return row[b.n];
+}
+
+static void keep_nearer(struct bytes name, const char *keys, struct bytes *best, size_t *least)
+{
+	struct bytes rest = bytes_of(keys), word;
+
+	while (words_next(&rest, &word)) {
+		struct bytes key = bytes_sub(word, 0, bytes_find(word, '='));
+		size_t d = distance(bytes_sub(name, 0, 63), key);
+
+		if (d < *least) {
+			*least = d;
+			*best = key;
+		}
+	}
+}
+
+struct bytes config_nearest_key(struct bytes name, size_t *edits_r)
+{
+	struct bytes best = BYTES_NONE;
+
+	*edits_r = SIZE_MAX;
+	for (const struct config_key *k = config_keys; k->name != NULL; k++)
+		keep_nearer(name, k->name, &best, edits_r);
+	for (const struct cyrus_synonym *s = cyrus_synonyms; s->name != NULL; s++)
+		keep_nearer(name, s->name, &best, edits_r);
+	for (const struct cyrus_group *g = cyrus_groups; g->keys != NULL; g++)
+		keep_nearer(name, g->keys, &best, edits_r);
+	return best;
+}
+
+bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r)
+{
+	uint64_t unit = 1;
+	uint64_t v;
+
+	if (text.n > 0) {
+		uint8_t last = ascii_lower(text.p[text.n - 1]);
+
+		unit = last == 'k' ? 1u << 10 : last == 'm' ? 1u << 20 : last == 'g' ? 1u << 30 : 1;
+		if (unit > 1)
+			text.n--;
+	}
+	if (!bytes_to_u64(text, UINT64_MAX / unit, &v))
+		return false;
+	*v_r = v * unit;
+	return *v_r >= key->min && *v_r <= key->max;
+}
+
+bool config_parse_switch(struct bytes text, bool *v_r)
+{
+	static const char *const words[] = { "no", "yes", "false", "true", "off", "on", "0", "1", "f", "t" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (bytes_equal_nocase_str(text, words[i])) {
+			*v_r = i % 2 == 1;
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool is_choice(struct bytes text, const char *choices)
+{
+	struct bytes rest = bytes_of(choices);
+	struct bytes word;
+
+	while (words_next(&rest, &word)) {
+		if (bytes_equal_nocase(word, text))
+			return true;
+	}
+	return false;
+}
+
+bool config_check_value(const struct config_key *key, struct bytes value, struct fault *why)
+{
+	uint64_t number;
+	bool is_on;
+
+	switch (key->type) {
+	case CONFIG_STRING:
+	case CONFIG_WORDS:
+		return true;
+	case CONFIG_NUMBER:
+		if (config_parse_number(value, key, &number))
+			return true;
+		return fault_set(why, FAULT_OPERATOR, "wants a number from %llu to %llu, not \"%.*s\"",
+		                 (unsigned long long)key->min, (unsigned long long)key->max, BYTES_FMT(value));
+	case CONFIG_SWITCH:
+		return config_parse_switch(value, &is_on) ||
+		       fault_set(why, FAULT_OPERATOR, "wants yes or no, not \"%.*s\"", BYTES_FMT(value));
+	case CONFIG_CHOICE:
+		return is_choice(value, key->choices) ||
+		       fault_set(why, FAULT_OPERATOR, "wants one of: %s; not \"%.*s\"", key->choices, BYTES_FMT(value));
+	}
+	return false;
+}

@@ -1,0 +1,132 @@
+/* verb_config.c - only `convert` prints texts of the file, and only to standard output: they may be secrets. */
+#include "verb_config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "config_lines.h"
+#include "cyrus_spool.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+/* L, refused if it names a spool of Cyrus. The reason is lent of ROOM then. */
+static struct config_line with_spool_refused(const struct config_line *l, struct fault *room)
+{
+	struct config_line judged = *l;
+
+	if (l->verdict == CONFIG_TAKEN && bytes_starts_nocase(bytes_of(l->name), BYTES_LIT("partition-")) &&
+	    !cyrus_spool_check_dir(l->value, room)) {
+		judged.verdict = CONFIG_REFUSED;
+		judged.reason = room->what;
+	}
+	return judged;
+}
+
+size_t verb_config_tell_problems(const char *verb, const struct config *c, const struct config_role *role)
+{
+	struct fault_list all = { 0 };
+	struct fault why, room;
+	size_t count;
+
+	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
+		struct config_line judged = role == NULL || role->has_partitions ? with_spool_refused(l, &room) : *l;
+
+		if (judged.verdict == CONFIG_REFUSED) {
+			config_line_fault(&judged, &why);
+			fault_list_add(&all, &why);
+		}
+	}
+	if (role != NULL)
+		role->examine(c, &all);
+	for (size_t i = 0; i < all.count; i++)
+		(void)verb_failed(verb, &all.at[i]);
+	if (all.dropped > 0)
+		(void)fprintf(stderr, "roost %s: and %zu more problems\n", verb, all.dropped);
+	count = all.count + all.dropped;
+	fault_list_fini(&all);
+	return count;
+}
+
+static void print_line_notice(const struct config_line *l)
+{
+	struct fault text; /* for its treatment of control characters */
+
+	if (l->is_doubtful || l->verdict == CONFIG_IGNORED)
+		(void)fault_set(&text, FAULT_NONE, "%s: %s: %s", l->written_name,
+		                l->is_doubtful ? "warning" : "ignored", l->reason);
+	else if (l->verdict == CONFIG_TRANSLATED)
+		(void)fault_set(&text, FAULT_NONE, "%s: taken as %s", l->written_name, l->name);
+	else
+		return;
+	(void)printf("%s: line %u: %s\n", l->path, l->number, text.what);
+}
+
+static void print_converted_line(const struct config_line *line)
+{
+	struct fault room;
+	const struct config_line l = with_spool_refused(line, &room);
+
+	if (l.reason != NULL)
+		(void)printf("# %s: %s\n",
+		             l.verdict == CONFIG_REFUSED ? "REFUSED"
+		             : l.is_doubtful             ? "warning"
+		                                         : "ignored",
+		             l.reason);
+	if (l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED)
+		(void)printf("%s: %s\n", l.name, l.value);
+	else
+		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);
+}
+
+const struct config_role *verb_config_role(const struct config_role *roles, const char *name)
+{
+	while (roles->name != NULL && strcmp(roles->name, name) != 0)
+		roles++;
+	return roles->name != NULL ? roles : NULL;
+}
+
+static int show_config_file(const char *path, const struct config_role *role, bool converts)
+{
+	struct fault why;
+	struct config *c = config_examine(path, &why);
+	size_t problems;
+
+	if (c == NULL)
+		return verb_failed("config", &why);
+	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next)
+		(converts ? print_converted_line : print_line_notice)(l);
+	if (fflush(stdout) != 0 || ferror(stdout)) {
+		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
+		config_free(&c);
+		return verb_failed("config", &why);
+	}
+	problems = verb_config_tell_problems("config", c, role);
+	if (!converts)
+		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s",
+		             role == NULL ? "; --role also checks what a daemon needs" : "");
+	config_free(&c);
+	return problems > 0;
+}
+
+int verb_config(int argc, char **argv, const struct config_role *roles)
+{
+	const struct config_role *role = NULL;
+	const char *path = NULL;
+	bool converts = argc > 1 && strcmp(argv[1], "convert") == 0;
+	bool ok = converts || (argc > 1 && strcmp(argv[1], "check") == 0);
+
+	for (int i = 2; ok && i < argc; i++) {
+		if (strcmp(argv[i], "--role") == 0 && i + 1 < argc) {
+			role = verb_config_role(roles, argv[++i]);
+			ok = role != NULL;
+		} else {
+			ok = path == NULL && argv[i][0] != '-';
+			path = argv[i];
+		}
+	}
+	if (ok && path != NULL)
+		return show_config_file(path, role, converts);
+	(void)fprintf(stderr, "usage: roost config check|convert FILE [--role backend|frontend|mupdate]\n");
+	return EXIT_USAGE;
+}

@@ -49,7 +49,7 @@ struct sieve_host {
 	bool (*remembers)(void *arg, const uint8_t key[SIEVE_KEY_SIZE]);
 	/* The members of the external list NAME, each ended by '\n'. False: as for SCRIPT. */
 	bool (*list)(void *arg, struct bytes name, struct bytes *members_r, struct fault *why);
-	/* An item of the environment (RFC 5183, 6785). False: there is none. */
+	/* An item of the environment (RFC 5183). False: there is none. */
 	bool (*environment)(void *arg, struct bytes name, struct bytes *value_r);
 };
 
@@ -70,8 +70,6 @@ struct sieve_input {
 	struct bytes unique;            /* "left@right", which no other run has: for Message-IDs */
 	int64_t now;                    /* seconds since 1970 UTC */
 	int zone;                       /* of local time, minutes east of UTC */
-	bool is_of_imap;                /* an event of IMAP (RFC 6785), not a delivery */
-	struct bytes flags;             /* that the message has, separated by blanks */
 	const struct sieve_options *options;
 	const struct sieve_host *host;
 	void *arg;

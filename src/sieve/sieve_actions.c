@@ -64,8 +64,7 @@ static struct bytes edited_header(struct sieve_state *r)
 
 bool sieve_keep(struct sieve_state *r, struct bytes flags)
 {
-	/* A message that IMAP has shown never changes. */
-	struct bytes header = r->in->is_of_imap ? BYTES_NONE : edited_header(r);
+	struct bytes header = edited_header(r);
 
 	r->is_keep_cancelled = true;
 	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_KEEP, .header = header, .flags = flags });
@@ -119,8 +118,6 @@ static bool run_reject(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct buffer b = { 0 };
 
-	if (!sieve_needs_delivery(r, n))
-		return false;
 	r->is_keep_cancelled = true;
 	sieve_write_clean(&b, sieve_string(r, n->at[0]), "\r\n");
 	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_REJECT, .text = sieve_settle(r, &b) });

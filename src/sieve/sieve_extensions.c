@@ -39,7 +39,6 @@ static const char *const extension_names[] = {
 	[EXT_MAILBOXID] = "mailboxid",
 	[EXT_EXTLISTS] = "extlists",
 	[EXT_REGEX] = "regex",
-	[EXT_IMAPSIEVE] = "imapsieve",
 	[EXT_LOG] = "vnd.cyrus.log",
 	[EXT_OCTET] = "comparator-i;octet",
 	[EXT_CASEMAP] = "comparator-i;ascii-casemap",

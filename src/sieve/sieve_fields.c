@@ -159,7 +159,6 @@ static bool run_envelope(struct sieve_state *r, const struct sieve_node *n)
 	struct sieve_list parts = sieve_strings(r, n->at[0]);
 	struct sieve_match m = sieve_match_begin(r, n);
 
-	sieve_needs_delivery(r, n);
 	for (size_t i = 0; i < parts.count && !m.is_found && sieve_spend(r, 2); i++) {
 		struct bytes address = bytes_equal_nocase_str(parts.at[i], "to") ? r->in->recipient : r->in->sender;
 

@@ -45,7 +45,7 @@ static struct bytes changed_flags(struct sieve_state *r, struct bytes old, struc
 	return sieve_settle(r, &set);
 }
 
-struct bytes sieve_valid_flags(struct sieve_state *r, struct bytes words)
+static struct bytes valid_flags(struct sieve_state *r, struct bytes words)
 {
 	return changed_flags(r, words, BYTES_NONE, BYTES_NONE);
 }
@@ -121,7 +121,7 @@ static bool run_hasflag(struct sieve_state *r, const struct sieve_node *n)
 	if (!HAS_TAG(n, REGEX))
 		m.keys = split_keys(r, m.keys);
 	for (size_t i = 0; i < count && !m.is_found && sieve_is_ok(r); i++) {
-		struct bytes flags = sieve_valid_flags(r, *flag_variable(r, n, i)), flag;
+		struct bytes flags = valid_flags(r, *flag_variable(r, n, i)), flag;
 
 		while (words_next(&flags, &flag) && !sieve_match_offer(&m, flag))
 			continue;

@@ -177,7 +177,7 @@ static bool run_duplicate(struct sieve_state *r, const struct sieve_node *n)
 	const struct bytes pieces[] = { BYTES_LIT("duplicate"), sieve_tag_string(r, n, TAG_HANDLE), id };
 	struct sieve_memory m = sieve_memory_of(r, pieces, SIEVE_COUNT(pieces));
 
-	if (!sieve_needs_delivery(r, n) || (id.n == 0 && !HAS_TAG(n, UNIQUEID)))
+	if (id.n == 0 && !HAS_TAG(n, UNIQUEID))
 		return false;
 	m.seconds = HAS_TAG(n, SECONDS) ? sieve_tagged(n, TAG_SECONDS)->number : DUPLICATE_DEFAULT_S;
 	if (m.seconds > r->in->options->duplicate_max_s)

@@ -24,7 +24,7 @@ static bool check_loop(struct sieve_state *r)
 static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struct bytes text, struct bytes header)
 {
 	struct sieve_action action = { .kind = SIEVE_REDIRECT, .header = header, .recipient_count = 1 };
-	struct bytes sender = r->in->is_of_imap ? r->in->address : r->in->sender;
+	struct bytes sender = r->in->sender;
 	struct bytes *to = arena_alloc(r->arena, sizeof(*to));
 
 	*to = sieve_copy(r, sieve_bare_address(text));

@@ -53,12 +53,6 @@ struct bytes sieve_settle(struct sieve_state *r, struct buffer *b)
 	return copy;
 }
 
-bool sieve_needs_delivery(struct sieve_state *r, const struct sieve_node *n)
-{
-	return !r->in->is_of_imap ||
-	       sieve_fail(r, FAULT_CLIENT, "%s is for deliveries, not for events of IMAP", n->row->name);
-}
-
 /* A script that keeps the message hands it to the next one, which decides again. False: it was not kept. */
 static bool take_keep_back(struct sieve_state *r)
 {
@@ -81,7 +75,6 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 
 	r.size = in->message.n;
 	r.memory = RUN_MEMORY + RUN_MEMORY_PER_BYTE * in->message.n;
-	r.flags = sieve_valid_flags(&r, in->flags);
 	for (size_t i = 0; i < count && sieve_is_ok(&r) && take_keep_back(&r); i++) {
 		r.flow = FLOW_ON;
 		r.is_keep_cancelled = r.has_vacation = false;

@@ -101,8 +101,6 @@ bool sieve_reserve(struct sieve_state *r, size_t size);
 /* A copy in the run's arena, counted; p is not NULL. sieve_settle() frees B. */
 struct bytes sieve_copy(struct sieve_state *r, struct bytes text);
 struct bytes sieve_settle(struct sieve_state *r, struct buffer *b);
-/* False, and an error: N is run for an event of IMAP (RFC 6785 sections 3 and 4). */
-bool sieve_needs_delivery(struct sieve_state *r, const struct sieve_node *n);
 
 /* sieve_control.c */
 void sieve_run_script(struct sieve_state *r, const struct sieve_script *s, struct bytes name);
@@ -160,7 +158,6 @@ size_t sieve_parts_end(struct sieve_state *r, size_t part);
 
 /* sieve_flags.c: those of N's :flags, or OTHERWISE. */
 struct bytes sieve_flags_of(struct sieve_state *r, const struct sieve_node *n, struct bytes otherwise);
-struct bytes sieve_valid_flags(struct sieve_state *r, struct bytes words);
 
 /* sieve_actions.c: ACTION borrows nothing from a script. */
 bool sieve_act(struct sieve_state *r, struct sieve_action action);

@@ -1,6 +1,6 @@
 /* fuzz_sieve_run.c - any script on any message ends, with a result that world_run() accepts.
  *
- * Input: a byte that chooses the steps and the kind of event, a script without its `require`, and, behind a '~', a
+ * Input: a byte that chooses the steps, a script without its `require`, and, behind a '~', a
  * message. */
 #include "../unit/sieve_lib.h"
 #include "fuzz.h"
@@ -26,7 +26,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	world_init(&w);
 	w.options.max_steps = (uint64_t)mode * mode;
-	w.in.is_of_imap = mode % 8 == 0;
 	if (end < in.n)
 		w.in.message = bytes_from(in, end + 1);
 	world_run(&w, &s, 1);

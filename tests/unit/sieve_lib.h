@@ -99,8 +99,8 @@ static inline bool world_list(void *arg, struct bytes name, struct bytes *member
 
 static inline bool world_environment(void *arg, struct bytes name, struct bytes *value_r)
 {
-	*value_r = BYTES_LIT("COPY");
-	return bytes_equal_str(name, "imap.cause");
+	*value_r = BYTES_LIT("MDA");
+	return bytes_equal_str(name, "location");
 }
 
 static inline void world_init(struct world *w)

@@ -227,17 +227,6 @@ static void scripts_follow_each_other_while_they_keep(void **state)
 	assert_string_equal(world_run(&w, NULL, 0), "keep");
 }
 
-static void events_of_imap_have_no_sender(void **state)
-{
-	w.in.is_of_imap = true;
-	w.in.flags = BYTES_LIT("a b");
-	expect("removeflag 'a'; addheader 'A' 'b';", "keep :flags 'b'");
-	assert_int_equal(w.result.actions[0].header.n, 0);
-	expect("vacation 'a';", "error: for deliveries");
-	expect("reject 'a';", "error: for deliveries");
-	expect("if envelope 'to' '' { }", "error: for deliveries");
-}
-
 static void extensions_can_be_disabled(void **state)
 {
 	sieve_extensions_t set;
@@ -321,7 +310,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(composed_mail_is_valid, begin, end),
 		cmocka_unit_test_setup_teardown(duplicate_knows_only_earlier_runs, begin, end),
 		cmocka_unit_test_setup_teardown(scripts_follow_each_other_while_they_keep, begin, end),
-		cmocka_unit_test_setup_teardown(events_of_imap_have_no_sender, begin, end),
 		cmocka_unit_test_setup_teardown(extensions_can_be_disabled, begin, end),
 		cmocka_unit_test_setup_teardown(large_and_odd_scripts_work_or_say_why, begin, end),
 		cmocka_unit_test_setup_teardown(work_and_memory_are_bounded, begin, end),

@@ -17,13 +17,26 @@ static bool is_same_action(const struct sieve_action *a, const struct sieve_acti
 	       bytes_equal_nocase(a->mailbox.special_use, b->mailbox.special_use);
 }
 
+/* RFC 5429 section 2.4. Copies that an earlier script has made are not this script's mistake. */
+static bool is_reject_in_conflict(const struct sieve_state *r)
+{
+	size_t disposals = 0;
+
+	for (size_t i = r->earlier_actions; i < r->action_count; i++) {
+		const struct sieve_action *a = &r->actions[i];
+		const bool is_fcc = a->kind == SIEVE_FILE && a->text.n > 0;
+
+		disposals += a->kind != SIEVE_LOG && a->kind != SIEVE_NOTIFY && !is_fcc;
+	}
+	return disposals > 1 || r->has_vacation || r->count_of[SIEVE_REPLY] > 0;
+}
+
 static bool check_actions(struct sieve_state *r)
 {
 	const struct sieve_options *o = r->in->options;
 	const size_t *of = r->count_of;
 
-	/* RFC 5429 section 2.4. */
-	if (of[SIEVE_REJECT] > 0 && (r->has_vacation || r->action_count - of[SIEVE_LOG] - of[SIEVE_NOTIFY] > 1))
+	if (of[SIEVE_REJECT] > 0 && is_reject_in_conflict(r))
 		return sieve_fail(r, FAULT_CLIENT,
 		                  "reject does not go with keep, fileinto, redirect, vacation or another reject");
 	if (of[SIEVE_REDIRECT] > o->max_redirects)

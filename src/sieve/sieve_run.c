@@ -77,6 +77,7 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 	r.memory = RUN_MEMORY + RUN_MEMORY_PER_BYTE * in->message.n;
 	for (size_t i = 0; i < count && sieve_is_ok(&r) && take_keep_back(&r); i++) {
 		r.flow = FLOW_ON;
+		r.earlier_actions = r.action_count;
 		r.is_keep_cancelled = r.has_vacation = false;
 		sieve_run_script(&r, scripts[i], BYTES_NONE);
 		map_fini(&r.globals);

@@ -72,6 +72,7 @@ struct sieve_state {
 	bool is_keep_cancelled, has_vacation; /* by the present one of sieve_run()'s scripts */
 	struct sieve_action *actions;
 	size_t action_count, action_cap;
+	size_t earlier_actions; /* how many are of the scripts before the present one */
 	size_t count_of[SIEVE_LOG + 1];
 	struct sieve_memory *memories;
 	size_t memory_count, memory_cap;

@@ -227,6 +227,15 @@ static void scripts_follow_each_other_while_they_keep(void **state)
 	assert_string_equal(world_run(&w, NULL, 0), "keep");
 }
 
+static void a_copy_by_an_earlier_script_allows_reject(void **state)
+{
+	struct sieve_script *all[] = { compile("fileinto :copy 'A'; redirect :copy 'x@y';"), compile("reject 'no';") };
+
+	assert_string_equal(world_run(&w, all, COUNT(all)), "fileinto \"A\";redirect \"x@y\";reject \"no\"");
+	expect("fileinto :copy 'A'; reject 'no';", "error: does not go with");
+	expect("notify :fcc 'A' 'mailto:a@x'; reject 'no';", "notify 'a@x';fcc 'A';reject 'no'");
+}
+
 static void extensions_can_be_disabled(void **state)
 {
 	sieve_extensions_t set;
@@ -310,6 +319,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(composed_mail_is_valid, begin, end),
 		cmocka_unit_test_setup_teardown(duplicate_knows_only_earlier_runs, begin, end),
 		cmocka_unit_test_setup_teardown(scripts_follow_each_other_while_they_keep, begin, end),
+		cmocka_unit_test_setup_teardown(a_copy_by_an_earlier_script_allows_reject, begin, end),
 		cmocka_unit_test_setup_teardown(extensions_can_be_disabled, begin, end),
 		cmocka_unit_test_setup_teardown(large_and_odd_scripts_work_or_say_why, begin, end),
 		cmocka_unit_test_setup_teardown(work_and_memory_are_bounded, begin, end),

@@ -85,6 +85,7 @@ static const uint64_t tag_choices[] = {
 	TAG(PERSONAL) | TAG(GLOBAL),
 	TAG(HEADER) | TAG(UNIQUEID),
 	TAG(LIST) | TAG(COMPARATOR),
+	TAG(SPECIALUSE) | TAG(MAILBOXID),
 };
 
 static const struct sieve_row *find_row(struct bytes name, bool is_test)

@@ -131,20 +131,19 @@ static struct bytes compose_notice(struct sieve_state *r, const struct sieve_nod
 	return sieve_settle(r, &b);
 }
 
-static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
+/* Whether the notification with these two texts is new in this run, and may be sent. */
+static bool is_notice_due(struct sieve_state *r, struct bytes target, struct bytes message)
 {
-	struct bytes uri = sieve_string(r, n->at[0]), message = sieve_tag_string(r, n, TAG_MESSAGE);
-	struct sieve_memory same = sieve_memory_of(r, (const struct bytes[]){ uri, message }, 2);
-	struct sieve_action notice = { .kind = SIEVE_NOTIFY, .sender = BYTES_LIT("") };
-	struct mailto *m;
+	struct sieve_memory same = sieve_memory_of(r, (const struct bytes[]){ target, message }, 2);
 
-	if (sieve_is_auto_submitted(r) || map_put(&r->notified, bytes_make(same.key, sizeof(same.key)), r) != NULL)
-		return false;
-	m = arena_zalloc(r->arena, sizeof(*m));
-	if (!read_mailto(sieve_copy(r, uri), r->arena, m))
-		return false;
-	if (HAS_TAG(n, MESSAGE))
-		m->subject = message;
+	return !sieve_is_auto_submitted(r) && map_put(&r->notified, bytes_make(same.key, sizeof(same.key)), r) == NULL;
+}
+
+/* M lives as long as the result. */
+static bool add_notice(struct sieve_state *r, const struct sieve_node *n, const struct mailto *m)
+{
+	struct sieve_action notice = { .kind = SIEVE_NOTIFY, .sender = BYTES_LIT("") };
+
 	/* The notification of a bounce must not bounce. */
 	if (r->in->sender.n > 0 && sieve_is_address(r->in->address))
 		notice.sender = r->in->address;
@@ -152,6 +151,24 @@ static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
 	notice.recipient_count = m->count;
 	notice.text = compose_notice(r, n, m);
 	return sieve_act_with_copy(r, n, notice);
+}
+
+static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct bytes uri = sieve_string(r, n->at[0]), message = sieve_tag_string(r, n, TAG_MESSAGE);
+	struct mailto *m;
+
+	if (!bytes_starts_nocase(uri, BYTES_LIT("mailto:")))
+		return sieve_fail(r, FAULT_CLIENT, "cannot notify \"%.*s\": the only method is mailto",
+		                  SIEVE_SHOWN(uri));
+	if (!is_notice_due(r, uri, message))
+		return false;
+	m = arena_zalloc(r->arena, sizeof(*m));
+	if (!read_mailto(sieve_copy(r, uri), r->arena, m))
+		return false;
+	if (HAS_TAG(n, MESSAGE))
+		m->subject = message;
+	return add_notice(r, n, m);
 }
 
 static bool run_valid_method(struct sieve_state *r, const struct sieve_node *n)
@@ -166,6 +183,10 @@ static bool run_valid_method(struct sieve_state *r, const struct sieve_node *n)
 
 static bool run_method_capability(struct sieve_state *r, const struct sieve_node *n)
 {
+	/* RFC 8580 section 6.1: the scheme is enough. */
+	if (bytes_equal_nocase_str(sieve_string(r, n->at[1]), "fcc"))
+		return bytes_starts_nocase(sieve_string(r, n->at[0]), BYTES_LIT("mailto:")) &&
+		       sieve_match_one(r, n, bytes_of((r->frame->script->allowed & EXT(FCC)) != 0 ? "yes" : "no"));
 	return run_valid_method(r, n) && bytes_equal_nocase_str(sieve_string(r, n->at[1]), "online") &&
 	       sieve_match_one(r, n, BYTES_LIT("maybe"));
 }

@@ -141,7 +141,10 @@ static const char *lacking_type(char type, struct bytes v)
 	case 'z':
 		return sieve_zone_read(v, &zone) ? NULL : "time zone";
 	case 'm':
-		return sieve_is_method(v) ? NULL : "mailto URI";
+		/* Another scheme is an error only when it is used (RFC 5435 section 3.2). */
+		return sieve_is_method(v) || (bytes_find(v, ':') < v.n && !bytes_starts_nocase(v, BYTES_LIT("mailto:")))
+		               ? NULL
+		               : "mailto URI";
 	case 'i':
 		return words_have(BYTES_LIT("1 2 3"), v) ? NULL : "importance";
 	case 'o':

@@ -91,6 +91,9 @@ static const struct {
 	{ "valid_notify_method ['mailto:a@x', 'mailto:?to=a%40x']", true },
 	{ "anyof (valid_notify_method 'xmpp:a@x', valid_notify_method 'mailto:a@x?b=%z')", false },
 	{ "notify_method_capability 'mailto:a@x' 'Online' 'maybe'", true },
+	{ "notify_method_capability 'mailto:' 'fcc' 'yes'", true },
+	{ "notify_method_capability :matches 'tel:' 'fcc' '*'", false },
+	{ "notify_method_capability :matches 'mailto:a@x' 'colour' '*'", false },
 	/* mail that no scanner has seen */
 	{ "allof (spamtest '0', virustest '0', spamtest :percent :count 'eq' '0')", true },
 };
@@ -148,6 +151,7 @@ static const struct {
 	{ "if allof (string :matches 'a' '*', body :matches '*', string :matches 'b' '*c') { } log '${1}';",
 	  "log 'a';keep" },
 	{ "if string :regex 'abc' '(x)?(b)c' { fileinto '${0}|${1}|${2}'; }", "fileinto 'bc||b'" },
+	{ "set 'global.7' 'a';", "refused: namespace" },
 	{ "set '1' 'a';", "refused: variable name" },
 	{ "set :lower :upper 'a' '';", "refused: does not go with" },
 	{ "log '${a.b}';", "refused: unknown namespace" },
@@ -177,6 +181,7 @@ static const struct {
 	{ "addheader 'A' 'ä'; if header 'a' 'ä' { discard; }", "discard" },
 	{ "deleteheader 'received'; deleteheader 'cc'; if allof (exists 'received', not exists 'cc') { discard; }",
 	  "discard" },
+	{ "keep; addheader 'A' 'b'; keep;", "keep" },
 	{ "addheader 'a:' '';", "refused: field name" },
 	/* ihave */
 	{ "!require 'ihave'; if ihave 'fileinto' { } fileinto 'A';", "fileinto 'A'" },
@@ -210,6 +215,7 @@ static const struct {
 	{ "extracttext 'a';", "refused: outside" },
 	{ "if exists :anychild 'a' { }", "refused: needs :mime" },
 	/* extlists */
+	{ "if address :list 'from' 'tag:friends' { fileinto '${0}'; }", "fileinto 'ann@a.test'" },
 	{ "redirect :list 'tag:friends';", "redirect 'ann@a.test';redirect 'cy@c.test'" },
 	{ "redirect :list 'tag:empty';", "keep" },
 	{ "if string :list 'a' 'x' { }", "error: does not exist" },
@@ -227,6 +233,26 @@ static const struct {
 	{ "notify 'mailto:a@x%0D%0Ab';", "refused: mailto URI" },
 	{ "notify :importance '4' 'mailto:a@x';", "refused: importance" },
 	{ "if duplicate :header 'a' :uniqueid 'b' { }", "refused: does not go with" },
+	{ "if duplicate :header 'no name:' { discard; }", "keep" },
+	{ "if valid_notify_method 'tel:1' { notify 'tel:1'; }", "keep" },
+	{ "notify 'tel:1';", "error: the only method is mailto" },
+	{ "vacation :days 1 :seconds 1 'a';", "refused: does not go with" },
+	{ "reject :fcc 'A' 'no';", "refused: no tag :fcc" },
+	/* what an extension adds needs its require */
+	{ "!redirect :copy 'a@x';", "refused: 'copy'" },
+	{ "!if address :detail 'to' '' { }", "refused: 'subaddress'" },
+	{ "!if environment 'name' '' { }", "refused: 'environment'" },
+	{ "!if virustest '0' { }", "refused: 'virustest'" },
+	{ "!require 'spamtest'; if spamtest :percent '0' { }", "refused: 'spamtestplus'" },
+	{ "!require 'mboxmetadata'; if servermetadataexists 'a' { }", "refused: 'servermetadata'" },
+	{ "!require 'fileinto'; fileinto :create 'A';", "refused: 'mailbox'" },
+	{ "!require 'include'; global 'a';", "refused: 'variables'" },
+	/* tags that exclude or need each other */
+	{ "fileinto :mailboxid 'M1' :specialuse '\\\\Junk' 'A';", "refused: does not go with" },
+	{ "if body :raw :text '' { }", "refused: does not go with" },
+	{ "if date :zone '+0100' :originalzone 'date' 'day' '' { }", "refused: does not go with" },
+	{ "if string :list :comparator 'i;octet' 'a' 'tag:friends' { }", "refused: does not go with" },
+	{ "deleteheader :last 'a';", "refused: needs :index" },
 };
 
 #endif

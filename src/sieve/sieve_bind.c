@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "sieve_script_private.h"
+#include "words.h"
 
 static const struct {
 	const char *name;
@@ -68,6 +69,9 @@ static const struct {
 	[TAG_FIRST] = { "first", 'n', 0 },
 	[TAG_HEADER] = { "header", 's', 0 },
 	[TAG_UNIQUEID] = { "uniqueid", 's', 0 },
+	[TAG_METHOD] = { "method", 's', 0 },
+	[TAG_ID] = { "id", 's', 0 },
+	[TAG_PRIORITY] = { "normal", 0, 0 },
 };
 
 /* A command has at most one tag of each. */
@@ -181,9 +185,12 @@ static bool bind_tag(struct sieve_parser *p, struct sieve_node *n, struct sieve_
 	struct sieve_argument *value = *rest = (*rest)->next;
 	const struct sieve_row *row = n->row;
 	enum sieve_tag tag = 0;
+	char type;
 
 	while (tag < SIEVE_COUNT(tag_rows) && !bytes_equal_nocase_str(name, tag_rows[tag].name))
 		tag++;
+	if (words_have(BYTES_LIT("low high"), name))
+		tag = TAG_PRIORITY;
 	if (tag == SIEVE_COUNT(tag_rows) || ((row->tags | row->own_tags) >> tag & 1) == 0) {
 		if (row->shape == SHAPE_COMMAND || row->shape == SHAPE_TEST)
 			n->row = NULL;
@@ -191,9 +198,10 @@ static bool bind_tag(struct sieve_parser *p, struct sieve_node *n, struct sieve_
 	}
 	if (!add_tag(p, n, tag))
 		return false;
-	if (tag_rows[tag].type == 0)
+	type = tag == TAG_OPTIONS && row == &sieve_old_notify_row ? 'S' : tag_rows[tag].type;
+	if (type == 0)
 		return true;
-	if (!bind_value(p, tag_rows[tag].name, value, tag_rows[tag].type))
+	if (!bind_value(p, tag_rows[tag].name, value, type))
 		return false;
 	*rest = value->next;
 	value->tag = tag;
@@ -232,10 +240,22 @@ static bool bind_positional(struct sieve_parser *p, struct sieve_node *n, struct
 	return true;
 }
 
+/* Two extensions have a command "notify". Only that of enotify ends with a string that belongs to no tag. */
+static bool is_old_notify(const struct sieve_parser *p, struct bytes name, const struct sieve_argument *a)
+{
+	bool is_value = false;
+
+	if ((p->script->required & EXT(OLD_NOTIFY)) == 0 || !bytes_equal_nocase_str(name, "notify"))
+		return false;
+	for (; a != NULL && (is_value || a->kind == ARGUMENT_TAG); a = a->next)
+		is_value = a->kind == ARGUMENT_TAG && !bytes_equal_nocase_str(a->strings.at[0], "create");
+	return a == NULL;
+}
+
 bool sieve_bind(struct sieve_parser *p, struct sieve_node *n, struct bytes name, bool is_test,
                 struct sieve_argument *arguments)
 {
-	n->row = find_row(name, is_test);
+	n->row = !is_test && is_old_notify(p, name, arguments) ? &sieve_old_notify_row : find_row(name, is_test);
 	if (n->row == NULL)
 		return SIEVE_REFUSE(p, "unknown %s \"%.*s\"", is_test ? "test" : "command", SIEVE_SHOWN(name));
 	n->needs = n->row->needs;

@@ -23,6 +23,7 @@ static const char *const extension_names[] = {
 	[EXT_REJECT] = "reject",
 	[EXT_EREJECT] = "ereject",
 	[EXT_ENOTIFY] = "enotify",
+	[EXT_OLD_NOTIFY] = "notify",
 	[EXT_IHAVE] = "ihave",
 	[EXT_MAILBOX] = "mailbox",
 	[EXT_MBOXMETADATA] = "mboxmetadata",
@@ -52,7 +53,7 @@ static const struct {
 	sieve_extensions_t set;
 } cyrus_words[] = {
 	{ "reject", EXT(REJECT) | EXT(EREJECT) },
-	{ "notify", EXT(ENOTIFY) },
+	{ "notify", EXT(ENOTIFY) | EXT(OLD_NOTIFY) },
 	{ "imap4flags", EXT(FLAGS) | EXT(OLD_FLAGS) },
 	{ "x-cyrus-log", EXT(LOG) },
 	{ "redirect-dsn", 0 },

@@ -1,4 +1,5 @@
-/* sieve_notify.c - enotify (RFC 5435) with the method mailto (RFC 5436, RFC 6068). */
+/* sieve_notify.c - enotify (RFC 5435) with the method mailto (RFC 5436, RFC 6068), and its draft "notify" as Cyrus has
+ * it. */
 #include "sieve_run_private.h"
 
 #define MAILTO_RECIPIENTS_MAX 8
@@ -170,6 +171,67 @@ static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
 		m->subject = message;
 	return add_notice(r, n, m);
 }
+
+/* What $NAME$ stands for in the draft's message. False: it is plain text. */
+static bool placeholder_value(struct sieve_state *r, struct bytes name, struct bytes *value_r)
+{
+	uint64_t most = 0;
+
+	if (words_have(BYTES_LIT("from subject"), name))
+		*value_r = sieve_first_text(r, name);
+	else if (bytes_equal_nocase_str(name, "env-from"))
+		*value_r = r->in->sender;
+	else if (bytes_equal_nocase_str(name, "text") ||
+	         (bytes_starts_nocase(name, BYTES_LIT("text[")) && bytes_ends(name, BYTES_LIT("]")) &&
+	          bytes_to_u64(bytes_sub(name, 5, name.n - 6), UINT32_MAX, &most)))
+		*value_r = sieve_first_part_text(r);
+	else
+		return false;
+	*value_r = sieve_cut(*value_r, most > 0 && most < SIEVE_VALUE_MAX ? (size_t)most : SIEVE_VALUE_MAX);
+	return true;
+}
+
+static struct bytes fill_placeholders(struct sieve_state *r, struct bytes text)
+{
+	struct buffer b = { 0 };
+
+	while (text.n > 0 && b.n < SIEVE_VALUE_MAX && sieve_spend(r, 8)) {
+		struct bytes rest = bytes_from(text, 1), name = bytes_sub(rest, 0, bytes_find(rest, '$')), value;
+		bool is_known = text.p[0] == '$' && name.n < rest.n && placeholder_value(r, name, &value);
+
+		buffer_add(&b, is_known ? value : bytes_sub(text, 0, 1 + name.n));
+		text = bytes_from(rest, name.n + is_known);
+	}
+	return sieve_settle(r, &b);
+}
+
+/* Other methods are for a site's notifyd. Cyrus goes on without one, so the rest of such a script has to work. */
+static bool run_old_notify(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct bytes method = sieve_tag_string(r, n, TAG_METHOD),
+		     to = sieve_bare_address(sieve_tag_string(r, n, TAG_OPTIONS));
+	struct bytes message = HAS_TAG(n, MESSAGE) ? sieve_tag_string(r, n, TAG_MESSAGE)
+	                                           : BYTES_LIT("$from$: $subject$");
+	struct mailto *m;
+
+	if ((method.n > 0 && !words_have(BYTES_LIT("mailto default"), method)) || !sieve_is_address(to) ||
+	    !is_notice_due(r, to, message))
+		return false;
+	m = arena_zalloc(r->arena, sizeof(*m));
+	m->recipients[m->count++] = sieve_copy(r, to);
+	m->subject = BYTES_LIT("You have a new message");
+	m->body = fill_placeholders(r, message);
+	return add_notice(r, n, m);
+}
+
+const struct sieve_row sieve_old_notify_row = {
+	.name = "notify",
+	.shape = SHAPE_COMMAND,
+	.needs = EXT(OLD_NOTIFY),
+	.types = "",
+	.tags = TAG(METHOD) | TAG(ID) | TAG(PRIORITY) | TAG(OPTIONS) | TAG(MESSAGE),
+	.run = run_old_notify,
+};
 
 static bool run_valid_method(struct sieve_state *r, const struct sieve_node *n)
 {

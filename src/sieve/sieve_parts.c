@@ -103,6 +103,15 @@ static struct bytes part_text(struct sieve_state *r, struct sieve_part *part)
 	return part->text;
 }
 
+struct bytes sieve_first_part_text(struct sieve_state *r)
+{
+	for (size_t i = 0; i < sieve_parts_end(r, 0) && sieve_spend(r, 0); i++) {
+		if (is_text_part(&r->parts[i]))
+			return part_text(r, &r->parts[i]);
+	}
+	return BYTES_NONE;
+}
+
 static bool has_listed_type(struct sieve_state *r, const struct mime_part *part, struct sieve_list types)
 {
 	for (size_t i = 0; i < types.count && sieve_spend(r, 2 + types.at[i].n / 8); i++) {

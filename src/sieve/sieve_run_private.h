@@ -156,6 +156,8 @@ void sieve_header_write(struct sieve_state *r, struct buffer *to, const char *wi
 
 /* sieve_parts.c: the index behind the last part within PART; 0: the run is over. */
 size_t sieve_parts_end(struct sieve_state *r, size_t part);
+/* The text of the first part that is text; empty: there is none. */
+struct bytes sieve_first_part_text(struct sieve_state *r);
 
 /* sieve_flags.c: those of N's :flags, or OTHERWISE. */
 struct bytes sieve_flags_of(struct sieve_state *r, const struct sieve_node *n, struct bytes otherwise);

@@ -30,6 +30,7 @@ enum sieve_extension {
 	EXT_REJECT,
 	EXT_EREJECT,
 	EXT_ENOTIFY,
+	EXT_OLD_NOTIFY,
 	EXT_IHAVE,
 	EXT_MAILBOX,
 	EXT_MBOXMETADATA,
@@ -114,6 +115,9 @@ enum sieve_tag {
 	TAG_FIRST,
 	TAG_HEADER,
 	TAG_UNIQUEID,
+	TAG_METHOD,
+	TAG_ID,
+	TAG_PRIORITY, /* :low, :normal or :high */
 };
 #define TAG(name) (UINT64_C(1) << TAG_##name)
 #define TAGS_MATCH_TYPE (TAG(IS) | TAG(CONTAINS) | TAG(MATCHES) | TAG(REGEX) | TAG(VALUE) | TAG(COUNT) | TAG(LIST))
@@ -263,6 +267,7 @@ bool sieve_zone_read(struct bytes text, int *minutes_r);
 void sieve_date_write(struct buffer *to, int64_t seconds, int zone);
 
 /* sieve_notify.c */
+extern const struct sieve_row sieve_old_notify_row;
 bool sieve_is_method(struct bytes uri);
 
 /* sieve_regex.c: it lives in A, and takes *SIZE_R bytes. NULL with WHY. */

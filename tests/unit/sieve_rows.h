@@ -238,6 +238,12 @@ static const struct {
 	{ "notify 'tel:1';", "error: the only method is mailto" },
 	{ "vacation :days 1 :seconds 1 'a';", "refused: does not go with" },
 	{ "reject :fcc 'A' 'no';", "refused: no tag :fcc" },
+	/* the draft "notify" */
+	{ "!require 'notify'; notify :id 'i' :method 'mailto' :options ['a@x', 'b'] :high;", "notify 'a@x';keep" },
+	{ "notify :options 'a@x' :message '$text$$text[]$';", "notify 'a@x';keep" },
+	{ "notify; notify :low :method 'sms' :options 'a@x'; discard;", "discard" },
+	{ "!require 'notify'; notify 'mailto:a@x';", "refused: 'enotify'" },
+	{ "!require 'enotify'; notify :low 'mailto:a@x';", "refused: no tag :low" },
 	/* what an extension adds needs its require */
 	{ "!redirect :copy 'a@x';", "refused: 'copy'" },
 	{ "!if address :detail 'to' '' { }", "refused: 'subaddress'" },

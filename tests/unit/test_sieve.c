@@ -199,6 +199,8 @@ static void composed_mail_is_valid(void **state)
 	expect("vacation :mime 'Bcc: c@x\nContent-Type: text/html\n\n<p>';", REPLIES);
 	expect_in_mail("\r\nContent-Type: text/html\r\n\r\n<p>\r\n");
 	expect(TEXT("vacation :from '%s <b@x>' :subject '%s' '%s';", word, word, word), REPLIES);
+	expect("notify :options 'a@x' :message '$5 $FROM$ $env-from$$text[3]$ $from';", "notify 'a@x';keep");
+	expect_in_mail("\r\n\r\n$5 \"Lee, Ann\" <Ann@A.test> ann@a.testGr $from\r\n");
 	expect("notify :message 'm' 'mailto:a@x?subject=s&body=b%0A%00c&from=e@x';", "notify 'a@x';keep");
 	expect_in_mail("Auto-Submitted: auto-notified; owner-email=\"bob@b.test\"\r\n");
 	expect_in_mail("From: bob@b.test\r\nSubject: m\r\n");

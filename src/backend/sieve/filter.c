@@ -71,14 +71,14 @@ static const struct sieve_script *host_script(void *arg, struct bytes name, bool
 {
 	struct filter *f = arg;
 
-	return scripts_find(f->backend, f->view, is_global ? 0 : f->inbox, name, &f->arena, why);
+	return scripts_find(f->backend, f->view, is_global ? 0 : f->inbox, name, &f->scratch, why);
 }
 
 static bool host_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
 {
 	struct filter *f = arg;
 	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER),
-		                      .name = filter_hex(&f->arena, bytes_make(key, SIEVE_KEY_SIZE)) };
+		                      .name = filter_hex(&f->scratch, bytes_make(key, SIEVE_KEY_SIZE)) };
 	struct bytes value;
 	struct fault why;
 
@@ -91,7 +91,7 @@ static bool host_list(void *arg, struct bytes name, struct bytes *members_r, str
 	struct filter *f = arg;
 
 	f->wants_pool = !f->may_block;
-	return f->may_block && lists_members(f->backend, f->user, name, &f->arena, members_r, why);
+	return f->may_block && lists_members(f->backend, f->user, name, &f->scratch, members_r, why);
 }
 
 static bool host_environment(void *arg, struct bytes name, struct bytes *value_r)
@@ -184,10 +184,10 @@ static bool run_scripts(struct filter *f)
 	size_t count;
 
 	if (!find_own_mailboxes(f) ||
-	    !scripts_for_delivery(f->backend, f->view, f->inbox, &f->arena, scripts, &count, &f->why))
+	    !scripts_for_delivery(f->backend, f->view, f->inbox, &f->scratch, scripts, &count, &f->why))
 		return false;
 	complete_input(f);
-	outcome = sieve_run(scripts, count, &f->input, &f->arena, &f->result, &f->why);
+	outcome = sieve_run(scripts, count, &f->input, &f->scratch, &f->result, &f->why);
 	f->wants_pool = f->wants_pool || (outcome == SIEVE_OUT_OF_STEPS && !f->may_block);
 	/* What was decided on a guess must not make mailboxes. */
 	return outcome == SIEVE_DONE && !f->wants_pool && filter_wanted(f) == NULL && filter_plan(f);
@@ -203,10 +203,16 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->header = f->rejection = BYTES_NONE;
 	f->may_block = may_block;
 	f->wants_pool = false;
+	f->searched = f->logged_count = 0;
 	f->names = backend_names(f->backend, f->user, false);
 	f->view = backend_view(f->backend, &f->why);
 	is_decided = f->view != NULL && run_scripts(f);
 	store_view_close(&f->view);
+	arena_fini(&f->scratch);
+	if (!filter_may_search(f)) {
+		f->wants_pool = !may_block;
+		is_decided = fault_set(&f->why, FAULT_LIMIT, "the script searches too many mailboxes");
+	}
 	if (f->wants_pool)
 		return FILTER_WANTS_POOL;
 	if (filter_wanted(f) != NULL)

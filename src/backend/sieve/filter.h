@@ -39,7 +39,8 @@ struct filter {
 
 	/* Of the last run, in ARENA, which the owner frees in the end. */
 	struct arena arena;
-	struct sieve_result result;
+	struct bytes *logged;
+	size_t logged_count;
 	struct append_decision decision;
 	struct bytes marked;    /* the mailbox of the decision's target */
 	struct bytes header;    /* with which the message is journaled; empty: its own */
@@ -47,6 +48,9 @@ struct filter {
 	struct fault why;
 
 	/* While it runs. */
+	struct arena scratch; /* may hold the decoded message, which is too much to keep for each recipient */
+	struct sieve_result result;
+	uint64_t searched; /* mailboxes that were tried for an id or a special use */
 	struct store_view *view;
 	struct names names;
 	mailbox_id_t inbox;

@@ -5,6 +5,8 @@
 #include "special_use.h"
 
 #define ABSENT_MOST 100 /* for more the directory is not asked */
+#define SEARCHED_ON_A_LOOP 2000
+#define SEARCHED_MOST 1000000
 
 struct absent_mailbox *filter_wanted(const struct filter *f)
 {
@@ -46,7 +48,7 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 	} else {
 		return false;
 	}
-	m_r->name = arena_copy(&f->arena, internal);
+	m_r->name = arena_copy(&f->scratch, internal);
 	m_r->rights = names_rights(&f->names, internal, *acl_r);
 	return true;
 }
@@ -66,7 +68,7 @@ static struct bytes internal_name_of(struct filter *f, struct bytes name, bool i
 	struct fault why;
 
 	names.is_utf8 = is_utf8;
-	name = names_to_internal(&names, name, &to, &why) ? arena_copy(&f->arena, buffer_bytes(&to)) : BYTES_NONE;
+	name = names_to_internal(&names, name, &to, &why) ? arena_copy(&f->scratch, buffer_bytes(&to)) : BYTES_NONE;
 	buffer_fini(&to);
 	return name;
 }
@@ -96,6 +98,11 @@ static bool has_object_id(struct filter *f, mailbox_id_t id, struct bytes wanted
 	return has;
 }
 
+bool filter_may_search(const struct filter *f)
+{
+	return f->searched < (f->may_block ? SEARCHED_MOST : SEARCHED_ON_A_LOOP);
+}
+
 /* ONLY: the internal name that it has to have; empty: any. */
 static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted, struct bytes only,
                            struct filter_mailbox *m_r)
@@ -107,12 +114,13 @@ static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted,
 	unsigned uses;
 	bool is_found = false;
 
-	if (!special_use_parse(wanted->special_use, &uses))
+	if (!filter_may_search(f) || !special_use_parse(wanted->special_use, &uses))
 		return false;
 	if (uses != 0)
 		metadata_special_uses(&f->names, f->view, &all);
 	store_view_names(f->view, f->decision.inbox, &it);
-	while (!is_found && view_names_next(&it, &name, &id)) {
+	while (!is_found && filter_may_search(f) && view_names_next(&it, &name, &id)) {
+		f->searched++;
 		is_found = (id == f->inbox || names_is_below(name, f->decision.inbox)) &&
 		           (only.n == 0 || bytes_equal(name, only)) &&
 		           (uses == 0 || (special_use_of(&all, &f->names, name) & uses) == uses) &&
@@ -164,7 +172,8 @@ bool filter_find_target(struct filter *f, const struct sieve_action *action, str
 	    filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r) ||
 	    filter_find(f, &(struct sieve_mailbox){ .name = m->name }, m_r))
 		return true;
-	if (m_r->name.n == 0 && (action->creates || config_switch(f->backend->cfg, "anysievefolder")))
+	if (m_r->name.n == 0 && filter_may_search(f) &&
+	    (action->creates || config_switch(f->backend->cfg, "anysievefolder")))
 		want_created(f, m);
 	return false;
 }

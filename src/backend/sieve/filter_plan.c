@@ -14,11 +14,14 @@ static void add_filing(struct filter *f, const struct sieve_action *action, cons
 {
 	struct append_target *t = &f->decision.filings[f->decision.filing_count++];
 
-	*t = (struct append_target){ .mailbox = m->name, .internaldate = f->input.now, .quota = f->quota };
+	*t = (struct append_target){ .mailbox = arena_copy(&f->arena, m->name),
+		                     .internaldate = f->input.now,
+		                     .quota = f->quota };
 	if (!names_same_owner(m->name, f->decision.inbox))
 		t->reader = f->user;
-	outbox_file_flags(t, action->flags, m->rights, &f->arena);
-	f->header = action->header;
+	outbox_file_flags(t, arena_copy(&f->arena, action->flags), m->rights, &f->arena);
+	if (f->decision.filing_count == 1)
+		f->header = arena_copy(&f->arena, action->header);
 	recent_note(&f->backend->recent, m->id, m->uidnext);
 }
 
@@ -88,9 +91,10 @@ static bool plan_action(struct planning *p, const struct sieve_action *action)
 		break;
 	case SIEVE_REJECT:
 		p->filter->decision.is_rejected = true;
-		p->filter->rejection = action->text;
+		p->filter->rejection = arena_copy(&p->filter->arena, action->text);
 		break;
 	case SIEVE_LOG:
+		p->filter->logged[p->filter->logged_count++] = arena_copy(&p->filter->arena, action->text);
 		break;
 	}
 	return true;
@@ -141,10 +145,11 @@ static void plan_memories(struct filter *f)
 bool filter_plan(struct filter *f)
 {
 	const size_t count = f->result.action_count;
-	struct planning p = { .filter = f, .jobs = arena_array(&f->arena, count, sizeof(*p.jobs)) };
+	struct planning p = { .filter = f, .jobs = arena_array(&f->scratch, count, sizeof(*p.jobs)) };
 	bool ok = true;
 
 	f->decision.filings = arena_array(&f->arena, count, sizeof(*f->decision.filings));
+	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
 	for (size_t i = 0; i < count; i++)
 		ok = plan_action(&p, &f->result.actions[i]) && ok;

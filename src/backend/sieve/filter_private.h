@@ -5,7 +5,7 @@
 #include "filter.h"
 
 struct filter_mailbox {
-	struct bytes name; /* internal; in the run's arena */
+	struct bytes name; /* internal; in the run's scratch arena */
 	mailbox_id_t id;   /* 0: it is another server's */
 	uint32_t uidnext;
 	acl_rights_t rights;
@@ -19,6 +19,8 @@ bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct fi
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r);
 /* NAME, as the script has it, whatever the user's rights. */
 bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r);
+/* False: searches by id or special use were cut short, so the run does not count. */
+bool filter_may_search(const struct filter *f);
 
 /* Make f->decision of f->result. False with f->why. */
 bool filter_plan(struct filter *f);

@@ -162,11 +162,8 @@ static void log_filtered(const struct filtering *x, const struct delivered_to *t
 		          LOG_U64("uid", t->sent->uid), LOG_FAULT(&f->why));
 		return;
 	}
-	for (size_t i = 0; i < f->result.action_count; i++) {
-		if (f->result.actions[i].kind == SIEVE_LOG)
-			log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user),
-			          LOG_BYTES("text", f->result.actions[i].text));
-	}
+	for (size_t i = 0; i < f->logged_count; i++)
+		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user), LOG_BYTES("text", f->logged[i]));
 }
 
 static void note_refused_decision(struct delivered_to *t, enum store_result result)

@@ -93,9 +93,9 @@ def test_a_script_that_fails_does_nothing_but_keep(world, script, reason):
 
 
 def test_an_inbox_without_room_for_the_keyword_gets_the_message(world):
-    u = User(world, 'addflag "one-more";')
+    u = User(world, 'addflag "k1 one-more"; if exists "X-Fail" { fileinto "Missing"; }')
     ok(u.imap, f"APPEND INBOX ({' '.join(f'k{i}' for i in range(64))}) {{4+}}\r\na: b")
-    assert u.gets().flags()[1] == ""
+    assert u.gets().gets(header="X-Fail: 1\r\n").flags()[1:] == ["k1", ""]
 
 
 def test_a_full_user_is_deferred_unless_nothing_is_stored(world):
@@ -168,6 +168,20 @@ def test_one_reply_with_its_copy_for_a_user_who_is_named_twice(world):
     wait_for(lambda: len(world.smtp.mails()) >= 2 and u.flags("Sent"), "all is sent")
     assert sorted((m.sender, *m.recipients) for m in world.smtp.mails()) == [("<>", "ann@example.org"), ("ann@example.org", "last@example.org")]
     assert u.fetch("Sent").count("Back in May.") == 1 and (len(u.flags()), len(u.flags("A"))) == (2, 1)
+
+
+def test_a_discard_for_one_address_does_not_take_the_mail_of_another(world):
+    u = User(world, 'if envelope :detail "to" "old" { discard; } else { addheader "X-Mine" "1"; }')
+    assert [code for code, _ in deliver(world, u.name + "+old", u.name)] == [250, 250]
+    assert u.flags() == [""]
+
+
+def test_a_far_folder_gets_one_message_for_two_addresses(world):
+    u = User(world, 'fileinto "Far";', "Far backenda!two")
+    deliver(world, u.name + "+a", u.name + "+b")
+    u.gets(body="the last")
+    wait_for(lambda: "the last" in u.fetch("Far") and len(u.flags("Far")) >= 2, "both are filed")
+    assert len(u.flags("Far")) == 2
 
 
 def test_what_scripts_ask_of_the_server(world):

@@ -164,12 +164,19 @@ static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 		a->uses = 0;
 }
 
+/* Of several mailboxes with the use, the named one is taken (RFC 8579 section 4). */
+static bool find_by_use(struct filter *f, const struct sieve_mailbox *m, struct filter_mailbox *m_r)
+{
+	return m->special_use.n > 0 && ((find_among_own(f, m, internal_name_of(f, m->name, true), m_r) &&
+	                                 (m_r->rights & (ACL_POST | ACL_INSERT)) != 0) ||
+	                                filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r));
+}
+
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r)
 {
 	const struct sieve_mailbox *m = &action->mailbox;
 
-	if (filter_find(f, &(struct sieve_mailbox){ .id = m->id }, m_r) ||
-	    filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r) ||
+	if (filter_find(f, &(struct sieve_mailbox){ .id = m->id }, m_r) || find_by_use(f, m, m_r) ||
 	    filter_find(f, &(struct sieve_mailbox){ .name = m->name }, m_r))
 		return true;
 	if (m_r->name.n == 0 && filter_may_search(f) &&

@@ -223,6 +223,22 @@ static struct bytes header_for(const struct delivered_to *t)
 	return t->state == TO_DECIDED ? t->filter->header : BYTES_NONE;
 }
 
+static bool is_discarding(const struct delivered_to *t)
+{
+	return t->state == TO_DECIDED && t->filter->decision.filing_count == 0 && !t->filter->decision.is_rejected;
+}
+
+/* A discard waits for the user's other addresses: once it is journaled, they would count as delivered. */
+static bool is_ready_for_journal(const struct filtering *x, const struct delivered_to *t)
+{
+	for (const struct delivered_to *o = x->to; is_discarding(t) && o < x->to + x->count; o++) {
+		if (o->state != TO_DONE && o->filter != NULL && !is_discarding(o) &&
+		    bytes_equal(o->filter->marked, t->filter->marked))
+			return false;
+	}
+	return t->state != TO_DONE;
+}
+
 static void replace_header(struct filtering *x, struct bytes header)
 {
 	struct intent_append *in = &x->intent.append;
@@ -248,7 +264,7 @@ static void journal_group(struct filtering *x, struct bytes header)
 	for (size_t i = 0; i < x->count; i++) {
 		struct delivered_to *t = &x->to[i];
 
-		if (t->state == TO_DONE || !bytes_equal(header_for(t), header))
+		if (!is_ready_for_journal(x, t) || !bytes_equal(header_for(t), header))
 			continue;
 		t->sent = &in->targets[in->target_count++];
 		*t->sent = x->sub->intent.append.targets[i];
@@ -275,7 +291,7 @@ static void filtering_step(void *filtering)
 	if (!decide_for_all(x))
 		return;
 	for (const struct delivered_to *t = x->to; t < x->to + x->count; t++) {
-		if (t->state != TO_DONE) {
+		if (is_ready_for_journal(x, t)) {
 			journal_group(x, header_for(t));
 			return;
 		}

@@ -52,16 +52,14 @@ struct appending {
 	bool has_readers; /* somebody who has a \Seen of his own has seen the message */
 };
 
+/* A new sum hides the root's last one, so that a decision that fails can take its sums back. */
 static struct root_sum *sum_of(struct appending *p, struct bytes root)
 {
-	struct root_sum *sum = p->sums;
+	struct root_sum *last = p->sums, *sum = arena_alloc(&p->a, sizeof(*sum));
 
-	while (sum != NULL && !bytes_equal(sum->root, root))
-		sum = sum->next;
-	if (sum != NULL)
-		return sum;
-	sum = arena_zalloc(&p->a, sizeof(*sum));
-	sum->root = arena_copy(&p->a, root);
+	while (last != NULL && !bytes_equal(last->root, root))
+		last = last->next;
+	*sum = last != NULL ? *last : (struct root_sum){ .root = arena_copy(&p->a, root) };
 	sum->next = p->sums;
 	p->sums = sum;
 	return sum;
@@ -108,6 +106,19 @@ static enum store_result find_outbox(struct store *s, struct arena *a, struct ma
 	return result;
 }
 
+/* A script's new keywords are left out if the mailbox has no room for them (RFC 5232 section 5). */
+static enum store_result keywords_of_target(struct store *s, struct mailbox *m, const struct append_target *t,
+                                            bool is_filing, uint64_t *mask_r)
+{
+	const unsigned known = m->keyword_count;
+	enum store_result result = keyword_mask(s, m, t->keywords, t->keyword_count, true, mask_r);
+
+	if (result != STORE_LIMIT || !is_filing)
+		return result;
+	m->keyword_count = known;
+	return keyword_mask(s, m, t->keywords, t->keyword_count, false, mask_r);
+}
+
 static enum store_result prepare_delivery(struct store *s, const struct intent_append *in, struct append_target *t,
                                           bool is_filing, struct appending *p)
 {
@@ -137,7 +148,7 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 	}
 	result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
 	if (result == STORE_OK)
-		result = keyword_mask(s, &m, t->keywords, t->keyword_count, true, &keywords);
+		result = keywords_of_target(s, &m, t, is_filing, &keywords);
 	if (result != STORE_OK)
 		return result;
 	t->uid = m.uidnext;
@@ -168,11 +179,28 @@ static enum store_result prepare_target(struct store *s, const struct intent_app
 	return t->result;
 }
 
+/* A user who is named twice decides twice. Jobs name their user, so those of others differ. */
+static bool repeats_jobs(const struct appending *p, const struct attribute_changes *jobs)
+{
+	for (size_t i = 0; jobs->count > 0 && i < p->made_count; i++) {
+		const struct attribute_changes *made = &p->made[i]->attributes;
+		size_t same = 0;
+
+		while (same < jobs->count && same < made->count &&
+		       bytes_equal(made->at[same].value, jobs->at[same].value))
+			same++;
+		if (same == jobs->count)
+			return true;
+	}
+	return false;
+}
+
 static enum store_result prepare_decision(struct store *s, const struct intent_append *in, struct append_target *t,
                                           struct appending *p)
 {
 	const struct append_decision *wanted = t->decision;
 	const size_t count = p->e.count, made_count = p->made_count;
+	struct root_sum *const sums = p->sums;
 	struct entry_decision *d = &p->e.decisions[p->e.decision_count];
 	enum store_result result = store_level_in_turn(s) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
 
@@ -188,13 +216,16 @@ static enum store_result prepare_decision(struct store *s, const struct intent_a
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
 	result = memories_decide(s, wanted, &p->e, &p->a, d);
-	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++)
-		result = prepare_target(s, in, &wanted->filings[i], true, p);
+	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++) {
+		if (!repeats_jobs(p, &wanted->filings[i].attributes))
+			result = prepare_target(s, in, &wanted->filings[i], true, p);
+	}
 	if (result == STORE_OK) {
 		p->e.decision_count++;
 	} else {
 		p->e.count = count;
 		p->made_count = made_count;
+		p->sums = sums;
 	}
 	return result;
 }

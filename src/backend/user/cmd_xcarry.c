@@ -1,7 +1,7 @@
 /* XCARRY, which the master of another server says for the job that gives it mailboxes of this one:
  *
  *  - XCARRY "HAVE" "id" "offset" "base64": a piece of what it has (parcel_position());
- *  - XCARRY "READ" "id" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
+ *  - XCARRY "READ" "id" "level" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
  *  - XCARRY "FREEZE" "id" with "OK [XFROZEN attempt epoch]": changes wait. It says so again while it is at work;
  *  - XCARRY "THAW" "id": it could not commit.
  *
@@ -16,6 +16,8 @@
 #include "move_partition.h"
 #include "move_source_private.h"
 #include "parcel.h"
+#include "scripts.h"
+#include "sieve_records.h"
 
 #define POSITION_MAX (64u << 20)
 
@@ -185,6 +187,31 @@ static bool find_tree_to_read(struct session *s, struct command *cmd, const stru
 	return is_one;
 }
 
+/* A target that names no format level is too old for Sieve. False: answered. */
+static bool check_target_filters(struct session *s, struct command *cmd, const struct leaving *l)
+{
+	struct store_view *v;
+	struct mailbox inbox;
+	struct bytes name;
+	struct fault why;
+	uint64_t level;
+	bool has_script;
+
+	if (store_set_level(s->client.backend->stores) < STORE_LEVEL_SIEVE ||
+	    (cmd->c.word_count > 2 && bytes_to_u64(cmd->c.words[2], UINT32_MAX, &level) && level >= STORE_LEVEL_SIEVE))
+		return true;
+	v = session_view(s, cmd);
+	if (v == NULL)
+		return false;
+	has_script = store_view_mailbox(v, bytes_of(l->root), &inbox, &why) == STORE_OK &&
+	             scripts_active(v, inbox.id, &name, &why) == STORE_OK;
+	store_view_close(&v);
+	if (has_script)
+		(void)answer_no(cmd, "CANNOT",
+		                "the new server cannot run the user's Sieve script: upgrade all its members first");
+	return !has_script;
+}
+
 static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 {
 	struct backend *b = s->client.backend;
@@ -197,7 +224,7 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 
 	if (l == NULL)
 		return CMD_DONE;
-	if (!find_tree_to_read(s, cmd, l, &tree, &partition)) {
+	if (!check_target_filters(s, cmd, l) || !find_tree_to_read(s, cmd, l, &tree, &partition)) {
 		release_job(l);
 		return CMD_DONE;
 	}

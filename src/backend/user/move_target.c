@@ -80,7 +80,9 @@ static void tell_position(struct arriving *a)
 		a->phase = ARRIVING_READS;
 		a->is_read = false;
 		a->round_bytes = 0;
-		say(a, "READ", NULL, 0);
+		buffer_add_u64(&text, store_set_level(a->backend->stores));
+		say(a, "READ", (const struct bytes[]){ buffer_bytes(&text) }, 1);
+		buffer_fini(&text);
 		return;
 	}
 	a->phase = ARRIVING_TELLS;

@@ -140,9 +140,19 @@ static struct bytes envelope_address(const char *given, struct bytes message, co
 	return bytes_trim(bytes_sub(field, 0, bytes_find(field, ',')));
 }
 
+/* Every user has this one (RFC 6134 section 2.5). */
+static bool empty_address_book(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
+{
+	*members_r = BYTES_NONE;
+	return bytes_equal_nocase_str(name, ":addrbook:default") ||
+	       bytes_equal_nocase_str(name, "urn:ietf:params:sieve:addrbook:default");
+}
+
 static int print_actions(struct sieve_trial *t, const struct sieve_script *script, struct bytes message)
 {
-	static const struct sieve_host host = { .has_mailbox = has_any_mailbox, .script = include_file };
+	static const struct sieve_host host = { .has_mailbox = has_any_mailbox,
+		                                .script = include_file,
+		                                .list = empty_address_book };
 	const time_t now = time(NULL);
 	struct tm local;
 	const struct bytes to = envelope_address(t->to, message, "To");

@@ -223,7 +223,7 @@ def test_roost_sieve_checks_and_runs(tmp_path):
     part.write_text('keep;\nfileinto "Ann";')
     status, said = sieve("check", part, script)
     assert status == 1 and f"{part}: line 2" in said and f"{script}: valid" in said
-    part.write_text(REQUIRE + 'fileinto "Ann";')
+    part.write_text(REQUIRE + 'if not address :list "from" ":addrbook:default" { fileinto "Ann"; }')
     assert sieve("run", script, message) == (0, 'fileinto "Ann"\n')
     message.write_text("From: ann@example.org\n", encoding="utf-16")
     assert "UTF-16" in sieve("run", script, message)[1] and sieve("run", script)[0] == 2

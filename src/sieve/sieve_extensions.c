@@ -55,7 +55,6 @@ static const struct {
 	{ "reject", EXT(REJECT) | EXT(EREJECT) },
 	{ "notify", EXT(ENOTIFY) | EXT(OLD_NOTIFY) },
 	{ "imap4flags", EXT(FLAGS) | EXT(OLD_FLAGS) },
-	{ "x-cyrus-log", EXT(LOG) },
 	{ "redirect-dsn", 0 },
 	{ "redirect-deliverby", 0 },
 	{ "vnd.cyrus.jmapquery", 0 },
@@ -68,6 +67,8 @@ static const struct {
 
 sieve_extensions_t sieve_extension_find(struct bytes name, sieve_extensions_t allowed)
 {
+	if (bytes_equal_str(name, "x-cyrus-log"))
+		return allowed & EXT(LOG);
 	for (size_t i = 0; i < SIEVE_COUNT(extension_names); i++) {
 		if ((allowed >> i & 1) != 0 && bytes_equal_str(name, extension_names[i]))
 			return UINT64_C(1) << i | (i == EXT_SECONDS ? EXT(VACATION) : 0) |

@@ -134,7 +134,7 @@ const struct sieve_row sieve_flag_rows[] = {
 	{ "addflag", SHAPE_COMMAND, EXT(FLAGS), "?vS", 0, 0, run_addflag },
 	{ "removeflag", SHAPE_COMMAND, EXT(FLAGS), "?vS", 0, 0, run_removeflag },
 	{ "hasflag", SHAPE_TEST, EXT(FLAGS), "?VK", TAGS_MATCH, 0, run_hasflag },
-	{ "mark", SHAPE_COMMAND, EXT(OLD_FLAGS), "", 0, 0, run_addflag },
-	{ "unmark", SHAPE_COMMAND, EXT(OLD_FLAGS), "", 0, 0, run_removeflag },
+	{ "mark", SHAPE_COMMAND, EXT(FLAGS), "", 0, 0, run_addflag },
+	{ "unmark", SHAPE_COMMAND, EXT(FLAGS), "", 0, 0, run_removeflag },
 	{ 0 },
 };

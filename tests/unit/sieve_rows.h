@@ -170,6 +170,7 @@ static const struct {
 	{ "addflag 'v' 'a b'; if allof (hasflag 'v' 'x B', hasflag :count 'eq' '0') { log '${v}'; }",
 	  "log 'a b';keep" },
 	{ "!require 'imapflags'; addflag 'a'; mark;", "keep :flags 'a \\\\Flagged'" },
+	{ "!require ['imap4flags', 'x-cyrus-log']; mark; log 'a';", "log 'a';keep :flags '\\\\Flagged'" },
 	{ "mark; unmark;", "keep" },
 	{ "!require 'imap4flags'; addflag 'v' 'a';", "refused: 'variables'" },
 	/* reject */

@@ -286,7 +286,8 @@ class Murder:
         for m in self.members.values():
             m.start()
         try:
-            wait_for(lambda: self.imap("admin"), "the backend serves").logout()
+            rivals = next(iter(self.servers.values()))[1:]  # one of them may be faster than the first
+            wait_for(lambda: self.imap("admin", member=next((self.members[n] for n in rivals if self.is_master(n)), None)), "the backend serves").logout()
             wait_for(lambda: all(any(self.is_master(n) for n in names) for names in self.servers.values()), "all servers serve")
         except AssertionError as e:
             for d in [*self.members.values(), self.mupdate]:

@@ -83,6 +83,7 @@ def test_discards_survive_a_rebuild(m):
     roost(m, "rebuild")
     assert records and re.findall(".*-sieve.*", roost(m, "dump")) == records
     m.first.start()
-    wait_for(lambda: deliver(m, "dan", header=header) == 250, "it serves")
+    wait_for(lambda: m.imap("admin"), "it serves").logout()
+    assert deliver(m, "dan", header=header) == 250
     assert not keywords(m, "dan")
     assert deliver(m, "dan") == 250 and len(keywords(m, "dan")) == 1

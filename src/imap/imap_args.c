@@ -415,6 +415,19 @@ static bool parse_operation(struct imap_parser *p)
 	return true;
 }
 
+/* mailbox server [partition]; the last two become "server!partition". */
+static bool xfer_args(struct imap_parser *p, struct imap_command *c)
+{
+	struct bytes partition = BYTES_NONE;
+
+	if (!astring(p, &c->mailbox) || !astring(p, &c->partition) ||
+	    (!cursor_at_end(&p->c) && !astring(p, &partition)))
+		return false;
+	if (partition.n > 0)
+		c->partition = bytes_of(arena_printf(p->a, "%.*s!%.*s", BYTES_FMT(c->partition), BYTES_FMT(partition)));
+	return true;
+}
+
 static bool xaddscript_args(struct imap_parser *p, struct imap_command *c)
 {
 	c->script = arena_zalloc(p->a, sizeof(*c->script));
@@ -471,12 +484,14 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_XADDSCRIPT:
 		return xaddscript_args(p, c);
 	case IMAP_XFER:
-		return astring(p, &c->mailbox) && astring(p, &c->partition);
+		return xfer_args(p, c);
 	case IMAP_DELETEACL:
 	case IMAP_LISTRIGHTS:
 		return astring(p, &c->mailbox) && astring(p, &c->identifier);
 	case IMAP_SETACL:
 		return astring(p, &c->mailbox) && astring(p, &c->identifier) && astring(p, &c->rights);
+	case IMAP_RECONSTRUCT:
+		return astring(p, &c->mailbox) && (cursor_at_end(&p->c) || astring(p, &c->target));
 	case IMAP_SETQUOTA:
 		return astring(p, &c->mailbox) && space(p) && imap_parse_setquota(p);
 	case IMAP_COPY:

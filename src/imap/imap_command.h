@@ -26,7 +26,8 @@ enum imap_verb {
 	IMAP_EXAMINE,
 	IMAP_EXPUNGE,
 	IMAP_FETCH,
-	IMAP_GENURLAUTH, /* RFC 4467 */
+	IMAP_GENURLAUTH,  /* RFC 4467 */
+	IMAP_RECONSTRUCT, /* Cyrus's: refused with advice */
 	IMAP_GETACL,
 	IMAP_GETQUOTA, /* RFC 9208 */
 	IMAP_GETQUOTAROOT,
@@ -310,6 +311,7 @@ enum metadata_depth { METADATA_DEPTH_0, METADATA_DEPTH_1, METADATA_DEPTH_INFINIT
 struct metadata_args {
 	bool has_maxsize;
 	uint64_t maxsize;
+	bool is_of_cyradm; /* all entries were asked for by cyradm's wildcard */
 	enum metadata_depth depth;
 	struct metadata_entry {
 		struct bytes name;  /* in lower case; well formed: RFC 5464 section 3.2 */

@@ -144,6 +144,26 @@ static bool are_options(const struct imap_parser *p)
 	return cursor_left(&p->c) > 1 && p->c.p[0] == '(' && ascii_is_alpha(p->c.p[1]);
 }
 
+/* RFC 5464 forbids wildcards, so only the two spellings that cyradm sends are taken. Empty: it is neither. */
+static struct bytes take_cyradm_wildcard(struct imap_parser *p)
+{
+	if (cursor_take_nocase(&p->c, BYTES_LIT("(\"/shared/*\")")))
+		return BYTES_LIT("/shared");
+	return cursor_take_nocase(&p->c, BYTES_LIT("(\"/private/*\")")) ? BYTES_LIT("/private") : BYTES_NONE;
+}
+
+static bool take_wanted_entries(struct imap_parser *p)
+{
+	struct bytes top = take_cyradm_wildcard(p);
+	size_t cap = 0;
+
+	if (top.n == 0)
+		return take_entries(p);
+	p->cmd->metadata->is_of_cyradm = true;
+	p->cmd->metadata->depth = METADATA_DEPTH_INFINITY;
+	return add_entry(p, &cap, top, BYTES_NONE);
+}
+
 bool imap_parse_getmetadata(struct imap_parser *p)
 {
 	bool is_before;
@@ -158,7 +178,7 @@ bool imap_parse_getmetadata(struct imap_parser *p)
 		return false;
 	if (!is_before && are_options(p) && (!take_options(p) || !imap_take_space(&p->c, p->why)))
 		return false;
-	return take_entries(p);
+	return take_wanted_entries(p);
 }
 
 bool imap_take_nstring8(struct imap_parser *p, struct bytes *value_r)

@@ -10,6 +10,16 @@ static bool is_named(const struct imap_command *cmd, struct bytes resource)
 	return false;
 }
 
+/* cyradm misplaces a blank when it sends several: "(MESSAGE 5STORAGE 10 )". */
+static bool has_another_limit(struct imap_parser *p)
+{
+	bool has_blank = cursor_take(&p->c, ' ');
+
+	if (p->cmd->setting_count == 1)
+		return has_blank || (!cursor_at_end(&p->c) && ascii_is_alpha(p->c.p[0]));
+	return has_blank && cursor_peek(&p->c) != ')';
+}
+
 bool imap_parse_setquota(struct imap_parser *p)
 {
 	struct imap_command *cmd = p->cmd;
@@ -29,6 +39,6 @@ bool imap_parse_setquota(struct imap_parser *p)
 		if (cmd->setting_count == QUOTA_SETTINGS_MAX)
 			return fault_set(p->why, FAULT_LIMIT, "more than %d limits", QUOTA_SETTINGS_MAX);
 		cmd->settings[cmd->setting_count++] = q;
-	} while (cursor_take(&p->c, ' '));
+	} while (has_another_limit(p));
 	return cursor_take(&p->c, ')') || imap_expected(&p->c, "the end of the limits", p->why);
 }

@@ -251,8 +251,11 @@ static bool set_metadata(struct restoring *r, const struct mailbox *box, struct 
 			buffer_add_u8(&r->command, ' ');
 			add_literal(&r->command, of.value);
 			buffer_add_u8(&r->command, ')');
-			/* Another folder may be for that now. */
-			ok = ask(r, NULL, NULL, why) || strstr(why->what, "[USEATTR]") != NULL;
+			/* Another folder may be for that now. A backup may hold entries of Cyrus's that cannot be set.
+			 */
+			ok = ask(r, NULL, NULL, why) || strstr(why->what, "[USEATTR]") != NULL ||
+			     (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/")) &&
+			      strstr(why->what, "[CANNOT]") != NULL);
 		}
 		view_attributes_end(&it);
 	}

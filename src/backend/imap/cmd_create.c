@@ -74,7 +74,7 @@ enum cmd_step cmd_create(struct session *s, struct command *cmd)
 	size_t partition;
 
 	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
-		return answer_no(cmd, "CANNOT", "no such server or partition here");
+		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
 	if (!s->identity.is_admin && partition != PARTITION_NONE &&

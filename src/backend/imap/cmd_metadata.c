@@ -6,6 +6,7 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "metadata.h"
+#include "metadata_cyrus.h"
 
 static bool is_shared(struct bytes name)
 {
@@ -112,9 +113,11 @@ static bool may_set(struct session *s, struct command *cmd, struct bytes interna
 	uint64_t most = config_number(cfg, "metadata_max_value");
 
 	if (internal.n == 0 && bytes_equal_str(e->name, METADATA_ADMIN))
-		(void)answer_no(cmd, "CANNOT", METADATA_ADMIN " is read-only");
+		(void)answer_no(cmd, "CANNOT", METADATA_ADMIN " is read-only: metadata_admin sets it");
 	else if (bytes_equal_str(e->name, METADATA_LAST_LOGIN))
 		(void)answer_no(cmd, "CANNOT", METADATA_LAST_LOGIN " is read-only");
+	else if (e->value.p != NULL && metadata_cyrus_refusal(e->name) != NULL)
+		(void)answer_no(cmd, "CANNOT", metadata_cyrus_refusal(e->name));
 	else if (is_shared(e->name) && (internal.n == 0 ? !s->identity.is_admin : (rights & ACL_WRITE) == 0))
 		(void)answer_no(cmd, "NOPERM", "you may not set shared entries");
 	else if (e->name.n > config_number(cfg, "metadata_max_name") ||

@@ -107,6 +107,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 
 	buffer_add_str(to, "IMAP4rev1 IMAP4rev2 LITERAL+ SASL-IR ID ENABLE IDLE NAMESPACE");
 	if (s->state == SESSION_NOT_AUTHED) {
+		buffer_add_str(to, " " IMAP_CAPABILITIES_EARLY);
 		if (b->tls != NULL && !conn_is_tls(s->client.conn))
 			buffer_add_str(to, " STARTTLS");
 		write_mechanisms(s, to);

@@ -6,6 +6,7 @@
 #include "imap_writer.h"
 #include "last_login.h"
 #include "map.h"
+#include "metadata_cyrus.h"
 #include "special_use.h"
 
 #define RESPONSE_BYTES (16u << 10)
@@ -106,6 +107,9 @@ static void add_below(struct collecting *c, struct bytes top)
 	struct bytes user = is_private(top) ? bytes_of(c->s->identity.user) : BYTES_NONE;
 	struct bytes owner = metadata_user(c->s, c->a, c->internal, use);
 
+	/* Programs that copy all entries ask with DEPTH, and could not set these. */
+	for (size_t i = 0; c->args->is_of_cyradm && !is_private(top) && metadata_cyrus_name(i) != NULL; i++)
+		add_row(c, BYTES_NONE, bytes_of(metadata_cyrus_name(i)), false);
 	add_those_of(c, user, top);
 	if (is_private(top) && !bytes_equal(owner, user) && is_wanted(use, top, c->args->depth))
 		add_those_of(c, owner, use);
@@ -135,6 +139,7 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 
 	*rows_r = (struct metadata_rows){ .mailbox = mailbox,
 		                          .external = arena_copy(a, external),
+		                          .is_one_by_one = args->is_of_cyradm,
 		                          .has_maxsize = args->has_maxsize,
 		                          .maxsize = args->maxsize };
 	for (size_t i = 0; i < args->count; i++) {
@@ -150,15 +155,18 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 	map_fini(&c.seen);
 }
 
-/* The value of a row; p is NULL: there is none. */
+/* The value of a row, perhaps in ROOM; p is NULL: there is none. */
 static struct bytes value_of(struct session *s, struct store_view *v, const struct metadata_rows *rows,
-                             const struct attribute *of)
+                             const struct attribute *of, struct buffer *room)
 {
 	const struct attribute login = { .user = of->user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	bool is_login = bytes_equal_str(of->name, METADATA_LAST_LOGIN);
 	struct bytes value;
 	struct fault why;
 
+	buffer_clear(room);
+	if (metadata_cyrus_value(s, v, rows->mailbox, of->name, room))
+		return buffer_bytes(room);
 	if (rows->mailbox == 0 && bytes_equal_str(of->name, METADATA_ADMIN))
 		return bytes_of(config_string(s->client.backend->cfg, "metadata_admin"));
 	if (store_view_attribute(v, is_login ? 0 : rows->mailbox, is_login ? &login : of, &value, &why) != STORE_OK)
@@ -168,12 +176,13 @@ static struct bytes value_of(struct session *s, struct store_view *v, const stru
 
 bool metadata_write(struct session *s, struct store_view *v, struct metadata_rows *rows, struct buffer *to)
 {
+	struct buffer room = { 0 };
 	size_t start = to->n;
 	const char *before = " (";
 
-	while (rows->next < rows->count && to->n - start < RESPONSE_BYTES) {
+	while (rows->next < rows->count && to->n - start < (rows->is_one_by_one ? 1 : RESPONSE_BYTES)) {
 		const struct metadata_row *row = &rows->at[rows->next++];
-		struct bytes value = value_of(s, v, rows, &row->of);
+		struct bytes value = value_of(s, v, rows, &row->of, &room);
 
 		if (rows->has_maxsize && value.n > rows->maxsize) {
 			rows->longest = value.n > rows->longest ? value.n : rows->longest;
@@ -193,6 +202,7 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 	}
 	if (before[1] != '(')
 		buffer_add_str(to, ")\r\n");
+	buffer_fini(&room);
 	return rows->next == rows->count;
 }
 

@@ -17,6 +17,7 @@
 struct metadata_rows {
 	mailbox_id_t mailbox; /* 0: the server */
 	struct bytes external;
+	bool is_one_by_one; /* one entry in each response: cyradm misreads more if one is a literal */
 	bool has_maxsize;
 	uint64_t maxsize;
 	struct metadata_row {

@@ -109,6 +109,7 @@ static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_DELETE] = fe_to_tree,
 	[IMAP_DELETEACL] = fe_to_mailbox,
 	[IMAP_EXAMINE] = cmd_select,
+	[IMAP_RECONSTRUCT] = fe_to_mailbox,
 	[IMAP_GETACL] = fe_to_mailbox,
 	[IMAP_GETMETADATA] = fe_to_metadata,
 	[IMAP_GETQUOTA] = fe_to_quota_root,

@@ -117,7 +117,7 @@ enum fe_step fe_to_inbox(struct fe_imap *s)
 		return fe_imap_missing(s, "[UNAVAILABLE] where your INBOX is is not known now");
 	if (s->cmd.c.verb == IMAP_LSUB && s->cmd.has_synced)
 		return fe_imap_reply(s, "OK", "done");
-	return fe_imap_missing(s, "[CANNOT] a user without INBOX has no subscriptions");
+	return fe_imap_missing(s, "[CANNOT] a user without INBOX has no subscriptions: act as the user");
 }
 
 /* The server that keeps the entries of the murder as a whole, or that of the mailbox. */

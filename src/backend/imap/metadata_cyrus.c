@@ -1,0 +1,69 @@
+/* metadata_cyrus.c - entries that make Cyrus act are refused: stored without effect, they would mislead. */
+#include "metadata_cyrus.h"
+
+#define CYRUS_ENTRY "/shared/vendor/cmu/cyrus-imapd/"
+
+enum { COMPUTED_PARTITION, COMPUTED_SERVER, COMPUTED_SIZE, COMPUTED_UNIQUEID, COMPUTED_COUNT };
+
+static const char *const computed_entries[COMPUTED_COUNT] = {
+	[COMPUTED_PARTITION] = CYRUS_ENTRY "partition",
+	[COMPUTED_SERVER] = CYRUS_ENTRY "server",
+	[COMPUTED_SIZE] = CYRUS_ENTRY "size",
+	[COMPUTED_UNIQUEID] = CYRUS_ENTRY "uniqueid",
+};
+
+static const struct {
+	const char *name, *instead;
+} idle_entries[] = {
+	{ CYRUS_ENTRY "expire", "Roost does not expire mail: expunge what SEARCH BEFORE finds" },
+	{ CYRUS_ENTRY "news2mail", "Roost serves no news" },
+	{ CYRUS_ENTRY "pop3showafter", "POP3 shows the whole INBOX: move old mail to a folder" },
+	{ CYRUS_ENTRY "shutdown", "stop the daemon, or use roost failover or roost session end" },
+	{ CYRUS_ENTRY "sieve",
+	  "a mailbox has no script for deliveries: deliver to a user whose script files the mail" },
+	{ CYRUS_ENTRY "squat", "search_index decides for all mailboxes whether they are indexed" },
+};
+
+static size_t computed_entry_of(struct bytes name)
+{
+	size_t i = 0;
+
+	while (i < COMPUTED_COUNT && !bytes_equal_str(name, computed_entries[i]))
+		i++;
+	return i;
+}
+
+const char *metadata_cyrus_name(size_t i)
+{
+	return i < COMPUTED_COUNT ? computed_entries[i] : NULL;
+}
+
+bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes name,
+                          struct buffer *to)
+{
+	const struct bytes server = bytes_of(s->client.backend->server);
+	const size_t which = computed_entry_of(name);
+	struct mailbox m;
+	struct fault why;
+
+	/* STATUS tells size and id only with the right r, which GETMETADATA does not need. */
+	if (which == COMPUTED_COUNT || mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK ||
+	    (!s->identity.is_admin && (session_rights(s, m.name, m.acl) & ACL_READ) == 0))
+		return false;
+	if (which == COMPUTED_SIZE)
+		buffer_add_u64(to, m.bytes);
+	else if (which == COMPUTED_UNIQUEID)
+		session_mailbox_id(s, &m, to);
+	else
+		buffer_add(to, which == COMPUTED_SERVER ? server : m.partition);
+	return true;
+}
+
+const char *metadata_cyrus_refusal(struct bytes name)
+{
+	for (size_t i = 0; i < sizeof(idle_entries) / sizeof(idle_entries[0]); i++) {
+		if (bytes_equal_str(name, idle_entries[i].name))
+			return idle_entries[i].instead;
+	}
+	return computed_entry_of(name) < COMPUTED_COUNT ? "the entry is read-only" : NULL;
+}

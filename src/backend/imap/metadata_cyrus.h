@@ -1,0 +1,15 @@
+/* metadata_cyrus.h - entries below /shared/vendor/cmu/cyrus-imapd, which cyradm shows and sets. */
+#ifndef ROOST_BACKEND_IMAP_METADATA_CYRUS_H
+#define ROOST_BACKEND_IMAP_METADATA_CYRUS_H
+
+#include "imap_session.h"
+
+/* Name I of the entries that are computed for each mailbox; NULL past the last. */
+const char *metadata_cyrus_name(size_t i);
+/* Append the value that is computed for entry NAME of MAILBOX. False: there is none. */
+bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes name,
+                          struct buffer *to);
+/* Why NAME cannot be given a value; NULL: it can. */
+const char *metadata_cyrus_refusal(struct bytes name);
+
+#endif

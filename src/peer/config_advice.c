@@ -6,6 +6,7 @@
 
 #include "log.h"
 #include "net_address.h"
+#include "policy.h"
 #include "services.h"
 #include "words.h"
 
@@ -110,9 +111,23 @@ static void advise_on_rights(const struct config *c)
 	}
 }
 
+/* A file of Cyrus's may name only mechanisms such as CRAM-MD5. */
+static void advise_on_mechanisms(const struct config *c)
+{
+	const struct auth_means all = { true, true, true, true };
+	struct buffer offered = { 0 };
+
+	auth_mechanisms(c, &all, &offered);
+	if (offered.n == 0)
+		log_event(LOG_WARNING, "config.key.doubtful", LOG_STR("key", "sasl_mech_list"), LOG_STR("value", ""),
+		          LOG_STR("why", "names no mechanism that Roost has: add SCRAM-SHA-256 or PLAIN"));
+	buffer_fini(&offered);
+}
+
 void config_advise(const struct config *c, enum advice_role role)
 {
 	advise_on_rights(c);
+	advise_on_mechanisms(c);
 	switch (role) {
 	case ADVICE_MUPDATE:
 		advise_mupdate(c);

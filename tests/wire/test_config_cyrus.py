@@ -123,6 +123,13 @@ def test_keys_take_effect(site):
     assert r.returncode == 0 and not re.search(r"(?m)^\s*1\b|gone", r.stdout), r
 
 
+def test_only_mechanisms_that_roost_lacks(site):
+    own = {"configdirectory": site.dir + "/cram", "mupdate_listen": "127.0.0.1:0", "sasl_mech_list": "CRAM-MD5"}
+    d = Daemon(site.dir, "mupdate", "cram", site.mupdate.values | own).start()
+    wait_for(d.has_started, "it has started")
+    assert d.stop() == 0 and re.search("config.key.doubtful .*sasl_mech_list", d.text())
+
+
 def deliver(daemon):
     with smtplib.LMTP(daemon.values["lmtpsocket"], local_hostname="mta", timeout=30) as c:
         c.sendmail("a@example.org", "fred", "Subject: s\n\ntext\n")

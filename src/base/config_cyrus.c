@@ -157,8 +157,9 @@ static bool judge_by_groups(struct config_line *l)
 
 		while (words_next(&rest, &word)) {
 			size_t mark = bytes_find(word, '=');
+			bool may_fit = word.p[0] == '*' || word.p[0] == ascii_lower((uint8_t)l->name[0]);
 
-			if (fits_pattern(bytes_sub(word, 0, mark), l->name)) {
+			if (may_fit && fits_pattern(bytes_sub(word, 0, mark), l->name)) {
 				judge_by_group(l, g, mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0"));
 				return true;
 			}

@@ -54,7 +54,8 @@ static void keep_nearer(struct bytes name, const char *keys, struct bytes *best,
 
 	while (words_next(&rest, &word)) {
 		struct bytes key = bytes_sub(word, 0, bytes_find(word, '='));
-		size_t d = distance(bytes_sub(name, 0, 63), key);
+		size_t gap = name.n > key.n ? name.n - key.n : key.n - name.n;
+		size_t d = gap < *least ? distance(bytes_sub(name, 0, 63), key) : gap;
 
 		if (d < *least) {
 			*least = d;

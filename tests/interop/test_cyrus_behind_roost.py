@@ -166,7 +166,8 @@ def test_an_administrator_chooses_the_server(murder):
     ok(admin.cmd("CREATE user/u3 backendb"))
     ok(admin.cmd("CREATE user/u4"))
     assert b"user/u3" in b" ".join(murder.b.imap().list()[1])
-    assert admin.cmd("CREATE user/u5 nowhere")[1].startswith("NO [CANNOT] no such server")
+    assert admin.cmd("CREATE user/u5 nowhere!default")[1].startswith("NO [CANNOT] no such server")
+    assert admin.cmd("CREATE user/u5 nowhere")[1].startswith("NO"), "neither a server nor a partition"
     admin.close()
 
 

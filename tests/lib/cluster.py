@@ -13,7 +13,7 @@ import scratch
 from disk import Disk
 from local import Lmtp
 from network import network
-from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, http, scram_line, wait_for
+from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, http, scram_line, send_signal, wait_for
 
 SERVER = "backenda"
 
@@ -51,7 +51,7 @@ class Machine(Daemon):
 
     def freeze(self, is_on=True):
         if self.is_up():
-            os.kill(self.process.pid, signal.SIGSTOP if is_on else signal.SIGCONT)
+            send_signal(self.process.pid, signal.SIGSTOP if is_on else signal.SIGCONT)
             self.is_stopped = is_on
 
     def http(self, path, timeout=3):

@@ -7,7 +7,7 @@ import urllib.error
 import urllib.request
 
 import scratch
-from roost import PASSWORD, Daemon, free_port, scram_line, wait_for
+from roost import PASSWORD, Daemon, free_port, scram_line, send_signal, wait_for
 
 
 class Etcd:
@@ -59,7 +59,7 @@ class Etcd:
         self.processes[i] = None
 
     def pause(self, i, is_paused):
-        self.processes[i].send_signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
+        send_signal(self.processes[i].pid, signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     def ctl(self, *args):
         trust = ["--cacert", str(self.tls[0])] if self.tls else []

@@ -14,7 +14,7 @@ import socket
 import subprocess
 
 import scratch
-from roost import ROOST, agreed_master, http, ports, wait_for
+from roost import ROOST, agreed_master, http, ports, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -117,7 +117,7 @@ class LocalMurder:
 
     def kill(self, name, signo=signal.SIGKILL):
         pid = self.own[name].pid if name in self.own else self.daemon(name)["pid"]
-        os.kill(pid, signo)
+        send_signal(pid, signo)
         if name in self.own and signo in (signal.SIGKILL, signal.SIGTERM):
             self.own.pop(name).wait()
         elif signo == signal.SIGKILL:

@@ -10,6 +10,7 @@ import hmac
 import imaplib
 import json
 import os
+import pathlib
 import random
 import re
 import signal
@@ -208,6 +209,15 @@ class Daemon:
 
     def tail(self, lines=30):
         return "\n".join(self.text().splitlines()[-lines:])
+
+
+def send_signal(pid, signo):
+    """SIGSTOP has had its effect when this returns: on a busy machine other threads go on until one has taken the signal."""
+    def has_stopped():
+        return any(stat.read_text().rpartition(") ")[2][0] in "TtZ" for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    os.kill(pid, signo)
+    if signo == signal.SIGSTOP:
+        wait_for(has_stopped, "it stands still")
 
 
 def kill_together(*daemons):

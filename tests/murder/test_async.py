@@ -10,7 +10,7 @@ import threading
 
 from local import Lmtp
 from relay import Relay
-from roost import PASSWORD, ROOST, Daemon, Murder, agreed_master, free_port, http, wait_for
+from roost import PASSWORD, ROOST, Daemon, Murder, agreed_master, free_port, http, send_signal, wait_for
 
 LEASE_MS = 4000
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
@@ -357,7 +357,7 @@ def test_a_master_that_was_only_stopped_salvages_while_it_runs():
             assert c.deliver("s@example.org", ["fred"], message(f"alone-{i}", 20000))[0][0] == 250
         for s in sessions:
             assert s.noop()[0] == "OK"
-        os.kill(p.one.process.pid, signal.SIGSTOP)
+        send_signal(p.one.process.pid, signal.SIGSTOP)
         p.heal()
         wait_for(lambda: p.status(p.two).get("role") == "master", "the other takes over", 30)
         d = p.lmtp(p.two)

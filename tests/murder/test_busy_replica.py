@@ -3,7 +3,7 @@ import os
 import signal
 import time
 
-from roost import http
+from roost import http, send_signal
 from server import Server
 
 LEASE = 2.0
@@ -15,7 +15,7 @@ def stop_and_wake(server):
     replica = next(m for m in server.members.values() if m is not master)
     all_of_them = [server.mupdate, replica, master]
     for d in all_of_them:
-        os.kill(d.process.pid, signal.SIGSTOP)
+        send_signal(d.process.pid, signal.SIGSTOP)
     time.sleep(1.5 * LEASE)
     for d in all_of_them:
         os.kill(d.process.pid, signal.SIGCONT)

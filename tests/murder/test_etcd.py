@@ -11,7 +11,7 @@ import pytest
 
 from etcd import Directories, Etcd
 from mupdate import Mupdate, serves, state
-from roost import Daemon, Murder, free_port, wait_for
+from roost import Daemon, Murder, free_port, send_signal, wait_for
 
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 
@@ -263,7 +263,7 @@ def test_what_is_compacted_meanwhile_is_read_anew(etcd, pair):
         a.ok("RESERVE", f"user.c{i}", "backenda!default")
     wait_for(lambda: len(session(pair, 1).do("LIST")[0]) == 20, "the other has them")
     follower.follow()
-    pair.daemons[1].process.send_signal(signal.SIGSTOP)
+    send_signal(pair.daemons[1].process.pid, signal.SIGSTOP)
     try:
         for i in range(0, 20, 2):
             a.ok("DELETE", f"user.c{i}")

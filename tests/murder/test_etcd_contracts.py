@@ -10,7 +10,7 @@ import pytest
 from etcd import Directories, Etcd
 from etcd_proxy import EtcdProxy
 from mupdate import state
-from roost import wait_for
+from roost import wait_for, send_signal
 from test_etcd import session
 from test_etcd_faults import once
 
@@ -134,7 +134,7 @@ def listed(d):
 
 def unseen(d, etcd, change):
     """CHANGE something while the mupdate server does not look, and has no stream in which it would find it."""
-    d.daemons[0].process.send_signal(signal.SIGSTOP)
+    send_signal(d.daemons[0].process.pid, signal.SIGSTOP)
     try:
         etcd.kill(0)
         etcd.start_node(0)

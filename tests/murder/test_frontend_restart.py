@@ -16,7 +16,7 @@ import time
 import pytest
 
 import released
-from roost import PASSWORD, Daemon, Murder, Raw, free_port, http as get, wait_for
+from roost import PASSWORD, Daemon, Murder, Raw, free_port, http as get, send_signal, wait_for
 
 # What a client sends at each port, one line after the other, and how each answer begins.
 TALKS = {
@@ -309,7 +309,7 @@ def test_sigterm_while_sessions_go_on(murder, has_successor):
 
 def test_a_process_that_hangs_keeps_its_place(murder):
     old = murder.add_frontend()
-    old.process.send_signal(signal.SIGSTOP)
+    send_signal(old.process.pid, signal.SIGSTOP)
     new = successor(murder, old)
     assert ended(new) == 1 and f"process {old.process.pid} serves with this configuration, and does not answer" in new.tail()
     old.process.send_signal(signal.SIGCONT)

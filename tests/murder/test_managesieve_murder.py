@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from managesieve import ManageSieve
-from roost import wait_for
+from roost import wait_for, send_signal
 from test_restore_mail import run
 from test_undelete_folders import World, must
 
@@ -79,7 +79,7 @@ def test_change_is_done_once_across_a_failover(world):
     idle.put("x", "stop;")
     once = f'XOPERATION "{"ab" * 16}" 1\r\nRENAMESCRIPT "x" "y"'
     ManageSieve(master.sieve, "frontend", acts_for="fred").ok(once)
-    master.process.send_signal(signal.SIGSTOP)
+    send_signal(master.process.pid, signal.SIGSTOP)
     busy.send('RENAMESCRIPT "a" "b"\r\n')
     idle.ok("NOOP")
     master.kill()

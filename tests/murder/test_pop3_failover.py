@@ -2,7 +2,6 @@
 QUIT deletes once.
 """
 import json
-import os
 import signal
 import socket
 import subprocess
@@ -14,7 +13,7 @@ import released
 from local import Lmtp
 from mail import crlf
 from pop3 import Pop3
-from roost import ROOST, Murder, http, kill_together, wait_for
+from roost import ROOST, Murder, http, kill_together, send_signal, wait_for
 
 LINES = [b"." * (i % 3) + b"line %07d %s\n" % (i, b"x" * (i % 70)) for i in range(200000)]
 BIG = crlf(b"Subject: big\n\n" + b"".join(LINES))  # more than the sockets and queues on the way take
@@ -53,7 +52,7 @@ class Pair:
         if how == "killed":
             master.kill()
         elif how == "frozen":
-            master.process.send_signal(signal.SIGSTOP)
+            send_signal(master.process.pid, signal.SIGSTOP)
             self.frozen.append(master)
         else:
             r = subprocess.run([ROOST, "failover", "backenda", "-C", master.config], capture_output=True, text=True, timeout=60)
@@ -145,7 +144,7 @@ def test_quit_deletes_once(pair, how):
     master = pair.heal()
     thread = threading.Thread(target=pair.end, args=(how,))
     if how == "frozen":
-        os.kill(master.process.pid, signal.SIGSTOP)
+        send_signal(master.process.pid, signal.SIGSTOP)
         pair.frozen.append(master)
         p.send("QUIT\r\n")
     else:

@@ -3,7 +3,7 @@ import json
 import os
 import signal
 
-from roost import Murder, http, wait_for
+from roost import Murder, http, send_signal, wait_for
 
 
 def ok(answer):
@@ -26,7 +26,7 @@ def test_waiting_is_told():
 
         def copy_with_a_frozen_replica():
             wait_for(lambda: len(json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])["in_sync"].split()) == 2, "in sync")
-            os.kill(two.process.pid, signal.SIGSTOP)
+            send_signal(two.process.pid, signal.SIGSTOP)
             try:
                 lines, done = c.cmd("COPY 1 INBOX")
             finally:

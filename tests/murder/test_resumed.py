@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from roost import ROOST, Murder, wait_for
+from roost import ROOST, Murder, send_signal, wait_for
 
 
 def ok(answer):
@@ -46,7 +46,7 @@ def by_hand_over(m):
 def by_freezing(m):
     """Its partner takes over; then it wakes up, and is told so."""
     d = both_in_sync(m)
-    os.kill(d.process.pid, signal.SIGSTOP)
+    send_signal(d.process.pid, signal.SIGSTOP)
     try:
         wait_for(lambda: any(o is not d and m.is_master(n) for n, o in m.members.items()), "the other is master")
     finally:

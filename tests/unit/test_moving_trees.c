@@ -12,16 +12,18 @@ static struct user_job_line move(const char *name, const char *source, const cha
 {
 	return (struct user_job_line){ .kind = USER_JOB_MOVE,
 		                       .from = bytes_of(name),
+		                       .options = BYTES_LIT("partition=fast"),
 		                       .source = bytes_of(source),
 		                       .target = bytes_of(target),
 		                       .is_moved = is_moved,
 		                       .missing = bytes_of(missing) };
 }
 
-static void note_lost(void *arg, struct bytes name, const char *source, uint64_t attempt)
+static void note_lost(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt)
 {
 	assert_true(bytes_equal_str(name, "user.c") && attempt == 7);
 	assert_string_equal(source, "two");
+	assert_string_equal(partition, "fast");
 	++*(int *)arg;
 }
 

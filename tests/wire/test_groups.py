@@ -7,7 +7,7 @@ import time
 import pytest
 
 import scratch
-from roost import PASSWORD, Murder, wait_for
+from roost import PASSWORD, Murder, send_signal, wait_for
 from slapd import Slapd
 from test_imap_session import no, ok
 
@@ -117,7 +117,7 @@ def test_groups_in_ldap():
             assert p.readers(where) == ["bob"]
             p.grant(**{"group:crowd": "lr"})
             assert p.readers(where) == ["cleo"], "one of 10,000"
-        s.process.send_signal(signal.SIGSTOP)  # it takes connections, and says nothing
+        send_signal(s.process.pid, signal.SIGSTOP)  # it takes connections, and says nothing
         begin = time.monotonic()
         for where in p.daemons:
             assert p.readers(where) == ["cleo"], "what was known last is in force"

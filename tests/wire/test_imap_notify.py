@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from roost import Murder, wait_for
+from roost import Murder, send_signal, wait_for
 from test_imap_session import SHARED, ok
 
 
@@ -528,7 +528,7 @@ def test_a_server_lost_while_another_is_asked(losing):
     """What holds at the end is what the client was told: after an OK it hears of its mailbox."""
     m, a, c, d = losing
     ok(c.cmd(f"NOTIFY SET (mailboxes (misc {SHARED}) (MessageNew MessageExpunge))"))
-    m.first.process.send_signal(signal.SIGSTOP)
+    send_signal(m.first.process.pid, signal.SIGSTOP)
     try:
         c.send("n NOTIFY SET (mailboxes misc (MessageNew MessageExpunge))\r\n")
         assert a.cmd("STATUS nosuch (MESSAGES)")[1].startswith("NO"), "the list is new by then, for both of them"

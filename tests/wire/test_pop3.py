@@ -16,7 +16,7 @@ import pytest
 
 import damage
 from pop3 import Pop3
-from roost import PASSWORD, Murder, free_port, http, wait_for
+from roost import PASSWORD, Murder, free_port, http, send_signal, wait_for
 
 LIMITS = {"pop3_max_line": "300", "pop3_max_messages": "50", "pop3_login_timeout_s": "2", "pop3_timeout_s": "3"}
 MESSAGES = [b"Subject: one\r\n\r\nfirst\r\n", b"Subject: two\r\n\r\n.\r\n..\r\n.dot\r\nlast line\r\n",
@@ -420,7 +420,7 @@ def test_a_login_waits_for_a_master():
     m.create_user("fred")
     front = m.add_frontend({"pop3_timeout_s": "2"})
     p = Pop3(front.pop3, "fred")
-    m.first.process.send_signal(signal.SIGSTOP)
+    send_signal(m.first.process.pid, signal.SIGSTOP)
     wait_for(lambda: is_stopped(m.first.process.pid), "each of its threads has stopped")
     p.send("STAT\r\n")
     assert p.line() == "", "a backend that is silent is not waited for longer than for a client"

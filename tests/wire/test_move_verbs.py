@@ -95,10 +95,11 @@ def test_server_is_emptied_and_folders_go_to_their_user(moving):
     tool.end()
     moving.c.ok("ACTIVATE", "user.carl", "backendc!default", "")  # which would have it go elsewhere
     status, out, err, most = Tool(moving, "server", "drain", "backenda", "--at-once", "4").end_served()
-    assert (status, err) == (0, "") and out.endswith("backenda has no mailboxes\n") and most <= 4
+    unasked = "backenda does not tell whether jobs wait in its outbox: admin_listen does not answer\n"  # its member is a mock
+    assert (status, err) == (0, unasked) and out.endswith("backenda has no mailboxes\n") and most <= 4
     assert servers(moving)["backenda"] == 0 and abs(servers(moving)["backendb"] - servers(moving)["backendc"]) <= 3
     assert moving.where("user.bob.Far") == ["backendb!default"]
-    assert Tool(moving, "server", "drain", "backenda").end() == (0, "backenda has no mailboxes\n", "")
+    assert Tool(moving, "server", "drain", "backenda").end() == (0, "backenda has no mailboxes\n", unasked)
 
 
 def test_servers_become_even(moving):

@@ -90,11 +90,25 @@ enum cmd_step cmd_getmetadata(struct session *s, struct command *cmd)
 	return is_found ? tell_more(s, cmd) : CMD_DONE;
 }
 
+/* An untagged NO is a warning (RFC 3501 section 7.1.2). */
+static void warn_of_idle_entries(struct session *s, const struct attribute_changes *changes)
+{
+	for (size_t i = 0; i < changes->count; i++) {
+		const char *advice = changes->at[i].is_set ? metadata_cyrus_advice(changes->at[i].name) : NULL;
+
+		if (advice != NULL)
+			session_write_str(s, arena_printf(&s->cmd->arena, "* NO it is stored without effect: %s\r\n",
+			                                  advice));
+	}
+}
+
 static void ended(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
 	enum store_result result = sub->request.answer.result;
 
+	if (result == STORE_OK)
+		warn_of_idle_entries(s, &sub->intent.attribute.changes);
 	if (result == STORE_LIMIT) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 		session_resume(s, answer_no(s->cmd, "METADATA TOOMANY", "there are as many entries as there may be"));
@@ -116,8 +130,8 @@ static bool may_set(struct session *s, struct command *cmd, struct bytes interna
 		(void)answer_no(cmd, "CANNOT", METADATA_ADMIN " is read-only: metadata_admin sets it");
 	else if (bytes_equal_str(e->name, METADATA_LAST_LOGIN))
 		(void)answer_no(cmd, "CANNOT", METADATA_LAST_LOGIN " is read-only");
-	else if (e->value.p != NULL && metadata_cyrus_refusal(e->name) != NULL)
-		(void)answer_no(cmd, "CANNOT", metadata_cyrus_refusal(e->name));
+	else if (e->value.p != NULL && metadata_cyrus_is_computed(e->name))
+		(void)answer_no(cmd, "CANNOT", "the entry is read-only");
 	else if (is_shared(e->name) && (internal.n == 0 ? !s->identity.is_admin : (rights & ACL_WRITE) == 0))
 		(void)answer_no(cmd, "NOPERM", "you may not set shared entries");
 	else if (e->name.n > config_number(cfg, "metadata_max_name") ||

@@ -1,4 +1,4 @@
-/* metadata_cyrus.c - entries that make Cyrus act are refused: stored without effect, they would mislead. */
+/* metadata_cyrus.c - some of Cyrus's entries are computed. Those that make Cyrus act are only stored. */
 #include "metadata_cyrus.h"
 
 #define CYRUS_ENTRY "/shared/vendor/cmu/cyrus-imapd/"
@@ -59,11 +59,16 @@ bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t 
 	return true;
 }
 
-const char *metadata_cyrus_refusal(struct bytes name)
+const char *metadata_cyrus_advice(struct bytes name)
 {
 	for (size_t i = 0; i < sizeof(idle_entries) / sizeof(idle_entries[0]); i++) {
 		if (bytes_equal_str(name, idle_entries[i].name))
 			return idle_entries[i].instead;
 	}
-	return computed_entry_of(name) < COMPUTED_COUNT ? "the entry is read-only" : NULL;
+	return NULL;
+}
+
+bool metadata_cyrus_is_computed(struct bytes name)
+{
+	return computed_entry_of(name) < COMPUTED_COUNT;
 }

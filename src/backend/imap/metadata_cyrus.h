@@ -9,7 +9,8 @@ const char *metadata_cyrus_name(size_t i);
 /* Append the value that is computed for entry NAME of MAILBOX. False: there is none. */
 bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes name,
                           struct buffer *to);
-/* Why NAME cannot be given a value; NULL: it can. */
-const char *metadata_cyrus_refusal(struct bytes name);
+bool metadata_cyrus_is_computed(struct bytes name);
+/* What to do instead, where NAME has no effect here; else NULL. */
+const char *metadata_cyrus_advice(struct bytes name);
 
 #endif

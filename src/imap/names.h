@@ -116,7 +116,11 @@ bool names_is_stale(struct bytes internal, struct bytes *name_r);
  *
  * Append that name for INTERNAL. What would be too long loses its end. */
 void names_add_moving(struct bytes internal, uint64_t mailbox, struct buffer *to);
+/* Also true of a standby copy. */
 bool names_is_moving(struct bytes internal);
+/* A standby copy of an imported mailbox (store/changes/import.h) has this byte before its name. */
+#define NAMES_STANDBY "*"
+bool names_is_standby(struct bytes internal);
 
 /* "\Sent" and the like for INTERNAL as N's user's own mailbox, by the specialuse_ keys; NULL: none. */
 const char *names_special_use(const struct names *n, struct bytes internal);

@@ -83,10 +83,17 @@ void names_add_moving(struct bytes internal, uint64_t mailbox, struct buffer *to
 	buffer_addf(to, ".%016llX", (unsigned long long)mailbox);
 }
 
+bool names_is_standby(struct bytes internal)
+{
+	return bytes_starts(internal, BYTES_LIT(NAMES_STANDBY));
+}
+
 bool names_is_moving(struct bytes internal)
 {
 	const size_t before = sizeof(MOVING) - 1, behind = MOVING_NUMBER + 1;
 
+	if (names_is_standby(internal))
+		return true;
 	if (internal.n <= before + behind || !bytes_starts(internal, BYTES_LIT(MOVING)) ||
 	    internal.p[internal.n - behind] != '.')
 		return false;

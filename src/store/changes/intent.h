@@ -46,6 +46,7 @@
 	INTENT(INTENT_RENEW, intent_renew)     /* entry_renew.c */ \
 	INTENT(INTENT_BARRIER, intent_barrier) /* no fields, no effect: answered when no change is half done */ \
 	INTENT(INTENT_SCRIPT, intent_script) \
+	INTENT(INTENT_IMPORT, intent_import) \
 	INTENT(INTENT_ARRIVE, intent_arrive)
 
 #define NAME_OF_INTENT(op, row) op,
@@ -434,6 +435,7 @@ struct intent {
 		struct intent_user user;
 		struct intent_arrive arrive;
 		struct intent_renew renew;
+		const struct intent_import *import; /* import.h */
 	};
 };
 

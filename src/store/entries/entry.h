@@ -34,7 +34,8 @@
 	TYPE(ENTRY_SEEN, 20, entry_seen) \
 	TYPE(ENTRY_USER, 21, entry_user) \
 	TYPE(ENTRY_ARRIVE, 22, entry_arrive) \
-	TYPE(ENTRY_RENEW, 23, entry_renew)
+	TYPE(ENTRY_RENEW, 23, entry_renew) \
+	TYPE(ENTRY_IMPORT, 24, entry_import)
 
 #define NUMBER_OF_TYPE(type, number, row) type = number,
 enum entry_type {
@@ -44,7 +45,8 @@ enum entry_type {
 
 /* The format level that this program reads and writes: 0 is the first release; 1 added LEVEL entries and whatever else
  * asks store_format_level(); 2 the types from 20 on, and names for deleted mailboxes that are kept; 3 types 22 and 23,
- * and MAILBOXIDs of other servers; 4 what Sieve needs. A new type, or a new field of one, belongs to the next. */
+ * and MAILBOXIDs of other servers; 4 what Sieve needs, and type 24. A new type, or a new field of one, belongs to the
+ * next. */
 #define STORE_FORMAT_LEVEL 4
 #define STORE_LEVEL_UNKNOWN \
 	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
@@ -60,6 +62,14 @@ enum entry_type {
 /* A longer body has a hash for each block of so many bytes, the last may be shorter: a part is checked without the
  * rest. */
 #define ENTRY_BLOCK (64u << 10)
+
+/* New UIDVALIDITYs follow the highest that is here. One that is nearly the last of all must not use them up. */
+#define UIDVALIDITY_LAST (UINT32_MAX - (1u << 26))
+
+struct entry_gone {
+	uint32_t uid;
+	modseq_t modseq;
+};
 
 struct entry_delivery {
 	mailbox_id_t mailbox;
@@ -182,6 +192,7 @@ struct entry {
 	uint32_t *uids;                     /* EXPUNGE RETAIN RECLAIM USER */
 	struct entry_copy *copies;          /* COPY PLACE */
 	const struct renewed *renewed;      /* RENEW */
+	struct entry_gone *gone;            /* IMPORT, whose NAME is the MAILBOXID and VALUE the least UIDNEXT */
 	struct entry_digest *digests;       /* DIGEST */
 	struct entry_attribute *attributes; /* ATTRIBUTE */
 	struct bytes *names;                /* KEYWORDS: all of the mailbox; RENAME: the new names */

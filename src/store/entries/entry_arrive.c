@@ -16,9 +16,6 @@
 #include "quota.h"
 #include "salvage_private.h"
 
-/* New UIDVALIDITYs follow the highest that is here. One that is nearly the last of all must not use them up. */
-#define UIDVALIDITY_LAST (UINT32_MAX - (1u << 26))
-
 static void write_arrive(struct buffer *to, const struct entry *e)
 {
 	buffer_add_bytes32(to, e->name);

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "imap_flags.h"
+#include "import.h"
 #include "names.h"
 #include "sieve_records.h"
 
@@ -97,6 +98,8 @@ static bool compare_mail(struct salvage *s, const struct mail *m, struct fault *
 
 	if (m->box->gone_lsn != 0)
 		return true; /* went with its mailbox */
+	if (names_is_standby(m->box->name))
+		return true; /* its source sends it again */
 	if (m->made_epoch != 0)
 		return m->gone_lsn != 0 || compare_new_mail(s, m, why);
 	if (bytes_equal_str(m->box->name, OUTBOX_NAME))
@@ -123,6 +126,9 @@ static void compare_value(struct salvage *s, const struct value *v)
 	uint8_t key[SALVAGED_KEY_MAX];
 
 	if ((v->box != NULL && v->box->gone_lsn != 0) || (v->mail != NULL && v->mail->gone_lsn != 0))
+		return;
+	/* A sender must not be told that what was lost is here. */
+	if ((v->box != NULL && names_is_standby(v->box->name)) || bytes_starts(v->of.user, BYTES_LIT(IMPORT_USER)))
 		return;
 	if (v->is_set == v->was_set && bytes_equal(v->is, v->was))
 		return;

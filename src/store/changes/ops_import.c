@@ -1,0 +1,224 @@
+/* ops_import.c - imported mailboxes (import.h): their records, readers and names. */
+#include "ops_import.h"
+
+#include "apply_private.h"
+#include "index_attribute.h"
+#include "index_seen.h"
+#include "intent_row.h"
+#include "names.h"
+#include "ops_attribute.h"
+#include "ops_mailbox.h"
+#include "ops_seen.h"
+#include "store_level.h"
+#include "store_private.h"
+#include "store_turn.h"
+
+static enum store_result open_imported(struct importing *w, struct bytes name)
+{
+	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = BYTES_LIT(IMPORT_LAST_UID) };
+	struct kv_txn *t = w->s->turn.txn;
+	enum store_result result = find_mailbox(w->s, name, &w->m);
+	struct bytes value;
+	uint64_t uid;
+
+	if (result != STORE_OK)
+		return result;
+	w->is_live = !names_is_standby(name);
+	w->last_uid = 0;
+	/* A RENAME of INBOX copies the attribute to a mailbox that was made here. */
+	if (w->m.object_id.n > 0 && index_attribute(t, w->m.id, &of, &value) == KV_OK &&
+	    bytes_to_u64(value, IMPORT_UID_MAX, &uid))
+		w->last_uid = (uint32_t)uid;
+	return result_of_kv(apply_read_mailbox(t, w->m.id, w->a, &w->m));
+}
+
+static enum store_result set_imported(struct importing *w, struct bytes name, struct attribute_changes changes)
+{
+	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute = { .name = name, .changes = changes } };
+	struct intent_answer ignored = { 0 };
+
+	return changes.count == 0 ? STORE_OK : intent_run(w->s, &set, w->a, &ignored);
+}
+
+static enum store_result make_standby(struct importing *w)
+{
+	const struct intent_import *in = w->in;
+	struct entry e = { .type = ENTRY_CREATE, .name = in->name, .acl = in->acl, .partition = in->partition };
+	enum store_result result = result_of_kv(index_meta(w->s->turn.txn, "mailbox", &e.mailbox));
+
+	e.mailbox++;
+	e.uidvalidity = in->uidvalidity < UIDVALIDITY_LAST ? in->uidvalidity : 1;
+	if (result == STORE_OK)
+		result = turn_entry(w->s, &e);
+	return result == STORE_OK ? open_imported(w, in->name) : result;
+}
+
+/* What the owner has seen, other readers have not. */
+static enum store_result import_acl(struct importing *w)
+{
+	struct entry e = { .type = ENTRY_ACL, .mailbox = w->m.id, .acl = w->in->acl };
+	const struct mailbox private = { .id = w->m.id, .name = bytes_from(w->m.name, w->is_live ? 0 : 1) };
+	enum store_result result = seen_keep_from(w->s, &private, e.acl);
+
+	return result != STORE_OK || bytes_equal(w->m.acl, e.acl) ? result : turn_entry(w->s, &e);
+}
+
+/* A mailbox that never had a message can become any other. */
+static enum store_result import_identity(struct importing *w)
+{
+	const struct intent_import *in = w->in;
+
+	w->numbers = (struct entry){
+		.type = ENTRY_IMPORT, .mailbox = w->m.id, .name = in->object_id, .uidvalidity = in->uidvalidity
+	};
+	w->numbers.gone = arena_array(w->a, in->count, sizeof(*w->numbers.gone));
+	if (bytes_equal(w->m.object_id, in->object_id) && w->m.uidvalidity == in->uidvalidity)
+		return STORE_OK;
+	if (w->m.uidnext == 1)
+		return turn_entry(w->s, &w->numbers);
+	return import_conflict(w, 0,
+	                       bytes_equal(w->m.object_id, in->object_id) ? "it has another UIDVALIDITY here"
+	                                                                  : "it exists here with other mail");
+}
+
+static enum store_result note_imported(struct importing *w)
+{
+	struct attribute_change c = { .user = BYTES_LIT(IMPORT_USER),
+		                      .name = BYTES_LIT(IMPORT_LAST_UID),
+		                      .is_set = true };
+	enum store_result result;
+
+	c.value = bytes_of(arena_printf(w->a, "%u", w->last_uid));
+	w->numbers.value = w->last_uid + 1;
+	result = turn_entry(w->s, &w->numbers);
+	return result == STORE_OK ? set_imported(w, w->m.name, (struct attribute_changes){ .at = &c, .count = 1 })
+	                          : result;
+}
+
+static enum store_result import_batch(struct importing *w)
+{
+	const struct intent_import *in = w->in;
+	enum store_result result, noted;
+
+	if (in->uidvalidity == 0 || in->object_id.n == 0 || in->object_id.n > OBJECT_ID_MAX ||
+	    in->acl.n > MAILBOX_ACL_MAX || in->last_uid > IMPORT_UID_MAX || in->highestmodseq == 0 ||
+	    in->highestmodseq > IMPORT_MODSEQ_MAX)
+		return STORE_BAD;
+	result = open_imported(w, in->name);
+	if (result == STORE_NO_MAILBOX && names_is_standby(in->name))
+		result = make_standby(w);
+	if (result == STORE_OK)
+		result = import_identity(w);
+	if (result == STORE_OK)
+		result = import_acl(w);
+	if (result != STORE_OK)
+		return result;
+	w->out->mailbox = w->m.id;
+	w->numbers.modseq = in->highestmodseq;
+	result = import_messages(w);
+	noted = result == STORE_FAILED ? result : note_imported(w);
+	if (noted != STORE_OK)
+		return noted;
+	return result == STORE_OK ? set_imported(w, in->name, in->attributes) : result;
+}
+
+struct seen_difference {
+	const struct intent_import *in;
+	struct uid_list lists[2]; /* no longer seen; seen */
+};
+
+static bool note_seen_difference(void *arg, const struct message *m)
+{
+	struct seen_difference *d = arg;
+	const bool is_seen = seqset_has(&d->in->seen, m->uid);
+
+	if (is_seen != seqset_has(&d->in->seen_before, m->uid))
+		uid_list_add(&d->lists[is_seen], m->uid);
+	return true;
+}
+
+static enum store_result import_seen(struct importing *w)
+{
+	struct seen_difference d = { w->in, { { .a = w->a }, { .a = w->a } } };
+	enum store_result result = open_imported(w, w->in->name);
+	const struct uid_range range = { w->in->after + 1, w->last_uid };
+
+	if (result != STORE_OK || range.first > range.last || !seen_is_own(w->s, w->m.id, w->in->reader))
+		return result;
+	index_each(w->s->turn.txn, w->m.id, &range, 1, false, note_seen_difference, &d);
+	result = seen_begin(w->s, w->m.id, w->in->reader, w->a);
+	for (int i = 0; result == STORE_OK && i < 2; i++) {
+		struct entry e = { .type = ENTRY_SEEN, .mailbox = w->m.id, .user = w->in->reader, .is_on = i == 1 };
+
+		e.modseq = w->m.highestmodseq + w->is_live;
+		e.seen = (struct entry_seen){ d.lists[i].at, d.lists[i].count };
+		if (e.seen.count > 0)
+			result = turn_entry(w->s, &e);
+	}
+	return result;
+}
+
+static bool can_be_stored_name(struct bytes name)
+{
+	return name.n > 0 && name.n <= MAILBOX_NAME_MAX && bytes_find(name, '\0') == name.n;
+}
+
+static enum store_result check_imported_pair(struct importing *w, const struct rename_pair *pair)
+{
+	enum store_result result = can_be_stored_name(pair->to) ? find_mailbox(w->s, pair->to, &w->m) : STORE_BAD;
+
+	if (result == STORE_OK)
+		return import_conflict(w, 0, arena_printf(w->a, "%.*s exists here", BYTES_FMT(pair->to)));
+	if (result == STORE_NO_MAILBOX)
+		result = open_imported(w, pair->from);
+	return result == STORE_OK && names_is_deleted(pair->to, NULL, NULL) ? import_check_own(w, UINT32_MAX) : result;
+}
+
+static enum store_result import_rename(struct importing *w)
+{
+	const struct rename_pair *pairs = w->in->rename.pairs;
+	struct entry e = { .type = ENTRY_RENAME, .count = w->in->rename.count };
+	enum store_result result = STORE_OK;
+
+	e.mailboxes = arena_array(w->a, e.count, sizeof(*e.mailboxes));
+	e.names = arena_array(w->a, e.count, sizeof(*e.names));
+	for (size_t i = 0; result == STORE_OK && i < e.count; i++) {
+		result = check_imported_pair(w, &pairs[i]);
+		e.mailboxes[i] = w->m.id;
+		e.names[i] = pairs[i].to;
+	}
+	for (size_t i = 0; result == STORE_OK && i < e.count; i++)
+		result = set_imported(w, pairs[i].from, w->in->attributes);
+	return result == STORE_OK ? turn_entry(w->s, &e) : result;
+}
+
+static enum store_result run_import(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+{
+	struct importing w = { .s = s, .a = a, .in = intent->import, .out = out };
+
+	if (store_level_in_turn(s) < STORE_LEVEL_IMPORT || !can_be_stored_name(w.in->name))
+		return STORE_BAD;
+	return w.in->how == IMPORT_BATCH  ? import_batch(&w)
+	       : w.in->how == IMPORT_SEEN ? import_seen(&w)
+	                                  : import_rename(&w);
+}
+
+static uint64_t cost_of_import(const struct intent *intent)
+{
+	const struct intent_import *in = intent->import;
+	uint64_t cost = (in->rename.count + 1) * (attributes_cost(&in->attributes) + 1024) + 2 * in->acl.n;
+	uint64_t keywords = 0;
+
+	for (size_t i = 0; i < in->count; i++) {
+		const struct import_message *p = &in->messages[i];
+
+		cost += 1024 + p->body.n + p->body.n / 4096 + p->structure.n + 2 * attributes_cost(&p->attributes);
+		for (size_t k = 0; k < p->keyword_count; k++, keywords++)
+			cost += p->keywords[k].n + 1;
+	}
+	/* Each new keyword is an entry that names all. */
+	cost += (keywords < KEYWORDS_MAX ? keywords : KEYWORDS_MAX) * KEYWORDS_MAX * (KEYWORD_NAME_MAX + 8);
+	return cost + (uint64_t)in->exists * (in->is_complete_list ? 96 : in->how == IMPORT_SEEN ? 8 : 0);
+}
+
+const struct intent_row intent_import = { INTENT_GROWS, cost_of_import, run_import };

@@ -24,6 +24,7 @@
 #include "outbox.h"
 #include "peer_link.h"
 #include "pop3_session.h"
+#include "receiver.h"
 #include "renewal.h"
 #include "role.h"
 #include "scripts.h"
@@ -426,6 +427,7 @@ static const struct role_service services[] = {
 	{ .key = "pop3_listen", .accept = pop3_session_accept, .too_many = POP3_FULL },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = pop3_session_accept, .too_many = POP3_FULL },
 	{ .key = "sieve_listen", .accept = managesieve_session_accept, .too_many = MANAGESIEVE_FULL },
+	{ .key = "csync_listen", .accept = csync_session_accept, .too_many = "BYE too many connections\r\n" },
 	{ .key = NULL },
 };
 

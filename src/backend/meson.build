@@ -76,6 +76,7 @@ layer_sources = files(
   'imap/session_access.c',
   'imap/session_command.c',
   'imap/session_input.c',
+  'imap/session_receive.c',
   'imap/ticket.c',
   'imap/uid_list.c',
   'imap/url.c',
@@ -98,6 +99,23 @@ layer_sources = files(
   'pop3/pop3_login.c',
   'pop3/pop3_session.c',
   'pop3/pop3_transaction.c',
+  'pop3/uidl.c',
+  'receive/csync_session.c',
+  'receive/receive_adopt.c',
+  'receive/receive_command.c',
+  'receive/receive_copy.c',
+  'receive/receive_get.c',
+  'receive/receive_head.c',
+  'receive/receive_hold.c',
+  'receive/receive_mailbox.c',
+  'receive/receive_names.c',
+  'receive/receive_record.c',
+  'receive/receive_remove.c',
+  'receive/receive_seen.c',
+  'receive/receive_settings.c',
+  'receive/receive_sieve.c',
+  'receive/receiver.c',
+  'receive/spool.c',
   'recent.c',
   'renewal.c',
   'sieve/script_cache.c',
@@ -133,5 +151,5 @@ layer_sources = files(
   'user/user_plan.c',
   'user_names.c',
 )
-layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'sieve', 'user']
+layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'user']
 layer_deps = [dep_curl]

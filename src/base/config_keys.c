@@ -32,6 +32,8 @@ const struct config_key config_keys[] = {
 	{ "pop3s_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for POP3 over TLS" },
 	{ "sieve_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for ManageSieve, which clients expect at port 4190; a frontend needs it at the backends, too" },
+	{ "csync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address for Cyrus's `sync_client`, which expects port 2005" },
 	{ "sync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL, "Address for the other members of the server" },
 	{ "admin_listen", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for health, role, metrics and status over HTTP" },
@@ -372,6 +374,8 @@ const struct config_key config_keys[] = {
 	{ "lmtp_timeout_s", "BF", CONFIG_NUMBER, "300", 1, 1u << 20, NULL,
 	  "Seconds after which a silent LMTP client is disconnected" },
 	{ "pop3_max_line", "BF", CONFIG_NUMBER, "4K", 255, 1u << 20, NULL, "Longest line of a POP3 client, in bytes" },
+	{ "uidl_format", "B", CONFIG_CHOICE, "cyrus", 0, 0, "uidonly cyrus dovecot courier",
+	  "The form of POP3's unique ids at the Cyrus server; each INBOX that is received keeps it" },
 	{ "pop3_max_messages", "B", CONFIG_NUMBER, "1000000", 1, 1u << 30, NULL,
 	  "Most messages of the INBOX that one POP3 session is shown, the newest ones; each takes 12 bytes of memory" },
 	{ "pop3_login_timeout_s", "BF", CONFIG_NUMBER, "60", 1, 1u << 20, NULL,
@@ -431,7 +435,7 @@ const struct config_key config_keys[] = {
 const char config_keys_of_start[] =
 	/* who, where, and on which disk */
 	"servername member configdirectory partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
-	"pop3s_listen sieve_listen sync_listen admin_listen advertised_host users_file "
+	"pop3s_listen sieve_listen csync_listen sync_listen admin_listen advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "
 	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "

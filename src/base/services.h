@@ -17,6 +17,7 @@
 	ROW(SERVICE_POP3, "pop3", 110, false) \
 	ROW(SERVICE_POP3S, "pop3s", 995, true) \
 	ROW(SERVICE_SIEVE, "sieve", 4190, false) \
+	ROW(SERVICE_CSYNC, "csync", 2005, false) \
 	ROW(SERVICE_HTTP, "http", 80, false) \
 	ROW(SERVICE_SYNC, "sync", 0, false) \
 	ROW(SERVICE_ADMIN, "admin", 0, false)

@@ -138,6 +138,7 @@ struct member_directory_request {
 	bool is_not_master;           /* that is why, and nothing was done */
 	char text[128];               /* of the answer */
 	bool is_found;                /* FIND, BELOW; a directory of an older version finds nothing below */
+	bool is_reserved;             /* FIND: another server has it, but not active */
 	struct buffer found_name, found_server, found_acl; /* the asker's to free */
 	loop_fn *done;                                     /* as above */
 	void *arg;

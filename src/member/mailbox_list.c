@@ -16,6 +16,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "import.h"
 #include "location.h"
 #include "log.h"
 #include "map.h"
@@ -59,6 +60,7 @@ struct announcement {
 	struct local_member *member;
 	char *name, *acl, *at; /* AT: where the directory has it */
 	const char *location;
+	bool is_active; /* at AT */
 };
 
 static void clear_listed(struct mailbox_list *l)
@@ -165,10 +167,26 @@ static void found(void *arg, struct bytes name, struct bytes location, bool is_a
 	struct announcement *a = arg;
 
 	(void)name;
-	(void)is_active;
 	(void)acl;
+	a->is_active = is_active;
 	free(a->at);
 	a->at = bytes_to_str(location);
+}
+
+/* Whether an adoption was cut short: the other server has let go of the name for this one. */
+static bool is_untold_adoption(const struct announcement *a)
+{
+	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = BYTES_LIT(IMPORT_ADOPTED) };
+	struct mailbox mailbox;
+	struct bytes value;
+	struct fault why;
+	struct store_view *v = a->is_active ? NULL : store_set_view(&a->member->o.partitions->set, &why);
+	bool is = v != NULL && store_view_mailbox(v, bytes_of(a->name), &mailbox, &why) == STORE_OK &&
+	          store_view_attribute(v, mailbox.id, &of, &value, &why) == STORE_OK &&
+	          bytes_equal_str(value, IMPORT_UNTOLD);
+
+	store_view_close(&v);
+	return is;
 }
 
 static void looked_up(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -181,6 +199,8 @@ static void looked_up(void *arg, enum mupdate_outcome outcome, struct bytes text
 		/* Ours on another partition, or given back meanwhile. */
 		if (a->at != NULL && location_same_server(location_of(bytes_of(a->at)).server, bytes_of(m->server)) &&
 		    activate(a))
+			return;
+		if (is_untold_adoption(a) && activate(a))
 			return;
 		if (a->at == NULL)
 			a->at = must_strdup("");

@@ -132,7 +132,10 @@ static void found(void *arg, struct bytes name, struct bytes location, bool is_a
 	struct member_directory_request *r = arg;
 	struct local_member *m = r->member;
 
-	if (r->is_found || !is_active || location_same_server(location_of(location).server, bytes_of(m->server)))
+	if (r->is_found || location_same_server(location_of(location).server, bytes_of(m->server)))
+		return;
+	r->is_reserved = !is_active;
+	if (!is_active)
 		return;
 	r->is_found = true;
 	buffer_add(&r->found_name, name);

@@ -33,6 +33,8 @@ int verb_user_show(int argc, char **argv);
 int verb_user_rename(int argc, char **argv);
 int verb_user_delete(int argc, char **argv);
 int verb_user_jobs(int argc, char **argv);
+int verb_user_adopt(int argc, char **argv);
+int verb_standby(int argc, char **argv);
 /* `roost user move NAME SERVER`, `roost server drain SERVER`, `roost rebalance`: users go to other servers. */
 int verb_user_move(int argc, char **argv);
 int verb_server_drain(int argc, char **argv);

@@ -16,6 +16,7 @@
 #include "alloc.h"
 #include "log.h"
 #include "notify.h"
+#include "receiver.h"
 #include "selected.h"
 #include "session_private.h"
 #include "words.h"
@@ -117,6 +118,8 @@ void session_capabilities(struct session *s, struct buffer *to)
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
 		if (s->identity.is_proxy)
 			buffer_add_str(to, " XRESUME");
+		if (session_may_replicate(s))
+			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)
 			buffer_addf(to, " MESSAGELIMIT=%zu", b->limits->message_limit);
 		if (s->identity.is_proxy && store_set_level(b->stores) >= 1)
@@ -255,6 +258,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	if (why != NULL)
 		log_event(LOG_DEBUG, "imap.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
 	notify_free(&s->notify);
+	receiver_free(&s->receiver);
 	client_leave(&s->client);
 	imap_input_fini(&s->input);
 	buffer_fini(&s->news);

@@ -94,6 +94,7 @@ struct session {
 	enum notice notice;
 	struct notify *notify;              /* what NOTIFY has asked for; owned; NULL: it was never used */
 	struct operation_id next_operation; /* XOPERATION's, for the next command; number 0: none */
+	struct receiver *receiver;          /* of session_receive.c; owned; NULL: it was never used */
 	struct timer *progress;             /* of inprogress.c; owned; NULL: not made yet */
 };
 

@@ -1,6 +1,8 @@
 /* session_input.c - what an IMAP client sends: commands, or lines for the command at hand. */
 #include "session_private.h"
 
+#include "receiver.h"
+
 static struct session *session_of(struct imap_input *i)
 {
 	return LIST_OBJECT(i, struct session, input);
@@ -88,10 +90,12 @@ void session_run(struct session *s)
 		return;
 	s->is_running = true;
 	while (goes_on && s->is_ready && s->client.conn != NULL && s->state != SESSION_ENDING) {
+		if (receiver_takes_input(s->receiver))
+			break;
 		if (s->cmd == NULL) {
 			struct bytes in = conn_input(s->client.conn);
 
-			goes_on = in.n > 0 && !session_is_full(s) && read_command(s);
+			goes_on = in.n > 0 && !session_is_full(s) && !session_receive(s) && read_command(s);
 		} else if (s->cmd->step == CMD_WANT_INPUT) {
 			goes_on = read_line(s);
 		} else {

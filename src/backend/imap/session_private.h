@@ -28,4 +28,9 @@ void session_input_init(struct session *s, struct backend *b, struct conn *conn)
 /* Take from the input what the session is ready for, until nothing is left or something is waited for. */
 void session_run(struct session *s);
 
+/* session_receive.c. Whether the client, who has logged in, is offered X-REPLICATION. */
+bool session_may_replicate(const struct session *s);
+/* Whether the receiver has taken the next command. */
+bool session_receive(struct session *s);
+
 #endif

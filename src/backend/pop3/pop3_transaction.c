@@ -9,6 +9,7 @@
 #include "log.h"
 #include "names.h"
 #include "pop3_private.h"
+#include "uidl.h"
 
 #define PIECE 65536
 #define ROWS 1000 /* lines of LIST and UIDL written at once */
@@ -20,19 +21,28 @@ static void no_such_message(struct pop3_session *s)
 
 /* ---- answers of many lines ---- */
 
-static void add_row(const struct pop3_session *s, struct buffer *to, enum pop3_verb verb, size_t index)
+/* NULL: the connection ends, as a wrong UIDL would make the client fetch the message again. */
+static struct store_view *view_for_rows(struct pop3_session *s)
+{
+	struct fault why;
+	struct store_view *v = backend_view(s->client.backend, &why);
+
+	if (v == NULL)
+		conn_abort(s->client.conn);
+	return v;
+}
+
+static void add_row(const struct pop3_session *s, struct store_view *v, struct buffer *to, enum pop3_verb verb,
+                    size_t index)
 {
 	const struct pop3_item *item = &s->drop.items[index];
 
 	buffer_add_u64(to, index + 1);
 	buffer_add_u8(to, ' ');
-	if (verb == POP3_UIDL) {
-		buffer_add_u64(to, s->drop.uidvalidity);
-		buffer_add_u8(to, '.');
-		buffer_add_u64(to, item->uid);
-	} else {
+	if (verb == POP3_UIDL)
+		uidl_write(v, &s->drop, item->uid, to);
+	else
 		buffer_add_u64(to, item->size);
-	}
 	buffer_add_str(to, "\r\n");
 }
 
@@ -46,13 +56,19 @@ static void send_rows(struct pop3_session *s)
 {
 	struct pop3_sending *f = &s->sending;
 	struct buffer out = { 0 };
+	struct store_view *v = view_for_rows(s);
 
+	if (v == NULL) {
+		end_sending(s);
+		return;
+	}
 	for (size_t n = 0; f->at < s->drop.count && n < ROWS; f->at++) {
 		if (s->drop.items[f->at].is_deleted)
 			continue;
-		add_row(s, &out, f->verb, f->at);
+		add_row(s, v, &out, f->verb, f->at);
 		n++;
 	}
+	store_view_close(&v);
 	if (f->at == s->drop.count)
 		buffer_add_str(&out, ".\r\n");
 	conn_write(s->client.conn, buffer_bytes(&out));
@@ -149,6 +165,7 @@ void pop3_send_more(struct pop3_session *s)
 static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 {
 	struct buffer row = { 0 };
+	struct store_view *v;
 
 	if (cmd->number == 0) {
 		line_session_replyf(&s->auth.line, "+OK %zu messages", s->drop.count - s->drop.deleted);
@@ -156,9 +173,10 @@ static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 		pop3_enter(s, POP3_SENDING);
 	} else if (pop3_drop_item(&s->drop, cmd->number) == NULL) {
 		no_such_message(s);
-	} else {
+	} else if ((v = view_for_rows(s)) != NULL) {
 		buffer_add_str(&row, "+OK ");
-		add_row(s, &row, cmd->verb, cmd->number - 1);
+		add_row(s, v, &row, cmd->verb, cmd->number - 1);
+		store_view_close(&v);
 		conn_write(s->client.conn, buffer_bytes(&row));
 	}
 	buffer_fini(&row);

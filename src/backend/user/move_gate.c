@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "import.h"
 #include "store.h"
 
 struct gate_tree {
@@ -140,6 +141,10 @@ static bool concerns(const struct gate_tree *t, struct store_view *v, const stru
 		return has_name(t, in->attribute.name) || has_mailbox(t, v, in->attribute.mailbox);
 	case INTENT_SCRIPT:
 		return has_name(t, in->script.inbox);
+	case INTENT_IMPORT:
+		for (size_t i = 0; i < in->import->rename.count; i++)
+			is = is || has_name(t, in->import->rename.pairs[i].to);
+		return is || has_name(t, in->import->name);
 	case INTENT_SET_QUOTA:
 		return has_name(t, in->set_quota.name);
 	case INTENT_PLACE:

@@ -323,7 +323,8 @@ static bool moves_mailboxes(const struct turn *t)
 	{
 		const struct intent *in = LIST_OBJECT(at, struct member_request, waiting)->intent;
 
-		if (in->op == INTENT_ARRIVE || (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale))
+		if (in->op == INTENT_ARRIVE || in->op == INTENT_IMPORT ||
+		    (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale))
 			return true;
 	}
 	return false;

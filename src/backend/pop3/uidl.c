@@ -1,0 +1,42 @@
+/* uidl.c - a message's own id, else the format of its mailbox. Both are attributes, and so move with it. */
+#include "uidl.h"
+
+#include "import.h"
+
+#define UIDL_MAX 70
+
+static struct bytes uidl_attribute(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, const char *user,
+                                   const char *name)
+{
+	const struct attribute of = { .uid = uid, .user = bytes_of(user), .name = bytes_of(name) };
+	struct bytes value;
+	struct fault why;
+
+	return store_view_attribute(v, mailbox, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+}
+
+/* Users can set the annotation. */
+static bool can_be_uidl(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] < '!' || text.p[i] > '~')
+			return false;
+	}
+	return text.n > 0 && text.n <= UIDL_MAX;
+}
+
+void uidl_write(struct store_view *v, const struct pop3_drop *drop, uint32_t uid, struct buffer *to)
+{
+	const struct bytes own = uidl_attribute(v, drop->mailbox, uid, "", IMPORT_OWN_UIDL);
+	const struct bytes format = uidl_attribute(v, drop->mailbox, 0, IMPORT_USER, IMPORT_UIDL);
+
+	if (can_be_uidl(own))
+		buffer_add(to, own);
+	else if (bytes_equal_nocase_str(format, "uidonly"))
+		buffer_add_u64(to, uid);
+	else if (bytes_equal_nocase_str(format, "dovecot"))
+		buffer_addf(to, "%08x%08x", uid, drop->uidvalidity);
+	else
+		buffer_addf(to, "%u%c%u", drop->uidvalidity, bytes_equal_nocase_str(format, "courier") ? '-' : '.',
+		            uid);
+}

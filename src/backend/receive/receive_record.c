@@ -1,0 +1,134 @@
+/* receive_record.c - records and annotations as the store wants them. */
+#include "receiver_private.h"
+
+#include "email_id.h"
+#include "imap_flags.h"
+
+#define CYRUS_ENTRY "/vendor/cmu/cyrus-imapd/"
+/* Fields of Cyrus's index that travel as annotations. */
+#define CYRUS_INDEX_FIELDS "savedate createdmodseq thrid basethrid internaldate.nsec"
+#define RECORD_TIME_MAX 253402300799 /* the end of the year 9999 */
+
+static uint32_t record_flag(struct bytes name)
+{
+	static const struct {
+		const char *name;
+		uint32_t bit;
+	} flags[] = { { "\\Seen", IMAP_FLAG_SEEN },
+		      { "\\Answered", IMAP_FLAG_ANSWERED },
+		      { "\\Flagged", IMAP_FLAG_FLAGGED },
+		      { "\\Deleted", IMAP_FLAG_DELETED },
+		      { "\\Draft", IMAP_FLAG_DRAFT } };
+
+	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
+		if (bytes_equal_nocase_str(name, flags[i].name))
+			return flags[i].bit;
+	}
+	return 0;
+}
+
+static void read_record_flags(const struct csync_value *list, struct arena *a, struct import_message *p)
+{
+	struct bytes *keywords = arena_array(a, list->count, sizeof(*keywords));
+
+	p->keywords = keywords;
+	for (const struct csync_value *v = list->first; v != NULL; v = v->next) {
+		const uint32_t bit = record_flag(v->text);
+
+		p->of.flags |= bit;
+		if (bytes_equal_nocase_str(v->text, "\\Expunged"))
+			p->is_expunged = true;
+		else if (bit == 0)
+			keywords[p->keyword_count++] = arena_copy(a, v->text);
+	}
+}
+
+/* Users whose names begin with '-' hold Roost's own records. */
+static bool add_annotation(struct receiver *r, const struct csync_value *map, struct bytes name, bool is_set,
+                           struct change_list *to)
+{
+	const struct csync_value *given = csync_get(map, "VALUE");
+	const struct bytes user = csync_get_text(map, "USERID");
+	const struct bytes value = is_set && given != NULL && given->kind == CSYNC_TEXT ? given->text : BYTES_NONE;
+
+	if (!bytes_starts(csync_get_text(map, "ENTRY"), BYTES_LIT("/")) || bytes_starts(user, BYTES_LIT("-")) ||
+	    user.n > MAILBOX_NAME_MAX || user.n + name.n > ATTRIBUTE_USER_AND_NAME_MAX || name.n > ATTRIBUTE_NAME_MAX ||
+	    value.n > ATTRIBUTE_VALUE_MAX)
+		return receiver_refuse(r, NO_BAD, "an annotation cannot have that name, user or size: %.*s",
+		                       BYTES_FMT(name));
+	change_add(to, arena_copy(to->arena, user), arena_copy(to->arena, name), arena_copy(to->arena, value));
+	return true;
+}
+
+bool receive_metadata(struct receiver *r, const struct csync_value *map, bool is_set, struct change_list *to)
+{
+	struct buffer name = { 0 };
+
+	buffer_add_str(&name, csync_get_text(map, "USERID").n > 0 ? "/private" : "/shared");
+	buffer_add(&name, csync_get_text(map, "ENTRY"));
+	bytes_lower(name.p, buffer_bytes(&name));
+	return add_annotation(r, map, receiver_keep(r, &name), is_set, to);
+}
+
+static bool read_record_annotations(struct receiver *r, struct arena *a, struct import_message *p)
+{
+	const struct bytes own = BYTES_LIT(CYRUS_ENTRY);
+	struct change_list changes = { .arena = a };
+
+	for (const struct csync_value *v = csync_at(csync_get(r->reader.record, "ANNOTATIONS"), 0); v != NULL;
+	     v = v->next) {
+		const struct bytes entry = csync_get_text(v, "ENTRY");
+
+		if (bytes_equal_str(entry, CYRUS_ENTRY "savedate"))
+			p->of.savedate = (int64_t)head_number(v, "VALUE");
+		if (bytes_starts(entry, own) && bytes_has_word(BYTES_LIT(CYRUS_INDEX_FIELDS), bytes_from(entry, own.n)))
+			continue;
+		if (!add_annotation(r, v, entry, true, &changes))
+			return false;
+	}
+	p->attributes = change_all(&changes);
+	return true;
+}
+
+static bool read_record_body(struct receiver *r, struct arena *a, struct import_message *p)
+{
+	const struct spooled *m = spool_find(&r->spool, csync_get_text(r->reader.record, "GUID"));
+	struct buffer structure = { 0 };
+	struct fault why;
+
+	if (m == NULL)
+		return true;
+	if (m->size != p->of.size)
+		return p->is_expunged ||
+		       receiver_refuse(r, NO_BAD, "UID %u: SIZE is not that of its message", p->of.uid);
+	if (!spool_read(&r->spool, m, a, &p->body, &why))
+		return receiver_refuse(r, NO_FAILED, "%s", why.what);
+	p->has_body = true;
+	mime_blob_write(&structure, p->body, &r->backend->mime_limits);
+	email_id_keep(r->backend, &structure, p->body);
+	p->structure = arena_copy(a, buffer_bytes(&structure));
+	buffer_fini(&structure);
+	return true;
+}
+
+bool receive_record(struct receiver *r, struct arena *a, struct import_message *p)
+{
+	const struct csync_value *map = r->reader.record, *flags = csync_get(map, "FLAGS");
+	uint64_t uid, modseq, date, size;
+
+	*p = (struct import_message){ .changed = (int64_t)head_number(map, "LAST_UPDATED") };
+	if (flags == NULL || !csync_get_number(map, "UID", IMPORT_UID_MAX, &uid) ||
+	    !csync_get_number(map, "MODSEQ", IMPORT_MODSEQ_MAX, &modseq) ||
+	    !csync_get_number(map, "INTERNALDATE", RECORD_TIME_MAX, &date) ||
+	    !csync_get_number(map, "SIZE", UINT32_MAX, &size))
+		return receiver_refuse(
+			r, NO_BAD,
+			"the record before byte %llu needs a valid UID, MODSEQ, FLAGS, INTERNALDATE and SIZE",
+			(unsigned long long)r->reader.offset);
+	p->of = (struct message){ .uid = (uint32_t)uid,
+		                  .modseq = modseq > 0 ? modseq : 1,
+		                  .internaldate = (int64_t)date,
+		                  .size = (uint32_t)size };
+	read_record_flags(flags, a, p);
+	return read_record_annotations(r, a, p) && read_record_body(r, a, p);
+}

@@ -21,6 +21,7 @@ fuzz_targets = {
   'mime_header': ['base', 'mime'],
   'mupdate_line': ['base', 'mupdate'],
   'oauth_message': ['base', 'auth'],
+  'csync': ['base', 'csync'],
   'managesieve': ['base', 'managesieve'],
   'pop3_command': ['base', 'pop3'],
   'pop3_message': ['base', 'pop3'],

@@ -41,6 +41,7 @@ unit_tests = {
   'parcel': ['base', 'mime', 'imap', 'kv', 'store'],
   'partition_list': ['base', 'mime', 'imap', 'kv', 'store'],
   'place': ['base', 'mime', 'imap', 'kv', 'store'],
+  'csync': ['base', 'csync'],
   'managesieve': ['base', 'managesieve'],
   'pop3': ['base', 'pop3'],
   'pop3_answer': ['base', 'pop3'],

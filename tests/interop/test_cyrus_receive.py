@@ -1,0 +1,163 @@
+"""Debian's Cyrus pushes users into Roost, by sync_client and by XFER, in one murder."""
+import os
+import re
+import shutil
+
+import pytest
+
+from cyrus_murder import available, message, ok, records
+from local import Lmtp
+from managesieve import ManageSieve
+from receiving import Receiving, cyrus_sender, give_script, sync_client
+from roost import Raw, wait_for
+
+pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+USERS = ["ann", "bob", "cleo", "dave", "eve"]
+SCRIPT = 'if header :contains "subject" "junk" { discard; }\r\n'
+
+
+@pytest.fixture(scope="module")
+def murder():
+    m = Receiving(USERS).start().wait_receiving()
+    m.add_frontend({"altnamespace": "no"})
+    yield m
+    m.stop()
+
+
+@pytest.fixture(scope="module")
+def cyrus(murder):
+    with cyrus_sender(murder, USERS) as c:
+        yield c
+        print(c.tail())
+
+
+def furnish(cyrus, user):
+    admin = cyrus.imap()
+    ok(admin.create(f"user/{user}"))
+    ok(admin.setquota(f"user/{user}", "(MESSAGE 500)"))
+    give_script(cyrus, user, "my rules", SCRIPT)
+    c = cyrus.imap(user)
+    for name in "INBOX/a.b", "INBOX/Gone":
+        ok(c.create(name))
+        ok(c.append(name, r"(\Seen)", None, message(name)))
+    ok(c.delete("INBOX/Gone"))
+    ok(c.subscribe("INBOX/a.b"))
+    ok(c.xatom("SETMETADATA", r'INBOX/a.b (/shared/comment "ours" /private/specialuse "\\Archive")'))
+    ok(c.setacl("INBOX", "ann" if user != "ann" else "bob", "lrs"))
+    for i, flags in enumerate([r"\Seen $Label1", r"\Deleted", r"\Flagged", "", r"\Deleted"]):
+        ok(c.append("INBOX", f"({flags})", '"01-Feb-2011 10:00:00 +0000"', message(f"m{i}")))
+    ok(c.select())
+    ok(c.uid("STORE", "3", "ANNOTATION", '(/comment (value.shared "note"))'))
+    ok(c.expunge())
+    return c
+
+
+def state(port, user, folder="INBOX/a.b"):
+    """The words of each answer, as the two servers differ in order and quoting."""
+    c = Raw(port).login(user)
+    c.cmd("ENABLE QRESYNC")
+    commands = [f"GETMETADATA {folder} /shared/comment", f"GETMETADATA {folder} /private/specialuse"]
+    for name in "INBOX", folder:
+        commands += [f"STATUS {name} (MESSAGES UIDNEXT UIDVALIDITY UNSEEN HIGHESTMODSEQ)", f"EXAMINE {name}",
+                     "UID FETCH 1:* (FLAGS MODSEQ INTERNALDATE SAVEDATE ANNOTATION (/comment value.shared) BODY.PEEK[])"]
+    found = {}
+    for i, command in enumerate(commands):
+        lines, done = c.cmd(command)
+        assert done.startswith("OK"), done
+        if command.startswith("EXAMINE"):
+            found[i] = re.search(r"MAILBOXID \(.*?\)", " ".join(lines))[0]
+        else:
+            text = re.sub(r"\\Recent|\{\d+\}", "", " ".join(lines))
+            found[i] = [sorted(w.lstrip("0") for w in re.findall(r"\w+", answer)) for answer in text.split("* ")]
+    c.close()
+    return found
+
+
+def homes(murder, user):
+    return {name: home for name, home in records(murder).items() if f"user.{user}" in name}
+
+
+def check_arrived(murder, user):
+    assert homes(murder, user) == {f"user.{user}{name}": ("MAILBOX", "roost!default") for name in ("", ".a^b")}
+    c = murder.imap(user)
+    assert b"a.b" in ok(c.lsub())[0]
+    assert re.search(r"MESSAGE \d+ 500", str(c.getquotaroot("INBOX")))
+    assert "Gone" in str(murder.imap("admin").list('""', f"DELETED/user/{user}/*"))
+    assert re.search(r"yes +%d +my rules" % len(SCRIPT), wait_for(lambda: murder.roost("sieve", "list", user).stdout, "the frontend knows"))
+    assert ManageSieve(murder.first.sieve, user).get("my rules") in (SCRIPT, SCRIPT.encode())
+
+
+def roll(cyrus):
+    log = f"{cyrus.dir}/conf/sync/log"
+    os.rename(log, log + ".taken")
+    shutil.chown(log + ".taken", "cyrus")
+    return sync_client(cyrus, "-r", "-f", log + ".taken")
+
+
+def test_standby_copy_follows_and_is_adopted(murder, cyrus):
+    furnish(cyrus, "ann").logout()
+    c = furnish(cyrus, "bob")
+    reader = cyrus.imap("ann", "user/bob")
+    ok(reader.uid("STORE", "4", "+FLAGS", r"(\Seen)"))
+    reader.logout()
+    assert b"APPLY SEEN" in sync_client(cyrus, "-A")
+    assert re.findall(rb"APPLY (?!CAPABILITIES).*", sync_client(cyrus, "-u", "ann", "bob")) == []
+    assert murder.imap("admin").list('""', "*bob*")[1] == [None]
+    assert re.search(r"user.bob +roost +3 +5 +standby", murder.verb("standby", "list"))
+    ok(c.uid("STORE", "3", "+FLAGS", "(later)"))
+    ok(c.append("INBOX", None, None, message("new")))
+    c.logout()
+    assert sync_client(cyrus, "-u", "bob").count(b"%{") == 1
+    before = state(cyrus.ports["imap"], "bob")
+    murder.verb("user", "adopt", "bob")
+    assert state(murder.first.imap, "bob") == before
+    check_arrived(murder, "bob")
+    assert murder.imap("ann", mailbox="user/bob").uid("SEARCH", "SEEN")[1] == [b"4"]
+    murder.verb("standby", "drop", "user.ann")
+    assert "user.ann" not in murder.verb("standby", "list")
+
+
+def test_rolling_renames_and_forgotten_expunges(murder, cyrus):
+    c = furnish(cyrus, "cleo")
+    sync_client(cyrus, "-u", "cleo")
+    ok(c.rename("INBOX/a.b", "INBOX/New"))
+    assert "user.cleo.New has not been sent" in murder.roost("user", "adopt", "cleo").stderr
+    assert b"APPLY RENAME" in roll(cyrus)
+    ok(c.uid("STORE", "1", "+FLAGS", r"(\Deleted)"))
+    ok(c.expunge())
+    c.logout()
+
+    def forgotten():
+        return re.search(r"expunged [1-9]", cyrus.run("cyr_expire", "-v", "-X", "0", "-p", "user/cleo").stderr)
+    wait_for(forgotten, "Cyrus forgets the expunges")
+    before = state(cyrus.ports["imap"], "cleo", "INBOX/New")
+    assert b"GET FULLMAILBOX" in sync_client(cyrus, "-u", "cleo")
+    assert state(cyrus.ports["imap"], "cleo", "INBOX/New") == before
+    murder.verb("user", "adopt", "cleo")
+    assert state(murder.first.imap, "cleo", "INBOX/New") == before
+
+
+@pytest.mark.parametrize("user", ["dave", "eve"], ids=["new", "after sync_client"])
+def test_xfer_moves_a_user(murder, cyrus, user):
+    furnish(cyrus, user).logout()
+    if user == "eve":
+        sync_client(cyrus, "-u", user)
+    before = state(cyrus.ports["imap"], user)
+    ok(cyrus.imap().xatom("XFER", f"user/{user}", "roost"))
+    assert b"APPLY UNUSER" in roll(cyrus)
+    assert state(murder.first.imap, user) == before
+    check_arrived(murder, user)
+    assert Lmtp(f"127.0.0.1:{murder.frontends[0].lmtp}").deliver("s@example.org", [user], message("x"))[0][0] == 250
+
+
+def test_shared_folder_is_adopted(murder, cyrus):
+    admin = cyrus.imap()
+    ok(admin.create("news"))
+    ok(admin.setacl("news", "anyone", "lrsi"))
+    ok(admin.setquota("news", "(MESSAGE 9)"))
+    ok(admin.append("news", None, None, message("news")))
+    sync_client(cyrus, "-m", "news")
+    roll(cyrus)  # -m sends no quota
+    murder.verb("standby", "adopt", "news")
+    assert records(murder)["news"] == ("MAILBOX", "roost!default")
+    assert b"MESSAGE 1 9" in ok(murder.imap("admin").getquota("news"))[0]

@@ -1,0 +1,54 @@
+/* test_csync.c - values of Cyrus's replication. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "csync_read.h"
+
+static enum csync_event feed(struct csync_reader *r, const char *text)
+{
+	struct cursor c = cursor_of(bytes_of(text));
+
+	return csync_read(r, &c);
+}
+
+static void records_take_no_room_in_their_line(void **state)
+{
+	struct csync_reader r = { .max_bytes = 1024 };
+
+	assert_int_equal(feed(&r, "APPLY MAILBOX %(NAME {3+}\r\na b RECORD ("), CSYNC_MORE);
+	for (int i = 0; i < 10000; i++) {
+		assert_int_equal(feed(&r, " %(UID 7 FLAGS (\\Seen))"), CSYNC_RECORD);
+		assert_true(bytes_equal_str(csync_get_text(r.record, "uid"), "7"));
+	}
+	assert_int_equal(feed(&r, "))\r\n"), CSYNC_LINE);
+	assert_true(bytes_equal_str(csync_get_text(csync_at(&r.line, 2), "NAME"), "a b"));
+	csync_reader_fini(&r);
+}
+
+static void malformed_lines_are_refused(void **state)
+{
+	static const char *const lines[] = {
+		")",     "(\n",      "%(A)",     "%(() a)",       "\"a\n",
+		"{x}\n", "{513+}\n", "%{p 1}\n", "%(RECORD (a))", "a a a a a a a a a a a a a a a a a a a a\n"
+	};
+	struct csync_reader r = { .max_bytes = 512 };
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		assert_int_equal(feed(&r, lines[i]), CSYNC_BAD);
+		csync_reader_fini(&r);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(records_take_no_room_in_their_line),
+		cmocka_unit_test(malformed_lines_are_refused),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -135,6 +135,13 @@ layer_sources = files(
   'sieve/filter_mailbox.c',
   'sieve/filter_plan.c',
   'sieve/filtered_delivery.c',
+  'to_cyrus/cmd_xfercheck.c',
+  'to_cyrus/cyrus_copy.c',
+  'to_cyrus/cyrus_copy_mailbox.c',
+  'to_cyrus/cyrus_copy_remote.c',
+  'to_cyrus/cyrus_copy_user.c',
+  'to_cyrus/cyrus_fit.c',
+  'to_cyrus/move_out.c',
   'user/cmd_xcarry.c',
   'user/move_gate.c',
   'user/move_leftovers.c',
@@ -151,5 +158,5 @@ layer_sources = files(
   'user/user_plan.c',
   'user_names.c',
 )
-layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'user']
+layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'to_cyrus', 'user']
 layer_deps = [dep_curl]

@@ -21,6 +21,23 @@ static enum kv_result tell_state(const struct dir_view *v, void *at, struct chan
 	return change_put_job(v, at, c, now);
 }
 
+/* Cyrus has lost its copy, and the source still has its own: the job becomes a move the other way that is made. */
+static enum kv_result take_back(const struct dir_view *v, void *at, struct change *c, struct job *now)
+{
+	const struct job_move was = now->move;
+
+	if (!was.is_moved || !bytes_has_word(now->missing, was.target)) {
+		change_refuse(c, "there is nothing to take back");
+		return KV_OK;
+	}
+	now->move.source = was.target;
+	now->move.target = now->missing = was.source;
+	now->move.location = c->said.location;
+	now->move.note = BYTES_LIT("Cyrus has lost its copy, so the move was taken back");
+	now->options = BYTES_LIT("back=1");
+	return change_put_job(v, at, c, now);
+}
+
 static enum kv_result commit(const struct dir_view *v, void *at, struct change *c, struct job *now)
 {
 	struct term source;
@@ -30,6 +47,8 @@ static enum kv_result commit(const struct dir_view *v, void *at, struct change *
 		return result;
 	if (now->id.n == 0) {
 		change_refuse(c, "[XOVER] there is no such move any more");
+	} else if (job_is_foreign(now) && job_leaves(now, c->said.location)) {
+		result = take_back(v, at, c, now);
 	} else if (now->move.is_moved) {
 		c->is_ok = true; /* asked for again */
 	} else if (job_leaves(now, c->said.location)) {
@@ -109,6 +128,8 @@ static bool is_partner(const struct change *c, const struct job *now)
 {
 	if (c->server.n == 0 || now->id.n == 0)
 		return true;
+	if (job_is_foreign(now))
+		return bytes_equal(c->server, now->move.source);
 	return (c->kind != CHANGE_MOVE_THAW && bytes_equal(c->server, now->move.target)) ||
 	       ((c->kind == CHANGE_MOVE_THAW || c->kind == CHANGE_MOVE_CANCEL) &&
 	        bytes_equal(c->server, now->move.source));

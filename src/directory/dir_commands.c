@@ -255,6 +255,7 @@ static bool cmd_below(struct dir_session *s, const struct mupdate_line *line)
 
 static bool cmd_list(struct dir_session *s, const struct mupdate_line *line)
 {
+	dir_moves_target_lists(s->dir, bytes_of(s->server));
 	dir_awaited_listing(s, line);
 	dir_list_begin(s, LIST_FIND_ALL, line);
 	return s->list.kind == LIST_NONE;

@@ -230,10 +230,19 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 	buffer_fini(&missing);
 }
 
+/* Whether S is the source of MOVE, which is made, and SERVER the other mail server that it went to. */
+static bool speaks_for_target(const struct dir_session *s, const struct open_job *move, struct bytes server)
+{
+	return s->has_joined && move != NULL && job_is_foreign(&move->job) && move->job.move.is_moved &&
+	       bytes_equal(server, move->job.move.target) &&
+	       location_same_server(bytes_of(s->server), move->job.move.source);
+}
+
 void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct server *server = registry_server(&s->dir->registry, line->args[2], false);
 	const struct open_job *move = dir_move_open(s->dir, line->args[0]);
+	const bool is_deputy = s->is_admin || speaks_for_target(s, move, line->args[2]);
 	struct change *c;
 	bool is_ok = true;
 
@@ -242,7 +251,7 @@ void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	}
 	if (server == NULL ||
-	    (!s->is_admin && (!s->has_joined || !location_same_server(bytes_of(s->server), line->args[2])))) {
+	    (!is_deputy && (!s->has_joined || !location_same_server(bytes_of(s->server), line->args[2])))) {
 		dir_answer(s, line->tag, "NO", "only the server's master or an administrator may say that");
 		return;
 	}
@@ -259,7 +268,7 @@ void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 	c = change_new(CHANGE_JOB_DONE);
 	c->job = job_copy(&c->arena, &(struct job){ .from = line->args[0], .id = line->args[1] });
 	c->server = arena_copy(&c->arena, bytes_of(server->name));
-	if (!s->is_admin)
+	if (!is_deputy)
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	dir_job_submit(s, line, c);
 }
@@ -305,7 +314,7 @@ static void write_job(struct directory *d, struct buffer *to, const struct job *
 {
 	struct buffer down = { 0 };
 
-	add_down(d, &down, job->missing);
+	add_down(d, &down, job_is_foreign(job) && job->missing.n > 0 ? job->move.source : job->missing);
 	if (job_is_move(job)) {
 		dir_move_write(to, job, buffer_bytes(&down));
 		buffer_fini(&down);

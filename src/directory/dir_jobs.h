@@ -21,6 +21,9 @@ void dir_move_row_noted(struct directory *d, const struct change *c);
 bool dir_move_has(struct directory *d, struct bytes name);
 /* The store is there: rows of mailboxes that have moved follow. */
 void dir_moves_resume(struct directory *d);
+/* SERVER lists mailboxes. A Cyrus does so before it deletes those that are not its own, so what has been copied to it
+ * must not be committed. */
+void dir_moves_target_lists(struct directory *d, struct bytes server);
 /* SERVER is lost for good, says an administrator: no job waits for it. */
 void dir_jobs_give_up(struct directory *d, const char *server);
 /* C changed a job, or repeats what another mupdate server did: whoever watches is told. */

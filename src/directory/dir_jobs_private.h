@@ -1,4 +1,4 @@
-/* dir_jobs_private.h - private to dir_jobs.c and dir_moves.c. */
+/* dir_jobs_private.h - private to dir_jobs.c and dir_moves*.c. */
 #ifndef ROOST_DIRECTORY_DIR_JOBS_PRIVATE_H
 #define ROOST_DIRECTORY_DIR_JOBS_PRIVATE_H
 
@@ -33,5 +33,10 @@ bool dir_move_follow(struct directory *d, const struct job *job);
 void dir_move_write(struct buffer *to, const struct job *job, struct bytes down);
 /* JOB is news of BEFORE, NULL if it was not known. */
 void dir_move_log(const struct open_job *before, const struct job *job);
+
+/* dir_moves_foreign.c */
+bool dir_is_cyrus_scripts(struct bytes name);
+/* Mark JOB as a move to Cyrus. NULL, or why it cannot begin. */
+const char *dir_move_prepare_foreign(struct dir_session *s, struct job *job, const struct server *source);
 
 #endif

@@ -143,7 +143,9 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return "the directory cannot be read now";
 	if (found.n == 0)
 		return arena_printf(&s->arena, "[NONEXISTENT] there is no mailbox %.*s", BYTES_FMT(job->from));
-	if ((no = server_refusal(s, target, &to)) != NULL)
+	if (option_words_find(job->options, "foreign").n > 0 || option_words_find(job->options, "back").n > 0)
+		return "only the directory sets the options foreign and back";
+	if ((no = server_refusal(s, target, &to)) != NULL && (to == NULL || !to->is_foreign))
 		return no;
 	if (source.n == 0)
 		source = found;
@@ -155,7 +157,9 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return arena_printf(&s->arena, "[NONEXISTENT] %s has no mailbox %.*s", from->name,
 		                    BYTES_FMT(job->from));
 	job->move = (struct job_move){ .source = bytes_of(from->name), .target = bytes_of(to->name), .attempt = 1 };
-	if (partition.n > 0 && lacks_partition(&s->arena, to, partition, from == to))
+	if (to->is_foreign && (no = dir_move_prepare_foreign(s, job, from)) != NULL)
+		return no;
+	if (partition.n > 0 && !to->is_foreign && lacks_partition(&s->arena, to, partition, from == to))
 		return arena_printf(&s->arena, "[CANNOT] not all members of %s have a partition %.*s", to->name,
 		                    BYTES_FMT(partition));
 	if (from == to && dir_move_open(s->dir, job->from) == NULL && !has_rows_to_move(s->dir, job))
@@ -301,6 +305,8 @@ static size_t add_rows(struct directory *d, const struct job *job, struct change
 	     record_cursor_next(&at)) {
 		if (!job_concerns(job, name) || !job_leaves(job, record.location))
 			continue;
+		if (dir_is_cyrus_scripts(name) && option_words_find(job->options, "back").n > 0)
+			continue;
 		c = change_new(CHANGE_MOVE_ROW);
 		c->name = arena_copy(&c->arena, name);
 		c->job = job_copy(&c->arena, &(struct job){ .from = job->from, .id = job->id });
@@ -323,7 +329,9 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 
 	if (!number(s, line, 2, &c, &c->said.attempt) || !number(s, line, 3, &c, &c->asked_epoch))
 		return;
-	if (location.n > REGISTRY_TEXT_MAX || !location_same_server(location_of(location).server, c->server)) {
+	if (location.n > REGISTRY_TEXT_MAX || !(location_same_server(location_of(location).server, c->server) ||
+	                                        (o != NULL && job_is_foreign(&o->job) &&
+	                                         bytes_equal(location_of(location).server, o->job.move.target)))) {
 		change_free(&c);
 		dir_answer(s, line->tag, "NO", "the location is another server's");
 		return;

@@ -69,6 +69,11 @@ bool job_is_move(const struct job *job)
 	return job->move.target.n > 0;
 }
 
+bool job_is_foreign(const struct job *job)
+{
+	return job_is_move(job) && option_words_find(job->options, "foreign").n > 0;
+}
+
 bool job_leaves(const struct job *job, struct bytes location)
 {
 	const struct location at = location_of(location);

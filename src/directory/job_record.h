@@ -34,6 +34,8 @@ bool job_decode(struct bytes value, struct job *job_r);
 struct job job_copy(struct arena *a, const struct job *job);
 
 bool job_is_move(const struct job *job);
+/* Whether it is a move to another mail server, for which the source speaks. */
+bool job_is_foreign(const struct job *job);
 /* Whether the row of a mailbox at LOCATION has yet to follow the move JOB. Within one server a move is from its other
  * partitions to the one of the option `partition`. */
 bool job_leaves(const struct job *job, struct bytes location);

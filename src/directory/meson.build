@@ -18,6 +18,7 @@ layer_sources = files(
   'dir_members.c',
   'dir_mirror.c',
   'dir_moves.c',
+  'dir_moves_foreign.c',
   'dir_nodes.c',
   'dir_presence.c',
   'dir_rival.c',

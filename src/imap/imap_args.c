@@ -470,6 +470,7 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_GETACL:
 	case IMAP_GETQUOTA:
 	case IMAP_GETQUOTAROOT:
+	case IMAP_XFERCHECK:
 	case IMAP_XSCRIPTS:
 	case IMAP_MYRIGHTS:
 	case IMAP_SUBSCRIBE:

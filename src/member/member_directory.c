@@ -192,7 +192,7 @@ static void fill_args(const struct member_directory_request *r, struct bytes arg
 		args[2] = r->options;
 		break;
 	case MEMBER_USER_DONE:
-		args[2] = bytes_of(m->server);
+		args[2] = r->options.n > 0 ? r->options : bytes_of(m->server);
 		break;
 	case MEMBER_MOVE:
 		option_words_add(options, "move", r->acl);
@@ -214,7 +214,7 @@ static void fill_args(const struct member_directory_request *r, struct bytes arg
 		buffer_add_u64(&numbers[1], r->epoch);
 		args[2] = buffer_bytes(&numbers[0]);
 		args[3] = buffer_bytes(&numbers[1]);
-		args[4] = location_to_tell(r);
+		args[4] = r->options.n > 0 ? r->options : location_to_tell(r);
 		break;
 	case MEMBER_MOVE_CANCEL:
 		break; /* for no server: only a move that has not been made is given up */

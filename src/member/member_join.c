@@ -220,6 +220,8 @@ static void add_options(struct local_member *m, bool is_restored, struct buffer 
 		option_words_add(to, "level", BYTES_LIT("4"));
 	else if (mupdate_client_level(m->directory) >= MUPDATE_LEVEL_JOBS)
 		option_words_add(to, "level", BYTES_LIT("3"));
+	if (m->o.moves_users)
+		option_words_add(to, "gives", BYTES_LIT("1"));
 	add_partition_names(m, to);
 	if ((w->remote >> w->self & 1) != 0)
 		option_words_add(to, "remote", BYTES_LIT("1"));

@@ -127,6 +127,8 @@ void conn_mark_daemon(struct conn *c);
  */
 bool conn_is_acked(const struct conn *c);
 
+/* Acknowledge input without delay, for a peer that holds its next answer back until then (Nagle's algorithm). */
+void conn_ack_now(struct conn *c);
 /* Bytes of output that the peer's system has acknowledged since the connection was made: whether a large one moves. */
 uint64_t conn_arrived(const struct conn *c);
 

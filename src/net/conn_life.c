@@ -128,3 +128,12 @@ bool conn_life_moves(struct conn *c)
 	c->life.was_under_way = c->life.arrived < c->life.handed;
 	return c->life.arrived != before && (was_under_way || c->life.was_under_way);
 }
+
+void conn_ack_now(struct conn *c)
+{
+	const int on = 1;
+	int fd;
+
+	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on)); /* else it is only slower */
+}

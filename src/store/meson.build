@@ -104,7 +104,7 @@ layer_sources = files(
   'transfer/store_incoming.c',
   'transfer/store_restore.c',
   'transfer/store_restored.c',
-  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c', 'view_scripts.c',
+  'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c', 'view_others.c', 'view_scripts.c',
   'view_outbox.c',
 )
 layer_deps = [dep_xxhash]

@@ -187,10 +187,17 @@ static void begin_more(struct move_visit *v)
 	mupdate_visit_end(&v->visit, v->failed == 0);
 }
 
+static bool user_job_is_taken_back(const struct user_job_line *job)
+{
+	return option_words_find(job->options, "back").n > 0;
+}
+
 static bool is_about(const struct move_wish *w, const struct user_job_line *job)
 {
 	const struct location to = location_of(bytes_of(w->target));
 
+	if (user_job_is_taken_back(job))
+		return w->state == MOVE_OPEN && bytes_equal_str(job->from, w->root);
 	return (w->state == MOVE_ASKED || w->state == MOVE_OPEN) && bytes_equal_str(job->from, w->root) &&
 	       location_same_server(job->target, to.server) &&
 	       (to.partition.n == 0 || bytes_equal(to.partition, option_words_find(job->options, "partition")));
@@ -213,7 +220,7 @@ static void tell(struct move_wish *w, const struct user_job_line *job)
 
 static void on_wish(struct move_visit *v, struct move_wish *w, const struct user_job_line *job)
 {
-	if (job->missing.n == 0 && !job->is_moved) {
+	if (user_job_is_taken_back(job) || (job->missing.n == 0 && !job->is_moved)) {
 		end_wish(v, w, job->note.n > 0 ? job->note : BYTES_LIT("the move was given up"));
 	} else if (job->missing.n == 0) {
 		end_wish(v, w, BYTES_NONE);

@@ -70,6 +70,15 @@ static bool take_undelete(struct verb_args *a, int argc, char **argv, int *i)
 	return true;
 }
 
+static bool take_export(struct verb_args *a, int argc, char **argv, int *i)
+{
+	a->is_mbox = strcmp(argv[*i], "--mbox") == 0;
+	if ((!a->is_mbox && strcmp(argv[*i], "--maildir") != 0) || *i + 1 == argc || a->export_dir != NULL)
+		return false;
+	a->export_dir = argv[++*i];
+	return a->export_dir[0] != '\0';
+}
+
 /* Take ARGV apart; false: it is not what the verb takes. */
 static bool parse_args(struct verb_args *a, int argc, char **argv, unsigned takes, size_t most, char **path)
 {
@@ -89,6 +98,13 @@ static bool parse_args(struct verb_args *a, int argc, char **argv, unsigned take
 			a->is_purge = true;
 		} else if ((takes & VERB_CANCEL) != 0 && strcmp(argv[i], "--cancel") == 0) {
 			a->is_cancel = true;
+		} else if ((takes & VERB_SHARED) != 0 && strcmp(argv[i], "--shared") == 0) {
+			a->is_shared = true;
+		} else if ((takes & VERB_CHECK) != 0 && strcmp(argv[i], "--check") == 0) {
+			a->is_check = true;
+		} else if ((takes & VERB_EXPORT) != 0 && argv[i][0] == '-') {
+			if (!take_export(a, argc, argv, &i))
+				return false;
 		} else if ((takes & VERB_AT_ONCE) != 0 && strcmp(argv[i], "--at-once") == 0) {
 			if (++i == argc || !bytes_to_u64(bytes_of(argv[i]), 100, &a->at_once) || a->at_once == 0)
 				return false;
@@ -138,7 +154,8 @@ int verb_args_read(struct verb_args *a, int argc, char **argv, unsigned takes, s
 
 	*a = (struct verb_args){ .verb = argv[0] };
 	log_set_level(LOG_ERROR); /* a verb speaks for itself */
-	if (!parse_args(a, argc, argv, takes, most, &path) || a->count < least) {
+	if (!parse_args(a, argc, argv, takes, most, &path) || a->count < least ||
+	    ((takes & VERB_EXPORT) != 0 && a->export_dir == NULL)) {
 		free(path);
 		return usage_error(argv[0], usage);
 	}

@@ -23,6 +23,8 @@ struct verb_args {
 	const char *since, *uids;   /* NULL: not given */
 	const char *as;             /* --as; likewise */
 	const char *partition;      /* --partition; likewise */
+	const char *export_dir;     /* --maildir or --mbox */
+	bool is_mbox, is_shared, is_check;
 	bool is_list;
 	bool is_cancel;        /* --cancel */
 	uint64_t at_once;      /* 0: not given */
@@ -43,6 +45,9 @@ enum verb_takes {
 	VERB_CANCEL = 1024,    /* --cancel */
 	VERB_AT_ONCE = 2048,   /* --at-once N */
 	VERB_UNDELETE = 64,    /* --since TIME, --uid SET, --as NAME, --list */
+	VERB_EXPORT = 1 << 16, /* --maildir DIR or --mbox DIR, one of which is needed */
+	VERB_SHARED = 1 << 17, /* --shared */
+	VERB_CHECK = 1 << 18,  /* --check */
 	VERB_PARTITION = 4096, /* --partition NAME */
 };
 

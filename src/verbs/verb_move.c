@@ -11,20 +11,24 @@
 #include "cluster.h"
 #include "http_get.h"
 #include "location.h"
+#include "move_check.h"
 #include "move_jobs.h"
 #include "names.h"
 #include "survey.h"
-#include "user_job.h"
+#include "tree_home.h"
 #include "verb_args.h"
 #include "verbs.h"
 
 #define WHERE "   [-C FILE | --murder DIR]"
-#define MOVE_USAGE "move NAME SERVER[!PARTITION] | move NAME [SERVER] --partition NAME | move --cancel NAME" WHERE
+#define MOVE_USAGE \
+	"move NAME SERVER[!PARTITION] | move NAME [SERVER] --partition NAME | move --cancel NAME   [--shared] [--check]" WHERE
 #define EVEN 10 /* servers are even if they differ by less than this part of what they have on average */
 #define FIND_MS 10000
 
 static bool names_one_target(const struct verb_args *a)
 {
+	if (a->is_check && a->count != 3)
+		return false;
 	if (a->partition == NULL)
 		return a->is_cancel == (a->count == 2);
 	return !a->is_cancel && (a->count == 2 || strchr(a->words[2], '!') == NULL);
@@ -54,7 +58,9 @@ static bool move_user(const struct verb_args *a, const char *root, struct fault 
 		buffer_addf(&target, "!%s", a->partition);
 	buffer_add_u8(&target, '\0');
 	move_wishes_add(&w, root, NULL, (const char *)target.p);
-	ok = ok && move_jobs_run(a->config, &w, 1, why);
+	if (a->count == 3)
+		ok = move_check(a->config, name, location_of(bytes_of(a->words[2])).server, a->is_check, why);
+	ok = ok && (a->is_check || move_jobs_run(a->config, &w, 1, why));
 	move_wishes_fini(&w);
 	buffer_fini(&target);
 	return ok;
@@ -66,14 +72,15 @@ int verb_user_move(int argc, char **argv)
 	struct buffer root = { 0 };
 	struct fault why;
 	char *name = NULL;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_CANCEL | VERB_PARTITION, 2, 3,
-	                            MOVE_USAGE);
+	int status = verb_args_read(&a, argc, argv,
+	                            VERB_CONFIG | VERB_MURDER | VERB_CANCEL | VERB_PARTITION | VERB_SHARED | VERB_CHECK,
+	                            2, 3, MOVE_USAGE);
 
 	if (status == 0 && !names_one_target(&a)) {
 		(void)fprintf(stderr, "usage: roost user " MOVE_USAGE "\n");
 		status = EXIT_USAGE;
 	}
-	if (status == 0 && !user_job_inbox(a.config, a.words[1], false, &root, &why))
+	if (status == 0 && !tree_home_root(&a, a.words[1], &root, &why))
 		status = verb_failed("user", &why);
 	if (status == 0) {
 		name = bytes_to_str(buffer_bytes(&root));

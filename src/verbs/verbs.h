@@ -39,6 +39,8 @@ int verb_standby(int argc, char **argv);
 int verb_user_move(int argc, char **argv);
 int verb_server_drain(int argc, char **argv);
 int verb_rebalance(int argc, char **argv);
+/* `roost export`: a user, or a shared tree, as Maildir or mbox. */
+int verb_export(int argc, char **argv);
 /* `roost partition list|drain|remove`. */
 int verb_partition_list(int argc, char **argv);
 int verb_partition_drain(int argc, char **argv);

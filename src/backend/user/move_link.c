@@ -85,7 +85,9 @@ static void read_line(struct move_link *l, struct bytes line, bool has_literal, 
 
 static void login_stepped(struct move_link *l, enum imap_login_result result, const char *why)
 {
-	if (result == IMAP_LOGIN_FAILED) {
+	if (result == IMAP_LOGIN_FAILED && l->events->refused != NULL) {
+		l->events->refused(l->arg, why);
+	} else if (result == IMAP_LOGIN_FAILED) {
 		lose(l, why);
 	} else if (result == IMAP_LOGIN_DONE) {
 		l->is_ready = true;
@@ -124,6 +126,12 @@ static bool read_input(struct move_link *l)
 
 	if (l->is_dead || in.n == 0)
 		return false;
+	if (l->is_ready && l->events->input != NULL) {
+		conn_ack_now(l->conn);
+		l->events->input(l->arg, in);
+		conn_consume(l->conn, in.n);
+		return true;
+	}
 	if (l->has_parcel)
 		return read_parcel(l, in);
 	if (!imap_response_segment(in, &n, &has_literal, &literal)) {
@@ -207,6 +215,10 @@ struct move_link *move_link_new(struct backend *b, const char *address, const st
 		                        .address = l->address,
 		                        .user = "",
 		                        .on_refused = account_refused };
+	if (events->input != NULL) {
+		l->login.account = config_string(b->cfg, "proxy_authname");
+		l->login.password = config_string(b->cfg, "proxy_password");
+	}
 	l->conn = conn_dial(loop_current(), l->address, NULL, DIAL_MS, &link_events, l);
 	return l;
 }
@@ -237,6 +249,13 @@ void move_link_command(struct move_link *l, const char *verb, const struct bytes
 	conn_set_timeout(l->conn, TALK_MS);
 	conn_write(l->conn, buffer_bytes(&out));
 	buffer_fini(&out);
+}
+
+void move_link_write(struct move_link *l, struct buffer *commands)
+{
+	conn_set_timeout(l->conn, TALK_MS);
+	conn_write_lent(l->conn, buffer_bytes(commands), free, commands->p);
+	*commands = (struct buffer){ 0 };
 }
 
 void move_link_say(struct move_link *l, const struct bytes *words, size_t count)

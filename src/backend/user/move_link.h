@@ -17,6 +17,11 @@ struct move_link_events {
 	void (*answered)(void *arg, bool is_ok, struct bytes code, struct bytes text);
 	/* The connection is gone; WHY is lent. The link goes with it. */
 	void (*lost)(void *arg, const char *why);
+
+	/* Only of a link to Cyrus, which logs in with proxy_authname: all that comes after the login, lent; and a login
+	 * that has failed, after which the owner frees the link. */
+	void (*input)(void *arg, struct bytes in);
+	void (*refused)(void *arg, const char *why);
 };
 
 /* Dial ADDRESS. EVENTS live for ever; none comes from within. */
@@ -29,6 +34,8 @@ void move_link_free(struct move_link **l);
 void move_link_say(struct move_link *l, const struct bytes *words, size_t count);
 /* The same with another command; TOTAL and PARCEL may be NULL then. */
 void move_link_command(struct move_link *l, const char *verb, const struct bytes *words, size_t count);
+/* Send COMMANDS as they are; the buffer is left empty. */
+void move_link_write(struct move_link *l, struct buffer *commands);
 /* Read no more for now, or go on. */
 void move_link_pause(struct move_link *l, bool is_paused);
 

@@ -49,6 +49,7 @@ void move_source_free(struct move_source **mp)
 	while (map_next(&m->all, &it, &key, &value))
 		free_leaving(value);
 	map_fini(&m->all);
+	map_fini(&m->outgoing);
 	(void)pthread_mutex_destroy(&m->lock);
 	free(m);
 }

@@ -1,4 +1,4 @@
-/* move_source_private.h - private to move_source.c and cmd_xcarry.c. */
+/* move_source_private.h - private to move_source.c, cmd_xcarry.c and move_out.c. */
 #ifndef ROOST_BACKEND_USER_MOVE_SOURCE_PRIVATE_H
 #define ROOST_BACKEND_USER_MOVE_SOURCE_PRIVATE_H
 
@@ -19,6 +19,7 @@ struct leaving {
 	uint64_t heard_ms;       /* of it */
 	uint64_t forget_ms;      /* 0: the job is open, or IS_OVER waits for the directory to say so */
 	struct buffer position;  /* what the target has */
+	unsigned copies;         /* begun at a Cyrus server */
 	bool is_asking;
 	bool is_over;      /* as the directory told last */
 	bool has_returned; /* a later job has brought it back: its changes are that one's matter */
@@ -27,6 +28,7 @@ struct leaving {
 
 struct move_source {
 	struct backend *backend;
+	struct map outgoing;  /* the attempts of move_out.c by root; on the first shard's loop */
 	pthread_mutex_t lock; /* guards what follows */
 	struct map all;       /* struct leaving by id */
 	atomic_size_t frozen; /* trees; read without the lock */

@@ -348,7 +348,9 @@ static void lost(void *arg, const char *why)
 	arriving_free_if_over(a);
 }
 
-static const struct move_link_events link_events = { ready, total_told, parcel_came, answered, lost };
+static const struct move_link_events link_events = {
+	.ready = ready, .total = total_told, .parcel = parcel_came, .answered = answered, .lost = lost
+};
 
 /* ---- the beginning ---- */
 

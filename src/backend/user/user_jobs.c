@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "move_leftovers.h"
+#include "move_out.h"
 #include "move_purge.h"
 #include "move_removal.h"
 #include "move_source.h"
@@ -193,6 +194,20 @@ static void part_over(void *arg, enum user_part_result result)
 	backend_call_directory(r->jobs->backend, &r->request);
 }
 
+static void moved_out(void *arg, enum user_part_result result)
+{
+	struct running *r = arg;
+	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
+
+	if (result == USER_PART_DONE)
+		move_removal_start(r->jobs->backend, bytes_of(r->from), PARTITION_NONE, part_over, r);
+	else
+		run_over(r, false);
+	/* After the commit clients may wait for the next step. */
+	if (result != USER_PART_DONE && o != NULL && o->is_moved)
+		o->again_ms = clock_mono_ms() + TICK_MS;
+}
+
 static bool waits_for(const struct open_job *o, const char *server)
 {
 	return bytes_has_word(bytes_of(o->missing), bytes_of(server));
@@ -233,6 +248,12 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 	return true;
 }
 
+/* Whether the target is Cyrus, whose part the source has yet to do. */
+static bool acts_for_target(const struct open_job *o)
+{
+	return option_words_find(bytes_of(o->options), "foreign").n > 0 && waits_for(o, o->target);
+}
+
 /* A server that gives mailboxes away has nothing to do for it but to answer, until the other serves them. */
 static bool has_part(const struct user_jobs *j, const struct open_job *o)
 {
@@ -243,7 +264,7 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 	if (o->kind != USER_JOB_MOVE)
 		return level >= USER_PART_LEVEL && !has_closing_move(j);
 	return strcmp(o->target, j->server) == 0 ? level >= MOVE_LEVEL && !j->is_sweeping
-	                                         : o->is_moved && !waits_for(o, o->target);
+	                                         : acts_for_target(o) || (o->is_moved && !waits_for(o, o->target));
 }
 
 static bool is_due(const struct user_jobs *j, const struct open_job *o)
@@ -265,6 +286,8 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		user_part_start(j->backend, bytes_of(o->from), bytes_of(o->to), o->purges, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, part_over, r);
+	else if (acts_for_target(o))
+		move_out_start(j->backend, &line, moved_out, r);
 	else
 		move_removal_start(j->backend, bytes_of(o->from), PARTITION_NONE, part_over, r);
 }
@@ -336,6 +359,8 @@ static void look(struct user_jobs *j)
 		start_part(j, o, r);
 	}
 	look_at_waiters(j);
+	if (!backend_may_serve(j->backend))
+		move_out_break_off(j->backend);
 	sweep_if_due(j);
 	move_purge_if_wanted(&j->purge, j->backend);
 	if (!move_source_tick(j->backend->move_source) && j->ticker != NULL && j->all.n == 0)
@@ -386,7 +411,8 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	(void)map_put(&j->all, bytes_of(news->id), news);
 	if (news->missing[0] != '\0')
 		return;
-	if (news->kind == USER_JOB_MOVE && !news->is_moved)
+	if (news->kind == USER_JOB_MOVE &&
+	    (!news->is_moved || option_words_find(bytes_of(news->options), "back").n > 0))
 		answer_failure(j, news);
 	drop_job(j, news->id);
 }
@@ -492,6 +518,7 @@ static void stop_here(void *arg)
 	struct user_jobs *j = arg;
 
 	j->is_stopping = true;
+	move_out_break_off(j->backend);
 	timer_free(&j->ticker);
 	look_at_waiters(j);
 }

@@ -122,6 +122,7 @@ static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_SETMETADATA] = fe_to_metadata,
 	[IMAP_SETQUOTA] = fe_to_quota_root,
 	[IMAP_STATUS] = fe_to_mailbox,
+	[IMAP_XFERCHECK] = fe_to_mailbox,
 	[IMAP_XSCRIPTS] = fe_to_mailbox,
 	[IMAP_XADDSCRIPT] = fe_to_mailbox,
 	[IMAP_XFER] = fe_to_mailbox,

@@ -1,0 +1,11 @@
+/* export_fetch.h - reads one mailbox by IMAP for `roost export`, and changes nothing in it. */
+#ifndef ROOST_VERBS_EXPORT_FETCH_H
+#define ROOST_VERBS_EXPORT_FETCH_H
+
+#include "export_files.h"
+#include "imap_ask.h"
+
+/* Write MAILBOX as the folder NAME (export_folder_begin()). A failure is in X. */
+void export_fetch(struct export_files *x, struct imap_asker *asker, struct bytes mailbox, const char *name);
+
+#endif

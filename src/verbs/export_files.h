@@ -1,0 +1,61 @@
+/* export_files.h - the files of `roost export`: Maildir++ as Dovecot reads it, or mboxrd (docs/leaving.md).
+ * The first failure stays in WHY, and nothing is written after it. What does not fit the format is printed. */
+#ifndef ROOST_VERBS_EXPORT_FILES_H
+#define ROOST_VERBS_EXPORT_FILES_H
+
+#include <stdio.h>
+
+#include "arena.h"
+#include "buffer.h"
+#include "fault.h"
+
+#define MAILDIR_KEYWORDS 26
+
+struct export_message {
+	uint64_t uid, size;
+	int64_t date;
+	struct bytes flags;        /* with keywords, separated by blanks */
+	struct bytes folder_flags; /* likewise: all that its folder knows */
+};
+
+/* Set the first two fields, and zero the rest. */
+struct export_files {
+	const char *dir;
+	bool is_mbox;
+	struct fault why;
+	uint64_t folders, messages;
+
+	struct export_folder {
+		struct arena arena;
+		const char *path;
+		uint64_t uidvalidity, uidnext, count, short_of_keywords;
+		FILE *file; /* the mbox, or dovecot-uidlist */
+		struct bytes keywords[MAILDIR_KEYWORDS];
+		size_t keyword_count;
+	} folder;
+
+	/* The message at hand. */
+	FILE *out;
+	int64_t date;
+	struct buffer held; /* cannot be converted before more has come */
+	bool is_in_header;
+	enum { EXPORT_LINE_START, EXPORT_LINE_QUOTES, EXPORT_LINE_REST } line;
+};
+
+bool export_is_ok(const struct export_files *x);
+/* DIR has to be new or empty. It holds a file INCOMPLETE until all is on disk. */
+void export_begin(struct export_files *x);
+void export_end(struct export_files *x);
+
+/* NAME, whose levels SEPARATOR parts, as one file name that no other name has; in A. */
+const char *export_file_name(struct arena *a, struct bytes name, char separator);
+/* NAME is one of export_file_name(); "": the INBOX. */
+void export_folder_begin(struct export_files *x, const char *name, uint64_t uidvalidity, uint64_t uidnext);
+void export_folder_end(struct export_files *x);
+void export_message_begin(struct export_files *x, const struct export_message *m);
+void export_message_add(struct export_files *x, struct bytes piece, bool is_last);
+
+void export_subscriptions(struct export_files *x, struct bytes lines);
+void export_script(struct export_files *x, struct bytes name, struct bytes text, bool is_active);
+
+#endif

@@ -1,0 +1,75 @@
+/* move_check.c - the source is asked with XFERCHECK. */
+#include "move_check.h"
+
+#include <stdio.h>
+
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "tree_home.h"
+
+static void print_misfit(void *arg, struct bytes line)
+{
+	struct cursor c = cursor_of(line);
+	const bool refuses = cursor_take_nocase(&c, BYTES_LIT("* XFERCHECK REFUSED "));
+	struct arena a = { 0 };
+	struct bytes text;
+	struct fault why;
+
+	if ((refuses || cursor_take_nocase(&c, BYTES_LIT("* XFERCHECK LOST "))) &&
+	    imap_take_string(&c, &a, &text, &why))
+		(void)printf("%s: %.*s\n", refuses ? "in the way" : "left out", BYTES_FMT(text));
+	*(size_t *)arg += refuses;
+	arena_fini(&a);
+}
+
+static bool ask_what_fits(const struct config *config, struct bytes root, size_t *refusals, struct fault *why)
+{
+	struct tree_home home = { 0 };
+	struct buffer command = { 0 };
+	bool ok = tree_home_open(&home, config, root, why);
+
+	if (ok) {
+		(void)printf("new at Cyrus: the EMAILIDs and THREADIDs of messages\n");
+		buffer_add_str(&command, "XFERCHECK ");
+		imap_write_string(&command, buffer_bytes(&home.name), true);
+		ok = imap_asker_send(home.asker, buffer_bytes(&command), print_misfit, refusals, why);
+	}
+	buffer_fini(&command);
+	tree_home_close(&home);
+	return ok;
+}
+
+/* The members of another mail server tell no addresses. */
+static bool find_kind(const struct config *config, struct bytes server, bool *is_roost, struct fault *why)
+{
+	struct cluster c;
+	bool is_known = false, ok = cluster_read(config, &c, why);
+
+	for (size_t i = 0; i < c.member_count; i++) {
+		if (!bytes_equal_nocase_str(server, c.members[i].server))
+			continue;
+		is_known = true;
+		*is_roost = *is_roost || !services_empty(&c.members[i].at);
+	}
+	cluster_fini(&c);
+	return ok && (is_known || fault_set(why, FAULT_CLIENT, "there is no server %.*s", BYTES_FMT(server)));
+}
+
+bool move_check(const struct config *config, struct bytes root, struct bytes server, bool is_all, struct fault *why)
+{
+	size_t refusals = 0;
+	bool is_roost = false;
+
+	if (!find_kind(config, server, &is_roost, why))
+		return !is_all;
+	if (!is_roost && !ask_what_fits(config, root, &refusals, why))
+		return false;
+	if (refusals > 0)
+		return fault_set(why, FAULT_CLIENT, "%.*s cannot move to %.*s as it is", BYTES_FMT(root),
+		                 BYTES_FMT(server));
+	if (is_all && is_roost)
+		(void)printf("%.*s is a Roost server: there is nothing to check\n", BYTES_FMT(server));
+	else if (is_all)
+		(void)printf("nothing in %.*s is in the way\n", BYTES_FMT(root));
+	return true;
+}

@@ -1,0 +1,95 @@
+/* tree_home.c - the directory's list says which servers have the tree. */
+#include "tree_home.h"
+
+#include <string.h>
+
+#include "location.h"
+#include "names.h"
+#include "user_job.h"
+
+#define HOME_LIST_MS 120000
+
+struct home_search {
+	struct bytes root;
+	struct buffer server;
+	bool is_spread;
+};
+
+bool tree_home_root(const struct verb_args *a, const char *word, struct buffer *to, struct fault *why)
+{
+	struct names names = names_of(a->config, BYTES_NONE, true);
+
+	names.is_utf8 = true;
+	return a->is_shared ? names_to_internal(&names, bytes_of(word), to, why)
+	                    : user_job_inbox(a->config, word, false, to, why);
+}
+
+static void note_home(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct home_search *s = arg;
+
+	(void)acl;
+	/* Cyrus keeps a user's scripts in a mailbox, which a move to it makes early. */
+	if (!is_active || (!bytes_equal(name, s->root) && !names_is_below(name, s->root)) ||
+	    bytes_ends(name, BYTES_LIT(".#sieve")))
+		return;
+	if (s->server.n == 0)
+		buffer_add(&s->server, location_of(location).server);
+	s->is_spread = s->is_spread || !location_same_server(buffer_bytes(&s->server), location_of(location).server);
+}
+
+static const struct services *home_address(const struct cluster *c, const struct home_search *s)
+{
+	const char *master = "";
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (bytes_equal_nocase_str(buffer_bytes(&s->server), c->servers[i].name))
+			master = c->servers[i].master;
+	}
+	for (size_t i = 0; i < (s->is_spread ? c->front_count : c->member_count); i++) {
+		const struct cluster_node *n = s->is_spread ? &c->fronts[i] : &c->members[i];
+
+		if (n->is_up && (s->is_spread || (strcmp(n->name, master) == 0 &&
+		                                  bytes_equal_nocase_str(buffer_bytes(&s->server), n->server))))
+			return &n->at;
+	}
+	return NULL;
+}
+
+static bool find_home(struct tree_home *h, const struct config *config, struct home_search *s, struct fault *why)
+{
+	if (!cluster_command(config, "LIST", NULL, 0, HOME_LIST_MS, note_home, s, why) ||
+	    !cluster_read(config, &h->cluster, why))
+		return false;
+	if (s->server.n == 0)
+		return fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));
+	h->at = home_address(&h->cluster, s);
+	if (h->at == NULL && s->is_spread)
+		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is up",
+		                 BYTES_FMT(s->root));
+	return h->at != NULL || fault_set(why, FAULT_TRANSIENT, "%.*s is on %.*s, which is down or no Roost server",
+	                                  BYTES_FMT(s->root), BYTES_FMT(buffer_bytes(&s->server)));
+}
+
+bool tree_home_open(struct tree_home *h, const struct config *config, struct bytes root, struct fault *why)
+{
+	struct names names = names_of(config, BYTES_NONE, true);
+	struct home_search s = { .root = root };
+	bool ok = find_home(h, config, &s, why) && (h->asker = imap_asker_new(config, h->at, why)) != NULL &&
+	          imap_asker_separator(h->asker, &h->separator, why);
+
+	if (ok) {
+		names.sep = h->separator;
+		names.unix_sep = h->separator == '/';
+		names_to_external(&names, root, &h->name);
+	}
+	buffer_fini(&s.server);
+	return ok;
+}
+
+void tree_home_close(struct tree_home *h)
+{
+	imap_asker_free(&h->asker);
+	cluster_fini(&h->cluster);
+	buffer_fini(&h->name);
+}

@@ -1,0 +1,287 @@
+"""Users and shared trees move from a Roost pair to a real Cyrus backend of the same murder."""
+import imaplib
+import os
+import re
+import subprocess
+import threading
+from unittest import mock
+
+import pytest
+
+from cyrus_murder import CyrusMurder, available, message, ok, records
+from local import Lmtp
+from relay import Relay
+from roost import PASSWORD, ROOST, Murder, Raw, wait_for
+
+pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+USERS = ["fred", "bob", "busy", "odd", "twin", "late", "wiped", "frozen", "cut", "orphan", "undecided"]
+SCRIPT = 'require "fileinto"; if header :is "subject" "filed" { fileinto "INBOX/Work"; }'
+
+
+class Mixed(Murder):
+    """backenda is Roost's, backendb Cyrus's. Relays can hold what backenda says to Cyrus and to the directory."""
+
+    def __init__(self):
+        both = {"proxy_authname": "murder", "proxy_password": "secret", "altnamespace": "no"}
+        super().__init__([*USERS, "murder", "backendb"], {"backenda": ["backenda1", "backenda2"]}, {**both, "proxyservers": "murder"})
+        self.mupdate.values["members-backendb"] = "backendb=backendb"
+        self.cyrus = CyrusMurder(self.mupdate_port, users=USERS, extra="sievedir: {dir}/sieve\n").write()
+        self.b = self.cyrus.b
+        self.to_cyrus, self.to_directory = Relay(self.b.ports["imap"]), Relay(self.mupdate_port)
+        for member in self.members.values():
+            member.values["mupdate_port"] = self.to_directory.port
+        with open(self.dir + "/names", "w") as f:
+            f.write(f"backendb 143 127.0.0.1 {self.to_cyrus.port}\nbackendb 2003 127.0.0.1 {self.b.ports['lmtp']}\n")
+        with open(self.dir + "/cli.conf", "w") as f:
+            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        with self.names():
+            self.start_pair()
+            self.front = self.add_frontend(both)
+        self.start_cyrus()
+
+    def names(self):
+        return mock.patch.dict(os.environ, LD_PRELOAD=f"{self.cyrus.base}/names.so", CYRUS_TEST_NAMES=self.dir + "/names")
+
+    def start_cyrus(self):
+        self.b.start()
+        wait_for(lambda: self.b.imap().logout(), "Cyrus serves", 30)
+
+    def master(self):
+        return wait_for(self.in_sync_master, "the pair is in sync")
+
+    def say(self, user, *commands, at_cyrus=False):
+        c = Raw(self.b.ports["imap"] if at_cyrus else self.master().imap).login(user)
+        lines = []
+        for command in commands:
+            untagged, done = c.cmd(command)
+            assert done.startswith("OK"), (command[:80], done)
+            lines += untagged
+        c.close()
+        return "\n".join(lines)
+
+    def make(self, user):
+        self.say("admin", f"CREATE user/{user}", add_script(user, "main", SCRIPT) + " ACTIVE")
+        self.say(user, "CREATE INBOX/Work", *(append(box, f"m{i}") for box in ("INBOX", "INBOX/Work") for i in range(3)))
+
+    def begin(self, *args):
+        return subprocess.Popen([ROOST, "user", *args, "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def move(self, *args, status=0):
+        return ended(self.begin("move", *args), status)
+
+    def held_move(self, user, relay, word):
+        relay.hold(word)
+        move = self.begin("move", user, "backendb")
+        wait_for(lambda: relay.holds, f"the move is at {word}")
+        return move
+
+    def deliver(self, user, subject):
+        c = Lmtp(f"127.0.0.1:{self.front.lmtp}")
+        answer = c.deliver("s@example.org", [user], message(subject))[0]
+        c.close()
+        return answer
+
+    def picture(self, user, at_cyrus=False, pattern="INBOX*"):
+        """What a client can tell of the mailboxes."""
+        c, found = self.b.imap(user) if at_cyrus else self.imap(user, member=self.master()), {}
+        for name in (x.split(b'"/" ')[1].decode() for x in ok(c.list('""', pattern))):
+            status = ok(c.status(name, "(MESSAGES UIDNEXT UIDVALIDITY HIGHESTMODSEQ)"))[0].split(b" (", 1)[1]
+            ok(c.select(name, readonly=True))
+            fetched = [x for x in ok(c.uid("FETCH", "1:*", "(FLAGS MODSEQ INTERNALDATE BODY.PEEK[])")) if isinstance(x, tuple)]
+            found[name.strip('"')] = [sorted(re.findall(rb"[A-Z]+ \d+", status)) + c.response("MAILBOXID")[1]] + [
+                (re.search(rb"UID \d+", head)[0], set(imaplib.ParseFlags(head)) - {b"\\Recent"}, imaplib.Internaldate2tuple(head), body,
+                 name.startswith("INBOX") and re.search(rb"MODSEQ \(\d+", head)[0]) for head, body in fetched]
+        c.logout()
+        return found
+
+    def servers_of(self, user):
+        return {at.split("!")[0] for name, (_, at) in records(self).items() if f"{name}.".startswith(f"user.{user}.")}
+
+    def assert_moved(self, user, before):
+        wait_for(lambda: f"user.{user}" not in ended(self.begin("jobs")), "the job is over")
+        assert self.picture(user, True) == before
+        assert self.servers_of(user) == {"backendb"}
+        assert self.say("admin", f'LIST "" user/{user}*') == ""
+        wait_for(lambda: self.deliver(user, "filed")[0] == 250, "Cyrus takes mail")
+        assert b"filed" in self.picture(user, True)["INBOX/Work"][-1][3]
+
+
+def ended(process, status=0):
+    text = process.communicate(timeout=30)[0]
+    assert process.returncode == status, text
+    return text
+
+
+def append(mailbox, subject, more=""):
+    return f"APPEND {mailbox} {more}{{{len(message(subject))}+}}\r\n{message(subject).decode()}"
+
+
+def add_script(user, name, text):
+    return f"XADDSCRIPT user/{user} {name} {{{len(text)}+}}\r\n{text}"
+
+
+@pytest.fixture(scope="module")
+def mixed():
+    m = Mixed()
+    yield m
+    try:
+        m.stop()
+    finally:
+        m.to_cyrus.close()
+        m.to_directory.close()
+        m.cyrus.stop()
+
+
+@pytest.fixture
+def m(mixed):
+    yield mixed
+    mixed.to_cyrus.hold(None)
+    mixed.to_directory.hold(None)
+    print(mixed.b.tail(12), *[x for d in mixed.members.values() for x in d.text().splitlines() if ".move." in x][-6:], sep="\n")
+
+
+def test_a_user_arrives_with_all_that_he_has(m):
+    m.say("admin", "SETQUOTA user/fred (STORAGE 5000 MESSAGE 900)", add_script("fred", "main", SCRIPT) + " ACTIVE",
+          add_script("fred", "parts", 'require "foreverypart";'))
+    m.say("fred", "CREATE INBOX/Work", 'CREATE "INBOX/a.b &APw-"', r"CREATE INBOX/Out (USE (\Sent))", "SUBSCRIBE INBOX/Work",
+          *(append("INBOX/Work", f"m{i}", r'(\Flagged $Label1) "17-Jul-1996 02:44:25 -0700" ') for i in range(5)),
+          "SETACL INBOX/Work bob lrs", 'SETMETADATA INBOX/Work (/private/comment "mine" /shared/comment "ours")', "SELECT INBOX/Work",
+          'STORE 1 ANNOTATION (/comment (value.priv "noted"))', r"STORE 2,5 +FLAGS (\Deleted)", "EXPUNGE")
+    m.say("bob", "SELECT user/fred/Work", r"STORE 2 +FLAGS (\Seen)")
+    m.say("fred", "SELECT INBOX/Work", r"STORE 1 +FLAGS (\Seen \Answered)")
+    before, bobs = m.picture("fred"), m.picture("bob", pattern="user/fred/Work")
+    checked = m.move("fred", "backendb", "--check")
+    assert "could bring back: 2" in checked and 'left out: the script "parts"' in checked
+    assert m.servers_of("fred") == {"backenda"}
+    assert 'left out: the script "parts"' in m.move("fred", "backendb")
+    assert m.picture("bob", True, "user/fred/Work") == bobs
+    told = m.say("fred", "ENABLE QRESYNC", 'LSUB "" *', 'LIST (SPECIAL-USE) "" *', "GETQUOTAROOT INBOX", "GETACL INBOX/Work",
+                 "GETMETADATA INBOX/Work (/private/comment /shared/comment)", "EXAMINE INBOX/Work",
+                 "FETCH 1 (ANNOTATION (/comment value.priv))", "UID FETCH 1:5 FLAGS (CHANGEDSINCE 6 VANISHED)", at_cyrus=True)
+    for pattern in ("LSUB .*Work", r"Sent.*INBOX/Out", r"STORAGE \d+ 5000", "MESSAGE . 900", "bob lrs", "mine", "ours", "noted", r"EARLIER\) 2,5"):
+        assert re.search(pattern, told), told
+    m.assert_moved("fred", before)
+
+
+def test_a_shared_tree_moves_by_xfer(m):
+    m.say("admin", "CREATE news", "SETACL news anyone lrs", "CREATE news/old", "CREATE newsroom", append("news", "a"), append("news", "b"),
+          'SETMETADATA news/old (/shared/vendor/cmu/cyrus-imapd/sharedseen "true")', append("news/old", "c", r"(\Seen) "))
+    m.say("bob", "SELECT news", r"STORE 2 +FLAGS (\Seen)")
+    before = m.picture("bob", pattern="news") | m.picture("bob", pattern="news/*")
+    assert "on its partition none" in m.move("--shared", "news", "backendb!none", status=1)
+    m.say("admin", "XFER news backendb!default")
+    assert m.picture("bob", True, "news*") == before
+    assert records(m)["newsroom"][1].startswith("backenda")
+    m.say("admin", "CREATE user/bob", "XFER user/bob backendb")
+    assert m.picture("bob", True, "news*") == before, "the reader has followed"
+
+
+def test_he_works_and_gets_mail_meanwhile(m):
+    m.make("busy")
+    m.say("busy", "CREATE INBOX/Old", append("INBOX/Old", "old"), "CREATE INBOX/Gone", "SUBSCRIBE INBOX/Old")
+    answers, stop = [], threading.Event()
+
+    def deliver():
+        while not stop.is_set():
+            answers.append(m.deliver("busy", f"live{len(answers)}"))
+
+    move = m.held_move("busy", m.to_cyrus, b"ACTIVATE_SIEVE")
+    m.say("busy", "RENAME INBOX/Old INBOX/New", "DELETE INBOX/Gone", "UNSUBSCRIBE INBOX/Old", "SETACL INBOX bob lr", "SELECT INBOX/Work",
+          r"STORE 1 +FLAGS (\Deleted)", "STORE 2 +FLAGS (late)", "EXPUNGE")
+    before = m.picture("busy", pattern="INBOX/*")
+    sender = threading.Thread(target=deliver)
+    sender.start()
+    try:
+        wait_for(lambda: answers, "mail comes")
+        m.to_cyrus.hold(None)
+        ended(move)
+        count = len(answers)
+        wait_for(lambda: len(answers) > count + 1, "more mail comes")
+    finally:
+        stop.set()
+        sender.join()
+    assert [a for a in answers if a[0] != 250] == []
+    after = m.picture("busy", True)
+    assert [int(re.search(rb"live(\d+)", x[3])[1]) for x in after["INBOX"][4:]] == list(range(len(answers)))
+    assert m.say("busy", 'LSUB "" *', at_cyrus=True) == ""
+    assert "delayed mbox=user.busy" not in m.master().text()
+    m.assert_moved("busy", {**before, "INBOX": after["INBOX"]})
+
+
+def test_what_would_lose_mail_refuses_the_move(m):
+    m.make("odd")
+    m.say("odd", 'CREATE "INBOX/a;b"')
+    assert "in the way: Cyrus does not allow the name user.odd.a;b" in m.move("odd", "backendb", status=1)
+    with pytest.raises(AssertionError, match="does not allow the name"):
+        m.say("admin", "XFER user/odd backendb")
+    with pytest.raises(AssertionError, match="move the user"):
+        m.say("admin", "XFER user/odd/Work backendb")
+    m.make("twin")
+    m.say("cyrus", "LOCALCREATE user/twin", at_cyrus=True)
+    m.say("twin", append("INBOX", "other"), at_cyrus=True)
+    assert "Cyrus has other mail in user.twin" in m.move("twin", "backendb", status=1)
+    assert b"other" in m.picture("twin", True)["INBOX"][1][3]
+    assert m.servers_of("twin") == m.servers_of("odd") == {"backenda"}
+
+
+def test_a_move_that_is_cancelled_leaves_nothing(m):
+    m.make("undecided")
+    move = m.held_move("undecided", m.to_cyrus, b"ACTIVATE_SIEVE")
+    m.move("--cancel", "undecided")
+    ended(move, 1)
+    m.to_cyrus.hold(None)
+    wait_for(lambda: not any("undecided" in x for x in m.b.mailboxes()), "the copy is gone")
+    assert m.servers_of("undecided") == {"backenda"}
+
+
+def test_cyrus_restarts_while_the_commit_is_on_its_way(m):
+    m.make("late")
+    before = m.picture("late")
+    move = m.held_move("late", m.to_directory, b"XUSERMOVED")
+    m.b.kill()
+    m.start_cyrus()
+    m.to_directory.hold(None)
+    ended(move)
+    m.assert_moved("late", before)
+
+
+def test_a_move_is_taken_back_if_the_copy_is_gone(m):
+    m.make("wiped")
+    move = m.held_move("wiped", m.to_directory, b"XUSERMOVED")
+    m.say("cyrus", "SYNCAPPLY LOCAL_UNMAILBOX user.wiped.Work", "SYNCAPPLY LOCAL_UNMAILBOX user.wiped", at_cyrus=True)
+    m.to_directory.hold(None)
+    assert "taken back" in ended(move, 1)
+    wait_for(lambda: "wiped" not in ended(m.begin("jobs")), "the job is over")
+    m.say("wiped", append("INBOX", "later"))
+    before = m.picture("wiped")
+    assert len(before["INBOX"]) == 5
+    m.move("wiped", "backendb")
+    m.assert_moved("wiped", before)
+
+
+def test_cyrus_and_the_directory_die_during_the_copy(m):
+    m.make("cut")
+    before = m.picture("cut")
+    move = m.held_move("cut", m.to_cyrus, b"SYNCGET META")
+    m.b.kill()
+    m.mupdate.kill()
+    m.to_cyrus.hold(None)
+    ended(move, 1)
+    m.mupdate.start()
+    wait_for(lambda: records(m), "the directory serves")
+    m.start_cyrus()
+    m.assert_moved("cut", before)
+
+
+@pytest.mark.parametrize("user, way, word, end", [("frozen", "to_cyrus", b"UNIQUEIDS ()", "stop"), ("orphan", "to_directory", b"XUSERDONE", "kill")])
+def test_the_master_ends_before_or_after_the_commit(m, user, way, word, end):
+    m.make(user)
+    before, master, relay = m.picture(user), m.master(), getattr(m, way)
+    move = m.held_move(user, relay, word)
+    assert not getattr(master, end)()
+    relay.cut()
+    relay.hold(None)
+    with m.names():
+        master.start()
+    ended(move)
+    m.assert_moved(user, before)

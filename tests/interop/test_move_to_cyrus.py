@@ -14,8 +14,8 @@ from relay import Relay
 from roost import PASSWORD, ROOST, Murder, Raw, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
-USERS = ["fred", "bob", "busy", "odd", "twin", "late", "wiped", "frozen", "cut", "orphan", "undecided"]
-SCRIPT = 'require "fileinto"; if header :is "subject" "filed" { fileinto "INBOX/Work"; }'
+USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided"]
+SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "INBOX/Work"; }'
 
 
 class Mixed(Murder):
@@ -28,6 +28,7 @@ class Mixed(Murder):
         self.cyrus = CyrusMurder(self.mupdate_port, users=USERS, extra="sievedir: {dir}/sieve\n").write()
         self.b = self.cyrus.b
         self.to_cyrus, self.to_directory = Relay(self.b.ports["imap"]), Relay(self.mupdate_port)
+        self.to_cyrus.acks_at_once = True
         for member in self.members.values():
             member.values["mupdate_port"] = self.to_directory.port
         with open(self.dir + "/names", "w") as f:
@@ -102,8 +103,9 @@ class Mixed(Murder):
         assert self.picture(user, True) == before
         assert self.servers_of(user) == {"backendb"}
         assert self.say("admin", f'LIST "" user/{user}*') == ""
-        wait_for(lambda: self.deliver(user, "filed")[0] == 250, "Cyrus takes mail")
-        assert b"filed" in self.picture(user, True)["INBOX/Work"][-1][3]
+        subject = f"filed{len(before['INBOX/Work'])}"
+        wait_for(lambda: self.deliver(user, subject)[0] == 250, "Cyrus takes mail")
+        assert subject.encode() in self.picture(user, True)["INBOX/Work"][-1][3]
 
 
 def ended(process, status=0):
@@ -174,6 +176,20 @@ def test_a_shared_tree_moves_by_xfer(m):
     assert records(m)["newsroom"][1].startswith("backenda")
     m.say("admin", "CREATE user/bob", "XFER user/bob backendb")
     assert m.picture("bob", True, "news*") == before, "the reader has followed"
+
+
+def test_a_user_goes_back_and_forth(m):
+    m.cyrus.service["imap"].move(m.master().imap)
+    m.say("cyrus", "CREATE user/native", at_cyrus=True)
+    m.say("native", "CREATE INBOX/Work", "CREATE INBOX/Old0", "SUBSCRIBE INBOX/Work", append("INBOX", "first"), at_cyrus=True)
+    for n in range(2):
+        m.say("cyrus", "XFER user/native backenda", at_cyrus=True)
+        m.say("native", append("INBOX", f"here{n}"), f"RENAME INBOX/Old{n} INBOX/Old{n + 1}", "SELECT INBOX", r"STORE 1 FLAGS (\Deleted)", "EXPUNGE")
+        if n == 0:
+            m.say("admin", add_script("native", "main", SCRIPT) + " ACTIVE")
+        before = m.picture("native")
+        m.move("native", "backendb")
+        m.assert_moved("native", before)
 
 
 def test_he_works_and_gets_mail_meanwhile(m):

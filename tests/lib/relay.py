@@ -12,6 +12,8 @@ class Relay:
     The target sees the loopback address SOURCE. RATE: octets a second each way, 0 is as fast as it goes.
     """
 
+    acks_at_once = False  # Cyrus sends the next of several answers only when the last is acknowledged
+
     def __init__(self, target=None, records=False, source="127.0.0.1", rate=0):
         self.listener = socket.create_server(("127.0.0.1", 0), backlog=512)
         self.stop_word, self.holds = None, False
@@ -76,6 +78,8 @@ class Relay:
     def pump(self, source, to, heard):
         try:
             while data := source.recv(8192 if self.rate else 65536):
+                if self.acks_at_once:
+                    source.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
                 if self.records:
                     heard += data
                 if (held := self.stop_word) and held in data:

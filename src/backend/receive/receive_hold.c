@@ -4,6 +4,8 @@
 
 #include <time.h>
 
+#include "move_source.h"
+
 #define HOLD_WAIT_S 2
 
 static pthread_mutex_t holds_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -18,6 +20,7 @@ bool hold_root(struct receiver *r, struct bytes root)
 	if (map_get(&r->held, root) != NULL)
 		return true;
 	store_view_close(&r->view);
+	move_source_forget(r->backend->move_source, root);
 	(void)timespec_get(&until, TIME_UTC);
 	until.tv_sec += HOLD_WAIT_S;
 	(void)pthread_mutex_lock(&holds_lock);

@@ -12,6 +12,7 @@
 #include "log.h"
 #include "move_gate.h"
 #include "move_partition.h"
+#include "option_words.h"
 #include "store.h"
 
 #define SILENT_MS 5000      /* the target is asked after */
@@ -133,6 +134,9 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
 	struct leaving *l;
 
+	/* If Cyrus has sent it back, a replica still remembers the last move, whose end would open this one's gate. */
+	if (!line->is_moved && option_words_find(line->options, "foreign").n > 0)
+		move_source_forget(m, line->from);
 	(void)pthread_mutex_lock(&m->lock);
 	l = map_get(&m->all, line->id);
 	if (l == NULL)
@@ -233,6 +237,27 @@ void move_source_returns(struct move_source *m, struct bytes root)
 		l->has_returned = true;
 		l->forget_ms = 1;
 		move_gate_set(m->backend->move_gate, root, MOVE_GATE_OPEN);
+	}
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+void move_source_forget(struct move_source *m, struct bytes root)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&m->lock);
+	while (map_next(&m->all, &it, &key, &value)) {
+		struct leaving *l = value;
+		const struct bytes left = bytes_of(l->root);
+
+		if (l->has_returned || !l->is_over || l->state != LEAVING_MOVED ||
+		    !(bytes_equal(left, root) || names_is_below(left, root) || names_is_below(root, left)))
+			continue;
+		l->has_returned = true;
+		l->forget_ms = 1;
+		move_gate_set(m->backend->move_gate, left, MOVE_GATE_OPEN);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 }

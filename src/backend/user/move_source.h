@@ -22,6 +22,8 @@ void move_source_over(struct move_source *m, struct bytes id);
 void move_source_left(struct move_source *m, uint64_t client);
 /* ROOT comes back, is renamed or deleted: it is not refused any more because it has left. Any thread. */
 void move_source_returns(struct move_source *m, struct bytes root);
+/* Cyrus sends ROOT: the same, for moves at, above or below it that are made and over. Any thread. */
+void move_source_forget(struct move_source *m, struct bytes root);
 /* A job that brought ROOT here is over: nothing of it waits or is refused, unless another job has taken it away since.
  * Any thread. */
 void move_source_serve(struct move_source *m, struct bytes root);

@@ -86,6 +86,8 @@ static const struct verb {
 	{ "partition", "remove", NULL, verb_partition_remove, "remove NAME -C FILE [--yes]",
 	  "take a partition from a stopped member" },
 	{ "export", NULL, NULL, verb_export, "USER --maildir DIR | --mbox DIR", "write a user's mail to files" },
+	{ "import", NULL, NULL, verb_import, "imap[s]://HOST USER... [OPTION...]",
+	  "copy users from another IMAP server" },
 	{ "rebalance", NULL, NULL, verb_rebalance, "[--at-once N]", "move users until all servers have as much" },
 	{ "session", NULL, NULL, verb_session, "list [USER] | end USER", "the mail clients that are connected" },
 	{ "sieve", "list", NULL, verb_sieve_list, "list USER [SCRIPT]", "a user's Sieve scripts, or the text of one" },

@@ -4,3 +4,8 @@ layer_sources = files('restore_mail.c', 'undelete_mailboxes.c', 'cluster.c', 'de
   'export_fetch.c', 'export_files.c', 'move_check.c', 'tree_home.c', 'verb_export.c',
   'verb_reindex.c', 'verb_replace.c', 'verb_resync.c', 'verb_salvage.c', 'verb_server.c', 'verb_session.c', 'verb_sieve.c', 'verb_sieve_list.c', 'verb_status.c', 'verb_store.c', 'verb_undelete.c', 'verb_user.c', 'verb_user_change.c', 'verb_user_list.c')
 layer_deps = [dep_curl, dep_jansson]
+layer_dirs += ['import']
+layer_sources += files('import/import_accounts.c', 'import/import_copy.c', 'import/import_folders.c', 'import/import_link.c',
+  'import/import_login.c', 'import/import_names.c', 'import/import_options.c', 'import/import_pass.c', 'import/import_push.c',
+  'import/import_report.c', 'import/import_scan.c', 'import/import_settings.c', 'import/import_state.c', 'import/import_target.c',
+  'import/import_uidls.c', 'import/import_user.c', 'import/verb_import.c')

@@ -52,6 +52,8 @@ int verb_rebuild(int argc, char **argv);
 /* `roost backup DIR`, `roost restore --from DIR`: copies of a member's partitions. */
 int verb_backup(int argc, char **argv);
 int verb_restore(int argc, char **argv);
+/* `roost import URL USER...`: copy users from another IMAP server. */
+int verb_import(int argc, char **argv);
 /* `roost resync`: have a stopped member take everything again from the master. */
 int verb_resync(int argc, char **argv);
 /* `roost replace`: give a partition to another member. */

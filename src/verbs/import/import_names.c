@@ -1,0 +1,134 @@
+/* import_names.c - the names that folders get here. What Roost refuses becomes '_', and a name that is taken gets a
+ * number. The state keeps the result, so a folder that appears later displaces none. */
+#include <string.h>
+
+#include "import_private.h"
+
+#include "utf8.h"
+
+#define NAME_SUFFIX_ROOM 10
+
+const char *import_names_external(struct import_user *u, const char *internal, bool is_admin)
+{
+	struct names n = u->names;
+	struct buffer name = { 0 };
+	const char *text;
+
+	n.is_admin = is_admin;
+	names_to_external(&n, bytes_of(internal), &name);
+	text = arena_str(&u->arena, buffer_bytes(&name));
+	buffer_fini(&name);
+	return text;
+}
+
+/* Append F's levels with the internal separator, in UTF-8. False: something was replaced. */
+static bool clean_levels(const struct import_user *u, const struct import_folder *f, struct buffer *to)
+{
+	const char *refused = u->names.unix_sep ? "*%\\\"/^\x7f" : "*%\\\"/.\x7f";
+	struct buffer utf8 = { 0 };
+	bool is_same = true;
+
+	names_mutf7_to_utf8(bytes_of(f->levels), &utf8);
+	for (size_t i = 0, n; i<utf8.n; i += n> 0 ? n : 1) {
+		struct bytes rest = bytes_from(buffer_bytes(&utf8), i);
+		uint8_t c = rest.p[0];
+
+		n = utf8_valid(rest);
+		if (c == (uint8_t)f->separator && to->n > 0 && to->p[to->n - 1] != '.' && rest.n > 1) {
+			buffer_add_u8(to, '.');
+		} else if (n > 1 && utf8_value(rest, n) >= 0xa0) {
+			buffer_add(to, bytes_sub(rest, 0, n));
+		} else if (n != 1 || c < ' ' || strchr(refused, c) != NULL) {
+			buffer_add_u8(to, '_');
+			is_same = false;
+		} else {
+			buffer_add_u8(to, c == '.' ? '^' : c == '!' ? '%' : c);
+		}
+	}
+	buffer_fini(&utf8);
+	return is_same;
+}
+
+/* Not so "Other Users", a second INBOX, or the folder in which a push carries Sieve scripts. */
+static bool is_usable_name(struct import_user *u, const char *internal)
+{
+	struct buffer back = { 0 };
+	struct fault ignored;
+	bool ok = names_to_internal(&u->names, bytes_of(import_names_external(u, internal, false)), &back, &ignored) &&
+	          bytes_equal_str(buffer_bytes(&back), internal);
+
+	buffer_fini(&back);
+	return ok && strcmp(internal + strlen(u->inbox), ".#sieve") != 0;
+}
+
+static char *propose_name(struct import_user *u, const struct import_folder *f, bool *is_same_r)
+{
+	struct buffer levels = { 0 }, encoded = { 0 };
+	char *name;
+
+	*is_same_r = clean_levels(u, f, &levels);
+	levels.n = levels.n > 2 * NAMES_MAX ? 2 * NAMES_MAX : levels.n;
+	for (; levels.n > 0; levels.n--) {
+		buffer_clear(&encoded);
+		if (levels.p[levels.n - 1] != '.' && names_utf8_to_mutf7(buffer_bytes(&levels), &encoded) &&
+		    strlen(u->inbox) + encoded.n + NAME_SUFFIX_ROOM <= NAMES_MAX)
+			break;
+		*is_same_r = false;
+	}
+	name = arena_printf(&u->arena, "%s.%.*s", u->inbox, BYTES_FMT(buffer_bytes(&encoded)));
+	if (!is_usable_name(u, name)) {
+		name = arena_printf(&u->arena, "%s._%.*s", u->inbox, BYTES_FMT(buffer_bytes(&encoded)));
+		*is_same_r = false;
+	}
+	buffer_fini(&levels);
+	buffer_fini(&encoded);
+	return name;
+}
+
+static void name_folder(struct import_user *u, struct import_folder *f, struct map *taken, bool may_alter)
+{
+	char *name = map_get(&u->internal_of, bytes_of(f->source));
+	bool is_same = true;
+
+	if (name == NULL) {
+		const char *base = name = propose_name(u, f, &is_same);
+
+		for (unsigned i = 2; map_get(taken, bytes_of(name)) != NULL; i++, is_same = false)
+			name = arena_printf(&u->arena, "%s-%u", base, i);
+		if (!is_same && !may_alter)
+			return;
+		(void)map_put(taken, bytes_of(name), name);
+		(void)map_put(&u->internal_of, bytes_of(f->source), name);
+	}
+	f->internal = name;
+	f->target = import_names_external(u, name, false);
+	if (!is_same) {
+		struct buffer shown = { 0 };
+
+		names_mutf7_to_utf8(bytes_of(f->target), &shown);
+		import_note(u, f, "is called %.*s here", BYTES_FMT(buffer_bytes(&shown)));
+		buffer_fini(&shown);
+	}
+}
+
+bool import_names_assign(struct import_user *u)
+{
+	struct map taken = { 0 };
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *name;
+	size_t known;
+
+	if (!import_table_load(u, "names", &u->internal_of))
+		return false;
+	known = u->internal_of.n;
+	while (map_next(&u->internal_of, &it, &key, &name))
+		(void)map_put(&taken, bytes_of(name), name);
+	/* Names that can stay as they are choose first. */
+	for (int round = 0; round < 2; round++) {
+		for (size_t i = 1; i < u->folder_count; i++)
+			name_folder(u, &u->folders[i], &taken, round > 0);
+	}
+	map_fini(&taken);
+	return u->internal_of.n == known || import_table_save(u, "names", &u->internal_of);
+}

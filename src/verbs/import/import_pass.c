@@ -1,0 +1,307 @@
+/* import_pass.c - one folder: read its ledger, look at both sides, copy what is new, apply changes of flags, remove
+ * what the source has expunged, and write the ledger. Each step can be done twice without harm. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "import_private.h"
+
+#include "words.h"
+
+typedef bool message_test_fn(const struct source_message *m);
+
+static bool is_uncopied(const struct source_message *m)
+{
+	return m->flags != NULL && m->old_flags == NULL;
+}
+
+static bool has_changed_at_source(const struct source_message *m)
+{
+	return m->old_flags != NULL && m->flags != m->old_flags;
+}
+
+static bool is_removed_here(const struct source_message *m)
+{
+	return m->old_flags != NULL && m->here == 0;
+}
+
+static bool has_gmail_id(const struct source_message *m)
+{
+	return m->gmail_id != 0;
+}
+
+static int compare_message_uids(const void *a, const void *b)
+{
+	uint32_t x = (*(struct source_message *const *)a)->uid, y = (*(struct source_message *const *)b)->uid;
+
+	return (x > y) - (x < y);
+}
+
+/* Those that pass TEST, by UID; returns how many. */
+static size_t pick_messages(struct import_pass *p, message_test_fn *test, struct source_message ***picked_r)
+{
+	struct source_message **picked = *picked_r = arena_array(&p->arena, p->messages.n + 1, sizeof(*picked));
+	struct map_iter it = { 0 };
+	struct bytes key;
+	size_t count = 0;
+
+	for (void *m; map_next(&p->messages, &it, &key, &m);) {
+		if (test(m))
+			picked[count++] = m;
+	}
+	qsort(picked, count, sizeof(*picked), compare_message_uids);
+	return count;
+}
+
+/* Add (+) or remove (-) those of FLAGS that are not among BUT. */
+static bool store_difference(struct import_pass *p, struct bytes uids, char sign, const char *flags, const char *but)
+{
+	struct import_link *l = &p->user->own;
+	struct bytes rest = bytes_of(flags), flag;
+	size_t count = 0;
+
+	import_link_begin(l, "UID STORE %.*s %cFLAGS.SILENT ", BYTES_FMT(uids), sign);
+	while (words_next(&rest, &flag)) {
+		if (!words_have(bytes_of(but), flag))
+			buffer_addf(&l->command, "%c%.*s", count++ == 0 ? '(' : ' ', BYTES_FMT(flag));
+	}
+	buffer_add_u8(&l->command, ')');
+	return count == 0 || import_link_run(l, NULL, NULL, &p->user->why);
+}
+
+/* Do to UIDS what the source has done to M. */
+static bool change_like(struct import_pass *p, struct bytes uids, const struct source_message *m)
+{
+	if (!import_target_select(p))
+		return false;
+	if (m->flags != NULL)
+		return store_difference(p, uids, '-', m->old_flags, m->flags) &&
+		       store_difference(p, uids, '+', m->flags, m->old_flags);
+	if (!store_difference(p, uids, '+', "\\Deleted", ""))
+		return false;
+	import_link_begin(&p->user->own, "UID EXPUNGE %.*s", BYTES_FMT(uids));
+	return import_link_run(&p->user->own, NULL, NULL, &p->user->why);
+}
+
+/* All of RUN have changed in the same way. */
+static bool change_run(struct import_pass *p, struct source_message **run, size_t count)
+{
+	struct buffer uids = { 0 };
+	size_t changed = 0;
+	bool is_gone = run[0]->flags == NULL, ok;
+
+	for (size_t i = 0; i < count; i++) {
+		if (is_gone && (!run[i]->is_ours || p->user->job->keeps))
+			p->spare_count += run[i]->here != 0;
+		else if (run[i]->here != 0)
+			buffer_addf(&uids, "%s%u", changed++ == 0 ? "" : ",", run[i]->here);
+	}
+	ok = changed == 0 || change_like(p, buffer_bytes(&uids), run[0]);
+	buffer_fini(&uids);
+	for (size_t i = 0; ok && i < count; i++)
+		run[i]->old_flags = run[i]->flags;
+	import_count(p->user, is_gone ? IMPORT_REMOVED : IMPORT_REFLAGGED, ok ? changed : 0);
+	return ok;
+}
+
+static bool apply_source_changes(struct import_pass *p)
+{
+	struct source_message **m;
+	size_t count = pick_messages(p, has_changed_at_source, &m);
+
+	p->is_changed |= count > 0;
+	for (size_t at = 0, end = 0; at < count; at = end) {
+		while (end < count && end - at < IMPORT_AT_A_TIME && m[end]->flags == m[at]->flags &&
+		       m[end]->old_flags == m[at]->old_flags)
+			end++;
+		if (change_run(p, m + at, end - at))
+			continue;
+		if (!import_link_said(&p->user->own, "LIMIT"))
+			return false;
+		import_problem(p->user, p->folder);
+	}
+	return true;
+}
+
+/* The source's UIDs mean nothing any more. Messages are found again by content, and none is removed. */
+static void start_new_validity(struct import_pass *p)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+
+	import_note(p->user, p->folder, "UIDVALIDITY has changed at the source: messages are compared by content");
+	for (void *m; p->target.validity == p->old_target_validity && map_next(&p->messages, &it, &key, &m);)
+		(void)map_put_u64(&p->former, ((struct source_message *)m)->here, m);
+	map_fini(&p->messages);
+	p->old_modseq = 0;
+	p->user->is_reset |= p->folder->kind == IMPORT_INBOX;
+}
+
+static bool open_both_sides(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+
+	if (!import_examine(&u->source, p->folder->source, &p->source, &u->why) || !import_ledger_load(p) ||
+	    !import_target_examine(p))
+		return false;
+	if (p->folder->kind == IMPORT_INBOX && p->old_validity != 0 && p->target.validity != p->old_target_validity) {
+		/* The user was deleted here, so the import starts over. */
+		map_fini(&p->messages);
+		p->old_modseq = p->old_validity = p->old_target_validity = 0;
+		if (!import_state_forget(u))
+			return false;
+	}
+	if (p->old_validity != 0 && p->old_validity != p->source.validity)
+		start_new_validity(p);
+	p->is_changed = p->old_validity != p->source.validity;
+	if (p->old_target_validity == 0 && p->folder->kind <= IMPORT_FOLDER && p->target.next_uid <= 1 &&
+	    !import_target_create(p))
+		return false;
+	return import_target_list(p) && import_scan(p);
+}
+
+static bool copy_new_messages(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+	struct source_message **labelled = NULL, **wanted;
+	size_t labelled_count = u->has_views ? pick_messages(p, has_gmail_id, &labelled) : 0, count, late = 0;
+	bool ok;
+
+	for (size_t i = 0; p->folder->kind > IMPORT_FOLDER && i < labelled_count; i++) {
+		if (map_get_u64(&u->filed, labelled[i]->gmail_id) != NULL)
+			labelled[i]->flags = NULL;
+	}
+	count = pick_messages(p, is_uncopied, &wanted);
+	p->is_changed |= count > 0;
+	/* Those whose UIDs are used up here come last, so that the others can keep theirs. */
+	while (p->source.validity == p->target.validity && p->spare_count == 0 && late < count &&
+	       wanted[late]->uid < p->target.next_uid)
+		late++;
+	ok = count == 0 ||
+	     (import_ledger_save(p) && import_copy(p, wanted + late, count - late) && import_copy(p, wanted, late));
+	for (size_t i = 0; i < labelled_count; i++) {
+		if (labelled[i]->old_flags != NULL)
+			(void)map_put_u64(&u->filed, labelled[i]->gmail_id, u);
+	}
+	return ok;
+}
+
+static void take_filed_id(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct import_user *u = arg;
+
+	(void)number;
+	(void)map_put(&u->filed, csync_text(import_first(import_item(word->next, "EMAILID"))), u);
+}
+
+/* Without Gmail's ids, views are compared with the folders by content. */
+static bool note_filed(struct import_pass *p)
+{
+	if (!p->user->has_views || import_offers(p->user, "X-GM-EXT-1"))
+		return true;
+	return import_target_examine(p) && import_target_fetch(p, "EMAILID", take_filed_id, p->user);
+}
+
+/* Whether mail that is only here has a UID of the source's, under the same UIDVALIDITY. */
+static bool has_clashing_uids(const struct import_pass *p)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+
+	for (void *first; p->source.validity == p->target.validity && map_next(&p->spares, &it, &key, &first);) {
+		for (const struct import_spare *s = first; s != NULL; s = s->next) {
+			if (map_get_u64(&p->messages, s->uid) != NULL)
+				return true;
+		}
+	}
+	return false;
+}
+
+static void note_differences(struct import_pass *p, uint64_t renumbered)
+{
+	struct source_message **removed;
+	size_t count = pick_messages(p, is_removed_here, &removed);
+
+	if (renumbered > 0)
+		import_note(p->user, p->folder, "messages with new UIDs: %" PRIu64, renumbered);
+	if (p->spare_count > 0)
+		import_note(p->user, p->folder, "messages that are only here: %zu", p->spare_count);
+	if (count > 0)
+		import_note(p->user, p->folder,
+		            "messages that were moved or removed here, and are not copied again: %zu", count);
+	if (has_clashing_uids(p))
+		import_note(
+			p->user, p->folder,
+			"both sides have given out the same UIDs: mail programs that saw both must reload the folder");
+	if (p->has_excess_keywords)
+		import_note(p->user, p->folder, "keywords are left out: malformed, or more than a folder can have");
+}
+
+static void end_import_pass(struct import_pass *p)
+{
+	map_fini(&p->messages);
+	map_fini(&p->former);
+	map_fini(&p->spares);
+	map_fini(&p->flag_sets);
+	map_fini(&p->keywords);
+	arena_fini(&p->arena);
+}
+
+bool import_pass_run(struct import_user *u, struct import_folder *f)
+{
+	struct import_pass p = { .user = u, .folder = f };
+	uint64_t problems = u->counts[IMPORT_PROBLEMS], renumbered = u->counts[IMPORT_RENUMBERED];
+	bool ok = open_both_sides(&p) && copy_new_messages(&p) && import_push_counters(&p) &&
+	          apply_source_changes(&p) && note_filed(&p);
+
+	if (ok) {
+		/* What was left out has to be listed again. */
+		uint64_t modseq = problems == u->counts[IMPORT_PROBLEMS] && f->kind <= IMPORT_FOLDER ? p.source.modseq
+		                                                                                     : 0;
+
+		p.is_changed |= modseq != p.old_modseq;
+		p.old_modseq = modseq;
+		ok = !p.is_changed || import_ledger_save(&p);
+		note_differences(&p, u->counts[IMPORT_RENUMBERED] - renumbered);
+	}
+	if (ok && f->kind == IMPORT_INBOX && u->job->pop3.address != NULL)
+		ok = import_uidls(&p) || fault_context(&u->why, "POP3");
+	end_import_pass(&p);
+	return ok;
+}
+
+/* Only a folder that the import has made. */
+static bool delete_if_empty(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+
+	if (!import_target_examine(p))
+		return false;
+	if (p->target.exists > 0 || p->target.validity != p->old_validity)
+		return true;
+	import_link_begin(&u->own, "UNSELECT");
+	if (!import_link_run(&u->own, NULL, NULL, &u->why))
+		return false;
+	import_link_begin(&u->own, "DELETE");
+	import_link_add(&u->own, bytes_of(p->folder->target));
+	p->folder->is_here = !import_link_run(&u->own, NULL, NULL, &u->why);
+	return u->own.asker != NULL;
+}
+
+bool import_pass_retire(struct import_user *u, struct import_folder *f)
+{
+	struct import_pass p = { .user = u, .folder = f };
+	bool ok = import_ledger_load(&p) && import_target_examine(&p);
+
+	if (ok && f->is_here) {
+		/* To the scan, the source's folder is empty. */
+		if (!u->job->keeps && !u->is_reset)
+			ok = import_target_list(&p) && import_scan(&p) && apply_source_changes(&p) &&
+			     delete_if_empty(&p);
+		import_note(u, f, "is gone at the source, and %s here", f->is_here ? "stays" : "is deleted");
+	}
+	if (ok)
+		(void)unlink(p.ledger);
+	end_import_pass(&p);
+	return ok;
+}

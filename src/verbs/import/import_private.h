@@ -1,0 +1,223 @@
+/* import_private.h - the parts of `roost import` (docs/import.md).
+ *
+ * A thread imports one user at a time, folder by folder, over three connections: to the source, to the backend as the
+ * user, and to the backend as an administrator. Each folder has a ledger: what the source had at the last run, and
+ * under which UID that is here. Only what has changed at the source since then is applied, so changes made here stay.
+ *
+ * Functions that return bool and take no fault leave the reason in the user's WHY. */
+#ifndef ROOST_VERBS_IMPORT_PRIVATE_H
+#define ROOST_VERBS_IMPORT_PRIVATE_H
+
+#include <stdatomic.h>
+
+#include "import_link.h"
+
+#include "arena.h"
+#include "cursor.h"
+#include "map.h"
+#include "names.h"
+#include "services.h"
+#include "verb_args.h"
+
+#define IMPORT_AT_A_TIME 200 /* messages in one command */
+
+enum import_count {
+	IMPORT_COPIED,
+	IMPORT_BYTES,
+	IMPORT_RENUMBERED,
+	IMPORT_REFLAGGED,
+	IMPORT_REMOVED,
+	IMPORT_PROBLEMS,
+	IMPORT_COUNTS
+};
+
+struct import_account {
+	const char *old_name, *new_name;
+	const char *password; /* NULL: the job's secret counts */
+	bool is_complete;
+};
+
+/* Threads share it. Pointers lead into the arena or the command line; an option that is not given is NULL. */
+struct import_job {
+	struct arena arena;
+	struct verb_args args;
+	struct imap_dial imap, pop3;
+	const char *master, *master_separator, *password_file, *token_file, *users_file, *server, *state;
+	const char *password;
+	bool keeps;
+	struct map skipped; /* folder names */
+	struct import_account *accounts;
+	size_t account_count, account_cap;
+	struct map new_names; /* by old name */
+	atomic_size_t next, done, placed;
+	_Atomic uint64_t counts[IMPORT_COUNTS];
+};
+
+/* In the order of their import: a view gets only the mail that no folder before it has. */
+enum import_kind { IMPORT_INBOX, IMPORT_FOLDER, IMPORT_ALL_VIEW, IMPORT_OTHER_VIEW, IMPORT_SKIPPED };
+
+struct import_folder {
+	const char *source;            /* its name there */
+	const char *shown;             /* the same in UTF-8 */
+	const char *levels;            /* the same without the namespace */
+	const char *internal, *target; /* its name here; as the user sees it */
+	char separator;
+	enum import_kind kind;
+	unsigned uses;
+	bool is_subscribed, is_here;
+};
+
+struct import_user {
+	struct import_job *job;
+	const struct import_account *account;
+	struct arena arena; /* all texts below, and the values of the maps */
+	struct fault why;
+	const char *name, *inbox, *state;
+	bool is_reset; /* the source's INBOX is not that of the last run */
+	bool has_views, has_qresync, has_subscriptions;
+	unsigned silences; /* fetches in a row that have timed out */
+	struct services at;
+	struct names names;
+	struct import_link source, own, admin;
+	struct buffer capabilities;    /* of the source */
+	struct import_folder *folders; /* INBOX is first */
+	size_t folder_count, folder_cap;
+	struct map internal_of; /* by the source's name, also of earlier runs */
+	struct map filed;       /* ids of the messages in folders so far, if there are views */
+	uint64_t counts[IMPORT_COUNTS];
+};
+
+/* What EXAMINE tells; 0 where it does not. */
+struct import_status {
+	uint32_t validity, next_uid, exists;
+	uint64_t modseq;
+};
+
+/* A message of the source. Equal flags are the same pointer (import_flags()). */
+struct source_message {
+	uint32_t uid, here;    /* HERE 0: not copied yet, or removed here */
+	const char *old_flags; /* as last applied; NULL: not in the ledger */
+	const char *flags;     /* NULL: the source has it no more */
+	uint64_t gmail_id;
+	bool is_ours; /* the import has brought it, and may remove it */
+	bool is_fetched;
+};
+
+/* A message here that the ledger does not account for. */
+struct import_spare {
+	uint32_t uid;
+	struct import_spare *next; /* with the same content */
+};
+
+/* The work on one folder. */
+struct import_pass {
+	struct import_user *user;
+	struct import_folder *folder;
+	struct arena arena; /* the values of the maps */
+	struct import_status source, target;
+	const char *ledger;
+	uint32_t old_validity, old_target_validity;
+	uint64_t old_modseq; /* the ledger has all changes up to it; 0: unknown */
+	struct map messages; /* by the source's UID */
+	struct map former;   /* those of an earlier UIDVALIDITY, by their UID here */
+	struct map spares;   /* by EMAILID */
+	struct map flag_sets, keywords;
+	size_t spare_count;
+	bool is_writable, is_changed, has_excess_keywords;
+	bool appends; /* UIDs cannot be kept */
+};
+
+struct import_body {
+	struct source_message *message;
+	struct bytes text;
+	int64_t date;
+	const char *id, *guid; /* its EMAILID; its SHA-1 */
+};
+
+/* import_options.c. Returns 0, or the exit status after printing why. */
+int import_options_read(struct import_job *j, int argc, char **argv);
+
+/* import_accounts.c. LINE is OLD [NEW [PASSWORD]]. A secret is the first line of PATH; NULL with WHY. */
+bool import_accounts_add(struct import_job *j, struct bytes line, struct fault *why);
+bool import_accounts_read(struct import_job *j, struct fault *why);
+const char *import_secret(struct arena *a, const char *path, struct fault *why);
+
+/* import_report.c. A note tells of a difference; a problem also fails the run. F may be NULL. */
+void import_note(const struct import_user *u, const struct import_folder *f, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+void import_problem(struct import_user *u, const struct import_folder *f);
+void import_count(struct import_user *u, enum import_count what, uint64_t n);
+void import_report_user(const struct import_user *u);
+void import_report_progress(const struct import_job *j);
+/* Whether all users are complete. */
+bool import_report_end(const struct import_job *j);
+
+/* import_user.c. Whether all of the account is here. */
+bool import_user_run(struct import_job *j, const struct import_account *account);
+
+/* import_login.c */
+struct import_login {
+	struct arena arena; /* the caller ends it */
+	const char *name, *secret, *mechanism, *response;
+	bool needs_sasl;
+};
+bool import_login_prepare(struct import_user *u, struct import_login *login_r);
+/* Take the secrets out of the user's WHY, as servers may repeat what they were sent. Returns false. */
+bool import_login_refused(struct import_user *u, const struct import_login *login);
+/* Connect and log in to the source, unless that is done. */
+bool import_login(struct import_user *u);
+bool import_offers(const struct import_user *u, const char *capability);
+
+/* import_folders.c: list the source's folders. import_names.c: give them their names here. */
+bool import_folders_list(struct import_user *u);
+bool import_names_assign(struct import_user *u);
+const char *import_names_external(struct import_user *u, const char *internal, bool is_admin);
+
+/* import_state.c. Tables are maps of texts in a file NAME of the user's state. */
+const char *import_digest(struct arena *a, const char *algorithm, struct bytes data);
+bool import_state_lock(struct import_user *u);
+bool import_state_forget(struct import_user *u);
+bool import_table_load(struct import_user *u, const char *name, struct map *table);
+bool import_table_save(struct import_user *u, const char *name, const struct map *table);
+bool import_ledger_load(struct import_pass *p);
+bool import_ledger_save(struct import_pass *p);
+bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, size_t count);
+
+/* import_scan.c: what the source's folder has. */
+bool import_examine(struct import_link *l, const char *name, struct import_status *status_r, struct fault *why);
+const char *import_flags(struct import_pass *p, struct bytes words);
+struct source_message *import_message_of(struct import_pass *p, uint32_t uid);
+bool import_scan(struct import_pass *p);
+
+/* import_target.c: the backend, by IMAP. */
+bool import_target_find(struct import_user *u);
+bool import_target_login(struct import_user *u);
+/* The target's validity is 0 afterwards if the folder is missing. */
+bool import_target_examine(struct import_pass *p);
+bool import_target_create(struct import_pass *p);
+bool import_target_select(struct import_pass *p);
+/* FETCH ITEMS of all messages. */
+bool import_target_fetch(struct import_pass *p, const char *items, import_answer_fn *answered, void *arg);
+/* Find the spares, and the ledger's messages that were removed here. */
+bool import_target_list(struct import_pass *p);
+bool import_target_append(struct import_pass *p, const struct import_body *body);
+
+/* import_push.c: the backend, by replication. A conflict is no failure: the caller looks at what has come
+ * of it. Create the folder with the source's UIDVALIDITY, or give it that; add BODIES, which ascend, under their UIDs;
+ * raise UIDNEXT and HIGHESTMODSEQ to the source's. */
+bool import_push_folder(struct import_pass *p);
+bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count);
+bool import_push_counters(struct import_pass *p);
+
+/* import_copy.c. MESSAGES ascend. One that cannot be copied is a problem, and no failure. */
+bool import_copy(struct import_pass *p, struct source_message **messages, size_t count);
+
+/* import_pass.c: bring a folder up to date; take back one that the source has no more. */
+bool import_pass_run(struct import_user *u, struct import_folder *f);
+bool import_pass_retire(struct import_user *u, struct import_folder *f);
+
+/* import_settings.c: subscriptions, special uses, rights and quota. import_uidls.c: POP3's ids, for the INBOX. */
+bool import_settings(struct import_user *u);
+bool import_uidls(struct import_pass *p);
+
+#endif

@@ -1,0 +1,279 @@
+/* import_push.c - keeping UIDs and UIDVALIDITY, by Cyrus's replication protocol on the backend's IMAP port. APPLY
+ * MAILBOX sets everything about a folder, so the folder is read first and the rest is sent back as it was. */
+#include <string.h>
+
+#include "import_private.h"
+
+#include "clock.h"
+#include "csync_read.h"
+#include "csync_write.h"
+#include "words.h"
+
+#define PUSH_ANSWER_MAX (64u << 20)
+#define LATE_UID_GAP 1000000
+
+struct folder_push {
+	struct import_pass *pass;
+	struct csync_reader reader;
+	const struct csync_value *there; /* the folder as last pushed, lent by the reader; NULL: never */
+	struct buffer acl;               /* for its first push */
+	struct csync_writer w;
+	uint64_t last_uid, modseq; /* there */
+	const struct import_body *bodies;
+	size_t count;
+};
+
+static void begin_push(struct folder_push *f, const char *words)
+{
+	struct import_link *l = &f->pass->user->admin;
+
+	import_link_begin(l, "%s ", words);
+	f->w = (struct csync_writer){ .out = &l->command };
+}
+
+static bool end_push(struct folder_push *f, import_answer_fn *answered)
+{
+	csync_close(&f->w);
+	return import_link_run(&f->pass->user->admin, answered, f, &f->pass->user->why);
+}
+
+static void take_pushed_folder(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct folder_push *f = arg;
+	struct cursor line = cursor_of(buffer_bytes(&f->pass->user->admin.line));
+
+	(void)number;
+	if (f->there == NULL && import_is(word, "MAILBOX") && csync_read(&f->reader, &line) == CSYNC_LINE)
+		f->there = csync_at(&f->reader.line, 2);
+	f->last_uid = import_number(csync_get(f->there, "LAST_UID"), UINT32_MAX);
+	f->modseq = import_number(csync_get(f->there, "HIGHESTMODSEQ"), INT64_MAX);
+}
+
+static bool read_pushed_folder(struct folder_push *f)
+{
+	f->reader.max_bytes = PUSH_ANSWER_MAX;
+	f->reader.reads_answers = true;
+	begin_push(f, "SYNCGET MAILBOXES");
+	csync_open_list(&f->w, NULL);
+	csync_put_text(&f->w, NULL, bytes_of(f->pass->folder->internal));
+	return end_push(f, take_pushed_folder);
+}
+
+static void put_back(struct csync_writer *w, struct arena *a, const struct csync_value *v)
+{
+	const char *key = v->key.n > 0 ? arena_str(a, v->key) : NULL;
+
+	if (v->kind == CSYNC_TEXT || v->kind == CSYNC_NIL) {
+		csync_put_text(w, key, v->text);
+		return;
+	}
+	(v->kind == CSYNC_MAP ? csync_open_map : csync_open_list)(w, key);
+	for (v = v->first; v != NULL; v = v->next)
+		put_back(w, a, v);
+	csync_close(w);
+}
+
+static void put_new_folder(struct folder_push *f, struct arena *a)
+{
+	const char *name = f->pass->folder->internal;
+	const char *seed = arena_printf(a, "%s %lld", name, (long long)clock_wall_us());
+
+	csync_put_text(&f->w, "UNIQUEID", bytes_make(import_digest(a, "SHA256", bytes_of(seed)), 24));
+	csync_put_text(&f->w, "MBOXNAME", bytes_of(name));
+	csync_put_text(&f->w, "ACL", buffer_bytes(&f->acl));
+	csync_put_text(&f->w, "OPTIONS", BYTES_LIT("P")); /* POP3 ids by uidl_format */
+}
+
+static void put_pushed_record(struct folder_push *f, const struct import_body *b)
+{
+	struct bytes flags = bytes_of(b->message->flags), flag;
+
+	csync_open_map(&f->w, NULL);
+	csync_put_number(&f->w, "UID", b->message->uid);
+	csync_put_number(&f->w, "MODSEQ", f->modseq);
+	csync_put_number(&f->w, "LAST_UPDATED", (uint64_t)clock_wall_s());
+	csync_open_list(&f->w, "FLAGS");
+	while (words_next(&flags, &flag))
+		csync_put_flag(&f->w, flag);
+	csync_close(&f->w);
+	csync_put_number(&f->w, "INTERNALDATE", b->date < 0 ? 0 : (uint64_t)b->date);
+	csync_put_number(&f->w, "SIZE", b->text.n);
+	csync_put_text(&f->w, "GUID", bytes_of(b->guid));
+	csync_close(&f->w);
+}
+
+static bool apply_pushed_folder(struct folder_push *f, uint64_t last_uid)
+{
+	struct arena a = { 0 };
+
+	begin_push(f, "SYNCAPPLY MAILBOX");
+	csync_open_map(&f->w, NULL);
+	if (f->there == NULL)
+		put_new_folder(f, &a);
+	for (const struct csync_value *v = import_first(f->there); v != NULL; v = v->next) {
+		if (!words_have(BYTES_LIT("UIDVALIDITY LAST_UID HIGHESTMODSEQ SYNC_CRC SYNC_CRC_ANNOT"), v->key))
+			put_back(&f->w, &a, v);
+	}
+	arena_fini(&a);
+	if (f->there != NULL)
+		csync_put_number(&f->w, "SINCE_MODSEQ", f->modseq);
+	/* Clients remember the source's modseq, and would miss changes below it. */
+	f->modseq = (f->modseq > f->pass->source.modseq ? f->modseq : f->pass->source.modseq) + 1;
+	csync_put_number(&f->w, "UIDVALIDITY", f->pass->source.validity);
+	csync_put_number(&f->w, "LAST_UID", last_uid);
+	csync_put_number(&f->w, "HIGHESTMODSEQ", f->modseq);
+	csync_open_list(&f->w, "RECORD");
+	for (size_t i = 0; i < f->count; i++)
+		put_pushed_record(f, &f->bodies[i]);
+	csync_close(&f->w);
+	return end_push(f, NULL);
+}
+
+static bool push_answer_has(const struct import_user *u, const char *text)
+{
+	return u->admin.asker != NULL && bytes_search(buffer_bytes(&u->admin.line), bytes_of(text)) < u->admin.line.n;
+}
+
+/* New UIDs cannot be taken back, so trouble that may pass is no reason to append: it counts as a lost backend. */
+static bool is_refused_for_good(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+	bool is_bad_name = push_answer_has(u, " NO IMAP_MAILBOX_BADNAME ");
+
+	/* With domains, only its owner can name a folder that has '@' in it. */
+	if (is_bad_name && p->folder->kind != IMPORT_INBOX)
+		return true;
+	if (push_answer_has(u, " NO IMAP_MAILBOX_EXISTS ") || push_answer_has(u, " NO IMAP_PROTOCOL_BAD_PARAMETERS "))
+		return true;
+	if (push_answer_has(u, " BAD "))
+		(void)fault_context(&u->why, "the backend is too old, or mupdate_authname is no administrator");
+	else if (is_bad_name)
+		(void)fault_set(&u->why, FAULT_CLIENT,
+		                "the backend refuses %s: give this configuration its virtdomains and defaultdomain",
+		                u->inbox);
+	else
+		u->why.kind = FAULT_TRANSIENT;
+	import_link_close(&u->admin);
+	return false;
+}
+
+/* The backend drops the files it has been sent, and registers new folders. */
+static bool finish_push(struct folder_push *f, bool ok)
+{
+	struct import_user *u = f->pass->user;
+
+	csync_reader_fini(&f->reader);
+	buffer_fini(&f->acl);
+	if (!ok && !is_refused_for_good(f->pass))
+		return false;
+	if (!ok) {
+		import_note(u, f->pass->folder, "UIDs cannot be kept: %s", u->why.what);
+		f->pass->appends = true;
+	}
+	import_link_begin(&u->admin, "SYNCRESTART");
+	return import_link_run(&u->admin, NULL, NULL, &u->why) || is_refused_for_good(f->pass);
+}
+
+static void take_present_rights(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct buffer *acl = arg;
+
+	(void)number;
+	for (const struct csync_value *v = import_behind(word, 2); v != NULL && import_is(word, "ACL"); v = v->next)
+		buffer_addf(acl, "%.*s\t", BYTES_FMT(v->text));
+}
+
+bool import_push_folder(struct import_pass *p)
+{
+	struct folder_push f = { .pass = p };
+	struct import_user *u = p->user;
+	bool ok = true;
+
+	if (p->folder->is_here) {
+		import_link_begin(&u->own, "GETACL");
+		import_link_add(&u->own, bytes_of(p->folder->target));
+		ok = import_link_run(&u->own, take_present_rights, &f.acl, &u->why);
+	} else {
+		acl_write_default(&f.acl, bytes_of(u->name));
+	}
+	return finish_push(&f, ok && read_pushed_folder(&f) && (f.last_uid > 0 || apply_pushed_folder(&f, 0)));
+}
+
+static bool upload_bodies(struct folder_push *f)
+{
+	begin_push(f, "SYNCAPPLY MESSAGE");
+	csync_open_list(&f->w, NULL);
+	for (const struct import_body *b = f->bodies; b < f->bodies + f->count; b++) {
+		csync_put_file(&f->w, BYTES_LIT("default"), bytes_of(b->guid), b->text.n);
+		buffer_add(f->w.out, b->text);
+	}
+	return end_push(f, NULL);
+}
+
+static void take_pushed_message(void *arg, uint64_t number, const struct csync_value *word)
+{
+	const struct folder_push *f = arg;
+	uint64_t uid = import_number(import_item(word->next, "UID"), UINT32_MAX);
+	struct bytes id = csync_text(import_first(import_item(word->next, "EMAILID")));
+
+	(void)number;
+	for (const struct import_body *b = f->bodies; b < f->bodies + f->count; b++) {
+		if (b->message->uid == uid && bytes_equal_str(id, b->id))
+			b->message->here = b->message->uid;
+	}
+}
+
+/* A delivery may have taken a UID first, and a refused push may have stored a part. */
+static bool confirm_push(struct folder_push *f)
+{
+	struct import_user *u = f->pass->user;
+
+	import_link_begin(&u->own, "NOOP");
+	if (!import_link_run(&u->own, NULL, NULL, &u->why))
+		return false;
+	import_link_begin(&u->own, "UID FETCH %u:%u (EMAILID)", f->bodies[0].message->uid,
+	                  f->bodies[f->count - 1].message->uid);
+	return import_link_run(&u->own, take_pushed_message, f, &u->why);
+}
+
+/* What comes too late for its UID is appended, and must not get one that the source gives to another message. */
+static uint64_t last_uid_after_push(const struct folder_push *f, bool has_late)
+{
+	uint64_t last = f->count > 0 ? f->bodies[f->count - 1].message->uid : f->last_uid;
+
+	if (has_late && last < (uint64_t)f->pass->source.next_uid + LATE_UID_GAP / 2 && last < INT32_MAX)
+		last += LATE_UID_GAP;
+	return last;
+}
+
+bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count)
+{
+	struct folder_push f = { .pass = p, .bodies = bodies, .count = count };
+	uint64_t last;
+	bool ok;
+
+	if (p->appends || p->source.validity != p->target.validity)
+		return true;
+	ok = read_pushed_folder(&f);
+	for (; f.count > 0 && (f.there == NULL || f.bodies->message->uid <= f.last_uid); f.count--)
+		f.bodies++;
+	last = last_uid_after_push(&f, f.count < count);
+	if (ok && f.there != NULL && last > f.last_uid)
+		ok = (f.count == 0 || upload_bodies(&f)) && apply_pushed_folder(&f, last);
+	return finish_push(&f, ok) && (f.count == 0 || confirm_push(&f));
+}
+
+bool import_push_counters(struct import_pass *p)
+{
+	struct folder_push f = { .pass = p };
+	uint64_t last = p->source.next_uid > 0 ? p->source.next_uid - 1 : 0;
+	bool ok;
+
+	if (p->appends || p->source.validity != p->target.validity ||
+	    (last < p->target.next_uid && p->source.modseq <= p->target.modseq))
+		return true;
+	ok = read_pushed_folder(&f);
+	if (ok && f.there != NULL && (f.last_uid < last || f.modseq < p->source.modseq))
+		ok = apply_pushed_folder(&f, f.last_uid < last ? last : f.last_uid);
+	return finish_push(&f, ok);
+}

@@ -1,0 +1,206 @@
+/* import_state.c - what the import remembers between runs (docs/reference/formats.md, "State of an import").
+ *
+ * It is written after the backend has acknowledged, so it may lag and never leads. A message that is missing from a
+ * ledger is fetched again and recognised by its content. So additions need no sync, and a torn end is dropped. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <openssl/evp.h>
+
+#include "import_private.h"
+
+#include "file.h"
+
+#define STATE_MAGIC "roost import 1\n"
+#define STATE_FILE_MAX (1u << 31)
+
+const char *import_digest(struct arena *a, const char *algorithm, struct bytes data)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	size_t n = 0;
+	char *text;
+
+	(void)EVP_Q_digest(NULL, algorithm, NULL, data.p, data.n, hash, &n);
+	text = arena_zalloc(a, 2 * n + 1);
+	for (size_t i = 0; i < 2 * n; i++)
+		text[i] = "0123456789abcdef"[hash[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15];
+	return text;
+}
+
+static void unlock_state(void *fd)
+{
+	file_close(fd);
+}
+
+static const char *name_of_murder(struct import_user *u)
+{
+	struct bytes first;
+
+	return config_word(u->job->args.config, "mupdate_server", 0, &first) ? arena_str(&u->arena, first) : "";
+}
+
+bool import_state_lock(struct import_user *u)
+{
+	const struct import_job *j = u->job;
+	struct arena *a = &u->arena;
+	const char *target = arena_printf(a, "%s\n%s", name_of_murder(u), u->account->new_name);
+	const char *source = arena_printf(a, "%s\n%s", j->imap.address, u->account->old_name);
+	const char *dir = arena_printf(a, "%s/%.32s", j->state, import_digest(a, "SHA256", bytes_of(target)));
+	int *fd = arena_alloc(a, sizeof(*fd));
+
+	u->state = arena_printf(a, "%s/%.32s", dir, import_digest(a, "SHA256", bytes_of(source)));
+	if (!file_make_dirs(u->state, 0700, &u->why) || (*fd = file_open(dir, O_RDONLY, 0, &u->why)) < 0)
+		return false;
+	arena_on_free(a, unlock_state, fd);
+	if (flock(*fd, LOCK_EX | LOCK_NB) == 0)
+		return true;
+	if (errno == EWOULDBLOCK)
+		return fault_set(&u->why, FAULT_CLIENT, "another import of this user is running");
+	return fault_errno(&u->why, FAULT_OPERATOR, errno, "%s cannot be locked", dir);
+}
+
+bool import_state_forget(struct import_user *u)
+{
+	DIR *dir = opendir(u->state);
+	const struct dirent *e;
+	int err = 0;
+
+	if (dir == NULL)
+		return fault_errno(&u->why, FAULT_OPERATOR, errno, "%s cannot be read", u->state);
+	while (err == 0 && (e = readdir(dir)) != NULL) {
+		if (e->d_name[0] != '.' && unlinkat(dirfd(dir), e->d_name, 0) != 0)
+			err = errno;
+	}
+	(void)closedir(dir);
+	return err == 0 || fault_errno(&u->why, FAULT_OPERATOR, err, "%s cannot be emptied", u->state);
+}
+
+/* A file that is missing is empty. */
+static bool read_state_file(const char *path, struct buffer *content, struct cursor *c_r, struct fault *why)
+{
+	int err = 0;
+	bool ok = file_read_all(path, STATE_FILE_MAX, content, &err, why);
+
+	*c_r = cursor_of(ok ? buffer_bytes(content) : BYTES_LIT(""));
+	if (!ok)
+		return err == ENOENT;
+	return cursor_take_nocase(c_r, BYTES_LIT(STATE_MAGIC)) ||
+	       fault_set(why, FAULT_OPERATOR, "%s is damaged, or of another version: remove it", path);
+}
+
+bool import_table_load(struct import_user *u, const char *name, struct map *table)
+{
+	struct buffer content = { 0 };
+	struct bytes key, value;
+	struct cursor c;
+	bool ok = read_state_file(arena_printf(&u->arena, "%s/%s", u->state, name), &content, &c, &u->why);
+
+	while (ok && cursor_bytes32(&c, SIZE_MAX, &key) && cursor_bytes32(&c, SIZE_MAX, &value))
+		(void)map_put(table, key, arena_str(&u->arena, value));
+	buffer_fini(&content);
+	return ok;
+}
+
+bool import_table_save(struct import_user *u, const char *name, const struct map *table)
+{
+	struct buffer content = { 0 };
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+	bool ok;
+
+	buffer_add_str(&content, STATE_MAGIC);
+	while (map_next(table, &it, &key, &value)) {
+		buffer_add_bytes32(&content, key);
+		buffer_add_bytes32(&content, bytes_of(value));
+	}
+	ok = file_replace(arena_printf(&u->arena, "%s/%s", u->state, name), buffer_bytes(&content), 0600, &u->why);
+	buffer_fini(&content);
+	return ok;
+}
+
+static bool read_ledger_row(struct import_pass *p, struct cursor *c)
+{
+	struct source_message *m;
+	struct bytes flags;
+	uint32_t uid, here;
+	uint8_t origin;
+
+	if (!cursor_u32le(c, &uid) || !cursor_u32le(c, &here) || !cursor_bytes32(c, SIZE_MAX, &flags) ||
+	    !cursor_u8(c, &origin) || (origin != 'I' && origin != 'F'))
+		return false;
+	m = import_message_of(p, uid);
+	m->here = here;
+	m->is_ours = origin == 'I';
+	m->flags = m->old_flags = import_flags(p, flags);
+	return true;
+}
+
+static void write_ledger_row(struct buffer *to, const struct source_message *m)
+{
+	if (m->old_flags == NULL)
+		return;
+	buffer_add_u32le(to, m->uid);
+	buffer_add_u32le(to, m->here);
+	buffer_add_bytes32(to, bytes_of(m->old_flags));
+	buffer_add_u8(to, m->is_ours ? 'I' : 'F');
+}
+
+bool import_ledger_load(struct import_pass *p)
+{
+	struct buffer content = { 0 };
+	struct cursor c;
+	bool ok;
+
+	p->ledger = arena_printf(&p->arena, "%s/%.32s", p->user->state,
+	                         import_digest(&p->arena, "SHA256", bytes_of(p->folder->source)));
+	ok = read_state_file(p->ledger, &content, &c, &p->user->why);
+	if (ok && cursor_u32le(&c, &p->old_validity) && cursor_u32le(&c, &p->old_target_validity) &&
+	    cursor_u64le(&c, &p->old_modseq)) {
+		while (read_ledger_row(p, &c))
+			continue;
+	}
+	buffer_fini(&content);
+	return ok;
+}
+
+bool import_ledger_save(struct import_pass *p)
+{
+	struct buffer content = { 0 };
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *m;
+	bool ok;
+
+	buffer_add_str(&content, STATE_MAGIC);
+	buffer_add_u32le(&content, p->source.validity);
+	buffer_add_u32le(&content, p->target.validity != 0 ? p->target.validity : p->old_target_validity);
+	buffer_add_u64le(&content, p->old_modseq);
+	while (map_next(&p->messages, &it, &key, &m))
+		write_ledger_row(&content, m);
+	ok = file_replace(p->ledger, buffer_bytes(&content), 0600, &p->user->why);
+	buffer_fini(&content);
+	return ok;
+}
+
+bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, size_t count)
+{
+	struct buffer rows = { 0 };
+	int fd = file_open(p->ledger, O_WRONLY, 0, &p->user->why);
+	size_t written;
+	bool ok;
+
+	if (fd < 0)
+		return false;
+	for (size_t i = 0; i < count; i++)
+		write_ledger_row(&rows, bodies[i].message);
+	ok = rows.n == 0 || file_pwritev(fd, &(struct iovec){ rows.p, rows.n }, 1, lseek(fd, 0, SEEK_END), p->ledger,
+	                                 &written, &p->user->why);
+	file_close(&fd);
+	buffer_fini(&rows);
+	return ok;
+}

@@ -1,0 +1,274 @@
+/* import_target.c - finding the user's backend, and what plain IMAP does there. The import acts as the user, since
+ * \Seen and subscriptions are each reader's own. */
+#include <pthread.h>
+#include <string.h>
+
+#include "import_private.h"
+
+#include "cluster.h"
+#include "imap_date.h"
+#include "imap_response.h"
+#include "imap_writer.h"
+#include "words.h"
+
+#define TARGET_WINDOW 1000 /* the lowest MESSAGELIMIT that RFC 9738 advises */
+#define TARGET_FIND_MS 10000
+
+struct home_search {
+	struct arena *arena;
+	const char *server;
+};
+
+struct target_listing {
+	struct import_pass *pass;
+	struct map unseen; /* the ledger's messages, by their UID here */
+	uint32_t count;
+};
+
+static void take_home(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct home_search *h = arg;
+
+	(void)name;
+	(void)is_active;
+	(void)acl;
+	h->server = arena_str(h->arena, bytes_sub(location, 0, bytes_find(location, '!')));
+}
+
+/* Of SERVER; with NULL of the next server in turn that has a master. */
+static bool choose_master(struct import_user *u, const struct cluster *c, const char *server)
+{
+	size_t first = server == NULL ? u->job->placed++ : 0;
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		const struct cluster_server *s = &c->servers[(first + i) % c->server_count];
+
+		for (size_t k = 0; k < c->member_count && (server == NULL || strcmp(server, s->name) == 0); k++) {
+			const struct cluster_node *m = &c->members[k];
+
+			if (m->is_up && strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0) {
+				u->at = m->at;
+				return true;
+			}
+		}
+	}
+	return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the murder");
+}
+
+static bool ask_for_home(struct import_user *u)
+{
+	const struct config *config = u->job->args.config;
+	struct home_search home = { .arena = &u->arena };
+	struct buffer name = { 0 };
+	struct cluster c = { 0 };
+	struct bytes inbox;
+	bool ok;
+
+	cluster_spell_user(config, bytes_of(u->account->new_name), &name);
+	u->name = arena_str(&u->arena, buffer_bytes(&name));
+	u->names = names_of(config, bytes_of(u->name), false);
+	buffer_clear(&name);
+	names_inbox(&u->names, u->names.user, &name);
+	inbox = buffer_bytes(&name);
+	u->inbox = arena_str(&u->arena, inbox);
+	ok = cluster_command(config, "FIND", &inbox, 1, TARGET_FIND_MS, take_home, &home, &u->why) &&
+	     cluster_read(config, &c, &u->why);
+	ok = ok && choose_master(u, &c, home.server == NULL ? u->job->server : home.server);
+	cluster_fini(&c);
+	buffer_fini(&name);
+	return ok;
+}
+
+bool import_target_find(struct import_user *u)
+{
+	static pthread_mutex_t one_visit = PTHREAD_MUTEX_INITIALIZER;
+	bool ok;
+
+	(void)pthread_mutex_lock(&one_visit);
+	ok = ask_for_home(u);
+	(void)pthread_mutex_unlock(&one_visit);
+	ok = ok && (u->admin.asker = imap_asker_new(u->job->args.config, &u->at, &u->why)) != NULL &&
+	     imap_asker_separator(u->admin.asker, &u->names.sep, &u->why);
+	u->names.unix_sep = u->names.sep == '/';
+	if (!ok)
+		import_link_close(&u->admin);
+	return ok;
+}
+
+static void take_target_facts(void *arg, uint64_t number, const struct csync_value *word)
+{
+	const struct bytes limit = BYTES_LIT("APPENDLIMIT=");
+	struct import_user *u = arg;
+
+	(void)number;
+	if (import_is(word, "NAMESPACE"))
+		u->names.alt = csync_text(import_first(import_first(word->next))).n == 0;
+	for (const struct csync_value *v = word->next; v != NULL; v = v->next) {
+		if (bytes_starts(v->text, limit))
+			(void)bytes_to_u64(bytes_from(v->text, limit.n), UINT32_MAX, &u->source.literal_max);
+	}
+}
+
+bool import_target_login(struct import_user *u)
+{
+	u->own.asker = imap_asker_new(u->job->args.config, &u->at, &u->why);
+	if (u->own.asker == NULL)
+		return false;
+	imap_asker_act_as(u->own.asker, u->name);
+	import_link_begin(&u->own, "NAMESPACE");
+	if (!import_link_run(&u->own, take_target_facts, u, &u->why))
+		return false;
+	import_link_begin(&u->own, "CAPABILITY");
+	return import_link_run(&u->own, take_target_facts, u, &u->why);
+}
+
+bool import_target_examine(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+
+	p->is_writable = false;
+	p->folder->is_here = import_examine(&u->own, p->folder->target, &p->target, &u->why);
+	return p->folder->is_here || import_link_said(&u->own, "NONEXISTENT");
+}
+
+static bool create_if_missing(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+	bool is_inbox = p->folder->kind == IMPORT_INBOX;
+	struct import_link *l = is_inbox ? &u->admin : &u->own;
+
+	if (p->folder->is_here)
+		return true;
+	import_link_begin(l, "CREATE");
+	import_link_add(l, bytes_of(import_names_external(u, p->folder->internal, is_inbox)));
+	return import_link_run(l, NULL, NULL, &u->why) && import_target_examine(p) && p->folder->is_here;
+}
+
+bool import_target_create(struct import_pass *p)
+{
+	/* This settles the user's server in one step. A push that is cut short would leave a copy that no later run
+	 * finds. */
+	if (p->folder->kind == IMPORT_INBOX && !create_if_missing(p))
+		return false;
+	/* A folder that was deleted here must not come back under the same UIDVALIDITY. */
+	if (p->old_target_validity == 0 && !(import_push_folder(p) && import_target_examine(p)))
+		return false;
+	return create_if_missing(p) && import_ledger_save(p);
+}
+
+static void take_selected_validity(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct import_pass *p = arg;
+
+	(void)number;
+	p->is_writable |= import_number(import_item(word->next, "UIDVALIDITY"), UINT32_MAX) == p->target.validity;
+}
+
+bool import_target_select(struct import_pass *p)
+{
+	struct import_user *u = p->user;
+
+	if (p->is_writable)
+		return true;
+	import_link_begin(&u->own, "SELECT");
+	import_link_add(&u->own, bytes_of(p->folder->target));
+	return import_link_run(&u->own, take_selected_validity, p, &u->why) &&
+	       (p->is_writable || fault_set(&u->why, FAULT_TRANSIENT, "the folder was replaced here meanwhile"));
+}
+
+bool import_target_fetch(struct import_pass *p, const char *items, import_answer_fn *answered, void *arg)
+{
+	struct import_user *u = p->user;
+	bool ok = true;
+
+	for (uint32_t done = 0, last; ok && done < p->target.exists; done = last) {
+		last = p->target.exists - done > TARGET_WINDOW ? done + TARGET_WINDOW : p->target.exists;
+		import_link_begin(&u->own, "FETCH %u:%u (UID %s)", done + 1, last, items);
+		ok = import_link_run(&u->own, answered, arg, &u->why);
+	}
+	return ok;
+}
+
+static void take_target_message(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct target_listing *l = arg;
+	struct import_pass *p = l->pass;
+	uint32_t uid = (uint32_t)import_number(import_item(word->next, "UID"), UINT32_MAX);
+	struct bytes id = csync_text(import_first(import_item(word->next, "EMAILID")));
+	struct import_spare *spare;
+
+	(void)number;
+	l->count += id.n > 0;
+	if (id.n == 0 || map_take_u64(&l->unseen, uid) != NULL)
+		return;
+	spare = arena_alloc(&p->arena, sizeof(*spare));
+	spare->uid = uid;
+	spare->next = map_put(&p->spares, id, spare);
+	p->spare_count++;
+}
+
+bool import_target_list(struct import_pass *p)
+{
+	struct target_listing l = { .pass = p };
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+	bool ok;
+
+	while (map_next(&p->messages, &it, &key, &value)) {
+		struct source_message *m = value;
+
+		if (p->target.validity != p->old_target_validity)
+			m->here = 0;
+		if (m->here != 0)
+			(void)map_put_u64(&l.unseen, m->here, m);
+	}
+	ok = import_target_fetch(p, "EMAILID", take_target_message, &l);
+	if (ok && l.count < p->target.exists)
+		ok = fault_set(&p->user->why, FAULT_TRANSIENT, "the backend lists only %u of %u messages", l.count,
+		               p->target.exists);
+	for (it = (struct map_iter){ 0 }; ok && map_next(&l.unseen, &it, &key, &value);)
+		((struct source_message *)value)->here = 0;
+	map_fini(&l.unseen);
+	return ok;
+}
+
+static bool append_with_flags(struct import_pass *p, const struct import_body *b, bool has_keywords)
+{
+	struct import_link *l = &p->user->own;
+	struct bytes flags = bytes_of(b->message->flags), flag;
+
+	import_link_begin(l, "APPEND");
+	import_link_add(l, bytes_of(p->folder->target));
+	buffer_add_str(&l->command, " (");
+	while (words_next(&flags, &flag)) {
+		if (has_keywords || flag.p[0] == '\\')
+			buffer_addf(&l->command, "%.*s ", BYTES_FMT(flag));
+	}
+	l->command.n -= l->command.p[l->command.n - 1] == ' ';
+	buffer_add_str(&l->command, ") ");
+	imap_datetime_write(&l->command, b->date);
+	buffer_add_u8(&l->command, ' ');
+	imap_write_literal_head(&l->command, b->text.n, true);
+	buffer_add(&l->command, b->text);
+	return import_link_run(l, NULL, NULL, &p->user->why);
+}
+
+bool import_target_append(struct import_pass *p, const struct import_body *b)
+{
+	struct import_user *u = p->user;
+	struct imap_response r;
+	uint64_t uid;
+
+	if (!append_with_flags(p, b, true)) {
+		if (!import_link_said(&u->own, "LIMIT") || strstr(u->why.what, "keyword") == NULL ||
+		    !append_with_flags(p, b, false))
+			return false;
+		p->has_excess_keywords = true;
+	}
+	if (!imap_response_parse(buffer_bytes(&u->own.line), &r) ||
+	    !bytes_to_u64(bytes_from(r.code, bytes_rfind(r.code, ' ') + 1), UINT32_MAX, &uid))
+		return fault_set(&u->why, FAULT_CLIENT, "the backend tells no APPENDUID");
+	b->message->here = (uint32_t)uid;
+	return true;
+}

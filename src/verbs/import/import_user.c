@@ -1,0 +1,104 @@
+/* import_user.c - one user: INBOX, the other folders, views, folders that are gone, settings. A folder that fails is
+ * reported and the others go on. If the backend is lost, the user is begun again at its next master. */
+#include <poll.h>
+#include <string.h>
+
+#include "import_private.h"
+
+#define USER_ATTEMPTS 6 /* the pauses between them double, and add up to 15 s */
+#define FIRST_PAUSE_MS 500
+
+static bool has_lost_backend(const struct import_user *u)
+{
+	return u->own.asker == NULL || u->admin.asker == NULL || import_link_said(&u->own, "UNAVAILABLE") ||
+	       import_link_said(&u->admin, "UNAVAILABLE");
+}
+
+static bool import_folders_of_kind(struct import_user *u, enum import_kind kind)
+{
+	for (struct import_folder *f = u->folders; f < u->folders + u->folder_count; f++) {
+		if (f->kind != kind)
+			continue;
+		if (!import_login(u))
+			return false;
+		if (import_pass_run(u, f))
+			continue;
+		if (has_lost_backend(u) || u->silences > 0 || !u->folders[0].is_here)
+			return fault_context(&u->why, "%s", f->shown);
+		import_problem(u, f);
+	}
+	return true;
+}
+
+/* A renamed folder is a new one and one that is gone, so this waits until all else has arrived. */
+static bool retire_folders(struct import_user *u)
+{
+	struct map listed = { 0 };
+	struct map_iter it = { 0 };
+	struct bytes name;
+	size_t known = u->internal_of.n;
+	bool ok = true;
+
+	if (u->counts[IMPORT_PROBLEMS] > 0 && !u->is_reset)
+		return true;
+	for (size_t i = 0; i < u->folder_count; i++)
+		(void)map_put(&listed, bytes_of(u->folders[i].source), u);
+	for (void *internal; ok && map_next(&u->internal_of, &it, &name, &internal);) {
+		struct import_folder f = { .internal = internal, .kind = IMPORT_FOLDER };
+
+		if (map_get(&listed, name) != NULL)
+			continue;
+		f.shown = f.source = arena_str(&u->arena, name);
+		f.target = import_names_external(u, internal, false);
+		ok = import_pass_retire(u, &f);
+		(void)map_take(&u->internal_of, bytes_of(f.source));
+	}
+	map_fini(&listed);
+	return ok && (known == u->internal_of.n || import_table_save(u, "names", &u->internal_of));
+}
+
+static bool import_into_backend(struct import_user *u)
+{
+	if (!import_target_find(u) || !import_target_login(u))
+		return false;
+	u->folders[0].internal = u->inbox;
+	u->folders[0].target = "INBOX";
+	return import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
+	       import_folders_of_kind(u, IMPORT_FOLDER) && import_folders_of_kind(u, IMPORT_ALL_VIEW) &&
+	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && import_login(u) && retire_folders(u) &&
+	       import_settings(u);
+}
+
+static bool import_with_retries(struct import_user *u)
+{
+	for (int attempt = 1;; attempt++) {
+		bool ok = import_into_backend(u), is_lost = has_lost_backend(u);
+
+		import_link_close(&u->own);
+		import_link_close(&u->admin);
+		map_fini(&u->internal_of);
+		map_fini(&u->filed);
+		if (ok || !is_lost || attempt == USER_ATTEMPTS ||
+		    (u->why.kind != FAULT_TRANSIENT && strstr(u->why.what, "[UNAVAILABLE]") == NULL))
+			return ok;
+		import_note(u, NULL, "trying again: %s", u->why.what);
+		(void)poll(NULL, 0, FIRST_PAUSE_MS << (attempt - 1));
+	}
+}
+
+bool import_user_run(struct import_job *j, const struct import_account *account)
+{
+	struct import_user u = { .job = j, .account = account, .source.is_source = true };
+
+	u.source.literal_max = u.own.literal_max = u.admin.literal_max = (uint64_t)config_number(j->args.config,
+	                                                                                         "maxmessagesize");
+	if (!import_state_lock(&u) || !import_login(&u) || !import_folders_list(&u) || !import_with_retries(&u))
+		import_problem(&u, NULL);
+	import_link_begin(&u.source, "LOGOUT");
+	(void)import_link_run(&u.source, NULL, NULL, &u.why);
+	import_link_close(&u.source);
+	import_report_user(&u);
+	buffer_fini(&u.capabilities);
+	arena_fini(&u.arena);
+	return u.counts[IMPORT_PROBLEMS] == 0;
+}

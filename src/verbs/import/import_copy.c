@@ -88,6 +88,8 @@ static bool settle_body(struct import_pass *p, const struct import_body *b)
 		report_message(p, m);
 		return true;
 	}
+	p->has_clash |= p->source.validity == p->target.validity && m->here != m->uid &&
+	                map_get_u64(&p->messages, m->here) != NULL;
 	m->is_ours = true;
 	m->old_flags = m->flags;
 	import_count(u, IMPORT_COPIED, 1);

@@ -229,7 +229,7 @@ static void note_differences(struct import_pass *p, uint64_t renumbered)
 	if (count > 0)
 		import_note(p->user, p->folder,
 		            "messages that were moved or removed here, and are not copied again: %zu", count);
-	if (has_clashing_uids(p))
+	if (p->has_clash || has_clashing_uids(p))
 		import_note(
 			p->user, p->folder,
 			"both sides have given out the same UIDs: mail programs that saw both must reload the folder");

@@ -124,7 +124,8 @@ struct import_pass {
 	struct map flag_sets, keywords;
 	size_t spare_count;
 	bool is_writable, is_changed, has_excess_keywords;
-	bool appends; /* UIDs cannot be kept */
+	bool has_clash; /* a message was appended under the UID of another */
+	bool appends;   /* UIDs cannot be kept */
 };
 
 struct import_body {

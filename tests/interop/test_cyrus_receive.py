@@ -141,7 +141,8 @@ def test_rolling_renames_and_forgotten_expunges(murder, cyrus):
 def test_xfer_moves_a_user(murder, cyrus, user):
     furnish(cyrus, user).logout()
     if user == "eve":
-        sync_client(cyrus, "-u", user)
+        sync_client(cyrus, "-S", "byimap", "-u", user)
+        assert "user.eve" in murder.verb("standby", "list")
     before = state(cyrus.ports["imap"], user)
     ok(cyrus.imap().xatom("XFER", f"user/{user}", "roost"))
     assert b"APPLY UNUSER" in roll(cyrus)

@@ -89,6 +89,7 @@ sync_port: csync
 sync_authname: admin
 sync_password: {PASSWORD}
 sync_log: yes
+byimap_mechs: PLAIN
 sievedir: {{dir}}/conf/sieve
 annotation_allow_undefined: yes
 """
@@ -100,7 +101,8 @@ def cyrus_sender(murder, users, records=True):
     whole = CyrusMurder(murder.mupdate_port, users=users, extra=SENDING)
     whole.all = [cyrus] = [whole.b]
     cyrus.wire = Relay(murder.first.csync, True)
-    cyrus.names.update({"roost csync": cyrus.wire.port if records else murder.first.csync, "roost imap": murder.first.imap})
+    cyrus.names.update({"roost csync": cyrus.wire.port if records else murder.first.csync, "roost imap": murder.first.imap,
+                        "byimap csync": murder.first.imap})
     whole.start()
     try:
         yield cyrus

@@ -3,6 +3,7 @@ import base64
 import contextlib
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -19,7 +20,7 @@ A, B, C = mail("a"), mail("bb"), mail("ccc")
 
 @pytest.fixture(scope="module")
 def murder():
-    m = Receiving(["fred", "pop", "old"], members=2, partitions=["fast"], uidl_format="dovecot").start().wait_receiving()
+    m = Receiving(["fred", "pop", "old"], members=2, partitions=["fast"], uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
     m.add_frontend()
     yield m
     m.stop()
@@ -89,6 +90,16 @@ def test_live_folders_are_renamed_and_deleted(murder, s):
     assert "DELETED" not in s.ok("GET USER ren")
     s.ok("APPLY UNUSER ren")
     assert not [name for name in records(murder) if "ren" in name]
+
+
+def test_names_with_domains(murder, s):
+    deleted = f"ex.org!DELETED.user.j^o.Gone.{int(time.time()):X}"
+    for name in "ex.org!user.j^o", deleted, "user.fred", "user.fred.to a@b":
+        s.push(name, A)
+    assert deleted in s.ok("GET USER j.o@ex.org")
+    assert uids(murder, '"INBOX/to a@b"') == [1]
+    murder.verb("undelete", "ex.org!user.j^o.Gone")
+    assert "ex.org!user.j^o.Gone" in records(murder)
 
 
 def test_user_who_exists_here(murder, s):

@@ -75,7 +75,7 @@ def test_made_up_users_and_status(tmp_path):
             info = json.load(f)
         assert set(info) == {"mupdate", "frontends", "servers"} and set(info["mupdate"]) == {"address", "admin", "pid", "config"}
         assert set(info["frontends"][0]) == {"name", "imap", "lmtp", "pop3", "sieve", "admin", "pid", "config"}
-        assert set(info["servers"]["backenda"]["members"]["backenda1"]) == {"imap", "lmtp", "pop3", "sieve", "sync", "admin", "pid", "config"}
+        assert set(info["servers"]["backenda"]["members"]["backenda1"]) == {"imap", "lmtp", "pop3", "sieve", "csync", "sync", "admin", "pid", "config"}
         with urllib.request.urlopen(f"http://{info['mupdate']['admin']}/") as r:
             assert b"<html" in r.read().lower()
         a, b = (open(m["config"]).read() for m in info["servers"]["backenda"]["members"].values())

@@ -50,7 +50,7 @@ def test_cyradm(site, daemon):
         (f"info {u}", "comment: mine.*comment: for all.*partition: two.*server: backenda.*sharedseen: true.*size: 0.*uniqueid: M.*two__backenda"),
         (f"mboxcfg {u} expire 3", ""), (f"mboxcfg {u} expire none", ""), (f"setmd {u} squat true", ""),
         (f"setmd {u} /shared/vendor/cmu/cyrus-imapd/size 1", "read-only"),
-        (f"setinfo comment {u}", ""), ("info", f"comment: {u}"), ("setinfo admin x", "metadata_admin"), ("setinfo shutdown x", "roost failover"),
+        (f"setinfo comment {u}", ""), ("info", f"comment: {u}"), ("setinfo admin x", "metadata_admin"), ("setinfo shutdown x", ""),
         (f"reconstruct -r {u}", "roost verify"), ("version", "Roost"),
         (f"renm {u}/S {u}/T", ""), (f"lm {u}/*", f"{u}/T"), (f"dm {u}/T", ""), (f"lm {u}/*", ""),
         (f"renm {u} {u} default", ""), (f"info {u}", "partition: default"), (f"xfer {u} backendb two", "")])

@@ -27,7 +27,8 @@ static bool decode_percent(struct bytes text, struct arena *a, struct bytes *out
 		if (c == '%') {
 			ok = i + 2 < text.n && ascii_hex_value(text.p[i + 1]) >= 0 &&
 			     ascii_hex_value(text.p[i + 2]) >= 0;
-			c = ok ? (uint8_t)(ascii_hex_value(text.p[i + 1]) << 4 | ascii_hex_value(text.p[i + 2])) : 0;
+			if (ok)
+				c = (uint8_t)(ascii_hex_value(text.p[i + 1]) << 4 | ascii_hex_value(text.p[i + 2]));
 			i += 2;
 		}
 		ok = ok && c != '\0' && c != '\r' && c != '\n';

@@ -137,6 +137,7 @@ bool receiver_submit(struct receiver *r, size_t partition, struct intent *in, st
 	/* Nothing is decided on a look-up that has failed. */
 	if (r->code != NULL)
 		return false;
+	in->needs_in_sync = true; /* the sender may remove its copy, and salvage leaves standby copies out */
 	wait_for_loop(r, submit_for_receiver, &q);
 	if (answer->result == STORE_CONFLICT)
 		(void)receiver_refuse(r, NO_CONFLICT, "%.*s: %.*s", BYTES_FMT(name), BYTES_FMT(answer->taken_by));

@@ -323,7 +323,7 @@ static bool moves_mailboxes(const struct turn *t)
 	{
 		const struct intent *in = LIST_OBJECT(at, struct member_request, waiting)->intent;
 
-		if (in->op == INTENT_ARRIVE || in->op == INTENT_IMPORT ||
+		if (in->needs_in_sync || in->op == INTENT_ARRIVE || in->op == INTENT_IMPORT ||
 		    (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale))
 			return true;
 	}

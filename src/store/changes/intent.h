@@ -406,6 +406,7 @@ struct intent_answer {
 
 struct intent {
 	enum intent_op op;
+	bool needs_in_sync; /* it is answered when the in-sync set has it, also in asynchronous mode */
 	/* What has an id is done once: if it was, whoever was master then, the answer is the one of then, with lsn 0
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;

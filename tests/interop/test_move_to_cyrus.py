@@ -14,7 +14,7 @@ from relay import Relay
 from roost import PASSWORD, ROOST, Murder, Raw, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
-USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided"]
+USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn"]
 SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "INBOX/Work"; }'
 
 
@@ -273,6 +273,18 @@ def test_a_move_is_taken_back_if_the_copy_is_gone(m):
     assert len(before["INBOX"]) == 5
     m.move("wiped", "backendb")
     m.assert_moved("wiped", before)
+
+
+def test_a_folder_that_cyrus_loses_at_the_commit_is_kept(m):
+    m.make("torn")
+    move = m.held_move("torn", m.to_directory, b"XUSERMOVED")
+    m.say("cyrus", "SYNCAPPLY LOCAL_UNMAILBOX user.torn.Work", at_cyrus=True)
+    m.to_directory.hold(None)
+    ended(move)
+    assert wait_for(lambda: re.findall(r"move.kept .*mbox=(\S+)", m.master().text()), "it is logged") == ["user.torn.Work"]
+    wait_for(lambda: "torn" not in ended(m.begin("jobs")), "the job is over")
+    subprocess.run([ROOST, "undelete", "user.torn.Work", "--as", "saved", "--murder", m.dir], check=True)
+    assert "MESSAGES 3" in m.say("torn", "STATUS saved (MESSAGES)")
 
 
 def test_cyrus_and_the_directory_die_during_the_copy(m):

@@ -185,6 +185,7 @@ static void forget_heard(struct cyrus_copy *c)
 	map_fini(&c->remote);
 	arena_fini(&c->heard);
 	buffer_fini(&c->listed);
+	buffer_fini(&c->lacking);
 	buffer_fini(&c->subscribed);
 	buffer_fini(&c->scripts);
 }
@@ -199,7 +200,7 @@ void cyrus_copy_begin(struct cyrus_copy *c, enum cyrus_task task)
 		                   cyrus_send_quotas },
 		[CYRUS_FINISH] = { list_own_mailboxes, cyrus_send_mailboxes, cyrus_ask_user, cyrus_send_user,
 		                   cyrus_send_quotas, cyrus_ask_mailboxes, cyrus_compare },
-		[CYRUS_LOOK] = { list_own_mailboxes, cyrus_ask_mailboxes, cyrus_find_any },
+		[CYRUS_LOOK] = { list_own_mailboxes, cyrus_ask_mailboxes, cyrus_find_lacking },
 	};
 
 	while (task != CYRUS_UPDATE && task != CYRUS_FINISH && c->count > 0)

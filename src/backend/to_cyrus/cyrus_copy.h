@@ -13,7 +13,7 @@ enum cyrus_task {
 	CYRUS_CLEAR,  /* remove earlier copies; refuse if there is other mail under these names */
 	CYRUS_UPDATE, /* send what has changed since the last time */
 	CYRUS_FINISH, /* the same of a frozen tree; then compare */
-	CYRUS_LOOK,   /* set IS_THERE */
+	CYRUS_LOOK,   /* set IS_THERE and LACKING */
 };
 
 /* Set the first four fields, which are borrowed, and zero the rest. */
@@ -25,6 +25,7 @@ struct cyrus_copy {
 	struct fault why;       /* of the task. FAULT_CLIENT: trying again is of no use */
 	uint64_t copied, total; /* bytes */
 	bool is_there;          /* Cyrus has any of the tree */
+	struct buffer lacking;  /* the names that it has not, or in an older state; as of buffer_add_bytes32() */
 
 	/* The rest is private to cyrus_copy*.c. */
 	bool (*const *step)(struct cyrus_copy *c);

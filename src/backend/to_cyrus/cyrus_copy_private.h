@@ -44,7 +44,7 @@ bool cyrus_send_readers(struct cyrus_copy *c, struct copied_mailbox *k, const st
 
 /* The steps of tasks. What one says is answered before the next call. False: call it again. */
 typedef bool cyrus_step_fn(struct cyrus_copy *c);
-cyrus_step_fn cyrus_ask_names, cyrus_ask_mailboxes, cyrus_remove_copies, cyrus_compare, cyrus_find_any;
+cyrus_step_fn cyrus_ask_names, cyrus_ask_mailboxes, cyrus_remove_copies, cyrus_compare, cyrus_find_lacking;
 cyrus_step_fn cyrus_send_mailboxes, cyrus_ask_seen, cyrus_ask_user, cyrus_send_user, cyrus_send_quotas;
 
 #endif

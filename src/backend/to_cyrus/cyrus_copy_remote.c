@@ -168,14 +168,31 @@ bool cyrus_compare(struct cyrus_copy *c)
 	return true;
 }
 
-bool cyrus_find_any(struct cyrus_copy *c)
+static bool has_all_of(struct cyrus_copy *c, const struct remote_mailbox *r, const struct copied_mailbox *k)
 {
+	struct mailbox m;
+
+	return r != NULL && store_view_mailbox_by_id(c->view, k->id, &m, &c->why) == STORE_OK &&
+	       r->last_uid + 1 >= m.uidnext && r->modseq >= m.highestmodseq;
+}
+
+/* Clients may be at work there already: names may have changed, and numbers grown. */
+bool cyrus_find_lacking(struct cyrus_copy *c)
+{
+	struct map by_id = { 0 };
 	struct map_iter it = { 0 };
 	struct bytes name;
 	void *r;
 
-	c->is_there = c->count == 0;
-	while (map_next(&c->remote, &it, &name, &r))
-		c->is_there = c->is_there || !is_deleted_at_cyrus(name);
+	while (map_next(&c->remote, &it, &name, &r)) {
+		if (!is_deleted_at_cyrus(name))
+			(void)map_put(&by_id, ((const struct remote_mailbox *)r)->unique_id, r);
+	}
+	c->is_there = c->count == 0 || by_id.n > 0;
+	for (size_t i = 0; i < c->count; i++) {
+		if (!has_all_of(c, map_get(&by_id, c->order[i]->unique_id), c->order[i]))
+			buffer_add_bytes32(&c->lacking, c->order[i]->name);
+	}
+	map_fini(&by_id);
 	return true;
 }

@@ -5,7 +5,8 @@
  *  2. Earlier copies are removed there. The tree is sent, then what has changed, until a pass is short.
  *  3. Changes wait, the rest is sent, and the directory is asked for the commit: once, as Cyrus may be gone later.
  *  4. A Cyrus that starts deletes what the directory has elsewhere. So it is asked after the commit whether it has the
- *     tree. If not, the directory takes the move back. */
+ *     tree. If not, the directory takes the move back. If it has a part it may have taken new mail, so the move
+ *     stands, and the rest is kept here as deleted mailboxes. */
 #include "move_out.h"
 
 #include <stdlib.h>
@@ -41,8 +42,10 @@ struct move_out {
 	bool awaits_cyrus;
 	move_out_fn *after_task, *after_directory;
 	struct member_directory_request directory;
-	struct intent barrier;
+	struct intent barrier, keep;
 	struct member_request request;
+	struct cursor lacking; /* in COPY: those that are not kept yet */
+	struct bytes kept;
 
 	bool is_moved, has_sent, is_giving_up;
 	unsigned passes, barriers;
@@ -224,12 +227,56 @@ static void out_confirmed(struct move_out *o)
 	out_end(o, o->directory.outcome == MUPDATE_OUTCOME_OK ? USER_PART_DONE : USER_PART_LEFT);
 }
 
+static void out_keep_lacking(struct move_out *o);
+
+static void out_kept(void *arg)
+{
+	struct move_out *o = arg;
+
+	if (o->request.answer.result != STORE_OK) {
+		out_fail(o, false, store_result_name(o->request.answer.result));
+		return;
+	}
+	log_event(LOG_WARNING, "backend.move.kept", LOG_BYTES("mbox", o->kept), LOG_STR("to", o->target));
+	out_keep_lacking(o);
+}
+
+/* Before Cyrus's part is reported: from then on any master removes what still has its name. */
+static void out_keep_lacking(struct move_out *o)
+{
+	struct store_view *v;
+	size_t partition;
+
+	if (!cursor_bytes32(&o->lacking, UINT32_MAX, &o->kept)) {
+		out_tell(o, MEMBER_USER_DONE, o->target, out_confirmed);
+		return;
+	}
+	v = backend_view(o->backend, &o->copy.why);
+	partition = v == NULL ? PARTITION_NONE : store_view_partition(v, o->kept);
+	store_view_close(&v);
+	if (partition == PARTITION_NONE) {
+		out_leave(o);
+	} else if (!backend_keeps_deleted(o->backend)) {
+		out_fail(o, false,
+		         arena_printf(&o->arena, "Cyrus lacks %.*s: to keep it here, set expunge_delay and delete_mode",
+		                      BYTES_FMT(o->kept)));
+	} else {
+		o->keep = (struct intent){ .op = INTENT_SET_ASIDE,
+			                   .needs_in_sync = true,
+			                   .set_aside = { .names = &o->kept, .count = 1 } };
+		o->request =
+			(struct member_request){ .intent = &o->keep, .arena = &o->arena, .done = out_kept, .arg = o };
+		backend_submit_moved(o->backend, partition, &o->request);
+	}
+}
+
 static void out_looked(struct move_out *o)
 {
 	struct store_view *v;
 
 	if (o->copy.is_there) {
-		out_tell(o, MEMBER_USER_DONE, o->target, out_confirmed);
+		o->lacking = cursor_of(buffer_bytes(&o->copy.lacking));
+		out_keep_lacking(o);
 		return;
 	}
 	v = backend_view(o->backend, &o->copy.why);

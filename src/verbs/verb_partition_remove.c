@@ -32,7 +32,7 @@ static bool check_nothing_is_lost(struct chosen_partitions *p, const struct list
 {
 	struct mailboxes_left left = { 0 };
 	struct store_identity id;
-	uint64_t jobs;
+	uint64_t jobs, standbys;
 
 	if (!chosen_partitions_narrow(p, row->name, why) || !store_identity_read(p->all.at[p->first].dir, &id, why))
 		return false;
@@ -40,8 +40,12 @@ static bool check_nothing_is_lost(struct chosen_partitions *p, const struct list
 		return fault_set(why, FAULT_OPERATOR, "%s is not the disk that this member had",
 		                 p->all.at[p->first].dir);
 	if (!store_each_mailbox(&p->all.at[p->first], count_left, &left, why) ||
-	    !store_count_jobs(&p->all.at[p->first], &jobs, why))
+	    !store_count_jobs(&p->all.at[p->first], &jobs, why) ||
+	    !store_count_standbys(&p->all.at[p->first], &standbys, why))
 		return false;
+	if (standbys > 0)
+		return fault_set(why, FAULT_CLIENT, "it has standby copies of %llu mailboxes: see `roost standby list`",
+		                 (unsigned long long)standbys);
 	if (jobs > 0)
 		return fault_set(why, FAULT_CLIENT, "%llu jobs wait in its outbox", (unsigned long long)jobs);
 	return left.live + left.deleted == 0 ||

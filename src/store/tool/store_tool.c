@@ -1,6 +1,7 @@
 /* store_tool.c - listing mailboxes, and rebuilding the index; dump and verify have files of their own. */
 #include "store_tool.h"
 
+#include "names.h"
 #include "store_private.h"
 #include "sieve_records.h"
 #include "store_reader.h"
@@ -25,6 +26,30 @@ bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *f
 				fn(arg, m.name, m.partition, m.acl);
 		}
 		view_names_end(&it);
+	}
+	store_view_close(&v);
+	if (s != NULL)
+		store_close_reader(s);
+	return ok;
+}
+
+bool store_count_standbys(const struct store_options *options, uint64_t *count_r, struct fault *why)
+{
+	struct store *s = store_open_reader(options, NULL, why);
+	struct store_view *v = s == NULL ? NULL : store_view_open(s, why);
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	bool ok = v != NULL;
+
+	*count_r = 0;
+	if (ok) {
+		store_view_names(v, BYTES_LIT(NAMES_STANDBY), &it);
+		it.with_moving = true;
+		while (view_names_next(&it, &name, &id))
+			++*count_r;
+		view_names_end(&it);
+		ok = it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the index is damaged: roost verify");
 	}
 	store_view_close(&v);
 	if (s != NULL)

@@ -1,6 +1,8 @@
 /* standby_list.c - SYNCGET XSTANDBY, page by page. */
 #include "standby_list.h"
 
+#include <string.h>
+
 #include "arena_grow.h"
 #include "csync_read.h"
 #include "csync_write.h"
@@ -69,5 +71,6 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
 	                              why));
 
 	imap_asker_free(&asker);
-	return ok || fault_context(why, "%s", master->server);
+	/* A server of an older version has none. */
+	return ok || strstr(why->what, "BAD unknown command") != NULL || fault_context(why, "%s", master->server);
 }

@@ -13,7 +13,7 @@ import subprocess
 import pytest
 
 import released
-from roost import FORMAT_LEVEL, ROOST, Murder, http, wait_for
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, wait_for
 
 LONG = "".join(f"X-{i}: {'x' * 900}\r\n" for i in range(12))  # so that few messages make a checkpoint
 USERS = {"fred": "backenda", "bob": "backendb"}
@@ -130,6 +130,11 @@ class Upgraded:
         wait_for(lambda: "driver.copy.taken" in d.text(), f"{d.name} takes a copy")
         self.wait_in_sync()
 
+    def standbys(self):
+        with open(self.m.dir + "/standby.conf", "w") as f:
+            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        return subprocess.check_output([ROOST, "standby", "list", "-C", f.name]).splitlines()[1:]
+
     def status(self):
         return subprocess.run([ROOST, "status", "-C", self.m.first.config], capture_output=True, text=True, check=True).stdout
 
@@ -174,6 +179,7 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
         u.upgrade(u.master("backenda"), u.replica("backendb"))
         for _ in range(2):  # old masters of new replicas, and the other way round
             u.use()
+            assert u.standbys() == []
             assert u.levels() == [0, 0]
             # Only a master knows who holds it back, and only a new one says so.
             held = [s for s in USERS.values() if u.master(s).executable == ROOST]

@@ -2,6 +2,7 @@
 #include "receiver_private.h"
 
 #include "log.h"
+#include "words.h"
 
 static bool receive_nothing(struct receiver *r, const struct csync_value *arg)
 {
@@ -78,6 +79,22 @@ static bool is_receive_word(struct bytes text, const char *optional_prefix, cons
 	return bytes_equal_nocase_str(bytes_from(text, bytes_starts_nocase(text, prefix) ? prefix.n : 0), word);
 }
 
+/* Only these begin a push. After others a rolling sender may be silent for minutes, and would hold up an XFER. */
+static bool begins_push(const struct receive_row *row)
+{
+	return row->noun == NULL || words_have(BYTES_LIT("USER MAILBOXES MAILBOX RENAME"), bytes_of(row->noun));
+}
+
+static bool run_and_release(struct receiver *r, const struct receive_row *row, const struct csync_value *arg)
+{
+	const bool stands_alone = r->held.n == 0 && !begins_push(row);
+	const bool ok = row->run(r, arg);
+
+	if (stands_alone)
+		hold_release(r);
+	return ok;
+}
+
 static bool run_receive_row(struct receiver *r, const struct receive_row *row)
 {
 	const struct csync_value *arg = csync_at(&r->reader.line, r->is_tagged + (row->noun != NULL ? 2u : 1u));
@@ -87,9 +104,9 @@ static bool run_receive_row(struct receiver *r, const struct receive_row *row)
 		                       row->noun != NULL ? row->noun : row->verb);
 	if (!backend_may_serve(r->backend))
 		return receiver_refuse(r, NO_FAILED, "this member is not the master");
-	if (store_set_level(r->backend->stores) < STORE_LEVEL_IMPORT)
+	if (store_set_level(r->backend->stores) < STORE_LEVEL_IMPORT && row->run != receive_get_standby)
 		return receiver_refuse(r, NO_FAILED, "nothing can be received until all members are upgraded");
-	return row->run(r, arg);
+	return run_and_release(r, row, arg);
 }
 
 static bool dispatch_received(struct receiver *r)

@@ -20,7 +20,7 @@ A, B, C = mail("a"), mail("bb"), mail("ccc")
 
 @pytest.fixture(scope="module")
 def murder():
-    m = Receiving(["fred", "pop", "old"], members=2, partitions=["fast"], uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
+    m = Receiving(["fred", "pop", "old", "reader", "heir"], members=2, partitions=["fast"], uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
     m.add_frontend()
     yield m
     m.stop()
@@ -111,6 +111,10 @@ def test_user_who_exists_here(murder, s):
     assert s.ok("GET USER taken") == ""
     assert "user.taken: it exists here with other mail" in s.ask(mailbox("user.taken", 0, []))
     assert "was made here" in s.ask("APPLY UNUSER taken")
+    s.ok("RESTART")
+    s.push("user.taken.Private", A)
+    s.ok("RESTART")
+    assert "user.taken.Private" not in records(murder)
 
 
 def test_two_senders(murder, s):
@@ -122,6 +126,12 @@ def test_two_senders(murder, s):
     assert "another source" in other.ask(mailbox("user.two", 0, [], UNIQUEID="other"))
     other.ok("EXIT")
     assert "user.two" not in records(murder)
+
+
+def test_a_sender_that_is_silent_after_a_subscription_holds_nobody(murder, s):
+    s.ok("APPLY SUB %(USERID quiet MBOXNAME user.quiet)")
+    with contextlib.closing(Sender(murder.first)) as other:
+        other.ok("GET USER quiet")
 
 
 BAD = [
@@ -204,6 +214,26 @@ def test_copy_of_a_user_who_was_deleted_stays_hidden(murder, s):
     assert "user.left" not in records(murder)
 
 
+def test_purge_leaves_nothing_of_a_user(murder, s):
+    murder.create_user("purged")
+    s.push("user.purged.Folder", A)
+    s.ok("APPLY SEEN %(USERID purged UNIQUEID elsewhere SEENUIDS 1)")
+    s.ok("RESTART")
+    assert "user.purged" in murder.verb("standby", "list")
+    murder.verb("user", "delete", "purged", "--purge")
+    assert s.ok("GET USER purged") == ""
+    assert b"purged" not in subprocess.check_output([ROOST, "dump", "-C", murder.first.config, "--partition", "default"])
+
+
+def test_seen_state_that_waits_follows_a_renamed_reader(murder, s):
+    murder.create_user("reader")
+    s.ok("APPLY SEEN %(USERID reader UNIQUEID board SEENUIDS 2)")
+    murder.verb("user", "rename", "reader", "heir")
+    s.push("board", A, B, UNIQUEID="board")
+    s.ok("RESTART")
+    assert [ok(murder.imap(user, mailbox="board").search(None, "SEEN")) for user in ("reader", "heir")] == [[b""], [b"2"]]
+
+
 class LosesActivation(Relay):
     is_losing = True
 
@@ -237,7 +267,7 @@ def test_adoption_is_finished_after_a_crash():
 @pytest.mark.parametrize("signo", [signal.SIGKILL, signal.SIGTERM])
 def test_push_goes_on_at_the_next_master(murder, s, signo):
     user, old = f"cut{signo:d}", murder.first
-    s.push(f"user.{user}", A)
+    s.push(f"user.{user}", A, PARTITION="fast")
     many = [record(uid, A) for uid in range(1, 1501)]
     s.send(mailbox(f"user.{user}.big", 1500, many)[:-500])
     wait_for(lambda: "1001  incomplete" in murder.verb("standby", "list"), "a batch is committed")
@@ -245,6 +275,7 @@ def test_push_goes_on_at_the_next_master(murder, s, signo):
         old.kill()
     else:
         assert old.stop() == 0
+        assert b"standby copies of 2" in subprocess.run([ROOST, "partition", "remove", "fast", "-C", old.config], capture_output=True).stderr
     wait_for(lambda: any(murder.is_master(name) for name in murder.members), "the other takes over")
     old.start()
     again = Sender(murder.wait_receiving().first)

@@ -92,8 +92,8 @@ static bool register_root(struct receiver *r, struct bytes root)
 			continue;
 		if (copy_attribute(r, c.id, BYTES_LIT(IMPORT_USER), BYTES_LIT(COPY_ELSEWHERE)).n > 0)
 			return true;
-		/* A user's folders wait for his INBOX. */
-		if (!is_complete_copy(&c) || (top.id == 0 && !names_is_deleted(c.name, NULL, NULL)))
+		/* A user's folders wait for his INBOX. One that was made here may be another person's. */
+		if (!is_complete_copy(&c) || (top.head == NULL && !names_is_deleted(c.name, NULL, NULL)))
 			return true;
 		if (!receiver_locate(r, c.name, &where))
 			return false;

@@ -5,20 +5,20 @@
 
 static struct bytes import_table(struct receiver *r, const char *table, struct bytes key)
 {
-	return bytes_of(arena_printf(&r->arena, IMPORT_USER "-%s:%.*s", table, BYTES_FMT(bytes_sub(key, 0, 256))));
+	return bytes_of(arena_printf(&r->arena, "%s%.*s", table, BYTES_FMT(bytes_sub(key, 0, 256))));
 }
 
 bool receive_note_id(struct receiver *r, struct bytes id, struct bytes name)
 {
 	struct change_list changes = { .arena = &r->arena };
 
-	change_add(&changes, import_table(r, "id", id), BYTES_LIT("name"), name);
+	change_add(&changes, import_table(r, IMPORT_NAME_OF, id), BYTES_LIT("name"), name);
 	return copy_set(r, NULL, &changes);
 }
 
 bool receive_find_id(struct receiver *r, struct bytes id, struct copy *c_r)
 {
-	const struct bytes name = copy_attribute(r, 0, import_table(r, "id", id), BYTES_LIT("name"));
+	const struct bytes name = copy_attribute(r, 0, import_table(r, IMPORT_NAME_OF, id), BYTES_LIT("name"));
 	struct copies all;
 
 	if (!copy_find(r, name, c_r) || name.n == 0 || bytes_equal(c_r->object_id, id))
@@ -52,7 +52,7 @@ static bool read_seen_uids(struct receiver *r, const struct csync_value *map, st
 
 static const struct csync_value *stored_seen(struct receiver *r, struct bytes reader, struct bytes id)
 {
-	return head_parse(r, copy_attribute(r, 0, import_table(r, "seen", reader), id));
+	return head_parse(r, copy_attribute(r, 0, import_table(r, IMPORT_SEEN_BY, reader), id));
 }
 
 /* The owner's \Seen is in the records. */
@@ -74,8 +74,8 @@ bool receive_seen(struct receiver *r, const struct csync_value *arg)
 	    !read_seen_uids(r, arg, &in.seen) || !read_seen_uids(r, stored_seen(r, in.reader, id), &in.seen_before) ||
 	    !receive_find_id(r, id, &c))
 		return false;
-	change_add(&changes, import_table(r, "seen", in.reader), id, head_text(r, arg, NULL, BYTES_NONE));
-	change_add(&changes, import_table(r, "readers", id), in.reader, BYTES_LIT("yes"));
+	change_add(&changes, import_table(r, IMPORT_SEEN_BY, in.reader), id, head_text(r, arg, NULL, BYTES_NONE));
+	change_add(&changes, import_table(r, IMPORT_READERS_OF, id), in.reader, BYTES_LIT("yes"));
 	return submit_seen(r, &c, &in) && copy_set(r, NULL, &changes) && receive_find_id(r, id, &later) &&
 	       (later.last_uid == c.last_uid || submit_seen(r, &later, &in));
 }
@@ -88,7 +88,7 @@ bool receive_readers(struct receiver *r, const struct copy *c, uint32_t after)
 
 	if (c->last_uid <= after || receiver_view(r) == NULL)
 		return r->code == NULL;
-	store_view_attributes(r->view, 0, 0, import_table(r, "readers", c->object_id), &it);
+	store_view_attributes(r->view, 0, 0, import_table(r, IMPORT_READERS_OF, c->object_id), &it);
 	while (view_attributes_next(&it, &of))
 		change_add(&readers, arena_copy(&r->arena, of.name), BYTES_NONE, BYTES_NONE);
 	view_attributes_end(&it);
@@ -110,7 +110,7 @@ void receive_say_seen(struct receiver *r, struct bytes user)
 
 	if (receiver_view(r) == NULL)
 		return;
-	store_view_attributes(r->view, 0, 0, import_table(r, "seen", user), &it);
+	store_view_attributes(r->view, 0, 0, import_table(r, IMPORT_SEEN_BY, user), &it);
 	while (view_attributes_next(&it, &of))
 		head_say(r, "SEEN", of.value);
 	view_attributes_end(&it);

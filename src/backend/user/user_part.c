@@ -194,8 +194,8 @@ static void add_mailbox(struct user_part *p, const struct user_mailbox *m)
 		s->intent.set_aside = (struct intent_set_aside){ .names = &s->pair.from, .count = 1 };
 	else
 		s->intent.delete.name = m->pair.from;
-	/* The directory does not know those that are deleted and kept. */
-	if (!names_is_deleted(m->pair.from, NULL, NULL))
+	/* The directory does not know those that are deleted and kept, nor standby copies. */
+	if (!names_is_deleted(m->pair.from, NULL, NULL) && !names_is_standby(m->pair.from))
 		s->remove = m->pair.from;
 	if (m->pair.to.n > 0 && !names_is_deleted(m->pair.to, NULL, NULL)) {
 		s->activate = m->pair.to;
@@ -228,6 +228,9 @@ static void add_steps(struct user_part *p)
 		add_step(p, sub->is_on ? INTENT_SUBSCRIBE : INTENT_UNSUBSCRIBE)->intent.subscribe =
 			(struct intent_subscribe){ sub->user, sub->name };
 	}
+	if (plan->note_count > 0)
+		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes =
+			(struct attribute_changes){ .at = plan->notes, .count = plan->note_count };
 	if (plan->place_count > 0 || plan->is_reader)
 		add_step(p, INTENT_USER)->intent.user = (struct intent_user){ p->change.from, p->change.to,
 			                                                      plan->places, plan->place_count };

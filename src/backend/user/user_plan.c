@@ -3,12 +3,14 @@
 
 #include "acl.h"
 #include "arena_grow.h"
+#include "import.h"
 #include "names.h"
 #include "user_name.h"
 
 /* So many mailboxes are one entry, which takes the writer some 10 ms. */
 #define RENAMES_MAX 1000
 #define ITEMS_MAX 5000
+#define IMPORT_NOTES_MAX 200
 
 static bool is_his(const struct user_change *c, struct bytes name)
 {
@@ -87,7 +89,7 @@ struct his {
 	size_t count;
 };
 
-/* Those below PREFIX: his; or, of those that are deleted, what was his. */
+/* Those below PREFIX: his; or, of those that are deleted or standby copies, what was his. */
 static void find_his(struct store_view *v, const struct user_change *c, struct user_plan *p, const char *prefix,
                      struct his *h)
 {
@@ -97,11 +99,13 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 	size_t names_cap = h->count, acls_cap = h->count;
 
 	store_view_names(v, prefix == NULL ? c->from_root : bytes_of(prefix), &it);
+	it.with_moving = prefix != NULL && names_is_standby(bytes_of(prefix));
 	while (view_names_next(&it, &name, &id)) {
+		const struct bytes plain = bytes_from(name, names_is_standby(name));
 		struct mailbox m;
 		struct fault why;
 
-		if (!is_his(c, name) && !is_his_deleted(c, name))
+		if (!is_his(c, plain) && !is_his_deleted(c, plain))
 			continue;
 		h->names = arena_grow(&p->arena, h->names, h->count, &names_cap, sizeof(*h->names));
 		h->acls = arena_grow(&p->arena, h->acls, h->count, &acls_cap, sizeof(*h->acls));
@@ -121,6 +125,8 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 	find_his(v, c, p, NULL, &h);
 	if (c->to_root.n > 0 || c->purges)
 		find_his(v, c, p, "DELETED.", &h);
+	if (c->to_root.n == 0 && c->purges)
+		find_his(v, c, p, NAMES_STANDBY, &h);
 	n = h.count < RENAMES_MAX ? h.count : RENAMES_MAX;
 	p->mailboxes = arena_array(&p->arena, n, sizeof(*p->mailboxes));
 	for (p->mailbox_count = 0; p->mailbox_count < n; p->mailbox_count++) {
@@ -205,6 +211,36 @@ static bool goes_along(struct store_view *v, const struct user_change *c, mailbo
 	       (is_his(c, m.name) || is_his_deleted(c, m.name));
 }
 
+/* An empty VALUE removes it. */
+static void add_import_note(struct user_plan *p, struct bytes user, struct bytes name, struct bytes value)
+{
+	if (name.n > ATTRIBUTE_NAME_MAX || user.n + name.n > ATTRIBUTE_USER_AND_NAME_MAX)
+		return;
+	p->notes = arena_grow(&p->arena, p->notes, p->note_count, &p->note_cap, sizeof(*p->notes));
+	p->notes[p->note_count++] = (struct attribute_change){ .user = arena_copy(&p->arena, user),
+		                                               .name = arena_copy(&p->arena, name),
+		                                               .value = arena_copy(&p->arena, value),
+		                                               .is_set = value.n > 0 };
+}
+
+/* What he has seen in mailboxes that have yet to come must not count for the next user of his name. */
+static void plan_import_note(const struct user_change *c, struct user_plan *p, const struct attribute *of)
+{
+	const struct bytes by = BYTES_LIT(IMPORT_SEEN_BY);
+	const bool is_seen = bytes_starts(of->user, by) && bytes_equal(bytes_from(of->user, by.n), c->from);
+	const bool is_reader = bytes_starts(of->user, BYTES_LIT(IMPORT_READERS_OF)) && bytes_equal(of->name, c->from);
+	const bool is_name = bytes_starts(of->user, BYTES_LIT(IMPORT_NAME_OF)) &&
+	                     (is_his(c, of->value) || is_his_deleted(c, of->value));
+
+	if (is_seen && c->to.n > 0)
+		add_import_note(p, bytes_of(arena_printf(&p->arena, IMPORT_SEEN_BY "%.*s", BYTES_FMT(c->to))), of->name,
+		                of->value);
+	if (is_reader && c->to.n > 0)
+		add_import_note(p, of->user, c->to, of->value);
+	if (is_seen || is_reader || (is_name && c->purges))
+		add_import_note(p, of->user, of->name, BYTES_NONE);
+}
+
 static void plan_places(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct view_everyone it = { .view = v };
@@ -214,6 +250,8 @@ static void plan_places(struct store_view *v, const struct user_change *c, struc
 	size_t cap = 0;
 
 	while (p->place_count < ITEMS_MAX && view_everyone_attribute(&it, &mailbox, &of)) {
+		if (mailbox == 0 && p->note_count < IMPORT_NOTES_MAX)
+			plan_import_note(c, p, &of);
 		if (!bytes_equal(of.user, c->from) || (last.mailbox == mailbox && last.uid == of.uid) ||
 		    goes_along(v, c, mailbox))
 			continue;
@@ -270,7 +308,8 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 
 bool user_plan_is_empty(const struct user_plan *p)
 {
-	return p->mailbox_count + p->acl_count + p->subscription_count + p->place_count == 0 && !p->is_reader;
+	return p->mailbox_count + p->acl_count + p->subscription_count + p->place_count + p->note_count == 0 &&
+	       !p->is_reader;
 }
 
 void user_plan_fini(struct user_plan *p)

@@ -34,6 +34,8 @@ struct user_plan {
 	size_t subscription_count;
 	struct user_place *places; /* where there is something under the old name */
 	size_t place_count;
+	struct attribute_change *notes; /* of the server: what Cyrus's replication has said of him */
+	size_t note_count, note_cap;
 	bool is_reader; /* he has a \Seen of his own somewhere: INTENT_USER finds where */
 };
 

@@ -135,6 +135,7 @@ layer_sources = files(
   'sieve/filter_mailbox.c',
   'sieve/filter_plan.c',
   'sieve/filtered_delivery.c',
+  'to_cyrus/adopt_imported.c',
   'to_cyrus/cmd_xfercheck.c',
   'to_cyrus/cyrus_copy.c',
   'to_cyrus/cyrus_copy_mailbox.c',

@@ -10,6 +10,7 @@ import pytest
 
 from cyrus_murder import CyrusMurder, available, message, ok, records
 from local import Lmtp
+from receiving import mailbox
 from relay import Relay
 from roost import PASSWORD, ROOST, Murder, Raw, wait_for
 
@@ -248,6 +249,14 @@ def test_a_move_that_is_cancelled_leaves_nothing(m):
     m.to_cyrus.hold(None)
     wait_for(lambda: not any("undecided" in x for x in m.b.mailboxes()), "the copy is gone")
     assert m.servers_of("undecided") == {"backenda"}
+
+
+def test_the_removal_of_cyruss_copy_does_not_come_back_by_replication(m):
+    names = ["echo", "echo.sub"]
+    m.say("admin", *("SYNC" + mailbox(name, 0, []) for name in names), "SYNCRESTART")
+    assert "on its partition none" in m.move("--shared", "echo", "backendb!none", status=1)
+    m.say("admin", *(f"SYNCAPPLY UNMAILBOX {name}" for name in names))
+    assert set(names) <= set(records(m))
 
 
 def test_cyrus_restarts_while_the_commit_is_on_its_way(m):

@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+#include "adopt_imported.h"
 #include "alloc.h"
 #include "clock.h"
 #include "cyrus_copy.h"
@@ -365,11 +366,19 @@ static void out_cleared(struct move_out *o)
 		out_copy_more(o);
 }
 
+static void out_adopted(void *arg, enum store_result result)
+{
+	if (result == STORE_OK)
+		out_run(arg, CYRUS_CLEAR, out_cleared);
+	else
+		out_fail(arg, false, store_result_name(result));
+}
+
 static void out_fenced(struct move_out *o)
 {
 	o->attempt++;
 	if (o->directory.outcome == MUPDATE_OUTCOME_OK)
-		out_run(o, CYRUS_CLEAR, out_cleared);
+		adopt_imported(o->backend, o->copy.root, out_adopted, o);
 	else
 		out_leave(o);
 }

@@ -1,0 +1,88 @@
+/* adopt_imported.c - one mailbox after the other, in the order of names. */
+#include "adopt_imported.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "import.h"
+
+struct adopting {
+	struct backend *backend;
+	struct bytes root, name; /* NAME: the last that was marked; in ARENA */
+	adopt_imported_fn *done;
+	void *arg;
+	struct arena arena;
+	struct attribute_change mark;
+	struct intent intent;
+	struct member_request request;
+};
+
+static bool has_import_note(struct store_view *v, mailbox_id_t id, const char *name)
+{
+	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = bytes_of(name) };
+	struct bytes value;
+	struct fault why;
+
+	return store_view_attribute(v, id, &of, &value, &why) == STORE_OK;
+}
+
+/* Sets NAME. NO_MAILBOX: there is no more. */
+static enum store_result find_unadopted(struct adopting *a, mailbox_id_t *id_r)
+{
+	struct fault why;
+	struct store_view *v = backend_view(a->backend, &why);
+	enum store_result result = STORE_NO_MAILBOX;
+	struct view_names it;
+	struct bytes name;
+
+	if (v == NULL)
+		return STORE_FAILED;
+	store_view_names_from(v, a->root, a->name, &it);
+	while (result != STORE_OK && view_names_next(&it, &name, id_r)) {
+		if ((bytes_equal(name, a->root) || names_is_below(name, a->root)) &&
+		    has_import_note(v, *id_r, IMPORT_LAST_UID) && !has_import_note(v, *id_r, IMPORT_ADOPTED)) {
+			a->name = arena_copy(&a->arena, name);
+			result = STORE_OK;
+		}
+	}
+	view_names_end(&it);
+	store_view_close(&v);
+	return it.result == STORE_OK ? result : STORE_FAILED;
+}
+
+static void adopt_next_imported(void *arg)
+{
+	struct adopting *a = arg;
+	enum store_result result = a->request.answer.result;
+	mailbox_id_t id = 0;
+
+	if (result == STORE_OK || result == STORE_NO_MAILBOX)
+		result = find_unadopted(a, &id);
+	if (result != STORE_OK) {
+		a->done(a->arg, result == STORE_NO_MAILBOX ? STORE_OK : result);
+		arena_fini(&a->arena);
+		free(a);
+		return;
+	}
+	a->intent = (struct intent){ .op = INTENT_ATTRIBUTE,
+		                     .needs_in_sync = true,
+		                     .attribute = { .name = a->name, .changes = { .at = &a->mark, .count = 1 } } };
+	a->request = (struct member_request){
+		.intent = &a->intent, .arena = &a->arena, .done = adopt_next_imported, .arg = a
+	};
+	backend_submit_moved(a->backend, partition_of(id), &a->request);
+}
+
+void adopt_imported(struct backend *b, struct bytes root, adopt_imported_fn *done, void *arg)
+{
+	struct adopting *a = must_alloc(sizeof(*a));
+
+	*a = (struct adopting){
+		.backend = b, .root = root, .name = root, .done = done, .arg = arg, .request.answer.result = STORE_OK
+	};
+	a->mark = (struct attribute_change){ .user = BYTES_LIT(IMPORT_USER),
+		                             .name = BYTES_LIT(IMPORT_ADOPTED),
+		                             .value = BYTES_LIT("yes"),
+		                             .is_set = true };
+	loop_post(loop_current(), adopt_next_imported, a);
+}

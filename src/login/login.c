@@ -80,6 +80,15 @@ static void end_attempt(struct login *l)
 void login_fini(struct login *l)
 {
 	end_attempt(l);
+	buffer_fini(&l->success);
+}
+
+struct buffer login_take_success_data(struct login *l)
+{
+	const struct buffer data = l->success;
+
+	l->success = (struct buffer){ 0 };
+	return data;
 }
 
 bool login_is_spent(const struct login *l)
@@ -467,9 +476,10 @@ static enum login_result handle(struct login *l, enum sasl_result result, struct
 		                                                                              : REASON_CREDENTIALS,
 		              why);
 	case SASL_OK:
-		if (out->n == 0)
-			return accept(l);
-		break;
+		if (out->n > 0 && !l->class->has_success_data)
+			break;
+		base64_encode(&l->success, buffer_bytes(out));
+		return accept(l);
 	case SASL_MORE:
 		break;
 	}
@@ -558,6 +568,7 @@ enum login_result login_start(struct login *l, struct bytes mechanism, bool has_
 	struct sasl_options o;
 
 	end_attempt(l);
+	buffer_fini(&l->success);
 	if (!is_offered(l, mechanism))
 		return auth_sends_secret(mechanism) && !may_send_plain(l) ? LOGIN_NEEDS_TLS : LOGIN_UNKNOWN;
 	o = options_of(l);

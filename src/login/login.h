@@ -53,6 +53,7 @@ struct login_class {
 	bool takes_any_authzid; /* what it means is the session's business */
 	bool takes_tokens;      /* people come here; no token is taken for a daemon */
 	bool has_mailboxes;     /* whoever logs in has mailboxes of his own: his name has to be good for them */
+	bool has_success_data;  /* the mechanism's last message goes with the OK (RFC 4422 section 3.6) */
 	enum login_daemons daemons;
 };
 
@@ -70,6 +71,7 @@ struct login {
 	bool is_bare;            /* a name with a password, no mechanism */
 	bool has_spoken_last;    /* the server's last words are out, the client has to answer with an empty line */
 	struct buffer challenge; /* base64 */
+	struct buffer success;   /* base64; it outlives the attempt */
 	struct buffer exporter, end_point, unique, certificate; /* what the mechanism may look at */
 	struct buffer response;                                 /* while HELD; wiped */
 	bool has_response;
@@ -104,6 +106,8 @@ enum login_result login_line(struct login *l, struct bytes line);
 enum login_result login_password(struct login *l, struct bytes name, struct bytes password);
 /* With LOGIN_CONTINUE: base64 for the client, lent until the next call. */
 struct bytes login_challenge(const struct login *l);
+/* After LOGIN_OK: base64 that goes with the OK, or nothing. The caller owns it, and gets it once. */
+struct buffer login_take_success_data(struct login *l);
 /* Whether the client has failed too often: the session ends once it has its answer. */
 bool login_is_spent(const struct login *l);
 

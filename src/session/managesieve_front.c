@@ -254,11 +254,23 @@ static void front_run(struct line_session *line)
 
 /* ---- answers ---- */
 
+/* The first answer after a login is that of AUTHENTICATE. */
+static void front_write_answer(struct managesieve_front *f, struct bytes lines)
+{
+	struct buffer data = login_take_success_data(&f->line.login);
+
+	if (data.n > 0 && managesieve_read_response(lines).status == MANAGESIEVE_OK)
+		line_session_replyf(&f->line, "OK (SASL \"%.*s\")", BYTES_FMT(buffer_bytes(&data)));
+	else
+		conn_write(f->line.conn, lines);
+	buffer_fini(&data);
+}
+
 void managesieve_answer_lines(struct managesieve_front *f, struct bytes lines)
 {
 	if (f->line.state == LINE_ENDING)
 		return;
-	conn_write(f->line.conn, lines);
+	front_write_answer(f, lines);
 	line_session_enter(&f->line, LINE_COMMAND);
 	front_run(&f->line);
 }
@@ -363,7 +375,9 @@ void managesieve_init(struct managesieve_front *f, const struct managesieve_role
 		.on_closed = front_on_closed,
 	};
 	static const struct login_class people = { FRONT_LOGINS };
-	static const struct login_class proxies = { FRONT_LOGINS, .daemons = LOGIN_DAEMONS_ARE_PROXIES };
+	/* Cyrus's frontends do not answer SCRAM's last message if it comes as a challenge. */
+	static const struct login_class proxies = { FRONT_LOGINS, .has_success_data = true,
+		                                    .daemons = LOGIN_DAEMONS_ARE_PROXIES };
 	static const struct line_class of_frontend = { FRONT_LINES, .login = &people };
 	static const struct line_class of_backend = { FRONT_LINES, .login = &proxies };
 

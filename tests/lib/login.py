@@ -129,6 +129,8 @@ class Client:
         while True:
             line = self.line()
             if (c := self.challenge(line)) is None:
+                if line.startswith('OK (SASL "') and answers:
+                    answers.pop(0)(base64.b64decode(line.split('"')[1]))
                 return self.result(line), heard
             heard.append(c)
             self.send(answers.pop(0)(c) if answers and callable(answers[0]) else answers.pop(0) if answers else b"")

@@ -3,6 +3,7 @@ import base64
 import os
 import signal
 import smtplib
+import signal
 import socket
 import ssl
 
@@ -120,6 +121,22 @@ def test_thunderbird(site, user):
     assert c.said.count('"VERSION" "1.0"') == 3 and c.scram(user)[0] == "ok"
     c.raw.send('LISTSCRIPTS\r\nCHECKSCRIPT {5+}\r\n#ü\r\n\r\nPUTSCRIPT "a" {5+}\r\n#ü\r\n\r\nGETSCRIPT "a"\r\nNOOP\r\nLOGOUT\r\n')
     assert c.raw.f.read().decode() == "OK\r\n" * 3 + '{5}\r\n#ü\r\n\r\nOK\r\nOK "done"\r\nOK "bye"\r\n'
+
+
+def test_a_backend_ends_scram_in_its_ok():
+    """As Cyrus's frontends expect. Roost's use SCRAM where PLAIN is not offered."""
+    m = Murder(sieve=True).start()
+    m.create_user("fred")
+    m.first.values["sasl_mech_list"] = "SCRAM-SHA-256"
+    m.first.write()
+    m.first.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: "PLAIN" not in Client(m, "backend-sieve").mechanisms(), "PLAIN is gone")
+    c = Client(m, "backend-sieve")
+    assert c.scram("fred")[0] == "ok" and c.said[-1].startswith('OK (SASL "')
+    c.raw.send("LISTSCRIPTS\r\n")
+    assert c.line() == "OK"
+    assert ManageSieve(m.add_frontend().sieve, "fred").names() == []
+    m.stop()
 
 
 def test_two_sessions_at_once(site, user):

@@ -115,6 +115,20 @@ static void slink_greeted(struct sieve_link *l, struct bytes greeting)
 	}
 }
 
+/* LINE is OK (SASL "base64"), with which a SCRAM server proves that it knows the password. */
+static bool slink_is_proven(struct sieve_link *l, struct bytes line)
+{
+	const struct bytes rest = bytes_from(line, bytes_find(line, '"') + 1);
+	struct buffer raw = { 0 }, response = { 0 };
+	struct fault why;
+	const bool ok = base64_decode(&raw, bytes_sub(rest, 0, bytes_find(rest, '"'))) &&
+	                (raw.n == 0 || sasl_client_step(l->sasl, buffer_bytes(&raw), &response, &why) == SASL_OK);
+
+	buffer_fini(&raw);
+	buffer_fini(&response);
+	return ok;
+}
+
 static void slink_setup_answered(struct sieve_link *l, struct bytes lines, const struct managesieve_response *r)
 {
 	if (r->status != MANAGESIEVE_OK && l->state == SLINK_AUTH && !bytes_equal_nocase_str(r->code, "TRYLATER")) {
@@ -127,6 +141,8 @@ static void slink_setup_answered(struct sieve_link *l, struct bytes lines, const
 		slink_greeted(l, lines);
 	} else if (l->state == SLINK_STARTTLS) {
 		conn_start_tls_client(l->conn, l->fe->tls_client);
+	} else if (bytes_equal_nocase_str(r->code, "SASL") && !slink_is_proven(l, lines)) {
+		slink_lost(l, "its proof of the password is wrong");
 	} else {
 		l->state = SLINK_READY;
 		sasl_client_free(&l->sasl);

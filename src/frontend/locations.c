@@ -13,6 +13,7 @@
 #include "kv_copy.h"
 #include "location.h"
 #include "log.h"
+#include "names.h"
 
 #define TRY_DOWN_MS 10000
 
@@ -240,6 +241,21 @@ void locations_each(struct locations *p, struct bytes prefix, locations_each_fn 
 	locations_each_from(p, prefix, prefix, fn, arg);
 }
 
+/* Cyrus registers its folders of scripts and calendars, which IMAP cannot open. Here such a name holds mail. */
+static bool holds_mail(struct locations *p, struct bytes name, struct bytes location)
+{
+	const struct known_server *s;
+	bool is_ours;
+
+	if (!names_is_reserved_by_cyrus(name))
+		return true;
+	(void)pthread_mutex_lock(&p->lock);
+	s = locations_server_of(p, bytes_sub(location, 0, bytes_find(location, '!')), false);
+	is_ours = s != NULL && !locations_is_foreign(s);
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_ours;
+}
+
 void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
 {
 	struct bytes key, value, location, acl;
@@ -257,7 +273,7 @@ void locations_each_from(struct locations *p, struct bytes prefix, struct bytes 
 			if (!bytes_starts(key, prefix))
 				break;
 			if (locations_decode(value, &generation, &active, &location, &acl) && active &&
-			    !fn(arg, key, location, acl))
+			    holds_mail(p, key, location) && !fn(arg, key, location, acl))
 				break;
 		} while (kv_next(c, &key, &value));
 	}

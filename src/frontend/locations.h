@@ -86,7 +86,7 @@ bool locations_is_complete(const struct locations *p);
 bool locations_has_awaited(const struct locations *p);
 
 /* Walk the active mailboxes whose names begin with PREFIX, in order, in one snapshot. FN says whether to go on; what it
- * is given is lent during the call. */
+ * is given is lent during the call. A Cyrus server's folders that hold no mail are left out. */
 typedef bool locations_each_fn(void *arg, struct bytes name, struct bytes location, struct bytes acl);
 void locations_each(struct locations *p, struct bytes prefix, locations_each_fn *fn, void *arg);
 /* The same from the name FROM on, if that is behind PREFIX. */

@@ -1,5 +1,5 @@
 /* names_user.c - which user names are good for mailboxes: those that lead to an INBOX of their own, and back; and what
- * rights a user has. */
+ * rights a user has, and which names of his folders Cyrus keeps for itself. */
 #include "names.h"
 #include "utf8.h"
 
@@ -76,4 +76,17 @@ acl_rights_t names_rights(const struct names *n, struct bytes internal, struct b
 	if (names_is_deleted(internal, NULL, NULL))
 		return 0;
 	return acl_rights_of(acl, &user, names_is_owner(n, internal, n->user));
+}
+
+#define CYRUS_OWN_FOLDERS BYTES_LIT("#sieve #calendars #addressbooks #drive #notifications #jmap #jmapsubmission")
+
+bool names_is_reserved_by_cyrus(struct bytes internal)
+{
+	if (bytes_find(internal, '#') == internal.n)
+		return false;
+	for (struct bytes rest = internal; rest.n > 0; rest = bytes_from(rest, bytes_find(rest, '.') + 1)) {
+		if (bytes_has_word(CYRUS_OWN_FOLDERS, bytes_sub(rest, 0, bytes_find(rest, '.'))))
+			return true;
+	}
+	return false;
 }

@@ -9,7 +9,6 @@
 #include "view_scripts.h"
 
 #define CYRUS_LACKS_CHARACTERS BYTES_LIT("\"%/;<>\\`{|}")
-#define CYRUS_OWN_FOLDERS BYTES_LIT("#sieve #calendars #addressbooks #drive #notifications #jmap #jmapsubmission")
 #define CYRUS_LACKS_EXTENSIONS BYTES_LIT("spamtest spamtestplus virustest foreverypart mime extracttext")
 
 struct fitting {
@@ -58,12 +57,10 @@ static void fit_attribute(void *arg, const struct attribute *of)
 
 bool cyrus_fits_name(struct bytes name, struct fault *why)
 {
-	bool fits = bytes_is_ascii(name) && name.p[0] != '$' && name.p[0] != '~';
+	bool fits = bytes_is_ascii(name) && name.p[0] != '$' && name.p[0] != '~' && !names_is_reserved_by_cyrus(name);
 
 	for (size_t i = 0; i < CYRUS_LACKS_CHARACTERS.n; i++)
 		fits = fits && bytes_find(name, CYRUS_LACKS_CHARACTERS.p[i]) == name.n;
-	for (struct bytes rest = name; rest.n > 0; rest = bytes_from(rest, bytes_find(rest, '.') + 1))
-		fits = fits && !bytes_has_word(CYRUS_OWN_FOLDERS, bytes_sub(rest, 0, bytes_find(rest, '.')));
 	return fits || fault_set(why, FAULT_CLIENT, "Cyrus does not allow the name %.*s: rename it", BYTES_FMT(name));
 }
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from roost import PASSWORD, Murder
+from roost import PASSWORD, Murder, free_port
 
 
 @pytest.fixture(scope="module")
@@ -15,6 +15,8 @@ def site(tmp_path_factory):
     tls = {"tls_cert_file": pem / "cert", "tls_key_file": pem / "key"}
     m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True, limits=tls)
     m.mupdate.values.update(tls)
+    m.first.csync = free_port()
+    m.first.values["csync_listen"] = f"127.0.0.1:{m.first.csync}"
     m.start()
     m.create_user("fred")
     m.add_frontend(tls | {"defaultserver": "backenda"})
@@ -79,3 +81,7 @@ def test_clients(daemon):
 
 def test_mupdatetest(site):
     visit("mupdatetest", site.mupdate_port, "admin", ['a FIND "user.fred"'], "backenda!")
+
+
+def test_synctest(site):
+    visit("synctest", site.first.csync, "admin", ["GET FULLMAILBOX user.nobody"], "* MAILBOX")

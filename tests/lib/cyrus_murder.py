@@ -116,10 +116,11 @@ class Instance:
         self.login = server if kind == "member" else name
         self.dir = f"{base}/{name}"
         self.ports = {service: free_port() for service in KINDS[kind][4]}
-        self.names, self.process = {}, None
+        self.names, self.process, self.more_services = {}, None, ""
 
     def write(self):
         conf, start, services, daemons, _ = KINDS[self.kind]
+        services += self.more_services
         for sub in ("conf/socket", "conf/proc", "conf/lock", "conf/log", "conf/db", "conf/sync", "spool/stage."):
             os.makedirs(f"{self.dir}/{sub}")
         with open(f"{self.dir}/imapd.conf", "w") as f:

@@ -44,6 +44,11 @@ static bool is_between_records(const struct csync_reader *r)
 	return r->is_in_records && r->depth == 2;
 }
 
+static bool is_between_files(const struct csync_reader *r)
+{
+	return r->is_dump && r->depth == 1;
+}
+
 static struct csync_value *add_value(struct csync_reader *r, enum csync_kind kind)
 {
 	struct csync_level *level = &r->levels[r->depth];
@@ -51,6 +56,10 @@ static struct csync_value *add_value(struct csync_reader *r, enum csync_kind kin
 
 	*v = (struct csync_value){ .kind = kind, .key = level->key };
 	level->has_key = false;
+	if (is_between_files(r)) {
+		v->key = arena_copy(arena_for(r, v->key.n), v->key);
+		level->list->kind = CSYNC_MAP;
+	}
 	if (!is_between_records(r)) {
 		*(level->last != NULL ? &level->last->next : &level->list->first) = v;
 		level->last = v;
@@ -59,9 +68,18 @@ static struct csync_value *add_value(struct csync_reader *r, enum csync_kind kin
 	return v;
 }
 
+/* The names of a dump's files take no room in the line. */
+static struct arena *arena_for_token(struct csync_reader *r)
+{
+	if (!is_between_files(r) || !wants_key(r))
+		return arena_for(r, r->token.n);
+	arena_fini(&r->record_arena);
+	return &r->record_arena;
+}
+
 static enum csync_event end_token(struct csync_reader *r, enum csync_kind kind)
 {
-	const struct bytes text = arena_copy(arena_for(r, r->token.n), buffer_bytes(&r->token));
+	const struct bytes text = arena_copy(arena_for_token(r), buffer_bytes(&r->token));
 
 	if (is_between_records(r))
 		return give_up(r, "a record is not a map");
@@ -84,7 +102,10 @@ static enum csync_event open_level(struct csync_reader *r, enum csync_kind kind)
 	struct csync_value *v = add_value(r, kind);
 
 	r->levels[++r->depth] = (struct csync_level){ .list = v };
-	if (r->depth == 2 && kind == CSYNC_LIST && bytes_equal_nocase_str(v->key, "RECORD"))
+	if (r->depth == 1)
+		r->is_dump = !r->reads_answers && r->line.count == 4 &&
+		             bytes_equal_nocase_str(r->line.first->next->text, "UNDUMP");
+	if (!r->is_dump && r->depth == 2 && kind == CSYNC_LIST && bytes_equal_nocase_str(v->key, "RECORD"))
 		r->is_in_records = true;
 	return go_to(r, BETWEEN);
 }
@@ -164,6 +185,18 @@ static enum csync_event step_quoted(struct csync_reader *r, uint8_t c)
 	return go_to(r, IN_QUOTED);
 }
 
+static enum csync_event begin_dumped_file(struct csync_reader *r, struct bytes head)
+{
+	if (!bytes_ends(head, BYTES_LIT("+")) ||
+	    !bytes_to_u64(bytes_sub(head, 0, head.n - 1), INT64_MAX, &r->file_size))
+		return give_up(r, "a file of a dump needs {size+}");
+	r->file_guid = r->levels[1].key;
+	r->levels[1].has_key = false;
+	r->left = r->file_size;
+	r->state = IN_FILE;
+	return CSYNC_FILE_BEGIN;
+}
+
 static enum csync_event begin_literal(struct csync_reader *r, struct bytes head)
 {
 	const bool has_plus = bytes_ends(head, BYTES_LIT("+"));
@@ -201,6 +234,8 @@ static enum csync_event step_head(struct csync_reader *r, uint8_t c)
 	if (c != '\n' || !bytes_ends(head, BYTES_LIT("}")))
 		return give_up(r, "a brace is not closed at the end of its line");
 	head.n--;
+	if (is_between_files(r) && r->levels[1].has_key)
+		return begin_dumped_file(r, head);
 	return r->state == IN_FILE_HEAD ? begin_file(r, head) : begin_literal(r, head);
 }
 

@@ -1,7 +1,10 @@
 /* csync_read.h - read lines of Cyrus's replication protocol from input that is cut anywhere.
  *
  * A line becomes a list of values: "S1 SYNCGET USER fred" has four. Two things have no bound and are handed out as they
- * come, not kept in the line: files, and the items of the list RECORD in a map at the top of the line. */
+ * come, not kept in the line: files, and the items of the list RECORD in a map at the top of the line.
+ *
+ * The list of "tag UNDUMP name (quota ...)" is a map from its second item on. Its literal values are files, with their
+ * key as file_guid. */
 #ifndef ROOST_CSYNC_READ_H
 #define ROOST_CSYNC_READ_H
 
@@ -45,7 +48,7 @@ struct csync_reader {
 		bool has_key;
 	} levels[CSYNC_DEPTH_MAX];
 	size_t depth, line_bytes, record_bytes;
-	bool is_in_records;
+	bool is_in_records, is_dump;
 	uint64_t left;
 	struct buffer token;
 	struct arena line_arena, record_arena;

@@ -22,6 +22,7 @@ fuzz_targets = {
   'mupdate_line': ['base', 'mupdate'],
   'oauth_message': ['base', 'auth'],
   'csync': ['base', 'csync'],
+  'cyrus_files': ['base', 'csync'],
   'managesieve': ['base', 'managesieve'],
   'pop3_command': ['base', 'pop3'],
   'pop3_message': ['base', 'pop3'],

@@ -42,6 +42,7 @@ unit_tests = {
   'partition_list': ['base', 'mime', 'imap', 'kv', 'store'],
   'place': ['base', 'mime', 'imap', 'kv', 'store'],
   'csync': ['base', 'csync'],
+  'cyrus_files': ['base', 'csync'],
   'managesieve': ['base', 'managesieve'],
   'pop3': ['base', 'pop3'],
   'pop3_answer': ['base', 'pop3'],

@@ -43,10 +43,28 @@ static void malformed_lines_are_refused(void **state)
 	}
 }
 
+static void files_of_a_dump_take_no_room_in_their_line(void **state)
+{
+	struct csync_reader r = { .max_bytes = 1024 };
+
+	(void)state;
+	assert_int_equal(feed(&r, "D01 UNDUMP x (NIL A-/c (0 v t) "), CSYNC_MORE);
+	for (int i = 0; i < 2000; i++) {
+		assert_int_equal(feed(&r, "{2+}\r\n7. {1+}\r\n"), CSYNC_FILE_BEGIN);
+		assert_int_equal(feed(&r, "x"), CSYNC_FILE_DATA);
+		assert_int_equal(feed(&r, " "), CSYNC_FILE_END);
+		assert_true(bytes_equal_str(r.file_guid, "7."));
+	}
+	assert_int_equal(feed(&r, ")\r\n"), CSYNC_LINE);
+	assert_non_null(csync_get(csync_at(&r.line, 3), "A-/c"));
+	csync_reader_fini(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(records_take_no_room_in_their_line),
+		cmocka_unit_test(files_of_a_dump_take_no_room_in_their_line),
 		cmocka_unit_test(malformed_lines_are_refused),
 	};
 

@@ -10,9 +10,10 @@ from local import Lmtp
 from managesieve import ManageSieve
 from receiving import Receiving, cyrus_sender, give_script, sync_client
 from roost import Raw, wait_for
+from undumping import dumps_of, xfer
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
-USERS = ["ann", "bob", "cleo", "dave", "eve"]
+USERS = ["ann", "bob", "cleo", "dave", "eve", "v17", "v12", "v9", "loss", "again", "v6", "kept"]
 SCRIPT = 'if header :contains "subject" "junk" { discard; }\r\n'
 
 
@@ -31,7 +32,7 @@ def cyrus(murder):
         print(c.tail())
 
 
-def furnish(cyrus, user):
+def furnish(cyrus, user, annotates=True):
     admin = cyrus.imap()
     ok(admin.create(f"user/{user}"))
     ok(admin.setquota(f"user/{user}", "(MESSAGE 500)"))
@@ -47,12 +48,13 @@ def furnish(cyrus, user):
     for i, flags in enumerate([r"\Seen $Label1", r"\Deleted", r"\Flagged", "", r"\Deleted"]):
         ok(c.append("INBOX", f"({flags})", '"01-Feb-2011 10:00:00 +0000"', message(f"m{i}")))
     ok(c.select())
-    ok(c.uid("STORE", "3", "ANNOTATION", '(/comment (value.shared "note"))'))
+    if annotates:
+        ok(c.uid("STORE", "3", "ANNOTATION", '(/comment (value.shared "note"))'))
     ok(c.expunge())
     return c
 
 
-def state(port, user, folder="INBOX/a.b"):
+def state(port, user, folder="INBOX/a.b", without="^$"):
     """The words of each answer, as the two servers differ in order and quoting."""
     c = Raw(port).login(user)
     c.cmd("ENABLE QRESYNC")
@@ -62,12 +64,12 @@ def state(port, user, folder="INBOX/a.b"):
                      "UID FETCH 1:* (FLAGS MODSEQ INTERNALDATE SAVEDATE ANNOTATION (/comment value.shared) BODY.PEEK[])"]
     found = {}
     for i, command in enumerate(commands):
-        lines, done = c.cmd(command)
+        lines, done = c.cmd(re.sub(without, "", command))
         assert done.startswith("OK"), done
         if command.startswith("EXAMINE"):
             found[i] = re.search(r"MAILBOXID \(.*?\)", " ".join(lines))[0]
         else:
-            text = re.sub(r"\\Recent|\{\d+\}", "", " ".join(lines))
+            text = re.sub(r"\\Recent|\{\d+\}", "", re.sub(without, "", " ".join(lines)))
             found[i] = [sorted(w.lstrip("0") for w in re.findall(r"\w+", answer)) for answer in text.split("* ")]
     c.close()
     return found
@@ -162,3 +164,76 @@ def test_shared_folder_is_adopted(murder, cyrus):
     murder.verb("standby", "adopt", "news")
     assert records(murder)["news"] == ("MAILBOX", "roost!default")
     assert b"MESSAGE 1 9" in ok(murder.imap("admin").getquota("news"))[0]
+
+
+@pytest.mark.parametrize("version, without", [(17, "^$"), (12, " SAVEDATE"), (9, " SAVEDATE"), (6, r" SAVEDATE| \w*MODSEQ( \(\d+\))?")])
+def test_dumps_move_a_user(murder, cyrus, version, without):
+    def converted():
+        cyrus.run("reconstruct", "-V", str(version), "-r", f"user/{user}")
+        found = dumps_of(cyrus, homes(murder, user))
+        both = found[f"user.{user}"][0] + found[f"user.{user}.a^b"][0]
+        return re.findall(rb"(?s)cyrus.index \{\d+\+\}\r\n.{11}(.)", both) == [bytes([version])] * 2 and found
+
+    def check_unseen():
+        assert murder.imap("admin").list('""', f"*{user}*")[1] == [None]
+
+    user, shared = f"v{version}", f"wall{version}"
+    c, admin = furnish(cyrus, user, annotates=False), cyrus.imap()
+    ok(admin.create(shared))
+    ok(admin.setacl(shared, "anyone", "lrsi"))
+    for flags in None, r"(\Seen)":
+        ok(c.append(shared, flags, None, message(shared)))
+    ok(c.subscribe(shared))
+    c.logout()
+    before = state(cyrus.ports["imap"], user, without=without)
+    dumps = wait_for(converted, "Cyrus converts the indexes")
+    assert xfer(murder, dumps, check_unseen) == ""
+    assert state(murder.first.imap, user, without=without) == before
+    check_arrived(murder, user)
+    assert murder.imap("ann", mailbox=f"user/{user}").uid("SEARCH", "UNSEEN")[1] == [b"1 3 4"]
+    if version > 10:
+        c = Raw(murder.first.imap).login(user)
+        c.cmd("ENABLE QRESYNC")
+        c.cmd("EXAMINE INBOX")
+        assert "VANISHED (EARLIER) 2,5" in str(c.cmd("UID FETCH 1:5 FLAGS (CHANGEDSINCE 2 VANISHED)"))
+    assert xfer(murder, dumps_of(cyrus, [shared])) == ""
+    assert murder.imap(user, mailbox=shared).uid("SEARCH", "SEEN")[1] == [b"2"]
+    assert shared in str(murder.imap(user).lsub())
+
+
+def test_dumps_that_would_lose_something(murder, cyrus):
+    c = furnish(cyrus, "loss")
+    assert "its messages have annotations" in xfer(murder, dumps_of(cyrus, homes(murder, "loss")))
+    ok(c.uid("STORE", "3", "ANNOTATION", "(/comment (value.shared NIL))"))
+    c.logout()
+    dumps = dumps_of(cyrus, homes(murder, "loss"))
+    inbox, acl = dumps["user.loss"]
+    for old, new, cause in [(b"Subject: m3", b"Subject: m?", "UID 4 has another SHA-1"), (b"\n4. {", b"\n9. {", "UID 4 was not sent"),
+                            (b"SUBS", b"SOBS", "SOBS: no such file"), (b"rules.script", b"ruler.script", "without its text")]:
+        assert cause in xfer(murder, {**dumps, "user.loss": (inbox.replace(old, new), acl)})
+        assert "user.loss" not in murder.verb("standby", "list")
+
+
+def test_dumps_replace_a_standby_copy(murder, cyrus):
+    c = furnish(cyrus, "again", annotates=False)
+    ok(c.rename("INBOX/a.b", "INBOX/Old"))
+    sync_client(cyrus, "-u", "again")
+    ok(c.rename("INBOX/Old", "INBOX/a.b"))
+    ok(c.subscribe("INBOX/a.b"))
+    c.logout()
+    before = state(cyrus.ports["imap"], "again")
+    assert "user.again.#sieve" in homes(murder, "again")
+    assert xfer(murder, dumps_of(cyrus, homes(murder, "again"))) == ""
+    assert state(murder.first.imap, "again") == before
+    check_arrived(murder, "again")
+
+
+def test_cyrus_backs_out_before_its_dumps(murder, cyrus):
+    furnish(cyrus, "kept").logout()
+    before = state(cyrus.ports["imap"], "kept")
+    cyrus.old_way.changes[b"user/kept default"] = b"user/else default"
+    assert cyrus.imap().xatom("XFER", "user/kept", "oldway")[0] == "NO"
+    answers = re.findall(r"(?m)^(?:Q01|LC1|LD1) \w+", cyrus.old_way.talks[-1]["S"].decode())
+    assert answers == ["Q01 OK", "LC1 OK", "LC1 OK", "LC1 NO", "LD1 OK", "LD1 OK"]
+    assert state(cyrus.ports["imap"], "kept") == before
+    assert set(homes(murder, "kept").values()) == {("MAILBOX", "backendb!default")}

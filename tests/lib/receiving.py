@@ -84,6 +84,19 @@ class Receiving(Murder):
         return done.stdout
 
 
+class WithoutReplication(Relay):
+    """Makes Cyrus send by UNDUMP."""
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.changes = {b" X-REPLICATION": b""}
+
+    def passed(self, data):
+        for old, new in self.changes.items():
+            data = data.replace(old, new)
+        return data
+
+
 SENDING = f"""sync_host: roost
 sync_port: csync
 sync_authname: admin
@@ -103,11 +116,14 @@ def cyrus_sender(murder, users, records=True):
     cyrus.wire = Relay(murder.first.csync, True)
     cyrus.names.update({"roost csync": cyrus.wire.port if records else murder.first.csync, "roost imap": murder.first.imap,
                         "byimap csync": murder.first.imap})
+    cyrus.old_way = WithoutReplication(murder.first.imap, True)
+    cyrus.names["oldway imap"] = cyrus.old_way.port
     whole.start()
     try:
         yield cyrus
     finally:
         cyrus.wire.close()
+        cyrus.old_way.close()
         whole.stop()
 
 

@@ -75,6 +75,10 @@ class Relay:
             raise
         return server
 
+    def passed(self, data):
+        """For a subclass that changes what it relays."""
+        return data
+
     def pump(self, source, to, heard):
         try:
             while data := source.recv(8192 if self.rate else 65536):
@@ -86,7 +90,7 @@ class Relay:
                     with self.moved:
                         self.holds = True
                         self.moved.wait_for(lambda: self.stop_word is None or self.is_closed)
-                to.sendall(data)
+                to.sendall(self.passed(data))
                 if self.rate:
                     time.sleep(len(data) / self.rate)
         except OSError:

@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import signal
+import struct
 import subprocess
 import time
 
@@ -14,13 +15,15 @@ from pop3 import Pop3
 from receiving import Receiving, Sender, guid, mail, mailbox, record
 from relay import Relay
 from roost import PASSWORD, ROOST, Raw, wait_for
+from undumping import Link, literal, xfer
 
 A, B, C = mail("a"), mail("bb"), mail("ccc")
 
 
 @pytest.fixture(scope="module")
 def murder():
-    m = Receiving(["fred", "pop", "old", "reader", "heir"], members=2, partitions=["fast"], uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
+    m = Receiving(["ann", "fred", "pop", "old", "reader", "heir"], members=2, partitions=["fast"],
+                  uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
     m.add_frontend()
     yield m
     m.stop()
@@ -100,6 +103,32 @@ def test_names_with_domains(murder, s):
     assert uids(murder, '"INBOX/to a@b"') == [1]
     murder.verb("undelete", "ex.org!user.j^o.Gone")
     assert "ex.org!user.j^o.Gone" in records(murder)
+
+
+def old_dump(name, count, **more):
+    """Version 10, with the header of lines. UID 1 is expunged; the others are flagged, and have the second keyword."""
+    def index(numbers):
+        head = struct.pack(">8x4I4xI12xI20xQ20x", 10, 96, 88, len(numbers), count, 77, count + 1)
+        return head + b"".join(struct.pack(">II4xI16xII40xQ", uid, 10**9, len(A), 2, 2, uid + 1) for uid in numbers)
+
+    files = {"cyrus.header": b"\xa1\x02\x8b\rCyrus mailbox header\n\n\n\t%s\none two \n\n" % name.encode(),
+             "cyrus.index": index(range(2, count + 1)), "cyrus.expunge": index([1]), **{f"{uid}.": A for uid in range(count, 0, -1)}, **more}
+    return b"(NIL %s)" % b" ".join(literal(k) + b" " + literal(v) for k, v in files.items()), [b"anyone", b"lrs"]
+
+
+def test_undump_of_an_old_index(murder):
+    folder = {"user.ann.x@y_z": old_dump("at", 1100)}
+    assert "has no \\Seen" in xfer(murder, folder)
+    assert "the seen file: it is no" in xfer(murder, {**folder, "user.ann": old_dump("ann", 2, SEEN=b"\0")})
+    assert xfer(murder, {**folder, "user.ann": old_dump("ann", 2, SEEN="at\t1 0 0 0 1:3,1100\n", SUBS="user.ann.x@y_z\t\n")}) == ""
+    c = murder.imap("ann", mailbox="INBOX/x@y_z")
+    assert c.uid("SEARCH", "SEEN FLAGGED KEYWORD two")[1] == [b"2 3 1100"]
+    assert "x@y_z" in str(c.lsub())
+    with contextlib.closing(Link(murder.first.imap, "admin")) as link:
+        assert "no LOCALCREATE" in link.ask(b"LOCALDELETE user/ann")
+        assert "not reserved" in link.ask(b"LOCALCREATE user/ann")
+    with contextlib.closing(Link(murder.first.imap, "ann")) as link:
+        assert "BAD" in link.ask(b"LOCALCREATE user/ann/x")
 
 
 def test_user_who_exists_here(murder, s):

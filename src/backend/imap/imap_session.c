@@ -204,6 +204,9 @@ static void on_drained(struct conn *c, void *arg)
 	session_run(s);
 }
 
+/* Cyrus looks for these words, in this order, to choose the index that it sends (docs/reference/cyrus-undump.md). */
+#define GREETING_FOR_CYRUS "a server ready for mailboxes of Cyrus IMAP 3.12.x, Cyrus IMAP 2.5.x and v2.3.10"
+
 static void greet(struct session *s)
 {
 	struct buffer line = { 0 };
@@ -217,7 +220,7 @@ static void greet(struct session *s)
 	}
 	buffer_add_str(&line, "* OK [CAPABILITY ");
 	session_capabilities(s, &line);
-	buffer_addf(&line, "] %s Roost ready\r\n", s->client.backend->server);
+	buffer_addf(&line, "] %s Roost ready (" GREETING_FOR_CYRUS ")\r\n", s->client.backend->server);
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);
 }

@@ -25,6 +25,17 @@ static void session_received(struct client *c, bool is_over)
 		session_run((struct session *)c);
 }
 
+/* Cyrus begins with SETQUOTA under a fixed tag, with a '+' before the root that is not there yet. */
+static bool is_of_undump(const struct session *s, struct bytes verb)
+{
+	const struct bytes start = bytes_sub(conn_input(s->client.conn), 0, RECEIVED_START_MAX);
+
+	if (bytes_starts(start, BYTES_LIT("Q01 SETQUOTA {")))
+		return bytes_starts(bytes_from(start, bytes_find(start, '}') - 1), BYTES_LIT("+}\r\n+"));
+	return words_have(BYTES_LIT("LOCALCREATE UNDUMP LOCALDELETE"), verb) ||
+	       (receiver_has_dumps(s->receiver) && words_have(BYTES_LIT("GETACL SETACL"), verb));
+}
+
 bool session_receive(struct session *s)
 {
 	struct bytes verb = bytes_sub(conn_input(s->client.conn), 0, RECEIVED_START_MAX);
@@ -36,7 +47,7 @@ bool session_receive(struct session *s)
 	verb = bytes_trim(bytes_sub(verb, 0, bytes_find(verb, ' ')));
 	if (words_have(BYTES_LIT("LOGOUT UNAUTHENTICATE"), verb))
 		return receiver_leave(s->receiver);
-	if (!words_have(BYTES_LIT("SYNCGET SYNCAPPLY SYNCRESTART MUPDATEPUSH"), verb))
+	if (!words_have(BYTES_LIT("SYNCGET SYNCAPPLY SYNCRESTART MUPDATEPUSH"), verb) && !is_of_undump(s, verb))
 		return false;
 	if (s->receiver == NULL)
 		s->receiver = receiver_new(&s->client, true, session_received);

@@ -114,6 +114,7 @@ bool receive_end_push(struct receiver *r)
 	while (!r->has_refused && map_next(&r->held, &it, &root, &value) && register_root(r, root))
 		continue;
 	hold_release(r);
+	dumps_clear(r);
 	spool_clear(&r->spool);
 	buffer_clear(&r->doubted);
 	r->has_refused = false;
@@ -179,6 +180,14 @@ bool receive_adopt(struct receiver *r, const struct csync_value *arg)
 	return adopt_name(r, arg->text) && receive_end_push(r);
 }
 
+/* Whether TEXT does not mean NAME, which takes what follows its '@' for a domain. */
+static bool is_folder_with_at(struct receiver *r, struct bytes text, struct bytes name)
+{
+	struct copy c;
+
+	return copy_find(r, name, &c) && c.id == 0 && copy_find(r, name_from_external(r, text, false), &c) && c.id != 0;
+}
+
 bool receive_mupdatepush(struct receiver *r, const struct csync_value *arg)
 {
 	const struct names names = backend_names(r->backend, BYTES_NONE, true);
@@ -189,6 +198,8 @@ bool receive_mupdatepush(struct receiver *r, const struct csync_value *arg)
 	struct map_iter it = { 0 };
 	void *value;
 
+	if (is_folder_with_at(r, csync_text(arg), name))
+		return adopt_name(r, name_from_external(r, csync_text(arg), false)) && receive_end_push(r);
 	if (!ok)
 		return receiver_refuse(r, NO_BAD, "%.*s: %s", BYTES_FMT(csync_text(arg)), why.what);
 	/* The capitals in a user's name are not known while he is a standby copy. */

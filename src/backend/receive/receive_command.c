@@ -41,6 +41,13 @@ static const struct receive_row {
 	{ "RESTART", NULL, receive_restart, false },
 	{ "EXIT", NULL, receive_exit, false },
 	{ "MUPDATEPUSH", NULL, receive_mupdatepush, false },
+	{ "LOCALCREATE", NULL, receive_localcreate, false },
+	{ "UNDUMP", NULL, receive_undump, true },
+	{ "GETACL", NULL, receive_getacl, false },
+	{ "SETACL", NULL, receive_setacl, false },
+	{ "LOCALDELETE", NULL, receive_localdelete, false },
+	/* The dump of the INBOX has the limits again. */
+	{ "SETQUOTA", NULL, receive_nothing, false },
 	{ "GET", "USER", receive_get_user, false },
 	{ "GET", "META", receive_get_meta, false },
 	{ "GET", "MAILBOXES", receive_get_mailboxes, false },

@@ -111,3 +111,14 @@ bool receive_unique_id(struct receiver *r, const struct csync_value *map, struct
 	return ok || receiver_refuse(r, NO_BAD, "a UNIQUEID has 1 to %d letters, digits, '-' and '_': %.*s",
 	                             UNIQUE_ID_MAX, BYTES_FMT(id));
 }
+
+struct bytes name_from_external(struct receiver *r, struct bytes text, bool has_domain)
+{
+	struct names names = backend_names(r->backend, BYTES_NONE, true);
+	struct buffer internal = { 0 };
+	struct fault why;
+
+	names.virt = names.virt && has_domain;
+	(void)names_to_internal(&names, text, &internal, &why);
+	return receiver_keep(r, &internal);
+}

@@ -21,7 +21,7 @@ static bool rename_stored(struct receiver *r, const struct copy *c, struct bytes
 }
 
 /* Under a stale name the rest goes by itself if this is cut short. */
-static bool purge_copy(struct receiver *r, const struct copy *c)
+bool receive_purge(struct receiver *r, const struct copy *c)
 {
 	const mailbox_id_t id = untagged(c->id);
 	struct intent purge = { .op = INTENT_PURGE, .purge = { &id, 1, DISCARDED_AT_ONCE } };
@@ -49,7 +49,7 @@ static bool check_not_in_xfer(struct receiver *r, const struct copy *c)
 
 bool receive_discard(struct receiver *r, const struct copy *c)
 {
-	return check_not_in_xfer(r, c) && purge_copy(r, c);
+	return check_not_in_xfer(r, c) && receive_purge(r, c);
 }
 
 static bool rename_live(struct receiver *r, const struct copy *c, struct bytes to, struct bytes head)
@@ -121,7 +121,7 @@ bool receive_unmailbox(struct receiver *r, const struct csync_value *arg)
 	return copy_find(r, name_root(c.name), &c) && (c.id == 0 || copy_set(r, &c, &notes));
 }
 
-static bool unsubscribe_all(struct receiver *r, const struct copy *inbox)
+bool receive_unsubscribe_all(struct receiver *r, const struct copy *inbox)
 {
 	const struct csync_value *v = csync_at(receive_subscriptions(r, inbox), 0);
 
@@ -153,7 +153,7 @@ bool receive_unuser(struct receiver *r, const struct csync_value *arg)
 		if (!remove_copy(r, &all.at[i - 1]))
 			return false;
 	}
-	return inbox.id == 0 || unsubscribe_all(r, &inbox);
+	return inbox.id == 0 || receive_unsubscribe_all(r, &inbox);
 }
 
 bool receive_drop(struct receiver *r, const struct csync_value *arg)
@@ -170,5 +170,5 @@ bool receive_drop(struct receiver *r, const struct csync_value *arg)
 			return false;
 	}
 	log_event(LOG_INFO, "csync.standby.dropped", LOG_BYTES("mbox", root));
-	return top.id == 0 || top.is_live || !names_is_user_root(root) || unsubscribe_all(r, &top);
+	return top.id == 0 || top.is_live || !names_is_user_root(root) || receive_unsubscribe_all(r, &top);
 }

@@ -98,6 +98,8 @@ static void ask_for_input(void *arg)
 
 enum csync_event receiver_read(struct receiver *r)
 {
+	if (r->replay != NULL)
+		return r->event = dump_replay_next(r);
 	while ((r->event = csync_read(&r->reader, &r->unread)) == CSYNC_MORE || r->event == CSYNC_GO_AHEAD) {
 		if (r->event == CSYNC_GO_AHEAD)
 			buffer_add_str(&r->output, "+ go ahead\r\n");
@@ -226,6 +228,7 @@ void receiver_free(struct receiver **rp)
 	if (receiver_takes_input(r))
 		return;
 	hold_release(r);
+	dumps_clear(r);
 	spool_clear(&r->spool);
 	buffer_fini(&r->input);
 	buffer_fini(&r->doubted);
@@ -277,6 +280,11 @@ void receiver_begin(struct receiver *r)
 	buffer_add_str(&r->output, "* BYE too many senders at once\r\n");
 	r->is_over = true;
 	loop_post(r->loop, end_receiving, r);
+}
+
+bool receiver_has_dumps(const struct receiver *r)
+{
+	return r != NULL && r->dumps.n > 0;
 }
 
 bool receiver_leave(struct receiver *r)

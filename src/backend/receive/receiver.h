@@ -18,6 +18,8 @@ void receiver_free(struct receiver **r);
 void receiver_begin(struct receiver *r);
 /* The client is about to leave in order. True: a push has to be ended first, and DONE follows. NULL is allowed. */
 bool receiver_leave(struct receiver *r);
+/* Between LOCALCREATE and the end of its XFER; only while no command runs. NULL is allowed. */
+bool receiver_has_dumps(const struct receiver *r);
 /* There may be input. False: no command runs, and it is the session's. NULL is allowed. */
 bool receiver_takes_input(struct receiver *r);
 

@@ -59,6 +59,11 @@ struct receiver {
 	bool has_refused;      /* so what has come may be incomplete */
 	struct buffer doubted; /* the mailbox whose history the sender has lost */
 	bool expects_all;      /* the sender was told to list all its messages */
+
+	/* Of an XFER by UNDUMP (undump.h). */
+	struct map dumps; /* name -> struct dump */
+	struct arena dump_arena;
+	struct dump_replay *replay; /* not NULL: events come from it */
 };
 
 /* A mailbox here, live or standby. */
@@ -113,6 +118,8 @@ struct bytes name_for_cyrus(struct receiver *r, struct bytes name);
 struct bytes name_of_standby(struct receiver *r, struct bytes name);
 /* What is held and registered as one: a user's INBOX, or a shared mailbox by itself. */
 struct bytes name_root(struct bytes name);
+/* Empty if TEXT is no name. Unless HAS_DOMAIN, an '@' belongs to a folder's name: Cyrus writes both alike. */
+struct bytes name_from_external(struct receiver *r, struct bytes text, bool has_domain);
 bool name_is_of_scripts(struct bytes name);
 bool receive_name(struct receiver *r, struct bytes text, struct bytes *name_r);
 bool receive_user(struct receiver *r, struct bytes user, struct bytes *inbox_r);
@@ -172,6 +179,9 @@ bool receive_metadata(struct receiver *r, const struct csync_value *map, bool is
 receive_fn receive_message, receive_reserve, receive_mailbox;
 
 /* receive_remove.c */
+bool receive_unsubscribe_all(struct receiver *r, const struct copy *inbox);
+/* Remove a standby copy; the second refuses in the middle of an XFER. */
+bool receive_purge(struct receiver *r, const struct copy *c);
 bool receive_discard(struct receiver *r, const struct copy *c);
 receive_fn receive_rename, receive_unmailbox, receive_unuser, receive_drop;
 
@@ -194,5 +204,10 @@ void receive_say_seen(struct receiver *r, struct bytes user);
 receive_fn receive_sieve, receive_unsieve, receive_activate, receive_unactivate;
 bool receive_script_mailbox(struct receiver *r, struct bytes name, const struct csync_value *head);
 void receive_say_scripts(struct receiver *r, const struct copy *inbox);
+
+/* undump.c, undump_mailbox.c */
+receive_fn receive_localcreate, receive_undump, receive_getacl, receive_setacl, receive_localdelete;
+void dumps_clear(struct receiver *r);
+enum csync_event dump_replay_next(struct receiver *r);
 
 #endif

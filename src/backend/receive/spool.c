@@ -2,6 +2,7 @@
 #include "spool.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <fcntl.h>
 #include <string.h>
@@ -11,7 +12,6 @@
 #include "entry.h"
 #include "file.h"
 
-#define SPOOL_MESSAGES_MAX 10000000
 #define SPOOL_LEAVES_BYTES (64u << 20) /* for the journal on the same disk */
 
 void spool_init(struct spool *s, const char *dir)
@@ -82,6 +82,19 @@ bool spool_end(struct spool *s, struct bytes guid, struct fault *why)
 	(void)map_put(&s->by_guid, bytes_make(said, GUID_SIZE), m);
 	s->start = s->end;
 	return true;
+}
+
+bool spool_end_any(struct spool *s, char guid_r[2 * GUID_SIZE + 1], struct fault *why)
+{
+	uint8_t found[EVP_MAX_MD_SIZE] = { 0 };
+	EVP_MD_CTX *copy = EVP_MD_CTX_new();
+
+	if (copy != NULL && EVP_MD_CTX_copy_ex(copy, s->hash) == 1)
+		(void)EVP_DigestFinal_ex(copy, found, NULL); /* spool_end() finds a failure */
+	EVP_MD_CTX_free(copy);
+	for (size_t i = 0; i < GUID_SIZE; i++)
+		(void)snprintf(guid_r + 2 * i, 3, "%02x", found[i]);
+	return spool_end(s, bytes_of(guid_r), why);
 }
 
 const struct spooled *spool_find(const struct spool *s, struct bytes guid)

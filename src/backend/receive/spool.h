@@ -10,6 +10,7 @@
 #include "map.h"
 
 #define GUID_SIZE 20
+#define SPOOL_MESSAGES_MAX 10000000
 
 struct spooled {
 	uint64_t offset, size;
@@ -31,6 +32,8 @@ void spool_clear(struct spool *s);
 bool spool_begin(struct spool *s, uint64_t size, struct fault *why);
 bool spool_add(struct spool *s, struct bytes piece, struct fault *why);
 bool spool_end(struct spool *s, struct bytes guid, struct fault *why);
+/* The same where the sender gives no GUID. */
+bool spool_end_any(struct spool *s, char guid_r[2 * GUID_SIZE + 1], struct fault *why);
 /* NULL: it is not here. */
 const struct spooled *spool_find(const struct spool *s, struct bytes guid);
 bool spool_read(const struct spool *s, const struct spooled *m, struct arena *a, struct bytes *body_r,

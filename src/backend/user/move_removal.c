@@ -20,6 +20,8 @@ struct move_removal {
 	user_part_fn *done;
 	void *arg;
 	size_t kept; /* the partition that they have moved to; PARTITION_NONE: they have left the server */
+	struct loop *loop;
+	size_t shards_passed;
 
 	/* The step at hand. */
 	size_t partition;
@@ -233,6 +235,18 @@ static void step(void *removal)
 	}
 }
 
+/* Each shard was told to end the sessions of these mailboxes. One that has not come to that yet would tell its clients
+ * that their messages are gone. */
+static void pass_shards(void *removal)
+{
+	struct move_removal *r = removal;
+
+	if (r->shards_passed < r->backend->shard_count)
+		loop_post(r->backend->shards[r->shards_passed++].loop, pass_shards, r);
+	else
+		loop_post(r->loop, step, r);
+}
+
 void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_part_fn *done, void *arg)
 {
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
@@ -247,6 +261,7 @@ void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_
 	r->user = bytes_to_str(buffer_bytes(&user));
 	r->done = done;
 	r->arg = arg;
+	r->loop = loop_current();
 	buffer_fini(&user);
-	loop_post(loop_current(), step, r);
+	pass_shards(r);
 }

@@ -11,7 +11,8 @@ from test_users import append, must, rights, tool, wait_for_level
 
 @pytest.fixture(name="m", scope="module")
 def murder():
-    m = Murder(users=[f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2)], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    m = Murder(users=["late", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
+               backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.relay = Relay(m.mupdate_port)
     m.members["backendb1"].values["mupdate_port"] = m.relay.port
     m.start()
@@ -53,3 +54,24 @@ def test_reader_is_renamed_or_deleted_meanwhile(m, i, is_rename):
     for user, unseen in (reader, 1), (heir, 0 if is_rename else 1):
         must(admin, f"SETACL user/{owner} {user} lrs")
         assert f"UNSEEN {unseen}" in must(m.raw(m.frontends[0].imap).login(user), f'STATUS "Other Users/{owner}" (UNSEEN)')[0], user
+
+
+def test_a_frontend_that_hears_late_of_the_move_tells_all_subscriptions(m):
+    admin = m.raw(m.frontends[0].imap).login("admin")
+    must(admin, "CREATE user/late backenda")
+    append(admin, "user/late", "one")
+    must(m.raw(m.frontends[0].imap).login("late"), "SUBSCRIBE INBOX")
+    line = Relay(m.mupdate_port)
+    slow = m.add_frontend({"mupdate_port": line.port})
+    clients = {text: m.raw(slow.imap).login("late") for text in ('LSUB "" *', 'LIST (SUBSCRIBED) "" *', "ESEARCH IN (subscribed) ALL")}
+    line.hold(b"user.late")
+    must(admin, "XFER user/late backendb")
+    logins = m.first.text().count("user=late")
+    for text, c in clients.items():
+        c.send(f"x {text}\r\n".encode())
+    wait_for(lambda: m.first.text().count("user=late") > logins + len(clients), "the former server is asked again")
+    line.hold(None)
+    for text, c in clients.items():
+        lines, done = c.until("x")
+        assert done.startswith("OK") and "INBOX" in "".join(lines), (text, lines, done)
+    line.close()

@@ -217,9 +217,15 @@ static bool has_moved(struct session *s, const struct command *cmd)
 	struct fault why;
 	bool has = false;
 
-	if (move_gate_is_idle(s->client.backend->move_gate) || cmd->c.verb == IMAP_LIST || cmd->c.verb == IMAP_LSUB ||
+	if (move_gate_is_idle(s->client.backend->move_gate) || cmd->c.verb == IMAP_LIST ||
 	    cmd->c.verb == IMAP_SUBSCRIBE || cmd->c.verb == IMAP_UNSUBSCRIBE)
 		return false;
+	if (cmd->c.verb == IMAP_LSUB) { /* subscriptions move with the INBOX */
+		names_inbox(&s->names, bytes_of(s->identity.user), &internal);
+		has = move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
+		buffer_fini(&internal);
+		return has;
+	}
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && !has; i++) {
 		buffer_clear(&internal);
 		has = names[i].n > 0 && names_to_internal(&s->names, names[i], &internal, &why) &&

@@ -91,6 +91,7 @@ void fe_imap_end(struct fe_imap *s, const char *status, const char *text);
 /* fe_imap_forward.c: choose SERVER for the command at hand, or the next one of its operation, and go there. */
 void fe_imap_forward_to(struct fe_imap *s, const char *server);
 void fe_imap_forward_for(struct fe_imap *s, struct bytes internal, const char *server);
+void fe_imap_forward_for_inbox(struct fe_imap *s, const char *server);
 /* Go to the server that was chosen, trying again later where it cannot be reached. */
 void fe_imap_try(struct fe_imap *s);
 /* Nothing has happened yet at that server, because of WHY: try again soon, until patience is over; the command fails

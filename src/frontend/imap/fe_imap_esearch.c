@@ -309,7 +309,7 @@ enum fe_step fe_cmd_esearch(struct fe_imap *s)
 		mailbox_filter_each_prefix(f, &s->names, add_prefix, s);
 	}
 	if (wants_subscriptions && fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND)
-		fe_imap_forward_to(s, place.server);
+		fe_imap_forward_for_inbox(s, place.server);
 	else
 		collected(s);
 	return FE_WAITS;

@@ -113,6 +113,16 @@ void fe_imap_forward_for(struct fe_imap *s, struct bytes internal, const char *s
 	fe_imap_try(s);
 }
 
+void fe_imap_forward_for_inbox(struct fe_imap *s, const char *server)
+{
+	struct buffer inbox = { 0 };
+
+	names_inbox(&s->names, bytes_of(s->user), &inbox);
+	(void)fe_imap_choose_for(s, buffer_bytes(&inbox), server);
+	buffer_fini(&inbox);
+	fe_imap_try(s);
+}
+
 /* The tagged line came. */
 
 static void pass_final(struct fe_imap *s)

@@ -502,6 +502,8 @@ static void listing_tagged(struct fe_imap *s, const struct imap_response *r)
 			ask_status(s);
 	} else if (is_ok) {
 		begin_uses(s);
+	} else if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
+		fe_imap_link_deposed(s, s->cmd.link);
 	} else {
 		fe_imap_end(s, "NO", "[UNAVAILABLE] the subscriptions cannot be read now");
 	}
@@ -558,7 +560,7 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };
 	lister_init(&j->lister, &s->names, &s->cmd.c, &j->source);
 	if (lister_wants_subscriptions(&j->lister) && inbox == LOCATIONS_FOUND)
-		fe_imap_forward_to(s, place.server);
+		fe_imap_forward_for_inbox(s, place.server);
 	else
 		begin_uses(s); /* a user without INBOX has no subscriptions */
 	return FE_WAITS;

@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from cyrus_murder import CyrusMurder, available, message, ok, records
+from cyrus_murder import TRIES, CyrusMurder, available, is_unavailable, message, ok, records
 from local import Lmtp
 from receiving import mailbox
 from relay import Relay
@@ -55,7 +55,10 @@ class Mixed(Murder):
         c = Raw(self.b.ports["imap"] if at_cyrus else self.master().imap).login(user)
         lines = []
         for command in commands:
-            untagged, done = c.cmd(command)
+            for _ in range(TRIES if at_cyrus else 1):  # see cyrus_murder.Session
+                untagged, done = c.cmd(command)
+                if not is_unavailable((done[:2], [done.encode()])):
+                    break
             assert done.startswith("OK"), (command[:80], done)
             lines += untagged
         c.close()

@@ -296,9 +296,9 @@ class Murder:
         for m in self.members.values():
             m.start()
         try:
-            rivals = next(iter(self.servers.values()))[1:]  # one of them may be faster than the first
+            rivals = [n for n in next(iter(self.servers.values()))[1:] if n in self.members]  # one of them may be faster than the first
             wait_for(lambda: self.imap("admin", member=next((self.members[n] for n in rivals if self.is_master(n)), None)), "the backend serves").logout()
-            wait_for(lambda: all(any(self.is_master(n) for n in names) for names in self.servers.values()), "all servers serve")
+            wait_for(lambda: all(any(n in self.members and self.is_master(n) for n in names) for names in self.servers.values()), "all servers serve")
         except AssertionError as e:
             for d in [*self.members.values(), self.mupdate]:
                 d.kill()

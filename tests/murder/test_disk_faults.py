@@ -1,5 +1,6 @@
 """A disk that loses what was not synced, or fails: what a daemon has told stays true. Each test takes away all that it may."""
 import errno
+import glob
 import os
 import re
 import subprocess
@@ -203,6 +204,9 @@ def test_the_shim_knows_every_call_that_changes_files():
     dangerous = {"openat", "creat", "pwrite", "pwritev2", "truncate", "copy_file_range", "sendfile", "splice", "renameat", "renameat2", "link",
                  "linkat", "symlink", "unlinkat", "rmdir", "mkdirat", "msync", "syncfs", "fopen", "mknod"}
     roost = os.environ.get("ROOST", os.path.join(ROOT, "build/src/roost"))
-    names = {re.sub("(64)?(@.*)?$", "", line.split()[-1]) for line in
-             subprocess.run(["nm", "-D", "--undefined-only", roost], capture_output=True, text=True, check=True).stdout.splitlines()}
+    # The verbs' own files (an export, the state of an import) are no partition's.
+    layers = [a for a in glob.glob(os.path.dirname(os.path.realpath(roost)) + "/libroost_*.a") if not a.endswith("_verbs.a")]
+    undefined = subprocess.run(["nm", "--undefined-only", *layers], capture_output=True, text=True, check=True).stdout
+    names = set(re.findall(r"(?m) U (\w+?)(?:64)?$", undefined))
+    assert "fdatasync" in names
     assert not (names & dangerous) - known, (names & dangerous) - known

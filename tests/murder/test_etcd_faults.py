@@ -179,7 +179,7 @@ def test_nonsense_in_the_stream_of_changes(faulty):
                 return None
             count.append(1)
             return answer if len(count) <= 2 else None
-        if i % 6 == 0:
+        if i in (0, 6, 11):
             # The stream is there: it must begin again to meet this.
             faulty.daemons[0].kill()
             faulty.proxy.set(fault)

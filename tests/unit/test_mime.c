@@ -8,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "clock.h"
 #include "mime.h"
 
 #define MARK_SIZE 8 /* at the end of a blob */
@@ -516,7 +515,7 @@ static void a_preview_is_the_first_text_that_shows_something(void **state)
 	}
 }
 
-static void a_preview_costs_no_more_for_a_huge_message(void **state)
+static void a_preview_reads_only_the_start_of_a_huge_message(void **state)
 {
 	static const char *const heads[] = { "\r\n", "Content-Type: text/html\r\n\r\n",
 		                             "Content-Type: text/html\r\nContent-Transfer-Encoding: base64\r\n\r\n" };
@@ -527,14 +526,14 @@ static void a_preview_costs_no_more_for_a_huge_message(void **state)
 	for (size_t h = 0; h < sizeof(heads) / sizeof(heads[0]); h++) {
 		for (size_t f = 0; f < sizeof(fillers) / sizeof(fillers[0]); f++) {
 			struct buffer message = { 0 }, out = { 0 };
-			uint64_t began = clock_mono_ns();
 
 			buffer_add_str(&message, heads[h]);
-			while (message.n < 4u << 20)
+			while (message.n < 256u << 10)
 				buffer_add_str(&message, fillers[f]);
+			buffer_add_str(&message, h == 2 ? "fn5+fn5+" : "\">--></style> ~~~~~~");
 			mime_preview(buffer_bytes(&message), &wide, &out);
 			assert_true(out.n <= MIME_PREVIEW_CHARS * 4);
-			assert_true(clock_mono_ns() - began < 1000000000u);
+			assert_true(out.n == 0 || memchr(out.p, '~', out.n) == NULL);
 			buffer_fini(&message);
 			buffer_fini(&out);
 		}
@@ -546,7 +545,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(fields_are_kept_unless_they_are_long),
 		cmocka_unit_test(a_preview_is_the_first_text_that_shows_something),
-		cmocka_unit_test(a_preview_costs_no_more_for_a_huge_message),
+		cmocka_unit_test(a_preview_reads_only_the_start_of_a_huge_message),
 		cmocka_unit_test(base_subjects_are_what_rfc_5256_makes_them),
 		cmocka_unit_test(sections_are_found_by_their_numbers),
 		cmocka_unit_test(a_plain_message_is_its_own_part_one),

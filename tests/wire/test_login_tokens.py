@@ -164,8 +164,8 @@ def test_a_wrong_token_is_refused_and_says_why(place, where):
         result, heard = try_token(place, where, t, "fred")
         assert result == "no" and len(heard) == 1, (t, heard)
         assert heard[0] == {"status": status, "scope": "email", "openid-configuration": ISSUER + "/.well-known/openid-configuration"}
-        line = next(x for x in log.text()[begin:].splitlines() if "login.attempt.refused" in x)
-        assert "mechanism=OAUTHBEARER" in line and "reason=" + reason in line, line
+        line = wait_for(lambda at=begin: re.search(r"login.attempt.refused .*mechanism=OAUTHBEARER.*\n", log.text()[at:]), "the refusal is logged")[0]
+        assert "reason=" + reason in line, line
         assert try_token(place, where, t, "fred", "XOAUTH2") == ("no", [{"status": "400", "schemes": "bearer", "scope": "email", "openid-configuration": ISSUER + "/.well-known/openid-configuration"}])
     assert not any(t in log.text() or t.split(".")[2][:20] in log.text() for t, _, _ in rows if t.split(".")[2])
 
@@ -304,7 +304,8 @@ def test_a_key_that_cannot_be_asked_for_is_not_the_client_s_fault(place):
         begin = len(front.text())
         for _ in range(5):
             assert ask(token(new, claims())) == "busy"
-        assert "login.check.unavailable" in front.text()[begin:] and "reason=token" not in front.text()[begin:]
+        wait_for(lambda: "login.check.unavailable" in front.text()[begin:], "it is logged")
+        assert "reason=token" not in front.text()[begin:]
         assert ask(token(Key("RS256", "r1"), claims())) == "no", "of a key that is here"
         assert ask(token(new, claims(), {"alg": "none"})) == "no" and ask(token(place.keys[0], claims())) == "ok"
         place.issuer.answers["/jwks"] = (200, jwks(*place.keys, new))

@@ -2,6 +2,7 @@
  * by event and second in a small table; two events that share a slot only make each other's count begin again. */
 #include "log_private.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include "clock.h"
 
 #define RATE_SLOTS 64
+#define LISTENERS_MAX 4
 
 static const char *const level_names[] = { "error", "warning", "info", "debug" };
 static atomic_int max_level = LOG_INFO;
@@ -24,6 +26,29 @@ static struct rate {
 	uint64_t suppressed;
 } rates[RATE_SLOTS];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+/* Rows are added under the lock, and never change once they are counted. */
+static struct {
+	enum log_level level;
+	log_listener_fn *hear;
+} log_listeners[LISTENERS_MAX];
+static atomic_size_t log_listener_count;
+
+void log_listen(enum log_level level, log_listener_fn *listener)
+{
+	size_t i = 0;
+
+	(void)pthread_mutex_lock(&lock);
+	while (i < atomic_load(&log_listener_count) && log_listeners[i].hear != listener)
+		i++;
+	if (i == atomic_load(&log_listener_count)) {
+		assert(i < LISTENERS_MAX);
+		log_listeners[i].level = level;
+		log_listeners[i].hear = listener;
+		atomic_store(&log_listener_count, i + 1);
+	}
+	(void)pthread_mutex_unlock(&lock);
+}
 
 void log_set_level(enum log_level level)
 {
@@ -130,6 +155,11 @@ void log_set_partition(const char *name)
 	thread_partition = name;
 }
 
+const char *log_partition(void)
+{
+	return thread_partition;
+}
+
 void log_compose(enum log_level level, const char *name, const struct log_field *fields, struct buffer *line)
 {
 	const char *who = atomic_load(&identity);
@@ -159,9 +189,13 @@ void log_fields(enum log_level level, const char *name, const struct log_field *
 	struct buffer line = { 0 };
 	uint64_t suppressed = 0;
 
-	if (!log_is_on(level))
-		return;
 	if (level <= LOG_WARNING && !take_turn(name, &suppressed))
+		return;
+	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
+		if (level <= log_listeners[i].level)
+			log_listeners[i].hear(level, name, fields);
+	}
+	if (!log_is_on(level))
 		return;
 	log_compose(level, name, fields, &line);
 	if (suppressed > 0) {

@@ -40,6 +40,13 @@ struct log_field {
 
 void log_fields(enum log_level level, const char *name, const struct log_field *fields);
 
+/* Called on the thread that logs, which may hold any lock: it must neither wait nor log. NAME is fixed text. FIELDS,
+ * ended by a NULL key, are borrowed until it returns; their values are neither escaped nor cut. */
+typedef void log_listener_fn(enum log_level level, const char *name, const struct log_field *fields);
+/* Give LISTENER the events up to and including LEVEL, whatever log_set_level() says, for the life of the process.
+ * Repeats over LOG_BURST are left out. Calling it again for the same listener changes nothing. */
+void log_listen(enum log_level level, log_listener_fn *listener);
+
 /* A line that is no event: what a daemon says when it does not start. */
 void log_text(const char *text);
 
@@ -61,5 +68,7 @@ void log_set_identity(const char *name);
 
 /* Lines of the calling thread name this partition, which is lent for the thread's life. */
 void log_set_partition(const char *name);
+/* That name; NULL: none. */
+const char *log_partition(void);
 
 #endif

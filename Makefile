@@ -1,6 +1,7 @@
 # make          build build/roost
 # make run      install what is missing, build, start a whole murder on this machine
 # make test     install what is missing, build, run every test
+# make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
 # make threads  daemons with the thread sanitizer
@@ -13,7 +14,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run test threads lint format torture unnoticed bench clean
+.PHONY: all deps deps-build deps-test run test test-site threads lint format torture unnoticed bench clean
 
 all: deps-build
 	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
@@ -33,6 +34,10 @@ run: all
 
 test: deps-test
 	@tests/run-all
+
+test-site: deps-test all
+	@packaging/install-deps site
+	@ROOST=$(CURDIR)/build/src/roost $(PYTEST) -q -p no:cacheprovider tests/site
 
 threads: deps-test
 	@tests/run-all threads

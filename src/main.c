@@ -12,8 +12,10 @@
 #include "directory.h"
 #include "ending.h"
 #include "frontend.h"
+#include "installed.h"
 #include "log.h"
 #include "reload.h"
+#include "verb_args.h"
 #include "verb_config.h"
 #include "verbs.h"
 #include "version.h"
@@ -53,13 +55,15 @@ static const struct verb {
 	const char *help; /* NULL: not for people */
 } verbs[] = {
 	{ "murder", NULL, NULL, verb_murder, "--dir DIR [OPTION...]", "run a whole murder on this machine" },
+	{ "setup", NULL, NULL, verb_setup, "[OPTION...] | install FOLDER",
+	  "configurations, accounts and certificates for your hosts" },
 	{ "demo", NULL, NULL, verb_demo, "[--seconds N]", "mail clients that do not notice that masters are killed" },
 	{ "mupdate", "export", export, NULL, "export -C FILE", "print the directory's records" },
 	{ "mupdate", "import", import, NULL, "import -C FILE", "read them from standard input into an empty store" },
 	{ "mupdate", NULL, directory_run, NULL, "-C FILE", "run the mupdate server in the foreground" },
 	{ "backend", NULL, backend_run, NULL, "-C FILE", "run one member of a server in the foreground" },
 	{ "frontend", NULL, frontend_run, NULL, "-C FILE", "run one frontend in the foreground" },
-	{ "config", NULL, NULL, run_config, "check|convert FILE [--role ROLE]",
+	{ "config", NULL, NULL, run_config, "check [FILE] | convert FILE [--role ROLE]",
 	  "all problems of a file, or an imapd.conf in Roost's terms" },
 	{ "status", NULL, NULL, verb_status, "[-C FILE | --murder DIR] [--json]",
 	  "servers, members, roles, frontends" },
@@ -67,6 +71,7 @@ static const struct verb {
 	{ "failover", NULL, NULL, verb_failover, "SERVER", "make another member the master, in order" },
 	{ "mailbox", NULL, NULL, verb_mailbox, "list [SERVER] | find NAME | check | give-up SERVER",
 	  "the directory as seen from here" },
+	{ "user", "create", NULL, verb_user_create, "create NAME [SERVER]", "give a new user an account and an INBOX" },
 	{ "user", "list", NULL, verb_user_list, "list", "who has mailboxes, and where" },
 	{ "user", "show", NULL, verb_user_show, "show NAME", "a user's mailboxes, quota and sessions" },
 	{ "user", "rename", NULL, verb_user_rename, "rename OLD NEW", "give a user another name, on all servers" },
@@ -122,18 +127,34 @@ static int usage(FILE *to)
 	return EXIT_USAGE;
 }
 
+/* The configuration that the COUNT ARGUMENTS name, or this host's; the caller frees. NULL: wrong usage. */
+static char *role_config_path(const struct verb *verb, int count, char **arguments)
+{
+	struct fault why;
+	char *path;
+
+	if (count > 0)
+		return count == 2 && strcmp(arguments[0], "-C") == 0 ? must_strdup(arguments[1]) : NULL;
+	path = installed_of_role(verb->name, &why);
+	if (path == NULL)
+		(void)verb_failed(verb->name, &why);
+	return path;
+}
+
 static int run_role(const struct verb *verb, int argc, char **argv)
 {
 	struct fault why;
 	struct config *config;
 	int first = verb->word != NULL ? 3 : 2;
+	char *path = role_config_path(verb, argc - first, argv + first);
 	bool ok;
 
-	if (argc != first + 2 || strcmp(argv[first], "-C") != 0) {
+	if (path == NULL) {
 		(void)fprintf(stderr, "usage: roost %s %s\n", verb->name, verb->arguments);
 		return EXIT_USAGE;
 	}
-	config = (verb->word == NULL ? config_examine : config_read)(argv[first + 1], &why);
+	config = (verb->word == NULL ? config_examine : config_read)(path, &why);
+	free(path);
 	if (config == NULL) {
 		(void)fprintf(stderr, "roost %s: %s\n", verb->name, why.what);
 		return 1;

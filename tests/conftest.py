@@ -11,6 +11,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 
 import scratch  # noqa: E402
 
+# No test finds the configurations of a Roost that is installed on this machine.
+os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
+
 
 class ScratchHooks:
     """Tells tests/lib/scratch.py who is at work, and what came of it. Registered, since a conftest's own hooks are not called for fixtures

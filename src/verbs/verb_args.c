@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "installed.h"
 #include "log.h"
 #include "verbs.h"
 
@@ -24,19 +25,16 @@ static int usage_error(const char *verb, const char *usage)
 	return EXIT_USAGE;
 }
 
-/* The configuration file meant where none is named. */
-static char *default_path(void)
+/* Which of this host's configurations is meant where none is named. */
+static enum installed_need need_of_verb(const struct verb_args *a, unsigned takes)
 {
-	const char *home = getenv("HOME");
+	bool restores_member = (takes & VERB_FROM) != 0 && a->user == NULL && a->mailbox == NULL;
 
-	if (home != NULL) {
-		char *path = must_printf("%s/roost-murder/cli.conf", home);
-
-		if (access(path, R_OK) == 0)
-			return path;
-		free(path);
-	}
-	return must_strdup("/etc/roost.conf");
+	if ((takes & VERB_ACCOUNTS) != 0)
+		return INSTALLED_ACCOUNTS;
+	if ((takes & VERB_MURDER) == 0 || restores_member)
+		return INSTALLED_MEMBER;
+	return strcmp(a->verb, "status") == 0 || strcmp(a->verb, "top") == 0 ? INSTALLED_VIEW : INSTALLED_ADMIN;
 }
 
 static bool read_rate(const char *text, uint64_t *rate_r)
@@ -163,8 +161,8 @@ int verb_args_read(struct verb_args *a, int argc, char **argv, unsigned takes, s
 		free(path);
 		return 0;
 	}
-	if (path == NULL)
-		path = default_path();
+	if (path == NULL && (path = installed_for_verb(need_of_verb(a, takes), &why)) == NULL)
+		return verb_failed(argv[0], &why);
 	a->config = config_read(path, &why);
 	free(path);
 	return a->config == NULL ? verb_failed(argv[0], &why) : 0;

@@ -34,21 +34,21 @@ struct verb_args {
 /* What a verb takes beside its words. */
 enum verb_takes {
 	VERB_CONFIG = 1, /* -C FILE */
-	VERB_MURDER = 2, /* --murder DIR: DIR/cli.conf; the default where neither is given is ~/roost-murder, else
-	                    /etc/roost.conf */
+	VERB_MURDER = 2, /* --murder DIR: DIR/cli.conf. Where neither is given, see installed.h */
 	VERB_JSON = 4,
-	VERB_YES = 256,        /* --yes */
-	VERB_RATE = 8,         /* --rate OCTETS, with an optional K, M or G */
-	VERB_VERIFY = 16,      /* --verify: no configuration is read then */
-	VERB_FROM = 32,        /* --from DIR, --lsn N, --exact, --user NAME, --mailbox NAME */
-	VERB_PURGE = 512,      /* --purge */
-	VERB_CANCEL = 1024,    /* --cancel */
-	VERB_AT_ONCE = 2048,   /* --at-once N */
-	VERB_UNDELETE = 64,    /* --since TIME, --uid SET, --as NAME, --list */
-	VERB_EXPORT = 1 << 16, /* --maildir DIR or --mbox DIR, one of which is needed */
-	VERB_SHARED = 1 << 17, /* --shared */
-	VERB_CHECK = 1 << 18,  /* --check */
-	VERB_PARTITION = 4096, /* --partition NAME */
+	VERB_YES = 256,          /* --yes */
+	VERB_RATE = 8,           /* --rate OCTETS, with an optional K, M or G */
+	VERB_VERIFY = 16,        /* --verify: no configuration is read then */
+	VERB_FROM = 32,          /* --from DIR, --lsn N, --exact, --user NAME, --mailbox NAME */
+	VERB_PURGE = 512,        /* --purge */
+	VERB_CANCEL = 1024,      /* --cancel */
+	VERB_AT_ONCE = 2048,     /* --at-once N */
+	VERB_UNDELETE = 64,      /* --since TIME, --uid SET, --as NAME, --list */
+	VERB_EXPORT = 1 << 16,   /* --maildir DIR or --mbox DIR, one of which is needed */
+	VERB_SHARED = 1 << 17,   /* --shared */
+	VERB_CHECK = 1 << 18,    /* --check */
+	VERB_ACCOUNTS = 1 << 24, /* no option: the verb works on users_file */
+	VERB_PARTITION = 4096,   /* --partition NAME */
 };
 
 /* Read ARGV and the configuration it leads to. LEAST..MOST: how many words. Returns 0, or the exit status after

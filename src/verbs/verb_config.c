@@ -7,6 +7,7 @@
 
 #include "config_lines.h"
 #include "cyrus_spool.h"
+#include "installed.h"
 #include "verb_args.h"
 #include "verbs.h"
 
@@ -86,7 +87,7 @@ const struct config_role *verb_config_role(const struct config_role *roles, cons
 	return roles->name != NULL ? roles : NULL;
 }
 
-static int show_config_file(const char *path, const struct config_role *role, bool converts)
+static int show_config_file(const char *path, const struct config_role *role, bool converts, bool is_installed)
 {
 	struct fault why;
 	struct config *c = config_examine(path, &why);
@@ -104,9 +105,36 @@ static int show_config_file(const char *path, const struct config_role *role, bo
 	problems = verb_config_tell_problems("config", c, role);
 	if (!converts)
 		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s",
-		             role == NULL ? "; --role also checks what a daemon needs" : "");
+		             role == NULL && !is_installed ? "; --role also checks what a daemon needs" : "");
 	config_free(&c);
 	return problems > 0;
+}
+
+/* All configurations of this host, or those of the role ONLY. */
+static int check_installed(const struct config_role *roles, const struct config_role *only)
+{
+	struct arena a = { 0 };
+	struct installed_file *f;
+	struct fault why;
+	bool has_any = false;
+	int status = 0;
+
+	if (!installed_list(&a, installed_dir(), &f, &why))
+		return verb_failed("config", &why);
+	for (; f != NULL; f = f->next) {
+		const struct config_role *role = verb_config_role(roles, f->role);
+
+		if (only != NULL && role != only)
+			continue;
+		has_any = true;
+		status |= show_config_file(f->path, role, false, true);
+	}
+	arena_fini(&a);
+	if (has_any)
+		return status;
+	(void)fault_set(&why, FAULT_CLIENT, "%s has no configuration%s; `roost setup` writes them, or name a file",
+	                installed_dir(), only != NULL ? " of that role" : "");
+	return verb_failed("config", &why);
 }
 
 int verb_config(int argc, char **argv, const struct config_role *roles)
@@ -126,7 +154,9 @@ int verb_config(int argc, char **argv, const struct config_role *roles)
 		}
 	}
 	if (ok && path != NULL)
-		return show_config_file(path, role, converts);
-	(void)fprintf(stderr, "usage: roost config check|convert FILE [--role backend|frontend|mupdate]\n");
+		return show_config_file(path, role, converts, false);
+	if (ok && !converts)
+		return check_installed(roles, role);
+	(void)fprintf(stderr, "usage: roost config check [FILE] | convert FILE   [--role backend|frontend|mupdate]\n");
 	return EXIT_USAGE;
 }

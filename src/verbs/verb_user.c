@@ -1,4 +1,6 @@
 /* verb_user.c - `roost user add|passwd|del NAME -C FILE`: the credential file (users_file). */
+#include "verb_user.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +12,7 @@
 
 #define USAGE "add|passwd|del NAME -C FILE"
 
-static bool set_password(const char *file, const char *name, bool is_new, struct fault *why)
+bool verb_user_set_password(const char *file, const char *name, bool is_new, struct fault *why)
 {
 	char password[VERB_PASSWORD_MAX], again[VERB_PASSWORD_MAX];
 	bool exists, ok;
@@ -45,7 +47,7 @@ int verb_user(int argc, char **argv)
 	struct fault why;
 	const char *file;
 	char *name = NULL;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG, 2, 2, USAGE);
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_ACCOUNTS, 2, 2, USAGE);
 	bool ok;
 
 	if (status == 0) {
@@ -55,7 +57,7 @@ int verb_user(int argc, char **argv)
 		} else if ((name = users_spell(file, a.config, bytes_of(a.words[1]), &why)) == NULL) {
 			ok = false;
 		} else if (strcmp(a.words[0], "add") == 0 || strcmp(a.words[0], "passwd") == 0) {
-			ok = set_password(file, name, strcmp(a.words[0], "add") == 0, &why);
+			ok = verb_user_set_password(file, name, strcmp(a.words[0], "add") == 0, &why);
 		} else if (strcmp(a.words[0], "del") == 0) {
 			ok = users_delete(file, bytes_of(name), &why);
 		} else {

@@ -9,6 +9,8 @@
 
 /* `roost murder`: a whole murder on this machine under one supervisor. */
 int verb_murder(int argc, char **argv);
+/* `roost setup`: configurations, accounts and certificates for a murder of given hosts. */
+int verb_setup(int argc, char **argv);
 /* `roost demo`: masters that die, and mail clients that do not notice. */
 int verb_demo(int argc, char **argv);
 /* `roost status`: servers, members, roles, epochs, in-sync sets, lag, frontends. */
@@ -20,6 +22,8 @@ int verb_failover(int argc, char **argv);
 int verb_mailbox(int argc, char **argv);
 /* `roost user add|passwd|del NAME`: the credential file. */
 int verb_user(int argc, char **argv);
+/* `roost user create NAME [SERVER]`: an account and an INBOX. */
+int verb_user_create(int argc, char **argv);
 /* `roost server forget SERVER`: take the mailboxes of a server that is lost for good out of the directory. */
 int verb_server(int argc, char **argv);
 /* `roost session list [USER]|end USER`: the mail clients that are connected. */

@@ -1,0 +1,131 @@
+/* installed.c - a file's name tells its role. Of several members none is guessed: some verbs remove mail. */
+#include "installed.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "alloc.h"
+
+const char *installed_dir(void)
+{
+	const char *dir = getenv("ROOST_CONFIG_DIR");
+
+	return dir != NULL && dir[0] != '\0' ? dir : INSTALLED_DIR;
+}
+
+static bool is_named_for(struct bytes name, const char *role)
+{
+	return bytes_equal_str(name, role) ||
+	       (strcmp(role, "backend") == 0 && bytes_starts(name, BYTES_LIT("backend-")));
+}
+
+static int is_conf_entry(const struct dirent *entry)
+{
+	return bytes_ends(bytes_of(entry->d_name), BYTES_LIT(".conf"));
+}
+
+bool installed_list(struct arena *a, const char *dir, struct installed_file **first_r, struct fault *why)
+{
+	static const char *const roles[] = { "mupdate", "backend", "frontend", "admin" };
+	struct dirent **entries;
+	int count = scandir(dir, &entries, is_conf_entry, alphasort);
+
+	*first_r = NULL;
+	if (count < 0)
+		return errno == ENOENT || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot open", dir);
+	for (size_t r = 0; r < sizeof(roles) / sizeof(roles[0]); r++) {
+		for (int i = 0; i < count; i++) {
+			const char *file = entries[i]->d_name;
+			struct bytes name = bytes_make(file, strlen(file) - strlen(".conf"));
+
+			if (!is_named_for(name, roles[r]))
+				continue;
+			*first_r = arena_alloc(a, sizeof(**first_r));
+			**first_r = (struct installed_file){ arena_printf(a, "%s/%s", dir, file), arena_str(a, name),
+				                             roles[r], NULL };
+			first_r = &(*first_r)->next;
+		}
+	}
+	for (int i = 0; i < count; i++)
+		free(entries[i]);
+	free(entries);
+	return true;
+}
+
+/* CURE is told if there is none. */
+static char *find_installed(const char *role, bool takes_any, const char *cure, struct fault *why)
+{
+	struct arena a = { 0 };
+	struct installed_file *f;
+	bool ok = installed_list(&a, installed_dir(), &f, why);
+	char *path = NULL;
+
+	while (f != NULL && strcmp(f->role, role) != 0)
+		f = f->next;
+	if (f != NULL && !takes_any && f->next != NULL && f->next->role == f->role)
+		(void)fault_set(why, FAULT_CLIENT,
+		                "this host has several members, such as %s and %s; choose one with -C FILE", f->path,
+		                f->next->path);
+	else if (f != NULL)
+		path = must_strdup(f->path);
+	else if (ok)
+		(void)fault_set(why, FAULT_CLIENT, "%s has no %s%s.conf; %s, or name a configuration with -C FILE",
+		                installed_dir(), role, strcmp(role, "backend") == 0 ? "-NAME" : "", cure);
+	arena_fini(&a);
+	return path;
+}
+
+char *installed_of_role(const char *role, struct fault *why)
+{
+	return find_installed(role, false, "run this on a host that has one", why);
+}
+
+static char *find_for_need(enum installed_need need, struct fault *why)
+{
+	char *path;
+
+	if (need == INSTALLED_MEMBER)
+		return installed_of_role("backend", why);
+	if (need == INSTALLED_ACCOUNTS)
+		return find_installed("frontend", false, "users log in at frontends: run this on one", why);
+	path = find_installed(
+		"admin", false,
+		"`roost setup` writes it for the mupdate server's host and the first frontend: run this there", why);
+	if (path == NULL && need == INSTALLED_VIEW)
+		path = find_installed("frontend", true, "", NULL);
+	if (path == NULL && need == INSTALLED_VIEW)
+		path = find_installed("backend", true, "", NULL);
+	return path;
+}
+
+/* Takes PATH. */
+static char *path_if_there(char *path)
+{
+	if (access(path, F_OK) == 0)
+		return path;
+	free(path);
+	return NULL;
+}
+
+char *installed_for_verb(enum installed_need need, struct fault *why)
+{
+	const char *home = getenv("HOME");
+	char *installed = find_for_need(need, why), *other = NULL;
+
+	/* The murder of `make run` comes first, so that trying a failover there never hits a real one. */
+	if (home != NULL && need != INSTALLED_MEMBER)
+		other = path_if_there(must_printf("%s/roost-murder/cli.conf", home));
+	if (other == NULL)
+		other = path_if_there(must_printf("%s.conf", installed_dir()));
+	if (other == NULL)
+		return installed;
+	if (installed != NULL)
+		(void)fprintf(stderr, "roost: using %s; remove it to use %s, or choose with -C FILE\n", other,
+		              installed);
+	free(installed);
+	return other;
+}

@@ -1,0 +1,38 @@
+/* installed.h - the configurations of this host, for commands that name none. Main thread only. */
+#ifndef ROOST_VERBS_INSTALLED_H
+#define ROOST_VERBS_INSTALLED_H
+
+#include "arena.h"
+#include "fault.h"
+
+#define INSTALLED_DIR "/etc/roost"
+
+/* $ROOST_CONFIG_DIR, else INSTALLED_DIR. */
+const char *installed_dir(void);
+
+struct installed_file {
+	const char *path;
+	const char *name; /* without folder and ".conf" */
+	const char *role; /* mupdate, backend, frontend or admin */
+	struct installed_file *next;
+};
+
+/* The configurations in DIR, in the order in which their daemons are started; NULL: none. They live in A. False with
+ * WHY: DIR is there and cannot be read. */
+bool installed_list(struct arena *a, const char *dir, struct installed_file **first_r, struct fault *why);
+
+/* The path of this host's configuration for ROLE; the caller frees. NULL with WHY: there is none, or several. */
+char *installed_of_role(const char *role, struct fault *why);
+
+enum installed_need {
+	INSTALLED_ADMIN,    /* an administrator's account */
+	INSTALLED_VIEW,     /* any account at the mupdate server */
+	INSTALLED_ACCOUNTS, /* the users_file that people log in with */
+	INSTALLED_MEMBER,   /* partitions */
+};
+
+/* The path of the configuration for a verb, as docs/setup.md "Default paths" has it; the caller frees. NULL with WHY.
+ */
+char *installed_for_verb(enum installed_need need, struct fault *why);
+
+#endif

@@ -1,0 +1,190 @@
+/* setup_configs.c - the files of one host.
+ *
+ * The daemons of a host are counted from 0: its frontend, its members, its mupdate server. That slot moves their ports
+ * apart. A host that is given by name listens at all its addresses: Debian resolves a host's own name to 127.0.1.1. */
+#include <string.h>
+
+#include "installed.h"
+#include "setup_private.h"
+
+#define SETUP_STATUS_PORT 8080
+#define SETUP_SYNC_PORT 2005
+#define SETUP_SLOT_STEP 1000
+
+struct host_files {
+	struct setup *s;
+	struct setup_folder *folder;
+	const char *host;
+	const char *inner; /* where it listens for other daemons */
+	unsigned slot;
+	struct buffer text; /* of the configuration being written */
+};
+
+static const char *bracketed_host(struct setup *s, const char *host)
+{
+	return strchr(host, ':') != NULL ? arena_printf(&s->arena, "[%s]", host) : host;
+}
+
+static void begin_conf(struct host_files *h, const char *what)
+{
+	buffer_clear(&h->text);
+	buffer_addf(&h->text, "# %s on %s, from `roost setup`. You may change it: see roost.conf(5).\n\n", what,
+	            h->host);
+}
+
+static void end_conf(struct host_files *h, const char *name)
+{
+	h->folder->files[h->folder->count++] =
+		(struct setup_file){ .name = name, .content = arena_copy(&h->s->arena, buffer_bytes(&h->text)) };
+}
+
+static bool add_login_keys(struct host_files *h, const char *prefix, const char *account, struct fault *why)
+{
+	const char *password = setup_password(h->s, account, why);
+
+	if (password != NULL)
+		buffer_addf(&h->text, "%s_authname: %s\n%s_password: %s\n", prefix, account, prefix, password);
+	return password != NULL;
+}
+
+static bool add_client_keys(struct host_files *h, const char *account, struct fault *why)
+{
+	buffer_addf(&h->text, "mupdate_server: %s\n", bracketed_host(h->s, h->s->mupdate));
+	buffer_add_str(&h->text, "tls_client_ca_file: " INSTALLED_DIR "/ca.pem\n");
+	return add_login_keys(h, "mupdate", account, why);
+}
+
+static void add_daemon_keys(struct host_files *h, const char *accounts)
+{
+	buffer_addf(&h->text, "admin_listen: %s:%u\n\n", h->inner, SETUP_STATUS_PORT + h->slot++);
+	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
+	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
+	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
+}
+
+/* Without metadata_server a later server with an earlier name would take that task. */
+static void add_node_keys(struct host_files *h)
+{
+	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],
+	            bracketed_host(h->s, h->host));
+}
+
+static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
+{
+	begin_conf(h, "The frontend");
+	buffer_addf(&h->text, "member: front%zu\nconfigdirectory: /var/lib/roost/frontend\n", number);
+	add_node_keys(h);
+	buffer_add_str(&h->text, "imap_listen: *:143\nimaps_listen: *:993\npop3_listen: *:110\npop3s_listen: *:995\n"
+	                         "sieve_listen: *:4190\nlmtp_listen: *:24\n");
+	add_daemon_keys(h, "users");
+	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");
+	if (!add_client_keys(h, "proxy", why) || !add_login_keys(h, "proxy", "proxy", why))
+		return false;
+	end_conf(h, "frontend.conf");
+	return true;
+}
+
+/* It does not go by the slot, so that a frontend that is added changes nothing on other hosts. */
+static unsigned planned_sync_port(const struct setup *s, const struct setup_member *m)
+{
+	unsigned port = SETUP_SYNC_PORT;
+
+	for (const struct setup_member *o = s->members; o < m; o++)
+		port += strcmp(o->host, m->host) == 0;
+	return port;
+}
+
+static bool add_backend_conf(struct host_files *h, const struct setup_member *m, struct fault *why)
+{
+	struct setup *s = h->s;
+	unsigned shift = h->slot * SETUP_SLOT_STEP;
+
+	begin_conf(h, "A backend");
+	buffer_addf(&h->text, "servername: %s\nmember: %s\nsync_peers:", m->server, m->name);
+	for (const struct setup_member *o = s->members; o < s->members + s->member_count; o++) {
+		if (strcmp(o->server, m->server) == 0)
+			buffer_addf(&h->text, " %s=%s:%u", o->name, bracketed_host(s, o->host),
+			            planned_sync_port(s, o));
+	}
+	buffer_addf(&h->text, "\npartition-default: /var/spool/roost/%s\n", m->name);
+	add_node_keys(h);
+	buffer_addf(&h->text, "imap_listen: %s:%u\npop3_listen: %s:%u\n", h->inner, 143 + shift, h->inner, 110 + shift);
+	buffer_addf(&h->text, "sieve_listen: %s:%u\nlmtp_listen: %s:%u\n", h->inner, 4190 + shift, h->inner,
+	            24 + shift);
+	buffer_addf(&h->text, "sync_listen: %s:%u\n", h->inner, planned_sync_port(s, m));
+	add_daemon_keys(h, "daemons");
+	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
+	if (!add_client_keys(h, m->server, why))
+		return false;
+	buffer_add_str(
+		&h->text,
+		"\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\nsmtp_host: localhost:25\n");
+	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
+	return true;
+}
+
+static void add_mupdate_conf(struct host_files *h)
+{
+	begin_conf(h, "The mupdate server");
+	buffer_addf(&h->text, "configdirectory: /var/lib/roost/mupdate\n\nmupdate_listen: %s:3905\n", h->inner);
+	add_daemon_keys(h, "daemons");
+	buffer_add_str(&h->text, "proxyservers: proxy\nservers:");
+	for (size_t i = 0; i < h->s->servers.count; i++)
+		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
+	buffer_add_u8(&h->text, '\n');
+	end_conf(h, "mupdate.conf");
+}
+
+static bool add_admin_conf(struct host_files *h, struct fault *why)
+{
+	begin_conf(h, "For administrators' commands");
+	if (!add_client_keys(h, "admin", why))
+		return false;
+	if (strcmp(h->host, h->s->frontends.at[0]) == 0)
+		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
+	end_conf(h, "admin.conf");
+	return true;
+}
+
+static bool add_all_confs(struct host_files *h, struct fault *why)
+{
+	const struct setup *s = h->s;
+	bool has_mupdate = strcmp(h->host, s->mupdate) == 0;
+
+	for (size_t i = 0; i < s->frontends.count; i++) {
+		if (strcmp(s->frontends.at[i], h->host) == 0 && !add_frontend_conf(h, i + 1, why))
+			return false;
+	}
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (strcmp(s->members[i].host, h->host) == 0 && !add_backend_conf(h, &s->members[i], why))
+			return false;
+	}
+	if (has_mupdate)
+		add_mupdate_conf(h);
+	return (!has_mupdate && strcmp(h->host, s->frontends.at[0]) != 0) || add_admin_conf(h, why);
+}
+
+static bool add_private_file(struct host_files *h, const char *name, const char *stem, const char *ending,
+                             struct fault *why)
+{
+	return setup_folder_copy(h->s, h->folder, name,
+	                         arena_printf(&h->s->arena, "%s/private/%s%s", h->s->dir, stem, ending), why);
+}
+
+bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why)
+{
+	struct host_files h = { .s = s, .folder = f, .host = host, .inner = "*" };
+	unsigned frontends = setup_list_has(&s->frontends, host) ? 1 : 0;
+	bool ok;
+
+	if (setup_is_address(host) || strcmp(host, "localhost") == 0)
+		h.inner = bracketed_host(s, host);
+	f->path = arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
+	ok = add_all_confs(&h, why) && (frontends == 0 || add_private_file(&h, "users", "users", "", why)) &&
+	     (h.slot == frontends || add_private_file(&h, "daemons", "daemons", "", why)) &&
+	     add_private_file(&h, "key.pem", host, ".key", why) &&
+	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
+	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why);
+	buffer_fini(&h.text);
+	return ok;
+}

@@ -1,0 +1,166 @@
+/* setup_folder.c - write files without losing the operator's changes. FOLDER/.setup/NAME has the SHA-256 of what setup
+ * offered as NAME last time, which tells who has changed the file since. It is written after the file, so a run that
+ * was interrupted is completed by the next. */
+#include <errno.h>
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "file.h"
+#include "setup_private.h"
+
+#define SETUP_FILE_MAX (256u << 20) /* as large as a users_file may be */
+
+bool setup_read(struct setup *s, const char *path, struct bytes *content_r, struct fault *why)
+{
+	struct buffer text = { 0 };
+	bool ok = file_read_all(path, SETUP_FILE_MAX, &text, NULL, why);
+
+	*content_r = arena_copy(&s->arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return ok;
+}
+
+bool setup_exists(const char *path)
+{
+	return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why)
+{
+	if (f->count == sizeof(f->files) / sizeof(f->files[0]))
+		return fault_set(why, FAULT_LIMIT, "%s: a host's folder has at most %zu files", from, f->count);
+	f->files[f->count].name = name;
+	return setup_read(s, from, &f->files[f->count++].content, why);
+}
+
+static struct bytes content_digest(struct setup *s, struct bytes content)
+{
+	return bytes_make(SHA256(content.p, content.n, arena_alloc(&s->arena, SHA256_DIGEST_LENGTH)),
+	                  SHA256_DIGEST_LENGTH);
+}
+
+static const char *digest_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	return arena_printf(&s->arena, "%s/.setup/%s", f->path, file->name);
+}
+
+static bool compare_setup_file(struct setup *s, const struct setup_folder *f, struct setup_file *file,
+                               struct fault *why)
+{
+	const char *path = arena_printf(&s->arena, "%s/%s", f->path, file->name);
+	struct bytes present, offered;
+
+	file->action = SETUP_NEW;
+	if (!setup_exists(path))
+		return true;
+	if (!setup_read(s, path, &present, why))
+		return false;
+	(void)setup_read(s, digest_path(s, f, file), &offered, NULL); /* without one the file is the operator's */
+	if (bytes_equal(present, file->content))
+		file->action = SETUP_SAME;
+	else if (bytes_equal(offered, content_digest(s, file->content)))
+		file->action = SETUP_EDITED;
+	else if (bytes_equal(offered, content_digest(s, present)))
+		file->action = SETUP_UPDATE;
+	else
+		file->action = SETUP_BOTH_CHANGED;
+	return true;
+}
+
+bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault *why)
+{
+	const char *names = "";
+
+	for (struct setup_file *file = f->files; file < f->files + f->count; file++) {
+		if (!compare_setup_file(s, f, file, why))
+			return false;
+		if (file->action == SETUP_BOTH_CHANGED)
+			names = arena_printf(&s->arena, "%s %s", names, file->name);
+	}
+	return names[0] == '\0' || s->conflict != SETUP_REFUSE ||
+	       fault_set(
+		       why, FAULT_CLIENT,
+		       "%s: your changes would be lost in%s; add --keep (the new version goes to NAME.new) or --replace (yours goes to NAME.old)",
+		       f->path, names);
+}
+
+bool setup_file_changes(const struct setup *s, const struct setup_file *file)
+{
+	return file->action == SETUP_NEW || file->action == SETUP_UPDATE ||
+	       (file->action == SETUP_BOTH_CHANGED && s->conflict == SETUP_REPLACE);
+}
+
+/* No daemon needs the administrator's password. */
+static bool give_setup_rights(const struct setup_folder *f, const char *name, const char *path, struct fault *why)
+{
+	bool is_public = strcmp(name, "ca.pem") == 0 || strcmp(name, "cert.pem") == 0;
+	bool is_shared = f->has_group && strcmp(name, "admin.conf") != 0;
+
+	if ((is_shared && chown(path, (uid_t)-1, f->group) != 0) || chmod(path, is_public   ? 0644
+	                                                                        : is_shared ? 0640
+	                                                                                    : 0600) != 0)
+		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot set its group and mode", path);
+	return true;
+}
+
+/* Save the version that does not get the name PATH, beside those that were saved before. */
+static bool save_other_version(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                               const char *path, struct fault *why)
+{
+	bool keeps = s->conflict == SETUP_KEEP;
+	const char *first = arena_printf(&s->arena, "%s.%s", path, keeps ? "new" : "old"), *other = first;
+
+	for (unsigned i = 2; access(other, F_OK) == 0; i++)
+		other = arena_printf(&s->arena, "%s%u", first, i);
+	if (keeps && !(file_replace(other, file->content, 0600, why) && give_setup_rights(f, file->name, other, why)))
+		return false;
+	if (!keeps && rename(path, other) != 0)
+		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot rename", path);
+	(void)printf("%s: %s %s\n", path, keeps ? "kept; copy into it what is new in" : "your version is saved as",
+	             other);
+	return true;
+}
+
+static bool write_setup_file(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                             struct fault *why)
+{
+	const char *path = arena_printf(&s->arena, "%s/%s", f->path, file->name);
+	bool changes = setup_file_changes(s, file);
+
+	if (file->action == SETUP_BOTH_CHANGED && !save_other_version(s, f, file, path, why))
+		return false;
+	if (changes && !file_replace(path, file->content, 0600, why))
+		return false;
+	if ((changes || file->action == SETUP_SAME) && !give_setup_rights(f, file->name, path, why))
+		return false;
+	return file_replace(digest_path(s, f, file), content_digest(s, file->content), 0600, why);
+}
+
+static void print_files_with(struct setup *s, const struct setup_folder *f, enum setup_action action, const char *what)
+{
+	const char *names = "";
+
+	for (size_t i = 0; i < f->count; i++) {
+		if (f->files[i].action == action)
+			names = arena_printf(&s->arena, "%s %s", names, f->files[i].name);
+	}
+	if (names[0] != '\0')
+		(void)printf("%s: %s%s\n", f->path, what, names);
+}
+
+bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	if (!file_make_dirs(arena_printf(&s->arena, "%s/.setup", f->path), 0700, why))
+		return false;
+	for (size_t i = 0; i < f->count; i++) {
+		if (!write_setup_file(s, f, &f->files[i], why))
+			return false;
+	}
+	print_files_with(s, f, SETUP_NEW, "wrote");
+	print_files_with(s, f, SETUP_UPDATE, "updated");
+	print_files_with(s, f, SETUP_EDITED, "kept your");
+	return true;
+}

@@ -1,0 +1,151 @@
+/* setup_install.c - `roost setup install FOLDER`: the files belong to root, and the daemons read them by their group.
+ */
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "config.h"
+#include "file.h"
+#include "installed.h"
+#include "setup_private.h"
+
+/* A folder that $ROOST_CONFIG_DIR names may be for daemons that run as the caller. */
+static bool find_daemon_group(struct setup_folder *f, struct fault *why)
+{
+	const struct passwd *account = getpwnam("roost");
+
+	f->has_group = account != NULL && geteuid() == 0;
+	if (f->has_group)
+		f->group = account->pw_gid;
+	if (f->has_group || strcmp(f->path, INSTALLED_DIR) != 0)
+		return true;
+	if (account != NULL)
+		return fault_set(why, FAULT_CLIENT, "%s is written by root; run this with sudo", f->path);
+	return fault_set(
+		why, FAULT_OPERATOR,
+		"this host has no user roost; install the package, or run `systemd-sysusers` after `make install`");
+}
+
+/* TEXT with DIR in the place of INSTALLED_DIR. */
+static struct bytes with_paths_in(struct setup *s, struct bytes text, const char *dir)
+{
+	const struct bytes usual = BYTES_LIT(": " INSTALLED_DIR "/");
+	struct buffer moved = { 0 };
+
+	for (size_t at; (at = bytes_search(text, usual)) < text.n; text = bytes_from(text, at + usual.n))
+		buffer_addf(&moved, "%.*s: %s/", BYTES_FMT(bytes_sub(text, 0, at)), dir);
+	buffer_add(&moved, text);
+	text = arena_copy(&s->arena, buffer_bytes(&moved));
+	buffer_fini(&moved);
+	return text;
+}
+
+static bool take_host_file(struct setup *s, struct setup_folder *f, const char *from, const char *name,
+                           struct fault *why)
+{
+	return setup_folder_copy(s, f, name, arena_printf(&s->arena, "%s/%s", from, name), why);
+}
+
+/* The first files of F are CONFS, in their order. */
+static bool take_host_folder(struct setup *s, struct setup_folder *f, const char *from,
+                             const struct installed_file *confs, struct fault *why)
+{
+	bool has_users = false, has_daemons = false;
+
+	if (confs == NULL)
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s holds no configuration; name this host's folder, such as roost-setup/hosts/HOST",
+		                 from);
+	for (const struct installed_file *c = confs; c != NULL; c = c->next) {
+		if (!take_host_file(s, f, from, arena_printf(&s->arena, "%s.conf", c->name), why))
+			return false;
+		f->files[f->count - 1].content = with_paths_in(s, f->files[f->count - 1].content, f->path);
+		has_users |= strcmp(c->role, "frontend") == 0;
+		has_daemons |= strcmp(c->role, "backend") == 0 || strcmp(c->role, "mupdate") == 0;
+	}
+	return (!has_users || take_host_file(s, f, from, "users", why)) &&
+	       (!has_daemons || take_host_file(s, f, from, "daemons", why)) &&
+	       take_host_file(s, f, from, "key.pem", why) && take_host_file(s, f, from, "cert.pem", why) &&
+	       take_host_file(s, f, from, "ca.pem", why);
+}
+
+/* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */
+static bool check_same_host(const struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
+{
+	bool is_another = false;
+
+	for (size_t i = 0; i < f->count; i++)
+		is_another |= f->files[i].action == SETUP_UPDATE && strcmp(f->files[i].name, "key.pem") == 0;
+	for (size_t i = 0; is_another && i < f->count; i++) {
+		if (f->files[i].action == SETUP_UPDATE)
+			f->files[i].action = SETUP_BOTH_CHANGED;
+	}
+	return !is_another || s->conflict == SETUP_REPLACE ||
+	       fault_set(
+		       why, FAULT_CLIENT,
+		       "%s has another key than this host: it may be for another host or murder; add --replace if you mean it",
+		       from);
+}
+
+/* Whether a daemon that runs with the file at PATH cannot take FILE by a reload. */
+static bool takes_restart(const char *path, const struct setup_file *file)
+{
+	struct fault why;
+	struct config *running = config_read(path, &why), *next = config_parse(file->content, path, &why),
+		      *merged = NULL;
+	struct buffer taken = { 0 }, left = { 0 };
+	bool is_needed;
+
+	if (running != NULL && next != NULL)
+		merged = config_merged(running, next, "", &taken, &left);
+	is_needed = merged == NULL || left.n > 0;
+	buffer_fini(&taken);
+	buffer_fini(&left);
+	config_free(&merged);
+	config_free(&next);
+	config_free(&running);
+	return is_needed;
+}
+
+/* Before F is written. */
+static const char *unit_commands(struct setup *s, const struct setup_folder *f, const struct installed_file *c)
+{
+	const char *lines = "";
+
+	for (const struct setup_file *file = f->files; c != NULL; c = c->next, file++) {
+		char *unit = arena_str(&s->arena, bytes_of(c->name)), *hyphen = strchr(unit, '-');
+		const char *action = "reload-or-restart";
+
+		if (strcmp(c->role, "admin") == 0)
+			continue;
+		if (hyphen != NULL)
+			*hyphen = '@';
+		if (file->action == SETUP_NEW)
+			action = "enable --now";
+		else if (file->action != SETUP_EDITED &&
+		         takes_restart(arena_printf(&s->arena, "%s/%s", f->path, file->name), file))
+			action = "restart";
+		lines = arena_printf(&s->arena, "%s    systemctl %s roost-%s\n", lines, action, unit);
+	}
+	return lines;
+}
+
+bool setup_install(struct setup *s, const char *from, struct fault *why)
+{
+	struct setup_folder f = { .path = installed_dir() };
+	struct installed_file *confs;
+	const char *commands;
+
+	if (!find_daemon_group(&f, why) || !installed_list(&s->arena, from, &confs, why) ||
+	    !take_host_folder(s, &f, from, confs, why) || !setup_folder_compare(s, &f, why) ||
+	    !check_same_host(s, &f, from, why))
+		return false;
+	commands = unit_commands(s, &f, confs);
+	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
+	if (!file_make_dirs(f.path, 0755, why) || !setup_folder_write(s, &f, why))
+		return false;
+	(void)printf("\nNext, on this host:\n    roost config check\n%s", commands);
+	return true;
+}

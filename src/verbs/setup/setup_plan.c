@@ -1,0 +1,248 @@
+/* setup_plan.c - which daemon runs on which host. The plan only grows, so names of members never change. Its file has
+ * one option a line. Hosts and names become parts of paths, configurations and commands: only plain ones are taken. */
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "file.h"
+#include "net_address.h"
+#include "setup_private.h"
+#include "words.h"
+
+#define PLAN_HOST_MAX 200 /* leaves room in a file's name */
+#define PLAN_SERVER_MAX 32
+#define PLAN_SERVER_MEMBERS_MAX 8 /* as replication has it */
+
+bool setup_list_has(const struct setup_list *l, const char *word)
+{
+	for (size_t i = 0; i < l->count; i++) {
+		if (strcmp(l->at[i], word) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool plan_list_add(struct setup_list *l, const char *word, struct fault *why)
+{
+	if (setup_list_has(l, word))
+		return true;
+	if (l->count == SETUP_LIST_MAX)
+		return fault_set(why, FAULT_LIMIT, "setup takes at most %d hosts or names", SETUP_LIST_MAX);
+	l->at[l->count++] = word;
+	return true;
+}
+
+bool setup_is_address(const char *host)
+{
+	struct in6_addr a;
+
+	return inet_pton(AF_INET, host, &a) == 1 || inet_pton(AF_INET6, host, &a) == 1;
+}
+
+static bool is_dns_label(struct bytes label)
+{
+	for (size_t i = 0; i < label.n; i++) {
+		if (!ascii_is_alnum(label.p[i]) && (label.p[i] != '-' || i == 0 || i == label.n - 1))
+			return false;
+	}
+	return label.n > 0 && label.n < 64;
+}
+
+/* A last label that is a number is a mistyped address. */
+static bool is_dns_name(struct bytes name)
+{
+	uint64_t number;
+
+	for (size_t dot; (dot = bytes_find(name, '.')) < name.n; name = bytes_from(name, dot + 1)) {
+		if (!is_dns_label(bytes_sub(name, 0, dot)))
+			return false;
+	}
+	return is_dns_label(name) && !bytes_to_u64(name, UINT64_MAX, &number);
+}
+
+static char *plan_lower(struct setup *s, struct bytes text)
+{
+	char *copy = arena_str(&s->arena, text);
+
+	bytes_lower((uint8_t *)copy, text);
+	return copy;
+}
+
+static const char *plan_host(struct setup *s, struct bytes given, struct fault *why)
+{
+	bool has_brackets = given.n > 2 && given.p[0] == '[' && given.p[given.n - 1] == ']';
+	const char *host = plan_lower(s, has_brackets ? bytes_sub(given, 1, given.n - 2) : given);
+	struct in6_addr a;
+
+	if (inet_pton(AF_INET6, host, &a) == 1)
+		host = inet_ntop(AF_INET6, &a, arena_alloc(&s->arena, INET6_ADDRSTRLEN), INET6_ADDRSTRLEN);
+	if (strlen(host) > PLAN_HOST_MAX)
+		(void)fault_set(why, FAULT_LIMIT, "a host's name has at most %d characters; give its address",
+		                PLAN_HOST_MAX);
+	else if (!setup_is_address(host) && !is_dns_name(bytes_of(host)))
+		(void)fault_set(why, FAULT_CLIENT, "\"%.*s\" is not a host name or an IP address, without a port",
+		                BYTES_FMT(given));
+	else if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0 || strncmp(host, "fe80:", 5) == 0)
+		(void)fault_set(why, FAULT_CLIENT, "other hosts cannot connect to %s; give a name or a routed address",
+		                host);
+	else
+		return host;
+	return NULL;
+}
+
+static bool plan_server(struct setup *s, const char *server, struct fault *why)
+{
+	if (!is_dns_label(bytes_of(server)) || strlen(server) > PLAN_SERVER_MAX)
+		return fault_set(why, FAULT_CLIENT, "a server's name has 1 to %d letters, digits and inner hyphens",
+		                 PLAN_SERVER_MAX);
+	if (words_have(BYTES_LIT("admin proxy mta anyone anonymous front"), bytes_of(server)))
+		return fault_set(why, FAULT_CLIENT, "the name %s is reserved; choose another, such as backenda",
+		                 server);
+	return plan_list_add(&s->servers, server, why);
+}
+
+static bool plan_member(struct setup *s, const char *server, const char *host, struct fault *why)
+{
+	size_t of_server = 0, on_host = 0;
+	/* The first member of "b1" is "b1-1": "b11" could not be read. */
+	const char *joint = ascii_is_digit((uint8_t)server[strlen(server) - 1]) ? "-" : "";
+
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
+		if (strcmp(m->server, server) == 0 && strcmp(m->host, host) == 0)
+			return true;
+		of_server += strcmp(m->server, server) == 0;
+		on_host += strcmp(m->host, host) == 0;
+	}
+	if (of_server == PLAN_SERVER_MEMBERS_MAX || on_host == SETUP_HOST_MEMBERS_MAX ||
+	    s->member_count == SETUP_LIST_MAX)
+		return fault_set(why, FAULT_LIMIT,
+		                 "setup takes at most %d members of a server, %d on a host and %d in all",
+		                 PLAN_SERVER_MEMBERS_MAX, SETUP_HOST_MEMBERS_MAX, SETUP_LIST_MAX);
+	s->members[s->member_count++] =
+		(struct setup_member){ server, arena_printf(&s->arena, "%s%s%zu", server, joint, of_server + 1), host };
+	return true;
+}
+
+static bool plan_one(struct setup *s, const char *kind, const char *server, const char *host, struct fault *why)
+{
+	if (strcmp(kind, "public-name") == 0)
+		return plan_list_add(&s->public_names, host, why);
+	if (!plan_list_add(&s->hosts, host, why))
+		return false;
+	if (server != NULL)
+		return plan_member(s, server, host, why);
+	if (strcmp(kind, "frontend") == 0)
+		return plan_list_add(&s->frontends, host, why);
+	if (s->mupdate != NULL && strcmp(s->mupdate, host) != 0)
+		return fault_set(why, FAULT_CLIENT,
+		                 "this murder's mupdate server is on %s; another murder needs another --dir",
+		                 s->mupdate);
+	s->mupdate = host;
+	return true;
+}
+
+bool setup_plan_takes(const char *kind)
+{
+	return strcmp(kind, "mupdate") == 0 || strcmp(kind, "server") == 0 || strcmp(kind, "frontend") == 0 ||
+	       strcmp(kind, "public-name") == 0;
+}
+
+bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct fault *why)
+{
+	char *text = arena_str(&s->arena, bytes_of(value));
+	struct bytes rest = bytes_of(text), word;
+	struct setup_list seen = { 0 };
+	const char *server = NULL;
+
+	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
+		*comma = ' ';
+	if (strcmp(kind, "server") == 0) {
+		size_t equals = bytes_find(rest, '=');
+
+		if (equals == rest.n)
+			return fault_set(why, FAULT_CLIENT, "a server is given as NAME=HOST,HOST");
+		server = plan_lower(s, bytes_trim(bytes_sub(rest, 0, equals)));
+		rest = bytes_from(rest, equals + 1);
+		if (!plan_server(s, server, why))
+			return false;
+	}
+	while (words_next(&rest, &word)) {
+		const char *host = plan_host(s, word, why);
+
+		if (host != NULL && setup_list_has(&seen, host))
+			return fault_set(why, FAULT_CLIENT, "%s is given twice", host);
+		if (host == NULL || !plan_list_add(&seen, host, why) || !plan_one(s, kind, server, host, why))
+			return false;
+	}
+	return seen.count > 0 || fault_set(why, FAULT_CLIENT, "a host is needed");
+}
+
+bool setup_plan_check(const struct setup *s, struct fault *why)
+{
+	const char *missing = s->mupdate == NULL        ? "--mupdate HOST"
+	                      : s->member_count == 0    ? "--server NAME=HOST,HOST"
+	                      : s->frontends.count == 0 ? "--frontend HOST"
+	                                                : NULL;
+
+	if (missing != NULL)
+		return fault_set(why, FAULT_CLIENT, "%s holds no murder yet, and a new one needs %s", s->dir, missing);
+	for (size_t i = 0; s->hosts.count > 1 && i < s->hosts.count; i++) {
+		if (net_address_is_loopback(bytes_of(s->hosts.at[i])))
+			return fault_set(why, FAULT_CLIENT,
+			                 "the other hosts cannot connect to %s; give that host's name or address",
+			                 s->hosts.at[i]);
+	}
+	return true;
+}
+
+static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
+{
+	struct bytes word;
+	const char *kind;
+
+	if (!words_next(&line, &word) || word.p[0] == '#')
+		return true;
+	kind = arena_str(&s->arena, word);
+	if (!setup_plan_takes(kind))
+		return fault_set(why, FAULT_CLIENT, "does not begin with mupdate, server, frontend or public-name");
+	return setup_plan_add(s, kind, arena_str(&s->arena, line), why);
+}
+
+bool setup_plan_read(struct setup *s, struct fault *why)
+{
+	const char *path = arena_printf(&s->arena, "%s/plan", s->dir);
+	struct bytes rest = BYTES_NONE;
+
+	if (setup_exists(path) && !setup_read(s, path, &rest, why))
+		return false;
+	for (unsigned number = 1; rest.n > 0; number++) {
+		size_t end = bytes_find(rest, '\n');
+
+		if (!plan_line(s, bytes_trim(bytes_sub(rest, 0, end)), why))
+			return fault_context(why, "%s: line %u", path, number);
+		rest = bytes_from(rest, end + 1);
+	}
+	s->old_hosts = s->hosts.count;
+	s->old_frontends = s->frontends.count;
+	s->old_servers = s->servers.count;
+	return true;
+}
+
+bool setup_plan_write(struct setup *s, struct fault *why)
+{
+	struct buffer text = { 0 };
+	bool ok;
+
+	buffer_addf(
+		&text,
+		"# Read and written by `roost setup`. Members and frontends are numbered in this order.\nmupdate %s\n",
+		s->mupdate);
+	for (size_t i = 0; i < s->member_count; i++)
+		buffer_addf(&text, "server %s=%s\n", s->members[i].server, s->members[i].host);
+	for (size_t i = 0; i < s->frontends.count; i++)
+		buffer_addf(&text, "frontend %s\n", s->frontends.at[i]);
+	for (size_t i = 0; i < s->public_names.count; i++)
+		buffer_addf(&text, "public-name %s\n", s->public_names.at[i]);
+	ok = file_replace(arena_printf(&s->arena, "%s/plan", s->dir), buffer_bytes(&text), 0600, why);
+	buffer_fini(&text);
+	return ok;
+}

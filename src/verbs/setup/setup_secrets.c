@@ -1,0 +1,71 @@
+/* setup_secrets.c - a password is made once. There are two files of accounts: `users` for frontends, which the operator
+ * adds people to, and `daemons` for the others, which grows with the servers. So neither side undoes the other's work.
+ */
+#include <string.h>
+
+#include "file.h"
+#include "murder_private.h"
+#include "setup_private.h"
+#include "users.h"
+
+static const char *password_path(struct setup *s, const char *account)
+{
+	return arena_printf(&s->arena, "%s/passwords/%s", s->dir, account);
+}
+
+const char *setup_password(struct setup *s, const char *account, struct fault *why)
+{
+	const char *path = password_path(s, account);
+	struct bytes text;
+
+	if (!setup_read(s, path, &text, why))
+		return NULL;
+	text = bytes_trim(text);
+	if (text.n > 0 && bytes_find(text, '\n') == text.n)
+		return arena_str(&s->arena, text);
+	(void)fault_set(why, FAULT_OPERATOR, "%s: is not one line with a password", path);
+	return NULL;
+}
+
+static bool provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
+{
+	const char *path = password_path(s, account);
+	char *password = arena_alloc(&s->arena, PASSWORD_SIZE + 1);
+
+	if (setup_exists(path))
+		return true;
+	if (is_in_use)
+		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
+		                 path);
+	return murder_make_password(password, why) &&
+	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
+}
+
+static bool provide_account(struct setup *s, const char *file, const char *account, bool is_in_use, struct fault *why)
+{
+	const char *path = arena_printf(&s->arena, "%s/private/%s", s->dir, file), *password;
+	struct users *known;
+	bool is_right;
+
+	if (!provide_password(s, account, is_in_use, why) || (password = setup_password(s, account, why)) == NULL)
+		return false;
+	known = users_open(path, why);
+	is_right = known != NULL && users_verify(known, bytes_of(account), bytes_of(password));
+	users_close(&known);
+	return is_right || users_set_password(path, bytes_of(account), bytes_of(password), why);
+}
+
+bool setup_make_accounts(struct setup *s, struct fault *why)
+{
+	bool is_old = s->old_hosts > 0;
+	/* Nobody logs in at a frontend as proxy, but no person may be given that name. */
+	bool ok = provide_account(s, "users", "admin", is_old, why) &&
+	          provide_account(s, "users", "proxy", is_old, why) &&
+	          provide_account(s, "users", "mta", is_old, why) &&
+	          provide_account(s, "daemons", "admin", is_old, why) &&
+	          provide_account(s, "daemons", "proxy", is_old, why);
+
+	for (size_t i = 0; ok && i < s->servers.count; i++)
+		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
+	return ok;
+}

@@ -1,0 +1,101 @@
+"""Hosts that are set up by `roost setup`. Each has a folder for its /etc/roost and /var, and a network of its own."""
+import contextlib
+import ctypes
+import fcntl
+import os
+import pathlib
+import socket
+import struct
+import subprocess
+
+import pytest
+
+import scratch
+from network import CLONE_NEWNET
+from roost import ROOST, wait_for
+
+SIOCSIFFLAGS, SIOCSIFADDR, IFF_UP = 0x8914, 0x8916, 1
+
+
+def roost(*args, status=0, etc=None, **more):
+    """All that the command prints."""
+    if "input" not in more:
+        more.setdefault("stdin", subprocess.DEVNULL)
+    env = {**os.environ, "HOME": "/nonexistent", **({"ROOST_CONFIG_DIR": str(etc)} if etc else {}), **more.pop("env", {})}
+    r = subprocess.run([ROOST, *map(str, args)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, env=env, **more)
+    assert status is None or r.returncode == status, (args, r.stdout)
+    return r.stdout
+
+
+def edit(path, old, new):
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+@contextlib.contextmanager
+def own_network():
+    """This thread, and what it starts, has a network with nothing but loopback."""
+    libc = ctypes.CDLL(None)
+    with open("/proc/thread-self/ns/net") as home:
+        if libc.unshare(CLONE_NEWNET) != 0:
+            pytest.skip("a network namespace needs root")
+        try:
+            with socket.socket() as s:
+                fcntl.ioctl(s, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
+            yield
+        finally:
+            assert libc.setns(home.fileno(), CLONE_NEWNET) == 0
+
+
+def add_address(address):
+    """Within own_network()."""
+    if ":" in address:
+        family, request = socket.AF_INET6, struct.pack("16sIi", socket.inet_pton(socket.AF_INET6, address), 128, socket.if_nametoindex("lo"))
+    else:
+        family, request = socket.AF_INET, struct.pack("16sH2x4s16x", b"lo:1", socket.AF_INET, socket.inet_aton(address))
+    with socket.socket(family) as s:
+        fcntl.ioctl(s, SIOCSIFADDR, request)
+
+
+class Host:
+    def __init__(self, site, name, inside=contextlib.nullcontext):
+        self.name, self.inside, self.folder = name, inside, site / "hosts" / name
+        self.root = pathlib.Path(scratch.directory("roost-host."))
+        self.etc, self.processes = self.root / "etc", {}
+
+    def roost(self, *args, **more):
+        with self.inside():
+            return roost(*args, etc=self.etc, **more)
+
+    def install(self, *options, var=None, **more):
+        """From a copy of its folder, in which the data is below VAR."""
+        copy = self.root / "copy"
+        copy.mkdir(exist_ok=True)
+        for file in self.folder.glob("[a-z]*"):
+            (copy / file.name).write_text(file.read_text().replace(": /var/", f": {var or self.root}/"))
+        return self.roost("setup", "install", copy, *options, **more)
+
+    def start(self, name, before=(), **more):
+        with self.inside(), open(self.root / f"{name}.log", "w") as log:
+            command = [*before, ROOST, name.split("-")[0], "-C", self.etc / f"{name}.conf"]
+            self.processes[name] = scratch.popen(command, stderr=log, cwd=self.root, **more)
+        return self.processes[name]
+
+    def start_all(self):
+        for file in sorted(self.etc.glob("*.conf"), reverse=True):
+            if file.stem not in ("admin", *self.processes):
+                self.start(file.stem)
+                self.wait_for_line(file.stem, ".role.started")
+
+    def lines(self, name, text=""):
+        return [line for line in (self.root / f"{name}.log").read_text().splitlines() if text in line]
+
+    def wait_for_line(self, name, text):
+        try:
+            return wait_for(lambda: self.lines(name, text), text)[0]
+        except AssertionError as e:
+            raise AssertionError("\n".join(self.lines(name))) from e
+
+    def create_user(self, *args):
+        """As soon as the murder serves."""
+        wait_for(lambda: "INBOX created" in self.roost("user", "create", *args, input="secret\n", status=None), "a new user")

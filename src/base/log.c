@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "clock.h"
 
@@ -17,6 +18,7 @@
 static const char *const level_names[] = { "error", "warning", "info", "debug" };
 static atomic_int max_level = LOG_INFO;
 static const char *_Atomic identity;
+static _Atomic uint64_t level_counts[LOG_WARNING + 1];
 
 /* Counts of this second by event name; guarded by lock. Names are fixed texts, so their addresses identify them. */
 static struct rate {
@@ -58,6 +60,25 @@ void log_set_level(enum log_level level)
 bool log_is_on(enum log_level level)
 {
 	return (int)level <= atomic_load(&max_level);
+}
+
+bool log_is_wanted(enum log_level level)
+{
+	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
+		if (level <= log_listeners[i].level)
+			return true;
+	}
+	return log_is_on(level);
+}
+
+uint64_t log_count(enum log_level level)
+{
+	return level <= LOG_WARNING ? atomic_load(&level_counts[level]) : 0;
+}
+
+const char *log_level_name(enum log_level level)
+{
+	return level_names[level];
 }
 
 bool log_level_of(struct bytes word, enum log_level *level_r)
@@ -169,6 +190,7 @@ void log_compose(enum log_level level, const char *name, const struct log_field 
 
 	if (gmtime_r(&now_s, &tm) == NULL)
 		memset(&tm, 0, sizeof(tm));
+	log_target_add_prefix(level, line);
 	buffer_addf(line, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ %s %s", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday,
 	            tm.tm_hour, tm.tm_min, tm.tm_sec, (int)(now_us / 1000 % 1000), level_names[level], name);
 	if (who != NULL) {
@@ -189,6 +211,8 @@ void log_fields(enum log_level level, const char *name, const struct log_field *
 	struct buffer line = { 0 };
 	uint64_t suppressed = 0;
 
+	if (level <= LOG_WARNING)
+		(void)atomic_fetch_add(&level_counts[level], 1);
 	if (level <= LOG_WARNING && !take_turn(name, &suppressed))
 		return;
 	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
@@ -209,6 +233,10 @@ void log_text(const char *text)
 {
 	struct buffer line = { 0 };
 
+	/* Who has started the daemon by hand does not look into syslog. */
+	if (log_target_is_syslog() && isatty(STDERR_FILENO))
+		(void)fprintf(stderr, "%s\n", text);
+	log_target_add_prefix(LOG_ERROR, &line);
 	buffer_addf(&line, "%s\n", text);
 	log_out(&line);
 }

@@ -50,6 +50,8 @@ void log_listen(enum log_level level, log_listener_fn *listener);
 /* A line that is no event: what a daemon says when it does not start. */
 void log_text(const char *text);
 
+/* Where lines go: checked values of log_target, log_facility and log_socket. Once, right before log_detach(). */
+void log_set_target(const char *target, const char *facility, const char *socket_path);
 /* From here on no thread waits for who reads standard error: lines wait in memory (log_out.c), and are lost, and
  * counted, if they become too many. For daemons, once, before other threads. A process that has called it does not
  * fork. */
@@ -61,6 +63,11 @@ void log_drain(void);
 /* Write events up to and including LEVEL (LOG_INFO at start). */
 void log_set_level(enum log_level level);
 bool log_is_on(enum log_level level);
+/* Whether events of LEVEL are written or listened to: for those that take work to put together. */
+bool log_is_wanted(enum log_level level);
+/* How many errors, or warnings, there have been, written or not. */
+uint64_t log_count(enum log_level level);
+const char *log_level_name(enum log_level level);
 /* "error", "warning", "info" or "debug" to a level; false for anything else. */
 bool log_level_of(struct bytes word, enum log_level *level_r);
 /* Put " name=NAME" (a member's or frontend's) into every line; NAME lives for ever. NULL takes it out. */

@@ -1,4 +1,4 @@
-/* log_out.c - the way of a line to standard error.
+/* log_out.c - the way of a line to standard error, or to syslog. Where no syslog listens, standard error gets it.
  *
  * A tool writes it by one write(). A daemon has called log_detach(): whoever reads the log may hang (a stuck journal, a
  * container's log member, a terminal, a dead disk), and nobody who serves mail may hang with it.
@@ -40,7 +40,7 @@ struct line {
 	uint64_t lost; /* if it cannot be written, so many lines are missing: itself, or those that it counts */
 };
 
-enum way { WAY_THREAD, WAY_SOCKET, WAY_PIPE };
+enum way { WAY_THREAD, WAY_SOCKET, WAY_PIPE, WAY_SYSLOG };
 
 int log_drain_idle_ms = 1000;
 int log_patience_ms = 50;
@@ -64,6 +64,11 @@ static _Atomic uint64_t lines_in, lines_done;
 /* Write what the system takes without waiting; the rest stays in TEXT. */
 static void write_now(struct buffer *text)
 {
+	if (way == WAY_SYSLOG) {
+		if (log_target_send(buffer_bytes(text), false))
+			buffer_clear(text);
+		return;
+	}
 	while (text->n > 0) {
 		ssize_t n = -1;
 
@@ -146,6 +151,8 @@ void log_out(struct buffer *line)
 /* Waits as long as it takes. False: it cannot be written. */
 static bool write_all(struct bytes text)
 {
+	if (way == WAY_SYSLOG && log_target_send(text, true))
+		return true;
 	while (text.n > 0) {
 		ssize_t n = write(STDERR_FILENO, text.p, text.n);
 
@@ -203,8 +210,8 @@ static void find_way(void)
 {
 	struct stat is;
 
-	way = WAY_THREAD;
-	if (fstat(STDERR_FILENO, &is) != 0)
+	way = log_target_is_syslog() ? WAY_SYSLOG : WAY_THREAD;
+	if (way == WAY_SYSLOG || fstat(STDERR_FILENO, &is) != 0)
 		return;
 	if (S_ISSOCK(is.st_mode))
 		way = WAY_SOCKET;

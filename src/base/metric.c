@@ -12,14 +12,14 @@ void metric_add_with_help(struct buffer *to, const char *name, const char *type,
 	metric_add(to, name, type, value);
 }
 
-static bool next_metric_line(struct bytes *text, struct bytes *line_r)
+bool metric_next_line(struct bytes *text, struct bytes *line_r)
 {
 	*line_r = bytes_sub(*text, 0, bytes_find(*text, '\n') + 1);
 	*text = bytes_from(*text, line_r->n);
 	return line_r->n > 0;
 }
 
-static struct bytes metric_name(struct bytes line)
+struct bytes metric_name(struct bytes line)
 {
 	line = bytes_sub(line, 0, bytes_find(line, ' '));
 	return bytes_sub(line, 0, bytes_find(line, '{'));
@@ -29,7 +29,7 @@ static void add_labelled(struct buffer *to, struct bytes text, struct bytes metr
 {
 	struct bytes line;
 
-	while (next_metric_line(&text, &line)) {
+	while (metric_next_line(&text, &line)) {
 		struct bytes rest = bytes_from(line, metric.n);
 		bool has_labels = bytes_starts(rest, BYTES_LIT("{"));
 
@@ -43,7 +43,7 @@ void metric_merge(struct buffer *to, const struct buffer *texts, const char *con
 {
 	struct bytes first = buffer_bytes(&texts[0]), line;
 
-	while (next_metric_line(&first, &line)) {
+	while (metric_next_line(&first, &line)) {
 		buffer_add(to, line);
 		if (line.p[0] == '#' || bytes_equal(metric_name(first), metric_name(line)))
 			continue;

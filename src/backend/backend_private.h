@@ -164,6 +164,8 @@ struct backend {
 bool client_enter(struct client *c, struct backend *b, struct conn *conn);
 /* The connection is gone and the session about to be freed. */
 void client_leave(struct client *c);
+/* Count and log that a quota has refused something. USER and MAILBOX are empty where they are not known. */
+void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox);
 /* The names that USER has for mailboxes, with those of this backend's store (names.h). */
 struct names backend_names(const struct backend *b, struct bytes user, bool is_admin);
 void backend_names_init(struct backend *b);

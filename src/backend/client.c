@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "backend_private.h"
+#include "log.h"
 #include "move_gate.h"
 #include "move_source.h"
 #include "routing.h"
@@ -494,4 +495,11 @@ void shard_changed(struct shard *s, size_t partition, const struct store_changes
 	(void)pthread_mutex_unlock(&s->changes_lock);
 	atomic_fetch_add(&s->change_count, 1);
 	loop_post(s->loop, changed_here, s);
+}
+
+void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)
+{
+	atomic_fetch_add(&c->backend->counters.over_quota, 1);
+	log_event(LOG_DEBUG, "backend.quota.exceeded", LOG_STR("protocol", protocol), LOG_U64("conn", c->id),
+	          LOG_STR("user", user), LOG_BYTES("mbox", mailbox));
 }

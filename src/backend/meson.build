@@ -56,6 +56,7 @@ layer_sources = files(
   'imap/create_check.c',
   'imap/dispatch.c',
   'imap/fetch_answer.c',
+  'imap/flag_events.c',
   'imap/imap_session.c',
   'imap/inprogress.c',
   'imap/limit.c',

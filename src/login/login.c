@@ -36,6 +36,7 @@ static enum login_result handle(struct login *l, enum sasl_result result, struct
 
 void identity_fini(struct identity *id)
 {
+	login_stay_end(&id->stay);
 	free(id->user);
 	free(id->authcid);
 	*id = (struct identity){ 0 };
@@ -371,6 +372,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
 	}
 	atomic_fetch_add(&l->service->accepted, 1);
+	id->stay = login_stay_begin(l);
 	return let_in(l);
 }
 

@@ -15,16 +15,18 @@
 #include "conn.h"
 #include "login_throttle.h"
 #include "login_service.h"
+#include "login_stay.h"
 
 /* Longest line of an exchange, bytes. */
 #define LOGIN_LINE_MAX 16384
 
 /* Who a client is. Zero: nobody yet. */
 struct identity {
-	char *user;    /* owned; the name it acts as; NULL: not authenticated */
-	char *authcid; /* owned; the name whose password was given */
-	bool is_admin; /* USER is one of `admins` */
-	bool is_proxy; /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
+	char *user;              /* owned; the name it acts as; NULL: not authenticated */
+	char *authcid;           /* owned; the name whose password was given */
+	bool is_admin;           /* USER is one of `admins` */
+	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
+	struct login_stay *stay; /* owned; may be NULL */
 };
 void identity_fini(struct identity *id);
 

@@ -4,6 +4,7 @@ layer_sources = files(
   'login_oauth.c',
   'login_saslauthd.c',
   'login_service.c',
+  'login_stay.c',
   'login_throttle.c',
   'login_workers.c',
 )

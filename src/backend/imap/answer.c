@@ -79,7 +79,7 @@ enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum s
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 		return answer_no(cmd, "LIMIT", "over a limit of the mailbox");
 	case STORE_OVER_QUOTA:
-		atomic_fetch_add(&s->client.backend->counters.over_quota, 1);
+		client_over_quota(&s->client, "imap", s->identity.user, BYTES_NONE);
 		return answer_no(cmd, "OVERQUOTA", "over quota");
 	case STORE_NO_SPACE:
 		return answer_no(cmd, "OVERQUOTA", "no space left");

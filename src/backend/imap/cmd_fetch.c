@@ -9,6 +9,7 @@
 #include "selected.h"
 #include "dispatch.h"
 #include "fetch_answer.h"
+#include "flag_events.h"
 #include "imap_flags.h"
 #include "limit.h"
 
@@ -126,6 +127,7 @@ static void set_seen(struct client *c, struct submission *sub)
 		session_resume(s, answer_result(s, cmd, sub));
 		return;
 	}
+	flag_events_log(s, sub);
 	if (a->result == STORE_OK && a->uid_count > 0) { /* a full disk does not keep anybody from reading */
 		copy = arena_copy(&cmd->arena, bytes_make(a->uids, a->uid_count * sizeof(*a->uids)));
 		f->wanted.seen = (const void *)copy.p;

@@ -116,6 +116,13 @@ enum cmd_step cmd_getquotaroot(struct session *s, struct command *cmd)
 	return CMD_DONE;
 }
 
+static struct log_field limit_field(const char *key, const struct submission *sub, enum quota_resource which)
+{
+	const struct quota_limits *l = &sub->intent.set_quota.limits;
+
+	return l->is_limited[which] ? LOG_U64(key, l->limit[which]) : LOG_STR(key, "");
+}
+
 static void was_set(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
@@ -129,7 +136,8 @@ static void was_set(struct client *c, struct submission *sub)
 		(void)answer_result(s, cmd, sub);
 	} else {
 		log_event(LOG_INFO, "imap.quota.set", LOG_U64("conn", c->id), LOG_STR("user", s->identity.user),
-		          LOG_BYTES("root", root), LOG_U64("lsn", sub->request.answer.lsn));
+		          LOG_BYTES("root", root), LOG_U64("lsn", sub->request.answer.lsn),
+		          limit_field("max_kb", sub, QUOTA_STORAGE), limit_field("max_messages", sub, QUOTA_MESSAGE));
 		v = s->state == SESSION_ENDING ? NULL : session_view(s, cmd);
 		if (v != NULL && tell(s, cmd, v, root))
 			(void)answer_ok(cmd, "done");

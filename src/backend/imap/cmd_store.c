@@ -5,6 +5,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
+#include "flag_events.h"
 #include "imap_flags.h"
 #include "limit.h"
 #include "seqset.h"
@@ -152,6 +153,7 @@ static void stored(struct client *c, struct submission *sub)
 		session_resume(s, answer_result(s, cmd, sub));
 		return;
 	}
+	flag_events_log(s, sub);
 	if (s->state == SESSION_SELECTED)
 		drop_failed(s, cmd, sub->request.answer.new_uids, sub->request.answer.new_uid_count);
 	if (st->take != 0 && st->count > 0 && s->state == SESSION_SELECTED) {

@@ -1,15 +1,20 @@
 /* SUBSCRIBE and UNSUBSCRIBE of any name that can be one (RFC 3501 section 6.3.6: it need not be there). */
 #include "answer.h"
 #include "dispatch.h"
+#include "log.h"
 
 static void subscribed(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
 
-	if (sub->request.answer.result == STORE_OK)
-		session_resume(s, answer_ok(s->cmd, "done"));
-	else
+	if (sub->request.answer.result != STORE_OK) {
 		session_resume(s, answer_result(s, s->cmd, sub));
+		return;
+	}
+	log_event(LOG_DEBUG,
+	          sub->intent.op == INTENT_SUBSCRIBE ? "imap.mailbox.subscribed" : "imap.mailbox.unsubscribed",
+	          LOG_BYTES("user", sub->intent.subscribe.user), LOG_BYTES("mbox", sub->intent.subscribe.name));
+	session_resume(s, answer_ok(s->cmd, "done"));
 }
 
 enum cmd_step cmd_subscribe(struct session *s, struct command *cmd)

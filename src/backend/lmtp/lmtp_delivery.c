@@ -116,7 +116,7 @@ static void delivered(struct client *c, struct submission *sub)
 
 		done += text[0] == '2';
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)
-			atomic_fetch_add(&c->backend->counters.over_quota, 1);
+			client_over_quota(c, "lmtp", "", in->targets[i].mailbox);
 		if (text[0] == '2' && in->targets[i].was_done)
 			atomic_fetch_add(&c->backend->counters.lmtp_duplicates, 1);
 		lmtp_say(s, text);

@@ -61,7 +61,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	}
 	if (!is_over)
 		return "250 2.1.5 ok";
-	atomic_fetch_add(&b->counters.over_quota, 1);
+	client_over_quota(c, "lmtp", "", r->mailbox);
 	return lmtp_quota_text(b);
 }
 

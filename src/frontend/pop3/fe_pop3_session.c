@@ -77,6 +77,7 @@ static void not_opened(struct fe_pop3 *s, const char *text)
 		fe_pop3_relay_given_up(s, text);
 		return;
 	}
+	identity_fini(&s->auth.line.identity);
 	free(s->user);
 	s->user = NULL;
 	line_session_enter(&s->auth.line, LINE_COMMAND);
@@ -242,8 +243,8 @@ static void logged_in(struct line_session *line)
 	s->is_own_login = auth_is_himself(fe->config, bytes_of(line->identity.authcid), bytes_of(line->identity.user));
 	s->user = line->identity.user;
 	line->identity.user = NULL;
-	identity_fini(&line->identity);
 	if (!locations_is_ready(fe->locations)) {
+		identity_fini(&line->identity);
 		free(s->user);
 		s->user = NULL;
 		line_session_refuse(line, "-ERR [SYS/TEMP] the mailbox list is not there yet, try again later");

@@ -165,6 +165,8 @@ static int run_role(const struct verb *verb, int argc, char **argv)
 		return 1;
 	}
 	reload_process(config);
+	log_set_target(config_string(config, "log_target"), config_string(config, "log_facility"),
+	               config_string(config, "log_socket"));
 	log_detach();
 	ok = verb->role(config, &why);
 	if (ending_has_begun(&why))

@@ -82,6 +82,7 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 		return reply_role(a, conn, role);
 	if (strcmp(url, "/metrics") == 0) {
 		s->metrics(s->arg, &body);
+		s->finish_metrics(&body);
 		return reply(a, conn, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &body);
 	}
 	if (strcmp(url, "/status.json") == 0) {

@@ -20,6 +20,8 @@ struct admin_source {
 	void (*status_json)(void *arg, struct buffer *to);
 	/* Append Prometheus text lines. */
 	void (*metrics)(void *arg, struct buffer *to);
+	/* Make a page of all those lines. */
+	void (*finish_metrics)(struct buffer *page);
 	void *arg;
 };
 

@@ -432,6 +432,7 @@ static const struct role_service services[] = {
 };
 
 static const struct role_class backend_class = {
+	.name = "backend",
 	.noun = "a backend",
 	.needed_keys = "servername member users_file mupdate_server",
 	.services = services,

@@ -81,7 +81,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "autocreate_subscribe_sharedfolders autocreate_subscribe_sharedfolders_all autosubscribesharedfolders "
 	  "autosubscribe_all_sharedfolders" },
 	{ CYRUS_REFUSED,
-	  "Roost calls no notifier or annotator: use IMAP's NOTIFY, or a script in sieve_before with notify by mailto",
+	  "Roost calls no notifier or annotator: use webhook_url, IMAP's NOTIFY, or a script in sieve_before with notify by mailto",
 	  "sievenotifier=mailto mailnotifier=null event_notifier notify_external annotation_callout aps_topic" },
 	{ CYRUS_REFUSED, "this is the MTA's job: configure it there, and remove this line",
 	  "reject8bit lmtp_catchall_mailbox srs_domain" },
@@ -154,7 +154,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "idlesocket idlemethod imapidlepoll notifysocket ptloader_sock master_bind_errors_fatal master_pid_file "
 	  "master_ready_file mupdate_workers_max mupdate_workers_maxspare mupdate_workers_minspare "
 	  "mupdate_workers_start mupdate_connections_max lmtp_preparse" },
-	{ CYRUS_IGNORED, "Roost logs to standard error: see log_level",
+	{ CYRUS_IGNORED, "see log_target, log_facility and log_level",
 	  "syslog_prefix syslog_facility chatty commandmintimer debug_* iolog lock_debugtime logtimestamps "
 	  "telemetry_bysessionid fatals_abort" },
 	{ CYRUS_IGNORED, "each partition has its own search index: see search_index",

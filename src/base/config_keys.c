@@ -257,7 +257,35 @@ const struct config_key config_keys[] = {
 
 	/* Log and threads */
 	{ "log_level", "MBF", CONFIG_CHOICE, "info", 0, 0, "error warning info debug", "Lowest level that is logged" },
+	{ "log_target", "MBF", CONFIG_CHOICE, "auto", 0, 0, "auto stderr journal syslog",
+	  "Where the log goes; journal is standard error with each line's priority, which auto chooses under systemd" },
+	{ "log_facility", "MBF", CONFIG_CHOICE, "mail", 0, 0,
+	  "mail daemon local0 local1 local2 local3 local4 local5 local6 local7", "Facility of lines for syslog" },
+	{ "log_socket", "MBF", CONFIG_STRING, "/dev/log", 0, 0, NULL, "Path of syslog's datagram socket" },
 	{ "loops", "BF", CONFIG_NUMBER, "0", 0, 256, NULL, "Threads that serve connections; 0: one per core" },
+
+	/* Metrics, webhook and OpenTelemetry */
+	{ "metrics_labels", "MBF", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "Add the labels server and member to all metrics; the dashboard needs them" },
+	{ "webhook_url", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "URL to which events are posted as JSON" },
+	{ "webhook_authorization", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Value of the Authorization header for the webhook, such as `Bearer TOKEN`" },
+	{ "webhook_events", "MBF", CONFIG_STRING, "Message* *Flags* Mailbox* Quota* Login Logout", 0, 0, NULL,
+	  "Events for the webhook: names, patterns, and the levels error and warning" },
+	{ "otlp_url", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "URL of an OpenTelemetry collector for OTLP/HTTP, with its path, usually /v1/logs" },
+	{ "otlp_authorization", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Value of the Authorization header for the collector" },
+	{ "otlp_events", "MBF", CONFIG_STRING, "*", 0, 0, NULL,
+	  "Events for the collector, written as in webhook_events" },
+	{ "events_ca_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Authorities for the certificates of webhook and collector, PEM; empty: the system's" },
+	{ "events_timeout_ms", "MBF", CONFIG_NUMBER, "10000", 10, 600000, NULL,
+	  "Milliseconds that a receiver of events has for one request" },
+	{ "events_retry_s", "MBF", CONFIG_NUMBER, "3600", 0, 604800, NULL,
+	  "Age in seconds after which events whose request fails are given up" },
+	{ "events_queue_size", "MBF", CONFIG_NUMBER, "16M", 4096, 1073741824, NULL,
+	  "Bytes of events that may wait for each receiver; further events are lost" },
 
 	/* Sieve's lists and outbox */
 	{ "sieve_list-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
@@ -446,5 +474,6 @@ const char config_keys_of_start[] =
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
 	"lmtpsocket expunge_mode "
+	"log_target log_facility log_socket "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "
 	"ldap_base ldap_filter ldap_member_method ldap_member_attribute ldap_member_base ldap_member_filter";

@@ -324,6 +324,7 @@ static config_check_fn *const directory_checks[] = { check_config, NULL };
 
 static const struct role_class directory_class = {
 	.identity = "mupdate",
+	.name = "mupdate",
 	.noun = "the mupdate server",
 	.needed_keys = "configdirectory mupdate_listen users_file",
 	.fixed_keys = "mupdate_server mupdate_port", /* whom it follows, if anybody */

@@ -456,6 +456,7 @@ static const struct role_service services[] = {
 static config_check_fn *const frontend_checks[] = { sieve_config_check, NULL };
 
 static const struct role_class frontend_class = {
+	.name = "frontend",
 	.noun = "a frontend",
 	.needed_keys = "configdirectory member mupdate_server users_file proxy_authname",
 	.services = services,

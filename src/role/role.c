@@ -12,6 +12,7 @@
 
 #include "config_lines.h"
 #include "ending.h"
+#include "events.h"
 #include "inherited.h"
 #include "log.h"
 #include "reload.h"
@@ -127,6 +128,7 @@ bool role_serve_admin(struct role *r, struct fault *why)
 {
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
+	r->source.finish_metrics = monitoring_finish_metrics;
 	return r->admin == NULL || admin_serve(r->admin, &r->source, why);
 }
 
@@ -200,6 +202,7 @@ static void on_reload_signal(void *arg)
 	bool has_tls;
 
 	reload_config(&reload);
+	events_reload();
 	has_tls = reload_tls(&reload, &why);
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++)
 		listener_set_max(r->listeners[i], (size_t)config_number(r->config, "max_connections"));
@@ -251,6 +254,7 @@ static bool close_all(struct role *r, struct fault *why)
 	tls_free(&r->tls_client);
 	login_service_close(&r->login_service);
 	users_close(&r->users);
+	events_stop();
 	(void)pthread_mutex_destroy(&r->lock);
 	return is_well;
 }
@@ -264,6 +268,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		log_set_identity(identity);
 	if (!check_config(class, config, why) || (r.home = loop_new(why)) == NULL)
 		return false;
+	monitoring_start(&r, identity);
 	config_log_notices(config);
 	(void)pthread_mutex_init(&r.lock, NULL);
 	r.has_started = open_all(&r, why);

@@ -33,6 +33,7 @@ struct role_service {
  * then STOP, END and CLOSE follow as after a start that succeeded, and find what was opened until then. */
 struct role_class {
 	const char *identity;                /* of this process in the log; NULL: the value of `member` */
+	const char *name;                    /* of its verb */
 	const char *noun;                    /* for messages, such as "a backend" */
 	const char *needed_keys;             /* separated by blanks */
 	const char *fixed_keys;              /* need a restart in this role and not in others; NULL: none */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "events.h"
 #include "local_socket.h"
 #include "login_oauth.h"
 #include "role.h"
@@ -86,10 +87,12 @@ static void examine_with(config_check_fn *const *checks, const struct config *c,
 
 void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to)
 {
-	static config_check_fn *const of_all[] = { check_certificate, check_advertised, login_service_check, NULL };
+	static config_check_fn *const of_all[] = { check_certificate, check_advertised, login_service_check,
+		                                   events_check_config, NULL };
 	static config_check_fn *const for_people[] = { oauth_check_config, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
+		                                     { .key = "log_socket", .is_local = true },
 		                                     { .key = NULL } };
 
 	examine_needed(class, c, to);

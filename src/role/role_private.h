@@ -26,6 +26,10 @@ void role_begin_serving(struct role *r);
 /* End the sessions, and then the process. */
 void role_stop_serving(struct role *r);
 
+/* monitoring.c. Start: begin to send events, as IDENTITY. Finish metrics: admin_source's. */
+void monitoring_start(const struct role *r, const char *identity);
+void monitoring_finish_metrics(struct buffer *page);
+
 /* takeover.c. Begin: ask the process that serves for its sockets, if there is one. False with WHY: it does not answer,
  * or another process takes over. Finish: once this process can serve, take its place. Give up: leave it there. */
 bool takeover_begin(struct role *r, struct fault *why);

@@ -213,22 +213,24 @@ def test_events_are_registered_and_used():
     fail_on(found)
 
 
+def metric_names(text):
+    return set(re.findall(r"\b(?:roost|process)_[a-z0-9_]+\b(?!\.h)", text.replace("\\n", " ")))
+
+
 def test_metrics_are_documented():
-    """Each name in the code's strings, with its type: "NAME", "TYPE" in a call, or "# TYPE NAME TYPE" in the text itself."""
-    page = "docs/reference/metrics.md"
-    told = dict(re.findall(r"(?m)^\| `(roost_\w+)` \| (gauge|counter) \| \S.* \|$", read(page)))
-    types, places = {}, {}
-    for name in c_files("src"):
-        text = code_of(read(name), keep_strings=True)
-        for string in re.finditer(r'"((?:\\.|[^"\\\n])*)"', text):
-            for metric in re.findall(r"\broost_[a-z0-9_]+", re.sub(r"\\n", "\n", string[1])):
-                places.setdefault(metric, f"{name}:{line_of(text, string.start())}")
-        types.update(re.findall(r'"(roost_\w+)",\s*"(gauge|counter)"', text) + re.findall(r"# TYPE (roost_\w+) (gauge|counter)", text))
-    assert len(places) > 50
-    found = [f"{at}: {m} has no type that this test finds" for m, at in sorted(places.items()) if m not in types]
-    found += [f"{at}: {m} is not in {page}" for m, at in sorted(places.items()) if m not in told]
-    found += [f"{page}: {m} is a {types[m]}" for m in told if m in types and types[m] != told[m]]
-    found += [f"{page}: nothing serves {m}" for m in told if m not in places]
+    """The names in the code's strings, the table and the page agree, and alerts and dashboard use no others."""
+    page, table = "docs/reference/metrics.md", "src/base/metric_table.c"
+    told = {m: (kind, re.sub(r"\]\([^)]*\)|[`[]", "", text))
+            for m, kind, text in re.findall(r"(?m)^\| `(\w+)` \| (gauge|counter|histogram) \| (.*) \|$", read(page))}
+    rows = {m: (kind, text) for m, kind, text in re.findall(r'\{ "(\w+)",\s*"(\w+)",\s*"([^"]*)" \}', read(table))}
+    served = {m: name for name in c_files("src") if name != table
+              for m in metric_names(" ".join(re.findall(r'"((?:\\.|[^"\\\n])*)"', code_of(read(name), keep_strings=True))))}
+    used = {m.removesuffix("_bucket"): name for name in tracked("packaging/monitoring/*") for m in metric_names(read(name))}
+    assert len(served) > 50
+    found = [f"{at}: {m} is not in {table}" for m, at in {**served, **used}.items() if m not in rows]
+    found += [f"{m}: {page} has {told.get(m)}, {table} has {rows.get(m)}" for m in {*told, *rows} if told.get(m) != rows.get(m)]
+    found += [f"{table}: nothing serves {m}" for m in rows if m not in served]
+    found += [f"{table}: {m}: counters, and only they, end in _total" for m in rows if m.endswith("_total") != (rows[m][0] == "counter")]
     fail_on(found)
 
 

@@ -1,0 +1,99 @@
+/* monitoring.c - what every role tells monitoring systems: who it is, its process, its log and its events. */
+#include "role_private.h"
+
+#include <dirent.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "events.h"
+#include "file.h"
+#include "log.h"
+#include "metric.h"
+#include "version.h"
+#include "words.h"
+
+/* Set before the admin port has threads. */
+static struct {
+	const struct config *config;
+	struct event_origin origin;
+	int64_t started_s;
+} monitored;
+
+static void add_memory_metrics(struct buffer *to)
+{
+	static const char *const names[] = { "process_virtual_memory_bytes", "process_resident_memory_bytes" };
+	struct buffer text = { 0 };
+	struct fault why;
+	int error;
+
+	if (file_read_all("/proc/self/statm", 4096, &text, &error, &why)) {
+		struct bytes rest = buffer_bytes(&text), word;
+		uint64_t pages;
+
+		for (size_t i = 0; i < 2 && words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &pages); i++)
+			metric_add(to, names[i], "gauge", pages * (uint64_t)sysconf(_SC_PAGESIZE));
+	}
+	buffer_fini(&text);
+}
+
+/* 0: unknown. */
+static uint64_t open_descriptors(void)
+{
+	uint64_t count = 0;
+	struct stat is;
+	DIR *dir;
+
+	/* Newer kernels tell the number without listing them all. */
+	if (stat("/proc/self/fd", &is) == 0 && is.st_size > 0)
+		return (uint64_t)is.st_size;
+	if ((dir = opendir("/proc/self/fd")) == NULL)
+		return 0;
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+		count += e->d_name[0] != '.';
+	(void)closedir(dir);
+	return count;
+}
+
+/* Under the names that Prometheus's own libraries use. What the system does not tell is left out. */
+static void add_process_metrics(struct buffer *to)
+{
+	uint64_t descriptors = open_descriptors();
+	struct timespec cpu;
+	struct rlimit limit;
+
+	if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu) == 0)
+		buffer_addf(to, "process_cpu_seconds_total %lld.%03ld\n", (long long)cpu.tv_sec, cpu.tv_nsec / 1000000);
+	if (descriptors > 0)
+		metric_add(to, "process_open_fds", "gauge", descriptors);
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+		metric_add(to, "process_max_fds", "gauge", limit.rlim_cur);
+	metric_add(to, "process_start_time_seconds", "gauge", (uint64_t)monitored.started_s);
+	add_memory_metrics(to);
+}
+
+void monitoring_finish_metrics(struct buffer *page)
+{
+	const struct event_origin *o = &monitored.origin;
+	const struct metric_label labels[] = { { "server", o->server }, { "member", o->member } };
+
+	buffer_addf(page, "roost_build_info{version=\"%s\",role=\"%s\"} 1\n", roost_version, o->role);
+	metric_add(page, "roost_log_errors_total", "counter", log_count(LOG_ERROR));
+	metric_add(page, "roost_log_warnings_total", "counter", log_count(LOG_WARNING));
+	add_process_metrics(page);
+	events_metrics(page);
+	metric_page(page, labels, config_switch(monitored.config, "metrics_labels") ? 2 : 0);
+}
+
+void monitoring_start(const struct role *r, const char *identity)
+{
+	monitored.config = r->config;
+	monitored.started_s = clock_wall_s();
+	monitored.origin = (struct event_origin){ .role = r->class->name,
+		                                  .member = identity != NULL ? identity : r->class->name };
+	if (strcmp(r->class->name, "backend") == 0)
+		monitored.origin.server = config_string(r->config, "servername");
+	events_start(r->config, monitored.origin);
+}

@@ -57,7 +57,8 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
 	l->conn = conn;
 	l->identity = identity;
 	l->arg = arg;
-	l->address = throttle_address_of(service->throttle, conn_peer(conn));
+	l->address = (conn_is_proxied(conn) ? throttle_address_told : throttle_address_of)(service->throttle,
+	                                                                                   conn_peer(conn));
 }
 
 /* The attempt is over, whatever came of it. */
@@ -124,7 +125,7 @@ void login_mechanisms(const struct login *l, struct buffer *to)
 {
 	struct buffer name = { 0 };
 	const struct auth_means means = { .may_send_plain = may_send_plain(l),
-		                          .has_binding = conn_is_tls(l->conn),
+		                          .has_binding = conn_ends_tls(l->conn),
 		                          .has_certificate = certified_name(l, &name),
 		                          .has_oauth = l->service->oauth != NULL && l->class->takes_tokens };
 

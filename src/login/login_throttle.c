@@ -1,12 +1,12 @@
 /* login_throttle.c - a map of addresses in a ring by when they were last heard of; one lock over both. */
 #include "login_throttle.h"
 
-#include <arpa/inet.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
+#include "ip_address.h"
 #include "list.h"
 #include "map.h"
 #include "net_address.h"
@@ -15,12 +15,6 @@
 #define TRIED_MAX 4
 #define TRUST_MS (24ull * 3600 * 1000)
 #define FAILURES_MAX 1000
-
-struct network {
-	int family;
-	uint8_t bytes[16];
-	unsigned bits;
-};
 
 struct entry {
 	struct list by_age;
@@ -37,7 +31,7 @@ struct entry {
 /* What the configuration says. It never changes; another takes its place, and it stays until the gate is freed. */
 struct rules {
 	struct throttle_options o;
-	struct network networks[NETWORKS_MAX];
+	struct ip_network networks[NETWORKS_MAX];
 	size_t network_count;
 	struct rules *older;
 };
@@ -50,26 +44,6 @@ struct throttle {
 	size_t slowed;        /* entries with failures */
 };
 
-/* "192.0.2.0/24", "2001:db8::/32", or an address alone. */
-static bool parse_network(struct bytes word, struct network *n)
-{
-	size_t slash = bytes_find(word, '/');
-	struct bytes host = bytes_sub(word, 0, slash);
-	char text[INET6_ADDRSTRLEN] = { 0 };
-	uint64_t bits;
-
-	if (host.n == 0 || host.n >= sizeof(text))
-		return false;
-	memcpy(text, host.p, host.n);
-	n->family = bytes_find(host, ':') < host.n ? AF_INET6 : AF_INET;
-	bits = n->family == AF_INET6 ? 128 : 32;
-	if (inet_pton(n->family, text, n->bytes) != 1 ||
-	    (slash < word.n && !bytes_to_u64(bytes_from(word, slash + 1), bits, &bits)))
-		return false;
-	n->bits = (unsigned)bits;
-	return true;
-}
-
 static struct rules *rules_new(const struct throttle_options *o, struct fault *why)
 {
 	struct rules *r = must_calloc(1, sizeof(*r));
@@ -77,7 +51,7 @@ static struct rules *rules_new(const struct throttle_options *o, struct fault *w
 
 	r->o = *o;
 	for (size_t i = 0; config_word(o->trusted, "login_trusted_networks", i, &word); i++) {
-		if (i == NETWORKS_MAX || !parse_network(word, &r->networks[i])) {
+		if (i == NETWORKS_MAX || !ip_network_parse(word, &r->networks[i])) {
 			(void)config_fault(o->trusted, "login_trusted_networks", why,
 			                   "\"%.*s\" is no network such as 192.0.2.0/24 or 2001:db8::/32, "
 			                   "or there are more than %d",
@@ -134,41 +108,30 @@ void throttle_free(struct throttle **gp)
 	free(g);
 }
 
-static bool is_within(const struct network *n, int family, const uint8_t *bytes)
+static struct throttle_address counted_address(const struct rules *rules, const char *peer, bool is_told)
 {
-	unsigned whole = n->bits / 8, rest = n->bits % 8;
+	struct throttle_address a = { .n = 0 };
+	struct ip_address ip;
 
-	return n->family == family && memcmp(n->bytes, bytes, whole) == 0 &&
-	       (rest == 0 || ((n->bytes[whole] ^ bytes[whole]) >> (8 - rest)) == 0);
+	if (!ip_address_parse(net_address_host(bytes_of(peer)), &ip))
+		return a;
+	for (size_t i = 0; i < rules->network_count; i++) {
+		if (ip_network_has(&rules->networks[i], &ip) && !(is_told && ip_address_is_loopback(&ip)))
+			return a;
+	}
+	a.n = ip.n == 4 ? 4 : 8;
+	memcpy(a.bytes, ip.bytes, a.n);
+	return a;
 }
 
 struct throttle_address throttle_address_of(const struct throttle *g, const char *peer)
 {
-	static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
-	struct bytes host = net_address_host(bytes_of(peer));
-	const struct rules *rules = g->rules;
-	struct throttle_address a = { .n = 0 };
-	char text[INET6_ADDRSTRLEN] = { 0 };
-	uint8_t bytes[16];
-	const uint8_t *at = bytes;
-	int family = bytes_find(host, ':') < host.n ? AF_INET6 : AF_INET;
+	return counted_address(g->rules, peer, false);
+}
 
-	if (host.n >= sizeof(text) || host.n == 0)
-		return a;
-	memcpy(text, host.p, host.n);
-	if (inet_pton(family, text, bytes) != 1)
-		return a;
-	if (family == AF_INET6 && memcmp(bytes, mapped, sizeof(mapped)) == 0) {
-		family = AF_INET;
-		at = bytes + sizeof(mapped);
-	}
-	for (size_t i = 0; i < rules->network_count; i++) {
-		if (is_within(&rules->networks[i], family, at))
-			return a;
-	}
-	a.n = family == AF_INET ? 4 : 8;
-	memcpy(a.bytes, at, a.n);
-	return a;
+struct throttle_address throttle_address_told(const struct throttle *g, const char *peer)
+{
+	return counted_address(g->rules, peer, true);
 }
 
 uint64_t throttle_delay_ms(const struct throttle *g, unsigned n)

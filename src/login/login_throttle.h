@@ -37,6 +37,8 @@ struct throttle_address {
 };
 /* PEER is "192.0.2.1:4711" or "[2001:db8::1]:4711" (conn_peer()). */
 struct throttle_address throttle_address_of(const struct throttle *g, const char *peer);
+/* The same behind a balancer, where loopback may stand for anybody and is not trusted. */
+struct throttle_address throttle_address_told(const struct throttle *g, const char *peer);
 
 /* An attempt begins: *WAIT_MS_R is how long it has to wait before anybody looks at it. False: too many wait already.
  * Each that may begin ends with throttle_leave(). */

@@ -175,7 +175,17 @@ bool conn_is_loopback(const struct conn *c)
 
 bool conn_is_tls(const struct conn *c)
 {
-	return c->ssl != NULL && !c->is_handshaking;
+	return c->ssl != NULL ? !c->is_handshaking : c->trusts_outer_tls;
+}
+
+bool conn_ends_tls(const struct conn *c)
+{
+	return conn_is_tls(c) && !c->has_outer_tls;
+}
+
+bool conn_is_proxied(const struct conn *c)
+{
+	return c->is_proxied;
 }
 
 void conn_close(struct conn *c)

@@ -39,11 +39,16 @@ void *conn_arg(const struct conn *c);
 struct loop *conn_loop(const struct conn *c);
 /* A number unique in the process, for logs. */
 uint64_t conn_id(const struct conn *c);
-/* "192.0.2.1:4711", lent for the connection's life. */
+/* "192.0.2.1:4711", lent for the connection's life. Behind a balancer it is the client that the PROXY header names. */
 const char *conn_peer(const struct conn *c);
-/* Whether the peer's address is this machine's loopback (127.0.0.0/8, ::1). */
+/* Whether the connection began with a PROXY header. */
+bool conn_is_proxied(const struct conn *c);
+/* Whether the peer's address is this machine's loopback (127.0.0.0/8, ::1). Never after a PROXY header. */
 bool conn_is_loopback(const struct conn *c);
+/* Whether the peer speaks TLS: with this process, or with a balancer if proxy_protocol_tls lets that count. */
 bool conn_is_tls(const struct conn *c);
+/* Whether the peer's TLS ends in this process. Only then are there channel bindings and a client's certificate. */
+bool conn_ends_tls(const struct conn *c);
 
 /* What ties something above TLS to this very connection (channel bindings), for a server's end. */
 enum conn_binding {

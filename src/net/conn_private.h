@@ -31,6 +31,7 @@ struct out_queue {
 struct conn_count {
 	atomic_size_t refs;
 	atomic_size_t open;
+	atomic_bool is_closed; /* the listener */
 };
 
 enum conn_state {
@@ -99,6 +100,8 @@ struct conn {
 	SSL *ssl;
 	bool is_handshaking;
 	bool is_loopback, is_daemon;
+	bool is_proxied;
+	bool has_outer_tls, trusts_outer_tls; /* between the client and a balancer */
 	char peer[64];
 };
 

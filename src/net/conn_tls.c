@@ -187,7 +187,7 @@ bool conn_binding(const struct conn *c, enum conn_binding kind, struct buffer *t
 	unsigned n = 32;
 	bool ok;
 
-	if (!conn_is_tls(c))
+	if (!conn_ends_tls(c))
 		return false;
 	if (kind == CONN_BIND_UNIQUE) {
 		/* Of the first Finished: the client's, or in a resumed TLS 1.2 ours. RFC 8446 has none for TLS 1.3, but
@@ -265,7 +265,7 @@ static bool add_email(X509 *cert, struct buffer *to)
 
 bool conn_peer_name(const struct conn *c, enum conn_name kind, struct buffer *to)
 {
-	X509 *cert = conn_is_tls(c) ? SSL_get0_peer_certificate(c->ssl) : NULL;
+	X509 *cert = conn_ends_tls(c) ? SSL_get0_peer_certificate(c->ssl) : NULL;
 	bool ok;
 
 	/* The result is also "right" where none was shown. */

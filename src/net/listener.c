@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "admission.h"
 #include "alloc.h"
 #include "conn_private.h"
 #include "local_socket.h"
@@ -22,7 +23,6 @@
 
 #define ACCEPT_BATCH 64
 #define REST_MS 100
-#define HANDSHAKE_MS 30000
 
 /* One of the addresses. */
 struct door {
@@ -39,61 +39,12 @@ struct listener {
 	const struct loops *to;
 	size_t next;
 	int spare; /* a descriptor to give up when there is no other; -1: none */
-	struct tls_context *tls;
+	struct admission_terms terms;
 	const char *refusal;
 	size_t max;
-	listener_fn *called;
-	void *arg;
-	struct conn_count *count;
 	struct timer *rest;
 	char address[NET_ADDRESS_MAX];
 };
-
-/* A socket on its way to its loop, then a connection in its TLS handshake. */
-struct arrival {
-	struct loop *loop;
-	struct tls_context *tls;
-	listener_fn *called;
-	void *arg;
-	struct conn_count *count;
-	int fd;
-};
-
-static void on_secured(struct conn *c, void *arg)
-{
-	struct arrival a = *(struct arrival *)arg;
-
-	free(arg);
-	conn_set_timeout(c, 0);
-	conn_set_events(c, NULL, NULL);
-	a.called(c, a.arg);
-}
-
-static void on_handshake_failed(struct conn *c, void *arg, const struct fault *why)
-{
-	log_event(LOG_INFO, "net.tls.refused", LOG_STR("peer", conn_peer(c)),
-	          LOG_STR("why", why == NULL ? "" : why->what));
-	free(arg);
-}
-
-static const struct conn_events handshake_events = { .on_ready = on_secured, .on_closed = on_handshake_failed };
-
-static void arrive(void *arg)
-{
-	struct arrival *a = arg;
-	struct conn *c = conn_new(a->loop);
-
-	c->count = a->count;
-	if (!conn_adopt(c, a->fd) || a->tls == NULL) {
-		if (c->state == CONN_OPEN)
-			a->called(c, a->arg);
-		free(a);
-		return;
-	}
-	conn_set_events(c, &handshake_events, a);
-	conn_set_timeout(c, HANDSHAKE_MS);
-	conn_start_tls_server(c, a->tls);
-}
 
 static void on_readable(uv_poll_t *poll, int status, int events);
 
@@ -114,9 +65,9 @@ static void pause_accepting(struct listener *l)
 static void turn_away(struct listener *l, int fd)
 {
 	log_event(LOG_WARNING, "net.listener.full", LOG_STR("address", l->address), LOG_U64("max", l->max),
-	          LOG_U64("open", atomic_load(&l->count->open)));
+	          LOG_U64("open", atomic_load(&l->terms.count->open)));
 	/* A new socket takes so little at once, or the caller has gone. */
-	if (l->refusal != NULL && l->tls == NULL)
+	if (l->refusal != NULL && l->terms.tls == NULL)
 		(void)send(fd, l->refusal, strlen(l->refusal), MSG_DONTWAIT | MSG_NOSIGNAL);
 	(void)close(fd);
 }
@@ -152,17 +103,13 @@ static bool turn_away_with_spare(const struct door *d)
 
 static void hand_over(struct listener *l, int fd)
 {
-	struct arrival *a;
-
-	if (atomic_load(&l->count->open) >= l->max) {
+	if (atomic_load(&l->terms.count->open) >= l->max) {
 		turn_away(l, fd);
 		return;
 	}
-	(void)atomic_fetch_add(&l->count->open, 1);
-	(void)atomic_fetch_add(&l->count->refs, 1);
-	a = must_calloc(1, sizeof(*a));
-	*a = (struct arrival){ l->to->at[l->next++ % l->to->count], l->tls, l->called, l->arg, l->count, fd };
-	loop_post(a->loop, arrive, a);
+	(void)atomic_fetch_add(&l->terms.count->open, 1);
+	(void)atomic_fetch_add(&l->terms.count->refs, 1);
+	admission_begin(l->to->at[l->next++ % l->to->count], fd, &l->terms);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -232,12 +179,12 @@ struct listener *listener_open(struct loop *home, const struct loops *to, const 
 	l->home = home;
 	l->to = to;
 	l->spare = open_spare();
-	l->tls = tls;
+	l->terms.tls = tls;
 	l->max = max;
-	l->called = called;
-	l->arg = arg;
-	l->count = must_calloc(1, sizeof(*l->count));
-	atomic_store(&l->count->refs, 1);
+	l->terms.called = called;
+	l->terms.arg = arg;
+	l->terms.count = must_calloc(1, sizeof(*l->terms.count));
+	atomic_store(&l->terms.count->refs, 1);
 	l->rest = timer_new(home, begin_accepting, l);
 	l->door_count = l->open_doors = count;
 	for (size_t i = 0; i < count; i++) {
@@ -267,6 +214,12 @@ void listener_set_refusal(struct listener *l, const char *text)
 	l->refusal = text;
 }
 
+void listener_set_balancers(struct listener *l, const struct config *config, const char *key)
+{
+	l->terms.config = config;
+	l->terms.key = key;
+}
+
 const char *listener_address(const struct listener *l)
 {
 	return l->address;
@@ -274,7 +227,7 @@ const char *listener_address(const struct listener *l)
 
 size_t listener_count(const struct listener *l)
 {
-	return atomic_load(&l->count->open);
+	return atomic_load(&l->terms.count->open);
 }
 
 size_t listener_sockets(const struct listener *l, int fds_r[NET_LISTEN_MAX])
@@ -298,8 +251,8 @@ static void free_listener(struct listener *l)
 {
 	if (l->spare >= 0)
 		(void)close(l->spare);
-	if (atomic_fetch_sub(&l->count->refs, 1) == 1)
-		free(l->count);
+	if (atomic_fetch_sub(&l->terms.count->refs, 1) == 1)
+		free(l->terms.count);
 	free(l);
 }
 
@@ -331,6 +284,7 @@ void listener_close(struct listener **lp)
 		return;
 	*lp = NULL;
 	l->is_closing = true;
+	atomic_store(&l->terms.count->is_closed, true);
 	listener_stop(l);
 	if (l->open_doors == 0)
 		free_listener(l);

@@ -3,6 +3,7 @@
 #ifndef ROOST_NET_LISTENER_H
 #define ROOST_NET_LISTENER_H
 
+#include "config.h"
 #include "conn.h"
 #include "net_address.h"
 
@@ -29,6 +30,9 @@ void listener_set_max(struct listener *l, size_t max);
 /* What a connection is sent that is turned away, such as "* BYE ...\r\n"; lent for the listener's life. Not sent where
  * TLS begins with the first byte. */
 void listener_set_refusal(struct listener *l, const char *text);
+/* Read a PROXY header first where CONFIG asks for one at the service of KEY (balancers.h). Both are lent until the
+ * loops have ended. */
+void listener_set_balancers(struct listener *l, const struct config *config, const char *key);
 /* The bound address with its real port, lent; of several the first that net_address_listen() gives. */
 const char *listener_address(const struct listener *l);
 /* Connections open now. Any thread. */
@@ -40,7 +44,8 @@ void listener_pause(struct listener *l);
 void listener_resume(struct listener *l);
 /* Accept nobody any more, and close the sockets; open connections go on, and are counted. On HOME's thread. */
 void listener_stop(struct listener *l);
-/* Stop accepting and free; open connections go on. On HOME's thread. Sets *L to NULL; NULL is allowed. */
+/* Stop accepting and free; connections that CALLED has got go on. On HOME's thread. Sets *L to NULL; NULL is allowed.
+ */
 void listener_close(struct listener **l);
 
 #endif

@@ -100,6 +100,7 @@ static bool open_listeners(struct role *r, struct fault *why)
 		if (r->listeners[i] == NULL)
 			return config_fault(r->config, s[i].key, why, "%s", why->what);
 		listener_set_refusal(r->listeners[i], s[i].too_many);
+		listener_set_balancers(r->listeners[i], r->config, s[i].key);
 		if (r->takeover != NULL)
 			listener_pause(r->listeners[i]);
 	}

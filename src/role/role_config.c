@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "balancers.h"
 #include "events.h"
 #include "local_socket.h"
 #include "login_oauth.h"
@@ -89,7 +90,7 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 {
 	static config_check_fn *const of_all[] = { check_certificate, check_advertised, login_service_check,
 		                                   events_check_config, NULL };
-	static config_check_fn *const for_people[] = { oauth_check_config, NULL };
+	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },

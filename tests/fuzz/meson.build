@@ -26,6 +26,7 @@ fuzz_targets = {
   'managesieve': ['base', 'managesieve'],
   'pop3_command': ['base', 'pop3'],
   'pop3_message': ['base', 'pop3'],
+  'proxy_header': ['base', 'net'],
   'record_codec': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'replica_message': ['base', 'replica'],
   'replica_peer': ['base', 'replica'],

@@ -36,6 +36,7 @@ unit_tests = {
   'mupdate': ['base', 'mupdate'],
   'moving_trees': ['base', 'mupdate', 'net', 'auth', 'peer', 'member'],
   'net': ['base', 'net'],
+  'proxy_header': ['base', 'net'],
   'operation': ['base', 'mime', 'imap', 'kv', 'store'],
   'peer_link': ['base', 'imap', 'mupdate', 'net', 'auth', 'peer'],
   'parcel': ['base', 'mime', 'imap', 'kv', 'store'],

@@ -1,0 +1,167 @@
+/* admission.c - what comes before a service's greeting: a balancer's PROXY header, then the TLS handshake, each where
+ * it is configured.
+ *
+ * If either fails or takes too long, the connection is closed without a word and the log says why. It is closed, too,
+ * once its listener is: no service knows of it, and it would keep a process from ending. */
+#include "admission.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "balancers.h"
+#include "conn_private.h"
+#include "log.h"
+
+#define HANDSHAKE_MS 30000
+#define ADMISSION_LOOK_MS 250
+
+struct admission {
+	struct admission_terms terms;
+	struct loop *loop;
+	int fd;
+	struct conn *conn;
+	struct timer *look;
+	uint64_t header_due_ms; /* 0: none is awaited */
+	bool is_check;          /* the header names no client */
+};
+
+static void admission_free(struct admission *a)
+{
+	conn_set_events(a->conn, NULL, NULL);
+	timer_free(&a->look);
+	free(a);
+}
+
+static void admit(struct conn *c, void *arg)
+{
+	const struct admission_terms terms = ((struct admission *)arg)->terms;
+
+	admission_free(arg);
+	conn_set_timeout(c, 0);
+	terms.called(c, terms.arg);
+}
+
+static void on_handshake_failed(struct conn *c, void *arg, const struct fault *why)
+{
+	const struct admission *a = arg;
+
+	if (!a->is_check)
+		log_event(LOG_INFO, "net.tls.refused", LOG_STR("peer", conn_peer(c)),
+		          LOG_STR("why", why == NULL ? "" : why->what));
+	admission_free(arg);
+}
+
+/* The client's first bytes may have come with the header. */
+static void begin_handshake(struct admission *a)
+{
+	static const struct conn_events events = { .on_ready = admit, .on_closed = on_handshake_failed };
+	struct conn *c = a->conn;
+	struct buffer early = { 0 };
+
+	buffer_add(&early, conn_input(c));
+	conn_set_events(c, &events, a);
+	conn_set_timeout(c, HANDSHAKE_MS);
+	conn_start_tls_server(c, a->terms.tls);
+	if (early.n > 0 && c->state == CONN_OPEN)
+		conn_tls_input(c, buffer_bytes(&early));
+	buffer_fini(&early);
+}
+
+static void refuse_header(struct admission *a, const char *why)
+{
+	log_event(LOG_WARNING, "net.proxy.refused", LOG_STR("peer", conn_peer(a->conn)), LOG_STR("key", a->terms.key),
+	          LOG_STR("why", why));
+	conn_abort(a->conn);
+	admission_free(a);
+}
+
+static void take_header(struct admission *a, const struct proxy_header *h)
+{
+	struct conn *c = a->conn;
+
+	conn_consume(c, h->size);
+	balancers_name_client(h, c->peer, sizeof(c->peer));
+	c->is_loopback = false;
+	c->has_outer_tls = h->is_tls;
+	c->trusts_outer_tls = h->is_tls && config_switch(a->terms.config, "proxy_protocol_tls");
+	a->header_due_ms = 0;
+	a->is_check = h->client.n == 0;
+	if (a->terms.tls != NULL) {
+		begin_handshake(a);
+	} else {
+		admit(c, a);
+		conn_kick(c);
+	}
+}
+
+static void on_header_input(struct conn *c, void *arg)
+{
+	struct proxy_header h;
+	struct fault why;
+	const enum proxy_parse result = proxy_header_parse(conn_input(c), &h, &why);
+
+	if (result == PROXY_PARSE_OK)
+		take_header(arg, &h);
+	else if (result == PROXY_PARSE_BAD)
+		refuse_header(arg, why.what);
+}
+
+/* A balancer that sends nothing has checked that the port is open. */
+static void on_header_closed(struct conn *c, void *arg, const struct fault *why)
+{
+	(void)why;
+	if (conn_input(c).n > 0)
+		refuse_header(arg, "the connection ended within the PROXY header");
+	else
+		admission_free(arg);
+}
+
+static void admission_look(void *arg)
+{
+	struct admission *a = arg;
+
+	if (atomic_load(&a->terms.count->is_closed)) {
+		conn_abort(a->conn);
+		admission_free(a);
+	} else if (a->header_due_ms != 0 && loop_now_ms(a->loop) >= a->header_due_ms && !conn_has_unread(a->conn)) {
+		refuse_header(
+			a,
+			"no PROXY header in time: have this peer send one, or take it out of proxy_protocol_networks");
+	}
+}
+
+static void admission_arrive(void *arg)
+{
+	static const struct conn_events events = { .on_input = on_header_input, .on_closed = on_header_closed };
+	struct admission *a = arg;
+	const struct admission_terms *t = &a->terms;
+	struct conn *c = conn_new(a->loop);
+
+	a->conn = c;
+	c->count = t->count;
+	if (!conn_adopt(c, a->fd) || c->state != CONN_OPEN) {
+		admission_free(a);
+		return;
+	}
+	c->is_proxied = t->config != NULL && balancers_send_header(t->config, t->key, c->peer);
+	if (!c->is_proxied && t->tls == NULL) {
+		admit(c, a);
+		return;
+	}
+	a->look = timer_new(a->loop, admission_look, a);
+	timer_start(a->look, ADMISSION_LOOK_MS, ADMISSION_LOOK_MS);
+	if (c->is_proxied) {
+		a->header_due_ms = loop_now_ms(a->loop) + config_number(t->config, "proxy_protocol_timeout_ms");
+		conn_set_events(c, &events, a);
+	} else {
+		begin_handshake(a);
+	}
+}
+
+void admission_begin(struct loop *loop, int fd, const struct admission_terms *terms)
+{
+	struct admission *a = must_alloc(sizeof(*a));
+
+	*a = (struct admission){ .terms = *terms, .loop = loop, .fd = fd };
+	loop_post(loop, admission_arrive, a);
+}

@@ -67,7 +67,7 @@ class User:
 
     def flags(self, box="INBOX"):
         """Of each message."""
-        return [f.replace("\\Recent", "").strip() for f in re.findall(r"FLAGS \((.*?)\)", self.fetch(box, "FLAGS"))]
+        return [f.replace("\\Recent", "").strip() for f in re.findall(r"UID \d+ FLAGS \((.*?)\)", self.fetch(box, "FLAGS"))]
 
     def logged(self, event):
         return wait_for(lambda: re.search(rf"{event} .*user={self.name} .*", self.world.m.first.text()), event)[0]

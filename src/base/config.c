@@ -51,8 +51,10 @@ static struct settings *settings_new(void)
 
 static struct setting *find_in(const struct settings *all, const char *name)
 {
+	const struct config_key *key = config_key_of(bytes_of(name));
+
 	for (struct setting *s = all->first; s != NULL; s = s->next) {
-		if (bytes_equal_nocase_str(bytes_of(s->name), name))
+		if (s->key == key && bytes_equal_nocase_str(bytes_of(s->name), name))
 			return s;
 	}
 	return NULL;

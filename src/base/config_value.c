@@ -1,4 +1,6 @@
 /* config_value.c - finds keys and checks values. The nearest key for a misspelt one has the least edit distance. */
+#include <assert.h>
+#include <pthread.h>
 #include <string.h>
 
 #include "config_private.h"
@@ -9,13 +11,41 @@ static bool is_family(const struct config_key *key)
 	return key->name[strlen(key->name) - 1] == '-';
 }
 
-const struct config_key *config_key_of(struct bytes name)
+/* Sessions ask for values at each command, so keys are found by a hash. */
+#define KEY_SLOTS 2048
+static const struct config_key *key_slots[KEY_SLOTS];
+
+/* The slot that has NAME, or the free one where it belongs. */
+static const struct config_key **key_slot(struct bytes name)
+{
+	size_t at = 0;
+
+	for (size_t i = 0; i < name.n; i++)
+		at = at * 33 + (name.p[i] | 0x20u);
+	while (key_slots[at % KEY_SLOTS] != NULL && !bytes_equal_nocase_str(name, key_slots[at % KEY_SLOTS]->name))
+		at++;
+	return &key_slots[at % KEY_SLOTS];
+}
+
+static void fill_key_slots(void)
 {
 	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
-		struct bytes known = bytes_of(k->name);
+		assert(k - config_keys < KEY_SLOTS / 2);
+		if (!is_family(k))
+			*key_slot(bytes_of(k->name)) = k;
+	}
+}
 
-		if (is_family(k) ? name.n > known.n && bytes_starts_nocase(name, known)
-		                 : bytes_equal_nocase(name, known))
+const struct config_key *config_key_of(struct bytes name)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	const struct config_key *k;
+
+	(void)pthread_once(&once, fill_key_slots);
+	if ((k = *key_slot(name)) != NULL)
+		return k;
+	for (k = config_keys; k->name != NULL; k++) {
+		if (is_family(k) && name.n > strlen(k->name) && bytes_starts_nocase(name, bytes_of(k->name)))
 			return k;
 	}
 	return NULL;

@@ -45,6 +45,8 @@ const struct config_key config_keys[] = {
 	  "How long a balancer may take for that header" },
 	{ "proxy_protocol_tls", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "A connection counts as encrypted if that header says that the client speaks TLS with the balancer" },
+	{ "listen_wait_s", "MBF", CONFIG_NUMBER, "30", 0, 3600, NULL,
+	  "Seconds that a starting daemon waits for this host to have these addresses, and for their names to resolve" },
 	{ "advertised_host", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Host name or address that other daemons are told to connect to; without it they are told the addresses that this daemon listens at" },
 
@@ -472,7 +474,7 @@ const struct config_key config_keys[] = {
 const char config_keys_of_start[] =
 	/* who, where, and on which disk */
 	"servername member configdirectory partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
-	"pop3s_listen sieve_listen csync_listen sync_listen admin_listen advertised_host users_file "
+	"pop3s_listen sieve_listen csync_listen sync_listen admin_listen listen_wait_s advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "
 	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "

@@ -1,10 +1,13 @@
 /* fault.c - the one line of text that says what is wrong. */
 #include "fault.h"
 
+#include <errno.h>
+#include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 
@@ -30,6 +33,30 @@ bool fault_set(struct fault *f, enum fault_kind kind, const char *fmt, ...)
 	return false;
 }
 
+static void write_access_cure(char *to, size_t size)
+{
+	struct passwd entry, *user = NULL;
+	char room[1024];
+
+	(void)getpwuid_r(geteuid(), &entry, room, sizeof(room), &user);
+	(void)snprintf(to, size, "; give the user %.32s access to it and the directories above it (chown, chmod)",
+	               user != NULL ? user->pw_name : "of this process");
+}
+
+/* For errors that have the same cure wherever they are met. */
+static void add_errno_cure(struct fault *f, int err)
+{
+	char *end = f->what + strlen(f->what);
+	size_t left = sizeof(f->what) - strlen(f->what);
+
+	if (err == EACCES)
+		write_access_cure(end, left);
+	else if (err == ENOSPC || err == EDQUOT)
+		(void)snprintf(end, left, "; free space on that file system, or enlarge it");
+	else if (err == EROFS)
+		(void)snprintf(end, left, "; mount it for writing, or add it to ReadWritePaths= of the unit");
+}
+
 bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt, ...)
 {
 	char text[FAULT_WHAT_MAX];
@@ -41,7 +68,10 @@ bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	return fault_set(f, kind, "%s: %s", text, strerror_r(err, reason, sizeof(reason)));
+	(void)fault_set(f, kind, "%s: %s", text, strerror_r(err, reason, sizeof(reason)));
+	if (kind == FAULT_OPERATOR)
+		add_errno_cure(f, err);
+	return false;
 }
 
 bool fault_context(struct fault *f, const char *fmt, ...)

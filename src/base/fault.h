@@ -31,7 +31,8 @@ struct fault {
 /* Fill F (NULL is allowed and does nothing). Control characters in the text become '?'. Returns false always, so that
  * a failing function can say "return fault_set(...)". */
 bool fault_set(struct fault *f, enum fault_kind kind, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-/* As fault_set() with ": " and the text of errno's value ERR behind. */
+/* As fault_set() with ": " and the text of errno's value ERR behind. An operator is also told the cure for a file that
+ * is forbidden, and for a disk that is full or read-only. */
 bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 /* Put the text and ": " in front of what is there. Returns false always. */

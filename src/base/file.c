@@ -51,6 +51,15 @@ int file_open(const char *path, int flags, mode_t mode, struct fault *why)
 	return fd;
 }
 
+bool file_is_readable(const char *path, struct fault *why)
+{
+	int fd = file_open(path, O_RDONLY | O_NONBLOCK, 0, why);
+	bool ok = fd >= 0;
+
+	file_close(&fd);
+	return ok;
+}
+
 void file_close(int *fd)
 {
 	if (*fd >= 0)

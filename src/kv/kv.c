@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "log.h"
@@ -175,6 +176,14 @@ struct kv_txn *kv_write(struct kv *kv, struct fault *why)
 	return begin_txn(kv, 0, why);
 }
 
+/* LMDB reports a short write as EIO, which would send the operator after a broken disk. */
+static int cause_of_write_error(const struct kv *kv, int rc)
+{
+	struct statvfs v;
+
+	return rc == EIO && statvfs(kv->dir, &v) == 0 && v.f_bavail == 0 ? ENOSPC : rc;
+}
+
 bool kv_commit(struct kv_txn **t, struct fault *why)
 {
 	struct kv *kv = (*t)->kv;
@@ -187,6 +196,9 @@ bool kv_commit(struct kv_txn **t, struct fault *why)
 		KV_CALL(kv, rc, mdb_txn_commit((*t)->txn));
 	free(*t);
 	*t = NULL;
+	if (rc > 0) /* the system's error, not LMDB's */
+		return fault_errno(why, FAULT_OPERATOR, cause_of_write_error(kv, rc), "%s/data.mdb: cannot commit",
+		                   kv->dir);
 	return rc == 0 || fault_set(why, FAULT_OPERATOR, "%s/data.mdb: cannot commit: %s", kv->dir, mdb_strerror(rc));
 }
 

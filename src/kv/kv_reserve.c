@@ -78,7 +78,9 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 	if (is_free >= bytes + KV_RESERVE)
 		return true;
 	return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: %s; what is left is kept for changes that make room",
-	                 kv->dir, fits ? "No space left on device" : "index_map_size is used up");
+	                 kv->dir,
+	                 fits ? "No space left on device; free space on that file system, or enlarge it"
+	                      : "index_map_size is used up");
 }
 
 void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)

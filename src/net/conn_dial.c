@@ -16,6 +16,7 @@
 #include "conn_private.h"
 #include "loop_private.h"
 #include "net_address.h"
+#include "net_cure.h"
 
 /* A socket that connects. */
 struct attempt {
@@ -196,12 +197,16 @@ static void try_next(struct dial *d)
 {
 	while (d->next != NULL) {
 		const struct addrinfo *a = d->next;
+		int err;
 
 		d->next = a->ai_next;
 		d->left--;
 		if (begin_attempt(d, a))
 			return;
-		failed(d, a, uv_strerror(uv_translate_sys_error(errno)));
+		err = errno;
+		failed(d, a, uv_strerror(uv_translate_sys_error(err)));
+		if (d->found->ai_next == NULL) /* of several addresses this one may not matter */
+			buffer_add_str(&d->reasons, net_cure_dial(a->ai_family, err));
 	}
 	buffer_add_u8(&d->reasons, '\0');
 	refuse(d, (const char *)d->reasons.p);
@@ -217,7 +222,10 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *foun
 		return;
 	}
 	if (status != 0 || found == NULL) {
-		refuse(d, status != 0 ? uv_strerror(status) : "no address");
+		buffer_addf(&d->reasons, "the name cannot be resolved: %s" NET_CURE_NAME,
+		            status != 0 ? uv_strerror(status) : "no address");
+		buffer_add_u8(&d->reasons, '\0');
+		refuse(d, (const char *)d->reasons.p);
 		return;
 	}
 	for (const struct addrinfo *a = found; a != NULL; a = a->ai_next)

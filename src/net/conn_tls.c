@@ -22,6 +22,13 @@ static bool names_another(struct conn *c, long verified, const char *doing, stru
 	return host != NULL;
 }
 
+static const char *certificate_cure(long verified)
+{
+	if (verified == X509_V_ERR_CERT_NOT_YET_VALID)
+		return "; " TLS_CURE_EARLY;
+	return verified == X509_V_ERR_CERT_HAS_EXPIRED ? "; " TLS_CURE_LATE : "";
+}
+
 static void fail(struct conn *c, const char *doing)
 {
 	char text[200];
@@ -31,8 +38,8 @@ static void fail(struct conn *c, const char *doing)
 	if (c->is_handshaking && names_another(c, verified, doing, &why))
 		;
 	else if (c->is_handshaking && verified != X509_V_OK)
-		(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s: certificate: %s", c->peer, doing,
-		                X509_verify_cert_error_string(verified));
+		(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s: certificate: %s%s", c->peer, doing,
+		                X509_verify_cert_error_string(verified), certificate_cure(verified));
 	else
 		(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s: %s", c->peer, doing, tls_error(text, sizeof(text)));
 	ERR_clear_error();

@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "conn_private.h"
 #include "inherited.h"
+#include "net_cure.h"
 #include "words.h"
 
 #define BACKLOG 1024
@@ -256,7 +257,7 @@ static bool add_places(struct places *to, const char *address, size_t word, stru
 	(void)snprintf(port_text, sizeof(port_text), "%u", port);
 	rc = getaddrinfo(strcmp(host, "*") == 0 ? NULL : host, port_text, &hints, &found);
 	if (rc != 0)
-		return fault_set(why, FAULT_OPERATOR, "%s: cannot listen: %s", address,
+		return fault_set(why, FAULT_OPERATOR, "%s: cannot listen: %s" NET_CURE_NAME, address,
 		                 rc == EAI_SYSTEM ? strerror(errno) : gai_strerror(rc));
 	for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
 		struct place *p = &to->at[to->count];
@@ -331,7 +332,10 @@ size_t net_address_listen(const char *addresses, int fds_r[NET_LISTEN_MAX], stru
 		size_t before = n;
 
 		if (!listen_at_word(&all, i, fds_r, &n)) {
-			(void)fault_errno(why, FAULT_OPERATOR, errno, "%.*s: cannot listen", BYTES_FMT(word));
+			int err = errno;
+
+			(void)fault_set(why, FAULT_OPERATOR, "%.*s: cannot listen: %s%s", BYTES_FMT(word),
+			                strerror(err), net_cure_listen(word, err));
 			while (n > 0)
 				(void)close(fds_r[--n]);
 			return 0;

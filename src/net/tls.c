@@ -12,6 +12,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "file.h"
 #include "log.h"
 #include "tls_private.h"
 #include "utc.h"
@@ -52,6 +53,9 @@ static SSL_CTX *refuse(SSL_CTX *ctx, struct fault *why, const char *file, const 
 	char text[200];
 
 	(void)fault_set(why, FAULT_OPERATOR, "%s: %s: %s", file, what, tls_error(text, sizeof(text)));
+	/* OpenSSL has only a number for a file that it cannot open. */
+	if (strcmp(file, "TLS") != 0)
+		(void)file_is_readable(file, why);
 	SSL_CTX_free(ctx);
 	return NULL;
 }
@@ -97,13 +101,15 @@ static bool is_valid_now(const SSL_CTX *ctx, const char *file, struct fault *why
 	const X509 *cert = SSL_CTX_get0_certificate(ctx);
 	int64_t from_s = seconds_of(X509_get0_notBefore(cert)), to_s = seconds_of(X509_get0_notAfter(cert)),
 		now_s = clock_wall_s();
-	char text[UTC_TEXT];
+	char text[UTC_TEXT], now[UTC_TEXT];
 
 	if (now_s >= from_s && now_s < to_s)
 		return true;
 	utc_text(now_s < from_s ? from_s : to_s, UTC_READABLE, text);
-	return fault_set(why, FAULT_OPERATOR, "%s: the certificate %s %s", file,
-	                 now_s < from_s ? "is not valid before" : "has expired at", text);
+	utc_text(now_s, UTC_READABLE, now);
+	return fault_set(why, FAULT_OPERATOR, "%s: the certificate %s %s, and this host's clock says %s; %s", file,
+	                 now_s < from_s ? "is not valid before" : "has expired at", text, now,
+	                 now_s < from_s ? TLS_CURE_EARLY : TLS_CURE_LATE);
 }
 
 static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *why)
@@ -191,6 +197,15 @@ static struct tls_context *open_context(bool is_server, const struct tls_files *
 struct tls_context *tls_server_new(const char *cert, const char *key, const char *login_ca, struct fault *why)
 {
 	return open_context(true, &(const struct tls_files){ cert, key, login_ca }, why);
+}
+
+bool tls_server_check(const char *cert, const char *key, const char *login_ca, struct fault *why)
+{
+	SSL_CTX *ctx = make(true, &(const struct tls_files){ cert, key, login_ca }, why);
+	bool ok = ctx != NULL && is_valid_now(ctx, cert, why);
+
+	SSL_CTX_free(ctx);
+	return ok;
 }
 
 struct tls_context *tls_client_new(const char *ca_file, struct fault *why)

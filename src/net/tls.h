@@ -13,6 +13,8 @@ struct tls_context;
  * is logged and used all the same: a daemon that does not start helps nobody. NULL with WHY naming the file and what is
  * wrong with it. */
 struct tls_context *tls_server_new(const char *cert, const char *key, const char *login_ca, struct fault *why);
+/* Whether tls_server_new() takes these files, and the certificate is valid now. Logs nothing. */
+bool tls_server_check(const char *cert, const char *key, const char *login_ca, struct fault *why);
 /* A client's: peers are checked against the authorities in CA_FILE (NULL: the system's). */
 struct tls_context *tls_client_new(const char *ca_file, struct fault *why);
 /* Read the files (SIGHUP), the same or others: of a server as for tls_server_new(), of a client CA_FILE alone. New

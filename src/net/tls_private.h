@@ -13,4 +13,8 @@ SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why)
 /* The oldest of OpenSSL's queued errors as text; the queue is then empty. */
 const char *tls_error(char *text, size_t size);
 
+/* For a certificate that is not valid yet, and for one that has expired. */
+#define TLS_CURE_EARLY "set this host's clock (timedatectl); if it is right, renew the certificate"
+#define TLS_CURE_LATE "renew the certificate (`roost setup --renew`), or set this host's clock"
+
 #endif

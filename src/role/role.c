@@ -271,6 +271,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		return false;
 	monitoring_start(&r, identity);
 	config_log_notices(config);
+	role_await_network(&r);
 	(void)pthread_mutex_init(&r.lock, NULL);
 	r.has_started = open_all(&r, why);
 	inherited_close();

@@ -52,4 +52,7 @@ void drain_end(struct role *r);
 void supervisor_tell(const char *line);
 bool supervisor_is_there(void);
 
+/* await_network.c: block until this host has the addresses to listen at, at most for listen_wait_s. */
+void role_await_network(const struct role *r);
+
 #endif

@@ -11,5 +11,5 @@ layer_sources += files('import/import_accounts.c', 'import/import_copy.c', 'impo
   'import/import_uidls.c', 'import/import_user.c', 'import/verb_import.c')
 layer_deps += [dep_ssl]
 layer_dirs += ['setup']
-layer_sources += files('installed.c', 'verb_user_create.c', 'setup/setup_ask.c', 'setup/setup_certificates.c', 'setup/setup_configs.c',
+layer_sources += files('config_files.c', 'installed.c', 'verb_user_create.c', 'setup/setup_ask.c', 'setup/setup_certificates.c', 'setup/setup_configs.c',
   'setup/setup_folder.c', 'setup/setup_install.c', 'setup/setup_plan.c', 'setup/setup_secrets.c', 'setup/verb_setup.c')

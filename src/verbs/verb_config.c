@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "config_files.h"
 #include "config_lines.h"
 #include "cyrus_spool.h"
 #include "installed.h"
@@ -103,6 +104,8 @@ static int show_config_file(const char *path, const struct config_role *role, bo
 		return verb_failed("config", &why);
 	}
 	problems = verb_config_tell_problems("config", c, role);
+	if (problems == 0 && is_installed && role != NULL)
+		problems = config_files_tell_problems(c);
 	if (!converts)
 		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s",
 		             role == NULL && !is_installed ? "; --role also checks what a daemon needs" : "");

@@ -61,7 +61,7 @@ class Host:
     def __init__(self, site, name, inside=contextlib.nullcontext):
         self.name, self.inside, self.folder = name, inside, site / "hosts" / name
         self.root = pathlib.Path(scratch.directory("roost-host."))
-        self.etc, self.processes = self.root / "etc", {}
+        self.etc, self.processes, self.program = self.root / "etc", {}, ROOST
 
     def roost(self, *args, **more):
         with self.inside():
@@ -77,7 +77,7 @@ class Host:
 
     def start(self, name, before=(), **more):
         with self.inside(), open(self.root / f"{name}.log", "w") as log:
-            command = [*before, ROOST, name.split("-")[0], "-C", self.etc / f"{name}.conf"]
+            command = [*before, self.program, name.split("-")[0], "-C", self.etc / f"{name}.conf"]
             self.processes[name] = scratch.popen(command, stderr=log, cwd=self.root, **more)
         return self.processes[name]
 

@@ -73,7 +73,7 @@ def test_the_advertised_host_is_told_and_called(murder):
 ])
 def test_a_wrong_address_is_told_with_its_line(murder, key, value, said):
     d = murder.first
-    d.values[key] = value
+    d.values.update({key: value, "listen_wait_s": 0})
     d.write()
     done = subprocess.run([ROOST, "backend", "-C", d.config], capture_output=True, text=True, timeout=60)
     line = list(d.values).index(key) + 1

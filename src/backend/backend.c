@@ -110,7 +110,7 @@ static bool is_ready(void *arg)
 	struct backend *b = arg;
 	const struct local_member *d = atomic_load(&b->local_member);
 
-	return d != NULL && member_is_ready(d);
+	return d != NULL && !role_is_draining(b->role) && member_is_ready(d);
 }
 
 static uint64_t imap_connections(struct backend *b)
@@ -174,6 +174,7 @@ static void status_json(void *arg, struct buffer *to)
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", bytes_of(role(b)));
 	json_key_bool(to, "ready", is_ready(b));
+	json_key_bool(to, "draining", role_is_draining(b->role));
 	partitions_json(b, d, to);
 	if (d != NULL) {
 		json_key(to, "problems");
@@ -444,6 +445,7 @@ static const struct role_class backend_class = {
 	.begin = begin,
 	.started = started,
 	.reloaded = reloaded,
+	.wind_down = wind_down_step,
 	.stop = stop,
 	.end = end,
 	.close = close_disk,

@@ -23,6 +23,7 @@
 #include "recent.h"
 #include "store_identity.h"
 #include "store_view.h"
+#include "wind_down.h"
 
 struct backend;
 struct client;
@@ -82,6 +83,9 @@ struct client_class {
 	void (*committed)(struct client *c, const struct submission *s);
 	/* Whose mail it serves; NULL: nobody's, or an administrator's. NULL: it is never a single user's. */
 	const char *(*user)(const struct client *c);
+	/* Whether a command is under way, for which an orderly stop waits. NULL: while client->waiting. */
+	bool (*is_busy)(const struct client *c);
+	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */
 };
 
 /* The part that IMAP, LMTP and POP3 sessions have in common; embedded at their start. */
@@ -93,6 +97,7 @@ struct client {
 	uint64_t id;            /* conn_id() */
 	unsigned waiting;       /* submissions and directory calls under way */
 	struct watcher watcher; /* client_watch()'s */
+	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
 };
@@ -154,6 +159,7 @@ struct backend {
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;
+	struct wind_down wind_down;
 	struct backend_counters counters;
 	const struct backend_limits *_Atomic limits;
 	struct mime_limits mime_limits;

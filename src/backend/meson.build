@@ -163,6 +163,7 @@ layer_sources = files(
   'user/user_part.c',
   'user/user_plan.c',
   'user_names.c',
+  'wind_down.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'to_cyrus', 'user']
 layer_deps = [dep_curl]

@@ -409,6 +409,13 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	log_event(LOG_INFO, "frontend.role.reloaded");
 }
 
+static enum role_wind wind_down(void *arg)
+{
+	const struct frontend *fe = arg;
+
+	return role_wait_for_balancers(fe->role);
+}
+
 static void stop(void *arg)
 {
 	struct frontend *fe = arg;
@@ -473,6 +480,7 @@ static const struct role_class frontend_class = {
 	.dismiss = dismiss,
 	.started = started,
 	.reloaded = reloaded,
+	.wind_down = wind_down,
 	.stop = stop,
 	.close = close_all,
 };

@@ -13,8 +13,6 @@
 #include "member_private.h"
 #include "member_term.h"
 
-#define STOP_HAND_OVER_MS 2000
-
 bool member_may_serve(const struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++) {
@@ -157,20 +155,44 @@ static void close_member(struct local_member *m)
 	count_closed(m);
 }
 
-/* A stopping master first hands over, so that nobody has to wait for its lease to end. */
-static void stop_tick(struct local_member *m)
+/* A stopping master first hands over, so that nobody has to wait for its lease to end. False: that is done, or cannot
+ * be. */
+static bool try_hand_over(struct local_member *m)
 {
 	const struct writer *w = m->writers[0];
 
-	if (replica_role(w->core) == REPLICA_MASTER && clock_mono_ms() < m->stop_ms + STOP_HAND_OVER_MS) {
-		for (size_t i = 0; i < w->count; i++) {
-			if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && w->peers[i].link != NULL) {
-				member_term_hand_over(m, i);
-				return;
-			}
+	if (m->stop_ms == 0)
+		m->stop_ms = clock_mono_ms();
+	if (replica_role(w->core) != REPLICA_MASTER || clock_mono_ms() >= m->stop_ms + MEMBER_HAND_OVER_MS)
+		return false;
+	for (size_t i = 0; i < w->count; i++) {
+		if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && w->peers[i].link != NULL) {
+			member_term_hand_over(m, i);
+			return true;
 		}
 	}
-	close_member(m);
+	return false;
+}
+
+static void hand_over_on_loop(void *arg)
+{
+	(void)try_hand_over(arg);
+}
+
+void member_hand_over(struct local_member *m)
+{
+	loop_post(m->loop, hand_over_on_loop, m);
+}
+
+bool member_is_ending(const struct local_member *m)
+{
+	return atomic_load(&m->is_ending);
+}
+
+static void stop_tick(struct local_member *m)
+{
+	if (!try_hand_over(m))
+		close_member(m);
 }
 
 void member_tick(struct local_member *m)
@@ -193,7 +215,6 @@ static void begin_stop(void *arg)
 	struct local_member *m = arg;
 
 	m->is_stopping = true;
-	m->stop_ms = clock_mono_ms();
 	member_tell_all(m, note_stopping, NULL, 0);
 	stop_tick(m);
 }

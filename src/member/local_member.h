@@ -57,6 +57,11 @@ bool member_check_config(const struct config *c, struct fault *why);
  * connections, end the threads and free. Not on a loop that requests were submitted from, unless it goes on running.
  * Sets *M to NULL; NULL is allowed. */
 void member_stop(struct local_member **m);
+/* Try that hand-over ahead of member_stop(), without waiting. Its time counts from the first call. Any thread. */
+#define MEMBER_HAND_OVER_MS 2000
+void member_hand_over(struct local_member *m);
+/* Whether the member is being stopped, or has had the process end since a disk failed. Any thread. */
+bool member_is_ending(const struct local_member *m);
 
 /* Whether this member is the master, has applied everything of earlier terms, and holds its lease now. Any thread;
  * costs a clock reading. */

@@ -8,6 +8,7 @@
 
 static int kept[INHERITED_MAX]; /* -1: it was asked for */
 static size_t kept_count;
+static bool was_used;
 
 void inherited_add(const int *fds, size_t count)
 {
@@ -51,9 +52,15 @@ int inherited_find(int unbound, const struct sockaddr *addr, socklen_t len)
 		if (fd < 0 || !listens_at(fd, unbound, addr, len))
 			continue;
 		kept[i] = -1;
+		was_used = true;
 		return fd;
 	}
 	return -1;
+}
+
+bool inherited_was_used(void)
+{
+	return was_used;
 }
 
 void inherited_close(void)

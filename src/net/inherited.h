@@ -4,6 +4,7 @@
 #ifndef ROOST_NET_INHERITED_H
 #define ROOST_NET_INHERITED_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 
@@ -15,6 +16,8 @@ void inherited_add(const int *fds, size_t count);
 /* The socket that listens at ADDR, which becomes the caller's; -1: none does. UNBOUND, a socket of that family, has the
  * options that it must have. */
 int inherited_find(int unbound, const struct sockaddr *addr, socklen_t len);
+/* Whether one was ever found. The other process may still have it. */
+bool inherited_was_used(void);
 /* Close those that nobody has asked for. */
 void inherited_close(void);
 

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +35,7 @@ struct door {
 struct listener {
 	struct door doors[NET_LISTEN_MAX];
 	size_t door_count, open_doors; /* open: not closed yet, be it that they are about to be */
-	bool is_stopped, is_closing;
+	bool is_barred, is_stopped, is_closing;
 	struct loop *home;
 	const struct loops *to;
 	size_t next;
@@ -266,11 +267,26 @@ static void on_poll_closed(uv_handle_t *h)
 		free_listener(l);
 }
 
+/* A socket that is bound to an interface which does not exist matches no SYN, and keeps what it has queued. */
+bool listener_bar(struct listener *l)
+{
+	const int nowhere = INT_MAX;
+
+	if (l->is_stopped)
+		return false;
+	for (size_t i = 0; i < l->door_count; i++)
+		l->is_barred |= setsockopt(l->doors[i].fd, SOL_SOCKET, SO_BINDTOIFINDEX, &nowhere, sizeof(nowhere)) ==
+		                0;
+	return l->is_barred;
+}
+
 void listener_stop(struct listener *l)
 {
 	if (l->is_stopped)
 		return;
 	l->is_stopped = true;
+	for (size_t i = 0; i < l->door_count && l->is_barred; i++)
+		on_readable(&l->doors[i].poll, 0, UV_READABLE);
 	timer_free(&l->rest);
 	for (size_t i = 0; i < l->door_count; i++)
 		uv_close((uv_handle_t *)&l->doors[i].poll, on_poll_closed);

@@ -42,6 +42,11 @@ size_t listener_sockets(const struct listener *l, int fds_r[NET_LISTEN_MAX]);
 /* Accept nobody until listener_resume(): who connects waits. Both on HOME's thread, or before it runs. */
 void listener_pause(struct listener *l);
 void listener_resume(struct listener *l);
+/* Have the system refuse new connections; listener_stop(), a moment later, accepts those that were under way. Without
+ * this, Linux may drop a handshake that meets the close and send no reset: that client waits for a greeting until its
+ * own timeout. It cannot be undone, so it is not for sockets that another process has, too. False: nothing was done. On
+ * HOME's thread. */
+bool listener_bar(struct listener *l);
 /* Accept nobody any more, and close the sockets; open connections go on, and are counted. On HOME's thread. */
 void listener_stop(struct listener *l);
 /* Stop accepting and free; connections that CALLED has got go on. On HOME's thread. Sets *L to NULL; NULL is allowed.

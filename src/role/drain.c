@@ -40,7 +40,7 @@ static void dismiss_some(struct role *r, uint64_t left)
 
 	if (d->dismissed == 0)
 		log_event(LOG_INFO, "role.drain.ended", LOG_U64("sessions", left));
-	if (left <= DISMISSED_AT_ONCE || d->dismissed >= d->most) {
+	if (left <= DISMISSED_AT_ONCE || d->dismissed >= d->most || r->class->dismiss == NULL) {
 		role_stop_serving(r);
 		return;
 	}
@@ -68,10 +68,7 @@ void drain_begin(struct role *r)
 
 	r->drain = d;
 	atomic_store(&r->is_draining, true);
-	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++) {
-		if (r->listeners[i] != NULL)
-			listener_stop(r->listeners[i]);
-	}
+	stop_listening(r);
 	d->most = sessions_left(r);
 	log_event(LOG_INFO, "role.drain.begun", LOG_U64("sessions", d->most),
 	          LOG_U64("seconds", config_number(r->config, "drain_timeout_s")));

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "config_lines.h"
-#include "ending.h"
 #include "events.h"
 #include "inherited.h"
 #include "log.h"
@@ -159,8 +158,10 @@ void role_stop_serving(struct role *r)
 {
 	r->is_stopping = true;
 	/* The service itself goes on where another process has it. */
-	if (r->has_started && r->takeover == NULL && r->drain == NULL)
+	if (r->has_started && r->takeover == NULL && !role_is_draining(r))
 		supervisor_tell("STOPPING=1");
+	timer_free(&r->winding);
+	stop_listening(r);
 	takeover_give_up(r);
 	successor_await_no_more(r);
 	drain_end(r);
@@ -170,24 +171,6 @@ void role_stop_serving(struct role *r)
 	if (!r->class->has_loops)
 		login_service_stop(r->login_service);
 	loop_stop(r->home);
-}
-
-/* The second one ends what the first one lets go on. */
-static void on_stop_signal(void *arg)
-{
-	struct role *r = arg;
-	struct fault why;
-	bool may_drain = r->successor != NULL && config_switch(r->config, "drain_at_stop") && !ending_has_begun(&why);
-
-	if (r->is_stopping)
-		return;
-	if (may_drain && r->drain == NULL) {
-		successor_await_no_more(r);
-		drain_begin(r);
-		supervisor_tell("STOPPING=1");
-	} else {
-		role_stop_serving(r);
-	}
 }
 
 static void on_reload_signal(void *arg)
@@ -213,8 +196,8 @@ static void on_reload_signal(void *arg)
 
 static bool take_signals(struct role *r, struct fault *why)
 {
-	return loop_on_signal(r->home, SIGTERM, on_stop_signal, r, why) &&
-	       loop_on_signal(r->home, SIGINT, on_stop_signal, r, why) &&
+	return loop_on_signal(r->home, SIGTERM, stop_on_signal, r, why) &&
+	       loop_on_signal(r->home, SIGINT, stop_on_signal, r, why) &&
 	       loop_on_signal(r->home, SIGHUP, on_reload_signal, r, why) &&
 	       (!r->class->has_successors || successor_take_signals(r, why));
 }

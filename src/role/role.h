@@ -29,6 +29,13 @@ struct role_service {
 	const char *too_many; /* what a connection over max_connections is told */
 };
 
+/* What a role wants after SIGTERM. */
+enum role_wind {
+	ROLE_WIND_WAIT,  /* go on as before */
+	ROLE_WIND_DRAIN, /* accept nobody; stop when the last session has ended, or after drain_timeout_s */
+	ROLE_WIND_DONE,  /* stop */
+};
+
 /* All functions get the role's ARG and run on the main thread, in this order. OPEN and BEGIN return false with WHY;
  * then STOP, END and CLOSE follow as after a start that succeeded, and find what was opened until then. */
 struct role_class {
@@ -57,12 +64,14 @@ struct role_class {
 	void (*succeed)(void *arg);
 	/* Another process takes over what this one had alone. Sessions go on; STOP comes later. */
 	void (*retire)(void *arg);
-	/* Tell about COUNT sessions to go, which have not been told yet. */
+	/* Tell about COUNT sessions to go, which have not been told yet. NULL: all go at STOP. */
 	void (*dismiss)(void *arg, size_t count);
 	/* The role serves from now on: say so in the log. */
 	void (*started)(void *arg);
 	/* The configuration was read again. TLS_WHY: a certificate was refused; NULL: none. */
 	void (*reloaded)(void *arg, const struct fault *tls_why);
+	/* Asked again and again from SIGTERM until STOP. NULL: it stops at once. */
+	enum role_wind (*wind_down)(void *arg);
 	/* No connection is accepted any more: end those that there are, and what lives on the main thread's loop. */
 	void (*stop)(void *arg);
 	/* That loop has ended; the others still run. End threads. NULL: there are none. */
@@ -98,7 +107,10 @@ struct role {
 	struct takeover *takeover;   /* of another process's place, which this one has yet to take; NULL: none */
 	struct successor *successor; /* waits for a process that takes over; NULL: none could */
 	struct drain *drain;         /* no connection is accepted any more, and those that there are go on; or NULL */
-	atomic_bool is_draining;     /* the same for any thread */
+	atomic_bool is_draining;     /* role_is_draining() */
+	struct timer *winding;       /* for class->wind_down; NULL before SIGTERM */
+	uint64_t signal_ms;          /* when that came */
+	bool has_lent_sockets;       /* another process may have the listening sockets, too */
 	pid_t heir;                  /* a child of this process that serves in its place; 0: none */
 };
 
@@ -119,7 +131,9 @@ struct services role_services(const struct role *r);
 uint64_t role_connections(struct role *r, const char *key);
 /* Another process still serves with this configuration. From OPEN until SUCCEED. */
 bool role_is_successor(const struct role *r);
-/* No connection is accepted any more, and sessions go on. Any thread. */
+/* For WIND_DOWN: with drain_at_stop, give balancers time to notice /readyz, then drain. */
+enum role_wind role_wait_for_balancers(const struct role *r);
+/* The process is on its way out: it was told to stop, or has a successor. Any thread. */
 bool role_is_draining(const struct role *r);
 
 #endif

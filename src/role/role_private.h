@@ -42,6 +42,11 @@ void successor_await(struct role *r);
 bool successor_take_signals(struct role *r, struct fault *why);
 void successor_await_no_more(struct role *r);
 
+/* stop.c. SIGTERM or SIGINT has come. */
+void stop_on_signal(void *role);
+/* Close the listening sockets; connections go on. */
+void stop_listening(struct role *r);
+
 /* drain.c. Begin: accept nobody any more, and end when the last session has, or drain_timeout_s have passed. Open
  * admin: a Unix socket for who wants to know of this process, since another one answers at admin_listen. */
 void drain_begin(struct role *r);

@@ -41,6 +41,7 @@ static void hand_over(struct role *r)
 	}
 	if (r->admin != NULL && count <= INHERITED_MAX)
 		count += admin_sockets(r->admin, fds + count);
+	r->has_lent_sockets = true;
 	log_event(LOG_INFO, "role.successor.came", LOG_U64("pid", (uint64_t)r->successor->pid));
 	(void)local_send(readable_fd(r->successor->peer), text, fds, count < INHERITED_MAX ? count : INHERITED_MAX);
 	free(text);

@@ -89,7 +89,7 @@ class Server(Murder):
         return sorted(members, key=lambda d: d is not master)
 
     def offer(self, d, user, lines=1):
-        """The code of its answer; 0: none. A connection that is made while the listener closes may never hear of that."""
+        """The code of its answer; 0: none. A connection that is made just as the process is killed may never hear of that."""
         mark = next(self.marks)
         try:
             with contextlib.closing(Lmtp(f"127.0.0.1:{d.lmtp}", timeout=5)) as c:

@@ -289,13 +289,14 @@ def test_many_sessions_are_told_one_after_the_other(murder):
 @pytest.mark.parametrize("has_successor", [False, True])
 def test_sigterm_while_sessions_go_on(murder, has_successor):
     """Without a successor the first one lets them go on, as configured; and the next one ends them."""
-    old = murder.add_frontend({"drain_at_stop": "yes"})
+    old = murder.add_frontend({"drain_at_stop": "yes", "drain_delay_ms": 0})
     clients = clients_of(old)
     if has_successor:
         wait_until_it_serves(successor(murder, old))
     else:
         old.process.terminate()
-        wait_for(lambda: get(f"127.0.0.1:{old.admin}", "/readyz")[0] == 503, "it accepts nobody any more")
+        wait_for(lambda: "role.drain.begun" in old.text(), "it accepts nobody any more")
+        assert get(f"127.0.0.1:{old.admin}", "/readyz")[0] == 503
         with pytest.raises(ConnectionRefusedError):
             Raw(old.imap)
         murder.frontends.remove(old)

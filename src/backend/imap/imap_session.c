@@ -274,6 +274,15 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	free(s);
 }
 
+static bool imap_is_busy(const struct client *c)
+{
+	const struct session *s = (const struct session *)c;
+
+	if (s->state == SESSION_NOT_AUTHED || s->state == SESSION_ENDING)
+		return false;
+	return s->cmd != NULL ? s->cmd->c.verb != IMAP_IDLE : conn_input(c->conn).n > 0;
+}
+
 static void notice(struct client *c, enum notice why)
 {
 	struct session *s = (struct session *)c;
@@ -319,7 +328,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {
-		.notice = notice, .changed = changed, .committed = committed, .user = user
+		.notice = notice, .is_busy = imap_is_busy, .changed = changed, .committed = committed, .user = user
 	};
 	static const struct login_class logins = { .protocol = "imap",
 		                                   .done = session_login_done,

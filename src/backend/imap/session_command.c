@@ -95,6 +95,7 @@ static void finish_command(struct session *s)
 	log_event(LOG_DEBUG, "imap.command.done", LOG_U64("conn", s->client.id),
 	          LOG_STR("command", imap_command_name(&cmd->c)), LOG_NS("dur", clock_mono_ns() - cmd->started_ns));
 	session_free_command(s);
+	s->client.is_awaited = false;
 	if (is_logout && s->state != SESSION_ENDING) {
 		session_enter(s, SESSION_ENDING);
 		conn_close(s->client.conn);

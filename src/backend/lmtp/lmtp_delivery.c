@@ -126,6 +126,7 @@ static void delivered(struct client *c, struct submission *sub)
 	log_event(LOG_DEBUG, "lmtp.deliver.done", LOG_U64("conn", c->id), LOG_U64("lsn", sub->request.answer.lsn),
 	          LOG_STR("result", store_result_name(sub->request.answer.result)), LOG_U64("size", in->body.n),
 	          LOG_U64("recipients", in->target_count), LOG_U64("done", done));
+	c->is_awaited = false;
 	if (s->line.state == LINE_ENDING)
 		return;
 	line_session_enter(&s->line, LINE_COMMAND);

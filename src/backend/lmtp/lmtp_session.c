@@ -159,6 +159,13 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	free(s);
 }
 
+static bool lmtp_is_busy(const struct client *c)
+{
+	const struct lmtp_session *s = (const struct lmtp_session *)c;
+
+	return s->has_mail || s->line.state == LMTP_COMMITTING;
+}
+
 static void notice(struct client *c, enum notice why)
 {
 	struct lmtp_session *s = (struct lmtp_session *)c;
@@ -208,7 +215,7 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		.on_timeout = on_timeout,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = { .notice = notice };
+	static const struct client_class class = { .notice = notice, .is_busy = lmtp_is_busy, .is_pooled = true };
 	struct backend *b = arg;
 	const struct line_server server = { .config = b->cfg,
 		                            .name = b->server,

@@ -128,6 +128,11 @@ static void managesieve_closed(struct managesieve_front *f)
 	free(s);
 }
 
+static bool managesieve_is_busy(const struct client *c)
+{
+	return c->waiting > 0 || conn_input(c->conn).n > 0;
+}
+
 static void managesieve_notice(struct client *c, enum notice why)
 {
 	struct managesieve_session *s = (struct managesieve_session *)c;
@@ -149,7 +154,9 @@ static const char *managesieve_user(const struct client *c)
 
 void managesieve_session_accept(struct conn *conn, void *backend)
 {
-	static const struct client_class class = { .notice = managesieve_notice, .user = managesieve_user };
+	static const struct client_class class = { .notice = managesieve_notice,
+		                                   .is_busy = managesieve_is_busy,
+		                                   .user = managesieve_user };
 	static const struct managesieve_role hooks = { managesieve_logged_in, managesieve_on_command,
 		                                       managesieve_closed, true };
 	struct backend *b = backend;

@@ -151,6 +151,13 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	free(s);
 }
 
+static bool pop3_is_busy(const struct client *c)
+{
+	const unsigned state = ((const struct pop3_session *)c)->auth.line.state;
+
+	return state == POP3_SENDING || state == POP3_REPAIR || state == POP3_UPDATE;
+}
+
 static void notice(struct client *c, enum notice why)
 {
 	struct pop3_session *s = (struct pop3_session *)c;
@@ -178,7 +185,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.on_eof = on_eof,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = { .notice = notice, .user = user };
+	static const struct client_class class = { .notice = notice, .is_busy = pop3_is_busy, .user = user };
 	static const struct login_class logins = { .protocol = "pop",
 		                                   .done = line_session_login_done,
 		                                   .takes_tokens = true,

@@ -118,7 +118,7 @@ void outbox_stop(struct outbox *o)
 {
 	const uint64_t until = clock_mono_ms() + OUTBOX_STOP_MS;
 
-	if (o == NULL)
+	if (o == NULL || o->is_stopping)
 		return;
 	o->is_stopping = true;
 	outbox_wake(o);

@@ -90,6 +90,10 @@ static enum lmtp_parse parse_mail_parameter(struct bytes word, struct lmtp_comma
 		cmd->has_op_id = true;
 		return LMTP_PARSE_OK;
 	}
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-CLIENT="))) {
+		cmd->client = bytes_from(word, 14);
+		return LMTP_PARSE_OK;
+	}
 	if (bytes_equal_nocase(word, BYTES_LIT("SMTPUTF8"))) {
 		cmd->is_utf8 = true;
 		return LMTP_PARSE_OK;

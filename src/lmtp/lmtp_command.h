@@ -39,6 +39,8 @@ struct lmtp_command {
 	bool is_utf8;
 	/* RCPT: IGNOREQUOTA. */
 	bool ignores_quota;
+	/* MAIL: XROOST-CLIENT=, not checked. Borrowed from the line. */
+	struct bytes client;
 	/* MAIL: XROOST-OP=. */
 	bool has_op_id;
 	uint8_t op_id[LMTP_OP_ID_SIZE];

@@ -41,7 +41,7 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_reset(s);
 		return;
 	}
-	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->client.backend->server,
+	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->origin, s->client.backend->server,
 	                 s->line.identity.user != NULL, s->is_utf8);
 	s->body_start = s->body.n;
 	line_session_enter(&s->line, LMTP_BODY);

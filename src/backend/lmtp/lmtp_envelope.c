@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "ip_address.h"
 #include "policy.h"
 
 /* Whether the client may hand in mail: this machine's own MTA, or one that has proved who it is. */
@@ -18,17 +19,22 @@ static bool may_deliver(const struct lmtp_session *s)
 void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
+	struct ip_address origin;
+
 	if (s->helo == NULL) {
 		lmtp_say(s, "503 5.5.1 LHLO first");
 	} else if (!may_deliver(s)) {
 		lmtp_say(s, "530 5.7.0 authentication required");
 	} else if (s->has_mail) {
 		lmtp_say(s, "503 5.5.1 a transaction is under way");
+	} else if (cmd->client.n > 0 && !ip_address_parse(cmd->client, &origin)) {
+		lmtp_say(s, "501 5.5.4 XROOST-CLIENT= wants an IP address");
 	} else if (cmd->size > s->client.backend->limits->max_message) {
 		lmtp_say(s, "552 5.3.4 message too large");
 	} else {
 		s->has_mail = true;
 		s->from = arena_copy(&s->arena, cmd->address);
+		s->origin = line->identity.is_proxy ? arena_copy(&s->arena, cmd->client) : BYTES_NONE;
 		s->size = cmd->size;
 		s->is_utf8 = cmd->is_utf8;
 		s->has_op_id = cmd->has_op_id;

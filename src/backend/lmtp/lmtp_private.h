@@ -25,8 +25,9 @@ struct lmtp_session {
 	struct arena arena;
 	bool has_mail;
 	struct bytes from;
-	uint64_t size; /* as MAIL said; 0: it did not */
-	bool is_utf8;  /* SMTPUTF8 */
+	struct bytes origin; /* the IP address of a frontend's client; empty: not told */
+	uint64_t size;       /* as MAIL said; 0: it did not */
+	bool is_utf8;        /* SMTPUTF8 */
 	bool has_op_id;
 	uint8_t op_id[LMTP_OP_ID_SIZE];
 	struct lmtp_recipient *recipients; /* owned */

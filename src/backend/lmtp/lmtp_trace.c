@@ -8,8 +8,14 @@
 #include "lmtp_command.h"
 #include "net_address.h"
 
-void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, const struct conn *c, const char *server,
-                      bool is_authenticated, bool is_utf8)
+/* An address literal of RFC 5321 section 4.1.3. */
+static void add_address_comment(struct buffer *to, const char *label, struct bytes host)
+{
+	buffer_addf(to, " (%s[%s%.*s])", label, bytes_find(host, ':') < host.n ? "IPv6:" : "", BYTES_FMT(host));
+}
+
+void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, const struct conn *c, struct bytes origin,
+                      const char *server, bool is_authenticated, bool is_utf8)
 {
 	static const char days[][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat" };
 	static const char months[][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
@@ -24,9 +30,10 @@ void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, co
 	buffer_add_str(to, ">\r\nReceived: from ");
 	for (const char *p = helo; *p != '\0'; p++)
 		buffer_add_u8(to, *p > ' ' && *p < 0x7f && *p != '(' && *p != ')' ? (uint8_t)*p : '?');
-	/* An address literal of RFC 5321 section 4.1.3. */
-	buffer_addf(to, " ([%s%.*s])\r\n\tby %s (Roost) with %sLMTP%s%s;\r\n\t%s, %d %s %d %02d:%02d:%02d +0000\r\n",
-	            bytes_find(peer, ':') < peer.n ? "IPv6:" : "", BYTES_FMT(peer), server, is_utf8 ? "UTF8" : "",
-	            conn_is_tls(c) ? "S" : "", is_authenticated ? "A" : "", days[tm.tm_wday], tm.tm_mday,
-	            months[tm.tm_mon], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
+	add_address_comment(to, "", peer);
+	if (origin.n > 0)
+		add_address_comment(to, "client ", origin);
+	buffer_addf(to, "\r\n\tby %s (Roost) with %sLMTP%s%s;\r\n\t%s, %d %s %d %02d:%02d:%02d +0000\r\n", server,
+	            is_utf8 ? "UTF8" : "", conn_is_tls(c) ? "S" : "", is_authenticated ? "A" : "", days[tm.tm_wday],
+	            tm.tm_mday, months[tm.tm_mon], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
 }

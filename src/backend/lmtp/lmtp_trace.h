@@ -5,8 +5,9 @@
 #include "buffer.h"
 #include "conn.h"
 
-/* Append Return-Path (RFC 5321 section 4.4) and the Received line of SERVER, for what HELO hands in on C. */
-void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, const struct conn *c, const char *server,
-                      bool is_authenticated, bool is_utf8);
+/* Append Return-Path (RFC 5321 section 4.4) and the Received line of SERVER, for what HELO hands in on C. ORIGIN: the
+ * IP address from which a frontend has it; may be empty. */
+void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, const struct conn *c, struct bytes origin,
+                      const char *server, bool is_authenticated, bool is_utf8);
 
 #endif

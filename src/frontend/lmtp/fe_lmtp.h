@@ -24,6 +24,7 @@ struct fe_message {
 	char *mail;                  /* the argument of MAIL: "<address>" */
 	bool is_utf8;                /* it came with SMTPUTF8 */
 	char op_id[FRONTEND_ID_SIZE];
+	char *origin; /* the client's IP address, for Received; owned; NULL: it is local */
 };
 struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8, struct bytes body);
 void fe_message_unref(struct fe_message *m);
@@ -62,6 +63,7 @@ struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const 
                                  const struct lmtp_link_events *events, void *arg);
 void lmtp_link_write(struct lmtp_link *l, struct bytes b);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
+bool lmtp_link_has_client(const struct lmtp_link *l);
 bool lmtp_link_has_op(const struct lmtp_link *l);
 bool lmtp_link_has_utf8(const struct lmtp_link *l);
 /* Give it back for others (IS_CLEAN) or end it; no event comes after. */

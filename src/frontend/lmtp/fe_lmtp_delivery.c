@@ -60,6 +60,7 @@ void fe_message_unref(struct fe_message *m)
 	(void)inflight_set(&m->fe->inflight, &m->share, 0);
 	buffer_fini(&m->wire);
 	free(m->mail);
+	free(m->origin);
 	free(m);
 }
 
@@ -173,6 +174,8 @@ static void on_ready(void *arg)
 	/* A backend of the last release takes such mail without the word, and refuses it with it. */
 	if (d->message->is_utf8 && lmtp_link_has_utf8(d->link))
 		buffer_add_str(&out, " SMTPUTF8");
+	if (d->message->origin != NULL && lmtp_link_has_client(d->link))
+		buffer_addf(&out, " XROOST-CLIENT=%s", d->message->origin);
 	if (lmtp_link_has_op(d->link))
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);
 	buffer_add_str(&out, "\r\n");

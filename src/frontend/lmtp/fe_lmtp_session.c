@@ -7,6 +7,7 @@
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
+#include "net_address.h"
 #include "policy.h"
 
 struct fe_lmtp;
@@ -120,6 +121,8 @@ static void deliver(struct fe_lmtp *s)
 
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };
+	if (!conn_is_loopback(s->line.conn))
+		m->origin = bytes_to_str(net_address_host(bytes_of(conn_peer(s->line.conn))));
 	buffer_fini(&s->body);
 	s->deliveries = must_calloc(s->rcpt_count, sizeof(*s->deliveries));
 	s->waiters = must_calloc(s->rcpt_count, sizeof(*s->waiters));

@@ -30,6 +30,7 @@ unit_tests = {
   'level': ['base', 'mime', 'imap', 'kv', 'store'],
   'lmtp': ['base', 'lmtp'],
   'log': ['base'],
+  'listener': ['base', 'net'],
   'login': ['base', 'net', 'auth', 'login'],
   'metric': ['base'],
   'mime': ['base', 'mime'],

@@ -84,12 +84,29 @@ char *installed_of_role(const char *role, struct fault *why)
 	return find_installed(role, false, "run this on a host that has one", why);
 }
 
+static char *find_admin_or_member(struct fault *why)
+{
+	char *admin = installed_of_role("admin", why), *member;
+
+	if (admin == NULL)
+		return installed_of_role("backend", why);
+	member = find_installed("backend", true, "", NULL);
+	if (member == NULL)
+		return admin;
+	(void)fault_set(why, FAULT_CLIENT, "choose -C %s for mailboxes, or -C %s for messages", admin, member);
+	free(admin);
+	free(member);
+	return NULL;
+}
+
 static char *find_for_need(enum installed_need need, struct fault *why)
 {
 	char *path;
 
 	if (need == INSTALLED_MEMBER)
 		return installed_of_role("backend", why);
+	if (need == INSTALLED_EITHER)
+		return find_admin_or_member(why);
 	if (need == INSTALLED_ACCOUNTS)
 		return find_installed("frontend", false, "users log in at frontends: run this on one", why);
 	path = find_installed(

@@ -29,6 +29,7 @@ enum installed_need {
 	INSTALLED_VIEW,     /* any account at the mupdate server */
 	INSTALLED_ACCOUNTS, /* the users_file that people log in with */
 	INSTALLED_MEMBER,   /* partitions */
+	INSTALLED_EITHER,   /* an administrator's or a member's, which make the verb do different things */
 };
 
 /* The path of the configuration for a verb, as docs/setup.md "Default paths" has it; the caller frees. NULL with WHY.

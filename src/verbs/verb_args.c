@@ -29,11 +29,14 @@ static int usage_error(const char *verb, const char *usage)
 static enum installed_need need_of_verb(const struct verb_args *a, unsigned takes)
 {
 	bool restores_member = (takes & VERB_FROM) != 0 && a->user == NULL && a->mailbox == NULL;
+	bool checks_member = strcmp(a->verb, "mailbox") == 0 && strcmp(a->words[0], "check") == 0;
 
 	if ((takes & VERB_ACCOUNTS) != 0)
 		return INSTALLED_ACCOUNTS;
-	if ((takes & VERB_MURDER) == 0 || restores_member)
+	if ((takes & VERB_MURDER) == 0 || restores_member || checks_member || a->uids != NULL)
 		return INSTALLED_MEMBER;
+	if ((takes & VERB_UNDELETE) != 0 && a->as == NULL)
+		return INSTALLED_EITHER;
 	return strcmp(a->verb, "status") == 0 || strcmp(a->verb, "top") == 0 ? INSTALLED_VIEW : INSTALLED_ADMIN;
 }
 

@@ -6,13 +6,14 @@ import pty
 import signal
 import smtplib
 import ssl
+import subprocess
 
 import pytest
 from cryptography import x509
 
 from hosts import Host, add_address, edit, own_network, roost
 from network import Namespaces, has_ipv6, has_namespaces
-from roost import wait_for
+from roost import ROOST, wait_for
 
 FOUR = "--mupdate dir.test --server backenda=a1.test,A2.test --frontend f1.test,f2.test --public-name mail.test".split()
 
@@ -128,6 +129,35 @@ def test_verbs_say_where_they_belong(site, tmp_path):
     assert [line.split(":")[0] for line in (front.etc / "users").read_text().splitlines()] == ["admin", "proxy", "mta", "fred"]
 
 
+def test_the_daemons_user_can_read_what_root_installs(site, tmp_path):
+    etc = tmp_path / "etc"
+    etc.mkdir()
+    etc.chmod(0o755)
+    (etc / "passwd").write_text("")
+
+    def as_root(*args):
+        """With ETC in the place of /etc."""
+        command = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc && umask 077 && exec "$@"', etc, ROOST, *args]
+        with own_network():
+            return subprocess.run(command, env={"PATH": os.environ["PATH"]}, input="x\n", capture_output=True, text=True, timeout=60).stderr
+    assert "has no user roost" in as_root("setup", "install", site / "hosts/f1.test")
+    (etc / "passwd").write_text("roost:x:987:986::/:/bin/false\n")
+    assert as_root("setup", "install", site / "hosts/f1.test") + as_root("user", "add", "fred") + as_root("config", "check") == ""
+    rights = {f.name: (f.stat().st_gid, f.stat().st_mode & 0o777) for f in etc.glob("roost/*")}
+    assert rights["users"] == rights["key.pem"] == (986, 0o640) and rights["admin.conf"] == (0, 0o600)
+    os.chown(etc / "roost/key.pem", 0, 0)
+    assert "key.pem: cannot open: Permission denied; give the user roost access" in as_root("config", "check")
+
+
+def test_a_new_authority_takes_over(site, tmp_path):
+    roost("setup", "--dir", tmp_path / "new", *FOUR)
+    (site / "ca.pem").write_text((tmp_path / "new/ca.pem").read_text() + (site / "ca.pem").read_text())
+    assert "is not the key of the first certificate" in changed_by(site, status=1)[1]
+    (tmp_path / "new/ca.key").rename(site / "ca.key")
+    assert {name.split("/")[1] for name in changed_by(site)[0]} == {"ca.pem", "cert.pem"}
+    subprocess.run(["openssl", "verify", "-CAfile", tmp_path / "new/ca.pem", site / "hosts/a1.test/cert.pem"], check=True)
+
+
 def deliver_and_count(site, address, user):
     tls = ssl.create_default_context(cafile=site / "ca.pem")
     tls.verify_flags |= ssl.VERIFY_X509_STRICT
@@ -158,6 +188,9 @@ def test_from_nothing_to_mail_and_then_a_second_server(tmp_path, request):
     with two.inside():
         assert deliver_and_count(tmp_path, one.name, "fred.smith") == 1
     wait_for(lambda: "user.fred^smith" in two.roost("dump", status=None), "the second copy")
+    wait_for(lambda: "no difference" in one.roost("mailbox", "check", status=None), "the member's own configuration")
+    assert "choose -C" in one.roost("undelete", "user.fred^smith", status=1)
+    two.roost("undelete", "user.fred^smith", "--list")
 
     roost("setup", "--dir", tmp_path, "--server", f"another={two.name}", "--renew")
     for host in one, two:

@@ -56,7 +56,7 @@ static bool add_client_keys(struct host_files *h, const char *account, struct fa
 
 static void add_daemon_keys(struct host_files *h, const char *accounts)
 {
-	buffer_addf(&h->text, "admin_listen: %s:%u\n\n", h->inner, SETUP_STATUS_PORT + h->slot++);
+	buffer_addf(&h->text, "admin_listen: %s:%u\nmetrics_labels: yes\n\n", h->inner, SETUP_STATUS_PORT + h->slot++);
 	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
 	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
 	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);

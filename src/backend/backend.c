@@ -192,6 +192,7 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
 	json_key_u64(to, "lmtp_refused", atomic_load(&b->counters.lmtp_refused));
 	json_key_u64(to, "inflight_octets", atomic_load(&b->inflight.now));
+	role_facts_json(b->role, to);
 	buffer_add_u8(to, '}');
 }
 
@@ -222,6 +223,7 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_over_quota_total", "counter", atomic_load(&b->counters.over_quota));
 	metric_add(to, "roost_inflight_octets", "gauge", atomic_load(&b->inflight.now));
 	login_service_metrics(b->login_service, to);
+	role_facts_metrics(b->role, to);
 	tls_metrics(b->tls, to);
 }
 
@@ -261,6 +263,7 @@ static bool start_member(struct backend *b, struct fault *why)
 		.tls_server = b->tls,
 		.tls_client = r->tls_client,
 		.at = role_services(r),
+		.roster = r->roster,
 		.events = &member_events,
 		.arg = b,
 		.witness = b->witness,
@@ -433,6 +436,7 @@ static const struct role_service services[] = {
 };
 
 static const struct role_class backend_class = {
+	.kind = ROSTER_MEMBER,
 	.name = "backend",
 	.noun = "a backend",
 	.needed_keys = "servername member users_file mupdate_server",

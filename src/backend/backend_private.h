@@ -205,6 +205,7 @@ struct submission {
 	struct arena arena;            /* holds all that the intent and the answer point to */
 	struct buffer body;            /* a message, if any */
 	struct inflight_share share;
+	uint64_t began_ns;
 	submission_fn *answered;
 
 	/* client_submit() and its way back: */

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "backend_private.h"
+#include "clock.h"
 #include "log.h"
 #include "move_gate.h"
 #include "move_source.h"
@@ -179,6 +180,7 @@ struct submission *submission_new(struct client *c)
 
 	s->shard = c->shard;
 	s->client = c->id;
+	s->began_ns = clock_mono_ns();
 	return s;
 }
 

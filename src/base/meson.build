@@ -19,6 +19,7 @@ layer_sources = files(
   'ending.c',
   'fault.c',
   'file.c',
+  'histogram.c',
   'json.c',
   'log.c',
   'log_out.c',

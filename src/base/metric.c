@@ -12,6 +12,17 @@ void metric_add_with_help(struct buffer *to, const char *name, const char *type,
 	metric_add(to, name, type, value);
 }
 
+void metric_add_label(struct buffer *to, const char *name, const char *value)
+{
+	buffer_addf(to, "%s=\"", name);
+	for (; *value != '\0'; value++) {
+		if (*value == '\\' || *value == '"' || *value == '\n')
+			buffer_add_u8(to, '\\');
+		buffer_add_u8(to, *value == '\n' ? 'n' : (uint8_t)*value);
+	}
+	buffer_add_u8(to, '"');
+}
+
 bool metric_next_line(struct bytes *text, struct bytes *line_r)
 {
 	*line_r = bytes_sub(*text, 0, bytes_find(*text, '\n') + 1);

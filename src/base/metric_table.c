@@ -100,6 +100,18 @@ const struct metric_row metric_rows[] = {
 	{ "roost_directory_master", "gauge", "for each server and member: 1 if the directory names it as master" },
 	{ "roost_directory_server_awaited", "gauge", "for each server: 1 if it has yet to report its mailboxes" },
 
+	/* Health */
+	{ "roost_frontend_waiting_deliveries", "gauge",
+	  "deliveries that wait for a master after an attempt that failed" },
+	{ "roost_frontend_reaches", "gauge",
+	  "for each server, as target: 1 if the last attempts at its master's IMAP and LMTP succeeded" },
+	{ "roost_problem", "gauge", "1 for each problem that the status page shows, by kind, severity and subject" },
+	{ "roost_problems", "gauge", "their number for each severity: notice, warning, critical" },
+	{ "roost_disk_free_bytes", "gauge",
+	  "free space for each partition of a backend; other roles have one, configdirectory" },
+	{ "roost_disk_size_bytes", "gauge", "size of the same file system" },
+	{ "roost_delivery_seconds", "histogram",
+	  "frontends and backends: time from the end of a message to its server's answer" },
 	/* Logins */
 	{ "roost_login_accepted_total", "counter", "successful logins" },
 	{ "roost_login_refused_total", "counter",

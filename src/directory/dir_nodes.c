@@ -1,6 +1,7 @@
 /* dir_nodes.c - who is connected: members and frontends come and go, and whoever watches is told. */
 #include <stdlib.h>
 
+#include "advertised.h"
 #include "alloc.h"
 #include "dir_claim.h"
 #include "dir_jobs.h"
@@ -12,6 +13,7 @@
 #include "log.h"
 #include "node_line.h"
 #include "option_words.h"
+#include "role.h"
 #include "user_name.h"
 
 static void tell(struct dir_session *s, struct bytes lines)
@@ -68,10 +70,30 @@ bool dir_may_join(const struct config *c, struct bytes account, struct bytes aut
 	       bytes_equal(authzid, member);
 }
 
+/* Where S finds this server's own status. */
+static void write_own_services(const struct dir_session *s, struct buffer *to)
+{
+	struct services at = { 0 };
+	struct buffer text = { 0 };
+	char own[NET_ADDRESS_MAX];
+
+	(void)services_set(&at, SERVICE_ADMIN, bytes_of(role_address(s->dir->role, "admin_listen")));
+	if (s->level < DIR_LEVEL_JOBS || services_empty(&at))
+		return;
+	net_address_of_conn(s->conn, own);
+	at = advertised_services(s->dir->config, net_address_host(bytes_of(own)), &at);
+	services_write(&text, &at);
+	buffer_add_str(to, "* XDIRECTORY");
+	mupdate_add_string(to, buffer_bytes(&text));
+	buffer_add_str(to, "\r\n");
+	buffer_fini(&text);
+}
+
 static void begin_watching(struct dir_session *s)
 {
 	struct buffer out = { 0 };
 
+	write_own_services(s, &out);
 	registry_write_all(&out, &s->dir->registry, s->level);
 	dir_awaited_write(s->dir, &out);
 	if (s->level >= DIR_LEVEL_JOBS)

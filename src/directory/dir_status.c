@@ -8,6 +8,7 @@
 #include "dir_session.h"
 #include "json.h"
 #include "node_line.h"
+#include "role.h"
 
 static const char *role_of_member(const struct server *server, const struct member *m)
 {
@@ -260,6 +261,35 @@ static void status_servers(struct directory *d, struct buffer *status, struct bu
 	}
 }
 
+static void list_in_roster(void *roster, struct node *n)
+{
+	const struct node_line line = {
+		.server = bytes_of(n->server), .name = bytes_of(n->name), .at = n->at, .is_up = n->session != 0
+	};
+
+	roster_note_node(roster, &line);
+}
+
+static void update_roster(struct directory *d)
+{
+	struct roster *roster = d->role->roster;
+	struct buffer awaited = { 0 };
+	struct bytes name;
+	void *value;
+
+	registry_each(&d->registry, list_in_roster, roster);
+	for (struct map_iter it = { 0 }; map_next(&d->registry.servers, &it, &name, &value);) {
+		const struct server *s = value;
+
+		if (server_is_known(s))
+			roster_note_term(roster, name, s->epoch, bytes_of(s->master), bytes_of(s->in_sync));
+		if (dir_is_awaited(d, s))
+			buffer_addf(&awaited, "%s ", s->name);
+	}
+	roster_note_awaited(roster, buffer_bytes(&awaited));
+	buffer_fini(&awaited);
+}
+
 static void forget(struct directory *d)
 {
 	buffer_fini(&d->told.status);
@@ -291,6 +321,7 @@ void dir_status_changed(struct directory *d)
 	buffer_add_u8(&status, ']');
 	status_problems(d, &status);
 	metrics_of_presence(d, &metrics);
+	update_roster(d);
 	(void)pthread_mutex_lock(&d->told.lock);
 	forget(d);
 	d->told.status = status;

@@ -75,6 +75,7 @@ static void status_json(void *arg, struct buffer *to)
 	}
 	json_key_string(to, "store", bytes_of(config_string(d->config, "directory_store")));
 	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
+	role_facts_json(d->role, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	json_sep(to);
 	buffer_add(to, buffer_bytes(&d->told.status));
@@ -113,6 +114,7 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add_with_help(to, "roost_directory_commits_total", "counter", "Durable transactions.", commits);
 	metric_add_with_help(to, "roost_directory_changes_total", "counter", "Changes asked for in them.", changes);
 	login_service_metrics(d->login_service, to);
+	role_facts_metrics(d->role, to);
 	tls_metrics(d->tls, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	buffer_add(to, buffer_bytes(&d->told.metrics));
@@ -324,6 +326,7 @@ static config_check_fn *const directory_checks[] = { check_config, NULL };
 
 static const struct role_class directory_class = {
 	.identity = "mupdate",
+	.kind = ROSTER_MUPDATE,
 	.name = "mupdate",
 	.noun = "the mupdate server",
 	.needed_keys = "configdirectory mupdate_listen users_file",

@@ -18,6 +18,7 @@
 #include "frontend_private.h"
 #include "imap_response.h"
 #include "log.h"
+#include "reach.h"
 
 #define DIAL_MS 3000
 #define TALK_MS 5000
@@ -47,6 +48,7 @@ struct look {
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
 	bool is_done;
+	const char *refusal; /* why the login failed */
 };
 
 struct capabilities {
@@ -218,6 +220,7 @@ static void go_on(struct look *l, enum imap_login_result result, const char *why
 	if (result == IMAP_LOGIN_FAILED) {
 		log_event(LOG_DEBUG, "frontend.capabilities.unknown", LOG_STR("server", l->known->name),
 		          LOG_STR("why", why));
+		l->refusal = why;
 		conn_abort(l->conn);
 	} else if (result == IMAP_LOGIN_DONE) {
 		l->is_done = true;
@@ -273,9 +276,12 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 	struct look *l = arg;
 	struct known *k = l->known;
 
-	(void)conn;
-	(void)why;
 	if (k != NULL) {
+		const char *failure = l->refusal != NULL ? l->refusal
+		                      : why != NULL      ? why->what
+		                                         : "the connection ended";
+
+		reach_note(k->owner->fe->reach, k->name, SERVICE_IMAP, l->address, l->is_done ? NULL : failure);
 		k->look = NULL;
 		k->owner->looks--;
 		look_is_over(k->owner, k, l->is_done);
@@ -299,6 +305,7 @@ static void try_look(void *arg)
 		return;
 	}
 	if (!locations_master(c->fe->locations, k->name, SERVICE_IMAP, address, &epoch)) {
+		reach_note(c->fe->reach, k->name, SERVICE_IMAP, "", "no master is known");
 		look_is_over(c, k, false);
 		return;
 	}
@@ -381,6 +388,7 @@ static void take_lesson(void *arg)
 
 		k->was_heard_of = k->was_looked_at = true;
 		timer_stop(k->retry);
+		reach_note(c->fe->reach, k->name, SERVICE_IMAP, address, NULL);
 		set_offered(c, k, buffer_bytes(&l->offered));
 		consider_settled(c);
 	}

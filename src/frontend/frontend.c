@@ -14,12 +14,11 @@
 #include "fe_managesieve.h"
 #include "fe_pop3.h"
 #include "frontend_private.h"
-#include "json.h"
 #include "log.h"
-#include "metric.h"
 #include "names.h"
 #include "policy.h"
 #include "probe.h"
+#include "reach.h"
 #include "role.h"
 #include "sieve_config.h"
 
@@ -59,61 +58,6 @@ struct fe_shard *fe_shard_of(struct frontend *fe, const struct loop *loop)
 			return &fe->shards[i];
 	}
 	abort();
-}
-
-static const char *role(void *arg)
-{
-	(void)arg;
-	return "frontend";
-}
-
-static bool is_ready(void *arg)
-{
-	struct frontend *fe = arg;
-
-	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
-	       capabilities_is_settled(fe->capabilities);
-}
-
-static void status_json(void *arg, struct buffer *to)
-{
-	struct frontend *fe = arg;
-
-	buffer_add_u8(to, '{');
-	json_key_string(to, "role", BYTES_LIT("frontend"));
-	json_key_string(to, "name", bytes_of(fe->name));
-	json_key_bool(to, "ready", is_ready(fe));
-	json_key_bool(to, "draining", role_is_draining(fe->role));
-	json_key_u64(to, "imap_sessions", atomic_load(&fe->imap_sessions));
-	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));
-	json_key_u64(to, "managesieve_sessions", role_connections(fe->role, "sieve_listen"));
-	json_key_u64(to, "pop3_sessions", atomic_load(&fe->pop3_sessions));
-	json_key_u64(to, "accepted", atomic_load(&fe->accepted));
-	json_key_u64(to, "refused", atomic_load(&fe->refused));
-	json_key_u64(to, "resent", atomic_load(&fe->resent));
-	locations_status_json(fe->locations, to);
-	buffer_add_u8(to, '}');
-}
-
-static void metrics(void *arg, struct buffer *to)
-{
-	struct frontend *fe = arg;
-
-	metric_add(to, "roost_frontend_imap_sessions", "gauge", atomic_load(&fe->imap_sessions));
-	metric_add(to, "roost_frontend_lmtp_sessions", "gauge", atomic_load(&fe->lmtp_sessions));
-	metric_add(to, "roost_frontend_managesieve_sessions", "gauge", role_connections(fe->role, "sieve_listen"));
-	metric_add(to, "roost_frontend_pop3_sessions", "gauge", atomic_load(&fe->pop3_sessions));
-	metric_add(to, "roost_frontend_draining", "gauge", role_is_draining(fe->role));
-	metric_add(to, "roost_frontend_logins_total", "counter", atomic_load(&fe->logins));
-	metric_add(to, "roost_frontend_login_failures_total", "counter", atomic_load(&fe->login_failures));
-	metric_add(to, "roost_frontend_commands_total", "counter", atomic_load(&fe->commands));
-	metric_add(to, "roost_frontend_accepted_total", "counter", atomic_load(&fe->accepted));
-	metric_add(to, "roost_frontend_refused_total", "counter", atomic_load(&fe->refused));
-	metric_add(to, "roost_frontend_resent_total", "counter", atomic_load(&fe->resent));
-	metric_add(to, "roost_frontend_inflight_octets", "gauge", atomic_load(&fe->inflight.now));
-	metric_add(to, "roost_frontend_mailboxes", "gauge", locations_count(fe->locations));
-	login_service_metrics(fe->login_service, to);
-	tls_metrics(fe->tls, to);
 }
 
 void fe_session_begin(struct fe_session *s, const struct fe_session_class *class, struct frontend *fe,
@@ -187,6 +131,7 @@ static void on_server_changed(void *arg, struct bytes server)
 {
 	struct frontend *fe = arg;
 
+	reach_forget(fe->reach, server);
 	capabilities_look(fe->capabilities, server);
 	frontend_tell_shards(fe, server);
 }
@@ -244,6 +189,7 @@ static void on_server_gone(void *arg, struct bytes server)
 {
 	struct frontend *fe = arg;
 
+	reach_forget(fe->reach, server);
 	capabilities_forget(fe->capabilities, server);
 }
 
@@ -339,6 +285,7 @@ static bool begin(void *arg, struct fault *why)
 		.name = fe->name,
 		.tls = fe->tls_client,
 		.at = role_services(fe->role),
+		.roster = fe->role->roster,
 		.is_successor = role_is_successor(fe->role),
 		.events = &locations_events,
 		.arg = fe,
@@ -360,7 +307,7 @@ static bool can_succeed(void *arg)
 {
 	struct frontend *fe = arg;
 
-	return is_ready(fe) && locations_is_followed(fe->locations);
+	return frontend_is_ready(fe) && locations_is_followed(fe->locations);
 }
 
 static void succeed(void *arg)
@@ -426,6 +373,7 @@ static void stop(void *arg)
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
 	probes_stop(fe);
+	reach_stop(fe->reach);
 	if (fe->capabilities != NULL)
 		capabilities_stop(fe->capabilities);
 	if (fe->locations != NULL)
@@ -463,6 +411,7 @@ static const struct role_service services[] = {
 static config_check_fn *const frontend_checks[] = { sieve_config_check, NULL };
 
 static const struct role_class frontend_class = {
+	.kind = ROSTER_FRONTEND,
 	.name = "frontend",
 	.noun = "a frontend",
 	.needed_keys = "configdirectory member mupdate_server users_file proxy_authname",
@@ -470,7 +419,7 @@ static const struct role_class frontend_class = {
 	.has_loops = true,
 	.serves_people = true,
 	.has_successors = true,
-	.admin = { role, NULL, is_ready, status_json, metrics, NULL },
+	.admin = { frontend_role, NULL, frontend_is_ready, frontend_status_json, frontend_metrics, NULL },
 	.checks = frontend_checks,
 	.open = open_role,
 	.begin = begin,
@@ -498,8 +447,10 @@ bool frontend_run(const struct config *config, struct fault *why)
 	fe->config = config;
 	fe->name = config_string(config, "member");
 	list_init(&fe->probes);
+	fe->reach = reach_new(fe);
 	take_limits(fe);
 	ok = role_run(&frontend_class, fe, config, why);
+	reach_free(&fe->reach);
 	free(fe);
 	return ok;
 }

@@ -54,6 +54,7 @@ struct frontend {
 	struct locations *locations;
 	struct names_source mailbox_names; /* the list's */
 	struct capabilities *capabilities;
+	struct reach *reach;
 	struct list probes; /* probe.c */
 	bool is_stopping;
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
@@ -61,7 +62,8 @@ struct frontend {
 	struct inflight inflight;
 	atomic_uint_fast64_t imap_sessions, lmtp_sessions, pop3_sessions, logins, login_failures, commands, accepted,
 		refused, resent;
-	atomic_uint_fast64_t pop3_homeless; /* clients whose backend is lost, and who want another one now */
+	atomic_uint_fast64_t waiting_deliveries; /* under way, after an attempt that failed */
+	atomic_uint_fast64_t pop3_homeless;      /* clients whose backend is lost, and who want another one now */
 };
 
 struct fe_session;
@@ -100,6 +102,12 @@ struct fe_session {
 void fe_session_begin(struct fe_session *s, const struct fe_session_class *class, struct frontend *fe,
                       const struct conn *c);
 void fe_session_notice(struct fe_session *s, enum fe_notice why);
+
+/* frontend_status.c: for struct admin_source. */
+const char *frontend_role(void *arg);
+bool frontend_is_ready(void *arg);
+void frontend_status_json(void *arg, struct buffer *to);
+void frontend_metrics(void *arg, struct buffer *to);
 
 /* Have all sessions look whether they wait for a former or frozen master of SERVER. On the home loop. */
 void frontend_tell_shards(struct frontend *fe, struct bytes server);

@@ -84,6 +84,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 	struct locations *p = must_calloc(1, sizeof(*p));
 	const struct mupdate_client_options mo = { .config = options->config,
 		                                   .tls = options->tls,
+		                                   .roster = options->roster,
 		                                   .is_follower = true,
 		                                   .is_watcher = true,
 		                                   .events = &locations_events,

@@ -35,6 +35,7 @@ struct locations_events {
 struct locations_options {
 	const struct config *config; /* configdirectory, mupdate_...; lent for the life, as all below */
 	struct tls_context *tls;     /* for STARTTLS towards the directory; NULL: none */
+	struct roster *roster;
 	/* What the directory is told of this frontend. */
 	const char *name;
 	struct services at;

@@ -44,3 +44,4 @@ layer_sources = files(
   'probe.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'pop3']
+layer_sources += files('frontend_status.c', 'reach.c')

@@ -43,6 +43,7 @@ struct member_options {
 	struct tls_context *tls_server, *tls_client; /* NULL: sync and directory connections without TLS */
 	/* What the directory is told of this member, with real ports; SERVICE_SYNC is the member's own to fill in. */
 	struct services at;
+	struct roster *roster; /* for the client of the mupdate server; NULL: none */
 	const struct member_events *events;
 	void *arg;
 	struct witness *witness; /* of this process; NULL: none */

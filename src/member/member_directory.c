@@ -270,9 +270,12 @@ void member_directory(struct local_member *m, struct member_directory_request *r
 
 void member_directory_open(struct local_member *m)
 {
-	const struct mupdate_client_options o = {
-		.config = m->o.config, .authzid = m->name, .tls = m->o.tls_client, .events = &events, .arg = m
-	};
+	const struct mupdate_client_options o = { .config = m->o.config,
+		                                  .authzid = m->name,
+		                                  .tls = m->o.tls_client,
+		                                  .roster = m->o.roster,
+		                                  .events = &events,
+		                                  .arg = m };
 
 	m->directory = mupdate_client_start(m->loop, &o);
 }

@@ -4,6 +4,7 @@
 #define ROOST_MEMBER_MEMBER_PRIVATE_H
 
 #include "ballot.h"
+#include "last_failover.h"
 #include "writer.h"
 
 struct local_member {
@@ -17,6 +18,7 @@ struct local_member {
 	struct mupdate_client *directory;
 	struct join *join;
 	struct mailbox_list *mailboxes;
+	struct last_failover last_failover;
 	struct ballot ballot;
 	bool is_answer_lost; /* to the ballot's question */
 

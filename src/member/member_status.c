@@ -189,6 +189,10 @@ static void write_status(struct writer *w, struct buffer *to)
 	if (w->number == 0) {
 		const struct local_member *m = w->member;
 
+		last_failover_json(&m->last_failover, to);
+		member_names(w, w->remote, words, sizeof(words));
+		json_key_string(to, "remote", bytes_of(words));
+		json_key_u64(to, "contested", mailbox_list_contested(w->member));
 		json_key_u64(to, "conflicts", mailbox_list_conflicts(m));
 		json_key_string(to, "directory",
 		                bytes_of(m->directory == NULL ? "" : mupdate_client_problem(m->directory)));

@@ -119,6 +119,7 @@ void member_term_told(struct local_member *m, uint64_t epoch, struct bytes maste
 	const struct told_term head = { epoch, master.n, in_sync.n };
 	struct buffer told = { 0 };
 
+	last_failover_note(&m->last_failover, &m->ballot, m->name, master);
 	buffer_add(&told, bytes_make(&head, offsetof(struct told_term, names)));
 	buffer_add(&told, master);
 	buffer_add(&told, in_sync);

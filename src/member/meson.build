@@ -34,3 +34,4 @@ layer_sources = files(
   'writer.c',
 )
 layer_dirs = ['partition', 'peers']
+layer_sources += files('last_failover.c')

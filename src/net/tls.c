@@ -31,7 +31,8 @@ struct tls_context {
 	SSL_CTX *ctx; /* NULL: of the system's authorities, and nobody was dialled yet; reading all of them takes 0.1 s
 	               */
 	atomic_int_least64_t expires_s; /* of a server's certificate */
-	atomic_int_least64_t warned_s;  /* when it was last logged that it expires */
+	atomic_int_least64_t begins_s;
+	atomic_int_least64_t warned_s; /* when it was last logged that it expires */
 };
 
 const char *tls_error(char *text, size_t size)
@@ -164,8 +165,10 @@ static void put(struct tls_context *t, SSL_CTX *ctx)
 	t->ctx = ctx;
 	(void)pthread_mutex_unlock(&t->lock);
 	SSL_CTX_free(old);
-	if (t->is_server)
+	if (t->is_server) {
+		atomic_store(&t->begins_s, seconds_of(X509_get0_notBefore(SSL_CTX_get0_certificate(ctx))));
 		atomic_store(&t->expires_s, seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx))));
+	}
 	atomic_store(&t->warned_s, 0);
 }
 
@@ -226,6 +229,15 @@ bool tls_reload(struct tls_context *t, const char *cert, const char *key, const 
 	}
 	put(t, ctx);
 	watch(t);
+	return true;
+}
+
+bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r)
+{
+	if (t == NULL)
+		return false;
+	*from_r = atomic_load(&t->begins_s);
+	*to_r = atomic_load(&t->expires_s);
 	return true;
 }
 

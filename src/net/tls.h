@@ -21,6 +21,8 @@ struct tls_context *tls_client_new(const char *ca_file, struct fault *why);
  * connections use them. False with WHY, and what was in use stays in use: a file cannot be used, or the certificate is
  * not valid now. Any thread. */
 bool tls_reload(struct tls_context *t, const char *cert, const char *key, const char *ca_file, struct fault *why);
+/* From when to when the certificate of T is valid, in seconds since 1970. False: T is NULL. Any thread. */
+bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r);
 /* Append a metric that tells when the certificate of T expires. NULL: nothing. Any thread. */
 void tls_metrics(const struct tls_context *t, struct buffer *to);
 void tls_free(struct tls_context **t);

@@ -77,6 +77,7 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 	timer_start(c->again, c->is_to_rest ? LAST_PAUSE_MS : pause_ms, 0);
 	c->is_to_rest = false;
 	drop_commands(c);
+	roster_disconnected(c->o.roster, c->last);
 	if (was_up && c->o.events->on_down != NULL)
 		c->o.events->on_down(c->o.arg);
 }
@@ -240,6 +241,7 @@ void client_came_up(struct mupdate_client *c)
 	conn_set_timeout(c->conn, 0);
 	c->pulse = pulse_new(c->loop, conn_daemon_patience() * (c->level > 0 ? 1 : OTHERS_PATIENCE), ask, is_silent, c);
 	log_event(LOG_INFO, "peer.mupdate.connected", LOG_STR("peer", conn_peer(c->conn)));
+	roster_connected(c->o.roster);
 	if (c->o.events->on_up != NULL)
 		c->o.events->on_up(c->o.arg, c->level > 0);
 	if (c->o.is_watcher && c->level > 0)

@@ -11,6 +11,7 @@
 #include "config.h"
 #include "loop.h"
 #include "node_line.h"
+#include "roster.h"
 #include "services.h"
 #include "tls.h"
 
@@ -88,6 +89,7 @@ struct mupdate_client_options {
 	struct tls_context *tls; /* for STARTTLS where offered and the peer is not on loopback; NULL: none. Lent */
 	bool is_follower;        /* send UPDATE */
 	bool is_watcher;         /* send XWATCH where the extension is offered */
+	struct roster *roster;   /* is told all that concerns it; NULL: none. Lent */
 	const struct mupdate_client_events *events;
 	void *arg;
 };

@@ -33,6 +33,7 @@ static void told_node(struct mupdate_client *c, const struct node_line *n)
 		c->told.server = bytes_sub(buffer_bytes(&c->told_names), 0, n->server.n);
 		c->told.name = bytes_from(buffer_bytes(&c->told_names), n->server.n);
 	}
+	roster_note_node(c->o.roster, n);
 	if (c->o.events->on_node != NULL)
 		c->o.events->on_node(c->o.arg, n);
 }
@@ -40,8 +41,11 @@ static void told_node(struct mupdate_client *c, const struct node_line *n)
 /* It belongs to the line before it. */
 static void told_pop3(struct mupdate_client *c, struct bytes server, struct bytes name, struct bytes address)
 {
-	if (c->told_names.n > 0 && bytes_equal(server, c->told.server) && bytes_equal(name, c->told.name) &&
-	    services_set(&c->told.at, SERVICE_POP3, address) && c->o.events->on_node != NULL)
+	if (c->told_names.n == 0 || !bytes_equal(server, c->told.server) || !bytes_equal(name, c->told.name) ||
+	    !services_set(&c->told.at, SERVICE_POP3, address))
+		return;
+	roster_note_node(c->o.roster, &c->told);
+	if (c->o.events->on_node != NULL)
 		c->o.events->on_node(c->o.arg, &c->told);
 }
 
@@ -90,15 +94,21 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 	uint64_t epoch;
 
 	if (bytes_equal_str(line->word, "XSERVER") && line->count == 4) {
-		if (!bytes_to_u64(a[1], UINT64_MAX, &epoch))
+		if (!bytes_to_u64(a[1], UINT64_MAX, &epoch)) {
 			client_fail(c, "an epoch is not a number");
-		else if (e->on_server != NULL)
+			return;
+		}
+		roster_note_term(c->o.roster, a[0], epoch, a[2], a[3]);
+		if (e->on_server != NULL)
 			e->on_server(c->o.arg, a[0], epoch, a[2], a[3]);
 	} else if (node_line_read(line, &node)) {
 		told_node(c, &node);
 	} else if (bytes_equal_str(line->word, "XPOP3") && line->count == 3) {
 		told_pop3(c, a[0], a[1], a[2]);
+	} else if (bytes_equal_str(line->word, "XDIRECTORY") && line->count == 1) {
+		roster_note_directory(c->o.roster, a[0]);
 	} else if (bytes_equal_str(line->word, "XAWAITED") && line->count == 1) {
+		roster_note_awaited(c->o.roster, a[0]);
 		if (e->on_awaited != NULL)
 			e->on_awaited(c->o.arg, a[0]);
 	} else if (bytes_equal_str(line->word, "XUSER") && line->count == 6) {

@@ -128,6 +128,7 @@ bool role_serve_admin(struct role *r, struct fault *why)
 {
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
+	role_facts_begin(r);
 	r->source.finish_metrics = monitoring_finish_metrics;
 	return r->admin == NULL || admin_serve(r->admin, &r->source, why);
 }
@@ -165,6 +166,7 @@ void role_stop_serving(struct role *r)
 	takeover_give_up(r);
 	successor_await_no_more(r);
 	drain_end(r);
+	timer_free(&r->sampler);
 	close_listeners(r);
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
@@ -238,6 +240,7 @@ static bool close_all(struct role *r, struct fault *why)
 	tls_free(&r->tls_client);
 	login_service_close(&r->login_service);
 	users_close(&r->users);
+	roster_free(&r->roster);
 	events_stop();
 	(void)pthread_mutex_destroy(&r->lock);
 	return is_well;
@@ -256,6 +259,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 	config_log_notices(config);
 	role_await_network(&r);
 	(void)pthread_mutex_init(&r.lock, NULL);
+	r.roster = roster_new(class->kind, config);
 	r.has_started = open_all(&r, why);
 	inherited_close();
 	if (!r.has_started)

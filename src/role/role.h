@@ -14,8 +14,10 @@
 #include "config.h"
 #include "listener.h"
 #include "login_service.h"
+#include "roster.h"
 #include "services.h"
 #include "tls.h"
+#include "traffic.h"
 #include "users.h"
 
 struct role;
@@ -39,6 +41,7 @@ enum role_wind {
 /* All functions get the role's ARG and run on the main thread, in this order. OPEN and BEGIN return false with WHY;
  * then STOP, END and CLOSE follow as after a start that succeeded, and find what was opened until then. */
 struct role_class {
+	enum roster_kind kind;
 	const char *identity;                /* of this process in the log; NULL: the value of `member` */
 	const char *name;                    /* of its verb */
 	const char *noun;                    /* for messages, such as "a backend" */
@@ -97,6 +100,13 @@ struct role {
 	struct tls_context *tls_server; /* NULL without a certificate */
 	struct tls_context *tls_client;
 	bool has_started;
+	struct roster *roster;  /* the role keeps it up to date, */
+	struct traffic traffic; /* and counts its deliveries here */
+
+	/* role_facts.c's: */
+	struct timer *sampler;
+	uint64_t began_ms;
+	bool needs_certificate;
 
 	/* role.c's: */
 	pthread_mutex_t lock; /* guards which listeners there are, for the admin port's threads */
@@ -129,6 +139,9 @@ const char *role_address(const struct role *r, const char *key);
 struct services role_services(const struct role *r);
 /* How many connections the service of KEY has. Any thread. */
 uint64_t role_connections(struct role *r, const char *key);
+/* Append what all roles tell alike: to the object of /status.json, and to /metrics. Any thread. */
+void role_facts_json(const struct role *r, struct buffer *to);
+void role_facts_metrics(const struct role *r, struct buffer *to);
 /* Another process still serves with this configuration. From OPEN until SUCCEED. */
 bool role_is_successor(const struct role *r);
 /* For WIND_DOWN: with drain_at_stop, give balancers time to notice /readyz, then drain. */

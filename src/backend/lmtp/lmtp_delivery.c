@@ -12,6 +12,7 @@
 #include "lmtp_quota.h"
 #include "lmtp_trace.h"
 #include "log.h"
+#include "role.h"
 
 #define LMTP_HEADROOM 1024 /* for the trace lines in front of a body */
 #define REJECTION_MAX 250  /* bytes of a reply that frontends pass on */
@@ -115,12 +116,14 @@ static void delivered(struct client *c, struct submission *sub)
 		                           : result_text(s, sub, &in->targets[i]);
 
 		done += text[0] == '2';
+		traffic_answered(&c->backend->role->traffic, text);
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)
 			client_over_quota(c, "lmtp", "", in->targets[i].mailbox);
 		if (text[0] == '2' && in->targets[i].was_done)
 			atomic_fetch_add(&c->backend->counters.lmtp_duplicates, 1);
 		lmtp_say(s, text);
 	}
+	histogram_add(&c->backend->role->traffic.durations, (clock_mono_ns() - sub->began_ns) / 1000);
 	atomic_fetch_add(&c->backend->counters.lmtp_accepted, done);
 	atomic_fetch_add(&c->backend->counters.lmtp_refused, in->target_count - done);
 	log_event(LOG_DEBUG, "lmtp.deliver.done", LOG_U64("conn", c->id), LOG_U64("lsn", sub->request.answer.lsn),

@@ -179,6 +179,7 @@ void outbox_status_json(struct outbox *o, struct buffer *to)
 {
 	json_key_u64(to, "outbox_jobs", waiting_jobs(o));
 	json_key_u64(to, "outbox_oldest_s", oldest_job_s(o));
+	json_key_u64(to, "outbox_warn_s", config_number(o->backend->cfg, "outbox_warn_s"));
 	json_key_u64(to, "outbox_sent", o->sent);
 	json_key_u64(to, "outbox_failed", o->failed);
 }

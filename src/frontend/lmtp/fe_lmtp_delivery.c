@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "fe_lmtp.h"
 #include "lmtp_data.h"
 #include "log.h"
 #include "peer_link.h"
+#include "role.h"
 
 struct fe_delivery {
 	struct fe_shard *shard;
@@ -24,7 +26,8 @@ struct fe_delivery {
 	uint64_t deadline_ms;
 	struct fe_wait wait;
 	unsigned losses; /* backends that had it, and gave no answer for everybody */
-	bool is_cancelled, is_over;
+	uint64_t began_ns;
+	bool is_cancelled, is_over, is_waiting;
 	size_t *sent; /* which recipients this flight asked for, in order */
 	size_t sent_count;
 	size_t *accepted; /* of those, which the backend will answer after the message */
@@ -100,6 +103,8 @@ static void over(struct fe_delivery *d)
 	if (d->is_over)
 		return;
 	d->is_over = true;
+	d->shard->fe->waiting_deliveries -= d->is_waiting;
+	histogram_add(&d->shard->fe->role->traffic.durations, (clock_mono_ns() - d->began_ns) / 1000);
 	timer_free(&d->timer);
 	d->timer = timer_new(d->shard->loop, over_now, d);
 	timer_start(d->timer, 0, 0);
@@ -152,6 +157,8 @@ static void again(struct fe_delivery *d, const char *why)
 	if (loop_now_ms(d->shard->loop) < d->deadline_ms && !d->is_cancelled &&
 	    !locations_is_down(d->shard->fe->locations, d->server)) {
 		(void)atomic_fetch_add(&d->shard->fe->resent, 1);
+		d->shard->fe->waiting_deliveries += !d->is_waiting;
+		d->is_waiting = true;
 		timer_start(d->timer, fe_wait_ms(&d->wait, d->deadline_ms, loop_now_ms(d->shard->loop)), 0);
 		return;
 	}
@@ -305,6 +312,7 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 	struct fe_delivery *d = must_calloc(1, sizeof(*d));
 
 	d->shard = sh;
+	d->began_ns = clock_mono_ns();
 	d->message = m;
 	m->refs++;
 	d->count = count;

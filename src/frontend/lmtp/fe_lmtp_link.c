@@ -10,6 +10,7 @@
 #include "log.h"
 #include "peer_link.h"
 #include "policy.h"
+#include "reach.h"
 #include "sasl.h"
 
 #define DIAL_MS 3000
@@ -40,6 +41,8 @@ static void lost(struct lmtp_link *l, const char *why)
 
 	if (l->is_dead)
 		return;
+	if (l->state != LINK_READY)
+		reach_note(l->shard->fe->reach, l->server, SERVICE_LMTP, l->address, why);
 	l->is_dead = true;
 	l->events = NULL;
 	conn_abort(l->conn);
@@ -66,6 +69,7 @@ static void send_base64(struct lmtp_link *l, const char *prefix, struct bytes ra
 static void ready(struct lmtp_link *l)
 {
 	l->state = LINK_READY;
+	reach_note(l->shard->fe->reach, l->server, SERVICE_LMTP, l->address, NULL);
 	if (l->events != NULL)
 		l->events->on_ready(l->arg);
 }
@@ -229,6 +233,8 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	if (why != NULL && l->state == LINK_STARTTLS)
 		peer_link_failed(l->address, why->what);
 	if (!l->is_dead) {
+		if (why != NULL && l->state != LINK_READY)
+			reach_note(l->shard->fe->reach, l->server, SERVICE_LMTP, l->address, why->what);
 		l->is_dead = true;
 		if (l->events != NULL)
 			l->events->on_lost(l->arg, why == NULL ? "the backend closed the connection" : why->what);

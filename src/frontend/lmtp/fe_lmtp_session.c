@@ -9,6 +9,7 @@
 #include "lmtp_data.h"
 #include "net_address.h"
 #include "policy.h"
+#include "role.h"
 
 struct fe_lmtp;
 
@@ -53,6 +54,13 @@ static struct frontend *fe_of(const struct fe_lmtp *s)
 	return s->base.shard->fe;
 }
 
+/* The last word on a recipient. */
+static void reply_final(struct fe_lmtp *s, const char *text)
+{
+	traffic_answered(&fe_of(s)->role->traffic, text);
+	reply(s, text);
+}
+
 static void reset(struct fe_lmtp *s)
 {
 	for (size_t i = 0; i < s->rcpt_count; i++)
@@ -89,7 +97,7 @@ static void finish(struct fe_lmtp *s)
 	line_session_enter(&s->line, LINE_COMMAND);
 	for (size_t i = 0; i < s->rcpt_count; i++) {
 		(void)atomic_fetch_add(s->rcpts[i].reply[0] == '2' ? &fe_of(s)->accepted : &fe_of(s)->refused, 1);
-		reply(s, s->rcpts[i].reply);
+		reply_final(s, s->rcpts[i].reply);
 	}
 	free(s->deliveries);
 	free(s->waiters);
@@ -159,9 +167,9 @@ static void end_of_data(struct fe_lmtp *s)
 		return;
 	}
 	for (size_t i = 0; i < s->rcpt_count; i++)
-		reply(s, fe_of(s)->max_message < s->share.bytes + 1 || s->body.n >= fe_of(s)->max_message
-		                 ? "552 5.3.4 the message is larger than maxmessagesize"
-		                 : "452 4.3.1 too much mail in memory, try again later");
+		reply_final(s, fe_of(s)->max_message < s->share.bytes + 1 || s->body.n >= fe_of(s)->max_message
+		                       ? "552 5.3.4 the message is larger than maxmessagesize"
+		                       : "452 4.3.1 too much mail in memory, try again later");
 	reset(s);
 }
 
@@ -177,13 +185,13 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	} else if (s->rcpt_count >= config_number(fe_of(s)->config, "lmtp_max_recipients")) {
 		reply(s, "452 4.5.3 too many recipients");
 	} else if (!locations_is_ready(fe_of(s)->locations)) {
-		reply(s, "451 4.3.0 the mailbox list is not there yet");
+		reply_final(s, "451 4.3.0 the mailbox list is not there yet");
 	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, server)) == LOCATIONS_NONE) {
-		reply(s, "550 5.1.1 no such mailbox");
+		reply_final(s, "550 5.1.1 no such mailbox");
 	} else if (result == LOCATIONS_UNKNOWN) {
-		reply(s, "451 4.3.0 that mailbox is not known now, try again later");
+		reply_final(s, "451 4.3.0 that mailbox is not known now, try again later");
 	} else if (result == LOCATIONS_FAILED) {
-		reply(s, "451 4.3.0 the mailbox is not ready, try again later");
+		reply_final(s, "451 4.3.0 the mailbox is not ready, try again later");
 	} else {
 		if (s->rcpt_count == s->rcpt_cap) {
 			s->rcpt_cap = s->rcpt_cap == 0 ? 4 : s->rcpt_cap * 2;

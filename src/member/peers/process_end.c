@@ -53,6 +53,8 @@ static void note_ended(struct writer *w, const void *digest)
 		if (memcmp(w->peers[i].witness, digest, WITNESS_DIGEST) != 0)
 			continue;
 		log_event(LOG_INFO, "driver.witness.told", LOG_STR("member", w->peers[i].name));
+		if (w->number == 0 && (int)i == replica_master(w->core))
+			w->member->last_failover.has_master_ended = true;
 		ev.incarnation = incarnation_of(digest);
 		core_event(w, &ev);
 		return;

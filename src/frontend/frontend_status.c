@@ -1,0 +1,68 @@
+/* frontend_status.c - what a frontend tells of itself on admin_listen. Any thread. */
+#include "capabilities.h"
+#include "frontend_private.h"
+#include "json.h"
+#include "metric.h"
+#include "reach.h"
+#include "role.h"
+
+const char *frontend_role(void *arg)
+{
+	(void)arg;
+	return "frontend";
+}
+
+bool frontend_is_ready(void *arg)
+{
+	struct frontend *fe = arg;
+
+	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
+	       capabilities_is_settled(fe->capabilities);
+}
+
+void frontend_status_json(void *arg, struct buffer *to)
+{
+	struct frontend *fe = arg;
+
+	buffer_add_u8(to, '{');
+	json_key_string(to, "role", BYTES_LIT("frontend"));
+	json_key_string(to, "name", bytes_of(fe->name));
+	json_key_bool(to, "ready", frontend_is_ready(fe));
+	json_key_bool(to, "draining", role_is_draining(fe->role));
+	json_key_u64(to, "imap_sessions", atomic_load(&fe->imap_sessions));
+	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));
+	json_key_u64(to, "managesieve_sessions", role_connections(fe->role, "sieve_listen"));
+	json_key_u64(to, "pop3_sessions", atomic_load(&fe->pop3_sessions));
+	json_key_u64(to, "accepted", atomic_load(&fe->accepted));
+	json_key_u64(to, "refused", atomic_load(&fe->refused));
+	json_key_u64(to, "resent", atomic_load(&fe->resent));
+	locations_status_json(fe->locations, to);
+	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
+	reach_json(fe->reach, to);
+	role_facts_json(fe->role, to);
+	buffer_add_u8(to, '}');
+}
+
+void frontend_metrics(void *arg, struct buffer *to)
+{
+	struct frontend *fe = arg;
+
+	metric_add(to, "roost_frontend_imap_sessions", "gauge", atomic_load(&fe->imap_sessions));
+	metric_add(to, "roost_frontend_lmtp_sessions", "gauge", atomic_load(&fe->lmtp_sessions));
+	metric_add(to, "roost_frontend_managesieve_sessions", "gauge", role_connections(fe->role, "sieve_listen"));
+	metric_add(to, "roost_frontend_pop3_sessions", "gauge", atomic_load(&fe->pop3_sessions));
+	metric_add(to, "roost_frontend_draining", "gauge", role_is_draining(fe->role));
+	metric_add(to, "roost_frontend_logins_total", "counter", atomic_load(&fe->logins));
+	metric_add(to, "roost_frontend_login_failures_total", "counter", atomic_load(&fe->login_failures));
+	metric_add(to, "roost_frontend_commands_total", "counter", atomic_load(&fe->commands));
+	metric_add(to, "roost_frontend_accepted_total", "counter", atomic_load(&fe->accepted));
+	metric_add(to, "roost_frontend_refused_total", "counter", atomic_load(&fe->refused));
+	metric_add(to, "roost_frontend_resent_total", "counter", atomic_load(&fe->resent));
+	metric_add(to, "roost_frontend_inflight_octets", "gauge", atomic_load(&fe->inflight.now));
+	metric_add(to, "roost_frontend_mailboxes", "gauge", locations_count(fe->locations));
+	login_service_metrics(fe->login_service, to);
+	metric_add(to, "roost_frontend_waiting_deliveries", "gauge", atomic_load(&fe->waiting_deliveries));
+	reach_metrics(fe->reach, to);
+	role_facts_metrics(fe->role, to);
+	tls_metrics(fe->tls, to);
+}

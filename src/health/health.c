@@ -1,0 +1,65 @@
+/* health.c - the order of the judges, and the list of problems. Causes are judged before their symptoms. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "health_private.h"
+
+void health_raise(enum health_severity *severity, enum health_severity to)
+{
+	if (*severity < to)
+		*severity = to;
+}
+
+void health_add(struct health *h, struct health_problem p)
+{
+	size_t at = 0;
+
+	HEALTH_EACH (known, h->problems, h->problem_count) {
+		if (strcmp(known->kind, p.kind) == 0 && strcmp(known->subject, p.subject) == 0)
+			return;
+		at += known->severity >= p.severity;
+	}
+	h->problems = must_realloc(h->problems, h->problem_count + 1, sizeof(p));
+	memmove(h->problems + at + 1, h->problems + at, (h->problem_count++ - at) * sizeof(p));
+	h->problems[at] = p;
+	health_raise(&h->severity, p.severity);
+}
+
+void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, const char *kind,
+                  const char *text, const char *advice)
+{
+	health_raise(&d->severity, severity);
+	health_add(h, (struct health_problem){ severity, kind, health_name(h, d), text, advice });
+}
+
+void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
+                         const char *text, const char *advice)
+{
+	health_raise(&s->severity, severity);
+	health_add(h, (struct health_problem){ severity, kind, s->name, text, advice });
+}
+
+void health_judge(json_t *facts, struct health *h)
+{
+	*h = (struct health){ .facts = json_incref(facts), .problems = must_alloc(0) };
+	health_read_facts(h);
+	judge_certificates(h);
+	if (!judge_isolation(h)) {
+		judge_mupdate(h);
+		judge_servers(h);
+		judge_frontends(h);
+	}
+	judge_hosts(h);
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		HEALTH_EACH (m, s->members, s->count)
+			health_raise(&s->severity, m->severity);
+	}
+}
+
+void health_fini(struct health *h)
+{
+	free(h->problems);
+	json_decref(h->facts);
+	arena_fini(&h->arena);
+}

@@ -1,0 +1,88 @@
+/* health.h - the one judgement of a murder: facts go in, problems come out, the worst first. Pure.
+ *
+ * The facts are a roster (peer/roster.h):
+ *
+ *   {"daemons": [{"kind", "server", "name", "at", "up", "self"}],
+ *    "servers": [{"name", "epoch", "master", "in_sync"}], "awaited", "disconnected"}
+ *
+ * A daemon that was asked has either "status", its /status.json, with "heard", the asker's clock at that moment; or
+ * "silence", why there is none. Any fact may be missing or of another type: what is not known raises no alarm. */
+#ifndef ROOST_HEALTH_H
+#define ROOST_HEALTH_H
+
+#include <jansson.h>
+
+#include "arena.h"
+
+enum health_severity {
+	HEALTH_OK,
+	HEALTH_NOTICE,   /* worth knowing */
+	HEALTH_WARNING,  /* mail flows, but one more failure or some time would stop it */
+	HEALTH_CRITICAL, /* users or mail are affected */
+};
+
+enum health_role { HEALTH_MEMBER, HEALTH_FRONTEND, HEALTH_MUPDATE };
+enum health_life { HEALTH_UNKNOWN, HEALTH_UP, HEALTH_DOWN };
+
+/* In all structs texts are never NULL unless that is said, and hold no control characters. */
+struct health_problem {
+	enum health_severity severity;
+	const char *kind, *subject; /* together they are unique */
+	const char *text, *advice;
+};
+
+struct health_daemon {
+	enum health_role role;
+	const char *server, *name;
+	const char *at, *admin; /* all addresses (services.h); that of its status, or "" */
+	bool is_listed;         /* by the mupdate server; else only a term or a partner names it */
+	bool is_joined;         /* connected to the mupdate server; of that one: the asker is */
+	bool is_self, is_cyrus, is_remote;
+	json_t *page;        /* NULL: it was not asked, or is silent */
+	const char *silence; /* why; "" otherwise */
+	enum health_life life;
+	int64_t lost_s;  /* for how long the mupdate server has missed it, at least; 0: not known */
+	int64_t ahead_s; /* its clock, against most others */
+	enum health_severity severity;
+};
+
+struct health_server {
+	const char *name, *master, *in_sync;
+	int64_t epoch;
+	struct health_daemon *members;
+	size_t count;
+	struct health_daemon *serving; /* NULL: nobody, or Cyrus */
+	bool is_listed, is_cyrus, is_awaited;
+	enum health_severity severity;
+};
+
+/* All is owned, and lives until health_fini(). */
+struct health {
+	struct arena arena;
+	json_t *facts;
+	struct health_problem *problems;           /* the worst first */
+	struct health_server *servers;             /* by name */
+	struct health_daemon *daemons;             /* by role, server and name */
+	struct health_daemon *frontends, *mupdate; /* among them */
+	size_t problem_count, server_count, daemon_count, frontend_count;
+	enum health_severity severity;
+};
+
+#define HEALTH_EACH(item, array, count) for (__typeof__(*(array)) *item = (array); item < (array) + (count); item++)
+
+/* Judge FACTS, of which a reference is kept. */
+void health_judge(json_t *facts, struct health *h_r);
+void health_fini(struct health *h);
+
+/* The rule for certificates alone, for /readyz, which cannot wait for other facts. */
+bool health_certificate_is_valid(int64_t not_before, int64_t not_after, int64_t now);
+/* Where the status of a roster's DAEMON is, in A. "" unless it is a plain host and port, as it becomes part of URLs. */
+const char *health_admin_address(struct arena *a, const json_t *daemon);
+
+/* Members of a JSON object that may be NULL. Numbers are cut to 0..2^50, so that sums do not overflow. */
+int64_t health_count(const json_t *value);
+int64_t health_number(const json_t *object, const char *key);
+const char *health_string(const json_t *object, const char *key);
+bool health_flag(const json_t *object, const char *key);
+
+#endif

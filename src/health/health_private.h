@@ -1,0 +1,29 @@
+/* health_private.h - what the judges share; for health/ only. */
+#ifndef ROOST_HEALTH_HEALTH_PRIVATE_H
+#define ROOST_HEALTH_HEALTH_PRIVATE_H
+
+#include "health_figures.h"
+#include "health_words.h"
+
+void health_read_facts(struct health *h);
+/* Whether D says that it is connected to the mupdate server. */
+bool health_has_directory(const struct health_daemon *d);
+
+void health_raise(enum health_severity *severity, enum health_severity to);
+/* Add a problem behind those that are at least as bad, unless there is one of its kind and subject. */
+void health_add(struct health *h, struct health_problem p);
+/* The same, and mark the subject. */
+void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, const char *kind,
+                  const char *text, const char *advice);
+void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
+                         const char *text, const char *advice);
+
+void judge_certificates(struct health *h);
+/* True: the asker hears nobody, so that nothing can be said of others. */
+bool judge_isolation(struct health *h);
+void judge_mupdate(struct health *h);
+void judge_servers(struct health *h);
+void judge_frontends(struct health *h);
+void judge_hosts(struct health *h);
+
+#endif

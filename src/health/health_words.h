@@ -1,0 +1,27 @@
+/* health_words.h - facts in words, the same on every display. Results live as long as H; "": not known. Pure. */
+#ifndef ROOST_HEALTH_HEALTH_WORDS_H
+#define ROOST_HEALTH_HEALTH_WORDS_H
+
+#include "health.h"
+
+/* printf, with a bounded length and without control characters. */
+const char *health_say(struct health *h, const char *fmt, ...) __attribute__((format(printf, 2, 3), nonnull(2)));
+/* LIST, which may be empty, a comma and ITEM. */
+const char *health_join(struct health *h, const char *list, const char *item);
+/* With its server in front if another daemon has the same name. */
+const char *health_name(struct health *h, const struct health_daemon *d);
+const char *health_severity_name(enum health_severity severity);
+/* "4 min"; the sign does not count. */
+const char *health_duration(struct health *h, int64_t seconds);
+const char *health_down_text(struct health *h, const struct health_daemon *d);
+const char *health_disk_text(struct health *h, const json_t *disk);
+const char *health_latency_text(struct health *h, double ms);
+const char *health_certificate_text(struct health *h, const struct health_daemon *d);
+const char *health_version(struct health *h, const struct health_daemon *d);
+/* "master", "in sync", "down" and so on. S: its server; NULL unless it is a member. */
+const char *health_state(const struct health_server *s, const struct health_daemon *d);
+const char *health_failover_text(struct health *h, const struct health_server *s);
+/* The worst problem, unless that is a notice. */
+const char *health_headline(const struct health *h);
+
+#endif

@@ -1,0 +1,137 @@
+/* judge_hosts.c - what can be wrong with any daemon: certificate, disk, clock, version, status port. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "health_private.h"
+
+#define DISK_LOW_PERCENT 10
+#define DISK_PLENTY_BYTES INT64_C(100000000000)
+#define CLOCK_OFF_S 5 /* above what rounding and a slow answer can make */
+
+#define RENEW "Renew the file that tls_server_cert names, then reload the daemon (SIGHUP). No restart is needed."
+
+/* Certificates are often made together, and end together: such daemons share one problem. */
+struct certificate_group {
+	const char *names;
+	size_t count;
+	struct health_certificate first; /* to end */
+};
+
+static void add_to_group(struct health *h, struct certificate_group *g, struct health_daemon *d,
+                         enum health_severity severity)
+{
+	struct health_certificate c = health_certificate(d);
+
+	if (g->count == 0 || c.left_s < g->first.left_s)
+		g->first = c;
+	g->names = health_join(h, g->count++ > 0 ? g->names : "", health_name(h, d));
+	health_raise(&d->severity, severity);
+}
+
+/* EFFECT: who is locked out; NULL: nobody. */
+static void report_group(struct health *h, const struct certificate_group *g, const char *effect)
+{
+	const char *time = health_duration(h, g->first.left_s), *advice = RENEW, *state, *text;
+
+	if (g->count == 0)
+		return;
+	if (g->first.left_s <= 0) {
+		state = health_say(h, "expired %s ago", time);
+	} else if (g->first.is_invalid) {
+		state = g->count > 1 ? "are not valid yet" : "is not valid yet";
+		advice = "Check the clocks of this host and of the one that made the certificate.";
+	} else {
+		state = health_say(h, "will expire in %s", time);
+	}
+	text = health_say(h, "certificate%s of %s %s", g->count > 1 ? "s" : "", g->names, state);
+	if (effect != NULL)
+		health_add(h, (struct health_problem){ HEALTH_CRITICAL, "certificate_invalid", g->names,
+		                                       health_say(h, "%s: the %s", effect, text), advice });
+	else
+		health_add(h, (struct health_problem){ HEALTH_WARNING, "certificate_expiring", g->names,
+		                                       health_say(h, "The %s", text), advice });
+}
+
+void judge_certificates(struct health *h)
+{
+	struct certificate_group for_users = { 0 }, for_daemons = { 0 }, unused = { 0 }, soon = { 0 };
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		struct health_certificate c = health_certificate(d);
+
+		if (c.locks_out)
+			add_to_group(h, d->role == HEALTH_FRONTEND ? &for_users : &for_daemons, d, HEALTH_CRITICAL);
+		else if (c.is_invalid || c.ends_soon)
+			add_to_group(h, c.is_invalid ? &unused : &soon, d, HEALTH_WARNING);
+	}
+	report_group(h, &for_users, "Users are locked out");
+	report_group(h, &for_daemons, "Other daemons are locked out");
+	report_group(h, &unused, NULL);
+	report_group(h, &soon, NULL);
+}
+
+static void judge_disks(struct health *h, struct health_daemon *d)
+{
+	json_t *disk;
+	size_t i;
+
+	if (json_object_get(d->page, "no_room") != NULL)
+		return;
+	json_array_foreach(json_object_get(d->page, "disks"), i, disk)
+	{
+		if (health_free_percent(disk) >= DISK_LOW_PERCENT || health_number(disk, "free") >= DISK_PLENTY_BYTES)
+			continue;
+		health_blame(h, d, HEALTH_WARNING, "disk_low",
+		             health_say(h, "%s has only %s of its disk free", health_name(h, d),
+		                        health_disk_text(h, disk)),
+		             health_say(h, "Enlarge the disk of %s, or make room on it.", health_string(disk, "path")));
+	}
+}
+
+static void judge_host(struct health *h, struct health_daemon *d)
+{
+	const char *name = health_name(h, d);
+
+	judge_disks(h, d);
+	if (llabs(d->ahead_s) > CLOCK_OFF_S)
+		health_blame(
+			h, d, HEALTH_WARNING, "clock_differs",
+			health_say(h, "The clock of %s is %s %s the others", name, health_duration(h, d->ahead_s),
+		                   d->ahead_s > 0 ? "ahead of" : "behind"),
+			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
+	if (health_flag(d->page, "draining"))
+		health_blame(h, d, HEALTH_NOTICE, "draining",
+		             health_say(h, "%s is stopping, and lets its sessions run out", name),
+		             "Wait: it ends by itself.");
+	if (d->life == HEALTH_UP && d->silence[0] != '\0')
+		health_blame(h, d, HEALTH_NOTICE, "status_unreadable",
+		             health_say(h, "%s is connected, but its status cannot be read", name),
+		             health_say(h, "Check admin_listen and the firewall (%s: %s).", d->admin, d->silence));
+}
+
+static void judge_versions(struct health *h)
+{
+	const struct health_daemon *first = NULL;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const char *text;
+
+		if (d->page == NULL)
+			continue;
+		first = first != NULL ? first : d;
+		if (strcmp(health_version(h, first), health_version(h, d)) == 0)
+			continue;
+		text = health_say(h, "Versions differ: %s is %s, %s is %s", first->name, health_version(h, first),
+		                  d->name, health_version(h, d));
+		health_add(h, (struct health_problem){ HEALTH_NOTICE, "versions_differ", "murder", text,
+		                                       "Finish the upgrade. They work together meanwhile." });
+		return;
+	}
+}
+
+void judge_hosts(struct health *h)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		judge_host(h, d);
+	judge_versions(h);
+}

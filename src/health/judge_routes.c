@@ -1,0 +1,161 @@
+/* judge_routes.c - the way to the mail: the mupdate server, the frontends, and the connections between daemons. */
+#include <string.h>
+
+#include "health_private.h"
+
+#define ISOLATED_FROM 3 /* so many silent daemons, and no other, are more likely one broken network */
+#define DEFERRED_MANY 10
+
+#define CHECK_ROUTE "Check the firewall between them, tls_client_ca_file, and the frontend's proxy_password."
+
+bool judge_isolation(struct health *h)
+{
+	struct health_daemon *self = NULL;
+	size_t silent = 0;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->is_self)
+			self = d;
+		else if (d->life == HEALTH_UP)
+			return false;
+		silent += d->silence[0] != '\0';
+	}
+	if (self == NULL || silent < ISOLATED_FROM)
+		return false;
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		d->life = d == self ? HEALTH_UP : HEALTH_UNKNOWN;
+	health_blame(h, self, HEALTH_CRITICAL, "cut_off",
+	             health_say(h, "%s reaches no other daemon: it is cut off, or all are down", self->name),
+	             "Open the status page of another host. If that one is well, check this host's network.");
+	return true;
+}
+
+static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
+{
+	const char *why = health_string(d->page, "directory");
+	bool says_so = json_object_get(d->page, "directory") != NULL && !health_has_directory(d);
+
+	if (d->life != HEALTH_UP || !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
+		return;
+	health_blame(h, d, HEALTH_WARNING, "mupdate_unreachable",
+	             health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),
+	             health_say(h, "Check the firewall, and its mupdate_server and mupdate_password. %s", why));
+}
+
+void judge_mupdate(struct health *h)
+{
+	struct health_daemon *m = h->mupdate;
+
+	if (health_certificate(m).locks_out)
+		return;
+	if (m->life == HEALTH_DOWN) {
+		health_blame(
+			h, m, HEALTH_WARNING, "mupdate_down",
+			health_say(h, "The mupdate server is %s: no failover, no new mailboxes",
+		                   health_down_text(h, m)),
+			health_say(h,
+		                   "Start it: systemctl start roost-mupdate. Masters go on serving. Last attempt: %s",
+		                   health_string(h->facts, "disconnected")));
+		return;
+	}
+	if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
+		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
+		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
+		             "Check etcd and etcd_endpoints. Masters go on serving.");
+		return;
+	}
+	if (json_is_false(json_object_get(m->page, "connected")))
+		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
+		             "This follower is not connected to its mupdate server",
+		             "Check that server, mupdate_server and mupdate_password.");
+	HEALTH_EACH (d, h->daemons, h->daemon_count - 1)
+		judge_link_to_mupdate(h, d);
+}
+
+/* A server without a master, or whose certificate is refused, has its problem already. */
+static bool should_be_reached(const struct health_server *s)
+{
+	return s->is_cyrus || (s->serving != NULL && !health_certificate(s->serving).locks_out &&
+	                       !health_flag(s->serving->page, "draining"));
+}
+
+/* Then the fault is the frontend's. */
+static bool reaches_nobody(const struct health *h, const struct health_daemon *f, const char **why_r)
+{
+	size_t failed = 0;
+
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (!should_be_reached(s))
+			continue;
+		if (health_reach(f, s, why_r) != HEALTH_DOWN)
+			return false;
+		failed++;
+	}
+	return failed > 1;
+}
+
+static void judge_reach(struct health *h, struct health_server *s)
+{
+	const char *names = "", *reason = "", *why;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (reaches_nobody(h, f, &why) || health_reach(f, s, &why) != HEALTH_DOWN)
+			continue;
+		names = health_join(h, names, f->name);
+		reason = why;
+	}
+	if (names[0] != '\0')
+		health_blame_server(h, s, HEALTH_CRITICAL, "server_unreachable",
+		                    health_say(h, "%s cannot be reached from %s", s->name, names),
+		                    health_say(h, "%s" CHECK_ROUTE " %s",
+		                               s->is_cyrus ? "See whether Cyrus runs there. " : "", reason));
+}
+
+static void judge_frontend(struct health *h, struct health_daemon *f, size_t living)
+{
+	const char *why = "";
+
+	if (f->life == HEALTH_DOWN) {
+		const char *rest = living == 0 ? "no frontend is left for users and mail"
+		                               : health_say(h, "%zu of %zu frontends left", living, h->frontend_count);
+
+		health_blame(h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "frontend_down",
+		             health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
+		             "Check its host, then start it there: systemctl start roost-frontend");
+	} else if (reaches_nobody(h, f, &why)) {
+		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
+		             health_say(h, CHECK_ROUTE " %s", why));
+	} else if (json_is_false(json_object_get(f->page, "ready")) && !health_flag(f->page, "draining")) {
+		health_blame(h, f, HEALTH_WARNING, "frontend_not_ready",
+		             health_say(h, "%s does not serve yet", f->name),
+		             "It needs the mailbox list from the mupdate server. If this lasts, read its log.");
+	}
+}
+
+/* Only a notice: one user over quota can cause it on a quiet night. */
+static void judge_deferrals(struct health *h)
+{
+	double deferred = health_series(h->frontends, h->frontend_count, "deferred").minute;
+
+	if (h->severity == HEALTH_CRITICAL || deferred < DEFERRED_MANY)
+		return;
+	health_add(h,
+	           (struct health_problem){ HEALTH_NOTICE, "mail_deferred", "murder",
+	                                    health_say(h, "%.0f deliveries were deferred in the last minute", deferred),
+	                                    "The MTA keeps them and tries again. mailq there shows the reasons." });
+}
+
+void judge_frontends(struct health *h)
+{
+	size_t living = 0;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count)
+		living += f->life != HEALTH_DOWN;
+	HEALTH_EACH (f, h->frontends, h->frontend_count)
+		judge_frontend(h, f, living);
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (should_be_reached(s))
+			judge_reach(h, s);
+	}
+	judge_deferrals(h);
+}

@@ -1,0 +1,207 @@
+/* judge_servers.c - whether each server has a master and copies, and what its members say of their partitions. */
+#include <string.h>
+
+#include "health_private.h"
+
+static bool is_in_sync(const struct health_server *s, const struct health_daemon *m)
+{
+	return bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
+}
+
+static void judge_masterless(struct health *h, struct health_server *s)
+{
+	const char *down = "", *advice;
+	bool has_candidate = false;
+
+	HEALTH_EACH (m, s->members, s->count) {
+		has_candidate = has_candidate || (m->life == HEALTH_UP && is_in_sync(s, m));
+		if (m->life != HEALTH_DOWN)
+			continue;
+		down = health_join(h, down, health_say(h, "%s %s", m->name, health_down_text(h, m)));
+		health_raise(&m->severity, HEALTH_CRITICAL);
+	}
+	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING && !health_flag(h->mupdate->page, "store_in_reach"))
+		advice = "Bring the mupdate server back: without it no member can take over.";
+	else if (has_candidate)
+		advice = "A failover takes seconds. If this lasts, read the members' logs.";
+	else if (s->in_sync[0] != '\0')
+		advice = health_say(h, "Start one of the members that have all its mail: %s", s->in_sync);
+	else
+		advice = "Start all its members.";
+	health_blame_server(h, s, HEALTH_CRITICAL, "no_master",
+	                    health_say(h, "%s has no master that serves: %s%sits mail waits", s->name, down,
+	                               down[0] != '\0' ? "; " : ""),
+	                    advice);
+}
+
+static const char *what_is_left(struct health *h, const struct health_server *s)
+{
+	size_t copies = 1;
+
+	HEALTH_EACH (m, s->members, s->count)
+		copies += m != s->serving && m->life != HEALTH_DOWN && is_in_sync(s, m);
+	return copies == 1 ? health_say(h, "%s serves, no second copy", s->serving->name)
+	                   : health_say(h, "%s serves, %zu copies left", s->serving->name, copies);
+}
+
+static bool is_too_old(const struct health_server *s, const struct health_daemon *m)
+{
+	return health_number(m->page, "format_level_needed") > 0 ||
+	       bytes_has_word(bytes_of(health_string(s->serving->page, "format_level_too_old")), bytes_of(m->name));
+}
+
+/* Released members do not say who is remote, but their master complains of all others that are not in sync. */
+static bool should_be_in_sync(struct health *h, const struct health_server *s, const struct health_daemon *m)
+{
+	const json_t *master = s->serving->page, *problem;
+	const char *complaint = health_say(h, "%s is not in sync", m->name);
+	size_t i;
+
+	if (json_object_get(master, "remote") != NULL || json_object_get(m->page, "remote") != NULL)
+		return !m->is_remote;
+	json_array_foreach(json_object_get(master, "problems"), i, problem)
+	{
+		if (json_is_string(problem) && strcmp(json_string_value(problem), complaint) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void blame_replica(struct health *h, const struct health_server *s, struct health_daemon *m, const char *kind,
+                          const char *state, const char *advice)
+{
+	health_blame(h, m, HEALTH_WARNING, kind,
+	             health_say(h, "%s: %s%s %s; %s", s->name, m->is_remote ? "remote " : "", m->name, state,
+	                        what_is_left(h, s)),
+	             advice);
+}
+
+static void judge_replica(struct health *h, const struct health_server *s, struct health_daemon *m)
+{
+	const json_t *master = s->serving->page;
+	long long needed = health_number(m->page, "format_level_needed");
+
+	if (m->life == HEALTH_DOWN)
+		blame_replica(h, s, m, "member_down", health_down_text(h, m),
+		              health_say(h, "Check its host, then start it there: systemctl start roost-backend@%s",
+		                         m->name));
+	else if (health_certificate(s->serving).locks_out || health_flag(m->page, "draining"))
+		return;
+	else if (is_too_old(s, m))
+		health_blame(h, m, HEALTH_WARNING, "member_too_old",
+		             health_say(h, "%s does not follow, it is too old for format level %lld: upgrade it",
+		                        m->name, needed > 0 ? needed : health_number(master, "format_level")),
+		             "Install the master's version there, and restart it.");
+	else if (json_is_false(json_object_get(health_peer(master, m->name), "connected")))
+		blame_replica(h, s, m, "member_not_following", "does not follow",
+		              "Its log says why. Check sync_peers, the firewall between the members, and its disk.");
+	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m))
+		blame_replica(h, s, m, "member_behind", "is catching up",
+		              "Leave the master running until it is in sync. roost status shows how far it is.");
+}
+
+/* SUFFIX: "!" and the partition's name, if there are several. */
+static void judge_partition(struct health *h, struct health_daemon *m, const json_t *page, const char *suffix)
+{
+	const char *name = health_say(h, "%s%s", m->name, suffix);
+	long long kept = health_number(page, "salvage_kept"), pending = health_number(page, "salvage_pending");
+	long long damaged = health_number(page, "damaged"), lost = health_number(page, "not_mended");
+	const char *search = health_string(page, "search_index");
+
+	if (json_object_get(page, "no_room") != NULL)
+		health_blame(h, m, HEALTH_CRITICAL, "no_room",
+		             health_say(h, "%s%s has no room for mail: %s", m->server, suffix,
+		                        health_string(page, "no_room")),
+		             "Enlarge the disk or delete mail. The MTA keeps new mail meanwhile.");
+	else if (strcmp(search, "full") == 0 || strcmp(search, "failed") == 0)
+		health_blame(h, m, HEALTH_NOTICE, "search_index",
+		             health_say(h, "%s cannot write its search index: searches are slower", name),
+		             "Make room on its disk, or run roost reindex there.");
+	if (json_object_get(page, "failed") != NULL)
+		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
+		             health_say(h, "%s acts no more: %s", name, health_string(page, "failed")),
+		             "Check its disk, then restart it.");
+	if (damaged > 0)
+		health_blame(
+			h, m, HEALTH_WARNING, "damaged",
+			health_say(h, "%s: %lld damaged entries were found, %lld of them not mended: replace the disk",
+		                   name, damaged, lost),
+			"roost verify there shows what is still damaged.");
+	if (json_object_get(page, "differs_in") != NULL)
+		health_blame(h, m, HEALTH_WARNING, "copies_differ",
+		             health_say(h, "%s differs from its master, last in %s: roost verify", name,
+		                        health_string(page, "differs_in")),
+		             "Verify both members, then rebuild or resync the wrong one.");
+	if (kept + pending > 0)
+		health_blame(
+			h, m, kept > 0 ? HEALTH_WARNING : HEALTH_NOTICE, "salvaged",
+			health_say(
+				h,
+				"%s has %lld salvaged items for the master, and %lld to be decided: roost salvage list",
+				name, pending, kept),
+			"Apply or discard those that wait for a decision.");
+}
+
+static void judge_member(struct health *h, struct health_daemon *m)
+{
+	json_t *partitions = json_object_get(m->page, "partitions"), *page;
+	const char *name;
+
+	if (partitions == NULL)
+		judge_partition(h, m, m->page, "");
+	json_object_foreach(partitions, name, page) judge_partition(h, m, page, health_say(h, "!%s", name));
+}
+
+static void judge_master(struct health *h, struct health_server *s)
+{
+	const json_t *page = s->serving->page;
+	const char *held_by = health_string(page, "format_level_held_by");
+	long long contested = health_number(page, "contested"), jobs = health_number(page, "outbox_jobs");
+	int64_t oldest_s = health_number(page, "outbox_oldest_s");
+
+	if (contested > 0)
+		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
+		                    health_say(h, "%s has %lld mailboxes that another server has, too", s->name,
+		                               contested),
+		                    "roost mailbox check on its master names them. Rename or delete one of each.");
+	if (jobs > 0 && oldest_s >= health_number(page, "outbox_warn_s"))
+		health_blame_server(h, s, HEALTH_WARNING, "outbox_stuck",
+		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
+		                               jobs, health_duration(h, oldest_s)),
+		                    "The master's log says why. Check the MTA that takes redirects and replies.");
+	if (held_by[0] != '\0')
+		health_blame_server(
+			h, s, HEALTH_NOTICE, "format_held",
+			health_say(
+				h,
+				"%s is at format level %lld: what newer versions can do is off until these are upgraded and connected: %s",
+				s->name, (long long)health_number(page, "format_level"), held_by),
+			"Upgrade and start them, or remove them from sync_peers.");
+}
+
+static void judge_server(struct health *h, struct health_server *s)
+{
+	HEALTH_EACH (m, s->members, s->count) {
+		judge_member(h, m);
+		if (s->serving != NULL && m != s->serving)
+			judge_replica(h, s, m);
+	}
+	if (s->serving != NULL)
+		judge_master(h, s);
+	if (s->serving == NULL && s->count > 0 && !s->is_cyrus)
+		judge_masterless(h, s);
+	else if (s->is_awaited)
+		health_blame_server(
+			h, s, HEALTH_WARNING, "server_awaited",
+			health_say(h, "%s has not reported its mailboxes: mail for unknown names waits", s->name),
+			health_say(
+				h,
+				"Start it; on Cyrus run ctl_mboxlist -m. If it is gone for good: roost mailbox give-up %s",
+				s->name));
+}
+
+void judge_servers(struct health *h)
+{
+	HEALTH_EACH (s, h->servers, h->server_count)
+		judge_server(h, s);
+}

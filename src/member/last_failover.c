@@ -1,0 +1,40 @@
+/* last_failover.c - the new master knows why: it has either asked for the term itself, or was given it. */
+#include "last_failover.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "clock.h"
+#include "json.h"
+
+void last_failover_note(struct last_failover *f, const struct ballot *b, const char *self, struct bytes master)
+{
+	bool has_taken = b->voters != 0 && (b->asked.kind == VOTE_TAKE || b->asked.kind == VOTE_TAKE_EMPTY);
+	bool has_ended = f->has_master_ended;
+
+	f->has_master_ended = false;
+	if (master.n == 0 || bytes_equal_str(master, f->to))
+		return;
+	memcpy(f->from, f->to, sizeof(f->from));
+	(void)snprintf(f->to, sizeof(f->to), "%.*s", BYTES_FMT(master));
+	f->at_ms = clock_mono_ms();
+	if (!bytes_equal_str(master, self))
+		f->why = "";
+	else if (has_taken)
+		f->why = has_ended ? "ended" : "silent";
+	else
+		f->why = "handed_over";
+}
+
+void last_failover_json(const struct last_failover *f, struct buffer *to)
+{
+	if (f->from[0] == '\0')
+		return;
+	json_key(to, "last_failover");
+	buffer_add_u8(to, '{');
+	json_key_string(to, "from", bytes_of(f->from));
+	json_key_string(to, "to", bytes_of(f->to));
+	json_key_string(to, "why", bytes_of(f->why));
+	json_key_u64(to, "ago_s", (clock_mono_ms() - f->at_ms) / 1000);
+	buffer_add_u8(to, '}');
+}

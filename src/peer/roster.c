@@ -1,0 +1,292 @@
+/* roster.c - two maps under one lock.
+ *
+ * A mupdate server that has just started names only those who have connected again. The others are kept for a while, as
+ * most are on their way; then they are left out, so that a restart of the mupdate server forgets a name everywhere. */
+#include "roster.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "json.h"
+#include "map.h"
+
+#define UNNAMED_KEPT_MS 30000
+
+struct roster_daemon {
+	enum roster_kind kind;
+	struct buffer server, name, at;
+	bool is_up, is_self;
+	bool is_named;    /* on this connection with the mupdate server */
+	uint64_t lost_ms; /* since when it is not up */
+};
+
+struct roster_term {
+	uint64_t epoch;
+	struct buffer master, in_sync;
+	bool is_named;
+};
+
+struct roster {
+	pthread_mutex_t lock;
+	struct map daemons; /* struct roster_daemon by "server/name"; the mupdate server's key is "mupdate" */
+	struct map terms;   /* struct roster_term by server */
+	struct roster_daemon *directory;
+	struct buffer awaited, why;
+	uint64_t connected_ms;
+};
+
+static void replace_text(struct buffer *b, struct bytes text)
+{
+	buffer_clear(b);
+	buffer_add(b, text);
+}
+
+static struct roster_daemon *daemon_of(struct roster *r, enum roster_kind kind, struct bytes server, struct bytes name)
+{
+	struct buffer key = { 0 };
+	struct roster_daemon *d;
+
+	for (size_t i = 0; i < server.n; i++)
+		buffer_add_u8(&key, ascii_lower(server.p[i]));
+	buffer_add_str(&key, kind == ROSTER_MUPDATE ? "" : "/");
+	buffer_add(&key, name);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	if (d == NULL) {
+		d = must_calloc(1, sizeof(*d));
+		d->kind = kind;
+		d->lost_ms = clock_mono_ms();
+		buffer_add(&d->server, bytes_make(key.p, server.n));
+		buffer_add(&d->name, name);
+		(void)map_put(&r->daemons, buffer_bytes(&key), d);
+	}
+	buffer_fini(&key);
+	return d;
+}
+
+static void set_presence(struct roster_daemon *d, bool is_up)
+{
+	if (d->is_up && !is_up)
+		d->lost_ms = clock_mono_ms();
+	d->is_up = is_up;
+}
+
+struct roster *roster_new(enum roster_kind self, const struct config *c)
+{
+	struct roster *r = must_calloc(1, sizeof(*r));
+
+	(void)pthread_mutex_init(&r->lock, NULL);
+	r->directory = daemon_of(r, ROSTER_MUPDATE, BYTES_NONE, BYTES_LIT("mupdate"));
+	r->directory->is_named = true;
+	r->directory->is_self = r->directory->is_up = self == ROSTER_MUPDATE;
+	if (self == ROSTER_MEMBER || self == ROSTER_FRONTEND) {
+		const char *server = self == ROSTER_MEMBER ? config_string(c, "servername") : "";
+
+		daemon_of(r, self, bytes_of(server), bytes_of(config_string(c, "member")))->is_self = true;
+	}
+	return r;
+}
+
+void roster_free(struct roster **rp)
+{
+	struct roster *r = *rp;
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
+		struct roster_daemon *d = value;
+
+		buffer_fini(&d->server);
+		buffer_fini(&d->name);
+		buffer_fini(&d->at);
+		free(d);
+	}
+	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
+		struct roster_term *t = value;
+
+		buffer_fini(&t->master);
+		buffer_fini(&t->in_sync);
+		free(t);
+	}
+	map_fini(&r->daemons);
+	map_fini(&r->terms);
+	buffer_fini(&r->awaited);
+	buffer_fini(&r->why);
+	(void)pthread_mutex_destroy(&r->lock);
+	free(r);
+	*rp = NULL;
+}
+
+/* False: there is no roster to tell. */
+static bool lock_roster(struct roster *r)
+{
+	return r != NULL && pthread_mutex_lock(&r->lock) == 0;
+}
+
+void roster_connected(struct roster *r)
+{
+	struct bytes key;
+	void *value;
+
+	if (!lock_roster(r))
+		return;
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
+		struct roster_daemon *d = value;
+
+		d->is_named = d == r->directory;
+		set_presence(d, d->is_named || d->is_self);
+	}
+	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);)
+		((struct roster_term *)value)->is_named = false;
+	buffer_clear(&r->directory->at);
+	buffer_clear(&r->awaited);
+	buffer_clear(&r->why);
+	r->connected_ms = clock_mono_ms();
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_disconnected(struct roster *r, const char *why)
+{
+	if (!lock_roster(r))
+		return;
+	set_presence(r->directory, false);
+	replace_text(&r->why, bytes_of(why));
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_note_directory(struct roster *r, struct bytes services)
+{
+	if (!lock_roster(r))
+		return;
+	replace_text(&r->directory->at, services);
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_note_awaited(struct roster *r, struct bytes servers)
+{
+	if (!lock_roster(r))
+		return;
+	replace_text(&r->awaited, servers);
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_note_node(struct roster *r, const struct node_line *n)
+{
+	struct roster_daemon *d;
+
+	if (!lock_roster(r))
+		return;
+	d = daemon_of(r, n->server.n > 0 ? ROSTER_MEMBER : ROSTER_FRONTEND, n->server, n->name);
+	d->is_named = true;
+	set_presence(d, n->is_up);
+	buffer_clear(&d->at);
+	services_write(&d->at, &n->at);
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)
+{
+	struct roster_term *t;
+
+	if (!lock_roster(r))
+		return;
+	t = map_get(&r->terms, server);
+	if (t == NULL) {
+		t = must_calloc(1, sizeof(*t));
+		(void)map_put(&r->terms, server, t);
+	}
+	t->is_named = true;
+	t->epoch = epoch;
+	replace_text(&t->master, master);
+	replace_text(&t->in_sync, in_sync);
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+static bool is_kept(const struct roster *r, bool is_named)
+{
+	return is_named || clock_mono_ms() - r->connected_ms < UNNAMED_KEPT_MS;
+}
+
+/* A Cyrus member never connects, and has told no address. */
+static bool is_cyrus_member(const struct roster_daemon *d)
+{
+	return d->kind == ROSTER_MEMBER && d->at.n == 0 && !d->is_self;
+}
+
+static void daemon_json(const struct roster_daemon *d, struct buffer *to)
+{
+	static const char *const kinds[] = {
+		[ROSTER_MUPDATE] = "mupdate", [ROSTER_MEMBER] = "member", [ROSTER_FRONTEND] = "frontend"
+	};
+
+	json_sep(to);
+	buffer_add_u8(to, '{');
+	json_key_string(to, "kind", bytes_of(is_cyrus_member(d) ? "cyrus" : kinds[d->kind]));
+	json_key_string(to, "server", buffer_bytes(&d->server));
+	json_key_string(to, "name", buffer_bytes(&d->name));
+	json_key_string(to, "at", buffer_bytes(&d->at));
+	json_key_bool(to, "up", d->is_up);
+	json_key_bool(to, "self", d->is_self);
+	buffer_add_u8(to, '}');
+}
+
+static void term_json(struct bytes server, const struct roster_term *t, struct buffer *to)
+{
+	json_sep(to);
+	buffer_add_u8(to, '{');
+	json_key_string(to, "name", server);
+	json_key_u64(to, "epoch", t->epoch);
+	json_key_string(to, "master", buffer_bytes(&t->master));
+	json_key_string(to, "in_sync", buffer_bytes(&t->in_sync));
+	buffer_add_u8(to, '}');
+}
+
+void roster_json(struct roster *r, struct buffer *to)
+{
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&r->lock);
+	buffer_add_str(to, "{\"daemons\":[");
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
+		const struct roster_daemon *d = value;
+
+		if (d->is_self || is_kept(r, d->is_named))
+			daemon_json(d, to);
+	}
+	buffer_add_str(to, "],\"servers\":[");
+	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
+		const struct roster_term *t = value;
+
+		if (is_kept(r, t->is_named))
+			term_json(key, t, to);
+	}
+	buffer_add_u8(to, ']');
+	json_key_string(to, "awaited", buffer_bytes(&r->awaited));
+	json_key_string(to, "disconnected", buffer_bytes(&r->why));
+	buffer_add_u8(to, '}');
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_lost_json(struct roster *r, struct buffer *to)
+{
+	struct bytes key;
+	void *value;
+
+	json_key(to, "lost_s");
+	buffer_add_u8(to, '{');
+	(void)pthread_mutex_lock(&r->lock);
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
+		const struct roster_daemon *d = value;
+
+		if (d->is_up || d->is_self || is_cyrus_member(d))
+			continue;
+		json_sep(to);
+		json_add_text(to, key);
+		buffer_add_u8(to, ':');
+		buffer_add_u64(to, (clock_mono_ms() - d->lost_ms) / 1000);
+	}
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_add_u8(to, '}');
+}

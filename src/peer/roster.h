@@ -1,0 +1,31 @@
+/* roster.h - who belongs to the murder, as the mupdate server said last. Every daemon keeps this, so that it can
+ * show the murder while the mupdate server is away. Any thread; arguments are copied. */
+#ifndef ROOST_PEER_ROSTER_H
+#define ROOST_PEER_ROSTER_H
+
+#include "config.h"
+#include "node_line.h"
+
+enum roster_kind { ROSTER_TOOL, ROSTER_MUPDATE, ROSTER_MEMBER, ROSTER_FRONTEND };
+
+struct roster;
+
+/* SELF: what this process is. C has its name. */
+struct roster *roster_new(enum roster_kind self, const struct config *c);
+void roster_free(struct roster **r);
+
+/* What the mupdate server tells. R may be NULL. */
+void roster_connected(struct roster *r);
+void roster_disconnected(struct roster *r, const char *why);
+/* Its own addresses, as services_write() has them. */
+void roster_note_directory(struct roster *r, struct bytes services);
+void roster_note_awaited(struct roster *r, struct bytes servers);
+void roster_note_node(struct roster *r, const struct node_line *n);
+void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync);
+
+/* Append all as one JSON object: the facts of health.h, before any daemon was asked. */
+void roster_json(struct roster *r, struct buffer *to);
+/* Append "lost_s" to a JSON object: for how long this process has known of each absence. */
+void roster_lost_json(struct roster *r, struct buffer *to);
+
+#endif

@@ -1,0 +1,126 @@
+/* role_facts.c - what every daemon tells of itself whatever its role: version, clock, certificate, disks, traffic. */
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "clock.h"
+#include "json.h"
+#include "metric.h"
+#include "peer_link.h"
+#include "role_private.h"
+#include "version.h"
+
+struct disk {
+	const char *name, *path;
+	uint64_t free, size; /* 0 of 0: the system does not tell */
+};
+
+/* A backend's partitions, or another role's `configdirectory`. False: there are only I of them. */
+static bool measure_disk(const struct role *r, size_t i, struct disk *d)
+{
+	struct statvfs fs;
+
+	*d = (struct disk){ "configdirectory", config_string(r->config, "configdirectory"), 0, 0 };
+	if (r->class->kind == ROSTER_MEMBER ? !config_family(r->config, "partition-", i, &d->name, &d->path) : i > 0)
+		return false;
+	if (d->path != NULL && statvfs(d->path, &fs) == 0) {
+		d->free = (uint64_t)fs.f_bavail * fs.f_frsize;
+		d->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	}
+	return true;
+}
+
+static void disks_json(const struct role *r, struct buffer *to)
+{
+	struct disk d;
+
+	json_key(to, "disks");
+	buffer_add_u8(to, '[');
+	for (size_t i = 0; measure_disk(r, i, &d); i++) {
+		if (d.size == 0)
+			continue;
+		json_sep(to);
+		buffer_add_u8(to, '{');
+		json_key_string(to, "path", bytes_of(d.path));
+		json_key_u64(to, "free", d.free);
+		json_key_u64(to, "size", d.size);
+		buffer_add_u8(to, '}');
+	}
+	buffer_add_u8(to, ']');
+}
+
+static void disks_metric(const struct role *r, const char *name, bool is_free, struct buffer *to)
+{
+	struct disk d;
+
+	for (size_t i = 0; measure_disk(r, i, &d); i++) {
+		if (d.size == 0)
+			continue;
+		buffer_addf(to, "%s{", name);
+		metric_add_label(to, "partition", d.name);
+		buffer_addf(to, "} %llu\n", (unsigned long long)(is_free ? d.free : d.size));
+	}
+}
+
+/* Users check a frontend's certificate. Daemons check each other's unless they talk in the clear. */
+static bool needs_certificate(const struct role *r)
+{
+	const char *at = role_address(r, r->class->kind == ROSTER_MUPDATE ? "mupdate_listen" : "imap_listen");
+
+	return r->class->kind == ROSTER_FRONTEND ||
+	       (peer_link_uses_tls(r->config) && !net_address_is_loopback(bytes_of(at)));
+}
+
+static void certificate_json(const struct role *r, struct buffer *to)
+{
+	int64_t from_s, to_s;
+
+	if (!tls_validity(r->tls_server, &from_s, &to_s))
+		return;
+	json_key(to, "certificate");
+	buffer_addf(to, "{\"not_before\":%lld,\"not_after\":%lld", (long long)from_s, (long long)to_s);
+	json_key_bool(to, "needed", r->needs_certificate);
+	buffer_add_u8(to, '}');
+}
+
+void role_facts_json(const struct role *r, struct buffer *to)
+{
+	json_key_string(to, "version", bytes_of(roost_version));
+	json_key_u64(to, "time", (uint64_t)clock_wall_s());
+	json_key_u64(to, "uptime_s", (clock_mono_ms() - r->began_ms) / 1000);
+	certificate_json(r, to);
+	disks_json(r, to);
+	roster_lost_json(r->roster, to);
+	if (r->class->serves_people)
+		traffic_json(&r->traffic, to);
+}
+
+void role_facts_metrics(const struct role *r, struct buffer *to)
+{
+	disks_metric(r, "roost_disk_free_bytes", true, to);
+	disks_metric(r, "roost_disk_size_bytes", false, to);
+	if (!r->class->serves_people)
+		return;
+	histogram_write(&r->traffic.durations, "roost_delivery_seconds", to);
+}
+
+static void sample_traffic(void *arg)
+{
+	struct role *r = arg;
+	uint64_t sessions = 0;
+
+	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
+		if (strncmp(s->key, "lmtp", 4) != 0 && strcmp(s->key, "csync_listen") != 0)
+			sessions += role_connections(r, s->key);
+	}
+	traffic_sample(&r->traffic, sessions);
+}
+
+void role_facts_begin(struct role *r)
+{
+	r->began_ms = clock_mono_ms();
+	r->needs_certificate = needs_certificate(r);
+	if (r->admin == NULL || !r->class->serves_people)
+		return;
+	r->sampler = timer_new(r->home, sample_traffic, r);
+	timer_start(r->sampler, TRAFFIC_STEP_S * 1000, TRAFFIC_STEP_S * 1000);
+}

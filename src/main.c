@@ -69,6 +69,7 @@ static const struct verb {
 	  "servers, members, roles, frontends" },
 	{ "promote", NULL, NULL, verb_promote, "SERVER MEMBER", "make MEMBER the master, in order" },
 	{ "failover", NULL, NULL, verb_failover, "SERVER", "make another member the master, in order" },
+	{ "wait", NULL, NULL, verb_wait, "spare|in-sync [SECONDS] [-C FILE]", "until a member may stop, or is back" },
 	{ "mailbox", NULL, NULL, verb_mailbox, "list [SERVER] | find NAME | check | give-up SERVER",
 	  "the directory as seen from here" },
 	{ "user", "create", NULL, verb_user_create, "create NAME [SERVER]", "give a new user an account and an INBOX" },

@@ -18,6 +18,8 @@ int verb_status(int argc, char **argv);
 /* `roost promote SERVER MEMBER`, `roost failover SERVER`: orderly hand-over. */
 int verb_promote(int argc, char **argv);
 int verb_failover(int argc, char **argv);
+/* `roost wait spare|in-sync`: before and after a member's restart. */
+int verb_wait(int argc, char **argv);
 /* `roost mailbox list|find|check`: the directory as seen from here. */
 int verb_mailbox(int argc, char **argv);
 /* `roost user add|passwd|del NAME`: the credential file. */

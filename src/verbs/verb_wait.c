@@ -16,7 +16,7 @@
 
 struct awaited {
 	const char *server, *member;
-	struct bytes peers, remote;
+	const struct config *config;
 	/* False with WHY: what is still missing. */
 	bool (*holds)(const struct awaited *w, const struct cluster *c, const struct cluster_server *s,
 	              struct fault *why);
@@ -25,13 +25,11 @@ struct awaited {
 /* Whether the configuration names another member that could ever be master. */
 static bool has_partner(const struct awaited *w)
 {
-	struct bytes rest = w->peers, peer;
+	struct bytes peer;
 
-	while (words_next(&rest, &peer)) {
-		const uint8_t *end = memchr(peer.p, '=', peer.n);
-
-		peer.n = end != NULL ? (size_t)(end - peer.p) : peer.n;
-		if (!bytes_equal_str(peer, w->member) && !words_have(w->remote, peer))
+	for (size_t i = 0; config_word(w->config, "sync_peers", i, &peer); i++) {
+		peer = bytes_sub(peer, 0, bytes_find(peer, '='));
+		if (!bytes_equal_str(peer, w->member) && !config_has_word(w->config, "sync_remote", peer))
 			return true;
 	}
 	return false;
@@ -61,7 +59,8 @@ static bool member_is_back(const struct awaited *w, const struct cluster *c, con
 
 		if (strcmp(m->server, s->name) != 0 || strcmp(m->name, w->member) != 0 || !m->is_up)
 			continue;
-		if (!words_have(bytes_of(s->in_sync), bytes_of(m->name)) && !words_have(w->remote, bytes_of(m->name)))
+		if (!words_have(bytes_of(s->in_sync), bytes_of(m->name)) &&
+		    !config_has_word(w->config, "sync_remote", bytes_of(m->name)))
 			return fault_set(why, FAULT_TRANSIENT, "%s is still behind", m->name);
 		return admin[0] == '\0' || http_get(admin, "/readyz", WAIT_ASK_MS, NULL) == 200 ||
 		       fault_set(why, FAULT_TRANSIENT, "%s is not ready: see http://%s/", m->name, admin);
@@ -69,13 +68,13 @@ static bool member_is_back(const struct awaited *w, const struct cluster *c, con
 	return fault_set(why, FAULT_TRANSIENT, "%s is not connected to the mupdate server", w->member);
 }
 
-static bool awaited_holds(const struct awaited *w, const struct config *config, struct fault *why)
+static bool awaited_holds(const struct awaited *w, struct fault *why)
 {
 	const struct cluster_server *s = NULL;
 	struct cluster c;
 	bool holds;
 
-	if (!cluster_read(config, &c, why))
+	if (!cluster_read(w->config, &c, why))
 		return false;
 	for (size_t i = 0; i < c.server_count; i++) {
 		if (strcasecmp(c.servers[i].name, w->server) == 0)
@@ -92,14 +91,13 @@ static bool await_member(const struct config *config, bool wants_spare, uint64_t
 	const struct timespec pause = { .tv_nsec = 250000000 };
 	const struct awaited w = { .server = config_string(config, "servername"),
 		                   .member = config_string(config, "member"),
-		                   .peers = bytes_of(config_string(config, "sync_peers")),
-		                   .remote = bytes_of(config_string(config, "sync_remote")),
+		                   .config = config,
 		                   .holds = wants_spare ? member_is_spare : member_is_back };
 	uint64_t end = clock_mono_ms() + seconds * 1000;
 
 	if (w.server == NULL || w.member == NULL)
 		return fault_set(why, FAULT_CLIENT, "give a backend's configuration, with servername and member");
-	while (!awaited_holds(&w, config, why)) {
+	while (!awaited_holds(&w, why)) {
 		if (clock_mono_ms() >= end)
 			return false;
 		(void)nanosleep(&pause, NULL);

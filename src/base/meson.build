@@ -21,6 +21,7 @@ layer_sources = files(
   'file.c',
   'histogram.c',
   'json.c',
+  'liveness.c',
   'log.c',
   'log_out.c',
   'log_target.c',

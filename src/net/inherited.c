@@ -63,6 +63,15 @@ bool inherited_was_used(void)
 	return was_used;
 }
 
+bool inherited_is_kept(int fd)
+{
+	for (size_t i = 0; i < kept_count; i++) {
+		if (kept[i] == fd)
+			return true;
+	}
+	return false;
+}
+
 void inherited_close(void)
 {
 	for (size_t i = 0; i < kept_count; i++) {

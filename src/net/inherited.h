@@ -18,6 +18,8 @@ void inherited_add(const int *fds, size_t count);
 int inherited_find(int unbound, const struct sockaddr *addr, socklen_t len);
 /* Whether one was ever found. The other process may still have it. */
 bool inherited_was_used(void);
+/* Whether FD was added, and nobody has asked for it. */
+bool inherited_is_kept(int fd);
 /* Close those that nobody has asked for. */
 void inherited_close(void);
 

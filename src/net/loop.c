@@ -17,6 +17,7 @@
 #include "alloc.h"
 #include "deflater.h"
 #include "loop_private.h"
+#include "liveness.h"
 
 #define PREFERRED_NICE (-10)
 
@@ -245,12 +246,24 @@ void loop_run(struct loop *l)
 	current = before;
 }
 
+static void answer_nudge(void *arg)
+{
+	liveness_note();
+}
+
+static void nudge_loop(void *arg)
+{
+	loop_post(arg, answer_nudge, NULL);
+}
+
 static void *thread_main(void *arg)
 {
 	struct loop *l = arg;
 
 	(void)pthread_setname_np(pthread_self(), l->name);
+	liveness_watch(l->name, nudge_loop, l);
 	loop_run(l);
+	liveness_unwatch();
 	return NULL;
 }
 

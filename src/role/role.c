@@ -153,6 +153,7 @@ void role_begin_serving(struct role *r)
 	if (r->class->has_successors)
 		successor_await(r);
 	supervisor_tell("READY=1");
+	watchdog_start(r);
 }
 
 void role_stop_serving(struct role *r)
@@ -163,6 +164,7 @@ void role_stop_serving(struct role *r)
 		supervisor_tell("STOPPING=1");
 	timer_free(&r->winding);
 	stop_listening(r);
+	watchdog_stop(r);
 	takeover_give_up(r);
 	successor_await_no_more(r);
 	drain_end(r);
@@ -250,6 +252,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 {
 	struct role r = { .class = class, .arg = arg, .config = config };
 	const char *identity = class->identity != NULL ? class->identity : config_string(config, "member");
+	size_t passed = supervisor_take_sockets();
 
 	if (identity != NULL)
 		log_set_identity(identity);
@@ -261,6 +264,8 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 	(void)pthread_mutex_init(&r.lock, NULL);
 	r.roster = roster_new(class->kind, config);
 	r.has_started = open_all(&r, why);
+	if (r.has_started)
+		supervisor_warn_unused(passed);
 	inherited_close();
 	if (!r.has_started)
 		role_stop_serving(&r);

@@ -114,6 +114,7 @@ struct role {
 	struct admin *admin;
 	struct admin_source source;
 	bool is_stopping;
+	struct timer *watchdog;      /* NULL: the supervisor expects no signs of life */
 	struct takeover *takeover;   /* of another process's place, which this one has yet to take; NULL: none */
 	struct successor *successor; /* waits for a process that takes over; NULL: none could */
 	struct drain *drain;         /* no connection is accepted any more, and those that there are go on; or NULL */

@@ -59,6 +59,14 @@ void drain_end(struct role *r);
 /* supervisor.c. Tell systemd, or whoever else has set NOTIFY_SOCKET, a line such as "READY=1" (sd_notify(3)). */
 void supervisor_tell(const char *line);
 bool supervisor_is_there(void);
+/* Offer the sockets that it has passed to whoever listens (inherited.h). Returns the COUNT for the warning: clients of
+ * a socket that nobody took wait for ever, since the supervisor keeps it open. */
+size_t supervisor_take_sockets(void);
+void supervisor_warn_unused(size_t count);
+
+/* watchdog.c. It runs while this is the service's main process, if the supervisor asks for it. */
+void watchdog_start(struct role *r);
+void watchdog_stop(struct role *r);
 
 /* await_network.c: block until this host has the addresses to listen at, at most for listen_wait_s. */
 void role_await_network(const struct role *r);

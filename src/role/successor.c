@@ -63,6 +63,7 @@ static void retire(struct role *r)
 	if (s->pid > 0)
 		supervisor_tell(main_process);
 	free(main_process);
+	watchdog_stop(r);
 	(void)local_send(readable_fd(s->peer), "draining", NULL, 0);
 	log_event(LOG_INFO, "role.successor.serves", LOG_U64("pid", (uint64_t)s->pid));
 	drain_open_admin(r);

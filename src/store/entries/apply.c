@@ -11,6 +11,7 @@
 #include "index_attribute.h"
 #include "index_operation.h"
 #include "log.h"
+#include "liveness.h"
 
 void changes_note(struct store_changes *c, mailbox_id_t mailbox, uint32_t what)
 {
@@ -149,6 +150,7 @@ bool apply_entry(struct kv_txn *t, const struct entry *e, struct store_changes *
 	struct arena a = { 0 };
 	enum kv_result r = row != NULL ? row->apply(t, e, &a, changes) : KV_FAILED;
 
+	liveness_note();
 	if (r == KV_OK && e->operation.id.number != 0)
 		r = index_put_operation(t, &e->operation);
 	if (r == KV_OK)

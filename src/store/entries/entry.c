@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "entry_row.h"
+#include "liveness.h"
 
 #define LIST_MAX (1u << 24)
 
@@ -22,6 +23,7 @@ const struct entry_row *entry_row(enum entry_type type)
 
 uint64_t entry_hash(struct bytes b)
 {
+	liveness_note(); /* whatever goes through a journal or a checkpoint checks its sums */
 	return XXH3_64bits(b.p == NULL ? (const void *)"" : b.p, b.n);
 }
 

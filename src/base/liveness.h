@@ -1,0 +1,21 @@
+/* liveness.h - tells a thread that hangs from one that has much to do.
+ *
+ * A watched thread is nudged, and answers with liveness_note(). Work that can keep it from answering for long, such as
+ * replaying a journal, calls that for each of its steps. */
+#ifndef ROOST_BASE_LIVENESS_H
+#define ROOST_BASE_LIVENESS_H
+
+#include <stdbool.h>
+
+#define LIVENESS_NAME 16
+
+/* Watch the calling thread until it calls liveness_unwatch(). NAME is borrowed until then. NUDGE(ARG) is called on
+ * another thread, and must not wait for this one. */
+void liveness_watch(const char *name, void (*nudge)(void *arg), void *arg);
+void liveness_unwatch(void);
+/* The calling thread has got a step further. Any thread; it costs one store. */
+void liveness_note(void);
+/* Whether each watched thread has got further since the last call. If not, NAME_R is one that has not. */
+bool liveness_check(char name_r[LIVENESS_NAME]);
+
+#endif

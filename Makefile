@@ -1,5 +1,7 @@
 # make          build build/roost
 # make run      install what is missing, build, start a whole murder on this machine
+# make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
+# make deb      build the Debian package in build/deb
 # make test     install what is missing, build, run every test
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
@@ -14,7 +16,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run test test-site threads lint format torture unnoticed bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test test-site threads lint format torture unnoticed bench clean
 
 all: deps-build
 	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
@@ -32,11 +34,25 @@ deps-test:
 run: all
 	@build/roost murder --dir $(RUN_DIR)
 
+ifdef prefix
+export PREFIX ?= $(prefix)
+endif
+
+install: all
+	@packaging/install-files install build/src/roost
+
+uninstall:
+	@packaging/install-files uninstall
+
+deb:
+	@packaging/install-deps build deb
+	@packaging/build-deb build/deb
+
 test: deps-test
 	@tests/run-all
 
 test-site: deps-test all
-	@packaging/install-deps site
+	@packaging/install-deps deb site
 	@ROOST=$(CURDIR)/build/src/roost $(PYTEST) -q -p no:cacheprovider tests/site
 
 threads: deps-test

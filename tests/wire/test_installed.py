@@ -1,0 +1,79 @@
+"""What `make install` installs: man pages that agree with the program, completion, samples, and that all of it can be removed."""
+import os
+import re
+import runpy
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from roost import ROOST, ROOT
+
+TOP = Path(ROOT)
+MANUALS = runpy.run_path(f"{ROOT}/packaging/generate-manuals")
+GENERAL, PAGES = MANUALS["read_pages"]()
+
+
+def run(*args, **env):
+    return subprocess.run(args, stdin=subprocess.DEVNULL, capture_output=True, text=True, env={**os.environ, **env})
+
+
+def install_files(action, root, prefix):
+    done = run(TOP / "packaging/install-files", action, ROOST, DESTDIR=str(root), PREFIX=prefix)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    path = tmp_path_factory.mktemp("installed") / "a root"
+    install_files("install", path, "/usr")
+    yield path
+    (path / "usr/bin/roost").unlink()
+
+
+def test_each_verb_and_its_options_have_a_page():
+    rows = re.findall(r'^\t\{ "([\w-]+)", (?:NULL|"([\w-]+)"), \w+, \w+,\s+"', (TOP / "src/main.c").read_text(), re.M)
+    pages = {page.verb: page for page in PAGES}
+    assert set(pages) == {verb for verb, _ in rows}, "each verb needs its file in docs/man"
+    for verb, word in rows:
+        page = pages[verb]
+        usage = run(ROOST, verb, *word.split(), "--unknown").stderr.partition("usage:")[2]
+        assert usage and (not word or word in page.actions), (verb, word)
+        assert set(MANUALS["OPTION"].findall(usage)) <= page.options, f"docs/man/{verb}.md"
+        assert set(page.explained) <= page.options <= {*page.explained, *GENERAL.explained}, f"docs/man/{verb}.md"
+        assert "## Example\n\n    " in page.body
+
+
+def test_the_pages_have_the_options_of_the_source():
+    """Also those that no usage line has."""
+    source = "".join(path.read_text() for path in TOP.glob("src/verbs/**/*.c"))
+    documented = set().union(*(page.options for page in PAGES))
+    assert set(re.findall(r'"(--[a-z][\w-]*)"', source)) <= documented <= set(MANUALS["OPTION"].findall(source))
+
+
+def test_each_key_is_in_the_page_of_the_configuration(root):
+    page = (root / "usr/share/man/man5/roost.conf.5").read_text().replace("\\-", "-")
+    keys = re.findall(r'\{ "([\w-]+)", "[MBFT]+"', (TOP / "src/base/config_keys.c").read_text())
+    assert keys == re.findall(r"\.TP\n\\&\\fB([a-z0-9_-]+)", page)
+
+
+@pytest.mark.parametrize("role", ["mupdate", "backend", "frontend", "admin"])
+def test_a_sample_passes_the_check(root, role):
+    done = run(root / "usr/bin/roost", "config", "check", root / f"etc/roost/samples/{role}.conf", *([] if role == "admin" else ["--role", role]))
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("typed, offered", [("reb", "rebalance rebuild"), ("user de", "del delete"), ("user delete fred --p", "--purge"),
+                                            ("verify --r", "--rate"), ("config check x --role f", "frontend"), ("status -C s", "")])
+def test_completion(root, typed, offered):
+    script = '. "$0"; COMP_WORDS=(roost "$@"); COMP_CWORD=$#; _roost; echo "${COMPREPLY[*]}"'
+    assert run("bash", "-ec", script, root / "usr/share/bash-completion/completions/roost", *typed.split()).stdout == offered + "\n"
+
+
+def test_uninstall_leaves_only_what_is_the_operators(tmp_path):
+    install_files("install", tmp_path, "/opt/mail")
+    assert "ExecStart=/opt/mail/bin/roost " in (tmp_path / "opt/mail/lib/systemd/system/roost-frontend.service").read_text()
+    own = tmp_path / "opt/mail/etc/roost/frontend.conf"
+    own.touch()
+    install_files("uninstall", tmp_path, "/opt/mail")
+    assert [path for path in tmp_path.rglob("*") if path.is_file()] == [own]

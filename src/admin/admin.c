@@ -13,10 +13,13 @@
 
 #include "alloc.h"
 #include "local_socket.h"
+#include "overview.h"
 #include "status_page.h"
 
 #define CONNECTIONS_MAX 256
 #define TIMEOUT_S 10
+#define TYPE_TEXT "text/plain; charset=utf-8"
+#define PAGE_POLICY "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'"
 
 struct admin {
 	int fds[NET_LISTEN_MAX];                    /* of each daemon, which closes its own as long as it accepts */
@@ -25,6 +28,7 @@ struct admin {
 	atomic_bool has_left;                       /* another process answers at the address */
 	pthread_mutex_t lock;                       /* the source is asked by one thread at a time */
 	const struct admin_source *source;
+	struct overview *overview;
 	char address[NET_ADDRESS_MAX];
 };
 
@@ -40,6 +44,8 @@ static enum MHD_Result reply(const struct admin *a, struct MHD_Connection *conn,
 		return MHD_NO;
 	(void)MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
 	(void)MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	if (bytes_starts(bytes_of(type), BYTES_LIT("text/html")))
+		(void)MHD_add_response_header(r, "Content-Security-Policy", PAGE_POLICY);
 	if (atomic_load(&a->has_left))
 		(void)MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
 	result = MHD_queue_response(conn, status, r);
@@ -53,7 +59,7 @@ static enum MHD_Result reply_text(const struct admin *a, struct MHD_Connection *
 
 	buffer_add_str(&body, text);
 	buffer_add_u8(&body, '\n');
-	return reply(a, conn, status, "text/plain; charset=utf-8", &body);
+	return reply(a, conn, status, TYPE_TEXT, &body);
 }
 
 static enum MHD_Result reply_role(const struct admin *a, struct MHD_Connection *conn, const char *role)
@@ -61,6 +67,62 @@ static enum MHD_Result reply_role(const struct admin *a, struct MHD_Connection *
 	bool is_up = strcmp(role, "replica") != 0 && strcmp(role, "unknown") != 0;
 
 	return reply_text(a, conn, is_up ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, role);
+}
+
+static bool has_argument(struct MHD_Connection *conn, const char *name)
+{
+	return MHD_lookup_connection_value_n(conn, MHD_GET_ARGUMENT_KIND, name, strlen(name), NULL, NULL) == MHD_YES;
+}
+
+static enum MHD_Result reply_ready(const struct admin *a, struct MHD_Connection *conn)
+{
+	const struct admin_source *s = a->source;
+	/* In this order: a process that has left is not ready any more. */
+	bool is_ready = (s->is_ready(s->arg) && !s->daemon.locks_out(s->daemon.arg)) || atomic_load(&a->has_left);
+	struct buffer body = { 0 };
+
+	buffer_add_str(&body, is_ready ? "ready\n" : "not ready\n");
+	if (has_argument(conn, "verbose"))
+		(void)overview_read(a->overview, OVERVIEW_TEXT, &body);
+	return reply(a, conn, is_ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, TYPE_TEXT, &body);
+}
+
+static enum MHD_Result reply_overview(const struct admin *a, struct MHD_Connection *conn, enum overview_form form,
+                                      const char *type)
+{
+	struct buffer body = { 0 };
+
+	if (!overview_read(a->overview, form, &body))
+		return reply_text(a, conn, MHD_HTTP_SERVICE_UNAVAILABLE, "this daemon cannot ask the others now");
+	return reply(a, conn, MHD_HTTP_OK, type, &body);
+}
+
+static bool needs_overview(struct MHD_Connection *conn, const char *url)
+{
+	return strcmp(url, "/") == 0 || strcmp(url, "/health.json") == 0 ||
+	       (strcmp(url, "/readyz") == 0 && has_argument(conn, "verbose"));
+}
+
+/* The paths that tell of the complete murder. */
+static enum MHD_Result answer_of_murder(const struct admin *a, struct MHD_Connection *conn, const char *url)
+{
+	struct buffer body = { 0 };
+	bool is_style = strcmp(url, "/status.css") == 0;
+
+	if (strcmp(url, "/") == 0)
+		return reply_overview(a, conn, OVERVIEW_PAGE, "text/html; charset=utf-8");
+	if (strcmp(url, "/health.json") == 0)
+		return reply_overview(a, conn, OVERVIEW_JSON, "application/json");
+	if (strcmp(url, "/roster.json") == 0) {
+		a->source->daemon.roster_json(a->source->daemon.arg, &body);
+		return reply(a, conn, MHD_HTTP_OK, "application/json", &body);
+	}
+	if (is_style || strcmp(url, "/status.js") == 0) {
+		buffer_add_str(&body, is_style ? status_css : status_js);
+		return reply(a, conn, MHD_HTTP_OK, is_style ? "text/css" : "text/javascript", &body);
+	}
+	return reply_text(a, conn, MHD_HTTP_NOT_FOUND,
+	                  "not here: try /healthz /readyz /role /metrics /status.json /health.json /");
 }
 
 static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn, const char *url)
@@ -71,30 +133,26 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 
 	if (strcmp(url, "/healthz") == 0)
 		return reply_text(a, conn, MHD_HTTP_OK, "ok");
-	/* In this order: a process that has left is not ready any more. */
 	if (strcmp(url, "/readyz") == 0)
-		return s->is_ready(s->arg) || atomic_load(&a->has_left)
-		               ? reply_text(a, conn, MHD_HTTP_OK, "ready")
-		               : reply_text(a, conn, MHD_HTTP_SERVICE_UNAVAILABLE, "not ready");
+		return reply_ready(a, conn);
 	if (strcmp(url, "/role") == 0)
 		return reply_role(a, conn, s->role(s->arg));
 	if (strncmp(url, "/role/", 6) == 0 && s->role_of != NULL && (role = s->role_of(s->arg, url + 6)) != NULL)
 		return reply_role(a, conn, role);
 	if (strcmp(url, "/metrics") == 0) {
 		s->metrics(s->arg, &body);
+		overview_metrics(a->overview, &body);
 		s->finish_metrics(&body);
 		return reply(a, conn, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &body);
 	}
 	if (strcmp(url, "/status.json") == 0) {
+		if (s->probe != NULL && has_argument(conn, "probe"))
+			s->probe(s->arg);
 		s->status_json(s->arg, &body);
 		buffer_add_u8(&body, '\n');
 		return reply(a, conn, MHD_HTTP_OK, "application/json", &body);
 	}
-	if (strcmp(url, "/") == 0) {
-		buffer_add_str(&body, status_page);
-		return reply(a, conn, MHD_HTTP_OK, "text/html; charset=utf-8", &body);
-	}
-	return reply_text(a, conn, MHD_HTTP_NOT_FOUND, "not here: try /healthz /readyz /role /metrics /status.json /");
+	return answer_of_murder(a, conn, url);
 }
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *conn, const char *url, const char *method,
@@ -105,10 +163,13 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *conn, const 
 
 	(void)version;
 	(void)data;
-	(void)state;
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
 		*data_size = 0;
 		return reply_text(a, conn, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET is served here");
+	}
+	if (*state == NULL && needs_overview(conn, url) && overview_await(a->overview, conn)) {
+		*state = a; /* the request comes here again, and waits only once */
+		return MHD_YES;
 	}
 	(void)pthread_mutex_lock(&a->lock);
 	result = answer(a, conn, url);
@@ -148,9 +209,11 @@ struct admin *admin_open_local(const char *path, struct fault *why)
 bool admin_serve(struct admin *a, const struct admin_source *source, struct fault *why)
 {
 	a->source = source;
+	a->overview = overview_new(source, &a->lock);
 	for (size_t i = 0; i < a->count; i++) {
-		a->daemons[i] = MHD_start_daemon(MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL | MHD_USE_ITC, 0, NULL,
-		                                 NULL, on_request, a, MHD_OPTION_LISTEN_SOCKET, a->fds[i],
+		a->daemons[i] = MHD_start_daemon(MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL | MHD_USE_ITC |
+		                                         MHD_ALLOW_SUSPEND_RESUME,
+		                                 0, NULL, NULL, on_request, a, MHD_OPTION_LISTEN_SOCKET, a->fds[i],
 		                                 MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
 		                                 MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)TIMEOUT_S, MHD_OPTION_END);
 		if (a->daemons[i] == NULL)
@@ -190,6 +253,7 @@ void admin_stop(struct admin **a)
 {
 	if (*a == NULL)
 		return;
+	overview_stop((*a)->overview);
 	for (size_t i = 0; i < (*a)->count; i++) {
 		bool is_closed = (*a)->daemons[i] != NULL && !atomic_load(&(*a)->has_left);
 
@@ -198,6 +262,7 @@ void admin_stop(struct admin **a)
 		if (!is_closed)
 			(void)close((*a)->fds[i]);
 	}
+	overview_free(&(*a)->overview);
 	(void)pthread_mutex_destroy(&(*a)->lock);
 	free(*a);
 	*a = NULL;

@@ -7,6 +7,15 @@
 #include "fault.h"
 #include "net_address.h"
 
+/* What is the same for all roles. */
+struct admin_daemon {
+	/* Append the murder's daemons, as health.h wants them. */
+	void (*roster_json)(void *arg, struct buffer *to);
+	/* Whether clients refuse its certificate. */
+	bool (*locks_out)(void *arg);
+	void *arg;
+};
+
 struct admin_source {
 	/* "master" or "replica" on a backend; else the role's name. A fixed text, read from an atomic: it never waits.
 	 */
@@ -22,7 +31,10 @@ struct admin_source {
 	void (*metrics)(void *arg, struct buffer *to);
 	/* Make a page of all those lines. */
 	void (*finish_metrics)(struct buffer *page);
+	/* Somebody judges the murder: begin to renew facts that take time. NULL: there are none. */
+	void (*probe)(void *arg);
 	void *arg;
+	struct admin_daemon daemon;
 };
 
 struct admin;

@@ -1,7 +1,13 @@
-/* status_page.h - the page at "/": it reads /status.json and shows it as tables; self-contained. */
+/* status_page.h - the page at "/": a judgement as HTML, complete without its script. Pure. */
 #ifndef ROOST_ADMIN_STATUS_PAGE_H
 #define ROOST_ADMIN_STATUS_PAGE_H
 
-extern const char status_page[];
+#include "buffer.h"
+#include "health.h"
+
+void status_page_write(struct health *h, int64_t now_s, struct buffer *to);
+
+/* status.css and status.js */
+extern const char status_css[], status_js[];
 
 #endif

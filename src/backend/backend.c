@@ -443,7 +443,7 @@ static const struct role_class backend_class = {
 	.services = services,
 	.has_loops = true,
 	.serves_people = true,
-	.admin = { role, NULL, is_ready, status_json, metrics, NULL },
+	.admin = { .role = role, .is_ready = is_ready, .status_json = status_json, .metrics = metrics },
 	.checks = backend_checks,
 	.open = open_disk,
 	.begin = begin,

@@ -47,6 +47,8 @@ const struct config_key config_keys[] = {
 	  "A connection counts as encrypted if that header says that the client speaks TLS with the balancer" },
 	{ "listen_wait_s", "MBF", CONFIG_NUMBER, "30", 0, 3600, NULL,
 	  "Seconds that a starting daemon waits for this host to have these addresses, and for their names to resolve" },
+	{ "status_from", "T", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Where roost status and roost top ask while the mupdate server is away: HOST:PORT of some daemons' admin_listen" },
 	{ "advertised_host", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Host name or address that other daemons are told to connect to; without it they are told the addresses that this daemon listens at" },
 

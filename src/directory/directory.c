@@ -332,7 +332,11 @@ static const struct role_class directory_class = {
 	.needed_keys = "configdirectory mupdate_listen users_file",
 	.fixed_keys = "mupdate_server mupdate_port", /* whom it follows, if anybody */
 	.services = services,
-	.admin = { role, role_of, is_ready, status_json, metrics, NULL },
+	.admin = { .role = role,
+	           .role_of = role_of,
+	           .is_ready = is_ready,
+	           .status_json = status_json,
+	           .metrics = metrics },
 	.checks = directory_checks,
 	.open = open_store,
 	.begin = begin,

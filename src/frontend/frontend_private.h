@@ -106,6 +106,7 @@ void fe_session_notice(struct fe_session *s, enum fe_notice why);
 /* frontend_status.c: for struct admin_source. */
 const char *frontend_role(void *arg);
 bool frontend_is_ready(void *arg);
+void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);
 

@@ -20,6 +20,13 @@ bool frontend_is_ready(void *arg)
 	       capabilities_is_settled(fe->capabilities);
 }
 
+void frontend_probe(void *arg)
+{
+	struct frontend *fe = arg;
+
+	reach_try(fe->reach);
+}
+
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;

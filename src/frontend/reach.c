@@ -14,6 +14,7 @@
 #include "metric.h"
 
 #define TRY_EVERY_MS 10000
+#define JUST_BEGUN_MS 250
 #define GREETING_MS 3000
 
 struct reach_target {
@@ -153,18 +154,14 @@ static void try_targets(void *arg)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
-bool reach_try(struct reach *r)
+void reach_try(struct reach *r)
 {
-	bool is_due;
-
 	(void)pthread_mutex_lock(&r->lock);
-	is_due = !r->is_stopped && clock_mono_ms() - r->tried_ms >= TRY_EVERY_MS;
-	if (is_due) {
+	if (!r->is_stopped && clock_mono_ms() - r->tried_ms >= TRY_EVERY_MS) {
 		r->tried_ms = clock_mono_ms();
 		loop_post(r->fe->home, try_targets, r);
 	}
 	(void)pthread_mutex_unlock(&r->lock);
-	return is_due;
 }
 
 static const char *failure_of(const struct reach_target *t)
@@ -177,9 +174,10 @@ void reach_json(struct reach *r, struct buffer *to)
 	struct map_iter it = { 0 };
 	const struct reach_target *t;
 
+	(void)pthread_mutex_lock(&r->lock);
+	json_key_bool(to, "probing", clock_mono_ms() - r->tried_ms < JUST_BEGUN_MS);
 	json_key(to, "reaches");
 	buffer_add_u8(to, '{');
-	(void)pthread_mutex_lock(&r->lock);
 	while ((t = next_known(r, &it)) != NULL) {
 		json_sep(to);
 		json_add_text(to, bytes_of(t->name));
@@ -209,7 +207,7 @@ void reach_metrics(struct reach *r, struct buffer *to)
 	(void)pthread_mutex_unlock(&r->lock);
 	/* An alarm has to end even if no mail comes that would show it. */
 	if (has_failure)
-		(void)reach_try(r);
+		reach_try(r);
 }
 
 struct reach *reach_new(struct frontend *fe)

@@ -15,8 +15,8 @@ void reach_forget(struct reach *r, struct bytes server);
 
 /* A connection to SERVER's IMAP or LMTP at ADDRESS has failed for WHY; NULL: it works. Former masters do not count. */
 void reach_note(struct reach *r, const char *server, enum service service, const char *address, const char *why);
-/* Somebody wants to know: begin to try all masters. False: that was done a few seconds ago. */
-bool reach_try(struct reach *r);
+/* Somebody wants to know: begin to try all masters, unless that was done a few seconds ago. */
+void reach_try(struct reach *r);
 /* Append "reaches" to a JSON object; append the metric. */
 void reach_json(struct reach *r, struct buffer *to);
 void reach_metrics(struct reach *r, struct buffer *to);

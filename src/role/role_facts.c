@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "clock.h"
+#include "health.h"
 #include "json.h"
 #include "metric.h"
 #include "peer_link.h"
@@ -115,8 +116,25 @@ static void sample_traffic(void *arg)
 	traffic_sample(&r->traffic, sessions);
 }
 
+static void tell_roster(void *arg, struct buffer *to)
+{
+	const struct role *r = arg;
+
+	roster_json(r->roster, to);
+}
+
+static bool locks_out(void *arg)
+{
+	const struct role *r = arg;
+	int64_t from_s, to_s;
+
+	return r->needs_certificate && tls_validity(r->tls_server, &from_s, &to_s) &&
+	       !health_certificate_is_valid(from_s, to_s, clock_wall_s());
+}
+
 void role_facts_begin(struct role *r)
 {
+	r->source.daemon = (struct admin_daemon){ tell_roster, locks_out, r };
 	r->began_ms = clock_mono_ms();
 	r->needs_certificate = needs_certificate(r);
 	if (r->admin == NULL || !r->class->serves_people)

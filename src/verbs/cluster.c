@@ -16,6 +16,7 @@
 struct visit {
 	struct mupdate_visit visit;
 	struct cluster *cluster; /* NULL: a command */
+	struct roster *roster;   /* is filled beside it; NULL: none */
 
 	const char *verb;
 	const struct bytes *args;
@@ -192,7 +193,7 @@ static const struct mupdate_client_events events = {
 
 static bool run_visit(struct visit *v, const struct config *config)
 {
-	struct mupdate_client_options o = { .events = &events, .arg = v };
+	struct mupdate_client_options o = { .roster = v->roster, .events = &events, .arg = v };
 
 	return mupdate_visit_run(&v->visit, config, &o, late, v->why);
 }
@@ -211,6 +212,16 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 	if (c->front_count > 0)
 		qsort(c->fronts, c->front_count, sizeof(*c->fronts), node_order);
 	return true;
+}
+
+bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why)
+{
+	struct cluster c = { 0 };
+	struct visit v = { .cluster = &c, .roster = roster, .verb = "XWATCH", .timeout_ms = READ_MS, .why = why };
+	bool ok = run_visit(&v, config);
+
+	cluster_fini(&c);
+	return ok;
 }
 
 static void free_nodes(struct cluster_node *nodes, size_t count)

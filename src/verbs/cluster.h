@@ -31,6 +31,8 @@ struct cluster {
  * extension. The caller ends with cluster_fini(). */
 bool cluster_read(const struct config *config, struct cluster *c, struct fault *why);
 void cluster_fini(struct cluster *c);
+/* The same into ROSTER. */
+bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
 /* Send one command and wait for its answer at most TIMEOUT_MS. RECORD gets the records that come for it (NULL: none).
  * False with WHY: no answer, or NO or BAD with the server's text. */

@@ -5,90 +5,54 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
-#include "cluster.h"
-#include "http_get.h"
+#include "health_report.h"
+#include "murder_health.h"
+#include "node_line.h"
 #include "verb_args.h"
 #include "verbs.h"
-#include "words.h"
 
-#define ASK_MS 1500
+/* Exit statuses of --check, as monitoring plugins have them. */
+enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
 
-/* What a daemon says of itself; an empty object where it says nothing. */
-static json_t *ask_daemon(const char *admin)
+/* Without the mupdate server its last word on D is out of date. */
+static bool is_shown_up(const struct health *h, const struct health_daemon *d)
 {
-	struct buffer body = { 0 };
-	json_t *j = NULL;
-
-	if (admin[0] != '\0' && http_get(admin, "/status.json", ASK_MS, &body) == 200)
-		j = json_loadb((const char *)body.p, body.n, 0, NULL);
-	buffer_fini(&body);
-	return j != NULL ? j : json_object();
+	return h->mupdate->is_joined ? d->is_joined : d->life != HEALTH_DOWN;
 }
 
-static bool has_word(const char *words, const char *word)
+/* Add D's addresses by the services' names, and what it says of itself. Returns TO. */
+static json_t *with_details(json_t *to, const struct health_daemon *d)
 {
-	size_t n = strlen(word);
+	struct services at;
 
-	for (const char *at = words; (at = strstr(at, word)) != NULL; at += n) {
-		if ((at == words || at[-1] == ' ') && (at[n] == ' ' || at[n] == '\0'))
-			return true;
-	}
-	return false;
-}
-
-/* Each address by the service's name. */
-static void set_addresses(json_t *to, const struct services *at, bool is_member)
-{
+	if (!services_parse(bytes_of(d->at), &at))
+		at = (struct services){ 0 };
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
-		if (node_shows(at, is_member, (enum service)i))
-			(void)json_object_set_new(to, service_name((enum service)i), json_string(at->at[i]));
+		if (node_shows(&at, d->role == HEALTH_MEMBER, (enum service)i))
+			(void)json_object_set_new(to, service_name((enum service)i), json_string(at.at[i]));
 	}
+	(void)json_object_set_new(to, "status", d->page != NULL ? json_incref(d->page) : json_object());
+	return to;
 }
 
-/* What M says of itself. Its address may be another's by now, as when it was renamed. */
-static json_t *ask_member(const struct cluster_node *m)
+static json_t *members_json(const struct health *h, const struct health_server *s)
 {
-	json_t *own = ask_daemon(m->at.at[SERVICE_ADMIN]);
-	const char *name = json_string_value(json_object_get(own, "member"));
+	json_t *members = json_array(), *one;
 
-	if (name != NULL && strcmp(name, m->name) != 0)
-		(void)json_object_clear(own);
-	return own;
-}
+	HEALTH_EACH (m, s->members, s->count) {
+		const char *role = json_string_value(json_object_get(m->page, "role"));
+		bool is_master = strcmp(s->master, m->name) == 0;
+		bool is_in_sync = bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
 
-static json_t *member_json(const struct cluster_server *s, const struct cluster_node *m, bool joins)
-{
-	json_t *own = ask_member(m);
-	const char *role = json_string_value(json_object_get(own, "role"));
-	bool is_master = strcmp(s->master, m->name) == 0;
-	json_t *all;
-
-	if (role == NULL)
-		role = joins ? "unknown" : is_master ? "master" : "replica";
-	all = json_pack("{s:s, s:s, s:b, s:b, s:b, s:b}", "name", m->name, "role", role, "joins", (int)joins, "up",
-	                (int)m->is_up, "named_master", (int)is_master, "in_sync", (int)has_word(s->in_sync, m->name));
-	set_addresses(all, &m->at, true);
-	(void)json_object_set_new(all, "status", own);
-	return all;
-}
-
-/* Members on record that have not joined since the mupdate server began. */
-static void add_missing(const struct cluster *c, const struct cluster_server *s, json_t *members)
-{
-	struct bytes names = bytes_of(s->in_sync), name;
-
-	while (words_next(&names, &name)) {
-		struct cluster_node m = { .name = bytes_to_str(name) };
-		size_t k = 0;
-
-		while (k < c->member_count &&
-		       (strcasecmp(c->members[k].server, s->name) != 0 || strcmp(c->members[k].name, m.name) != 0))
-			k++;
-		if (k == c->member_count)
-			(void)json_array_append_new(members, member_json(s, &m, true));
-		free(m.name);
+		if (!m->is_listed && !is_in_sync)
+			continue;
+		if (role == NULL)
+			role = !m->is_cyrus ? "unknown" : is_master ? "master" : "replica";
+		one = json_pack("{s:s, s:s, s:b, s:b, s:b, s:b}", "name", m->name, "role", role, "joins", !m->is_cyrus,
+		                "up", is_shown_up(h, m), "named_master", is_master, "in_sync", is_in_sync);
+		(void)json_array_append_new(members, with_details(one, m));
 	}
+	return members;
 }
 
 /* Whether a member serves as master; null: one is up that does not say what it does. */
@@ -109,42 +73,34 @@ static json_t *is_served(const json_t *members)
 	return is_known ? json_false() : json_null();
 }
 
-static json_t *collect_status(const struct config *config, const struct cluster *c)
+static json_t *server_json(const struct health *h, const struct health_server *s)
+{
+	json_t *members = members_json(h, s);
+
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
+	                 "master", s->master, "in_sync", s->in_sync, "served", is_served(members), "awaited",
+	                 s->is_awaited, "members", members);
+}
+
+static json_t *collect_status(const struct config *config, const struct health *h)
 {
 	json_t *servers = json_array(), *fronts = json_array();
-	struct bytes host = BYTES_NONE;
-	json_t *all;
+	struct bytes host = BYTES_LIT("");
 
 	(void)config_word(config, "mupdate_server", 0, &host);
-	for (size_t i = 0; i < c->server_count; i++) {
-		const struct cluster_server *s = &c->servers[i];
-		json_t *members = json_array();
-
-		/* One that does not join, as of another mail server, has told no address. */
-		for (size_t k = 0; k < c->member_count; k++) {
-			if (strcasecmp(c->members[k].server, s->name) == 0)
-				(void)json_array_append_new(members, member_json(s, &c->members[k],
-				                                                 !services_empty(&c->members[k].at)));
-		}
-		add_missing(c, s, members);
-		(void)json_array_append_new(servers,
-		                            json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:o}", "name", s->name, "epoch",
-		                                      (json_int_t)s->epoch, "master", s->master, "in_sync", s->in_sync,
-		                                      "served", is_served(members), "awaited",
-		                                      (int)(c->awaited != NULL && has_word(c->awaited, s->name)),
-		                                      "members", members));
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (s->is_listed || s->epoch > 0)
+			(void)json_array_append_new(servers, server_json(h, s));
 	}
-	for (size_t i = 0; i < c->front_count; i++) {
-		const struct cluster_node *f = &c->fronts[i];
-		json_t *one = json_pack("{s:s, s:b}", "name", f->name, "up", (int)f->is_up);
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		json_t *one = json_pack("{s:s, s:b}", "name", f->name, "up", is_shown_up(h, f));
 
-		set_addresses(one, &f->at, false);
-		(void)json_object_set_new(one, "status", ask_daemon(f->at.at[SERVICE_ADMIN]));
-		(void)json_array_append_new(fronts, one);
+		(void)json_array_append_new(fronts, with_details(one, f));
 	}
-	all = json_pack("{s:{s:s%, s:i}, s:o, s:o}", "directory", "server", (const char *)host.p, host.n, "port",
-	                (int)config_number(config, "mupdate_port"), "servers", servers, "frontends", fronts);
-	return all;
+	return json_pack("{s:{s:s%, s:i}, s:o, s:o, s:o}", "directory", "server",
+	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
+	                 (int)config_number(config, "mupdate_port"), "servers", servers, "frontends", fronts, "health",
+	                 health_report_json(h));
 }
 
 static json_int_t json_number(const json_t *j, const char *key)
@@ -314,48 +270,12 @@ static void print_server(const json_t *s)
 	}
 }
 
-/* The caller frees. */
-static char *name_with_partition(const json_t *of, const char *partition)
-{
-	return partition == NULL ? must_strdup(json_text(of, "name"))
-	                         : must_printf("%s!%s", json_text(of, "name"), partition);
-}
-
-static void print_partition_notes(const json_t *s, const json_t *m, const char *partition)
-{
-	const json_t *own = partition_page(m, partition);
-	char *server = name_with_partition(s, partition), *member = name_with_partition(m, partition);
-	json_int_t kept = json_number(own, "salvage_kept"), pending = json_number(own, "salvage_pending");
-
-	if (json_object_get(own, "no_room") != NULL)
-		(void)printf("%s has no room for mail: %s\n", server, json_text(own, "no_room"));
-	if (kept + pending > 0)
-		(void)printf("%s has %" JSON_INTEGER_FORMAT " salvaged items for the master, and %" JSON_INTEGER_FORMAT
-		             " to be decided: roost salvage list\n",
-		             member, pending, kept);
-	if (json_number(own, "damaged") > 0)
-		(void)printf("%s: %" JSON_INTEGER_FORMAT " damaged entries were found, %" JSON_INTEGER_FORMAT
-		             " of them not mended: replace the disk\n",
-		             member, json_number(own, "damaged"), json_number(own, "not_mended"));
-	if (json_object_get(own, "differs_in") != NULL)
-		(void)printf("%s differs from its master, last in %s: roost verify\n", member,
-		             json_text(own, "differs_in"));
-	if (json_object_get(own, "failed") != NULL)
-		(void)printf("%s acts no more: %s\n", member, json_text(own, "failed"));
-	free(server);
-	free(member);
-}
-
-/* What is not as one would think. */
+/* What a reader of the table has to know. */
 static void print_notes(const json_t *s)
 {
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
 
-	if (json_is_false(json_object_get(s, "served")))
-		(void)printf(
-			"%s has no master that serves: its mail waits until one of those that have all of it is up and connected: %s\n",
-			json_text(s, "name"), json_text(s, "in_sync"));
 	if (is_set(s, "awaited"))
 		(void)printf("%s has yet to tell the mupdate server which mailboxes it has\n", json_text(s, "name"));
 	json_array_foreach(members, i, m)
@@ -365,21 +285,6 @@ static void print_notes(const json_t *s)
 		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)
 			(void)printf("%s is asynchronous: the master's disk alone has what the others lag behind\n",
 			             json_text(s, "name"));
-		if (*json_text(own, "format_level_held_by") != '\0')
-			(void)printf("%s is at format level %" JSON_INTEGER_FORMAT
-			             ": what newer versions can do is off until these are upgraded and "
-			             "connected: %s\n",
-			             json_text(s, "name"), json_number(own, "format_level"),
-			             json_text(own, "format_level_held_by"));
-		if (*json_text(own, "format_level_too_old") != '\0')
-			(void)printf("%s does not follow, it is too old for format level %" JSON_INTEGER_FORMAT
-			             ": upgrade it\n",
-			             json_text(own, "format_level_too_old"), json_number(own, "format_level"));
-		if (json_number(own, "format_level_needed") > 0)
-			(void)printf("%s does not follow, it is too old for format level %" JSON_INTEGER_FORMAT
-			             ": upgrade it\n",
-			             json_text(m, "name"), json_number(own, "format_level_needed"));
-		print_partitions(s, m, m, print_partition_notes);
 	}
 }
 
@@ -409,28 +314,59 @@ static void print_all(const json_t *all)
 	}
 }
 
+static void print_status(const struct verb_args *a, const struct health *h)
+{
+	json_t *all = collect_status(a->config, h);
+	struct buffer problems = { 0 };
+
+	if (a->is_json) {
+		(void)json_dumpf(all, stdout, JSON_INDENT(2));
+		(void)putchar('\n');
+	} else {
+		if (!a->is_check) {
+			print_all(all);
+			(void)putchar('\n');
+		}
+		health_report_text(h, &problems);
+		(void)fwrite(problems.p, 1, problems.n, stdout);
+	}
+	buffer_fini(&problems);
+	json_decref(all);
+}
+
+static int run_status(const struct verb_args *a)
+{
+	struct health h;
+	struct fault why;
+	enum murder_health_result result = murder_health(a->config, NULL, &h, &why);
+	enum health_severity severity = HEALTH_OK;
+	int status;
+
+	if (result != MURDER_UNSEEN) {
+		print_status(a, &h);
+		severity = h.severity;
+		health_fini(&h);
+	} else if (a->is_check && !a->is_json) {
+		(void)puts("UNKNOWN: no daemon answers");
+	}
+	status = result == MURDER_SEEN ? 0 : verb_failed("status", &why);
+	if (!a->is_check)
+		return status;
+	if (result == MURDER_UNSEEN)
+		return CHECK_UNKNOWN;
+	return severity == HEALTH_CRITICAL ? CHECK_CRITICAL : severity == HEALTH_WARNING ? CHECK_WARNING : CHECK_OK;
+}
+
 int verb_status(int argc, char **argv)
 {
 	struct verb_args a;
-	struct cluster c;
-	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_JSON, 0, 0,
-	                            "[-C FILE | --murder DIR] [--json]");
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_JSON | VERB_CHECK, 0, 0,
+	                            "[-C FILE | --murder DIR] [--json] [--check]");
 
-	if (status == 0 && !cluster_read(a.config, &c, &why))
-		status = verb_failed("status", &why);
-	else if (status == 0) {
-		json_t *all = collect_status(a.config, &c);
-
-		if (a.is_json) {
-			(void)json_dumpf(all, stdout, JSON_INDENT(2));
-			(void)putchar('\n');
-		} else {
-			print_all(all);
-		}
-		json_decref(all);
-		cluster_fini(&c);
-	}
+	if (status == 0)
+		status = run_status(&a);
+	else if (a.is_check)
+		status = CHECK_UNKNOWN;
 	verb_args_fini(&a);
 	return status;
 }

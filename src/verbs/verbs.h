@@ -15,6 +15,7 @@ int verb_setup(int argc, char **argv);
 int verb_demo(int argc, char **argv);
 /* `roost status`: servers, members, roles, epochs, in-sync sets, lag, frontends. */
 int verb_status(int argc, char **argv);
+int verb_top(int argc, char **argv);
 /* `roost promote SERVER MEMBER`, `roost failover SERVER`: orderly hand-over. */
 int verb_promote(int argc, char **argv);
 int verb_failover(int argc, char **argv);

@@ -36,7 +36,7 @@ def test_who_is_gone_is_told():
         text = lines()
         assert "yet to tell" in text
         waits = next(x for x in text.splitlines() if "backenda has no master that serves" in x)
-        assert master in waits and "up and connected" in waits
+        assert f"{master} down" in waits and "members that have all its mail" in text
         down = {x["name"]: x["up"] for x in server()["members"]}
         assert down == {master: False, replica: False}
         status = directory()

@@ -18,6 +18,7 @@ unit_tests = {
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'directory'],
   'expunged': ['base', 'mime', 'imap', 'kv', 'store'],
   'fulltext': ['base', 'fulltext'],
+  'health': ['base', 'health', 'net', 'admin'],
   'imap_again': ['base', 'imap', 'frontend'],
   'imap_command': ['base', 'imap'],
   'config': ['base'],

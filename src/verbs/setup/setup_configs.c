@@ -140,6 +140,8 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	begin_conf(h, "For administrators' commands");
 	if (!add_client_keys(h, "admin", why))
 		return false;
+	buffer_addf(&h->text, "status_from: %s:%u %s:%u\n", bracketed_host(h->s, h->s->frontends.at[0]),
+	            SETUP_STATUS_PORT, bracketed_host(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
 	if (strcmp(h->host, h->s->frontends.at[0]) == 0)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
 	end_conf(h, "admin.conf");

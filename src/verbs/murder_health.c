@@ -1,0 +1,175 @@
+/* murder_health.c - the roster comes from the mupdate server, or else from any daemon that can be found. */
+#include "murder_health.h"
+
+#include <dirent.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "cluster.h"
+#include "gather.h"
+#include "net_address.h"
+#include "words.h"
+
+#define PROBE_MS 250 /* for frontends to try the masters */
+#define SOURCES_AGAIN 3
+
+static json_t *roster_of_mupdate(const struct config *config, struct fault *why)
+{
+	struct roster *roster = roster_new(ROSTER_TOOL, config);
+	struct buffer text = { 0 };
+	json_t *facts = NULL;
+
+	if (cluster_read_roster(config, roster, why)) {
+		roster_json(roster, &text);
+		facts = json_loadb((const char *)text.p, text.n, 0, NULL);
+		if (facts == NULL)
+			(void)fault_set(why, FAULT_CLIENT, "the mupdate server tells names that cannot be shown");
+	}
+	buffer_fini(&text);
+	roster_free(&roster);
+	return facts;
+}
+
+/* ADDRESSES may be NULL. */
+static void add_sources(json_t *sources, const char *addresses)
+{
+	struct bytes rest = bytes_of(addresses != NULL ? addresses : ""), word;
+
+	while (words_next(&rest, &word)) {
+		char *address = bytes_to_str(word);
+		const char *port = strrchr(address, ':');
+		bool is_any = port != NULL && net_address_is_any(address);
+
+		(void)json_array_append_new(sources, json_pack("{s:s+}", "at", is_any ? "admin=localhost" : "admin=",
+		                                               is_any ? port : address));
+		free(address);
+	}
+}
+
+static bool is_same_murder(const struct config *a, const struct config *b)
+{
+	struct bytes host;
+
+	return config_word(a, "mupdate_server", 0, &host) && config_has_word(b, "mupdate_server", host) &&
+	       config_number(a, "mupdate_port") == config_number(b, "mupdate_port");
+}
+
+/* The daemons whose configurations lie in CONFIG's folder. */
+static void add_neighbours(json_t *sources, const struct config *config)
+{
+	const char *path = config_path(config), *slash = strrchr(path, '/');
+	char *folder = must_printf("%.*s.", slash != NULL ? (int)(slash - path) + 1 : 0, path);
+	DIR *dir = opendir(folder);
+	const struct dirent *e;
+	struct fault unread;
+
+	while (dir != NULL && (e = readdir(dir)) != NULL) {
+		char *file = must_printf("%s/%s", folder, e->d_name);
+		bool may_be_one = bytes_ends(bytes_of(file), BYTES_LIT(".conf")) && e->d_type != DT_FIFO;
+		struct config *other = may_be_one ? config_read(file, &unread) : NULL;
+
+		if (other != NULL && is_same_murder(config, other))
+			add_sources(sources, config_string(other, "admin_listen"));
+		config_free(&other);
+		free(file);
+	}
+	if (dir != NULL)
+		(void)closedir(dir);
+	free(folder);
+}
+
+/* One that is up to date is best, then a long one. 0: it is none. */
+static size_t worth_of_roster(const json_t *roster)
+{
+	size_t count = json_array_size(json_object_get(roster, "daemons"));
+
+	return health_string(roster, "disconnected")[0] == '\0' ? 2 * count : count;
+}
+
+/* SOURCES is given. NULL: none of them answers. */
+static json_t *roster_of_daemons(struct gather *g, json_t *sources)
+{
+	json_t *best = NULL, *facts, *j;
+	size_t i;
+
+	gather_ask(g, sources, "/roster.json");
+	json_array_foreach(sources, i, j)
+	{
+		if (worth_of_roster(json_object_get(j, "status")) > worth_of_roster(json_object_get(best, "status")))
+			best = j;
+	}
+	facts = json_incref(json_object_get(best, "status"));
+	json_array_foreach(json_object_get(facts, "daemons"), i, j)
+	{
+		if (health_flag(j, "self") && health_string(j, "at")[0] == '\0')
+			(void)json_object_set(j, "at", json_object_get(best, "at"));
+		(void)json_object_del(j, "self");
+	}
+	json_decref(sources);
+	return facts;
+}
+
+static json_t *configured_sources(const struct config *config)
+{
+	json_t *sources = json_array();
+
+	add_sources(sources, config_string(config, "status_from"));
+	add_sources(sources, config_string(config, "admin_listen"));
+	add_neighbours(sources, config);
+	return sources;
+}
+
+static json_t *sources_of(const struct health *h)
+{
+	json_t *sources = json_array();
+
+	for (size_t i = h->daemon_count; i-- > 0 && json_array_size(sources) < SOURCES_AGAIN;) {
+		if (json_object_get(h->daemons[i].page, "version") != NULL)
+			add_sources(sources, h->daemons[i].admin);
+	}
+	return sources;
+}
+
+/* The first question has made frontends try the masters. A tool that asks once wants to know how that went. */
+static void await_probes(struct gather *g, const json_t *daemons)
+{
+	json_t *probing = json_array(), *d;
+	size_t i;
+
+	json_array_foreach(daemons, i, d)
+	{
+		if (health_flag(json_object_get(d, "status"), "probing"))
+			(void)json_array_append(probing, d);
+	}
+	if (json_array_size(probing) > 0) {
+		(void)poll(NULL, 0, PROBE_MS);
+		gather_ask(g, probing, GATHER_STATUS);
+	}
+	json_decref(probing);
+}
+
+enum murder_health_result murder_health(const struct config *config, const struct health *before, struct health *h_r,
+                                        struct fault *why)
+{
+	struct gather *g = gather_new();
+	json_t *facts = before != NULL ? roster_of_daemons(g, sources_of(before)) : NULL;
+	enum murder_health_result result = MURDER_SEEN;
+
+	if (facts == NULL)
+		facts = roster_of_mupdate(config, why);
+	if (facts == NULL) {
+		facts = roster_of_daemons(g, configured_sources(config));
+		result = facts != NULL ? MURDER_SEEN_WITHOUT_MUPDATE : MURDER_UNSEEN;
+	}
+	if (facts != NULL) {
+		gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+		if (before == NULL)
+			await_probes(g, json_object_get(facts, "daemons"));
+		health_judge(facts, h_r);
+		json_decref(facts);
+	}
+	gather_free(&g);
+	return result;
+}

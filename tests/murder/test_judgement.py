@@ -1,0 +1,109 @@
+"""The page, the verbs, /metrics and /readyz tell the same of a murder that is hurt. tests/unit/test_health.c has the rules."""
+import json
+import os
+import pty
+import select
+import socket
+import termios
+
+import pytest
+
+import scratch
+from local import Lmtp
+from roost import ROOST, wait_for
+from watched import VALID_S, WatchedMurder, get, wait_problems
+
+
+@pytest.fixture(scope="module")
+def m():
+    murder = WatchedMurder(["backenda"], 1)
+    yield murder
+    murder.stop()
+
+
+def test_all_is_well(m):
+    front, (master, _) = m.frontends[0], m.pair()
+    assert m.imap("admin", member=front).create("user/fred")[0] == "OK"
+    Lmtp(f"127.0.0.1:{front.lmtp}").deliver("a@example.org", ["fred"], b"Subject: x\r\n\r\nx\r\n")
+    for d in front, master:
+        wait_problems(d)
+        assert "roost_delivery_seconds_count 1\n" in get(d, "/metrics")[1]
+        assert f"http://127.0.0.1:{m.mupdate.admin}/" in get(d, "/")[1]
+    assert 'roost_frontend_reaches{target="backenda"} 1' in get(front, "/metrics")[1]
+    checked = m.roost("status", "--check")
+    assert checked.returncode == int("disk free" in checked.stdout), checked
+    assert m.roost("failover", "backenda").returncode == 0
+    wait_for(lambda: f"{master.name} handed over in order" in m.roost("top").stdout, "the reason is told")
+
+
+def test_top_gives_the_terminal_back(m):
+    ours, its = pty.openpty()
+    before, shown = termios.tcgetattr(its), b""
+    top = scratch.popen([ROOST, "top", "-C", m.first.config], stdin=its, stdout=its, env={**os.environ, "TERM": "xterm"})
+    while shown.count(b"FREE DISK") < 2:
+        assert select.select([ours], [], [], 30)[0], shown
+        shown += os.read(ours, 65536)
+    top.terminate()
+    assert top.wait(30) == 0 and termios.tcgetattr(its) == before and b"backenda2" in shown
+    os.close(ours)
+    os.close(its)
+
+
+def test_a_dead_master_is_one_problem_everywhere(m):
+    dead, heir = m.pair()
+    dead.kill()
+    words = f"; {heir.name} serves, no second copy"
+    for d in heir, m.frontends[0], m.mupdate:
+        wait_problems(d, ("member_down", dead.name))
+        assert words in get(d, "/")[1] and words in get(d, "/readyz?verbose")[1] and get(d, "/readyz") == (200, "ready\n")
+        assert f'roost_problem{{kind="member_down",severity="warning",subject="{dead.name}"}} 1' in get(d, "/metrics")[1]
+    for args, code in (["status"], 0), (["status", "--check"], 1), (["status", "--json"], 0), (["top"], 0):
+        r = m.roost(*args)
+        assert r.returncode == code and words in r.stdout, r
+    assert json.loads(get(heir, "/status.json")[1])["last_failover"]["why"] in ("ended", "silent")
+    dead.start()
+
+
+def test_a_silent_status_port_holds_nothing_up(m):
+    front, (_, replica) = m.frontends[0], m.pair()
+    replica.kill()
+    with socket.create_server(("127.0.0.1", replica.admin)):
+        def waiting_reader():
+            reader = socket.create_connection(("127.0.0.1", front.admin))
+            reader.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            assert [get(front, path)[0] for path in ("/readyz", "/role", "/metrics")] == [200] * 3
+            return reader.close() if select.select([reader], [], [], 0)[0] else reader
+        with wait_for(waiting_reader, "others are answered while the page waits"):
+            assert front.stop() == 0
+    replica.start()
+    wait_for(front.start().has_started, "the frontend is back")
+
+
+def test_a_frontend_that_is_refused_or_locks_users_out(m):
+    front = m.frontends[0]
+    m.pair()
+    m.expect_event("frontend.imap.auth_refused")
+    front.stop()
+    m.certify(-3 * 3600)
+    password, front.values["proxy_password"] = front.values["proxy_password"], "wrong"
+    front.start()
+    found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
+    assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
+    assert get(front, "/readyz") == (503, "not ready\n") and m.roost("status", "--check").returncode == 2
+    front.values["proxy_password"] = password
+    front.write()
+    m.certify(VALID_S)
+    wait_problems(front)
+    assert get(front, "/readyz")[0] == 200
+
+
+def test_without_the_mupdate_server(m):
+    m.pair()
+    wait_problems(m.first)
+    m.mupdate.kill()
+    wait_problems(m.frontends[0], ("mupdate_down", "mupdate"))
+    r = m.roost("status")
+    assert r.returncode == 1 and "cannot be asked" in r.stderr
+    assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down for" in r.stdout
+    m.mupdate.start()
+    wait_for(m.mupdate.has_started, "it is back")

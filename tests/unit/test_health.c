@@ -1,0 +1,262 @@
+/* test_health.c - the judgement: a murder that is well, a change to it in each row, and all problems that follow. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "alloc.h"
+#include "health_report.h"
+#include "health_words.h"
+#include "histogram.h"
+#include "status_page.h"
+
+/* JSON is written with ' here, and daemons and servers by their names. */
+#define HEARD "'up':true,'heard':1000000,'status':{'version':'1','time':1000000,'ready':true,"
+#define MEMBER(name, role, peer) \
+	"'" name "':{'kind':'member','server':'a'," HEARD "'server':'a','member':'" name "','role':'" role \
+	"','directory':'','remote':'','peers':{'" peer "':{'connected':true}}}},"
+#define FRONT(name) \
+	"'" name "':{'kind':'frontend'," HEARD "'name':'" name "','directory':true,'reaches':{'a':{'ok':true}}}},"
+#define SAYS(name, what) "'" name "':{'status':{" what "}}"
+#define SILENT(name) "'" name "':{'status':null,'silence':'timeout'}"
+#define DEAD(name) "'" name "':{'up':false,'status':null,'silence':'timeout'}"
+#define EXPIRED "'certificate':{'not_after':989200,'needed':true}"
+#define NO_A "'reaches':{'a':{'ok':false,'why':'refused'}}"
+#define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
+#define ALONE "'a':{'in_sync':'a1'}"
+#define NO_DIRECTORY \
+	SAYS("a1", "'directory':'x'"), SAYS("a2", "'directory':'x'"), SAYS("f1", "'directory':false"), \
+		SAYS("f2", "'directory':false")
+
+static const char *const well[] = {
+	MEMBER("a1", "master", "a2") FRONT("f1") "'a':{'epoch':2,'master':'a1','in_sync':'a1 a2'}",
+	MEMBER("a2", "replica", "a1") FRONT("f2") "'mupdate':{'kind':'mupdate'," HEARD "'role':'mupdate'}}",
+};
+
+static const struct row {
+	const char *name, *changes[8];
+	const char *want;  /* the severity's letter, kind and subject of all problems */
+	const char *words; /* in their text */
+} rows[] = {
+	{ "well", { NULL }, "", "All is well" },
+	{ "dead replica",
+	  { DEAD("a2"), NO_A2, ALONE, SAYS("f1", "'lost_s':{'a/a2':250}") },
+	  "w member_down a2;",
+	  "a: a2 down for 4 min; a1 serves, no second copy" },
+	{ "only its partner knows it", { "'a2':null", NO_A2, ALONE }, "w member_down a2;", "a2 down;" },
+	{ "dead server",
+	  { DEAD("a1"), DEAD("a2"), SAYS("f1", NO_A ",'history':{'deferred':[99]}") },
+	  "c no_master a;",
+	  "all its mail: a1 a2" },
+	{ "dead mupdate server", { DEAD("mupdate"), NO_DIRECTORY }, "w mupdate_down mupdate;", "no failover" },
+	{ "and a dead master",
+	  { DEAD("mupdate"), NO_DIRECTORY, SILENT("a1"), SAYS("a2", "'peers':null") },
+	  "c no_master a;w mupdate_down mupdate;",
+	  "Bring the mupdate server back" },
+	{ "only the asker misses it",
+	  { "'mupdate':{'up':false}", SAYS("f1", "'directory':false") },
+	  "w mupdate_unreachable f1;",
+	  "" },
+	{ "a master without it serves",
+	  { "'a1':{'up':false}", SAYS("a1", "'directory':'x'") },
+	  "w mupdate_unreachable a1;",
+	  "" },
+	{ "etcd", { SAYS("mupdate", "'store_in_reach':false"), NO_DIRECTORY }, "w etcd_unreachable mupdate;", "" },
+	{ "cut off",
+	  { "'f1':{'self':true}", SAYS("f1", "'directory':false"), DEAD("mupdate"), SILENT("a1"), SILENT("a2"),
+	    SILENT("f2") },
+	  "c cut_off f1;",
+	  "" },
+	{ "closed status port", { SILENT("a1") }, "n status_unreadable a1;", "All is well" },
+	{ "another's page", { SAYS("a1", "'member':'x','no_room':'x'") }, "n status_unreadable a1;", "another" },
+	{ "nobody was asked", { "'a1':{'status':null},'a2':{'status':null},'f1':{'status':null}" }, "", "" },
+	{ "behind", { ALONE }, "w member_behind a2;", "no second copy" },
+	{ "not following", { ALONE, NO_A2 }, "w member_not_following a2;", "" },
+	{ "too old", { ALONE, NO_A2, SAYS("a2", "'format_level_needed':4") }, "w member_too_old a2;", "level 4" },
+	{ "remote", { ALONE, SAYS("a1", "'remote':'a2'") }, "", "" },
+	{ "released remote", { ALONE, SAYS("a1", "'remote':null"), SAYS("a2", "'remote':null") }, "", "" },
+	{ "released, behind",
+	  { ALONE, SAYS("a1", "'remote':null,'problems':['a2 is not in sync']"), SAYS("a2", "'remote':null") },
+	  "w member_behind a2;",
+	  "" },
+	{ "released frontend",
+	  { SAYS("f1", "'version':null,'time':null,'reaches':null") },
+	  "n versions_differ murder;",
+	  "f1 is older" },
+	{ "Cyrus pair", { "'c':{'epoch':1,'master':'c1','in_sync':'c1'},'c1':{'kind':'cyrus','server':'c'}" }, "", "" },
+	{ "dead Cyrus", { SAYS("f1", "'reaches':{'c':{'ok':false}}") }, "c server_unreachable c;", "Cyrus" },
+	{ "firewall", { SAYS("f1", NO_A), SAYS("f2", NO_A) }, "c server_unreachable a;", "from f1, f2" },
+	{ "wrong password",
+	  { SAYS("f1", NO_A), SAYS("f1", "'reaches':{'c':{'ok':false}}") },
+	  "c frontend_isolated f1;",
+	  "" },
+	{ "dead frontend", { DEAD("f1") }, "w frontend_down f1;", "1 of 2" },
+	{ "the last one", { DEAD("f1"), "'f2':null" }, "c frontend_down f1;", "no frontend is left" },
+	{ "starting", { SAYS("f1", "'ready':false") }, "w frontend_not_ready f1;", "" },
+	{ "draining", { SAYS("f1", "'ready':false,'draining':true") }, "n draining f1;", "" },
+	{ "deferred",
+	  { SAYS("f1", "'history':{'deferred':[50,0,0,0,0,0,0,0,0,0,0,5,6]}") },
+	  "n mail_deferred murder;",
+	  "11 deliveries" },
+	{ "locked out",
+	  { SAYS("f1", EXPIRED), SAYS("f2", EXPIRED) },
+	  "c certificate_invalid f1, f2;",
+	  "Users are locked out: the certificates of f1, f2 expired 3 h ago" },
+	{ "a master's", { SAYS("a1", EXPIRED), NO_A2, SAYS("f1", NO_A) }, "c certificate_invalid a1;", "" },
+	{ "the mupdate server's", { SAYS("mupdate", EXPIRED), NO_DIRECTORY }, "c certificate_invalid mupdate;", "" },
+	{ "unused", { SAYS("a1", "'certificate':{'not_after':5}") }, "w certificate_expiring a1;", "" },
+	{ "soon",
+	  { SAYS("f1", "'certificate':{'not_after':1300000,'needed':true}") },
+	  "w certificate_expiring f1;",
+	  "in 3 days" },
+	{ "not yet",
+	  { SAYS("f1", "'certificate':{'not_before':1000100,'not_after':9000000,'needed':true}") },
+	  "c certificate_invalid f1;",
+	  "not valid yet" },
+	{ "clock", { SAYS("a2", "'time':999400") }, "w clock_differs a2;", "10 min behind" },
+	{ "the asker's clock",
+	  { "'a1':{'heard':5},'a2':{'heard':5},'f1':{'heard':5},'mupdate':{'heard':5}",
+	    "'f2':{'heard':5,'status':{'time':5}}" },
+	  "w clock_differs f2;",
+	  "behind" },
+	{ "disk", { SAYS("a2", "'disks':[{'free':2000000000,'size':50000000000}]") }, "w disk_low a2;", "2.0 GB (4%)" },
+	{ "full disk",
+	  { SAYS("a1", "'no_room':'x','disks':[{'size':9}],'search_index':'full'") },
+	  "c no_room a1;",
+	  "" },
+	{ "partitions",
+	  { SAYS("a1", "'partitions':{'p':{'damaged':1},'q':{'failed':'x'}}") },
+	  "c store_failed a1;w damaged a1;",
+	  "a1!q" },
+	{ "outbox",
+	  { SAYS("a1", "'outbox_jobs':2,'outbox_oldest_s':9,'outbox_warn_s':5,'contested':1") },
+	  "w mailbox_conflict a;w outbox_stuck a;",
+	  "" },
+	{ "other types",
+	  { SAYS("a1", "'disks':[7,{'size':-1}],'peers':[],'certificate':3,'history':{'timed':'x'}") },
+	  "",
+	  "" },
+	{ "foreign text", { SAYS("a1", "'failed':'<i>\\u001b\\n'") }, "c store_failed a1;", "<i>??" },
+};
+
+/* Objects are merged, and null removes. */
+static void merge(json_t *to, json_t *patch)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(patch, key, value)
+	{
+		if (json_is_null(value))
+			json_object_del(to, key);
+		else if (json_is_object(value) && json_is_object(json_object_get(to, key)))
+			merge(json_object_get(to, key), value);
+		else
+			json_object_set(to, key, value);
+	}
+}
+
+static void change(json_t *all, const char *members)
+{
+	char *text = must_printf("{%s}", members);
+	json_t *patch;
+
+	for (char *c = text; (c = strchr(c, '\'')) != NULL;)
+		*c = '"';
+	patch = json_loads(text, 0, NULL);
+	assert_non_null(patch);
+	merge(all, patch);
+	json_decref(patch);
+	free(text);
+}
+
+static json_t *facts_of(const struct row *r)
+{
+	json_t *all = json_object(), *facts = json_pack("{s:[], s:[]}", "daemons", "servers"), *one;
+	const char *name;
+
+	HEALTH_EACH (part, well, 2)
+		change(all, *part);
+	for (size_t i = 0; r->changes[i] != NULL; i++)
+		change(all, r->changes[i]);
+	json_object_foreach(all, name, one)
+	{
+		json_object_set_new(one, "name", json_string(name));
+		json_array_append(json_object_get(facts, json_object_get(one, "kind") ? "daemons" : "servers"), one);
+	}
+	json_decref(all);
+	return facts;
+}
+
+static bool has(const struct buffer *b, const char *words)
+{
+	return bytes_search(buffer_bytes(b), bytes_of(words)) < b->n;
+}
+
+static void each_cause_is_one_problem(void **state)
+{
+	HEALTH_EACH (r, rows, sizeof(rows) / sizeof(rows[0])) {
+		json_t *facts = facts_of(r);
+		struct buffer text = { 0 }, page = { 0 };
+		const char *got = "";
+		struct health h;
+
+		health_judge(facts, &h);
+		HEALTH_EACH (p, h.problems, h.problem_count)
+			got = health_say(&h, "%s%c %s %s;", got, *health_severity_name(p->severity), p->kind,
+			                 p->subject);
+		health_report_text(&h, &text);
+		status_page_write(&h, 0, &page);
+		if (strcmp(got, r->want) != 0 || !has(&text, r->words) || has(&page, "<i>"))
+			fail_msg("%s: %s\n%.*s", r->name, got, BYTES_FMT(buffer_bytes(&text)));
+		buffer_fini(&text);
+		buffer_fini(&page);
+		health_fini(&h);
+		json_decref(facts);
+	}
+}
+
+static void only_host_and_port_are_asked(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "admin=[::1]:80", "[::1]:80" }, { "admin=a/b?:80", "" }, { "admin=a@b:80", "" }, { "imap=a:143", "" }
+	};
+	struct arena a = { 0 };
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		json_t *daemon = json_pack("{s:s}", "at", cases[i][0]);
+
+		assert_string_equal(health_admin_address(&a, daemon), cases[i][1]);
+		json_decref(daemon);
+	}
+	arena_fini(&a);
+}
+
+static void buckets_add_up(void **state)
+{
+	struct histogram h = { 0 };
+	struct buffer b = { 0 };
+
+	histogram_add(&h, 1000);
+	histogram_add(&h, 1001);
+	histogram_add(&h, 40000000);
+	histogram_write(&h, "t", &b);
+	assert_true(has(&b, "t_bucket{le=\"0.001\"} 1\nt_bucket{le=\"0.0025\"} 2\n"));
+	assert_true(has(&b, "{le=\"30\"} 2\nt_bucket{le=\"+Inf\"} 3\nt_sum 40.002001\nt_count 3\n"));
+	buffer_fini(&b);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_cause_is_one_problem),
+		cmocka_unit_test(only_host_and_port_are_asked),
+		cmocka_unit_test(buckets_add_up),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

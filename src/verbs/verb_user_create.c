@@ -94,6 +94,9 @@ static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *t
 	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
 		return fault_context(why, "the INBOX was not created");
 	(void)printf("%s: %s\n", a->words[1], is_new ? "INBOX created" : "has an INBOX already");
+	if (strchr(a->words[1], '@') != NULL && !names_of(a->config, BYTES_NONE, true).virt)
+		(void)printf(
+			"note: a name with a domain gets mail only if backends and frontends have `virtdomains: userid`\n");
 	return true;
 }
 

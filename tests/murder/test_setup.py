@@ -184,6 +184,7 @@ def test_from_nothing_to_mail_and_then_a_second_server(tmp_path, request):
     wait_for(lambda: two.roost("status", status=None).count(" in-sync ") == 2, "a pair")
     one.create_user("Fred.Smith")
     assert "has an INBOX already" in one.roost("user", "create", "fred.smith")
+    assert "virtdomains" in one.roost("user", "create", "jo@example.org", input="x\n")
     assert "a server's account" in one.roost("user", "create", "backenda", status=1)
     with two.inside():
         assert deliver_and_count(tmp_path, one.name, "fred.smith") == 1
@@ -213,7 +214,8 @@ def test_all_roles_on_one_host(tmp_path, name):
             if not has_ipv6():
                 pytest.skip("no IPv6")
             add_address(name)
-        roost("setup", "--dir", tmp_path, "--mupdate", name, "--frontend", name, "--server", f"backenda={name}")
+        said = roost("setup", "--dir", tmp_path, "--mupdate", name, "--frontend", name, "--server", f"backenda={name}")
+        assert ("scp " in said) == (name != "localhost")
         host = Host(tmp_path, name)
         host.install()
         host.start_all()

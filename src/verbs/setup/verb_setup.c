@@ -9,6 +9,7 @@
 #include "file.h"
 #include "installed.h"
 #include "log.h"
+#include "net_address.h"
 #include "setup_private.h"
 #include "verb_args.h"
 #include "verbs.h"
@@ -106,6 +107,14 @@ static bool folder_has_news(const struct setup_folder *f)
 	return false;
 }
 
+static bool is_this_host(const char *host)
+{
+	char own[NET_HOST_MAX] = "";
+
+	return net_address_is_loopback(bytes_of(host)) ||
+	       (gethostname(own, sizeof(own) - 1) == 0 && bytes_equal_nocase_str(bytes_of(own), host));
+}
+
 static void print_install_steps(struct setup *s, const struct setup_folder *folders)
 {
 	size_t told = 0;
@@ -118,8 +127,11 @@ static void print_install_steps(struct setup *s, const struct setup_folder *fold
 		if (told++ == 0)
 			(void)printf(
 				"\nNext, install each folder on its host. That prints the commands for its daemons:\n");
-		(void)printf("    scp -rp %s %s:\n    ssh root@%s roost setup install %s\n",
-		             shell_path(s, folders[i].path), scp_login(s, host), host, host);
+		if (is_this_host(host))
+			(void)printf("    roost setup install %s\n", shell_path(s, folders[i].path));
+		else
+			(void)printf("    scp -rp %s %s:\n    ssh root@%s roost setup install %s\n",
+			             shell_path(s, folders[i].path), scp_login(s, host), host, host);
 	}
 	if (told == 0)
 		(void)printf("%s: nothing has changed\n", s->dir);

@@ -78,14 +78,15 @@ static void write_traffic(struct health *h, struct buffer *to)
 	HEALTH_EACH (d, at, n)
 		sessions += (double)health_sessions(d);
 	page_add(to, "<section class=tiles>");
-	write_tile("Sessions", figure(h, sessions), &s, health_say(h, "peak %.0f in %s", health_peak(&s), span), to);
+	write_tile("Sessions", figure(h, sessions), &s, health_say(h, "last %s, peak %.0f", span, health_peak(&s)), to);
 	s = health_series(at, n, "delivered");
 	write_tile("Deliveries a minute", s.count > 0 ? figure(h, s.minute) : "-", &s,
-	           health_say(h, "peak %.0f in %s", health_peak(&s) * 60 / HEALTH_STEP_S, span), to);
+	           health_say(h, "last %s, peak %.0f", span, health_peak(&s) * 60 / HEALTH_STEP_S), to);
 	s = health_latency_ms(at, n);
 	write_tile("Time to deliver", health_latency_text(h, s.minute), &s,
-	           health_peak(&s) > 0 ? health_say(h, "peak %s in %s", health_latency_text(h, health_peak(&s)), span)
-	                               : "no deliveries",
+	           health_peak(&s) > 0
+	                   ? health_say(h, "last %s, peak %s", span, health_latency_text(h, health_peak(&s)))
+	                   : "no deliveries",
 	           to);
 	s = health_series(at, n, "deferred");
 	write_tile("Deferred a minute", s.count > 0 ? figure(h, s.minute) : "-", &s,

@@ -43,6 +43,13 @@ const char *health_name(struct health *h, const struct health_daemon *d)
 	return d->name;
 }
 
+const char *health_host(struct health *h, const struct health_daemon *d)
+{
+	const char *port = strrchr(d->admin, ':');
+
+	return port == NULL ? "its host" : health_say(h, "the host %.*s", (int)(port - d->admin), d->admin);
+}
+
 const char *health_severity_name(enum health_severity severity)
 {
 	static const char *const names[] = { "ok", "notice", "warning", "critical" };
@@ -87,7 +94,9 @@ const char *health_certificate_text(struct health *h, const struct health_daemon
 
 	if (c.is_invalid)
 		return c.left_s <= 0 ? "expired" : "not valid yet";
-	return c.is_known ? health_duration(h, c.left_s) : "";
+	if (c.is_known)
+		return health_duration(h, c.left_s);
+	return json_object_get(d->page, "version") != NULL ? "none" : "";
 }
 
 const char *health_version(struct health *h, const struct health_daemon *d)

@@ -10,6 +10,8 @@ const char *health_say(struct health *h, const char *fmt, ...) __attribute__((fo
 const char *health_join(struct health *h, const char *list, const char *item);
 /* With its server in front if another daemon has the same name. */
 const char *health_name(struct health *h, const struct health_daemon *d);
+/* "the host 192.0.2.1", or "its host". */
+const char *health_host(struct health *h, const struct health_daemon *d);
 const char *health_severity_name(enum health_severity severity);
 /* "4 min"; the sign does not count. */
 const char *health_duration(struct health *h, int64_t seconds);

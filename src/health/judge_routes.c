@@ -49,13 +49,11 @@ void judge_mupdate(struct health *h)
 	if (health_certificate(m).locks_out)
 		return;
 	if (m->life == HEALTH_DOWN) {
-		health_blame(
-			h, m, HEALTH_WARNING, "mupdate_down",
-			health_say(h, "The mupdate server is %s: no failover, no new mailboxes",
-		                   health_down_text(h, m)),
-			health_say(h,
-		                   "Start it: systemctl start roost-mupdate. Masters go on serving. Last attempt: %s",
-		                   health_string(h->facts, "disconnected")));
+		health_blame(h, m, HEALTH_WARNING, "mupdate_down",
+		             health_say(h, "The mupdate server is %s: no failover, no new mailboxes",
+		                        health_down_text(h, m)),
+		             health_say(h, "Check %s, then run there: systemctl start roost-mupdate (%s)",
+		                        health_host(h, m), health_string(h->facts, "disconnected")));
 		return;
 	}
 	if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
@@ -121,7 +119,8 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 
 		health_blame(h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "frontend_down",
 		             health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
-		             "Check its host, then start it there: systemctl start roost-frontend");
+		             health_say(h, "Check %s, then run there: systemctl start roost-frontend",
+		                        health_host(h, f)));
 	} else if (reaches_nobody(h, f, &why)) {
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));

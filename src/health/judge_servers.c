@@ -83,8 +83,8 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 
 	if (m->life == HEALTH_DOWN)
 		blame_replica(h, s, m, "member_down", health_down_text(h, m),
-		              health_say(h, "Check its host, then start it there: systemctl start roost-backend@%s",
-		                         m->name));
+		              health_say(h, "Check %s, then run there: systemctl start roost-backend@%s",
+		                         health_host(h, m), m->name));
 	else if (health_certificate(s->serving).locks_out || health_flag(m->page, "draining"))
 		return;
 	else if (is_too_old(s, m))

@@ -1,16 +1,20 @@
 """The page, the verbs, /metrics and /readyz tell the same of a murder that is hurt. tests/unit/test_health.c has the rules."""
+import contextlib
+import http.server
 import json
 import os
 import pty
 import select
 import socket
 import termios
+import threading
 
 import pytest
 
+import released
 import scratch
 from local import Lmtp
-from roost import ROOST, wait_for
+from roost import ROOST, Murder, wait_for
 from watched import VALID_S, WatchedMurder, get, wait_problems
 
 
@@ -79,6 +83,27 @@ def test_a_silent_status_port_holds_nothing_up(m):
     wait_for(front.start().has_started, "the frontend is back")
 
 
+def test_only_plain_and_bounded_answers_count(m):
+    _, replica = m.pair()
+    replica.kill()
+    page = {"server": "backenda", "member": replica.name}
+
+    class Mock(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            with contextlib.suppress(OSError):
+                self.wfile.write((f"HTTP/1.0 200 OK\r\n\r\n{json.dumps(page)}" if self.path == "/other" else answer).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", replica.admin), Mock) as mock:
+        threading.Thread(target=mock.serve_forever, args=(0.02,), daemon=True).start()
+        for head, body, want in (("200 OK", json.dumps(page), page), ("200 OK", json.dumps(page) + " " * 2**20, {}),
+                                 ("200 OK", "[1]", {}), ("200 OK", "", {}), ("302 Found\r\nLocation: /other", "", {})):
+            answer = f"HTTP/1.0 {head}\r\n\r\n{body}"
+            members = json.loads(m.roost("status", "--json").stdout)["servers"][0]["members"]
+            assert next(x["status"] for x in members if x["name"] == replica.name) == want, head
+        mock.shutdown()
+    replica.start()
+
+
 def test_a_frontend_that_is_refused_or_locks_users_out(m):
     front = m.frontends[0]
     m.pair()
@@ -107,3 +132,14 @@ def test_without_the_mupdate_server(m):
     assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down for" in r.stdout
     m.mupdate.start()
     wait_for(m.mupdate.has_started, "it is back")
+
+
+def test_released_daemons_raise_no_alarm():
+    old, mixed = released.executable(), Murder(backends={"backenda": ["backenda1", "backenda2"]}, notes_logins=True)
+    mixed.mupdate.executable = mixed.first.executable = old
+    try:
+        mixed.start_pair()
+        mixed.add_frontend(executable=old)
+        wait_problems(mixed.add_frontend(), ("versions_differ", "murder"))
+    finally:
+        mixed.stop()

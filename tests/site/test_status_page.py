@@ -16,7 +16,7 @@ from roost import wait_for
 from watched import VALID_S, WatchedMurder, get
 
 PICTURES = os.environ.get("ROOST_PICTURES")
-SCREENS = {"phone": (360, 1100, "light"), "dark": (900, 900, "dark"), "desktop": (1100, 900, "light")}
+SCREENS = {"phone": (360, 1100, "light"), "dark": (900, 900, "dark"), "desktop": (1100, 860, "light")}
 
 
 def trickle(m, stopping):

@@ -358,5 +358,7 @@ struct services mupdate_client_advertised(const struct mupdate_client *c, const 
 
 const char *mupdate_client_problem(const struct mupdate_client *c)
 {
-	return c->state == CLIENT_UP ? "" : c->last;
+	if (c->state == CLIENT_UP)
+		return "";
+	return c->last[0] != '\0' ? c->last : "no answer yet; check that its host is up, and the firewall";
 }

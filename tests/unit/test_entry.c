@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "entry_row.h"
+#include "liveness.h"
 
 static const char *stored;
 
@@ -231,12 +232,32 @@ static void test_each_type_has_its_row(void **state)
 	}
 }
 
+static void ignore_nudge(void *arg)
+{
+}
+
+/* As a writer that replays a long journal within one turn of its loop. */
+static void test_checking_entries_is_a_sign_of_life(void **state)
+{
+	char name[LIVENESS_NAME];
+
+	liveness_watch("writer", ignore_nudge, NULL);
+	assert_true(liveness_check(name));
+	assert_false(liveness_check(name));
+	assert_string_equal(name, "writer");
+	(void)entry_hash(BYTES_LIT("entry"));
+	assert_true(liveness_check(name));
+	liveness_unwatch();
+	assert_true(liveness_check(name));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_released_entries_are_written_to_the_same_bytes),
 		cmocka_unit_test(test_each_type_has_the_released_form),
 		cmocka_unit_test(test_each_type_has_its_row),
+		cmocka_unit_test(test_checking_entries_is_a_sign_of_life),
 	};
 
 	stored = argc > 1 ? argv[1] : "";

@@ -1,0 +1,150 @@
+"""Minimal Debian hosts that boot systemd, each with a disk of its own, on a network that leads nowhere else. Needs root."""
+import contextlib
+import ctypes
+import fcntl
+import os
+import shutil
+import signal
+import struct
+import subprocess
+from pathlib import Path
+
+from roost import ROOT, wait_for
+
+CACHE = Path(ROOT, "build/site")
+ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
+EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
+libc = ctypes.CDLL(None)
+
+
+def run(*args, timeout=600, **more):
+    done = subprocess.run(args, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout, **more)
+    assert done.returncode == 0, f"{args[-1]}: status {done.returncode}\n{done.stdout[-6000:]}"
+    return done.stdout
+
+
+def image(wanted):
+    """A system with ssh between its copies. WANTED, a Depends line, is only downloaded, so that hosts can install it without a mirror."""
+    root = CACHE / "debian"
+    if not (root / "root/.ssh/config").exists():
+        shutil.rmtree(root, ignore_errors=True)
+        root.mkdir(parents=True)
+        run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", "bookworm", root, timeout=1800)
+        run("chroot", root, "sh", "-ec", """mkdir -p /root/.ssh; cd /root/.ssh; : >/etc/machine-id; : >/etc/hostname
+            ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
+    run("chroot", root, "sh", "-ec", 'apt-get update; apt-get satisfy -y --download-only "$0"', wanted, env=ENVIRONMENT)
+    return root
+
+
+class Host:
+    def __init__(self, site, name, address):
+        self.site, self.name, self.address = site, name, address
+        self.netns = f"{site.netns}-{name}"
+        self.disk, self.root = site.folder / f"{name}.disk", site.folder / name
+        self.container = self.init = None
+        self.mounts = contextlib.ExitStack()
+        site.add_netns(self.netns)
+        run("ip", "-n", site.netns, "link", "add", name, "master", "switch", "type", "veth", "peer", "eth0", "netns", self.netns)
+        run("ip", "-n", self.netns, "address", "add", f"{address}/24", "dev", "eth0")
+        run("ip", "-n", self.netns, "link", "set", "eth0", "up")
+        run("mkfs.ext4", "-q", f"{self.disk}.img", "8G")
+        site.undo.callback(os.unlink, f"{self.disk}.img")
+        site.undo.callback(self.cut_power)
+
+    def mount(self, *args):
+        args[-1].mkdir(exist_ok=True)
+        run("mount", *args)
+        self.mounts.callback(run, "umount", args[-1])
+
+    def control_groups(self):
+        """Each systemd needs a tree of its own."""
+        tops = [Path("/sys/fs/cgroup", name) for name in ("", "unified", "systemd")]
+        groups = [top / self.netns for top in tops if (top / "cgroup.procs").exists()]
+        for group in groups:
+            group.mkdir()
+            self.mounts.callback(run, "find", group, "-depth", "-type", "d", "-delete")
+        return groups
+
+    def boot(self):
+        # A new file: hosts that were started later keep the dead file system of the old one mounted.
+        run("sh", "-ec", 'cp --sparse=always "$0" "$0.new"; mv "$0.new" "$0"', f"{self.disk}.img")
+        self.mount("-o", "loop", f"{self.disk}.img", self.disk)
+        for name in "upper", "work":
+            (self.disk / name).mkdir(exist_ok=True)
+        self.mount("-t", "overlay", "-o", f"lowerdir={self.site.image},upperdir={self.disk}/upper,workdir={self.disk}/work", "none", self.root)
+        # Debian's installer gives a host's own name this loopback address.
+        names = [f"{'127.0.1.1' if h is self else h.address} {h.name}.example.org {h.name}\n" for h in self.site]
+        (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
+        (self.root / "etc/resolv.conf").write_text("")
+        run("ip", "-n", self.site.netns, "link", "set", self.name, "up")
+        enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in self.control_groups())
+        with open(f"{self.root}.console", "ab") as log:
+            self.container = subprocess.Popen(
+                ["sh", "-ec", enter + 'exec "$@"', "sh", "systemd-nspawn", "--boot", "--register=no", "--keep-unit", "--resolv-conf=off",
+                 "--link-journal=no", f"--machine={self.netns}", f"--hostname={self.name}", f"--network-namespace-path=/run/netns/{self.netns}",
+                 "-D", self.root], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.init = int(wait_for(lambda: subprocess.run(["pgrep", "-xP", str(self.container.pid), "systemd"], capture_output=True).stdout, log.name))
+        self.until("systemctl is-active multi-user.target")
+
+    def cut_power(self):
+        """It sends nothing any more, and its disk loses what was not synced."""
+        run("ip", "-n", self.site.netns, "link", "set", self.name, "down")
+        if self.init and self.disk.is_mount():
+            fd = os.open(self.disk, os.O_RDONLY)
+            fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+            os.close(fd)
+        if self.container and self.container.poll() is None:
+            os.kill(self.init or self.container.pid, signal.SIGKILL)
+            self.container.wait()
+        self.container = self.init = None
+        self.mounts.close()
+
+    def sh(self, script):
+        """Its output. Each command must succeed."""
+        return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=ENVIRONMENT).strip()
+
+    def until(self, command):
+        return self.sh(f"until out=$({{ {command}; }} 2>&1); do [ $SECONDS -lt 90 ] || {{ echo \"$out\"; journalctl -n 30; exit 1; }}; sleep 0.3; done")
+
+
+class Site:
+    """ADDRESSES: by host name, in 192.0.2.0/24."""
+
+    def __init__(self, folder, system, addresses):
+        self.folder, self.image, self.netns = folder, system, f"roost{os.getpid()}"
+        with contextlib.ExitStack() as self.undo:
+            self.add_netns(self.netns)
+            run("ip", "-n", self.netns, "link", "add", "switch", "up", "type", "bridge")
+            run("ip", "-n", self.netns, "address", "add", "192.0.2.99/24", "dev", "switch")
+            self.hosts = {name: Host(self, name, address) for name, address in addresses.items()}
+            for host in self:
+                host.boot()
+            self.undo = self.undo.pop_all()
+
+    def __iter__(self):
+        return iter(self.hosts.values())
+
+    def __getitem__(self, name):
+        return self.hosts[name]
+
+    def add_netns(self, name):
+        run("ip", "netns", "add", name)
+        self.undo.callback(run, "ip", "netns", "delete", name)
+        run("ip", "-n", name, "link", "set", "lo", "up")
+
+    @contextlib.contextmanager
+    def network(self):
+        """Sockets that this thread makes meanwhile are on the hosts' network."""
+        with open("/proc/thread-self/ns/net") as before, open(f"/run/netns/{self.netns}") as ours:
+            assert libc.setns(ours.fileno(), 0) == 0
+            try:
+                yield
+            finally:
+                libc.setns(before.fileno(), 0)
+
+    def close(self):
+        """The journals stay in the folder."""
+        with self.undo:
+            for host in self:
+                if host.init:
+                    Path(f"{host.root}.journal").write_text(host.sh("journalctl"))

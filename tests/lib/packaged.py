@@ -1,0 +1,162 @@
+"""The Debian package, the murder of docs/install.md on hosts that have it, and mail for that murder."""
+import concurrent.futures
+import contextlib
+import functools
+import imaplib
+import os
+import re
+import shutil
+import smtplib
+import ssl
+import textwrap
+import threading
+import uuid
+from pathlib import Path
+
+import debian_hosts
+from debian_hosts import CACHE, run
+from roost import ROOT, wait_for
+
+PASSWORD = "choose a password"
+UNITS = {"dir": "roost-mupdate", "backenda1": "roost-backend@backenda1", "backenda2": "roost-backend@backenda2", "front1": "roost-frontend"}
+
+
+@functools.cache
+def package():
+    if "ROOST_DEB" in os.environ:
+        return Path(os.environ["ROOST_DEB"])
+    run("make", "-C", ROOT, "deb", timeout=3600)
+    return next(Path(ROOT).glob("build/deb/roost_*.deb"))
+
+
+def program_of(commit):
+    source = CACHE / commit
+    if not (source / "build/src/roost").exists():
+        shutil.rmtree(source, ignore_errors=True)
+        source.mkdir(parents=True)
+        run("sh", "-ec", f"""git -C "$0" archive {commit} | tar -x
+            meson setup build --buildtype=plain -Dgrouped=true -Dtests=false -Dwerror=false; ninja -C build src/roost""", ROOT, cwd=source)
+    return source / "build/src/roost"
+
+
+def repacked(folder, version, program=None):
+    """The package under another version. PROGRAM is of a release that knew no watchdog."""
+    tree, result = folder / version, folder / f"roost_{version}.deb"
+    run("dpkg-deb", "--raw-extract", package(), tree)
+    run("sed", "-i", f"s/^Version:.*/Version: {version}/", tree / "DEBIAN/control")
+    if program:
+        shutil.copy(program, tree / "usr/bin/roost")
+        run("sed", "-i", "/^WatchdogSec/d", *tree.glob("lib/systemd/system/*.service"))
+    run("dpkg-deb", "-Znone", "--build", tree, result)
+    return result
+
+
+def manual(page):
+    return Path(ROOT, "docs", page).read_text()
+
+
+def steps(page):
+    """(host, commands) of each block that follows "On HOST:"."""
+    return [(where.strip("`"), textwrap.dedent(block)) for where, block in re.findall(r"^On ([^:\n]+):\n\n((?:    .*\n)+)", manual(page), re.M)]
+
+
+def follow(site, some_steps):
+    """The last output."""
+    for where, commands in some_steps:
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            if commands == "roost status\n":  # the manual gives it a few seconds
+                site["dir"].until("[ $(roost status | grep -c ' in-sync ') = 2 ]")
+            said = list(pool.map(lambda host: host.sh(commands), site if where == "every host" else [site[where]]))
+    return said[-1]
+
+
+def copy_package(host, deb):
+    host.sh("rm -f roost_*.deb")
+    shutil.copy(deb, host.root / "root")
+
+
+@contextlib.contextmanager
+def fresh_site(folder):
+    """The manual's hosts, each with the package's file and nothing installed."""
+    wanted = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}, curl, sasl2-bin, exim4-daemon-light", package())
+    addresses = dict(re.findall(r"^\| `(\w+)\.example\.org` \| ([\d.]+) \|", manual("install.md"), re.M))
+    with contextlib.closing(debian_hosts.Site(folder, debian_hosts.image(wanted), addresses)) as site:
+        for host in site:
+            copy_package(host, package())
+        yield site
+
+
+def main_pid(host):
+    return host.sh(f"systemctl show --value -p MainPID {UNITS[host.name]}")
+
+
+def master_and_replica(site):
+    members = [site["backenda1"], site["backenda2"]]
+    for member in members:
+        member.sh("roost wait in-sync")
+    name = wait_for(lambda: re.search(r"(backenda\d) +master ", site["dir"].sh("roost status || true")), "a master")[1]
+    return sorted(members, key=lambda host: host.name != name)
+
+
+def tls(site):
+    context = ssl.create_default_context(cafile=site["front1"].root / "etc/roost/ca.pem")
+    context.check_hostname = False  # only the hosts know the names
+    return context
+
+
+def imap(site, user="fred"):
+    with site.network():
+        client = imaplib.IMAP4_SSL(site["front1"].address, ssl_context=tls(site), timeout=60)
+    client.login(user, PASSWORD)
+    return client
+
+
+def deliver(site, user="fred"):
+    """As an MTA on another host, over a new connection. Returns the subject."""
+    subject = uuid.uuid4().hex
+    with site.network(), smtplib.LMTP(site["front1"].address, 24, "mta.example.org", timeout=60) as client:
+        client.starttls(context=tls(site))
+        client.login("mta", (site["dir"].root / "root/roost-setup/passwords/mta").read_text().strip())
+        client.sendmail("me@example.org", user, f"Subject: {subject}\r\n\r\nHello.\r\n")
+    return subject
+
+
+def assert_has_once(site, subjects):
+    with imap(site) as client:
+        client.select()
+        found = str(client.fetch("1:*", "(BODY.PEEK[HEADER.FIELDS (SUBJECT)])"))
+    assert [subject for subject in subjects if found.count(subject) != 1] == []
+
+
+@contextlib.contextmanager
+def load(site):
+    """Deliveries, and an IMAP session that stays connected. Nothing may be refused, lost or doubled. Yields the subjects so far."""
+    subjects, stop = [], threading.Event()
+
+    def send():
+        while not stop.wait(0.05):
+            subjects.append(deliver(site))
+
+    def read():
+        with imap(site) as client:
+            client.select()
+            while not stop.wait(0.05):
+                answer = client.noop()
+                assert answer[0] == "OK", answer
+
+    def more_mail():
+        goal = len(subjects) + 20
+        wait_for(lambda: len(subjects) >= goal or any(worker.done() for worker in workers), "more mail", 90)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        workers = [pool.submit(work) for work in (send, send, read)]
+        try:
+            more_mail()
+            yield subjects
+            more_mail()
+        finally:
+            stop.set()
+    for worker in workers:
+        worker.result()
+    assert_has_once(site, subjects)
+    print(len(subjects), "messages")

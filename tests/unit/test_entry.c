@@ -232,9 +232,7 @@ static void test_each_type_has_its_row(void **state)
 	}
 }
 
-static void ignore_nudge(void *arg)
-{
-}
+static void ignore_nudge(void *arg) {}
 
 /* As a writer that replays a long journal within one turn of its loop. */
 static void test_checking_entries_is_a_sign_of_life(void **state)

@@ -96,6 +96,8 @@ static const struct verb {
 	{ "import", NULL, NULL, verb_import, "imap[s]://HOST USER... [OPTION...]",
 	  "copy users from another IMAP server" },
 	{ "rebalance", NULL, NULL, verb_rebalance, "[--at-once N]", "move users until all servers have as much" },
+	{ "trace", NULL, NULL, verb_trace, "MESSAGE-ID | --mailbox NAME",
+	  "what has happened to a message or a mailbox" },
 	{ "session", NULL, NULL, verb_session, "list [USER] | end USER", "the mail clients that are connected" },
 	{ "sieve", "list", NULL, verb_sieve_list, "list USER [SCRIPT]", "a user's Sieve scripts, or the text of one" },
 	{ "sieve", NULL, NULL, verb_sieve, "check FILE | run FILE MESSAGE",

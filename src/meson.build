@@ -8,6 +8,7 @@ layer_uses = {
   'mime': ['base'],
   'imap': ['base', 'mime'],
   'sieve': ['base', 'mime'],
+  'trace': ['base', 'mime'],
   'lmtp': ['base'],
   'pop3': ['base'],
   'managesieve': ['base'],
@@ -27,13 +28,13 @@ layer_uses = {
   'session': ['base', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
   'store': ['base', 'mime', 'imap', 'kv'],
   'peer': ['base', 'imap', 'mupdate', 'net', 'auth'],
-  'role': ['base', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'login', 'peer', 'admin'],
+  'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'login', 'session', 'peer', 'admin'],
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
-  'member': ['base', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
+  'member': ['base', 'mime', 'trace', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'indexer': ['base', 'mime', 'fulltext', 'store'],
-  'backend': ['base', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
-  'frontend': ['base', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'peer', 'admin', 'role'],
-  'verbs': ['base', 'health', 'admin', 'mime', 'imap', 'sieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
+  'backend': ['base', 'trace', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
+  'frontend': ['base', 'trace', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'peer', 'admin', 'role'],
+  'verbs': ['base', 'trace', 'health', 'admin', 'mime', 'imap', 'sieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
 }
 
 layer_dirs_of = {}

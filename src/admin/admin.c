@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "file.h"
 #include "local_socket.h"
 #include "overview.h"
 #include "status_page.h"
@@ -125,6 +126,25 @@ static enum MHD_Result answer_of_murder(const struct admin *a, struct MHD_Connec
 	                  "not here: try /healthz /readyz /role /metrics /status.json /health.json /");
 }
 
+/* libmicrohttpd shuts down the socket of a connection that it ends, so it is given another file in its place. */
+static enum MHD_Result hand_over_trace(const struct admin *a, struct MHD_Connection *conn)
+{
+	const char *protocol = MHD_lookup_connection_value(conn, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
+	const int fd = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+	int copy, nothing;
+
+	if (protocol == NULL || strcmp(protocol, "roost-trace") != 0)
+		return reply_text(a, conn, MHD_HTTP_FORBIDDEN, "the record is for administrators: use `roost trace`");
+	copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	if (copy >= 0 && nothing >= 0 && dup3(nothing, fd, O_CLOEXEC) >= 0)
+		a->source->trace(a->source->trace_arg, copy);
+	else
+		file_close(&copy);
+	file_close(&nothing);
+	return MHD_NO;
+}
+
 static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn, const char *url)
 {
 	const struct admin_source *s = a->source;
@@ -135,6 +155,8 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 		return reply_text(a, conn, MHD_HTTP_OK, "ok");
 	if (strcmp(url, "/readyz") == 0)
 		return reply_ready(a, conn);
+	if (strcmp(url, "/trace") == 0 && s->trace != NULL)
+		return hand_over_trace(a, conn);
 	if (strcmp(url, "/role") == 0)
 		return reply_role(a, conn, s->role(s->arg));
 	if (strncmp(url, "/role/", 6) == 0 && s->role_of != NULL && (role = s->role_of(s->arg, url + 6)) != NULL)

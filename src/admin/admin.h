@@ -35,6 +35,9 @@ struct admin_source {
 	void (*probe)(void *arg);
 	void *arg;
 	struct admin_daemon daemon;
+	/* Take over the socket FD of a GET /trace that asks for an upgrade, and answer it. NULL: there is no record. */
+	void (*trace)(void *trace_arg, int fd);
+	void *trace_arg;
 };
 
 struct admin;

@@ -30,6 +30,7 @@
 #include "scripts.h"
 #include "server_addresses.h"
 #include "store.h"
+#include "trace.h"
 #include "user_jobs.h"
 
 /* member_events: on the writer thread. */
@@ -240,7 +241,7 @@ static bool open_partitions(struct backend *b, struct fault *why)
 		                         : 0,
 	};
 
-	if (!own_partitions_open(&b->own, b->cfg, &options, why))
+	if (!own_partitions_open(&b->own, b->cfg, &options, why) || !trace_start(b->cfg, b->own.at[0].dir, why))
 		return false;
 	for (size_t i = 0; i < b->stores->count; i++) {
 		struct backend_partition *p = &b->partitions[i];

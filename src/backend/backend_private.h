@@ -20,6 +20,7 @@
 #include "map.h"
 #include "mime.h"
 #include "names.h"
+#include "net_address.h"
 #include "recent.h"
 #include "store_identity.h"
 #include "store_view.h"
@@ -86,6 +87,8 @@ struct client_class {
 	/* Whether a command is under way, for which an orderly stop waits. NULL: while client->waiting. */
 	bool (*is_busy)(const struct client *c);
 	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */
+	/* Set what it knows of id, user, via and began_ns. VIA is fixed text; the others are lent. May be NULL. */
+	void (*describe)(const struct client *c, struct intent_origin *o);
 };
 
 /* The part that IMAP, LMTP and POP3 sessions have in common; embedded at their start. */
@@ -100,6 +103,7 @@ struct client {
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
+	char peer[NET_ADDRESS_MAX]; /* the client behind a frontend; "": not told */
 };
 
 struct backend_counters {
@@ -172,6 +176,10 @@ bool client_enter(struct client *c, struct backend *b, struct conn *conn);
 void client_leave(struct client *c);
 /* Count and log that a quota has refused something. USER and MAILBOX are empty where they are not known. */
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox);
+/* A frontend says whom it speaks for. */
+void client_set_peer(struct client *c, struct bytes address);
+/* Who C is and what it is doing, in A. */
+struct intent_origin *client_origin(const struct client *c, struct arena *a);
 /* The names that USER has for mailboxes, with those of this backend's store (names.h). */
 struct names backend_names(const struct backend *b, struct bytes user, bool is_admin);
 void backend_names_init(struct backend *b);

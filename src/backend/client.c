@@ -220,6 +220,8 @@ struct operation_id client_next_operation(struct client *c)
 void client_submit(struct client *c, struct submission *s, submission_fn *answered)
 {
 	s->intent.operation = client_next_operation(c);
+	if (s->intent.origin == NULL && s->intent.op != INTENT_STORE) /* flags are not traced */
+		s->intent.origin = client_origin(c, &s->arena);
 	s->answered = answered;
 	s->request.intent = &s->intent;
 	s->request.arena = &s->arena;

@@ -167,3 +167,4 @@ layer_sources = files(
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'to_cyrus', 'user']
 layer_deps = [dep_curl]
+layer_sources += files('client_origin.c', 'lmtp/lmtp_verdict.c')

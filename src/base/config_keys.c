@@ -10,8 +10,8 @@ const struct config_key config_keys[] = {
 	{ "servername", "B", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Name of the server, the left side of a location; the same on all its members" },
 	{ "member", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Name of this member or frontend; unique in the murder" },
-	{ "configdirectory", "MF", CONFIG_STRING, NULL, 0, 0, NULL,
-	  "Directory for everything that is not mail: the directory's records, the mailbox list" },
+	{ "configdirectory", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Directory for everything that is not mail: the directory's records, the mailbox list, the record for `roost trace`" },
 	{ "defaultpartition", "B", CONFIG_STRING, "default", 0, 0, NULL,
 	  "Partition of new users and shared trees; over several, separated by blanks, they are spread evenly" },
 	{ "partition-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
@@ -274,6 +274,10 @@ const struct config_key config_keys[] = {
 	{ "log_facility", "MBF", CONFIG_CHOICE, "mail", 0, 0,
 	  "mail daemon local0 local1 local2 local3 local4 local5 local6 local7", "Facility of lines for syslog" },
 	{ "log_socket", "MBF", CONFIG_STRING, "/dev/log", 0, 0, NULL, "Path of syslog's datagram socket" },
+	{ "log_addresses", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "Name Message-IDs, senders and recipients in the log, in events and in the record for `roost trace`" },
+	{ "trace_size", "BF", CONFIG_NUMBER, "256M", 0, 1ull << 34, NULL,
+	  "Size of the record for `roost trace`; 0: none is kept" },
 	{ "loops", "BF", CONFIG_NUMBER, "0", 0, 256, NULL, "Threads that serve connections; 0: one per core" },
 
 	/* Metrics, webhook and OpenTelemetry */

@@ -62,13 +62,18 @@ bool log_is_on(enum log_level level)
 	return (int)level <= atomic_load(&max_level);
 }
 
-bool log_is_wanted(enum log_level level)
+bool log_is_heard(enum log_level level)
 {
 	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
 		if (level <= log_listeners[i].level)
 			return true;
 	}
-	return log_is_on(level);
+	return false;
+}
+
+bool log_is_wanted(enum log_level level)
+{
+	return log_is_heard(level) || log_is_on(level);
 }
 
 uint64_t log_count(enum log_level level)
@@ -129,7 +134,9 @@ static void add_text(struct buffer *b, struct bytes v)
 
 static void add_field(struct buffer *b, const struct log_field *f)
 {
-	buffer_addf(b, " %s=", f->key);
+	buffer_add_u8(b, ' ');
+	buffer_add_str(b, f->key);
+	buffer_add_u8(b, '=');
 	switch (f->type) {
 	case LOG_FIELD_TEXT:
 		add_text(b, f->text);
@@ -206,6 +213,22 @@ void log_compose(enum log_level level, const char *name, const struct log_field 
 	buffer_add_u8(line, '\n');
 }
 
+void log_tell_listeners(enum log_level level, const char *name, const struct log_field *fields)
+{
+	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
+		if (level <= log_listeners[i].level)
+			log_listeners[i].hear(level, name, fields);
+	}
+}
+
+void log_write(enum log_level level, const char *name, const struct log_field *fields)
+{
+	struct buffer line = { 0 };
+
+	log_compose(level, name, fields, &line);
+	log_out(&line);
+}
+
 void log_fields(enum log_level level, const char *name, const struct log_field *fields)
 {
 	struct buffer line = { 0 };
@@ -215,10 +238,7 @@ void log_fields(enum log_level level, const char *name, const struct log_field *
 		(void)atomic_fetch_add(&level_counts[level], 1);
 	if (level <= LOG_WARNING && !take_turn(name, &suppressed))
 		return;
-	for (size_t i = 0; i < atomic_load(&log_listener_count); i++) {
-		if (level <= log_listeners[i].level)
-			log_listeners[i].hear(level, name, fields);
-	}
+	log_tell_listeners(level, name, fields);
 	if (!log_is_on(level))
 		return;
 	log_compose(level, name, fields, &line);

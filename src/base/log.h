@@ -47,6 +47,14 @@ typedef void log_listener_fn(enum log_level level, const char *name, const struc
  * Repeats over LOG_BURST are left out. Calling it again for the same listener changes nothing. */
 void log_listen(enum log_level level, log_listener_fn *listener);
 
+/* log_fields() in two halves, for different threads. The caller of log_write() has asked log_is_on(). */
+bool log_is_heard(enum log_level level);
+void log_write(enum log_level level, const char *name, const struct log_field *fields);
+void log_tell_listeners(enum log_level level, const char *name, const struct log_field *fields);
+/* The calling thread logs much, and serves nobody. Its lines leave half of the queue to others, and it waits for the
+ * reader only when many have piled up. */
+void log_set_bulk(void);
+
 /* A line that is no event: what a daemon says when it does not start. */
 void log_text(const char *text);
 

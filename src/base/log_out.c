@@ -125,6 +125,13 @@ static void wait_for_line(uint64_t number)
 	}
 }
 
+static _Thread_local bool is_bulk;
+
+void log_set_bulk(void)
+{
+	is_bulk = true;
+}
+
 void log_out(struct buffer *line)
 {
 	if (!atomic_load(&is_detached)) {
@@ -135,14 +142,14 @@ void log_out(struct buffer *line)
 		return;
 	}
 	(void)pthread_mutex_lock(&lock);
-	if (queued_bytes + line->n > LOG_QUEUE_MAX) {
+	if (queued_bytes + line->n > (is_bulk ? LOG_QUEUE_MAX / 2 : LOG_QUEUE_MAX)) {
 		lost_lines++;
 		buffer_fini(line);
 	} else {
 		if (lost_lines > 0)
 			put_count_of_lost();
 		put(line, 1);
-		if (way == WAY_THREAD)
+		if (is_bulk ? queued_bytes > LOG_QUEUE_MAX / 8 : way == WAY_THREAD)
 			wait_for_line(atomic_load(&lines_in));
 	}
 	(void)pthread_mutex_unlock(&lock);

@@ -21,6 +21,7 @@
 #include "reach.h"
 #include "role.h"
 #include "sieve_config.h"
+#include "trace.h"
 
 /* Between two looks. In the first time a failover may be under way. */
 #define RETRY_FIRST_MS 20
@@ -47,8 +48,7 @@ void fe_choose_id(char id_r[FRONTEND_ID_SIZE])
 
 	if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
 		abort(); /* it cannot be: so few bytes always come whole */
-	for (size_t i = 0; i < sizeof(random); i++)
-		(void)snprintf(id_r + 2 * i, 3, "%02x", random[i]);
+	trace_id_write(random, id_r);
 }
 
 struct fe_shard *fe_shard_of(struct frontend *fe, const struct loop *loop)
@@ -254,14 +254,13 @@ static bool open_role(void *arg, struct role *r, struct fault *why)
 {
 	struct frontend *fe = arg;
 
-	(void)why;
 	fe->role = r;
 	fe->home = r->home;
 	fe->users = r->users;
 	fe->login_service = r->login_service;
 	fe->tls = r->tls_server;
 	fe->tls_client = r->tls_client;
-	return true;
+	return trace_start(r->config, NULL, why);
 }
 
 static void open_shards(struct frontend *fe)

@@ -459,6 +459,7 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_CANCELUPDATE:
 	case IMAP_XCARRY:
 	case IMAP_XFILE:
+	case IMAP_XPEER:
 	case IMAP_XRESUME:
 	case IMAP_XSESSIONS:
 		return parse_strings(p);

@@ -21,6 +21,7 @@ layer_sources = files(
   'partition/snapshot_receive.c',
   'partition/snapshot_send.c',
   'partition/turn.c',
+  'partition/turn_trace.c',
   'peers/copy_rate.c',
   'peers/entry_stream.c',
   'peers/format_level.c',

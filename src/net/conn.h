@@ -39,6 +39,8 @@ void *conn_arg(const struct conn *c);
 struct loop *conn_loop(const struct conn *c);
 /* A number unique in the process, for logs. */
 uint64_t conn_id(const struct conn *c);
+/* Take over FD, which somebody else has accepted, on the current loop. NULL: that failed, and it is closed. */
+struct conn *conn_of_socket(int fd);
 /* "192.0.2.1:4711", lent for the connection's life. Behind a balancer it is the client that the PROXY header names. */
 const char *conn_peer(const struct conn *c);
 /* Whether the connection began with a PROXY header. */

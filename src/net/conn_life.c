@@ -137,3 +137,10 @@ void conn_ack_now(struct conn *c)
 	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0)
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on)); /* else it is only slower */
 }
+
+struct conn *conn_of_socket(int fd)
+{
+	struct conn *c = conn_new(loop_current());
+
+	return conn_adopt(c, fd) ? c : NULL;
+}

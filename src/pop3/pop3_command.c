@@ -34,6 +34,7 @@ static const struct {
 	[POP3_XRESUME] = { "XRESUME", TAKES_WORD_OR_NOTHING, "XRESUME takes at most a ticket" },
 	[POP3_XMARK] = { "XMARK", TAKES_TWO_NUMBERS, "XMARK wants a message's number and how many to mark from there" },
 	[POP3_XLOGIN] = { "XLOGIN", TAKES_NOTHING, "XLOGIN takes no argument" },
+	[POP3_XPEER] = { "XPEER", TAKES_TEXT, "XPEER wants an address" },
 	[POP3_UNKNOWN] = { "", TAKES_ANYTHING, "" },
 };
 

@@ -24,6 +24,7 @@ enum pop3_verb {
 	POP3_XRESUME, /* of a frontend: see docs/reference/formats.md, "POP3 between frontend and backend" */
 	POP3_XMARK,
 	POP3_XLOGIN,
+	POP3_XPEER,
 	POP3_UNKNOWN, /* not a command here, APOP among them */
 };
 

@@ -15,6 +15,8 @@
 #include "inherited.h"
 #include "log.h"
 #include "reload.h"
+#include "trace.h"
+#include "trace_port.h"
 
 static bool check_config(const void *arg, const struct config *c, struct fault *why)
 {
@@ -129,6 +131,8 @@ bool role_serve_admin(struct role *r, struct fault *why)
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
 	role_facts_begin(r);
+	r->source.trace = trace_is_on() ? trace_port_accept : NULL;
+	r->source.trace_arg = r;
 	r->source.finish_metrics = monitoring_finish_metrics;
 	return r->admin == NULL || admin_serve(r->admin, &r->source, why);
 }
@@ -231,6 +235,7 @@ static bool close_all(struct role *r, struct fault *why)
 	bool is_well;
 
 	admin_stop(&r->admin);
+	trace_port_close(r);
 	if (r->class->end != NULL)
 		r->class->end(r->arg);
 	login_service_stop(r->login_service);
@@ -243,6 +248,7 @@ static bool close_all(struct role *r, struct fault *why)
 	login_service_close(&r->login_service);
 	users_close(&r->users);
 	roster_free(&r->roster);
+	trace_stop();
 	events_stop();
 	(void)pthread_mutex_destroy(&r->lock);
 	return is_well;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "net_address.h"
@@ -33,6 +34,8 @@ static size_t receive_line(char *data, size_t size, size_t count, void *arg)
 	char *refusal = arg;
 	struct bytes line = bytes_trim(bytes_make(data, size * count));
 
+	if (bytes_starts(line, BYTES_LIT("-ERR ")))
+		(void)snprintf(refusal, REFUSAL_MAX, "%.*s", BYTES_FMT(bytes_from(line, 5)));
 	line = bytes_from(line, bytes_find(line, ' ') + 1);
 	if (bytes_starts(line, BYTES_LIT("NO ")) || bytes_starts(line, BYTES_LIT("BAD ")))
 		(void)snprintf(refusal, REFUSAL_MAX, "%.*s", BYTES_FMT(line));
@@ -253,6 +256,44 @@ struct imap_asker *imap_asker_dial(const struct imap_dial *dial, struct fault *w
 	(void)curl_easy_setopt(k->curl, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(k->curl, CURLOPT_PROXY, "");
 	(void)curl_easy_setopt(k->curl, CURLOPT_CONNECT_ONLY, 1L);
+	if (!log_in(k, why))
+		imap_asker_free(&k);
+	return k;
+}
+
+static curl_socket_t share_socket(void *curl, curlsocktype purpose, struct curl_sockaddr *address)
+{
+	curl_socket_t fd = CURL_SOCKET_BAD;
+
+	(void)purpose;
+	(void)address;
+	(void)curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &fd);
+	return dup(fd);
+}
+
+static int skip_connecting(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)arg;
+	(void)fd;
+	(void)purpose;
+	return CURL_SOCKOPT_ALREADY_CONNECTED;
+}
+
+struct imap_asker *imap_asker_switch(struct imap_asker *from, const struct config *config, const char *scheme,
+                                     struct fault *why)
+{
+	struct imap_asker *k = must_calloc(1, sizeof(*k));
+	char *url = must_printf("%s://%s/", scheme, from->address);
+
+	k->address = from->address;
+	k->patience_ms = PATIENCE_MS;
+	k->curl = curl_easy_init(); /* NULL fails below */
+	set_options(k->curl, config, k->address, k->refusal);
+	(void)curl_easy_setopt(k->curl, CURLOPT_URL, url);
+	free(url);
+	(void)curl_easy_setopt(k->curl, CURLOPT_OPENSOCKETFUNCTION, share_socket);
+	(void)curl_easy_setopt(k->curl, CURLOPT_OPENSOCKETDATA, from->curl);
+	(void)curl_easy_setopt(k->curl, CURLOPT_SOCKOPTFUNCTION, skip_connecting);
 	if (!log_in(k, why))
 		imap_asker_free(&k);
 	return k;

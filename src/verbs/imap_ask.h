@@ -40,6 +40,9 @@ struct imap_dial {
 };
 /* Connect, read the greeting and start TLS. The login is left to the caller. NULL with WHY. */
 struct imap_asker *imap_asker_dial(const struct imap_dial *dial, struct fault *why);
+/* Go on with SCHEME on the connection of A, and log in as imap_ask() does. The caller still frees A. NULL with WHY. */
+struct imap_asker *imap_asker_switch(struct imap_asker *a, const struct config *config, const char *scheme,
+                                     struct fault *why);
 /* For callers that frame commands themselves: send DATA; append the next N bytes to TO, or with 0 the next line. */
 bool imap_asker_write(struct imap_asker *a, struct bytes data, struct fault *why);
 bool imap_asker_read(struct imap_asker *a, size_t n, struct buffer *to, struct fault *why);

@@ -5,6 +5,8 @@ layer_sources = files('restore_mail.c', 'undelete_mailboxes.c', 'cluster.c', 'de
   'verb_reindex.c', 'verb_replace.c', 'verb_resync.c', 'verb_salvage.c', 'verb_server.c', 'verb_session.c', 'verb_sieve.c', 'verb_sieve_list.c', 'verb_status.c', 'verb_store.c', 'verb_undelete.c', 'verb_user.c', 'verb_user_change.c', 'verb_user_list.c')
 layer_sources += files('murder_health.c', 'top_screen.c', 'verb_top.c')
 layer_deps = [dep_curl, dep_jansson]
+layer_dirs += ['trace']
+layer_sources += files('trace/story_follow.c', 'trace/story_hosts.c', 'trace/story_print.c', 'trace/verb_trace.c')
 layer_dirs += ['import']
 layer_sources += files('import/import_accounts.c', 'import/import_copy.c', 'import/import_folders.c', 'import/import_link.c',
   'import/import_login.c', 'import/import_names.c', 'import/import_options.c', 'import/import_pass.c', 'import/import_push.c',

@@ -113,6 +113,10 @@ static bool parse_args(struct verb_args *a, int argc, char **argv, unsigned take
 			if (++i == argc || a->partition != NULL || argv[i][0] == '\0')
 				return false;
 			a->partition = argv[i];
+		} else if ((takes & VERB_MAILBOX) != 0 && strcmp(argv[i], "--mailbox") == 0) {
+			if (++i == argc || a->mailbox != NULL)
+				return false;
+			a->mailbox = argv[i];
 		} else if ((takes & VERB_RATE) != 0 && strcmp(argv[i], "--rate") == 0) {
 			if (++i == argc || !read_rate(argv[i], &a->rate))
 				return false;

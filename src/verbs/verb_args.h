@@ -47,6 +47,7 @@ enum verb_takes {
 	VERB_EXPORT = 1 << 16,   /* --maildir DIR or --mbox DIR, one of which is needed */
 	VERB_SHARED = 1 << 17,   /* --shared */
 	VERB_CHECK = 1 << 18,    /* --check */
+	VERB_MAILBOX = 1 << 22,  /* --mailbox NAME */
 	VERB_ACCOUNTS = 1 << 24, /* no option: the verb works on users_file */
 	VERB_PARTITION = 4096,   /* --partition NAME */
 };

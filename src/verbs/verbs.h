@@ -31,6 +31,8 @@ int verb_user_create(int argc, char **argv);
 int verb_server(int argc, char **argv);
 /* `roost session list [USER]|end USER`: the mail clients that are connected. */
 int verb_session(int argc, char **argv);
+/* `roost trace ID | --mailbox NAME`: what has happened to a message or a mailbox. */
+int verb_trace(int argc, char **argv);
 int verb_sieve(int argc, char **argv);
 int verb_sieve_list(int argc, char **argv);
 /* `roost user list`, `roost user show NAME`: who has mailboxes, where, and how much is in them. */

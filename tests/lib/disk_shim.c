@@ -191,12 +191,14 @@ static bool is_on(void)
 	return log_fd >= 0;
 }
 
-/* The root itself, too: it is synced for the names in it. */
+/* The root itself, too: it is synced for the names in it. Not the trace record: it would use up faults that are meant
+ * for the store. */
 static bool is_below(const char *path)
 {
 	size_t n = is_on() ? strlen(root) : 0;
 
-	return n > 0 && strncmp(path, root, n) == 0 && (path[n] == '/' || path[n] == '\0');
+	return n > 0 && strncmp(path, root, n) == 0 && (path[n] == '/' || path[n] == '\0') &&
+	       strstr(path + n, "/trace-") == NULL;
 }
 
 /* The log. */

@@ -186,6 +186,8 @@ def logged_events():
             for n in names:
                 events.setdefault(n, at)
                 levels.setdefault(n, set()).update(re.findall(r"LOG_(\w+)", text[m.end():commas[0]]) or [None])
+    for n in re.findall(r'"(mail\.[a-z.]+)"', read("src/trace/trace_line.c")):
+        events[n], levels[n] = "src/trace/trace_line.c", {"INFO"}
     return events, levels, odd
 
 

@@ -117,7 +117,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 	} else {
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
 		if (s->identity.is_proxy)
-			buffer_add_str(to, " XRESUME");
+			buffer_add_str(to, " XRESUME XPEER");
 		if (session_may_replicate(s))
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)
@@ -169,6 +169,7 @@ void session_logged_out(struct session *s)
 	session_enter(s, SESSION_NOT_AUTHED);
 	notify_free(&s->notify);
 	s->features = 0;
+	client_set_peer(&s->client, BYTES_NONE);
 	s->names = (struct names){ 0 };
 	identity_fini(&s->identity);
 	s->deadline_ms = loop_now_ms(conn_loop(s->client.conn)) + login_ms;
@@ -304,6 +305,18 @@ static const char *user(const struct client *c)
 	return s->state == SESSION_NOT_AUTHED || s->identity.is_admin ? NULL : s->identity.user;
 }
 
+static void describe_imap(const struct client *c, struct intent_origin *o)
+{
+	const struct session *s = (const struct session *)c;
+
+	if (s->identity.user != NULL)
+		o->user = bytes_of(s->identity.user);
+	if (s->cmd != NULL && s->cmd->c.row != NULL) {
+		o->via = bytes_of(s->cmd->c.row->name);
+		o->began_ns = s->cmd->started_ns;
+	}
+}
+
 static void committed(struct client *c, const struct submission *sub)
 {
 	notify_committed((struct session *)c, sub);
@@ -327,9 +340,12 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.on_timeout = on_timeout,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = {
-		.notice = notice, .is_busy = imap_is_busy, .changed = changed, .committed = committed, .user = user
-	};
+	static const struct client_class class = { .notice = notice,
+		                                   .is_busy = imap_is_busy,
+		                                   .changed = changed,
+		                                   .committed = committed,
+		                                   .user = user,
+		                                   .describe = describe_imap };
 	static const struct login_class logins = { .protocol = "imap",
 		                                   .done = session_login_done,
 		                                   .takes_tokens = true,

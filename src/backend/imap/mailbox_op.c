@@ -27,6 +27,7 @@ struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended)
 	op->ended = ended;
 	op->partition = PARTITION_NONE;
 	op->operation = client_next_operation(c);
+	op->origin = client_origin(c, &op->arena);
 	c->waiting++;
 	return op;
 }
@@ -365,6 +366,7 @@ static void call(struct mailbox_op *op, enum member_directory_verb verb, const s
 
 static void commit(struct mailbox_op *op, struct intent *in)
 {
+	in->origin = op->origin;
 	op->request = (struct member_request){ .intent = in, .arena = &op->arena, .done = committed, .arg = op };
 	backend_submit(op->backend, &op->request);
 }

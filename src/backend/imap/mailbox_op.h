@@ -35,9 +35,10 @@ struct mailbox_op {
 	size_t reserve_count, activate_count, remove_count;
 	struct intent *intents;
 	size_t intent_count;
-	struct operation_id operation; /* the last intent has it: the others are done again where they were not */
-	bool must_activate;            /* CREATE: taken back where the directory does not take it */
-	bool takes_existing;           /* what is there already is as good as made */
+	const struct intent_origin *origin; /* in the arena */
+	struct operation_id operation;      /* the last intent has it: the others are done again where they were not */
+	bool must_activate;                 /* CREATE: taken back where the directory does not take it */
+	bool takes_existing;                /* what is there already is as good as made */
 	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
 	size_t at;
 	size_t reserved;

@@ -24,7 +24,13 @@ bool operation_note(struct session *s, const struct command *cmd)
 {
 	const struct imap_operation *o = cmd->c.operation;
 
-	if (cmd->c.verb != IMAP_XOPERATION || s->state == SESSION_NOT_AUTHED || !s->identity.is_proxy)
+	if (s->state == SESSION_NOT_AUTHED || !s->identity.is_proxy)
+		return false;
+	if (cmd->c.verb == IMAP_XPEER) {
+		client_set_peer(&s->client, cmd->c.words[0]);
+		return true;
+	}
+	if (cmd->c.verb != IMAP_XOPERATION)
 		return false;
 	memcpy(s->next_operation.session, o->session, sizeof(o->session));
 	s->next_operation.number = o->number;

@@ -13,6 +13,7 @@
 #include "lmtp_trace.h"
 #include "log.h"
 #include "role.h"
+#include "trace_header.h"
 
 #define LMTP_HEADROOM 1024 /* for the trace lines in front of a body */
 #define REJECTION_MAX 250  /* bytes of a reply that frontends pass on */
@@ -38,7 +39,7 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 	lmtp_drop_body(s);
 	if (!inflight_set(&s->client.backend->inflight, &s->share, LMTP_HEADROOM)) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		lmtp_say(s, "452 4.3.1 too many messages at once, try later");
+		lmtp_verdict(s, NULL, BYTES_NONE, "452 4.3.1 too many messages at once, try later");
 		lmtp_reset(s);
 		return;
 	}
@@ -52,8 +53,10 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 /* The same reply for every recipient: CODES such as "552 5.3.4 ...". */
 static void reply_all(struct lmtp_session *s, const char *text)
 {
+	const struct intent_origin *origin = lmtp_origin(s, &s->arena);
+
 	for (size_t i = 0; i < s->recipient_count; i++)
-		lmtp_say(s, text);
+		lmtp_verdict(s, origin, s->recipients[i].address, text);
 	atomic_fetch_add(&s->client.backend->counters.lmtp_refused, s->recipient_count);
 }
 
@@ -121,7 +124,7 @@ static void delivered(struct client *c, struct submission *sub)
 			client_over_quota(c, "lmtp", "", in->targets[i].mailbox);
 		if (text[0] == '2' && in->targets[i].was_done)
 			atomic_fetch_add(&c->backend->counters.lmtp_duplicates, 1);
-		lmtp_say(s, text);
+		lmtp_verdict(s, sub->intent.origin, in->targets[i].recipient, text);
 	}
 	histogram_add(&c->backend->role->traffic.durations, (clock_mono_ns() - sub->began_ns) / 1000);
 	atomic_fetch_add(&c->backend->counters.lmtp_accepted, done);
@@ -178,6 +181,18 @@ static struct filtered_recipient *filtered_recipients(const struct lmtp_session 
 	return all;
 }
 
+/* Empty: it is shared. */
+static struct bytes owner_of_target(const struct backend *b, struct bytes mailbox, struct arena *a)
+{
+	const struct names names = backend_names(b, BYTES_NONE, false);
+	struct buffer user = { 0 };
+	const struct bytes owner = names_owner(&names, mailbox, &user) ? arena_copy(a, buffer_bytes(&user))
+	                                                               : BYTES_NONE;
+
+	buffer_fini(&user);
+	return owner;
+}
+
 static void deliver(struct lmtp_session *s)
 {
 	struct client *c = &s->client;
@@ -187,8 +202,9 @@ static void deliver(struct lmtp_session *s)
 	int64_t now = clock_wall_s();
 	struct buffer structure = { 0 };
 
-	drop_first_return_path(s);
 	sub = submission_new(c);
+	sub->intent.origin = lmtp_origin(s, &sub->arena);
+	drop_first_return_path(s);
 	in = &sub->intent.append;
 	sub->intent.op = INTENT_APPEND;
 	sub->body = s->body;
@@ -209,6 +225,8 @@ static void deliver(struct lmtp_session *s)
 		const struct lmtp_recipient *r = &s->recipients[i];
 
 		in->targets[i].mailbox = arena_copy(&sub->arena, r->mailbox);
+		in->targets[i].recipient = arena_copy(&sub->arena, r->address);
+		in->targets[i].owner = owner_of_target(b, r->mailbox, &sub->arena);
 		in->targets[i].internaldate = now;
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
 		recent_note(&b->recent, r->id, r->uidnext);
@@ -228,6 +246,8 @@ void lmtp_body_ended(struct lmtp_session *s)
 {
 	struct bytes got = bytes_from(buffer_bytes(&s->body), s->body_start);
 
+	if (!s->is_over && !s->is_tight)
+		s->size = got.n;
 	if (s->is_over) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 		reply_all(s, "552 5.3.4 message too large");
@@ -245,6 +265,16 @@ void lmtp_body_ended(struct lmtp_session *s)
 	}
 	lmtp_reset(s);
 	line_session_enter(&s->line, LINE_COMMAND);
+}
+
+/* The log names a message that is too large, too. */
+static void keep_header_only(struct lmtp_session *s)
+{
+	struct buffer kept = { 0 };
+
+	buffer_add(&kept, bytes_sub(buffer_bytes(&s->body), 0, TRACE_HEADER_MAX));
+	buffer_fini(&s->body);
+	s->body = kept;
 }
 
 bool lmtp_take_body(struct lmtp_session *s)
@@ -265,8 +295,8 @@ bool lmtp_take_body(struct lmtp_session *s)
 	                        &s->is_over, &used);
 	if (s->is_tight)
 		s->is_over = false;
-	if (s->is_over)
-		buffer_fini(&s->body);
+	if (s->is_over && keeps)
+		keep_header_only(s);
 	conn_consume(s->client.conn, used);
 	return result == LMTP_DATA_END;
 }

@@ -16,6 +16,14 @@ static bool may_deliver(const struct lmtp_session *s)
 	        auth_may_deliver(s->client.backend->cfg, bytes_of(s->line.identity.authcid)));
 }
 
+/* CLIENT may have a port. */
+static struct bytes host_of_client(struct bytes client)
+{
+	struct ip_address ip;
+
+	return client.n == 0 || ip_address_parse(client, &ip) ? client : net_address_host(client);
+}
+
 void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
@@ -27,15 +35,18 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_say(s, "530 5.7.0 authentication required");
 	} else if (s->has_mail) {
 		lmtp_say(s, "503 5.5.1 a transaction is under way");
-	} else if (cmd->client.n > 0 && !ip_address_parse(cmd->client, &origin)) {
+	} else if (cmd->client.n > 0 && !ip_address_parse(host_of_client(cmd->client), &origin)) {
 		lmtp_say(s, "501 5.5.4 XROOST-CLIENT= wants an IP address");
 	} else if (cmd->size > s->client.backend->limits->max_message) {
-		lmtp_say(s, "552 5.3.4 message too large");
+		lmtp_name_delivery(s, cmd);
+		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 message too large");
+		lmtp_reset(s);
 	} else {
 		s->has_mail = true;
-		s->from = arena_copy(&s->arena, cmd->address);
-		s->origin = line->identity.is_proxy ? arena_copy(&s->arena, cmd->client) : BYTES_NONE;
-		s->size = cmd->size;
+		lmtp_name_delivery(s, cmd);
+		s->origin = line->identity.is_proxy && cmd->client.n > 0 && !net_address_is_loopback(cmd->client)
+		                    ? arena_copy(&s->arena, host_of_client(cmd->client))
+		                    : BYTES_NONE;
 		s->is_utf8 = cmd->is_utf8;
 		s->has_op_id = cmd->has_op_id;
 		memcpy(s->op_id, cmd->op_id, sizeof(s->op_id));
@@ -71,9 +82,14 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, bool ig
 		conn_pause(s->client.conn, true);
 		return;
 	}
-	if (text[0] == '2')
+	if (text[0] == '2') {
+		r.address = arena_copy(&s->arena, address);
 		add_recipient(s, r);
-	lmtp_say(s, is_unknown && !may_create ? "451 4.3.0 the mailbox cannot be made now, try again later" : text);
+		lmtp_say(s, text);
+		return;
+	}
+	lmtp_verdict(s, NULL, address,
+	             is_unknown && !may_create ? "451 4.3.0 the mailbox cannot be made now, try again later" : text);
 }
 
 void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)

@@ -6,6 +6,7 @@
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
 #include "lmtp_recipient.h"
+#include "trace.h"
 
 /* The states in which no line is read; else the session is in one of enum line_state. */
 enum lmtp_state {
@@ -25,9 +26,11 @@ struct lmtp_session {
 	struct arena arena;
 	bool has_mail;
 	struct bytes from;
-	struct bytes origin; /* the IP address of a frontend's client; empty: not told */
-	uint64_t size;       /* as MAIL said; 0: it did not */
-	bool is_utf8;        /* SMTPUTF8 */
+	struct bytes origin;    /* the IP address of a frontend's client; empty: not told, or local */
+	uint64_t size;          /* as MAIL said (0: it did not), then as it has come */
+	bool is_utf8;           /* SMTPUTF8 */
+	char id[TRACE_ID_SIZE]; /* for the log: the operation id, or one of our own */
+	uint64_t began_ns;
 	bool has_op_id;
 	uint8_t op_id[LMTP_OP_ID_SIZE];
 	struct lmtp_recipient *recipients; /* owned */
@@ -52,6 +55,16 @@ void lmtp_say(struct lmtp_session *s, const char *text);
 void lmtp_say_notice(struct lmtp_session *s);
 /* The transaction is over, or given up. */
 void lmtp_reset(struct lmtp_session *s);
+
+/* lmtp_verdict.c */
+/* Take id, sender, size and client from MAIL. */
+void lmtp_name_delivery(struct lmtp_session *s, const struct lmtp_command *mail);
+/* For client_class. */
+void lmtp_describe(const struct client *c, struct intent_origin *o);
+/* Of the transaction as it stands, in A. */
+const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct arena *a);
+/* Say TEXT, a final reply for RECIPIENT (empty: for all). O NULL: lmtp_origin(). */
+void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text);
 
 /* lmtp_envelope.c */
 lmtp_command_fn lmtp_cmd_mail, lmtp_cmd_rcpt;

@@ -27,7 +27,6 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 	names = backend_names(b, BYTES_NONE, false);
 	(void)names_owner(&names, root, &user);
 	r->filtering_user = arena_copy(a, buffer_bytes(&user));
-	r->address = arena_copy(a, address);
 	buffer_fini(&user);
 }
 

@@ -6,8 +6,9 @@
 #include "backend_private.h"
 
 struct lmtp_recipient {
-	struct bytes mailbox;                 /* in the transaction's arena */
-	struct bytes filtering_user, address; /* there, too; empty: no script runs for him */
+	struct bytes mailbox;        /* in the transaction's arena */
+	struct bytes address;        /* there, too */
+	struct bytes filtering_user; /* there, too; empty: no script runs for him */
 	mailbox_id_t id;
 	uint32_t uidnext;
 	bool ignores_quota;

@@ -215,7 +215,9 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		.on_timeout = on_timeout,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = { .notice = notice, .is_busy = lmtp_is_busy, .is_pooled = true };
+	static const struct client_class class = {
+		.notice = notice, .is_busy = lmtp_is_busy, .is_pooled = true, .describe = lmtp_describe
+	};
 	struct backend *b = arg;
 	const struct line_server server = { .config = b->cfg,
 		                            .name = b->server,

@@ -176,6 +176,12 @@ static const char *user(const struct client *c)
 	return ((const struct pop3_session *)c)->auth.line.identity.user;
 }
 
+static void describe_pop3(const struct client *c, struct intent_origin *o)
+{
+	o->user = bytes_of(((const struct pop3_session *)c)->auth.line.identity.user);
+	o->via = BYTES_LIT("POP3");
+}
+
 void pop3_session_accept(struct conn *conn, void *arg)
 {
 	static const struct conn_events events = {
@@ -185,7 +191,9 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.on_eof = on_eof,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = { .notice = notice, .is_busy = pop3_is_busy, .user = user };
+	static const struct client_class class = {
+		.notice = notice, .is_busy = pop3_is_busy, .user = user, .describe = describe_pop3
+	};
 	static const struct login_class logins = { .protocol = "pop",
 		                                   .done = line_session_login_done,
 		                                   .takes_tokens = true,

@@ -286,6 +286,12 @@ static void updated(struct client *c, struct submission *sub)
 	                 s->is_resumable && sub->request.answer.result == STORE_NOT_MASTER ? NULL : update_text(sub));
 }
 
+static void cmd_xpeer(struct pop3_session *s, const struct pop3_command *cmd)
+{
+	client_set_peer(&s->client, cmd->word);
+	pop3_reply(s, "+OK");
+}
+
 static void cmd_quit(struct pop3_session *s)
 {
 	struct submission *sub;
@@ -346,12 +352,15 @@ void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd)
 	case POP3_XRESUME:
 	case POP3_XMARK:
 	case POP3_XLOGIN:
+	case POP3_XPEER:
 		if (!s->auth.line.identity.is_proxy)
 			line_session_refuse(&s->auth.line, "-ERR unknown command");
 		else if (cmd->verb == POP3_XRESUME)
 			pop3_cmd_xresume(s, cmd);
 		else if (cmd->verb == POP3_XMARK)
 			cmd_xmark(s, cmd);
+		else if (cmd->verb == POP3_XPEER)
+			cmd_xpeer(s, cmd);
 		else
 			pop3_cmd_xlogin(s);
 		break;

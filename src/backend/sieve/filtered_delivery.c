@@ -8,7 +8,9 @@
 #include "log.h"
 #include "mailbox_op.h"
 #include "metadata.h"
+#include "outbox_job.h"
 #include "special_use.h"
+#include "trace.h"
 
 #define RUNS_MOST 16     /* for one recipient */
 #define RUNS_ON_A_LOOP 8 /* at once; more go to the pool */
@@ -150,6 +152,32 @@ static bool decide_for_all(struct filtering *x)
 
 /* ---- the writer ---- */
 
+/* Only the outbox's filing has attributes: its jobs. Those with a text of their own are other messages. */
+static void trace_jobs(const struct filtering *x, const struct attribute_changes *jobs)
+{
+	const struct intent_origin *o = x->sub->intent.origin;
+	struct outbox_job job;
+
+	for (size_t i = 0; i < jobs->count; i++) {
+		if (!outbox_job_read(jobs->at[i].value, &x->sub->arena, &job) || job.text.n > 0)
+			continue;
+		trace_tell(&(struct trace_line){
+			.kind = TRACE_QUEUED,
+			.text = { [TRACE_ID] = o->id,
+		                  [TRACE_MSGID] = o->msgid,
+		                  [TRACE_FROM] = o->sender,
+		                  [TRACE_TO] = job.recipient_count > 0 ? job.recipients[0] : BYTES_NONE,
+		                  [TRACE_USER] = job.user,
+		                  [TRACE_MBOX] = job.mailbox,
+		                  [TRACE_QUEUE] = o->queue,
+		                  [TRACE_JOB] = jobs->at[i].name,
+		                  [TRACE_CLIENT] = o->client,
+		                  [TRACE_VIA] = o->via },
+			.number[TRACE_SIZE] = x->sub->body.n,
+		});
+	}
+}
+
 static void log_filtered(const struct filtering *x, const struct delivered_to *t)
 {
 	const struct filter *f = t->filter;
@@ -162,6 +190,8 @@ static void log_filtered(const struct filtering *x, const struct delivered_to *t
 		          LOG_U64("uid", t->sent->uid), LOG_FAULT(&f->why));
 		return;
 	}
+	for (size_t i = 0; i < f->decision.filing_count; i++)
+		trace_jobs(x, &f->decision.filings[i].attributes);
 	for (size_t i = 0; i < f->logged_count; i++)
 		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user), LOG_BYTES("text", f->logged[i]));
 }

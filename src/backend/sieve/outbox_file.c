@@ -2,6 +2,7 @@
 #include "outbox_file.h"
 
 #include "access.h"
+#include "clock.h"
 #include "email_id.h"
 #include "imap_flags.h"
 #include "imap_lex.h"
@@ -87,6 +88,7 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
                                  struct intent *in_r, struct fault *why)
 {
 	struct append_target *t = arena_zalloc(a, sizeof(*t));
+	struct intent_origin *origin = arena_alloc(a, sizeof(*origin));
 	struct buffer structure = { 0 };
 	enum store_result found;
 	enum attempt result;
@@ -109,7 +111,12 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 		return found == STORE_NO_MAILBOX && !move_gate_has_moved(b, t->mailbox) ? ATTEMPT_NO_MAILBOX : result;
 	mime_blob_write(&structure, words[XFILE_MESSAGE], &b->mime_limits);
 	email_id_keep(b, &structure, words[XFILE_MESSAGE]);
+	*origin = (struct intent_origin){ .job = words[XFILE_ID],
+		                          .user = words[XFILE_USER],
+		                          .via = BYTES_LIT("outbox"),
+		                          .began_ns = clock_mono_ns() };
 	*in_r = (struct intent){ .op = INTENT_APPEND,
+		                 .origin = origin,
 		                 .append = { .targets = t,
 		                             .target_count = 1,
 		                             .op_id = words[XFILE_ID],

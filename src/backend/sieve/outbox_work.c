@@ -7,6 +7,8 @@
 #include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
+#include "trace.h"
+#include "trace_header.h"
 
 #define SALVAGED_KEEP_S (7 * 86400)
 #define NO_SPACE_PAUSE_MS 1000
@@ -14,6 +16,7 @@
 struct job_work {
 	struct outbox *outbox;
 	const struct job_place *at;
+	uint64_t began_ns;
 	struct arena arena;
 	struct message message;
 	struct bytes value;
@@ -201,7 +204,26 @@ static const char *job_kind_name(enum outbox_kind kind)
 
 #define LOG_OUTBOX_JOB(w) \
 	LOG_STR("job", (w)->at->id), LOG_STR("kind", job_kind_name((w)->job.kind)), LOG_BYTES("user", (w)->job.user), \
-		LOG_BYTES("to", (w)->job.recipient_count > 0 ? (w)->job.recipients[0] : (w)->job.mailbox)
+		LOG_BYTES("to", \
+	                  (w)->job.recipient_count > 0 ? trace_censor((w)->job.recipients[0]) : (w)->job.mailbox)
+
+static void trace_job(const struct job_work *w, enum trace_kind kind)
+{
+	struct trace_line l = {
+		.kind = kind,
+		.text = { [TRACE_FROM] = w->job.sender,
+		          [TRACE_TO] = w->job.recipient_count > 0 ? w->job.recipients[0] : BYTES_NONE,
+		          [TRACE_USER] = w->job.user,
+		          [TRACE_MBOX] = w->job.mailbox,
+		          [TRACE_JOB] = bytes_of(w->at->id),
+		          [TRACE_VIA] = BYTES_LIT("outbox"),
+		          [TRACE_WHY] = kind == TRACE_UNSENT ? bytes_of(w->why.what) : BYTES_NONE },
+		.number = { [TRACE_SIZE] = w->text.n, [TRACE_DUR] = (clock_mono_ns() - w->began_ns) / 1000 },
+	};
+
+	trace_header_read(buffer_bytes(&w->text), &l.text[TRACE_MSGID], NULL);
+	trace_tell(&l);
+}
 
 static void defer_job(struct job_work *w)
 {
@@ -209,7 +231,8 @@ static void defer_job(struct job_work *w)
 
 	if (w->is_taken)
 		(void)set_job_value(w, w->value, true);
-	log_event(LOG_WARNING, "outbox.job.deferred", LOG_OUTBOX_JOB(w), LOG_FAULT(&w->why));
+	log_event(LOG_WARNING, "outbox.job.deferred", LOG_OUTBOX_JOB(w),
+	          LOG_BYTES("why", trace_censor(bytes_of(w->why.what))));
 	(void)pthread_mutex_lock(&o->lock);
 	o->last_deferral = w->why;
 	o->deferred++;
@@ -247,6 +270,7 @@ static bool settle_inbox_job(struct job_work *w, enum attempt result)
 		result = attempt_job(w); /* it may have had no room for another keyword */
 	if (result == ATTEMPT_NO_MAILBOX && job_has_outlived(w, 2)) {
 		log_event(LOG_ERROR, "outbox.message.dropped", LOG_OUTBOX_JOB(w));
+		trace_job(w, TRACE_UNSENT);
 		return true;
 	}
 	return result == ATTEMPT_DONE;
@@ -261,6 +285,8 @@ static bool settle_job(struct job_work *w, enum attempt result)
 		return settle_inbox_job(w, result);
 	if (result == ATTEMPT_DONE) {
 		log_event(LOG_INFO, "outbox.job.done", LOG_OUTBOX_JOB(w));
+		if (kind == OUTBOX_REDIRECT)
+			trace_job(w, TRACE_REDIRECTED);
 		w->outbox->sent++;
 		return true;
 	}
@@ -269,16 +295,18 @@ static bool settle_job(struct job_work *w, enum attempt result)
 			return false;
 		(void)fault_context(&w->why, "expired");
 	}
-	log_event(LOG_WARNING, "outbox.job.failed", LOG_OUTBOX_JOB(w), LOG_FAULT(&w->why));
+	log_event(LOG_WARNING, "outbox.job.failed", LOG_OUTBOX_JOB(w),
+	          LOG_BYTES("why", trace_censor(bytes_of(w->why.what))));
 	w->outbox->failed++;
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
+	trace_job(w, TRACE_UNSENT);
 	return turn_job_to_inbox(w, BYTES_LIT("$SieveFailed")) && settle_inbox_job(w, attempt_job(w));
 }
 
 bool outbox_work(struct outbox *o, const struct job_place *at)
 {
-	struct job_work w = { .outbox = o, .at = at };
+	struct job_work w = { .outbox = o, .at = at, .began_ns = clock_mono_ns() };
 	bool is_over = true;
 
 	if (load_job(&w)) {

@@ -173,6 +173,16 @@ void imap_link_master_changed(struct fe_session *base, const char *server)
 	}
 }
 
+/* For the backend's log. It has no answer. */
+static void tell_peer(struct imap_link *l)
+{
+	struct buffer out = { 0 };
+
+	buffer_addf(&out, "FP XPEER \"%s\"\r\n", conn_peer(l->session->conn));
+	conn_write(l->conn, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
 static void login_stepped(struct imap_link *l, enum imap_login_result result, const char *why)
 {
 	struct frontend *fe;
@@ -189,6 +199,8 @@ static void login_stepped(struct imap_link *l, enum imap_login_result result, co
 		l->has_literal_plus = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("LITERAL+"));
 		l->does_once = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XOPERATION"));
 		l->can_resume = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"));
+		if (words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XPEER")))
+			tell_peer(l);
 		imap_login_fini(&l->login);
 		logged_in_or_not(l);
 		l->state = LINK_READY;

@@ -24,8 +24,9 @@ struct fe_message {
 	char *mail;                  /* the argument of MAIL: "<address>" */
 	bool is_utf8;                /* it came with SMTPUTF8 */
 	char op_id[FRONTEND_ID_SIZE];
-	char *origin; /* the client's IP address, for Received; owned; NULL: it is local */
+	char *origin; /* the client's address and port, for Received and the log; owned */
 };
+/* The caller sets share, op_id and origin. */
 struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool is_utf8, struct bytes body);
 void fe_message_unref(struct fe_message *m);
 

@@ -52,7 +52,6 @@ struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool i
 	buffer_add_u8(&mail, '>');
 	m->mail = bytes_to_str(buffer_bytes(&mail));
 	buffer_fini(&mail);
-	fe_choose_id(m->op_id);
 	return m;
 }
 
@@ -181,7 +180,7 @@ static void on_ready(void *arg)
 	/* A backend of the last release takes such mail without the word, and refuses it with it. */
 	if (d->message->is_utf8 && lmtp_link_has_utf8(d->link))
 		buffer_add_str(&out, " SMTPUTF8");
-	if (d->message->origin != NULL && lmtp_link_has_client(d->link))
+	if (lmtp_link_has_client(d->link))
 		buffer_addf(&out, " XROOST-CLIENT=%s", d->message->origin);
 	if (lmtp_link_has_op(d->link))
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);

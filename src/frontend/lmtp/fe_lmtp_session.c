@@ -4,12 +4,15 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
 #include "net_address.h"
 #include "policy.h"
 #include "role.h"
+#include "trace.h"
+#include "trace_header.h"
 
 struct fe_lmtp;
 
@@ -37,6 +40,11 @@ struct fe_lmtp {
 	struct fe_delivery **deliveries;
 	struct waiter *waiters; /* one for each of them */
 	size_t delivery_count, deliveries_left;
+
+	/* For the log, from MAIL on: */
+	char id[FRONTEND_ID_SIZE];
+	uint64_t mail_ns, size;
+	struct buffer msgid, queue;
 };
 
 static struct fe_lmtp *session_of(struct line_session *line)
@@ -70,8 +78,56 @@ static void reset(struct fe_lmtp *s)
 	s->rcpt_count = s->rcpt_cap = 0;
 	s->has_mail = s->is_over_size = false;
 	buffer_fini(&s->from);
+	buffer_fini(&s->msgid);
+	buffer_fini(&s->queue);
 	buffer_fini(&s->body);
 	(void)inflight_set(&fe_of(s)->inflight, &s->share, 0);
+}
+
+static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)
+{
+	buffer_add(&s->from, mail->address);
+	fe_choose_id(s->id);
+	s->mail_ns = clock_mono_ns();
+	s->size = mail->size;
+}
+
+static void name_message(struct fe_lmtp *s)
+{
+	struct bytes msgid, queue;
+
+	trace_header_read(buffer_bytes(&s->body), &msgid, &queue);
+	buffer_add(&s->msgid, msgid);
+	buffer_add(&s->queue, queue);
+	if (!s->is_over_size)
+		s->size = s->body.n;
+}
+
+/* Log and say TEXT, the last word on RECIPIENT. SERVER is "" if none was asked. */
+static void give_verdict(struct fe_lmtp *s, struct bytes recipient, const char *server, const char *text)
+{
+	struct bytes why = bytes_of(text);
+	struct arena a = { 0 };
+
+	if (bytes_ends(why, bytes_of(s->id)))
+		why.n = bytes_rfind(why, ' ');
+	trace_tell(&(struct trace_line){
+		.kind = text[0] == '2'   ? TRACE_RELAYED
+	                : text[0] == '5' ? TRACE_REFUSED
+	                                 : TRACE_DEFERRED,
+		.text = { [TRACE_ID] = bytes_of(s->id),
+	                  [TRACE_MSGID] = buffer_bytes(&s->msgid),
+	                  [TRACE_FROM] = s->from.n > 0 ? buffer_bytes(&s->from) : BYTES_LIT("<>"),
+	                  [TRACE_TO] = recipient,
+	                  [TRACE_QUEUE] = buffer_bytes(&s->queue),
+	                  [TRACE_CLIENT] = bytes_of(conn_peer(s->line.conn)),
+	                  [TRACE_VIA] = BYTES_LIT("LMTP"),
+	                  [TRACE_SERVER] = bytes_of(server),
+	                  [TRACE_WHY] = text[0] == '2' ? BYTES_NONE : why },
+		.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - s->mail_ns) / 1000 },
+	});
+	reply_final(s, trace_reply(&a, text, bytes_of(s->id)));
+	arena_fini(&a);
 }
 
 static void say_notice(struct fe_lmtp *s)
@@ -97,7 +153,7 @@ static void finish(struct fe_lmtp *s)
 	line_session_enter(&s->line, LINE_COMMAND);
 	for (size_t i = 0; i < s->rcpt_count; i++) {
 		(void)atomic_fetch_add(s->rcpts[i].reply[0] == '2' ? &fe_of(s)->accepted : &fe_of(s)->refused, 1);
-		reply_final(s, s->rcpts[i].reply);
+		give_verdict(s, bytes_of(s->rcpts[i].address), s->rcpts[i].server, s->rcpts[i].reply);
 	}
 	free(s->deliveries);
 	free(s->waiters);
@@ -127,10 +183,10 @@ static void deliver(struct fe_lmtp *s)
 	struct fe_recipient **group = must_calloc(s->rcpt_count, sizeof(*group));
 	bool *taken = must_calloc(s->rcpt_count, sizeof(*taken));
 
+	memcpy(m->op_id, s->id, sizeof(m->op_id));
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };
-	if (!conn_is_loopback(s->line.conn))
-		m->origin = bytes_to_str(net_address_host(bytes_of(conn_peer(s->line.conn))));
+	m->origin = must_strdup(conn_peer(s->line.conn));
 	buffer_fini(&s->body);
 	s->deliveries = must_calloc(s->rcpt_count, sizeof(*s->deliveries));
 	s->waiters = must_calloc(s->rcpt_count, sizeof(*s->waiters));
@@ -162,14 +218,16 @@ static void deliver(struct fe_lmtp *s)
 static void end_of_data(struct fe_lmtp *s)
 {
 	line_session_enter(&s->line, LINE_COMMAND);
+	name_message(s);
 	if (!s->is_over_size) {
 		deliver(s);
 		return;
 	}
 	for (size_t i = 0; i < s->rcpt_count; i++)
-		reply_final(s, fe_of(s)->max_message < s->share.bytes + 1 || s->body.n >= fe_of(s)->max_message
-		                       ? "552 5.3.4 the message is larger than maxmessagesize"
-		                       : "452 4.3.1 too much mail in memory, try again later");
+		give_verdict(s, bytes_of(s->rcpts[i].address), "",
+		             fe_of(s)->max_message < s->share.bytes + 1 || s->body.n >= fe_of(s)->max_message
+		                     ? "552 5.3.4 the message is larger than maxmessagesize"
+		                     : "452 4.3.1 too much mail in memory, try again later");
 	reset(s);
 }
 
@@ -185,13 +243,13 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	} else if (s->rcpt_count >= config_number(fe_of(s)->config, "lmtp_max_recipients")) {
 		reply(s, "452 4.5.3 too many recipients");
 	} else if (!locations_is_ready(fe_of(s)->locations)) {
-		reply_final(s, "451 4.3.0 the mailbox list is not there yet");
+		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox list is not there yet");
 	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, server)) == LOCATIONS_NONE) {
-		reply_final(s, "550 5.1.1 no such mailbox");
+		give_verdict(s, cmd->address, "", "550 5.1.1 no such mailbox");
 	} else if (result == LOCATIONS_UNKNOWN) {
-		reply_final(s, "451 4.3.0 that mailbox is not known now, try again later");
+		give_verdict(s, cmd->address, "", "451 4.3.0 that mailbox is not known now, try again later");
 	} else if (result == LOCATIONS_FAILED) {
-		reply_final(s, "451 4.3.0 the mailbox is not ready, try again later");
+		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox is not ready, try again later");
 	} else {
 		if (s->rcpt_count == s->rcpt_cap) {
 			s->rcpt_cap = s->rcpt_cap == 0 ? 4 : s->rcpt_cap * 2;
@@ -216,9 +274,11 @@ static void cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 	} else if (s->has_mail) {
 		reply(s, "503 5.5.1 there is a transaction already");
 	} else if (cmd->size > fe_of(s)->max_message) {
-		reply(s, "552 5.3.4 the message is larger than maxmessagesize");
+		name_delivery(s, cmd);
+		give_verdict(s, BYTES_NONE, "", "552 5.3.4 the message is larger than maxmessagesize");
+		reset(s);
 	} else {
-		buffer_add(&s->from, cmd->address);
+		name_delivery(s, cmd);
 		s->has_mail = true;
 		s->is_utf8 = cmd->is_utf8;
 		reply(s, "250 2.1.0 ok");

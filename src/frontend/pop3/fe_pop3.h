@@ -23,7 +23,7 @@
 
 struct fe_pop3;
 
-enum pop3_link_state { PLINK_GREETING, PLINK_STLS, PLINK_AUTH, PLINK_MAILDROP, PLINK_READY };
+enum pop3_link_state { PLINK_GREETING, PLINK_STLS, PLINK_AUTH, PLINK_PEER, PLINK_MAILDROP, PLINK_READY };
 
 /* The session's connection to a backend. */
 struct pop3_link {

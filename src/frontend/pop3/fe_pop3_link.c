@@ -129,17 +129,18 @@ static void challenged(struct pop3_link *l, const struct pop3_reply *r)
 	buffer_fini(&out);
 }
 
-/* A backend that does not know XRESUME or XLOGIN says -ERR. */
+/* A backend that does not know XPEER, XRESUME or XLOGIN says -ERR. */
 static void open_maildrop(struct pop3_link *l, struct bytes welcome)
 {
 	const struct fe_pop3_relay *r = &l->session->relay;
 	struct buffer out = { 0 };
 	uint32_t first = 1, count = 0;
 
-	l->state = PLINK_MAILDROP;
+	l->state = PLINK_PEER;
 	l->welcome = bytes_to_str(welcome);
 	sasl_client_free(&l->sasl);
 	l->awaited = 1;
+	buffer_addf(&out, "XPEER %s\r\n", conn_peer(l->session->auth.line.conn));
 	if (r->ticket == NULL && l->session->is_own_login) {
 		buffer_add_str(&out, "XLOGIN\r\n");
 		l->awaited++;
@@ -219,6 +220,9 @@ static void setup_line(struct pop3_link *l, struct bytes line)
 		break;
 	case PLINK_AUTH:
 		auth_answered(l, &r);
+		break;
+	case PLINK_PEER:
+		l->state = PLINK_MAILDROP;
 		break;
 	case PLINK_MAILDROP:
 		maildrop_answered(l, &r);

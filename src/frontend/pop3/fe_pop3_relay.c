@@ -66,6 +66,7 @@ static bool is_for_backend(enum pop3_verb verb)
 	case POP3_XRESUME:
 	case POP3_XMARK:
 	case POP3_XLOGIN:
+	case POP3_XPEER:
 	case POP3_UNKNOWN:
 		break;
 	}

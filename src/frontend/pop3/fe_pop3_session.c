@@ -268,7 +268,8 @@ static void on_command(struct line_session *line, struct bytes text)
 		return;
 	if (line->state != FPOP3_RELAY)
 		pop3_auth_command(&s->auth, &cmd);
-	else if (cmd.verb == POP3_XRESUME || cmd.verb == POP3_XMARK || cmd.verb == POP3_XLOGIN)
+	else if (cmd.verb == POP3_XRESUME || cmd.verb == POP3_XMARK || cmd.verb == POP3_XLOGIN ||
+	         cmd.verb == POP3_XPEER)
 		line_session_refuse(line, "-ERR unknown command");
 	else
 		line_session_refuse(line, "-ERR you are logged in");

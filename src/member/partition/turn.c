@@ -15,6 +15,7 @@
 #include "flusher.h"
 #include "format_level.h"
 #include "log.h"
+#include "turn_trace.h"
 #include "writer.h"
 
 #define TURN_BYTES (16u << 20)
@@ -306,7 +307,7 @@ static void end_empty_turn(struct member_partition *p)
 	struct store_changes changes = { 0 };
 	struct fault why;
 
-	if (store_turn_commit(p->store, store_last_lsn(p->store), &changes, &why) != STORE_OK) {
+	if (!turn_trace_commit(p->store, &p->turn->requests, store_last_lsn(p->store), &changes, &why)) {
 		fail_commit(p, &why, true);
 		return;
 	}
@@ -477,7 +478,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 
 	if (!t->is_open || lsn < t->last)
 		return;
-	if (store_turn_commit(p->store, t->last, &changes, &why) != STORE_OK) {
+	if (!turn_trace_commit(p->store, &t->requests, t->last, &changes, &why)) {
 		fail_commit(p, &why, false);
 		return;
 	}

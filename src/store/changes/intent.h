@@ -142,8 +142,8 @@ struct intent_rename {
 };
 
 /* RENAME of INBOX (RFC 3501 section 6.3.5): make TO and move all messages of FROM there; FROM stays, empty. Answers the
- * new mailbox, its uidvalidity. FROM's own attributes are copied (RFC 5464 section 4.1). OK, NO_MAILBOX, EXISTS, BAD,
- * OVER_QUOTA, LIMIT, NO_SPACE. */
+ * new mailbox, its uidvalidity, and UIDs as INTENT_MOVE. FROM's own attributes are copied (RFC 5464 section 4.1). OK,
+ * NO_MAILBOX, EXISTS, BAD, OVER_QUOTA, LIMIT, NO_SPACE. */
 struct intent_rename_inbox {
 	struct bytes from, to;
 	struct bytes acl, partition; /* of the new mailbox */
@@ -174,7 +174,8 @@ struct append_decision {
 
 struct append_target {
 	struct bytes mailbox;
-	uint32_t flags; /* enum imap_flag */
+	struct bytes recipient, owner; /* of a delivery, for the log only */
+	uint32_t flags;                /* enum imap_flag */
 	const struct bytes *keywords;
 	size_t keyword_count;
 	int64_t internaldate; /* seconds since 1970 UTC */
@@ -274,7 +275,8 @@ struct intent_reclaim {
 };
 
 /* Have messages back that were expunged and are kept, under new UIDs, without \Deleted; at most UNDELETE_MOST of them,
- * the lowest UIDs. answer.message_count; answer.new_uids: one range, if there are any. OK, NO_MAILBOX, LIMIT. */
+ * the lowest UIDs. answer.message_count; answer.uids: the old ones; answer.new_uids: one range, if there are any. OK,
+ * NO_MAILBOX, LIMIT. */
 #define UNDELETE_MOST 10000
 struct intent_undelete {
 	struct bytes name;
@@ -404,9 +406,16 @@ struct intent_answer {
 	struct bytes new_name, new_acl, gone_name; /* empty: none. In the arena, or the item's */
 };
 
+/* Who wants it, for the log only (docs/trace.md). Any text may be empty. */
+struct intent_origin {
+	struct bytes id, user, client, via, sender, msgid, queue, job;
+	uint64_t began_ns; /* clock_mono_ns() */
+};
+
 struct intent {
 	enum intent_op op;
-	bool needs_in_sync; /* it is answered when the in-sync set has it, also in asynchronous mode */
+	const struct intent_origin *origin; /* NULL: the server itself */
+	bool needs_in_sync;                 /* it is answered when the in-sync set has it, also in asynchronous mode */
 	/* What has an id is done once: if it was, whoever was master then, the answer is the one of then, with lsn 0
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;

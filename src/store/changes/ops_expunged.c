@@ -4,6 +4,7 @@
 #include "index.h"
 #include "intent_row.h"
 #include "ops_mailbox.h"
+#include "ops_message.h"
 #include "store_private.h"
 #include "store_room.h"
 #include "store_turn.h"
@@ -86,6 +87,7 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 {
 	const struct intent_undelete *in = &intent->undelete;
 	struct entry back = { .type = ENTRY_COPY, .time = clock_wall_s() }, gone = { .type = ENTRY_RECLAIM };
+	struct uid_list old = { .a = a };
 	struct mailbox m;
 	enum store_result result = find_mailbox(s, in->name, &m);
 
@@ -111,7 +113,10 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 	for (size_t i = 0; i < back.count; i++) {
 		gone.mailboxes[i] = m.id;
 		gone.uids[i] = back.copies[i].source;
+		uid_list_add(&old, gone.uids[i]);
 	}
+	out->uids = old.at;
+	out->uid_count = old.count;
 	gone.count = back.count;
 	result = index_check_room(s, back.count + gone.count);
 	if (result == STORE_OK)

@@ -232,6 +232,10 @@ static enum store_result run_rename_inbox(struct store *s, struct intent *intent
 	if (result != STORE_OK)
 		return result;
 	result = copy_messages(s, &copy, true, true, a, &moved);
+	out->uids = moved.uids;
+	out->uid_count = moved.uid_count;
+	out->new_uids = moved.new_uids;
+	out->new_uid_count = moved.new_uid_count;
 	/* Made, but not filled: only a turn that is dropped undoes that. */
 	return result == STORE_OK ? STORE_OK : STORE_FAILED;
 }

@@ -159,6 +159,9 @@ static enum store_result do_message(struct store *s, const struct intent_salvage
 	if (is_refusal(result))
 		return end(out, SALVAGE_REFUSED);
 	out->salvage = SALVAGE_MERGED;
+	out->uidvalidity = appended.uidvalidity;
+	out->new_uids = appended.new_uids;
+	out->new_uid_count = t.was_done ? 0 : appended.new_uid_count;
 	return result == STORE_OK ? mark(s, salvage_item_key(item, key), t.uid) : result;
 }
 
@@ -237,7 +240,10 @@ static enum store_result do_expunge(struct store *s, const struct intent_salvage
 		return end(out, SALVAGE_IS_REMOVAL);
 	out->mailbox = want.mailbox = m.id;
 	out->salvage = SALVAGE_MERGED;
-	return intent_run(s, &(struct intent){ .op = INTENT_EXPUNGE, .expunge = want }, a, &gone);
+	result = intent_run(s, &(struct intent){ .op = INTENT_EXPUNGE, .expunge = want }, a, &gone);
+	out->uids = gone.uids;
+	out->uid_count = gone.uid_count;
+	return result;
 }
 
 static enum store_result do_rename(struct store *s, const struct intent_salvage *in, struct arena *a,

@@ -1,0 +1,257 @@
+/* trace.c - lines wait as text in one bounded buffer. The thread takes all of it, and then rests a moment: a busy
+ * daemon wakes it, and writes to the disk, once for many lines.
+ *
+ * Lines that find no room in the buffer or on the disk are counted, and the next write notes the gap. A crash loses
+ * what waits. */
+#include "trace.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "log.h"
+#include "trace_files.h"
+
+#define TRACE_WAITING_MAX (32u << 20)
+#define TRACE_REST_NS 20000000
+#define TRACE_FLUSH_MS 1000
+
+static struct {
+	const struct config *_Atomic config; /* NULL: not started */
+	char *dir;
+	pthread_t thread;
+	bool is_failing; /* the thread's */
+	_Atomic uint64_t lost;
+
+	pthread_mutex_t lock; /* guards what follows */
+	pthread_cond_t came, went;
+	struct buffer waiting;
+	uint64_t sent, written; /* calls of trace_send() */
+	bool is_stopping;
+} tracer = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static uint64_t count_lines(struct bytes lines)
+{
+	uint64_t n = 0;
+
+	while (trace_take(&lines, '\n').n > 0)
+		n++;
+	return n;
+}
+
+static void log_trace_line(const struct trace_line *l, bool to_listeners)
+{
+	struct log_field fields[TRACE_TEXTS + TRACE_NUMBERS + 1], *f = fields;
+
+	for (size_t i = 0; i < TRACE_TEXTS; i++) {
+		if (l->text[i].n > 0)
+			*f++ = LOG_BYTES(trace_text_keys[i], l->text[i]);
+	}
+	for (size_t i = 0; i < TRACE_NUMBERS; i++) {
+		if (l->number[i] != 0)
+			*f++ = i == TRACE_DUR ? LOG_NS("dur", l->number[i] * 1000)
+			                      : LOG_U64(trace_number_keys[i], l->number[i]);
+	}
+	*f = (struct log_field){ .key = NULL };
+	if (to_listeners)
+		log_tell_listeners(LOG_INFO, trace_events[l->kind], fields);
+	else if (l->number[TRACE_PART] <= 1)
+		log_write(LOG_INFO, trace_events[l->kind], fields);
+}
+
+static void log_trace_lines(struct bytes lines, bool to_listeners)
+{
+	while (lines.n > 0 && (to_listeners ? log_is_heard(LOG_INFO) : log_is_on(LOG_INFO))) {
+		struct arena a = { 0 };
+		struct trace_line l;
+
+		if (trace_line_read(trace_take(&lines, '\n'), &a, &l))
+			log_trace_line(&l, to_listeners);
+		arena_fini(&a);
+	}
+}
+
+static bool record_lines(struct bytes lines)
+{
+	const uint64_t size = config_number(tracer.config, "trace_size");
+	struct fault why;
+	const bool ok = size == 0 || trace_files_append(tracer.dir, size, lines, &why);
+
+	if (!ok && !tracer.is_failing)
+		log_event(LOG_WARNING, "mail.record.paused", LOG_FAULT(&why));
+	tracer.is_failing = !ok;
+	return ok;
+}
+
+static void write_waiting(struct buffer *lines)
+{
+	const uint64_t lost = tracer.lost;
+	const size_t n = lines->n;
+
+	if (lost > 0)
+		trace_add(lines, &(struct trace_line){ .kind = TRACE_GAP, .number[TRACE_COUNT] = lost });
+	if (record_lines(buffer_bytes(lines))) {
+		tracer.lost -= lost;
+	} else {
+		lines->n = n;
+		tracer.lost += count_lines(buffer_bytes(lines));
+	}
+	log_trace_lines(buffer_bytes(lines), false);
+	buffer_fini(lines);
+}
+
+static void *run_tracer(void *arg)
+{
+	(void)arg;
+	log_set_bulk();
+	for (bool is_last = false; !is_last;) {
+		struct buffer lines;
+		uint64_t sent;
+
+		(void)pthread_mutex_lock(&tracer.lock);
+		while (tracer.waiting.n == 0 && !tracer.is_stopping)
+			(void)pthread_cond_wait(&tracer.came, &tracer.lock);
+		lines = tracer.waiting;
+		tracer.waiting = (struct buffer){ 0 };
+		sent = tracer.sent;
+		is_last = tracer.is_stopping;
+		(void)pthread_mutex_unlock(&tracer.lock);
+		write_waiting(&lines);
+		(void)pthread_mutex_lock(&tracer.lock);
+		tracer.written = sent;
+		(void)pthread_cond_broadcast(&tracer.went);
+		(void)pthread_mutex_unlock(&tracer.lock);
+		if (!is_last)
+			(void)nanosleep(&(struct timespec){ .tv_nsec = TRACE_REST_NS }, NULL);
+	}
+	return NULL;
+}
+
+bool trace_start(const struct config *config, const char *fallback_dir, struct fault *why)
+{
+	const char *dir = config_string(config, "configdirectory");
+	pthread_condattr_t monotonic;
+	sigset_t all, before;
+	int error;
+
+	(void)pthread_condattr_init(&monotonic);
+	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&tracer.came, &monotonic);
+	(void)pthread_cond_init(&tracer.went, &monotonic);
+	(void)pthread_condattr_destroy(&monotonic);
+	/* Daemons of one host may share the directory. */
+	tracer.dir = must_printf("%s/trace-%s", dir != NULL ? dir : fallback_dir, config_string(config, "member"));
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	error = pthread_create(&tracer.thread, NULL, run_tracer, NULL);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (error != 0)
+		return fault_set(why, FAULT_OPERATOR, "the trace thread cannot start: %s", strerror(error));
+	tracer.config = config;
+	return true;
+}
+
+void trace_stop(void)
+{
+	if (trace_is_on()) {
+		(void)pthread_mutex_lock(&tracer.lock);
+		tracer.is_stopping = true;
+		(void)pthread_cond_signal(&tracer.came);
+		(void)pthread_mutex_unlock(&tracer.lock);
+		(void)pthread_join(tracer.thread, NULL);
+	}
+	tracer.config = NULL;
+	free(tracer.dir);
+	tracer.dir = NULL;
+}
+
+bool trace_is_on(void)
+{
+	return tracer.config != NULL;
+}
+
+static bool hides_addresses(void)
+{
+	return trace_is_on() && !config_switch(tracer.config, "log_addresses");
+}
+
+struct bytes trace_censor(struct bytes text)
+{
+	return bytes_find(text, '@') < text.n && hides_addresses() ? BYTES_NONE : text;
+}
+
+void trace_add(struct buffer *lines, const struct trace_line *l)
+{
+	struct trace_line told = *l;
+
+	told.time_us = (uint64_t)clock_wall_us();
+	if (hides_addresses()) {
+		told.text[TRACE_MSGID] = told.text[TRACE_FROM] = told.text[TRACE_TO] = BYTES_NONE;
+		told.text[TRACE_WHY] = trace_censor(told.text[TRACE_WHY]);
+		told.text[TRACE_QUEUE] = trace_censor(told.text[TRACE_QUEUE]);
+	}
+	trace_line_write(lines, &told);
+}
+
+void trace_send(struct buffer *lines)
+{
+	if (lines->n > 0 && trace_is_on()) {
+		/* Listeners do not wait, and have to hear of a message before they hear of its flags. */
+		log_trace_lines(buffer_bytes(lines), true);
+		(void)pthread_mutex_lock(&tracer.lock);
+		if (tracer.waiting.n < TRACE_WAITING_MAX) {
+			buffer_add(&tracer.waiting, buffer_bytes(lines));
+			tracer.sent++;
+		} else {
+			tracer.lost += count_lines(buffer_bytes(lines));
+		}
+		(void)pthread_mutex_unlock(&tracer.lock);
+		(void)pthread_cond_signal(&tracer.came);
+	}
+	buffer_fini(lines);
+}
+
+void trace_tell(const struct trace_line *l)
+{
+	struct buffer line = { 0 };
+
+	trace_add(&line, l);
+	trace_send(&line);
+}
+
+uint64_t trace_flush(void)
+{
+	const struct timespec until = clock_deadline(TRACE_FLUSH_MS);
+
+	(void)pthread_mutex_lock(&tracer.lock);
+	for (const uint64_t sent = tracer.sent; tracer.written < sent;) {
+		if (pthread_cond_timedwait(&tracer.went, &tracer.lock, &until) != 0)
+			break;
+	}
+	(void)pthread_mutex_unlock(&tracer.lock);
+	return tracer.lost;
+}
+
+const char *trace_directory(void)
+{
+	return trace_is_on() && config_number(tracer.config, "trace_size") > 0 ? tracer.dir : NULL;
+}
+
+void trace_id_write(const uint8_t *raw, char id_r[TRACE_ID_SIZE])
+{
+	for (size_t i = 0; i < TRACE_ID_SIZE - 1; i++)
+		id_r[i] = "0123456789abcdef"[i % 2 == 0 ? raw[i / 2] >> 4 : raw[i / 2] & 15];
+	id_r[TRACE_ID_SIZE - 1] = '\0';
+}
+
+const char *trace_reply(struct arena *a, const char *reply, struct bytes id)
+{
+	if (bytes_ends(bytes_of(reply), id) || bytes_starts(bytes_of(reply), BYTES_LIT("550 5.7.1 ")))
+		return reply;
+	return arena_printf(a, "%s id=%.*s", reply, BYTES_FMT(id));
+}

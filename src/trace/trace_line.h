@@ -1,0 +1,95 @@
+/* trace_line.h - one thing that has happened to mail, as a struct and as a line of the record. Pure.
+ * Format: docs/reference/formats.md "Trace record". Fields: docs/trace.md. */
+#ifndef ROOST_TRACE_LINE_H
+#define ROOST_TRACE_LINE_H
+
+#include "arena.h"
+#include "buffer.h"
+
+#define TRACE_VALUE_MAX 4096 /* bytes; more are cut */
+
+enum trace_kind {
+	TRACE_RELAYED,
+	TRACE_DELIVERED,
+	TRACE_DUPLICATE,
+	TRACE_REFUSED,
+	TRACE_DEFERRED,
+	TRACE_FILED,
+	TRACE_DISCARDED,
+	TRACE_QUEUED,
+	TRACE_REDIRECTED,
+	TRACE_UNSENT,
+	TRACE_APPENDED,
+	TRACE_COPIED,
+	TRACE_EXPUNGED,
+	TRACE_RESTORED,
+	TRACE_CREATED,
+	TRACE_RENAMED,
+	TRACE_DELETED,
+	TRACE_PURGED,
+	TRACE_DEPARTED,
+	TRACE_GAP,
+	TRACE_KINDS,
+};
+
+enum trace_text {
+	TRACE_ID,
+	TRACE_MSGID,
+	TRACE_FROM,
+	TRACE_TO,
+	TRACE_USER,
+	TRACE_MBOX,
+	TRACE_OLD_MBOX,
+	TRACE_UIDS,
+	TRACE_OLD_UIDS,
+	TRACE_QUEUE,
+	TRACE_JOB,
+	TRACE_CLIENT,
+	TRACE_VIA,
+	TRACE_SERVER,
+	TRACE_WHY,
+	TRACE_TEXTS,
+};
+
+enum trace_number {
+	TRACE_UID,
+	TRACE_UIDVALIDITY,
+	TRACE_OLD_UID,
+	TRACE_OLD_UIDVALIDITY,
+	TRACE_UIDNEXT,
+	TRACE_COUNT,
+	TRACE_PART,
+	TRACE_SIZE,
+	TRACE_DUR, /* microseconds */
+	TRACE_NUMBERS,
+};
+
+/* Empty texts and zeros are absent. Texts are borrowed. */
+struct trace_line {
+	uint64_t time_us; /* since 1970 UTC */
+	enum trace_kind kind;
+	struct bytes text[TRACE_TEXTS];
+	uint64_t number[TRACE_NUMBERS];
+};
+
+extern const char *const trace_events[TRACE_KINDS], *const trace_text_keys[TRACE_TEXTS],
+							    *const trace_number_keys[TRACE_NUMBERS];
+
+/* Append VALUE as it stands in a line. */
+void trace_value_write(struct buffer *to, struct bytes value);
+/* Append L with its line end. */
+void trace_line_write(struct buffer *to, const struct trace_line *l);
+/* TEXT has no line end. *L_R borrows from it and from A; with A NULL its texts stay escaped. False: it is torn, or of
+ * an unknown kind. */
+bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r);
+/* Take from *REST what stands before the next SEPARATOR, and that. */
+struct bytes trace_take(struct bytes *rest, uint8_t separator);
+
+/* Whether L is about a mailbox with all its messages. */
+bool trace_is_of_mailbox(const struct trace_line *l);
+/* The position of UID among those of L, from 1; with IS_OLD among those of the source. 0: it is not there. */
+uint64_t trace_uid_position(const struct trace_line *l, bool is_old, uint64_t uid);
+/* The UID at that position; 0: there is none. */
+uint64_t trace_uid_at(const struct trace_line *l, uint64_t position);
+
+#endif

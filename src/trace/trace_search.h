@@ -1,0 +1,32 @@
+/* trace_search.h - the lines of a record that match any of some terms (docs/reference/formats.md "Trace record"). */
+#ifndef ROOST_TRACE_SEARCH_H
+#define ROOST_TRACE_SEARCH_H
+
+#include "fault.h"
+#include "map.h"
+#include "trace_line.h"
+
+#define TRACE_TERMS_MAX 4096
+#define TRACE_FEW_TERMS 8
+
+/* Zeroed at first. */
+struct trace_search {
+	struct arena arena;
+	struct map terms; /* by their escaped value */
+	size_t count;
+	struct bytes first[TRACE_FEW_TERMS]; /* of those values */
+
+	/* answered: */
+	struct buffer found; /* lines with their ends; gaps are always among them */
+	bool is_cut;         /* they were too many, and the older ones are left out */
+	uint64_t oldest_us;  /* of the record; 0: it is empty */
+};
+
+/* TERM is "name VALUE", "mailbox NAME" or "message NAME UID". False: it is not, or there are TRACE_TERMS_MAX. */
+bool trace_search_add(struct trace_search *s, struct bytes term);
+/* Read all of the record in DIR. Blocks. */
+bool trace_search_run(struct trace_search *s, const char *dir, struct fault *why);
+/* Leaves it zeroed. */
+void trace_search_fini(struct trace_search *s);
+
+#endif

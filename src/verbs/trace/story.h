@@ -1,0 +1,72 @@
+/* story.h - what `roost trace` learns from the hosts, for the files that make it up. */
+#ifndef ROOST_VERBS_TRACE_STORY_H
+#define ROOST_VERBS_TRACE_STORY_H
+
+#include <pthread.h>
+
+#include "cluster.h"
+#include "map.h"
+#include "trace_line.h"
+
+struct story_host {
+	const struct cluster_node *node;
+	enum { HOST_ANSWERED, HOST_FAILED, HOST_TOO_OLD } state;
+	struct fault why;           /* HOST_FAILED */
+	uint64_t oldest_us;         /* 0: its record is empty */
+	uint64_t lost;              /* lines since its last write */
+	uint64_t gap_lines, gap_us; /* those before, and the end of the last gap */
+	bool is_cut;
+
+	/* story_hosts.c's: */
+	const struct story *story;
+	struct imap_asker *asker;
+	struct buffer answer;
+	pthread_t thread;
+	bool has_thread;
+};
+
+struct story_event {
+	struct trace_line line;
+	const struct story_host *host;
+	size_t order;          /* of its arrival here */
+	bool is_told;          /* it is about what was asked for */
+	uint64_t uid, old_uid; /* of this message, also where the line has sets */
+};
+
+/* Where the message is, or was. */
+struct story_place {
+	struct bytes mailbox;
+	uint64_t uidvalidity, uid, since_us;
+	bool is_expunged, is_mailbox_gone;
+};
+
+struct story {
+	const struct config *config;
+	struct arena arena; /* holds the arrays, and all that they point to */
+	struct story_host *hosts;
+	struct story_event *events; /* by time */
+	struct story_place *places;
+	size_t host_count, event_count, event_cap, place_count, place_cap;
+	struct map names, lines; /* sets: the message's ids, and the lines that are known */
+	struct buffer terms;     /* commands for the next round */
+	size_t term_count;       /* of all rounds */
+	bool is_of_mailbox;
+	bool is_cut; /* not everything was followed */
+};
+
+/* story_hosts.c. Send the terms to all hosts at once, but for those that have failed, and add the events that are new.
+ */
+void story_ask(struct story *s);
+void story_hang_up(struct story *s);
+
+/* story_follow.c. What to begin with: a Message-ID or another id, or the internal name of a mailbox. */
+void story_add_name(struct story *s, struct bytes name);
+void story_add_mailbox(struct story *s, struct bytes mailbox);
+/* Ask until nothing new turns up. */
+void story_follow(struct story *s);
+
+/* story_print.c */
+void story_write_text(const struct story *s, struct buffer *to);
+void story_write_json(const struct story *s, struct buffer *to);
+
+#endif

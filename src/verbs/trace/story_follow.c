@@ -1,0 +1,157 @@
+/* story_follow.c - a line about the message gives more of its names and places, and the next round asks for those.
+ * Lines are joined by mailbox, UIDVALIDITY and UID, so hosts whose clocks differ lose none. */
+#include "story.h"
+
+#include <stdlib.h>
+
+#include "arena_grow.h"
+#include "trace_search.h"
+
+#define STORY_ROUNDS_MAX 64
+
+static bool add_story_term(struct story *s, const char *kind, struct bytes value, uint64_t uid)
+{
+	if (s->term_count == TRACE_TERMS_MAX) {
+		s->is_cut = true;
+		return false;
+	}
+	s->term_count++;
+	buffer_addf(&s->terms, "TERM %s ", kind);
+	trace_value_write(&s->terms, value);
+	if (uid != 0)
+		buffer_addf(&s->terms, " %llu", (unsigned long long)uid);
+	buffer_add_str(&s->terms, "\r\n");
+	return true;
+}
+
+static bool is_story_name(const struct story *s, struct bytes name)
+{
+	return name.n > 0 && map_get(&s->names, name) != NULL;
+}
+
+void story_add_name(struct story *s, struct bytes name)
+{
+	name = bytes_sub(name, 0, TRACE_VALUE_MAX);
+	if (name.n > 0 && !is_story_name(s, name) && add_story_term(s, "name", name, 0))
+		(void)map_put(&s->names, name, s);
+}
+
+void story_add_mailbox(struct story *s, struct bytes mailbox)
+{
+	s->is_of_mailbox = true;
+	(void)add_story_term(s, "mailbox", mailbox, 0);
+}
+
+/* The message is in L's mailbox, or with IS_OLD was in its source. */
+static void note_place(struct story *s, const struct trace_line *l, bool is_old, uint64_t uid)
+{
+	const struct story_place new = { .mailbox = l->text[is_old ? TRACE_OLD_MBOX : TRACE_MBOX],
+		                         .uidvalidity = l->number[is_old ? TRACE_OLD_UIDVALIDITY : TRACE_UIDVALIDITY],
+		                         .uid = uid,
+		                         .since_us = l->time_us };
+
+	for (size_t i = 0; i < s->place_count; i++) {
+		struct story_place *p = &s->places[i];
+
+		if (p->uid == uid && p->uidvalidity == new.uidvalidity &&bytes_equal(p->mailbox, new.mailbox)) {
+			p->is_mailbox_gone = false;
+			return;
+		}
+	}
+	if (uid == 0 || new.mailbox.n == 0 || !add_story_term(s, "message", new.mailbox, uid))
+		return;
+	s->places = arena_grow(&s->arena, s->places, s->place_count, &s->place_cap, sizeof(new));
+	s->places[s->place_count++] = new;
+}
+
+static void follow_names(struct story *s, struct story_event *e)
+{
+	const struct bytes *text = e->line.text;
+
+	if (!e->is_told && !is_story_name(s, text[TRACE_ID]) && !is_story_name(s, text[TRACE_MSGID]) &&
+	    !is_story_name(s, text[TRACE_QUEUE]) && !is_story_name(s, text[TRACE_JOB]))
+		return;
+	e->is_told = true;
+	story_add_name(s, text[TRACE_MSGID]);
+	story_add_name(s, text[TRACE_JOB]);
+	/* The id of an IMAP command is also that of other messages. */
+	if (bytes_equal_str(text[TRACE_VIA], "LMTP"))
+		story_add_name(s, text[TRACE_ID]);
+	note_place(s, &e->line, true, e->line.number[TRACE_OLD_UID]);
+	note_place(s, &e->line, false, e->line.number[TRACE_UID]);
+}
+
+/* Here and below, P may move when a place is noted. */
+static void follow_mailbox(struct story *s, struct story_event *e, struct story_place *p)
+{
+	const struct trace_line *l = &e->line;
+	const bool is_rename = l->kind == TRACE_RENAMED;
+
+	if (l->kind == TRACE_CREATED || p->is_expunged || p->uidvalidity != l->number[TRACE_UIDVALIDITY] ||
+	    !bytes_equal(p->mailbox, l->text[is_rename ? TRACE_OLD_MBOX : TRACE_MBOX]) ||
+	    (p->uid >= l->number[TRACE_UIDNEXT] && l->time_us < p->since_us))
+		return;
+	e->is_told = true;
+	p->is_mailbox_gone = l->kind != TRACE_DEPARTED;
+	if (is_rename)
+		note_place(s, l, false, p->uid);
+}
+
+static void follow_message(struct story *s, struct story_event *e, struct story_place *p)
+{
+	const struct trace_line *l = &e->line;
+	const bool is_copy = l->text[TRACE_OLD_MBOX].n > 0;
+	uint64_t position;
+
+	if (p->uidvalidity != l->number[is_copy ? TRACE_OLD_UIDVALIDITY : TRACE_UIDVALIDITY] ||
+	    !bytes_equal(p->mailbox, l->text[is_copy ? TRACE_OLD_MBOX : TRACE_MBOX]) ||
+	    (position = trace_uid_position(l, is_copy, p->uid)) == 0)
+		return;
+	e->is_told = true;
+	e->uid = trace_uid_at(l, position);
+	if (l->kind == TRACE_EXPUNGED)
+		p->is_expunged = true;
+	if (is_copy) {
+		e->old_uid = p->uid;
+		note_place(s, l, false, e->uid);
+	}
+}
+
+static int compare_story_events(const void *a, const void *b)
+{
+	const struct story_event *x = a, *y = b;
+
+	if (x->line.time_us != y->line.time_us)
+		return x->line.time_us < y->line.time_us ? -1 : 1;
+	return x->order < y->order ? -1 : x->order > y->order;
+}
+
+/* From the beginning, so that each place ends in its last state. */
+static void replay_story(struct story *s)
+{
+	for (size_t i = 0; i < s->place_count; i++)
+		s->places[i].is_expunged = s->places[i].is_mailbox_gone = false;
+	for (size_t i = 0; i < s->event_count; i++) {
+		struct story_event *e = &s->events[i];
+
+		follow_names(s, e);
+		for (size_t k = 0; k < s->place_count; k++) {
+			if (trace_is_of_mailbox(&e->line))
+				follow_mailbox(s, e, &s->places[k]);
+			else
+				follow_message(s, e, &s->places[k]);
+		}
+	}
+}
+
+void story_follow(struct story *s)
+{
+	for (size_t round = 0; s->terms.n > 0 && round < STORY_ROUNDS_MAX; round++) {
+		story_ask(s);
+		if (s->event_count > 0)
+			qsort(s->events, s->event_count, sizeof(*s->events), compare_story_events);
+		if (!s->is_of_mailbox)
+			replay_story(s);
+	}
+	s->is_cut = s->is_cut || s->terms.n > 0;
+}

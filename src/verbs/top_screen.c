@@ -7,7 +7,8 @@
 
 #define GRAPH_COLUMN 26
 #define PROBLEMS_SHOWN 3 /* on a terminal: the table needs room, too */
-#define DAEMON_LINE "%-2s%-13s %-13s %5s %5s %6s %7s %13s %9s %s\n"
+#define DAEMON_LINE "%-2s%-13s %-13s %5s %5s %6s %7s %13s %9s%s\n"
+#define VERSION_FROM_COLUMNS 88
 
 static void set_colour(const struct top_style *style, enum health_severity severity, struct buffer *to)
 {
@@ -77,7 +78,8 @@ static void draw_daemon(struct health *h, const struct top_style *style, const s
 	            d->page == NULL || d == h->mupdate ? "-" : health_say(h, "%lld", sessions),
 	            delivered.count == 0 ? "-" : health_say(h, "%.0f", delivered.minute),
 	            health_latency_text(h, health_latency_ms(d, 1).minute), health_disk_text(h, health_fullest_disk(d)),
-	            health_certificate_text(h, d), health_version(h, d));
+	            health_certificate_text(h, d),
+	            style->columns < VERSION_FROM_COLUMNS ? "" : health_say(h, " %s", health_version(h, d)));
 	set_colour(style, HEALTH_OK, to);
 }
 
@@ -100,7 +102,7 @@ void top_screen(struct health *h, const struct top_style *style, struct buffer *
 	buffer_add_u8(to, '\n');
 	draw_traffic(h, style, to);
 	buffer_addf(to, "\n" DAEMON_LINE, "", "DAEMON", "STATE", "LAG", "SESS", "MAIL/M", "TIME", "FREE DISK", "CERT",
-	            "VERSION");
+	            style->columns < VERSION_FROM_COLUMNS ? "" : " VERSION");
 	for (int severity = HEALTH_CRITICAL; severity >= HEALTH_OK; severity--) {
 		HEALTH_EACH (s, h->servers, h->server_count) {
 			if ((int)s->severity == severity)

@@ -1,9 +1,11 @@
 """What every test finds: tests/lib on the path, small disks, and directories that go when it has passed."""
+import imaplib
 import os
 import subprocess
 import sys
 import tempfile
 import threading
+from unittest import mock
 
 import pytest
 
@@ -66,6 +68,13 @@ class ScratchHooks:
 def pytest_configure(config):
     if not config.pluginmanager.has_plugin("scratch-hooks"):
         config.pluginmanager.register(ScratchHooks(), "scratch-hooks")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def own_imaplib_commands():
+    """xatom() allows a command only in the state of its first use. That must not depend on which files ran before."""
+    with mock.patch.dict(imaplib.Commands):
+        yield
 
 
 class SmallDisk:

@@ -269,6 +269,7 @@ def test_the_manuals_filter_for_fail2ban(murder, source):
     line = next(x for x in log_of(murder, "frontend-imap").splitlines() if f"address={source} " in x)
     assert re.search(rule, re.sub(r"^\d+-\d+-\d+T\d+:\d+:\d+", "", line))[1] == source
     assert re.search(rule, "front1 roost[64]: " + line)[1] == source
+    assert re.search(rule, "front1 roost-frontend[64]: " + line)[1] == source
 
 
 @pytest.mark.parametrize("role", ["backend", "frontend"])

@@ -1,0 +1,58 @@
+# For `promtool test rules`.
+rule_files: [../../packaging/monitoring/alerts.yml]
+evaluation_interval: 30s
+tests:
+  - name: a problem that lasts is one alert, whoever reports it; a notice or a short one is none
+    interval: 30s
+    input_series:
+      - {series: 'up{job="roost",instance="a"}', values: 1x20}
+      - {series: 'roost_problem{job="roost",instance="a",kind="k",severity="critical",subject="backenda"}', values: 1x6 stale}
+      - {series: 'roost_problem{job="roost",instance="b",kind="k",severity="critical",subject="backenda"}', values: 1x6 stale}
+      - {series: 'roost_problem{job="roost",instance="b",kind="k",severity="warning",subject="backendb"}', values: _ _ _ 1 1 stale}
+      - {series: 'roost_problem{job="roost",instance="b",kind="k",severity="notice",subject="backendc"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RoostProblem
+        exp_alerts:
+          - exp_labels: {job: roost, kind: k, severity: critical, subject: backenda}
+            exp_annotations:
+              summary: "backenda: k"
+              description: "`roost status` and the status page say what is wrong and what to do."
+      - {eval_time: 4m, alertname: RoostProblem}
+      - {eval_time: 8m, alertname: RoostNotMonitored}
+
+  - name: a restart is no alert, nor is another program
+    interval: 30s
+    input_series:
+      - {series: 'up{job="roost",instance="a"}', values: 1 0 1 0x9}
+      - {series: 'up{job="node",instance="b"}', values: 0x12}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RoostDaemonDown}
+      - eval_time: 3m
+        alertname: RoostDaemonDown
+        exp_alerts:
+          - exp_labels: {job: roost, instance: a, severity: critical}
+            exp_annotations:
+              summary: a does not answer
+              description: "Check the host, and `systemctl status 'roost*'` on it."
+
+  - name: an error is told for a while, and a job of another name is noticed
+    interval: 1m
+    input_series:
+      - {series: 'roost_log_errors_total{job="mail",instance="a"}', values: 0 0 1x30}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RoostErrorLogged
+        exp_alerts:
+          - exp_labels: {job: mail, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has logged an error
+              description: "Read `journalctl -u 'roost*' -p err` there."
+      - {eval_time: 20m, alertname: RoostErrorLogged}
+      - eval_time: 6m
+        alertname: RoostNotMonitored
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Prometheus scrapes no daemon of Roost
+              description: Add a job whose name begins with "roost".

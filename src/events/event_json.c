@@ -13,7 +13,7 @@
 #include "utc.h"
 #include "version.h"
 
-#define EVENT_VALUE_MAX 4096
+#define EVENT_VALUE_MAX 8192
 
 struct renaming {
 	const char *in_log, *sent;
@@ -24,6 +24,7 @@ static const struct renaming event_names[] = {
 	{ "mail.message.filed", "MessageNew" },
 	{ "mail.message.appended", "MessageAppend" },
 	{ "mail.message.copied", "MessageAppend" },
+	{ "mail.message.restored", "MessageAppend" },
 	{ "mail.message.expunged", "MessageExpunge" },
 	{ "mail.mailbox.created", "MailboxCreate" },
 	{ "mail.mailbox.renamed", "MailboxRename" },
@@ -47,6 +48,7 @@ static const struct renaming parameter_names[] = {
 	{ "admin", "admin" },
 	{ "protocol", "service" },
 	{ "size", "messageSize" },
+	{ "uidnext", "uidnext" },
 	{ "flags", "flagNames" },
 	{ "max_kb", "diskQuota" },
 	{ "max_messages", "maxMessages" },
@@ -161,7 +163,7 @@ static void put_mailbox(const struct event_writer *w)
 
 	put_url(w, "uri", mailbox.n > 0 ? mailbox : field_of(w->e, "root").text, uidvalidity, uid.u64);
 	put_url(w, "mailboxID", mailbox, uidvalidity, 0);
-	put_url(w, "oldMailboxID", field_of(w->e, "old_mbox").text, 0, 0);
+	put_url(w, "oldMailboxID", field_of(w->e, "old_mbox").text, field_of(w->e, "old_uidvalidity").u64, 0);
 	(void)snprintf(digits, sizeof(digits), "%llu", (unsigned long long)uid.u64);
 	put_parameter(w, LOG_BYTES("uidset", uid.u64 != 0 ? bytes_of(digits) : field_of(w->e, "uids").text));
 }
@@ -214,7 +216,7 @@ static void put_for_webhook(const struct event_writer *w)
 	buffer_add_u8(w->to, '}');
 }
 
-/* The body repeats the name, for collectors that do not know eventName. */
+/* Body and event.name repeat the name, for collectors that do not know eventName. */
 static void put_for_otlp(const struct event_writer *w)
 {
 	static const unsigned severities[] = { [LOG_ERROR] = 17, [LOG_WARNING] = 13, [LOG_INFO] = 9, [LOG_DEBUG] = 5 };
@@ -226,6 +228,7 @@ static void put_for_otlp(const struct event_writer *w)
 	json_key_string(w->to, "severityText", bytes_of(log_level_name(e->level)));
 	buffer_addf(w->to, ",\"eventName\":\"%s\",\"body\":{\"stringValue\":\"%s\"},\"attributes\":[", e->name,
 	            e->name);
+	put_parameter(w, LOG_STR("event.name", e->name));
 	put_parameters(w);
 	buffer_add_str(w->to, "]}");
 }

@@ -55,9 +55,24 @@ def count(murder, what, receiver="webhook"):
     return samples(murder.first)[f'roost_events_{what}{{receiver="{receiver}"}}']
 
 
+def test_messages_and_mailboxes(murder, hook):
+    for d in murder.first, murder.front:
+        reconfigure(d, webhook_url=hook.url)
+    assert deliver(murder, "fred", b"Message-ID: <one@example.org>\r\n\r\nb\r\n") == 250
+    do(murder, "fred", "CREATE a", "APPEND a {3+}\r\na\r\n", "SELECT INBOX", "MOVE 1 a", "RENAME a b", "DELETE b")
+    assert hook.wait("MailboxDelete")["mailboxID"].startswith("imap://backenda/user/fred/b")
+    hook.wait("Logout")
+    new, = hook.events("MessageNew")
+    assert re.fullmatch(r"imap://backenda/user/fred;UIDVALIDITY=\d+/;UID=1", new["uri"])
+    assert "one@example.org" in new["vnd.roost.msgid"] and new["messageSize"] > 30 and new["user"] == "fred"
+    assert [(e["vnd.roost.mbox"], e["uidset"]) for e in hook.events("MessageAppend")] == [("user.fred.a", "1"), ("user.fred.a", "2")]
+    assert hook.events("MessageExpunge", uidset="1", mailboxID=new["mailboxID"])
+    assert hook.events("MailboxCreate") and hook.wait("MailboxRename")["oldMailboxID"].startswith("imap://backenda/user/fred/a")
+
+
 def test_flags_and_subscriptions(murder, hook):
     do(murder, "fred", "CREATE f", *["APPEND f {3+}\r\na\r\n"] * 3)
-    reconfigure(murder.first, webhook_url=hook.url)
+    reconfigure(murder.first, webhook_url=hook.url, webhook_events="MessageRead MessageTrash *Flags* *Subscribe")
     do(murder, "fred", "SELECT f", "FETCH 2 BODY[]", *[r"STORE 1:3 +FLAGS (\Seen)"] * 2, r"STORE 1 +FLAGS (\Deleted \Flagged x)",
        r"STORE 1:2 -FLAGS (\Seen)", "STORE 3 FLAGS (y)", 'SUBSCRIBE "&APw- ;"', 'UNSUBSCRIBE "&APw- ;"')
     assert hook.wait("MailboxUnSubscribe", user="fred")["mailboxID"] == "imap://backenda/user/fred/%C3%BC%20%3B"

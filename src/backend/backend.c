@@ -206,23 +206,23 @@ static void metrics(void *arg, struct buffer *to)
 	scripts_metrics(b, to);
 	if (d != NULL)
 		outbox_metrics(b->outbox, to);
-	metric_add(to, "roost_imap_sessions", "gauge", imap_connections(b));
-	metric_add(to, "roost_lmtp_sessions", "gauge",
+	metric_add(to, "roost_imap_sessions", imap_connections(b));
+	metric_add(to, "roost_lmtp_sessions",
 	           role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
-	metric_add(to, "roost_managesieve_sessions", "gauge", role_connections(b->role, "sieve_listen"));
-	metric_add(to, "roost_pop3_sessions", "gauge", pop3_connections(b));
-	metric_add(to, "roost_imap_commands_total", "counter", atomic_load(&b->counters.imap_commands));
-	metric_add(to, "roost_logins_total", "counter", atomic_load(&b->counters.logins));
-	metric_add(to, "roost_login_failures_total", "counter", atomic_load(&b->counters.login_failures));
-	metric_add(to, "roost_lmtp_accepted_total", "counter", atomic_load(&b->counters.lmtp_accepted));
-	metric_add(to, "roost_lmtp_refused_total", "counter", atomic_load(&b->counters.lmtp_refused));
-	metric_add(to, "roost_lmtp_duplicates_total", "counter", atomic_load(&b->counters.lmtp_duplicates));
-	metric_add(to, "roost_lmtp_octets_total", "counter", atomic_load(&b->counters.lmtp_bytes));
-	metric_add(to, "roost_sieve_decided_total", "counter", atomic_load(&b->counters.sieve_decided));
-	metric_add(to, "roost_sieve_failed_total", "counter", atomic_load(&b->counters.sieve_failed));
-	metric_add(to, "roost_limits_hit_total", "counter", atomic_load(&b->counters.limits_hit));
-	metric_add(to, "roost_over_quota_total", "counter", atomic_load(&b->counters.over_quota));
-	metric_add(to, "roost_inflight_octets", "gauge", atomic_load(&b->inflight.now));
+	metric_add(to, "roost_managesieve_sessions", role_connections(b->role, "sieve_listen"));
+	metric_add(to, "roost_pop3_sessions", pop3_connections(b));
+	metric_add(to, "roost_imap_commands_total", atomic_load(&b->counters.imap_commands));
+	metric_add(to, "roost_logins_total", atomic_load(&b->counters.logins));
+	metric_add(to, "roost_login_failures_total", atomic_load(&b->counters.login_failures));
+	metric_add(to, "roost_lmtp_accepted_total", atomic_load(&b->counters.lmtp_accepted));
+	metric_add(to, "roost_lmtp_refused_total", atomic_load(&b->counters.lmtp_refused));
+	metric_add(to, "roost_lmtp_duplicates_total", atomic_load(&b->counters.lmtp_duplicates));
+	metric_add(to, "roost_lmtp_octets_total", atomic_load(&b->counters.lmtp_bytes));
+	metric_add(to, "roost_sieve_decided_total", atomic_load(&b->counters.sieve_decided));
+	metric_add(to, "roost_sieve_failed_total", atomic_load(&b->counters.sieve_failed));
+	metric_add(to, "roost_limits_hit_total", atomic_load(&b->counters.limits_hit));
+	metric_add(to, "roost_over_quota_total", atomic_load(&b->counters.over_quota));
+	metric_add(to, "roost_inflight_octets", atomic_load(&b->inflight.now));
 	login_service_metrics(b->login_service, to);
 	role_facts_metrics(b->role, to);
 	tls_metrics(b->tls, to);

@@ -1,15 +1,9 @@
-/* metric.c - one metric is its type and its value, each on a line. */
+/* metric.c - a sample is one line: name, labels, value. */
 #include "metric.h"
 
-void metric_add(struct buffer *to, const char *name, const char *type, uint64_t value)
+void metric_add(struct buffer *to, const char *name, uint64_t value)
 {
-	buffer_addf(to, "# TYPE %s %s\n%s %llu\n", name, type, name, (unsigned long long)value);
-}
-
-void metric_add_with_help(struct buffer *to, const char *name, const char *type, const char *help, uint64_t value)
-{
-	buffer_addf(to, "# HELP %s %s\n", name, help);
-	metric_add(to, name, type, value);
+	buffer_addf(to, "%s %llu\n", name, (unsigned long long)value);
 }
 
 void metric_add_label(struct buffer *to, const char *name, const char *value)

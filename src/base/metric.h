@@ -4,10 +4,8 @@
 
 #include "buffer.h"
 
-/* Append the metric NAME without labels. TYPE is "counter" or "gauge". */
-void metric_add(struct buffer *to, const char *name, const char *type, uint64_t value);
-/* The same with HELP, one sentence, in a line before it. */
-void metric_add_with_help(struct buffer *to, const char *name, const char *type, const char *help, uint64_t value);
+/* Append a sample without labels. NAME has a row in metric_table.c. */
+void metric_add(struct buffer *to, const char *name, uint64_t value);
 
 /* Append NAME="VALUE", with VALUE escaped. */
 void metric_add_label(struct buffer *to, const char *name, const char *value);

@@ -34,13 +34,8 @@ static bool has_label(struct bytes labels, const char *key)
 
 static void add_common_label(struct buffer *to, char before, const struct metric_label *l)
 {
-	buffer_addf(to, "%c%s=\"", before, l->key);
-	for (const char *c = l->value; *c != '\0'; c++) {
-		if (*c == '"' || *c == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, (uint8_t)*c);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_u8(to, (uint8_t)before);
+	metric_add_label(to, l->key, l->value);
 }
 
 static void add_sample(struct buffer *to, struct bytes line, const struct metric_label *labels, size_t count)

@@ -204,9 +204,6 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 	struct bytes name;
 	void *value;
 
-	buffer_add_str(
-		b,
-		"# HELP roost_directory_member_up Whether that member is connected.\n# TYPE roost_directory_member_up gauge\n");
 	while (map_next(&d->registry.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
@@ -218,9 +215,6 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 				metric_of_member(b, "roost_directory_member_up", server, m, m->node.session != 0);
 		}
 	}
-	buffer_add_str(
-		b, "# HELP roost_directory_server_awaited Whether the server has yet to tell which mailboxes it has.\n"
-		   "# TYPE roost_directory_server_awaited gauge\n");
 	it = (struct map_iter){ 0 };
 	while (map_next(&d->registry.servers, &it, &name, &value)) {
 		const struct server *server = value;
@@ -237,9 +231,6 @@ static void status_servers(struct directory *d, struct buffer *status, struct bu
 	struct bytes name;
 	void *value;
 
-	buffer_add_str(metrics,
-	               "# HELP roost_directory_master Whether the directory names that member of the server as its"
-	               " master.\n# TYPE roost_directory_master gauge\n");
 	while (map_next(&d->registry.servers, &it, &name, &value)) {
 		const struct server *server = value;
 

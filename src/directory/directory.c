@@ -89,30 +89,19 @@ static void metrics(void *arg, struct buffer *to)
 	uint64_t commits, changes;
 
 	dir_writer_counts(d->writer, &commits, &changes);
-	metric_add_with_help(to, "roost_directory_mailboxes", "gauge", "Records of mailboxes.",
-	                     atomic_load(&d->records));
-	metric_add_with_help(to, "roost_directory_sessions", "gauge", "Connections open.",
-	                     atomic_load(&d->session_count));
-	metric_add_with_help(to, "roost_directory_followers", "gauge", "Sessions that are sent updates.",
-	                     atomic_load(&d->follower_count));
-	metric_add_with_help(to, "roost_directory_commands_total", "counter", "Commands read.",
-	                     atomic_load(&d->commands));
-	metric_add_with_help(to, "roost_directory_logins_total", "counter", "Successful authentications.",
-	                     atomic_load(&d->logins));
-	metric_add_with_help(to, "roost_directory_moves_total", "counter",
-	                     "Active mailboxes that went to another server.", atomic_load(&d->moves));
+	metric_add(to, "roost_directory_mailboxes", atomic_load(&d->records));
+	metric_add(to, "roost_directory_sessions", atomic_load(&d->session_count));
+	metric_add(to, "roost_directory_followers", atomic_load(&d->follower_count));
+	metric_add(to, "roost_directory_commands_total", atomic_load(&d->commands));
+	metric_add(to, "roost_directory_logins_total", atomic_load(&d->logins));
+	metric_add(to, "roost_directory_moves_total", atomic_load(&d->moves));
 	if (d->follow != NULL)
-		metric_add_with_help(to, "roost_directory_connected", "gauge",
-		                     "Whether this follower is connected to its master.",
-		                     dir_follow_is_connected(d->follow) ? 1 : 0);
-	metric_add_with_help(to, "roost_directory_store_up", "gauge", "Whether the store of the records is in reach.",
-	                     atomic_load(&d->is_in_reach) ? 1 : 0);
-	metric_add_with_help(to, "roost_directory_user_jobs", "gauge",
-	                     "Users who are being renamed or deleted by the servers.", atomic_load(&d->user_jobs));
-	metric_add_with_help(to, "roost_directory_ignored_total", "counter",
-	                     "Writes of members that are not master, which change nothing.", atomic_load(&d->ignored));
-	metric_add_with_help(to, "roost_directory_commits_total", "counter", "Durable transactions.", commits);
-	metric_add_with_help(to, "roost_directory_changes_total", "counter", "Changes asked for in them.", changes);
+		metric_add(to, "roost_directory_connected", dir_follow_is_connected(d->follow) ? 1 : 0);
+	metric_add(to, "roost_directory_store_up", atomic_load(&d->is_in_reach) ? 1 : 0);
+	metric_add(to, "roost_directory_user_jobs", atomic_load(&d->user_jobs));
+	metric_add(to, "roost_directory_ignored_total", atomic_load(&d->ignored));
+	metric_add(to, "roost_directory_commits_total", commits);
+	metric_add(to, "roost_directory_changes_total", changes);
 	login_service_metrics(d->login_service, to);
 	role_facts_metrics(d->role, to);
 	tls_metrics(d->tls, to);

@@ -54,21 +54,21 @@ void frontend_metrics(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
 
-	metric_add(to, "roost_frontend_imap_sessions", "gauge", atomic_load(&fe->imap_sessions));
-	metric_add(to, "roost_frontend_lmtp_sessions", "gauge", atomic_load(&fe->lmtp_sessions));
-	metric_add(to, "roost_frontend_managesieve_sessions", "gauge", role_connections(fe->role, "sieve_listen"));
-	metric_add(to, "roost_frontend_pop3_sessions", "gauge", atomic_load(&fe->pop3_sessions));
-	metric_add(to, "roost_frontend_draining", "gauge", role_is_draining(fe->role));
-	metric_add(to, "roost_frontend_logins_total", "counter", atomic_load(&fe->logins));
-	metric_add(to, "roost_frontend_login_failures_total", "counter", atomic_load(&fe->login_failures));
-	metric_add(to, "roost_frontend_commands_total", "counter", atomic_load(&fe->commands));
-	metric_add(to, "roost_frontend_accepted_total", "counter", atomic_load(&fe->accepted));
-	metric_add(to, "roost_frontend_refused_total", "counter", atomic_load(&fe->refused));
-	metric_add(to, "roost_frontend_resent_total", "counter", atomic_load(&fe->resent));
-	metric_add(to, "roost_frontend_inflight_octets", "gauge", atomic_load(&fe->inflight.now));
-	metric_add(to, "roost_frontend_mailboxes", "gauge", locations_count(fe->locations));
+	metric_add(to, "roost_frontend_imap_sessions", atomic_load(&fe->imap_sessions));
+	metric_add(to, "roost_frontend_lmtp_sessions", atomic_load(&fe->lmtp_sessions));
+	metric_add(to, "roost_frontend_managesieve_sessions", role_connections(fe->role, "sieve_listen"));
+	metric_add(to, "roost_frontend_pop3_sessions", atomic_load(&fe->pop3_sessions));
+	metric_add(to, "roost_frontend_draining", role_is_draining(fe->role));
+	metric_add(to, "roost_frontend_logins_total", atomic_load(&fe->logins));
+	metric_add(to, "roost_frontend_login_failures_total", atomic_load(&fe->login_failures));
+	metric_add(to, "roost_frontend_commands_total", atomic_load(&fe->commands));
+	metric_add(to, "roost_frontend_accepted_total", atomic_load(&fe->accepted));
+	metric_add(to, "roost_frontend_refused_total", atomic_load(&fe->refused));
+	metric_add(to, "roost_frontend_resent_total", atomic_load(&fe->resent));
+	metric_add(to, "roost_frontend_inflight_octets", atomic_load(&fe->inflight.now));
+	metric_add(to, "roost_frontend_mailboxes", locations_count(fe->locations));
 	login_service_metrics(fe->login_service, to);
-	metric_add(to, "roost_frontend_waiting_deliveries", "gauge", atomic_load(&fe->waiting_deliveries));
+	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_metrics(fe->reach, to);
 	role_facts_metrics(fe->role, to);
 	tls_metrics(fe->tls, to);

@@ -367,11 +367,11 @@ void indexer_status_json(struct indexer *ix, struct buffer *to)
 
 void indexer_metrics(struct indexer *ix, struct buffer *to)
 {
-	metric_add(to, "roost_search_lag", "gauge", lag(ix));
-	metric_add(to, "roost_search_texts", "gauge", atomic_load(&ix->texts));
-	metric_add(to, "roost_search_octets", "gauge", atomic_load(&ix->bytes));
-	metric_add(to, "roost_search_asked_total", "counter", atomic_load(&ix->asked));
-	metric_add(to, "roost_search_answered_total", "counter", atomic_load(&ix->answered));
-	metric_add(to, "roost_search_failures_total", "counter", atomic_load(&ix->failures));
-	metric_add(to, "roost_search_anew_total", "counter", atomic_load(&ix->rebuilds));
+	metric_add(to, "roost_search_lag", lag(ix));
+	metric_add(to, "roost_search_texts", atomic_load(&ix->texts));
+	metric_add(to, "roost_search_octets", atomic_load(&ix->bytes));
+	metric_add(to, "roost_search_asked_total", atomic_load(&ix->asked));
+	metric_add(to, "roost_search_answered_total", atomic_load(&ix->answered));
+	metric_add(to, "roost_search_failures_total", atomic_load(&ix->failures));
+	metric_add(to, "roost_search_anew_total", atomic_load(&ix->rebuilds));
 }

@@ -349,19 +349,18 @@ void login_service_metrics(struct login_service *s, struct buffer *to)
 		                                           "scope",       "authorization", "malformed" };
 	size_t tokens, keys;
 
-	buffer_add_str(to, "# TYPE roost_login_refused_total counter\n");
 	for (size_t i = 0; i < REASON_COUNT; i++)
 		buffer_addf(to, "roost_login_refused_total{reason=\"%s\"} %llu\n", reasons[i],
 		            (unsigned long long)atomic_load(&s->refused[i]));
-	metric_add(to, "roost_login_accepted_total", "counter", atomic_load(&s->accepted));
-	metric_add(to, "roost_login_turned_away_total", "counter", atomic_load(&s->turned_away));
-	metric_add(to, "roost_login_unavailable_total", "counter", atomic_load(&s->unavailable));
-	metric_add(to, "roost_login_slowed_addresses", "gauge", throttle_count(s->throttle));
+	metric_add(to, "roost_login_accepted_total", atomic_load(&s->accepted));
+	metric_add(to, "roost_login_turned_away_total", atomic_load(&s->turned_away));
+	metric_add(to, "roost_login_unavailable_total", atomic_load(&s->unavailable));
+	metric_add(to, "roost_login_slowed_addresses", throttle_count(s->throttle));
 	if (s->workers != NULL)
-		metric_add(to, "roost_login_checks_waiting", "gauge", workers_waiting(s->workers));
+		metric_add(to, "roost_login_checks_waiting", workers_waiting(s->workers));
 	if (s->oauth != NULL) {
 		oauth_count(s->oauth, &tokens, &keys);
-		metric_add(to, "roost_login_tokens_remembered", "gauge", tokens);
-		metric_add(to, "roost_login_token_keys", "gauge", keys);
+		metric_add(to, "roost_login_tokens_remembered", tokens);
+		metric_add(to, "roost_login_token_keys", keys);
 	}
 }

@@ -89,7 +89,6 @@ static void metrics_of_peers(struct writer *w, uint64_t last, struct buffer *to)
 {
 	if (replica_role(w->core) != REPLICA_MASTER || w->count < 2)
 		return;
-	buffer_add_str(to, "# TYPE roost_peer_lag gauge\n");
 	for (size_t i = 0; i < w->count; i++) {
 		uint64_t acked = replica_acked(w->core, i);
 
@@ -217,25 +216,25 @@ static void write_metrics(struct writer *w, struct buffer *to)
 	uint64_t kept, pending;
 
 	salvager_counts(p, &kept, &pending);
-	metric_add(to, "roost_epoch", "gauge", replica_epoch(w->core));
-	metric_add(to, "roost_lsn", "gauge", st->last);
-	metric_add(to, "roost_applied_lsn", "gauge", st->applied);
-	metric_add(to, "roost_turns_total", "counter", counts.turns);
-	metric_add(to, "roost_turn_intents_total", "counter", counts.intents);
-	metric_add(to, "roost_journal_syncs_total", "counter", st->flushes);
-	metric_add(to, "roost_journal_bytes", "gauge", st->journal_bytes);
+	metric_add(to, "roost_epoch", replica_epoch(w->core));
+	metric_add(to, "roost_lsn", st->last);
+	metric_add(to, "roost_applied_lsn", st->applied);
+	metric_add(to, "roost_turns_total", counts.turns);
+	metric_add(to, "roost_turn_intents_total", counts.intents);
+	metric_add(to, "roost_journal_syncs_total", st->flushes);
+	metric_add(to, "roost_journal_bytes", st->journal_bytes);
 	if (w->number == 0)
-		metric_add(to, "roost_directory_conflicts_total", "counter", mailbox_list_conflicts(w->member));
-	metric_add(to, "roost_salvage_kept", "gauge", kept);
-	metric_add(to, "roost_salvage_pending", "gauge", pending);
-	metric_add(to, "roost_digest_differences_total", "counter", st->differences);
-	metric_add(to, "roost_verified_octets_total", "counter", scrubbed.bytes);
-	metric_add(to, "roost_verify_passes_total", "counter", scrubbed.passes);
-	metric_add(to, "roost_entries_damaged_total", "counter", entries.damaged);
-	metric_add(to, "roost_entries_mended_total", "counter", entries.repaired);
-	metric_add(to, "roost_entries_not_mended_total", "counter", entries.not_repaired);
-	metric_add(to, "roost_copy_octets_total", "counter", snapshot_send_bytes(p));
-	metric_add(to, "roost_copy_left_octets", "gauge", snapshot_receive_left(p));
+		metric_add(to, "roost_directory_conflicts_total", mailbox_list_conflicts(w->member));
+	metric_add(to, "roost_salvage_kept", kept);
+	metric_add(to, "roost_salvage_pending", pending);
+	metric_add(to, "roost_digest_differences_total", st->differences);
+	metric_add(to, "roost_verified_octets_total", scrubbed.bytes);
+	metric_add(to, "roost_verify_passes_total", scrubbed.passes);
+	metric_add(to, "roost_entries_damaged_total", entries.damaged);
+	metric_add(to, "roost_entries_mended_total", entries.repaired);
+	metric_add(to, "roost_entries_not_mended_total", entries.not_repaired);
+	metric_add(to, "roost_copy_octets_total", snapshot_send_bytes(p));
+	metric_add(to, "roost_copy_left_octets", snapshot_receive_left(p));
 	metrics_of_peers(w, st->last, to);
 }
 
@@ -291,5 +290,5 @@ void member_metrics(struct local_member *m, size_t partition, struct buffer *to)
 	buffer_add(to, buffer_bytes(&s->metrics));
 	(void)pthread_mutex_unlock(&s->lock);
 	if (partition == 0)
-		metric_add(to, "roost_master", "gauge", member_may_serve(m) ? 1 : 0);
+		metric_add(to, "roost_master", member_may_serve(m) ? 1 : 0);
 }

@@ -244,10 +244,7 @@ bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r)
 void tls_metrics(const struct tls_context *t, struct buffer *to)
 {
 	if (t != NULL)
-		buffer_addf(
-			to,
-			"# TYPE roost_tls_certificate_expires_seconds gauge\nroost_tls_certificate_expires_seconds %lld\n",
-			(long long)atomic_load(&t->expires_s));
+		buffer_addf(to, "roost_tls_certificate_expires_seconds %lld\n", (long long)atomic_load(&t->expires_s));
 }
 
 void tls_free(struct tls_context **tp)

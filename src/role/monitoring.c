@@ -34,7 +34,7 @@ static void add_memory_metrics(struct buffer *to)
 		uint64_t pages;
 
 		for (size_t i = 0; i < 2 && words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &pages); i++)
-			metric_add(to, names[i], "gauge", pages * (uint64_t)sysconf(_SC_PAGESIZE));
+			metric_add(to, names[i], pages * (uint64_t)sysconf(_SC_PAGESIZE));
 	}
 	buffer_fini(&text);
 }
@@ -67,10 +67,10 @@ static void add_process_metrics(struct buffer *to)
 	if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu) == 0)
 		buffer_addf(to, "process_cpu_seconds_total %lld.%03ld\n", (long long)cpu.tv_sec, cpu.tv_nsec / 1000000);
 	if (descriptors > 0)
-		metric_add(to, "process_open_fds", "gauge", descriptors);
+		metric_add(to, "process_open_fds", descriptors);
 	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-		metric_add(to, "process_max_fds", "gauge", limit.rlim_cur);
-	metric_add(to, "process_start_time_seconds", "gauge", (uint64_t)monitored.started_s);
+		metric_add(to, "process_max_fds", limit.rlim_cur);
+	metric_add(to, "process_start_time_seconds", (uint64_t)monitored.started_s);
 	add_memory_metrics(to);
 }
 
@@ -80,8 +80,8 @@ void monitoring_finish_metrics(struct buffer *page)
 	const struct metric_label labels[] = { { "server", o->server }, { "member", o->member } };
 
 	buffer_addf(page, "roost_build_info{version=\"%s\",role=\"%s\"} 1\n", roost_version, o->role);
-	metric_add(page, "roost_log_errors_total", "counter", log_count(LOG_ERROR));
-	metric_add(page, "roost_log_warnings_total", "counter", log_count(LOG_WARNING));
+	metric_add(page, "roost_log_errors_total", log_count(LOG_ERROR));
+	metric_add(page, "roost_log_warnings_total", log_count(LOG_WARNING));
 	add_process_metrics(page);
 	events_metrics(page);
 	metric_page(page, labels, config_switch(monitored.config, "metrics_labels") ? 2 : 0);

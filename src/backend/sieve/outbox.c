@@ -203,9 +203,9 @@ void outbox_problems_json(struct outbox *o, struct buffer *to)
 
 void outbox_metrics(struct outbox *o, struct buffer *to)
 {
-	metric_add(to, "roost_outbox_jobs", "gauge", waiting_jobs(o));
-	metric_add(to, "roost_outbox_oldest_seconds", "gauge", oldest_job_s(o));
-	metric_add(to, "roost_outbox_sent_total", "counter", o->sent);
-	metric_add(to, "roost_outbox_deferred_total", "counter", o->deferred);
-	metric_add(to, "roost_outbox_failed_total", "counter", o->failed);
+	metric_add(to, "roost_outbox_jobs", waiting_jobs(o));
+	metric_add(to, "roost_outbox_oldest_seconds", oldest_job_s(o));
+	metric_add(to, "roost_outbox_sent_total", o->sent);
+	metric_add(to, "roost_outbox_deferred_total", o->deferred);
+	metric_add(to, "roost_outbox_failed_total", o->failed);
 }

@@ -122,7 +122,7 @@ const struct sieve_script *script_cache_get(struct script_cache *c, struct bytes
 void script_cache_metrics(struct script_cache *c, struct buffer *to)
 {
 	(void)pthread_mutex_lock(&c->lock);
-	metric_add(to, "roost_sieve_cache_bytes", "gauge", c->idle_bytes);
-	metric_add(to, "roost_sieve_compilations_total", "counter", c->compilations);
+	metric_add(to, "roost_sieve_cache_bytes", c->idle_bytes);
+	metric_add(to, "roost_sieve_compilations_total", c->compilations);
 	(void)pthread_mutex_unlock(&c->lock);
 }

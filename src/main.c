@@ -160,7 +160,7 @@ static int run_role(const struct verb *verb, int argc, char **argv)
 	config = (verb->word == NULL ? config_examine : config_read)(path, &why);
 	free(path);
 	if (config == NULL) {
-		(void)fprintf(stderr, "roost %s: %s\n", verb->name, why.what);
+		(void)verb_failed(verb->name, &why);
 		return 1;
 	}
 	if (verb->word == NULL &&

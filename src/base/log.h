@@ -58,6 +58,8 @@ void log_set_bulk(void);
 /* A line that is no event: what a daemon says when it does not start. */
 void log_text(const char *text);
 
+/* What makes a line that is printed to standard error an error in the journal; "" where that is not the reader. */
+const char *log_error_prefix(void);
 /* Where lines go: checked values of log_target, log_facility and log_socket. Once, right before log_detach(). */
 void log_set_target(const char *target, const char *facility, const char *socket_path);
 /* From here on no thread waits for who reads standard error: lines wait in memory (log_out.c), and are lost, and

@@ -34,6 +34,11 @@ static bool is_stderr_the_journal(void)
 	return bytes_equal_str(bytes_of(getenv("JOURNAL_STREAM")), own);
 }
 
+const char *log_error_prefix(void)
+{
+	return is_stderr_the_journal() ? "<3>" : "";
+}
+
 /* RFC 5424 section 6.2.1 */
 static int facility_number(struct bytes name)
 {

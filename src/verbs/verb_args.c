@@ -15,7 +15,7 @@
 int verb_failed(const char *verb, const struct fault *why)
 {
 	(void)fflush(stdout);
-	(void)fprintf(stderr, "roost %s: %s\n", verb, why->what);
+	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), verb, why->what);
 	return 1;
 }
 

@@ -38,6 +38,11 @@ def test_the_journal_is_recognized(murder, monkeypatch, target, is_own, prefix):
     d.values["log_target"] = target
     wait_for(d.start().has_started, "it starts")
     assert re.search(rf"(?m)^{prefix}\d\S+Z info directory.role.started", d.text())
+    d.stop()
+    d.values["loops"] = "many"
+    assert d.start().process.wait(30) == 1
+    d.stop()
+    assert d.tail(1).startswith("<3>roost mupdate: " if is_own else "roost mupdate: ")
 
 
 def test_syslog_may_come_late_and_restart(murder):

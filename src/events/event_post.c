@@ -29,12 +29,6 @@ static bool url_part_is(CURLU *u, CURLUPart part, const char *text)
 	return is;
 }
 
-/* A name, too, can begin with "127.". */
-static bool is_this_machine(const char *host)
-{
-	return net_address_is_loopback(bytes_of(host)) && (host[0] != '1' || host[strspn(host, "0123456789.")] == '\0');
-}
-
 bool event_post_check_url(const char *url, bool *is_private_r, struct fault *why)
 {
 	CURLU *u = curl_url();
@@ -43,7 +37,7 @@ bool event_post_check_url(const char *url, bool *is_private_r, struct fault *why
 	          curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK;
 	bool is_tls = ok && url_part_is(u, CURLUPART_SCHEME, "https");
 
-	*is_private_r = is_tls || (ok && is_this_machine(host));
+	*is_private_r = is_tls || (ok && net_address_is_loopback(bytes_of(host)));
 	if (!ok || (!is_tls && !url_part_is(u, CURLUPART_SCHEME, "http")))
 		ok = fault_set(why, FAULT_OPERATOR, "is not a URL of the form http[s]://HOST[:PORT]/PATH");
 	else if (!*is_private_r && url_part_is(u, CURLUPART_USER, NULL))

@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "conn_private.h"
 #include "inherited.h"
+#include "ip_address.h"
 #include "net_cure.h"
 #include "words.h"
 
@@ -98,9 +99,9 @@ bool net_address_is_any(const char *address)
 bool net_address_is_loopback(struct bytes address)
 {
 	struct bytes host = net_address_host(address);
+	struct ip_address ip;
 
-	return bytes_starts(host, BYTES_LIT("127.")) || bytes_equal_str(host, "::1") ||
-	       bytes_equal_nocase_str(host, "localhost");
+	return ip_address_parse(host, &ip) ? ip_address_is_loopback(&ip) : bytes_equal_nocase_str(host, "localhost");
 }
 
 void net_address_of(int fd, char text_r[NET_ADDRESS_MAX])

@@ -63,7 +63,7 @@ foreach name, uses : layer_uses
     include_directories: dirs + used_dirs,
     implicit_include_directories: false,
     # Every octet passes through these small layers, so they are worth optimizing even in a quick build.
-    override_options: get_option('grouped') and get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate'] ? ['optimization=1'] : [],
+    override_options: get_option('grouped') and get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace'] ? ['optimization=1'] : [],
     dependencies: layer_deps + used_deps + [dep_threads])
   layer_lib_of += { name: lib }
   # What a user of this layer links with; include directories are not passed on.

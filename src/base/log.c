@@ -148,7 +148,8 @@ static void add_field(struct buffer *b, const struct log_field *f)
 		buffer_addf(b, "%lld", (long long)(int64_t)f->u64);
 		break;
 	case LOG_FIELD_SECONDS:
-		buffer_addf(b, "%.6f", (double)f->u64 / 1e9);
+		buffer_addf(b, "%llu.%06u", (unsigned long long)((f->u64 + 500) / 1000000000),
+		            (unsigned)((f->u64 + 500) / 1000 % 1000000));
 		break;
 	}
 }
@@ -195,6 +196,7 @@ void log_compose(enum log_level level, const char *name, const struct log_field 
 	time_t now_s = (time_t)(now_us / 1000000);
 	struct tm tm;
 
+	(void)buffer_reserve(line, 400); /* most lines then need one allocation */
 	if (gmtime_r(&now_s, &tm) == NULL)
 		memset(&tm, 0, sizeof(tm));
 	log_target_add_prefix(level, line);

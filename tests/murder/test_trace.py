@@ -232,6 +232,7 @@ def test_a_former_master_has_its_lines(m):
     word = send(m.front, "during@x")
     s = Story(m, "during@x", status=3)
     assert "id=" + s.of["delivered"]["id"] == word and s.hosts[old.name]["state"] == "failed"
+    assert re.search(f"(?s)may be incomplete.*{old.name} +NO ANSWER", roost(m.cli, "trace", word, status=3))
     old.start()
     wait_for(m.in_sync_master, "in sync")
     assert master(m) is not old and Story(m, "before@x").of["delivered"]["host"] == old.name

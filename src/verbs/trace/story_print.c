@@ -151,6 +151,15 @@ static void write_story_events(const struct story *s, struct buffer *to, int wid
 	}
 }
 
+static bool story_is_complete(const struct story *s)
+{
+	for (const struct story_host *h = s->hosts; h < s->hosts + s->host_count; h++) {
+		if (h->state != HOST_ANSWERED || h->is_cut || h->lost > 0 || h->gap_us > s->events[0].line.time_us)
+			return false;
+	}
+	return true;
+}
+
 static void write_story_places(const struct story *s, struct buffer *to)
 {
 	size_t count = 0;
@@ -164,6 +173,8 @@ static void write_story_places(const struct story *s, struct buffer *to)
 	}
 	if (count == 0)
 		buffer_add_str(to, "\nThese records show no mailbox that has it.\n");
+	if (!story_is_complete(s))
+		buffer_add_str(to, "The story may be incomplete: see the records below.\n");
 }
 
 static void write_story_host(const struct story_host *h, struct buffer *to)

@@ -5,12 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "file.h"
 #include "trace_line.h"
 
@@ -18,7 +20,14 @@
 #define TRACE_LEAVES_FREE (1ull << 30) /* or a tenth of the disk, if that is less */
 #define TRACE_READ_BYTES (256u << 10)  /* more than any line */
 
-static const char *const file_names[TRACE_FILES] = { "0", "1", "2", "3", "4", "5", "6", "7" };
+static int open_numbered(const char *dir, size_t number, int flags)
+{
+	char *path = must_printf("%s/%zu", dir, number);
+	const int fd = open(path, flags | O_CLOEXEC, 0600);
+
+	free(path);
+	return fd;
+}
 
 static bool record_fault(const char *dir, struct fault *why)
 {
@@ -49,13 +58,18 @@ static bool is_nearly_full(int dir)
 	       (uint64_t)disk.f_bavail * disk.f_frsize < TRACE_LEAVES_FREE;
 }
 
-static bool rotate_files(int dir)
+static bool rotate_files(const char *dir)
 {
-	for (size_t i = TRACE_FILES - 1; i > 0; i--) {
-		if (renameat(dir, file_names[i - 1], dir, file_names[i]) != 0 && errno != ENOENT)
-			return false;
+	bool ok = true;
+
+	for (size_t i = TRACE_FILES - 1; ok && i > 0; i--) {
+		char *from = must_printf("%s/%zu", dir, i - 1), *to = must_printf("%s/%zu", dir, i);
+
+		ok = rename(from, to) == 0 || errno == ENOENT;
+		free(from);
+		free(to);
 	}
-	return true;
+	return ok;
 }
 
 static bool write_text(int fd, struct bytes text)
@@ -103,9 +117,9 @@ bool trace_files_append(const char *dir, uint64_t size, struct bytes lines, stru
 	ok = !is_nearly_full(at) ||
 	     fault_set(why, FAULT_OPERATOR, "%s: the disk is nearly full, and the rest is left for mail", dir);
 	while (ok && lines.n > 0) {
-		int fd = openat(at, file_names[0], O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+		int fd = open_numbered(dir, 0, O_RDWR | O_APPEND | O_CREAT);
 
-		ok = (fd >= 0 && fill_file(fd, size / TRACE_FILES, &lines) && (lines.n == 0 || rotate_files(at))) ||
+		ok = (fd >= 0 && fill_file(fd, size / TRACE_FILES, &lines) && (lines.n == 0 || rotate_files(dir))) ||
 		     record_fault(dir, why);
 		file_close(&fd);
 	}
@@ -140,7 +154,7 @@ bool trace_files_read(const char *dir, void (*take)(void *arg, struct bytes line
 	if (at < 0)
 		return errno == ENOENT || record_fault(dir, why);
 	for (size_t i = 0; i < TRACE_FILES; i++) {
-		fds[i] = openat(at, file_names[i], O_RDONLY | O_CLOEXEC);
+		fds[i] = open_numbered(dir, i, O_RDONLY);
 		if (fds[i] < 0 && errno != ENOENT)
 			ok = record_fault(dir, why);
 	}

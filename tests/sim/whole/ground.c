@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "log.h"
 #include "sasl.h"
+#include "trace.h"
 #include "whole.h"
 
 uint64_t member_ms(const struct whole_member *m)
@@ -151,4 +152,21 @@ struct bytes sasl_server_authzid(const struct sasl_server *s)
 void log_set_partition(const char *name)
 {
 	(void)name;
+}
+
+/* Members keep no trace record here: its thread and its files are outside the simulation. */
+bool trace_is_on(void)
+{
+	return false;
+}
+
+void trace_add(struct buffer *lines, const struct trace_line *l)
+{
+	(void)lines;
+	(void)l;
+}
+
+void trace_send(struct buffer *lines)
+{
+	buffer_fini(lines);
 }

@@ -14,7 +14,6 @@
 #include "alloc.h"
 #include "conn_private.h"
 #include "inherited.h"
-#include "ip_address.h"
 #include "net_cure.h"
 #include "words.h"
 
@@ -99,9 +98,12 @@ bool net_address_is_any(const char *address)
 bool net_address_is_loopback(struct bytes address)
 {
 	struct bytes host = net_address_host(address);
-	struct ip_address ip;
+	bool is_numeric = true; /* a name, too, can begin with "127." */
 
-	return ip_address_parse(host, &ip) ? ip_address_is_loopback(&ip) : bytes_equal_nocase_str(host, "localhost");
+	for (size_t i = 0; i < host.n; i++)
+		is_numeric = is_numeric && (host.p[i] == '.' || (host.p[i] >= '0' && host.p[i] <= '9'));
+	return (is_numeric && bytes_starts(host, BYTES_LIT("127."))) || bytes_equal_str(host, "::1") ||
+	       bytes_equal_nocase_str(host, "localhost");
 }
 
 void net_address_of(int fd, char text_r[NET_ADDRESS_MAX])

@@ -202,6 +202,15 @@ static void refused_dial_says_why_once(void **state)
 	assert_non_null(strstr(p.why, "cannot connect: connection refused"));
 }
 
+static void a_name_is_no_loopback_address(void **state)
+{
+	assert_true(net_address_is_loopback(BYTES_LIT("127.0.0.2:143")));
+	assert_true(net_address_is_loopback(BYTES_LIT("127.1")));
+	assert_true(net_address_is_loopback(BYTES_LIT("[::1]:143")));
+	assert_false(net_address_is_loopback(BYTES_LIT("127.example.org:143")));
+	assert_false(net_address_is_loopback(BYTES_LIT("127.0.0.1.example.org")));
+}
+
 static void malformed_address_is_an_orderly_failure(void **state)
 {
 	struct probe p = { 0 };
@@ -575,6 +584,7 @@ int main(void)
 		cmocka_unit_test(megabyte_comes_back_the_same_in_odd_pieces),
 		cmocka_unit_test(what_is_written_through_stays_in_its_order),
 		cmocka_unit_test(refused_dial_says_why_once),
+		cmocka_unit_test(a_name_is_no_loopback_address),
 		cmocka_unit_test(malformed_address_is_an_orderly_failure),
 		cmocka_unit_test(wanted_bytes_come_at_once_and_close_flushes),
 		cmocka_unit_test(silence_is_told_and_told_again),

@@ -28,6 +28,7 @@ def test_lintian_has_no_warning():
 
 def test_the_manual_leads_to_a_delivered_message(site):
     assert "It works." in site.last_output
+    site["dir"].until("roost trace hello@example.org | grep 'user.fred as UID 1'")
     for host in site:
         assert host.sh(f"systemctl show --value -p NRestarts {UNITS[host.name]}") == "0"
 

@@ -30,6 +30,9 @@ def m():
     m = Murder(backends={"backenda": ["a1", "a2"], "backendb": ["b1"]},
                limits={"log_level": "info", "journal_segment_size": "1M", "duplicatesuppression": "yes", "search_index": "no", "lease_ms": 5000})
     path = pathlib.Path(m.dir)
+    disk = shutil.disk_usage(path)
+    if disk.free < min(disk.total / 5, 2 << 30):
+        pytest.skip("the record pauses on a disk that is nearly full")
     (path / "script").write_text(SCRIPT)
     m.b = m.members["b1"]
     m.b.values.update({"sieve_default": path / "script", "sendmail": mta.Program(path / "sendmail").path, "partition-two": path / "b1/two",
@@ -166,6 +169,27 @@ def test_what_is_not_kept_in_the_inbox(m, header, kinds, seen):
     assert (sorted(s.kinds), [name for name, _ in s.seen]) == (kinds, seen)
 
 
+def test_a_deferral_is_told_by_both_daemons(m):
+    with session(m.b, "admin") as c:
+        ok(c, "CREATE user/full", *["APPEND user/full " + literal("filler@x")] * 2, "SETQUOTA user/full (MESSAGE 1)")
+    with session(m.front, "admin") as c:
+        wait_for(lambda: c.cmd('LIST "" user/full')[0], "the frontend knows it")
+    send(m.front, "later@x", "full")
+    s = Story(m, "later@x")
+    assert s.kinds == ["deferred"] * 2 and s.seen == []
+    assert [(e["host"], e["to"], e["why"][:9]) for e in s.events] == [(d.name, "full", "452 4.2.2") for d in (m.b, m.front)]
+
+
+def test_a_user_cannot_name_another_client(m):
+    for d in m.b, m.front:
+        with session(d, "bob") as c:
+            assert c.cmd('XPEER "127.0.0.9:1"')[1].startswith("BAD")
+            ok(c, "APPEND INBOX " + literal("peer@x"))
+    with contextlib.closing(Pop3(m.b.pop3, "bob")) as p:
+        p.err("XPEER 127.0.0.9:1")
+    assert [e["client"].split(":")[0] for e in Story(m, "peer@x").events] == ["127.0.0.7"] * 2
+
+
 def test_many_messages_are_one_line_and_each_is_followed(m):
     with session(m.front, "bob") as c:
         ok(c, "CREATE Many", "CREATE Odd", "APPEND Many " + literal("hay@x"), "SELECT Many", *["COPY 1:* Many"] * 12)
@@ -188,6 +212,8 @@ def test_addresses_can_be_left_out(m):
     with configured(m.b, log_addresses="no"), configured(m.front, log_addresses="no"):
         word = send(m.front, "secret@x", "bob+secret", "X-Redirect: secret@example.org")
         wait_for(lambda: "redirected" in Story(m, word).kinds, "it is followed by its job")
+        send(m.front, "secret2@x", "bob", "X-Redirect: secret@@example.org")
+        wait_for(lambda: "sieve.script.failed" in m.b.text(), "the script's error is logged")
     assert not any({"msgid", "from", "to"} & set(e) for e in Story(m, word).events)
     assert "secret" not in m.b.text() + m.front.text()
 
@@ -221,6 +247,15 @@ def test_the_record_is_bounded_and_mail_does_not_need_it(m):
     send(m.b, "after@x", "bob")
     s = Story(m, "after@x")
     assert s.kinds == ["delivered"] and s.hosts["b1"]["lost"] == 1
+
+
+def test_damaged_lines_hide_no_others(m):
+    good = b"5 mail.message.delivered msgid=hurt@x mbox=user.%zz% uid=3 unknown=1 = ."
+    damaged = [good[:-2], good[2:], b"9" * 30 + good, good.replace(b"uid=3", b"uid=x"), good.replace(b"delivered", b"\0\xff"), b" .", b"",
+               b"6 mail.message.expunged mbox=user.%25zz%25 uids=9:1,,: ."]
+    pathlib.Path(m.dir, "b1/mail/trace-b1/7").write_bytes(b"\n".join([*damaged, good, *damaged]))
+    s = Story(m, "hurt@x")
+    assert s.kinds == ["delivered"] and s.seen == [("user.%zz%", 3)]
 
 
 def test_a_former_master_has_its_lines(m):

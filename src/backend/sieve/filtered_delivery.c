@@ -187,13 +187,14 @@ static void log_filtered(const struct filtering *x, const struct delivered_to *t
 	                 1);
 	if (t->state != TO_DECIDED) {
 		log_event(LOG_WARNING, "sieve.script.failed", LOG_BYTES("user", f->user), LOG_BYTES("mbox", f->marked),
-		          LOG_U64("uid", t->sent->uid), LOG_FAULT(&f->why));
+		          LOG_U64("uid", t->sent->uid), LOG_BYTES("why", trace_censor(bytes_of(f->why.what))));
 		return;
 	}
 	for (size_t i = 0; i < f->decision.filing_count; i++)
 		trace_jobs(x, &f->decision.filings[i].attributes);
 	for (size_t i = 0; i < f->logged_count; i++)
-		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user), LOG_BYTES("text", f->logged[i]));
+		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user),
+		          LOG_BYTES("text", trace_censor(f->logged[i])));
 }
 
 static void note_refused_decision(struct delivered_to *t, enum store_result result)

@@ -137,10 +137,9 @@ struct backend {
 		struct indexer *indexer; /* NULL: there is no search index */
 		struct renewal *renewal;
 	} partitions[PARTITIONS_MAX];
-	struct names_source mailbox_names; /* STORES' */
-	struct witness *witness;           /* of this process; NULL: none */
-	struct local_member *_Atomic
-		local_member; /* NULL before it started, and once it is being stopped; for client.c and status */
+	struct names_source mailbox_names;         /* STORES' */
+	struct witness *witness;                   /* of this process; NULL: none */
+	struct local_member *_Atomic local_member; /* NULL before it started, and once it is being stopped */
 	pthread_rwlock_t member_lock; /* held reading while a request is handed in, writing to set LOCAL_MEMBER to NULL,
 	                                 and what MOVE_GATE lets through */
 

@@ -2,6 +2,7 @@ layer_sources = files(
   'backend.c',
   'backend_config.c',
   'client.c',
+  'client_origin.c',
   'email_id.c',
   'imap/annotation.c',
   'imap/answer.c',
@@ -90,8 +91,10 @@ layer_sources = files(
   'lmtp/lmtp_route.c',
   'lmtp/lmtp_session.c',
   'lmtp/lmtp_trace.c',
+  'lmtp/lmtp_verdict.c',
   'managesieve/managesieve_scripts.c',
   'managesieve/managesieve_session.c',
+  'member_calls.c',
   'number_list.c',
   'partitions/placement.c',
   'partitions/routing.c',
@@ -123,6 +126,7 @@ layer_sources = files(
   'receive/undump_user.c',
   'recent.c',
   'renewal.c',
+  'shard.c',
   'sieve/script_cache.c',
   'sieve/scripts.c',
   'sieve/cmd_xfile.c',
@@ -163,8 +167,8 @@ layer_sources = files(
   'user/user_part.c',
   'user/user_plan.c',
   'user_names.c',
+  'watchers.c',
   'wind_down.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'to_cyrus', 'user']
 layer_deps = [dep_curl]
-layer_sources += files('client_origin.c', 'lmtp/lmtp_verdict.c')

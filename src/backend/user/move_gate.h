@@ -23,7 +23,7 @@ void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state 
 /* While ROOT is held it does not open, but stays as if frozen. False: it is open, and so is not held. */
 bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds);
 
-/* For client.c, under the backend's member_lock. Whether R is not to be handed in: it waits, or is answered. */
+/* For member_calls.c, under the backend's member_lock. Whether R is not to be handed in: it waits, or is answered. */
 bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r);
 
 /* This member serves no more. What waits is sent to the next master, and must not be done here again some day. */

@@ -1,0 +1,93 @@
+/* member_calls.c - what sessions ask of the store and the member, which may be stopped meanwhile. */
+#include "backend_private.h"
+#include "move_gate.h"
+#include "routing.h"
+
+struct store_view *backend_view(const struct backend *b, struct fault *why)
+{
+	return store_set_view(b->stores, why);
+}
+
+bool backend_may_serve(struct backend *b)
+{
+	const struct local_member *d;
+	bool may;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	may = d != NULL && member_may_serve(d);
+	(void)pthread_rwlock_unlock(&b->member_lock);
+	return may;
+}
+
+static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)
+{
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (!is_of_move && move_gate_keeps(b->move_gate, partition, r)) {
+		/* It is done later, or elsewhere. */
+	} else if (d != NULL && partition == PARTITION_NONE) {
+		routing_submit(d, b->stores, r);
+	} else if (d != NULL) {
+		member_submit(d, partition, r);
+	} else {
+		r->answer = (struct intent_answer){ .result = STORE_NOT_MASTER };
+		r->had_no_effect = true;
+		loop_post(loop_current(), r->done, r->arg);
+	}
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+void backend_submit(struct backend *b, struct member_request *r)
+{
+	submit(b, b->stores->count == 1 ? 0 : PARTITION_NONE, r, false);
+}
+
+void backend_submit_to(struct backend *b, size_t partition, struct member_request *r)
+{
+	submit(b, partition, r, false);
+}
+
+void backend_submit_moved(struct backend *b, size_t partition, struct member_request *r)
+{
+	submit(b, partition, r, true);
+}
+
+void backend_call_directory(struct backend *b, struct member_directory_request *r)
+{
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (d != NULL) {
+		member_directory(d, r);
+	} else {
+		r->outcome = MUPDATE_OUTCOME_LOST;
+		loop_post(loop_current(), r->done, r->arg);
+	}
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+void backend_name_begin(struct backend *b, struct bytes name)
+{
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (d != NULL)
+		member_name_begin(d, name);
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+void backend_name_end(struct backend *b, struct bytes name)
+{
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (d != NULL)
+		member_name_end(d, name);
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}

@@ -1,0 +1,135 @@
+/* shard.c - the life of a shard, and the notices by which any thread ends sessions on it. */
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "backend_private.h"
+
+void shard_init(struct shard *s, struct backend *b, struct loop *loop)
+{
+	s->backend = b;
+	s->loop = loop;
+	list_init(&s->changes);
+	(void)pthread_mutex_init(&s->changes_lock, NULL);
+}
+
+void shard_fini(struct shard *s)
+{
+	assert(s->clients.n == 0 && s->watched.n == 0);
+	map_fini(&s->clients);
+	map_fini(&s->watched);
+	(void)pthread_mutex_destroy(&s->changes_lock);
+}
+
+struct notice_message {
+	struct shard *shard;
+	enum notice why;
+};
+
+static void notice_here(void *arg)
+{
+	struct notice_message *m = arg;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *client;
+
+	if (m->why == NOTICE_STOPPING)
+		m->shard->is_ending = true;
+	/* A shutdown notice closes a connection; the client leaves only when on_closed comes from the loop. */
+	while (map_next(&m->shard->clients, &it, &key, &client)) {
+		struct client *c = client;
+
+		c->class->notice(c, m->why);
+	}
+	free(m);
+}
+
+void shard_notice(struct shard *s, enum notice why)
+{
+	struct notice_message *m = must_alloc(sizeof(*m));
+
+	*m = (struct notice_message){ s, why };
+	loop_post(s->loop, notice_here, m);
+}
+
+struct end_message {
+	struct shard *shard;
+	char *user;
+};
+
+static void end_user_here(void *arg)
+{
+	struct end_message *m = arg;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *client;
+
+	while (map_next(&m->shard->clients, &it, &key, &client)) {
+		struct client *c = client;
+		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
+
+		if (user != NULL && strcmp(user, m->user) == 0)
+			c->class->notice(c, NOTICE_USER);
+	}
+	free(m->user);
+	free(m);
+}
+
+void backend_end_user(struct backend *b, struct bytes user)
+{
+	for (size_t i = 0; i < b->shard_count; i++) {
+		struct end_message *m = must_alloc(sizeof(*m));
+
+		*m = (struct end_message){ &b->shards[i], bytes_to_str(user) };
+		loop_post(b->shards[i].loop, end_user_here, m);
+	}
+}
+
+struct moved_message {
+	struct shard *shard;
+	char *user;
+	size_t count;
+	mailbox_id_t ids[]; /* ascending */
+};
+
+static int compare_ids(const void *a, const void *b)
+{
+	const mailbox_id_t *x = a, *y = b;
+
+	return *x < *y ? -1 : *x > *y;
+}
+
+static void end_moved_here(void *arg)
+{
+	struct moved_message *m = arg;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *client;
+
+	while (map_next(&m->shard->clients, &it, &key, &client)) {
+		struct client *c = client;
+		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
+		mailbox_id_t selected = c->watcher.key;
+
+		if ((user != NULL && strcmp(user, m->user) == 0) ||
+		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), compare_ids) != NULL))
+			c->class->notice(c, NOTICE_NOT_MASTER);
+	}
+	free(m->user);
+	free(m);
+}
+
+void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count)
+{
+	for (size_t i = 0; i < b->shard_count; i++) {
+		struct moved_message *m = must_alloc(sizeof(*m) + count * sizeof(m->ids[0]));
+
+		m->shard = &b->shards[i];
+		m->user = must_strdup(user);
+		m->count = count;
+		memcpy(m->ids, ids, count * sizeof(m->ids[0]));
+		qsort(m->ids, count, sizeof(m->ids[0]), compare_ids);
+		loop_post(b->shards[i].loop, end_moved_here, m);
+	}
+}

@@ -9,7 +9,8 @@
 #include "words.h"
 
 #define NUMBER_MAX (INT64_C(1) << 50)
-#define NAMES_MAX 4096 /* of daemons, and of servers */
+#define NAMES_MAX 4096     /* of daemons, and of servers */
+#define MISSED_WITHIN_S 15 /* after a failover; a member that is missed later may have been back meanwhile */
 
 int64_t health_count(const json_t *value)
 {
@@ -221,6 +222,20 @@ static bool vouches_for(const struct health_daemon *other, const struct health_d
 	return strcmp(other->server, d->server) == 0 && health_flag(health_peer(other->page, d->name), "connected");
 }
 
+/* A partner misses a silent master before the mupdate server does. */
+static void date_loss_by_failover(const struct health *h, struct health_daemon *d)
+{
+	HEALTH_EACH (other, h->daemons, h->daemon_count) {
+		const json_t *f = json_object_get(other->page, "last_failover");
+		const int64_t ago_s = health_number(f, "ago_s");
+
+		if (strcmp(other->server, d->server) == 0 && strcmp(health_string(f, "from"), d->name) == 0 &&
+		    strcmp(health_string(f, "why"), "silent") == 0 && ago_s > d->lost_s &&
+		    ago_s - d->lost_s <= MISSED_WITHIN_S)
+			d->lost_s = ago_s;
+	}
+}
+
 static void find_life(struct health *h, struct health_daemon *d)
 {
 	const char *key = d->role == HEALTH_MUPDATE ? d->name : health_say(h, "%s/%s", d->server, d->name);
@@ -240,6 +255,8 @@ static void find_life(struct health *h, struct health_daemon *d)
 		d->life = HEALTH_UP;
 	else if (!d->is_cyrus && (!d->is_joined || d->silence[0] != '\0'))
 		d->life = HEALTH_DOWN;
+	if (d->life == HEALTH_DOWN)
+		date_loss_by_failover(h, d);
 }
 
 static void find_serving(struct health_server *s)

@@ -27,6 +27,7 @@
 #define EXPIRED "'certificate':{'not_after':989200,'needed':true}"
 #define NO_A "'reaches':{'a':{'ok':false,'why':'refused'}}"
 #define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
+#define TOOK_OVER(ago) "'last_failover':{'from':'a2','to':'a1','why':'silent','ago_s':" #ago "}"
 #define ALONE "'a':{'in_sync':'a1'}"
 #define NO_DIRECTORY \
 	SAYS("a1", "'directory':'x'"), SAYS("a2", "'directory':'x'"), SAYS("f1", "'directory':false"), \
@@ -47,6 +48,14 @@ static const struct row {
 	  { DEAD("a2"), NO_A2, ALONE, SAYS("f1", "'lost_s':{'a/a2':250}") },
 	  "w member_down a2;",
 	  "a: a2 down for 4 min; a1 serves, no second copy" },
+	{ "down since the failover",
+	  { DEAD("a2"), NO_A2, ALONE, SAYS("a1", "'lost_s':{'a/a2':4}," TOOK_OVER(7)) },
+	  "w member_down a2;",
+	  "down for 7 s" },
+	{ "down again after a failover",
+	  { DEAD("a2"), NO_A2, ALONE, SAYS("a1", "'lost_s':{'a/a2':4}," TOOK_OVER(70)) },
+	  "w member_down a2;",
+	  "down for 4 s" },
 	{ "only its partner knows it", { "'a2':null", NO_A2, ALONE }, "w member_down a2;", "a2 down;" },
 	{ "dead server",
 	  { DEAD("a1"), DEAD("a2"), SAYS("f1", NO_A ",'history':{'deferred':[99]}") },

@@ -117,10 +117,13 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 		const char *rest = living == 0 ? "no frontend is left for users and mail"
 		                               : health_say(h, "%zu of %zu frontends left", living, h->frontend_count);
 
-		health_blame(h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "frontend_down",
-		             health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
-		             health_say(h, "Check %s, then run there: systemctl start roost-frontend",
-		                        health_host(h, f)));
+		health_blame(
+			h, f, living == 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "frontend_down",
+			health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
+			health_say(
+				h,
+				"Check %s, then run there: systemctl start roost-frontend (if it is gone for good, restart the mupdate server)",
+				health_host(h, f)));
 	} else if (reaches_nobody(h, f, &why)) {
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));

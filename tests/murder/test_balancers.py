@@ -13,6 +13,7 @@ import pytest
 
 import scratch
 from afternoon import HAPROXY
+from event_receiver import reconfigure
 from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, wait_for
 from test_tls import certificate
 
@@ -55,7 +56,7 @@ def m(tmp_path_factory):
     yield m
     for d in m.frontends:
         if d.process:
-            terminate(d)  # so that the next signal ends it
+            reconfigure(d, drain_at_stop="no")
     m.stop()
 
 

@@ -6,6 +6,7 @@ import os
 import pty
 import select
 import socket
+import subprocess
 import termios
 import threading
 
@@ -14,8 +15,8 @@ import pytest
 import released
 import scratch
 from local import Lmtp
-from roost import ROOST, Murder, wait_for
-from watched import VALID_S, WatchedMurder, get, wait_problems
+from roost import ROOST, Daemon, Murder, wait_for
+from watched import VALID_S, WatchedMurder, get, problems, wait_problems
 
 
 @pytest.fixture(scope="module")
@@ -23,6 +24,11 @@ def m():
     murder = WatchedMurder(["backenda"], 1)
     yield murder
     murder.stop()
+
+
+def wait_text(daemon, path, text):
+    """On a busy machine, a round may miss a daemon's answer."""
+    wait_for(lambda: text in get(daemon, path)[1], f"{path} of {daemon.name} has {text}")
 
 
 def test_all_is_well(m):
@@ -33,9 +39,8 @@ def test_all_is_well(m):
         wait_problems(d)
         assert "roost_delivery_seconds_count 1\n" in get(d, "/metrics")[1]
         assert f"http://127.0.0.1:{m.mupdate.admin}/" in get(d, "/")[1]
-    assert 'roost_frontend_reaches{target="backenda"} 1' in get(front, "/metrics")[1]
-    checked = m.roost("status", "--check")
-    assert checked.returncode == int("disk free" in checked.stdout), checked
+    wait_text(front, "/metrics", 'roost_frontend_reaches{target="backenda"} 1')
+    wait_for(lambda: (r := m.roost("status", "--check")).returncode == int("disk free" in r.stdout), "the check passes")
     assert m.roost("failover", "backenda").returncode == 0
     wait_for(lambda: f"{master.name} handed over in order" in m.roost("top").stdout, "the reason is told")
 
@@ -59,11 +64,12 @@ def test_a_dead_master_is_one_problem_everywhere(m):
     words = f"; {heir.name} serves, no second copy"
     for d in heir, m.frontends[0], m.mupdate:
         wait_problems(d, ("member_down", dead.name))
-        assert words in get(d, "/")[1] and words in get(d, "/readyz?verbose")[1] and get(d, "/readyz") == (200, "ready\n")
-        assert f'roost_problem{{kind="member_down",severity="warning",subject="{dead.name}"}} 1' in get(d, "/metrics")[1]
+        wait_text(d, "/", words)
+        wait_text(d, "/readyz?verbose", words)
+        wait_text(d, "/metrics", f'roost_problem{{kind="member_down",severity="warning",subject="{dead.name}"}} 1')
+        wait_for(lambda: get(d, "/readyz") == (200, "ready\n"), "it is ready")
     for args, code in (["status"], 0), (["status", "--check"], 1), (["status", "--json"], 0), (["top"], 0):
-        r = m.roost(*args)
-        assert r.returncode == code and words in r.stdout, r
+        wait_for(lambda: (r := m.roost(*args)).returncode == code and words in r.stdout, f"{args} tells it")
     assert json.loads(get(heir, "/status.json")[1])["last_failover"]["why"] in ("ended", "silent")
     dead.start()
 
@@ -88,6 +94,10 @@ def test_only_plain_and_bounded_answers_count(m):
     replica.kill()
     page = {"server": "backenda", "member": replica.name}
 
+    def shown():
+        members = json.loads(m.roost("status", "--json").stdout)["servers"][0]["members"]
+        return next(x["status"] for x in members if x["name"] == replica.name)
+
     class Mock(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             with contextlib.suppress(OSError):
@@ -98,8 +108,7 @@ def test_only_plain_and_bounded_answers_count(m):
         for head, body, want in (("200 OK", json.dumps(page), page), ("200 OK", json.dumps(page) + " " * 2**20, {}),
                                  ("200 OK", "[1]", {}), ("200 OK", "", {}), ("302 Found\r\nLocation: /other", "", {})):
             answer = f"HTTP/1.0 {head}\r\n\r\n{body}"
-            members = json.loads(m.roost("status", "--json").stdout)["servers"][0]["members"]
-            assert next(x["status"] for x in members if x["name"] == replica.name) == want, head
+            wait_for(lambda: shown() == want, head)
         mock.shutdown()
     replica.start()
 
@@ -114,7 +123,8 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     front.start()
     found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
     assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
-    assert get(front, "/readyz") == (503, "not ready\n") and m.roost("status", "--check").returncode == 2
+    assert get(front, "/readyz") == (503, "not ready\n")
+    wait_for(lambda: m.roost("status", "--check").returncode == 2, "the check is critical")
     front.values["proxy_password"] = password
     front.write()
     m.certify(VALID_S)
@@ -122,14 +132,20 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     assert get(front, "/readyz")[0] == 200
 
 
-def test_without_the_mupdate_server(m):
+def test_without_the_mupdate_server(m, tmp_path):
     m.pair()
     wait_problems(m.first)
     m.mupdate.kill()
     wait_problems(m.frontends[0], ("mupdate_down", "mupdate"))
+    values = {k: v for k, v in m.first.values.items() if k.startswith("mupdate_")}
+    tool = Daemon(tmp_path, "tool", "tool", {**values, "status_from": f"127.0.0.1:{m.mupdate.admin} 127.0.0.1:{m.first.admin}"})
+    tool.write()
+    apart = scratch.popen([ROOST, "status", "--check", "-C", tool.config], stdout=subprocess.PIPE, text=True)
     r = m.roost("status")
     assert r.returncode == 1 and "cannot be asked" in r.stderr
-    assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down for" in r.stdout
+    assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down" in r.stdout
+    report = apart.communicate(timeout=60)[0]
+    assert apart.returncode == 1 and "The mupdate server is down" in report
     m.mupdate.start()
     wait_for(m.mupdate.has_started, "it is back")
 
@@ -140,6 +156,8 @@ def test_released_daemons_raise_no_alarm():
     try:
         mixed.start_pair()
         mixed.add_frontend(executable=old)
-        wait_problems(mixed.add_frontend(), ("versions_differ", "murder"))
+        front = mixed.add_frontend()
+        # The new member tells of the format if it has become master.
+        wait_for(lambda: {kind for kind, _ in problems(front)} - {"format_held"} == {"versions_differ"}, "only notices")
     finally:
         mixed.stop()

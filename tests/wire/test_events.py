@@ -107,9 +107,10 @@ def test_any_bytes_make_valid_json(murder, hook):
     odd = b'"\\\xff\xed\xa0\x80\xc0\xaf'
     with open(murder.first.config, "ab") as f:
         f.write(b"events_ca_file: " + odd + b"\n")
+    before = len(murder.first.text())
     murder.first.process.send_signal(signal.SIGHUP)
     assert odd.decode("latin-1") in hook.wait("vnd.roost.config.file.refused")["vnd.roost.why"]
-    wait_for(lambda: ".role.reloaded" in murder.first.text().rpartition("config.file.refused")[2], "the reload is over")
+    wait_for(lambda: ".role.reloaded" in murder.first.text()[before:], "the reload is over")
 
 
 def test_no_secret_goes_in_the_clear(murder, hook):

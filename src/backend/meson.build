@@ -75,6 +75,7 @@ layer_sources = files(
   'imap/selected_sync.c',
   'imap/selected_tell.c',
   'imap/session_access.c',
+  'imap/session_ahead.c',
   'imap/session_command.c',
   'imap/session_input.c',
   'imap/session_receive.c',

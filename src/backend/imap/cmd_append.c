@@ -16,6 +16,7 @@
 #include "learner.h"
 #include "limit.h"
 #include "imap_flags.h"
+#include "move_gate.h"
 #include "operation.h"
 #include "url.h"
 
@@ -107,7 +108,7 @@ static void placed(struct client *c, struct submission *sub)
 static void appended(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
-	struct command *cmd = s->cmd;
+	struct command *cmd = session_command_of(s, sub);
 	const struct append_target *t = &sub->intent.append.targets[0];
 	enum store_result result = sub->request.answer.result;
 
@@ -120,7 +121,7 @@ static void appended(struct client *c, struct submission *sub)
 	} else {
 		(void)answer_result(s, cmd, sub);
 	}
-	session_resume(s, CMD_DONE);
+	session_done_in_order(s, cmd);
 }
 
 /* Flags that RIGHTS do not allow are left out (RFC 4314 section 4). */
@@ -152,8 +153,9 @@ static struct bytes message_id(const struct client *c, struct arena *a)
 	return kept;
 }
 
-static enum cmd_step submit(struct session *s, struct appending *ap)
+static enum cmd_step submit(struct session *s, struct command *cmd, struct appending *ap)
 {
+	const struct move_gate *gate = s->client.backend->move_gate;
 	struct submission *sub = ap->sub;
 	struct place_message *m = &ap->messages[0];
 	struct append_target *t;
@@ -179,7 +181,11 @@ static enum cmd_step submit(struct session *s, struct appending *ap)
 		                                   .op_id = message_id(&s->client, &sub->arena),
 		                                   .body = m->body,
 		                                   .structure = m->structure } };
+	cmd->awaited = sub;
+	/* An intent that waits at the gate could be overtaken when the gate opens. */
+	cmd->shares_commit = move_gate_is_idle(gate);
 	client_submit(&s->client, sub, appended);
+	cmd->shares_commit = cmd->shares_commit && move_gate_is_idle(gate);
 	return CMD_WANT_COMMIT;
 }
 
@@ -217,7 +223,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 		if (!has_parts(cmd, m))
 			return answer_bad(cmd, "a message has not the part that an annotation is of");
 	}
-	return ap->at < ap->count ? CMD_WANT_TURN : submit(s, ap);
+	return ap->at < ap->count ? CMD_WANT_TURN : submit(s, cmd, ap);
 }
 
 static bool is_binary(const struct append_message *m)

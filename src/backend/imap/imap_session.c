@@ -193,6 +193,17 @@ static void on_input(struct conn *c, void *arg)
 	session_run(s);
 }
 
+/* Reading ahead finds the end of the input while APPENDs still wait for their answers. */
+static void on_imap_eof(struct conn *c, void *arg)
+{
+	struct session *s = arg;
+
+	if (s->cmd != NULL && s->cmd->awaited != NULL)
+		s->has_eof = true;
+	else
+		conn_close(c);
+}
+
 static void on_drained(struct conn *c, void *arg)
 {
 	struct session *s = arg;
@@ -266,7 +277,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	client_leave(&s->client);
 	imap_input_fini(&s->input);
 	buffer_fini(&s->news);
-	if (s->cmd != NULL)
+	while (s->cmd != NULL || session_take_ahead(s))
 		session_free_command(s);
 	timer_free(&s->progress);
 	selected_free(&s->selected);
@@ -336,6 +347,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 	static const struct conn_events events = {
 		.on_ready = on_ready,
 		.on_input = on_input,
+		.on_eof = on_imap_eof,
 		.on_drained = on_drained,
 		.on_timeout = on_timeout,
 		.on_closed = on_closed,

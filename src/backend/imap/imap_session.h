@@ -2,7 +2,8 @@
  *
  * A handler (cmd_*.c) is called with the command parsed and legal in the present state. It acts, sets the tagged answer
  * (answer.h) and says what it waits for. The session tells what changed in the selected mailbox, sends the tagged
- * answer, and takes the next command. One command runs at a time; what the client sends ahead waits unread. */
+ * answer, and takes the next command. One command runs at a time; what the client sends ahead waits unread. Only
+ * APPENDs run beside each other (session_ahead.c). */
 #ifndef ROOST_BACKEND_IMAP_SESSION_H
 #define ROOST_BACKEND_IMAP_SESSION_H
 
@@ -59,6 +60,12 @@ struct command {
 	modseq_t told_modseq;
 	bool is_told_own; /* the command made the change of that modseq, all of it of these messages */
 
+	/* session_ahead.c: */
+	const struct submission *awaited; /* lent until it is answered; NULL: none */
+	bool shares_commit;               /* the next APPEND may begin before this one is answered */
+	struct list in_ahead;
+	size_t ahead_bytes;
+
 	/* answer.h: */
 	bool has_answer;
 	bool was_sent; /* the handler has sent it itself */
@@ -82,12 +89,15 @@ struct session {
 	struct imap_input input;
 	struct selected *selected; /* while SELECTED; owned */
 	struct command *cmd;       /* NULL: none; owned */
-	uint64_t deadline_ms;      /* until authenticated */
-	unsigned bad;              /* refused commands in a row */
-	unsigned features;         /* enum imap_feature: what the client enabled */
-	bool is_ready;             /* greeted */
-	bool is_leaving;           /* good-bye once the command at hand is done */
-	bool is_running;           /* session_run() is on the stack */
+	struct list ahead;         /* APPENDs that have begun behind CMD, oldest first; owned */
+	size_t ahead_count, ahead_bytes;
+	uint64_t deadline_ms; /* until authenticated */
+	unsigned bad;         /* refused commands in a row */
+	unsigned features;    /* enum imap_feature: what the client enabled */
+	bool is_ready;        /* greeted */
+	bool is_leaving;      /* good-bye once the command at hand is done */
+	bool is_running;      /* session_run() is on the stack */
+	bool has_eof;         /* the client sends no more: close once it has its answers */
 	bool is_turn_posted;
 	bool collects_news; /* what is written goes to NEWS: ticket.h */
 	struct buffer news;
@@ -102,6 +112,10 @@ struct session {
 void session_enter(struct session *s, enum session_state state);
 /* The command that waited for a commit goes on with STEP (not CMD_WANT_COMMIT twice without a waker). */
 void session_resume(struct session *s, enum cmd_step step);
+/* The command, at hand or behind it, whose AWAITED is SUB. */
+struct command *session_command_of(struct session *s, const struct submission *sub);
+/* That command is done. Its answer is sent after those of all commands before it. */
+void session_done_in_order(struct session *s, struct command *cmd);
 /* There may be news: tell them in a later turn, unless a command that runs then tells them. */
 void session_wake(struct session *s);
 /* Tell up to which modseq the client knows all of the selected mailbox. */

@@ -17,6 +17,23 @@
 #include "notify.h"
 #include "operation.h"
 
+struct command *session_command_new(const struct session *s)
+{
+	struct command *cmd = must_calloc(1, sizeof(*cmd));
+
+	cmd->started_ns = clock_mono_ns();
+	cmd->arena.is_secret = s->state == SESSION_NOT_AUTHED;
+	return cmd;
+}
+
+void session_command_free(struct command *cmd)
+{
+	buffer_fini(&cmd->code);
+	buffer_fini(&cmd->text);
+	arena_fini(&cmd->arena);
+	free(cmd);
+}
+
 void session_free_command(struct session *s)
 {
 	struct command *cmd = s->cmd;
@@ -24,10 +41,7 @@ void session_free_command(struct session *s)
 	inprogress_end(s);
 	(void)imap_input_hold(&s->input, 0);
 	s->cmd = NULL;
-	buffer_fini(&cmd->code);
-	buffer_fini(&cmd->text);
-	arena_fini(&cmd->arena);
-	free(cmd);
+	session_command_free(cmd);
 }
 
 /* Whether EXPUNGE may be told while VERB is answered (RFC 3501 section 7.4.1). */
@@ -66,6 +80,8 @@ static void finish_command(struct session *s)
 {
 	struct command *cmd = s->cmd;
 	bool is_logout = cmd->c.verb == IMAP_LOGOUT && cmd->has_answer && cmd->status == ANSWER_OK;
+	/* No answer follows a missing one. */
+	bool owes_answers = cmd->has_answer && !list_is_empty(&s->ahead);
 
 	assert(cmd->has_answer || s->is_leaving || s->state == SESSION_ENDING);
 	if (s->state == SESSION_SELECTED && !cmd->is_quiet && cmd->has_answer && cmd->status != ANSWER_BAD)
@@ -103,7 +119,7 @@ static void finish_command(struct session *s)
 		session_bye(s, "too many bad commands");
 	} else if (s->state == SESSION_NOT_AUTHED && login_is_spent(&s->login)) {
 		session_bye(s, "too many failed logins");
-	} else if (s->is_leaving) {
+	} else if (s->is_leaving && !owes_answers) {
 		session_say_notice(s);
 	}
 }
@@ -236,7 +252,7 @@ static bool has_moved(struct session *s, const struct command *cmd)
 	return has;
 }
 
-static enum cmd_step dispatch(struct session *s, struct command *cmd)
+enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 {
 	cmd_fn *handler;
 
@@ -284,15 +300,13 @@ void session_command(struct session *s, size_t n)
 {
 	struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
 	bool in_place = imap_framer_has_messages(text);
-	struct command *cmd = must_calloc(1, sizeof(*cmd));
+	struct command *cmd = session_command_new(s);
 	struct fault why = { 0 };
 	enum imap_parse parsed;
 	enum cmd_step step;
 	bool may_run;
 
 	s->cmd = cmd;
-	cmd->started_ns = clock_mono_ns();
-	cmd->arena.is_secret = s->state == SESSION_NOT_AUTHED;
 	atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
 	session_leave_for(s, text);
 	if (!in_place) {
@@ -308,7 +322,7 @@ void session_command(struct session *s, size_t n)
 	if (parsed == IMAP_PARSE_OK) {
 		if (in_place)
 			cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
-		step = may_run ? dispatch(s, cmd) : CMD_DONE;
+		step = may_run ? session_dispatch(s, cmd) : CMD_DONE;
 	} else {
 		if (in_place)
 			cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);

@@ -45,6 +45,7 @@ void session_input_init(struct session *s, struct backend *b, struct conn *conn)
 		.command = on_command, .refuse = on_refusal, .write = write_to_client, .bye = end_session
 	};
 
+	list_init(&s->ahead);
 	imap_input_init(&s->input, &class, b->cfg, &b->inflight, conn);
 }
 
@@ -82,6 +83,17 @@ static bool read_line(struct session *s)
 	return true;
 }
 
+/* While a command runs nothing is read, so that a client that sends ahead waits. */
+static void pace_input(struct session *s)
+{
+	const bool is_busy = s->cmd != NULL && s->cmd->step != CMD_WANT_INPUT;
+
+	if (s->has_eof && !is_busy)
+		conn_close(s->client.conn);
+	else
+		conn_pause(s->client.conn, is_busy && !session_may_read_ahead(s));
+}
+
 void session_run(struct session *s)
 {
 	bool goes_on = true;
@@ -99,11 +111,10 @@ void session_run(struct session *s)
 		} else if (s->cmd->step == CMD_WANT_INPUT) {
 			goes_on = read_line(s);
 		} else {
-			goes_on = false;
+			goes_on = session_read_ahead(s);
 		}
 	}
-	/* While a command runs nothing is read, so that a client that sends ahead waits. */
 	if (s->client.conn != NULL && s->state != SESSION_ENDING)
-		conn_pause(s->client.conn, s->cmd != NULL && s->cmd->step != CMD_WANT_INPUT);
+		pace_input(s);
 	s->is_running = false;
 }

@@ -1,5 +1,4 @@
-/* session_private.h - an IMAP session, for the files that make it up: imap_session.c, session_command.c and
- * session_input.c. */
+/* session_private.h - an IMAP session, for the files that make it up: imap_session.c and session_*.c. */
 #ifndef ROOST_BACKEND_IMAP_SESSION_PRIVATE_H
 #define ROOST_BACKEND_IMAP_SESSION_PRIVATE_H
 
@@ -11,6 +10,11 @@
 void session_say_notice(struct session *s);
 
 /* session_command.c */
+struct command *session_command_new(const struct session *s);
+/* Of one that is not at hand. */
+void session_command_free(struct command *cmd);
+/* Refuse CMD, which is parsed, or call its handler. */
+enum cmd_step session_dispatch(struct session *s, struct command *cmd);
 /* The first N bytes of the input are a command: run it, and take them from the input. */
 void session_command(struct session *s, size_t n);
 /* The handler of the command at hand returned STEP. */
@@ -22,6 +26,14 @@ void session_free_command(struct session *s);
 /* COMMAND, or its beginning, is about to be run or refused: if it asks for another mailbox, the selected one is left
  * first. */
 void session_leave_for(struct session *s, struct bytes command);
+
+/* session_ahead.c */
+/* Whether input is wanted though a command waits for its commit. */
+bool session_may_read_ahead(const struct session *s);
+/* Begin the next command behind those that wait. False: it is not complete, or has to wait. */
+bool session_read_ahead(struct session *s);
+/* No command is at hand: the oldest that has begun takes that place. False: there is none. */
+bool session_take_ahead(struct session *s);
 
 /* session_input.c */
 void session_input_init(struct session *s, struct backend *b, struct conn *conn);

@@ -1,0 +1,128 @@
+/* session_ahead.c - pipelined APPENDs share a commit.
+ *
+ * While an APPEND of one message waits for the writer, the next ones are read and submitted, each as an intent of its
+ * own. The oldest stays the command at hand and the others queue behind it, so they are answered in order.
+ *
+ * Nothing is written to the client here. Anything else stays in the input until the queue is empty: other commands,
+ * malformed ones, synchronizing literals, large messages, and those for which max_inflight has no room. */
+#include "session_private.h"
+
+#include <assert.h>
+
+#include "selected.h"
+
+#define AHEAD_COMMANDS_MAX 256
+#define AHEAD_BYTES_MAX (2u << 20)
+
+static struct command *newest_command(const struct session *s)
+{
+	return list_is_empty(&s->ahead) ? s->cmd : LIST_OBJECT(s->ahead.prev, struct command, in_ahead);
+}
+
+bool session_may_read_ahead(const struct session *s)
+{
+	/* Only a frontend's last command can be repeated. NOTIFY would take queued messages for another client's. */
+	if (s->cmd == NULL || s->is_leaving || s->identity.is_proxy || s->notify != NULL)
+		return false;
+	/* New rights may end the session, which has answers to give first. */
+	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
+		return false;
+	return newest_command(s)->shares_commit && s->ahead_count < AHEAD_COMMANDS_MAX &&
+	       s->ahead_bytes <= AHEAD_BYTES_MAX - CONN_INPUT_MAX && !session_is_full(s);
+}
+
+/* The first N bytes of the input as a command; NULL: it has to wait. CATENATE may name a queued message. */
+static struct command *parse_plain_append(struct session *s, size_t n)
+{
+	const struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
+	struct fault why = { 0 };
+	struct command *cmd;
+
+	if (n > CONN_INPUT_MAX || !imap_framer_has_messages(text) || !imap_input_hold(&s->input, n))
+		return NULL;
+	(void)imap_input_hold(&s->input, 0); /* the handler takes the room */
+	cmd = session_command_new(s);
+	if (imap_command_parse(text, &s->client.backend->limits->command, &cmd->arena, &cmd->c, &why) !=
+	            IMAP_PARSE_OK ||
+	    cmd->c.verb != IMAP_APPEND || cmd->c.message_count != 1 || cmd->c.messages[0].part_count > 0) {
+		session_command_free(cmd);
+		return NULL;
+	}
+	cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
+	cmd->ahead_bytes = n;
+	return cmd;
+}
+
+static void run_ahead(struct session *s, struct command *cmd)
+{
+	struct command *oldest = s->cmd;
+
+	atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
+	s->cmd = cmd; /* the trace looks there */
+	cmd->step = session_dispatch(s, cmd);
+	s->cmd = oldest;
+	conn_consume(s->client.conn, cmd->ahead_bytes);
+	list_push(&s->ahead, &cmd->in_ahead);
+	s->ahead_count++;
+	s->ahead_bytes += cmd->ahead_bytes;
+}
+
+bool session_read_ahead(struct session *s)
+{
+	struct imap_framer framer = s->input.framer; /* a copy: a command that waits is framed again */
+	const struct bytes in = conn_input(s->client.conn);
+	struct fault why = { 0 };
+	struct command *cmd;
+	enum imap_frame found;
+	struct bytes tag;
+	size_t n = 0;
+
+	if (in.n == 0 || !session_may_read_ahead(s))
+		return false;
+	found = imap_framer_next(&framer, in, &s->client.backend->limits->frame, &n, &tag, &why);
+	if (found == FRAME_MORE && n <= CONN_INPUT_MAX) {
+		s->input.framer = framer;
+		return false;
+	}
+	if (found != FRAME_COMMAND || (cmd = parse_plain_append(s, n)) == NULL) {
+		newest_command(s)->shares_commit = false;
+		return false;
+	}
+	s->input.framer = framer;
+	run_ahead(s, cmd);
+	return true;
+}
+
+bool session_take_ahead(struct session *s)
+{
+	if (list_is_empty(&s->ahead))
+		return false;
+	s->cmd = LIST_OBJECT(list_shift(&s->ahead), struct command, in_ahead);
+	s->ahead_count--;
+	s->ahead_bytes -= s->cmd->ahead_bytes;
+	return true;
+}
+
+struct command *session_command_of(struct session *s, const struct submission *sub)
+{
+	struct command *cmd = s->cmd;
+
+	for (struct list *at = s->ahead.next; cmd->awaited != sub; at = at->next) {
+		assert(at != &s->ahead);
+		cmd = LIST_OBJECT(at, struct command, in_ahead);
+	}
+	return cmd;
+}
+
+void session_done_in_order(struct session *s, struct command *cmd)
+{
+	cmd->awaited = NULL;
+	if (cmd != s->cmd) {
+		cmd->step = CMD_DONE;
+		return;
+	}
+	session_stepped(s, CMD_DONE);
+	while (s->cmd == NULL && session_take_ahead(s))
+		session_stepped(s, s->cmd->step);
+	session_run(s);
+}

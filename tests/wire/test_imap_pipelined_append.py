@@ -1,0 +1,159 @@
+"""APPENDs that one client pipelines at a backend share commits, and each is answered as if it had come alone."""
+import contextlib
+import re
+import signal
+import socket
+import struct
+import threading
+
+import pytest
+
+from partitioned import metric
+from roost import Murder, send_signal, wait_for
+
+PAIR = {"backenda": ["backenda1", "backenda2"]}
+
+
+@pytest.fixture(scope="module")
+def pair():
+    m = Murder(backends=PAIR, limits={"lease_ms": "60000", "max_inflight": "3M", "maxmessagesize": "200K", "defaultpartition": "default"})
+    m.start_pair()
+    yield m
+    m.stop()
+
+
+def client(m, box):
+    c = m.raw().login("fred")
+    assert c.cmd(f"CREATE {box}")[1].startswith("OK")
+    return c
+
+
+def append(i, box, size=30):
+    return f"a{i} APPEND {box} {{{size}+}}\r\n" + f"Subject: {i}\r\n\r\n".ljust(size, "x") + "\r\n"
+
+
+def appends(box, count, size=30):
+    return "".join(append(i, box, size) for i in range(count))
+
+
+def send_aside(c, text):
+    threading.Thread(target=c.send, args=(text,), daemon=True).start()
+
+
+def answers(c, count):
+    """They must come in order."""
+    found = [c.until(f"a{i}") for i in range(count)]
+    assert all(line.startswith(("* ", "+ ")) for lines, _ in found for line in lines), found
+    return [done for _, done in found]
+
+
+def uids(found):
+    return [int(re.match(r"OK \[APPENDUID \d+ (\d+)", done)[1]) for done in found]
+
+
+def subjects(c, box):
+    assert c.cmd(f"EXAMINE {box}")[1].startswith("OK")
+    return [int(line[9:]) for line in c.cmd("UID FETCH 1:* BODY[HEADER]")[0] if line.startswith("Subject: ")]
+
+
+def await_held(m, size):
+    wait_for(lambda: metric(m.first, "roost_inflight_octets", "default") == size, f"{size} bytes wait for a commit")
+
+
+@contextlib.contextmanager
+def frozen(daemon):
+    send_signal(daemon.process.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send_signal(daemon.process.pid, signal.SIGCONT)
+
+
+def no_commits(m):
+    return frozen(m.members["backenda2"])
+
+
+@pytest.mark.parametrize("count,size,held", [(300, 30, 257), (30, 100000, 21)])
+def test_a_bounded_number_waits_for_one_commit(pair, count, size, held):
+    box = f"many{count}"
+    c = client(pair, box)
+    with no_commits(pair):
+        send_aside(c, appends(box, count, size))
+        await_held(pair, held * size)
+    assert uids(answers(c, count)) == list(range(1, count + 1))
+    assert subjects(c, box) == list(range(count))
+
+
+def test_without_room_the_next_waits_and_is_not_refused(pair):
+    one, two = client(pair, "one"), client(pair, "two")
+    with no_commits(pair):
+        one.send(appends("one", 20, 100000))
+        await_held(pair, 2000000)
+        send_aside(two, appends("two", 15, 100000))
+        await_held(pair, 3100000)
+    assert uids(answers(one, 20))[-1] == 20 and uids(answers(two, 15))[-1] == 15
+
+
+def test_each_has_its_own_result_and_others_wait(pair):
+    c = client(pair, "mixed")
+    assert pair.raw().login("admin").cmd("SETQUOTA user/fred/mixed (STORAGE 4)")[1].startswith("OK")
+    c.cmd("SELECT mixed")
+    between = [('a0 APPEND mixed CATENATE (URL "/mixed/;UID=1")\r\n', "OK"),
+               ("a0 FETCH 3 UID\r\n", "OK"),
+               (append(0, "mixed", 3000), "OK"),
+               (append(0, "mixed", 3000), "NO [OVERQUOTA]"),
+               (append(0, "later"), "NO [TRYCREATE]"),
+               ("a0 CREATE later\r\n", "OK"),
+               (append(0, "later", 150000), "OK"),
+               (append(0, "later", 250000), "NO [TOOBIG]"),
+               (append(0, "later ("), "BAD"),
+               ("a0 APPEND later {1+}\r\n\0\r\n", "NO [CANNOT]"),
+               ("a0 APPEND later {1+}\r\nx {1+}\r\ny\r\n", "OK"),
+               ("a0 LOGOUT\r\n", "OK")]
+    send_aside(c, "".join(append(2 * i, "mixed") + f"a{2 * i + 1}{text[2:]}" for i, (text, _) in enumerate(between)))
+    found = answers(c, 2 * len(between))
+    assert uids(found[::2]) == [1, 3, 4, *range(6, 15)]
+    assert [done[:len(want)] for done, (_, want) in zip(found[1::2], between)] == [want for _, want in between]
+
+
+def test_a_synchronizing_literal_is_asked_for_after_the_answers(pair):
+    c = client(pair, "asked")
+    c.send(appends("asked", 3) + "b APPEND asked {1}\r\n")
+    assert uids(answers(c, 3)) == [1, 2, 3] and c.line().startswith("+ ")
+    c.send("x\r\n")
+    assert uids([c.until("b")[1]]) == [4]
+
+
+@pytest.mark.parametrize("end", ["shutdown", "reset"])
+def test_the_client_ends_within_a_message(pair, end):
+    c = client(pair, end)
+    with no_commits(pair):
+        c.send(appends(end, 6)[:-10])
+        if end == "shutdown":
+            c.s.shutdown(socket.SHUT_WR)
+        await_held(pair, 5 * 30)
+        if end == "reset":
+            c.s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            c.close()
+    if end == "shutdown":
+        assert uids(answers(c, 5)) == [1, 2, 3, 4, 5] and c.f.read() == b""
+    await_held(pair, 0)
+    assert subjects(pair.raw().login("fred"), end) == list(range(5))
+
+
+def test_a_master_that_hands_over_answers_what_it_has_done(pair):
+    """The last of this file: the first member is gone afterwards."""
+    c = client(pair, "lost")
+    with no_commits(pair):
+        c.send(appends("lost", 600))
+        await_held(pair, 257 * 30)
+        pair.first.process.terminate()
+    *lines, bye = [line for line in iter(c.line, "") if not line.startswith("* OK")]
+    c.close()
+    assert bye.startswith("* BYE [UNAVAILABLE]") and len(lines) >= 257
+    assert [line.split()[0] for line in lines] == [f"a{i}" for i in range(len(lines))]
+    assert pair.first.process.wait(30) == 0
+    pair.first.process = None
+    wait_for(lambda: pair.is_master("backenda2"), "the other member serves")
+    other = pair.raw(pair.members["backenda2"].imap).login("fred")
+    assert subjects(other, "lost") == [i for i, line in enumerate(lines) if line.split()[1] == "OK"]

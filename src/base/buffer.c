@@ -12,6 +12,7 @@
 #include "alloc.h"
 
 #define BUFFER_FIRST_CAP 64
+#define U64_DIGITS 20
 #define BUFFER_HUGE (8u << 20)
 
 void buffer_fini(struct buffer *b)
@@ -39,30 +40,40 @@ static void want_huge_pages(uint8_t *p, size_t n)
 	(void)madvise(p + skip, (n - skip) / page * page, MADV_HUGEPAGE);
 }
 
+/* Apart, so that adding a few bytes is a comparison and a copy. */
+__attribute__((noinline)) static void grow_buffer(struct buffer *b, size_t n)
+{
+	size_t want;
+
+	if (__builtin_add_overflow(b->n, n, &want))
+		abort();
+	if (want < b->cap + b->cap / 2)
+		want = b->cap + b->cap / 2;
+	if (want < BUFFER_FIRST_CAP)
+		want = BUFFER_FIRST_CAP;
+	b->p = must_realloc(b->p, want, 1);
+	b->cap = want;
+	if (want >= BUFFER_HUGE)
+		want_huge_pages(b->p, want);
+}
+
+static inline uint8_t *room_at_end(struct buffer *b, size_t n)
+{
+	if (b->cap - b->n < n || b->p == NULL)
+		grow_buffer(b, n);
+	return b->p + b->n;
+}
+
 uint8_t *buffer_reserve(struct buffer *b, size_t n)
 {
-	if (b->cap - b->n < n || b->p == NULL) {
-		size_t want;
-
-		if (__builtin_add_overflow(b->n, n, &want))
-			abort();
-		if (want < b->cap + b->cap / 2)
-			want = b->cap + b->cap / 2;
-		if (want < BUFFER_FIRST_CAP)
-			want = BUFFER_FIRST_CAP;
-		b->p = must_realloc(b->p, want, 1);
-		b->cap = want;
-		if (want >= BUFFER_HUGE)
-			want_huge_pages(b->p, want);
-	}
-	return b->p + b->n;
+	return room_at_end(b, n);
 }
 
 void buffer_add(struct buffer *b, struct bytes data)
 {
 	if (data.n == 0)
 		return;
-	memcpy(buffer_reserve(b, data.n), data.p, data.n);
+	memcpy(room_at_end(b, data.n), data.p, data.n);
 	b->n += data.n;
 }
 
@@ -71,9 +82,9 @@ void buffer_add_str(struct buffer *b, const char *s)
 	buffer_add(b, bytes_of(s));
 }
 
-static void add_uint_le(struct buffer *b, uint64_t v, size_t width)
+static inline void add_uint_le(struct buffer *b, uint64_t v, size_t width)
 {
-	uint8_t *to = buffer_reserve(b, width);
+	uint8_t *to = room_at_end(b, width);
 
 	v = htole64(v);
 	memcpy(to, &v, width);
@@ -118,14 +129,15 @@ void buffer_add_bytes32(struct buffer *b, struct bytes data)
 
 void buffer_add_u64(struct buffer *b, uint64_t v)
 {
-	uint8_t digits[20];
-	size_t at = sizeof(digits);
+	size_t n = 1;
+	uint8_t *to;
 
-	do {
-		digits[--at] = (uint8_t)('0' + v % 10);
-		v /= 10;
-	} while (v > 0);
-	buffer_add(b, bytes_make(digits + at, sizeof(digits) - at));
+	for (uint64_t power = 10; n < U64_DIGITS && v >= power; power *= 10)
+		n++;
+	to = room_at_end(b, n);
+	b->n += n;
+	for (; n > 0; v /= 10)
+		to[--n] = (uint8_t)('0' + v % 10);
 }
 
 void buffer_vaddf(struct buffer *b, const char *fmt, va_list ap)

@@ -95,32 +95,28 @@ void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent, uint64_
 		uint32_t bit;
 		const char *name;
 	} names[] = {
-		{ IMAP_FLAG_ANSWERED, "\\Answered" }, { IMAP_FLAG_FLAGGED, "\\Flagged" },
-		{ IMAP_FLAG_DRAFT, "\\Draft" },       { IMAP_FLAG_DELETED, "\\Deleted" },
-		{ IMAP_FLAG_SEEN, "\\Seen" },
+		{ IMAP_FLAG_ANSWERED, " \\Answered" }, { IMAP_FLAG_FLAGGED, " \\Flagged" },
+		{ IMAP_FLAG_DRAFT, " \\Draft" },       { IMAP_FLAG_DELETED, " \\Deleted" },
+		{ IMAP_FLAG_SEEN, " \\Seen" },
 	};
-	const char *blank = "";
+	const size_t start = to->n;
 
-	buffer_add_u8(to, '(');
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if ((flags & names[i].bit) == 0)
-			continue;
-		buffer_add_str(to, blank);
-		buffer_add_str(to, names[i].name);
-		blank = " ";
+	/* Each has a blank in front; the first blank becomes the parenthesis. */
+	for (size_t i = 0; flags != 0 && i < sizeof(names) / sizeof(names[0]); i++) {
+		if ((flags & names[i].bit) != 0)
+			buffer_add_str(to, names[i].name);
 	}
-	if (is_recent) {
-		buffer_add_str(to, blank);
-		buffer_add_str(to, "\\Recent");
-		blank = " ";
-	}
+	if (is_recent)
+		buffer_add(to, BYTES_LIT(" \\Recent"));
 	for (size_t i = 0; i < keyword_count && i < 64; i++) {
 		if ((mask >> i & 1) == 0)
 			continue;
-		buffer_add_str(to, blank);
+		buffer_add_u8(to, ' ');
 		buffer_add(to, keywords[i]);
-		blank = " ";
 	}
+	if (to->n == start)
+		buffer_add_u8(to, ' ');
+	to->p[start] = '(';
 	buffer_add_u8(to, ')');
 }
 

@@ -64,7 +64,7 @@ static enum kv_result kv_result_of(struct kv_txn *t, int rc)
 
 /* Whether V, lent by LMDB, is where it can be: outside of the map (what this transaction wrote), or in a page of its
  * kind that carries its own number. A page that is anything else is not what LMDB has written there. */
-static bool is_sound(const struct kv *kv, MDB_val v)
+static inline bool is_sound(const struct kv *kv, MDB_val v)
 {
 	size_t at = (uintptr_t)v.mv_data - (uintptr_t)kv->base, number, found;
 	const uint8_t *page;
@@ -73,11 +73,11 @@ static bool is_sound(const struct kv *kv, MDB_val v)
 	/* What is empty may stand at its page's end. */
 	if (kv->base == NULL || v.mv_size == 0 || at >= kv->map_size)
 		return true;
-	number = at / kv->page_size;
+	number = at >> __builtin_ctzl(kv->page_size); /* a power of two; dividing is slow */
 	page = kv->base + number * kv->page_size;
 	memcpy(&found, page, sizeof(found));
 	memcpy(&flags, page + 10, sizeof(flags));
-	if (found != number || flags != (at % kv->page_size == PAGE_HEAD ? PAGE_OVERFLOW : PAGE_LEAF))
+	if (found != number || flags != ((at & (kv->page_size - 1)) == PAGE_HEAD ? PAGE_OVERFLOW : PAGE_LEAF))
 		return false;
 	return v.mv_size <= kv->map_size - at;
 }
@@ -391,7 +391,7 @@ static bool cursor_get(struct kv_cursor *c, struct bytes key, MDB_cursor_op op, 
 static void read_ahead(struct kv_cursor *c, struct bytes value)
 {
 	size_t size = c->txn->kv->page_size;
-	uintptr_t page = (uintptr_t)value.p / size * size;
+	uintptr_t page = (uintptr_t)value.p & ~(size - 1);
 
 	if (page == c->page)
 		return;

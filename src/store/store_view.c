@@ -252,7 +252,8 @@ bool view_messages_next(struct view_messages *it, struct message *m_r)
 	struct bytes key, value;
 
 	if (!advance(it->view, T_MESSAGE, &it->cursor, &it->is_started,
-	             bytes_make(start, key_message(start, it->mailbox, it->from)), &key, &value) ||
+	             it->is_started ? BYTES_NONE : bytes_make(start, key_message(start, it->mailbox, it->from)), &key,
+	             &value) ||
 	    key_read_u64(key, 0) != it->mailbox)
 		return false;
 	if (index_decode_message(key, value, m_r)) {

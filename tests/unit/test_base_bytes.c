@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "arena_grow.h"
+#include "buffer.h"
 #include "bytes.h"
 #include "radix.h"
 #include "utf8.h"
@@ -200,6 +201,23 @@ static void array_in_an_arena_keeps_its_elements_as_it_grows(void **state)
 	arena_fini(&a);
 }
 
+static void numbers_of_every_length_are_written_as_by_printf(void **state)
+{
+	struct buffer got = { 0 }, want = { 0 };
+	uint64_t power = 1;
+
+	for (int i = 0; i < 20; i++, power *= 10) {
+		buffer_add_u64(&got, power - 1);
+		buffer_add_u64(&got, power);
+		buffer_addf(&want, "%llu%llu", (unsigned long long)power - 1, (unsigned long long)power);
+	}
+	buffer_add_u64(&got, UINT64_MAX);
+	buffer_add_str(&want, "18446744073709551615");
+	assert_true(bytes_equal(buffer_bytes(&got), buffer_bytes(&want)));
+	buffer_fini(&got);
+	buffer_fini(&want);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -208,6 +226,7 @@ int main(void)
 		cmocka_unit_test(search_finds_first_occurrence_or_the_end),
 		cmocka_unit_test(lower_case_is_searched_as_byte_by_byte),
 		cmocka_unit_test(characters_of_utf8_are_told_from_what_is_none),
+		cmocka_unit_test(numbers_of_every_length_are_written_as_by_printf),
 		cmocka_unit_test(sub_is_clamped),
 		cmocka_unit_test(array_in_an_arena_keeps_its_elements_as_it_grows),
 	};

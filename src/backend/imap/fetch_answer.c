@@ -18,6 +18,15 @@
 #define FETCH_BATCH 16384        /* short answers are handed over together */
 #define FETCH_PREVIEW_READ 65536 /* bytes of a message whose preview is not kept */
 
+/* For the fixed words of every answer: inlined, their length is known and the copy is a store. */
+static inline void add_fixed(struct buffer *b, const char *text)
+{
+	const size_t n = strlen(text);
+
+	memcpy(b->cap - b->n > n ? b->p + b->n : buffer_reserve(b, n), text, n);
+	b->n += n;
+}
+
 static bool was_set_seen(const struct fetch_wanted *w, uint32_t uid)
 {
 	size_t low = 0, high = w->seen_count;
@@ -290,7 +299,7 @@ static void write_kept(struct fetch_answer *o, const char *label, struct bytes t
 
 static void write_flags(struct fetch_answer *o)
 {
-	buffer_add_str(&o->line, "FLAGS ");
+	add_fixed(&o->line, "FLAGS ");
 	imap_write_flags(&o->line, o->msg->flags, selected_is_recent(o->s->selected, o->msg->uid), o->msg->keywords,
 	                 o->m->keywords, o->m->keyword_count);
 }
@@ -412,21 +421,28 @@ bool fetch_answer_write(struct fetch_answer *o, const struct fetch_wanted *w, ui
 
 	o->start = o->line.n;
 	o->has_blob = o->is_broken = o->has_unknown_encoding = o->is_damaged = o->lacks_part = false;
-	buffer_add_str(&o->line, "* ");
+	add_fixed(&o->line, "* ");
 	buffer_add_u64(&o->line, by_uid ? o->msg->uid : number);
-	buffer_add_str(&o->line, by_uid ? " UIDFETCH (" : " FETCH (");
+	if (by_uid)
+		add_fixed(&o->line, " UIDFETCH (");
+	else
+		add_fixed(&o->line, " FETCH (");
 	if (w->uid || (has_flags && !by_uid && (o->s->features & with_uid) != 0)) {
-		buffer_add_str(&o->line, "UID ");
+		add_fixed(&o->line, "UID ");
 		buffer_add_u64(&o->line, o->msg->uid);
 		blank = " ";
 	}
 	if (has_flags) {
-		buffer_add_str(&o->line, blank);
+		if (blank[0] != '\0')
+			add_fixed(&o->line, " ");
 		write_flags(o);
 		blank = " ";
 	}
 	if (w->modseq || (has_flags && (o->s->features & IMAP_F_CONDSTORE) != 0)) {
-		buffer_addf(&o->line, "%sMODSEQ (%llu)", blank, (unsigned long long)o->msg->modseq);
+		buffer_add_str(&o->line, blank);
+		add_fixed(&o->line, "MODSEQ (");
+		buffer_add_u64(&o->line, o->msg->modseq);
+		add_fixed(&o->line, ")");
 		blank = " ";
 	}
 	for (size_t i = 0; i < w->count; i++) {
@@ -445,7 +461,7 @@ bool fetch_answer_write(struct fetch_answer *o, const struct fetch_wanted *w, ui
 			blank = " ";
 	}
 	is_empty = blank[0] == '\0';
-	buffer_add_str(&o->line, ")\r\n");
+	add_fixed(&o->line, ")\r\n");
 	end_message(o, !o->is_broken && !is_empty);
 	return !o->is_broken;
 }

@@ -37,7 +37,7 @@ size_t key_modseq(uint8_t *to, mailbox_id_t mailbox, modseq_t modseq, uint32_t u
 	return put_be(to, mailbox, 8) + put_be(to + 8, modseq, 8) + put_be(to + 16, uid, 4);
 }
 
-static uint64_t read_be(struct bytes key, size_t at, size_t width)
+static inline uint64_t read_be(struct bytes key, size_t at, size_t width)
 {
 	uint64_t v = 0;
 
@@ -288,22 +288,30 @@ enum kv_result index_subscribe(struct kv_txn *t, struct bytes key, bool is_on)
 	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
+#define MESSAGE_RECORD 45 /* at most */
+
+static uint64_t get_le(const uint8_t *from, size_t width)
+{
+	uint64_t v = 0;
+
+	memcpy(&v, from, width);
+	return le64toh(v);
+}
+
 /* A message: u64 modseq, u64 body, i64 internaldate, u32 size, u8 flags, u64 keywords, i64 savedate unless that is 0.
  */
 bool index_decode_message(struct bytes key, struct bytes value, struct message *m)
 {
-	struct cursor c = cursor_of(value);
-	uint64_t date, saved = 0;
-	uint8_t flags;
-
 	m->uid = key_read_u32(key, 8);
-	if (!cursor_u64le(&c, &m->modseq) || !cursor_u64le(&c, &m->body) || !cursor_u64le(&c, &date) ||
-	    !cursor_u32le(&c, &m->size) || !cursor_u8(&c, &flags) || !cursor_u64le(&c, &m->keywords) ||
-	    (!cursor_at_end(&c) && !cursor_u64le(&c, &saved)))
+	if (value.n < MESSAGE_RECORD && value.n != MESSAGE_RECORD - 8)
 		return false;
-	m->savedate = (int64_t)saved;
-	m->internaldate = (int64_t)date;
-	m->flags = flags;
+	m->modseq = get_le(value.p, 8);
+	m->body = get_le(value.p + 8, 8);
+	m->internaldate = (int64_t)get_le(value.p + 16, 8);
+	m->size = (uint32_t)get_le(value.p + 24, 4);
+	m->flags = value.p[28];
+	m->keywords = get_le(value.p + 29, 8);
+	m->savedate = value.n < MESSAGE_RECORD ? 0 : (int64_t)get_le(value.p + 37, 8);
 	return true;
 }
 
@@ -329,8 +337,6 @@ enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32
 {
 	return message_by(kv_get_next, t, mailbox, uid, m_r);
 }
-
-#define MESSAGE_RECORD 45 /* at most */
 
 static uint8_t *put_le(uint8_t *to, uint64_t v, size_t width)
 {

@@ -5,6 +5,7 @@ The load client reads as fast as a socket gives and looks only for the end.
 import random
 import socket
 import statistics
+import threading
 import time
 
 WORDS = [f"word{i}" for i in range(400)]
@@ -98,6 +99,23 @@ def append(c, box, message):
         raise SystemExit("bench: a large message is not taken")
 
 
+def append_pipelined(c: Client, box: str, count: int) -> float:
+    """Messages of 10 kB a second, of COUNT APPENDs that are sent without waiting. Every answer is checked."""
+    text = b"\r\n".join(" ".join(WORDS[i:i + 10]).encode() for i in range(150))[:10000]
+    mails = (b"Subject: number %d\r\n\r\n%s\r\n" % (i, text) for i in range(count))
+    commands = b"".join(b"p%d APPEND %s {%d+}\r\n%s\r\n" % (i, box.encode(), len(m), m) for i, m in enumerate(mails))
+    sender = threading.Thread(target=c.s.sendall, args=(commands,), daemon=True)
+    begun = time.perf_counter()
+    sender.start()
+    with c.s.makefile("rb") as answers:
+        for i in range(count):
+            done = next((line for line in answers if not line.startswith(b"*")), b"")
+            if not done.startswith(b"p%d OK" % i):
+                raise SystemExit(f"bench: pipelined APPEND {i}: {done[:200]!r}")
+    sender.join()
+    return count / (time.perf_counter() - begun)
+
+
 def lines(count):
     """(label, command, how many times faster than the better peer it is to be; None: for information)."""
     small = min(2000, count)
@@ -105,7 +123,7 @@ def lines(count):
     fields = "(UID FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[HEADER.FIELDS (FROM TO SUBJECT DATE)])"
     return [
         ("SELECT", "SELECT big", 5),
-        ("FETCH 1:* (UID FLAGS)", "FETCH 1:* (UID FLAGS)", 3),
+        ("FETCH 1:* (UID FLAGS)", "FETCH 1:* (UID FLAGS)", 4),
         ("FETCH 1:* (ENVELOPE)", "FETCH 1:* (ENVELOPE)", 3),
         ("FETCH 1:* (BODYSTRUCTURE)", "FETCH 1:* (BODYSTRUCTURE)", 3),
         ("FETCH 1:* (flags, size, date, 4 header fields)", "FETCH 1:* " + fields, 3),

@@ -4,12 +4,13 @@ import re
 import signal
 import socket
 import struct
+import subprocess
 import threading
 
 import pytest
 
 from partitioned import metric
-from roost import Murder, send_signal, wait_for
+from roost import ROOST, Murder, send_signal, wait_for
 
 PAIR = {"backenda": ["backenda1", "backenda2"]}
 
@@ -142,18 +143,18 @@ def test_the_client_ends_within_a_message(pair, end):
 
 
 def test_a_master_that_hands_over_answers_what_it_has_done(pair):
-    """The last of this file: the first member is gone afterwards."""
-    c = client(pair, "lost")
-    with no_commits(pair):
-        c.send(appends("lost", 600))
-        await_held(pair, 257 * 30)
-        pair.first.process.terminate()
-    *lines, bye = [line for line in iter(c.line, "") if not line.startswith("* OK")]
+    """The last of this file: the first member is a replica afterwards. The client stays 20 commands ahead until it is told to go."""
+    c, lines = client(pair, "lost"), []
+    c.send(appends("lost", 20))
+    with subprocess.Popen([ROOST, "failover", "backenda", "-C", pair.first.config]) as failover:
+        while not (line := c.line()).startswith("* BYE [UNAVAILABLE]"):
+            assert line and not failover.poll()
+            if not line.startswith("* OK"):
+                with contextlib.suppress(ConnectionError):
+                    c.send(append(20 + len(lines), "lost"))
+                lines.append(line)
     c.close()
-    assert bye.startswith("* BYE [UNAVAILABLE]") and len(lines) >= 257
-    assert [line.split()[0] for line in lines] == [f"a{i}" for i in range(len(lines))]
-    assert pair.first.process.wait(30) == 0
-    pair.first.process = None
+    assert lines and [line.split()[0] for line in lines] == [f"a{i}" for i in range(len(lines))]
     wait_for(lambda: pair.is_master("backenda2"), "the other member serves")
     other = pair.raw(pair.members["backenda2"].imap).login("fred")
     assert subjects(other, "lost") == [i for i, line in enumerate(lines) if line.split()[1] == "OK"]

@@ -179,6 +179,7 @@ static bool write_all(struct bytes text)
 static void *run(void *arg)
 {
 	(void)arg;
+	(void)pthread_setname_np(pthread_self(), "log");
 	(void)pthread_mutex_lock(&lock);
 	for (;;) {
 		struct list *m = list_shift(&queue);

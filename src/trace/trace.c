@@ -108,6 +108,7 @@ static void write_waiting(struct buffer *lines)
 static void *run_tracer(void *arg)
 {
 	(void)arg;
+	(void)pthread_setname_np(pthread_self(), "trace");
 	log_set_bulk();
 	for (bool is_last = false; !is_last;) {
 		struct buffer lines;

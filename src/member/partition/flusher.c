@@ -36,6 +36,7 @@ static void *flusher_main(void *arg)
 	struct writer *w = p->writer;
 	struct flusher *f = p->flusher;
 
+	(void)pthread_setname_np(pthread_self(), "flusher");
 	(void)pthread_mutex_lock(&f->lock);
 	for (;;) {
 		while (!f->is_asked && !f->is_stopping)

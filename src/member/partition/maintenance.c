@@ -50,6 +50,7 @@ static void *maintenance_main(void *arg)
 	struct maintenance *t = p->maintenance;
 	enum maintenance_job job;
 
+	(void)pthread_setname_np(pthread_self(), "maintenance");
 	(void)pthread_mutex_lock(&t->lock);
 	for (;;) {
 		while (t->job == MAINTENANCE_IDLE && !t->is_stopping)

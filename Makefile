@@ -79,6 +79,7 @@ bench: deps-test all
 	@bench/replication
 	@bench/failover
 	@bench/imap
+	@bench/cost
 
 clean:
 	rm -rf build build-*

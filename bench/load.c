@@ -1,9 +1,11 @@
 /* load.c - the load generator of bench/: options, connections, the loop, the figures as one line of JSON.
  *
  * usage: load MODE --to HOST:PORT --connections N (--count M | --seconds S) --words FILE [--size B] [--id TEXT]
- *             [--journal FILE] [--idle] [--tls]
+ *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE]
  * MODE: lmtp (WORDS: recipients), noop, append, login, idle (WORDS: user:password); idle holds its connections until
- * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked. */
+ * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked.
+ * noop sends --command in place of NOOP. lmtp takes its messages from --messages, --size bytes each, and gives each a
+ * Message-ID. */
 #include "load.h"
 
 #include <arpa/inet.h>
@@ -381,6 +383,12 @@ static void take_option(struct run *r, const char *option, const char *value)
 		read_words(r, value);
 	} else if (strcmp(option, "--id") == 0) {
 		r->id = value;
+	} else if (strcmp(option, "--command") == 0) {
+		r->command = value;
+	} else if (strcmp(option, "--messages") == 0) {
+		r->messages = fopen(value, "re");
+		if (r->messages == NULL)
+			die(value);
 	} else if (strcmp(option, "--journal") == 0) {
 		r->journal = fopen(value, "we");
 		if (r->journal == NULL)
@@ -403,12 +411,14 @@ static void run_free(struct run *r)
 	free(r->words);
 	free(r->times_us);
 	free(r->body);
+	if (r->messages != NULL)
+		(void)fclose(r->messages);
 	SSL_CTX_free(r->tls);
 }
 
 int main(int argc, char **argv)
 {
-	struct run r = { .connections = 1, .size = 10240, .id = "m", .to.sin_family = AF_INET };
+	struct run r = { .connections = 1, .size = 10240, .id = "m", .command = "NOOP", .to.sin_family = AF_INET };
 	struct rlimit files;
 
 	for (size_t i = 0; argc > 1 && i < sizeof(modes) / sizeof(modes[0]); i++) {

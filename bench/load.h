@@ -55,6 +55,9 @@ struct run {
 	char *body;      /* after the mark; SIZE bytes */
 	bool wants_idle; /* mode idle: send IDLE */
 
+	const char *command; /* mode noop: sent in place of NOOP */
+	FILE *messages;      /* mode lmtp: messages of SIZE bytes each, sent in turn; NULL: always BODY */
+
 	uint64_t started, done, errors, lost;
 	uint64_t first_ns, last_ns; /* of the good answers */
 	uint64_t stall_ns;          /* longest time between two */

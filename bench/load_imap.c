@@ -28,7 +28,7 @@ static void noop(struct client *c)
 	if (run_wants_more(c->run)) {
 		c->run->started++;
 		c->begun_ns = now_ns();
-		client_send(c, "n NOOP\r\n", 8);
+		client_sendf(c, "n %s\r\n", c->run->command);
 	} else {
 		c->is_settled = true;
 	}
@@ -52,7 +52,7 @@ static bool noop_line(struct client *c, char *line)
 			noop(c);
 		return line[0] == '*' || c->step == IMAP_LOOP;
 	default:
-		if (line[0] == '*')
+		if (strncmp(line, "n ", 2) != 0)
 			return true;
 		if (strncmp(line, "n OK", 4) == 0)
 			client_good(c);

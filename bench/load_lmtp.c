@@ -40,6 +40,17 @@ static void answered(struct client *c, const char *line)
 	begin(c);
 }
 
+static void read_message(struct run *r)
+{
+	if (fread(r->body, r->size, 1, r->messages) == 1)
+		return;
+	rewind(r->messages);
+	if (fread(r->body, r->size, 1, r->messages) != 1) {
+		(void)fprintf(stderr, "load: --messages: the file has fewer than %zu bytes\n", r->size);
+		exit(2);
+	}
+}
+
 static bool on_line(struct client *c, char *line)
 {
 	struct run *r = c->run;
@@ -70,6 +81,10 @@ static bool on_line(struct client *c, char *line)
 			return false;
 		}
 		client_sendf(c, "X-Bench: %s-%llu\r\n", r->id, (unsigned long long)c->id);
+		if (r->messages != NULL) {
+			read_message(r);
+			client_sendf(c, "Message-ID: <%s-%llu@example.org>\r\n", r->id, (unsigned long long)c->id);
+		}
 		client_send(c, r->body, r->size);
 		client_send(c, ".\r\n", 3);
 		c->step = LMTP_DONE;

@@ -195,6 +195,8 @@ sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result
 		                              "; PRAGMA query_only = ON; PRAGMA temp_store = MEMORY",
 		                  NULL, NULL, NULL);
 	}
+	if (rc == SQLITE_OK && may_write)
+		rc = fulltext_skip_repeats(db);
 	*result_r = rc == SQLITE_OK ? check_format(db, path, may_write, why) : fulltext_result_of(db, rc, why);
 	if (*result_r == FULLTEXT_OK)
 		return db;
@@ -447,7 +449,9 @@ static struct bytes copy_text(struct fulltext *f, struct bytes text, bool is_who
 		f->text_cap = n;
 	}
 	n = text.n;
-	for (size_t i = 0; i < n; i++)
+	if (n > 0)
+		memcpy(f->text, text.p, n);
+	for (size_t i = bytes_find(text, '\0'); i < n; i++)
 		f->text[i] = text.p[i] == '\0' ? '\n' : text.p[i];
 	if (!is_whole) {
 		f->text[n++] = '\n';

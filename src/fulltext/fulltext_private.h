@@ -29,5 +29,8 @@ sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result
 enum fulltext_result fulltext_result_of(sqlite3 *db, int rc, struct fault *why);
 /* fulltext_vfs.c: the layer's name; registered at the first call. NULL: it cannot be. */
 const char *fulltext_vfs(void);
+/* fulltext_trigrams.c: make DB add texts faster, with the same result. Call it before DB uses the table. Only for
+ * case-sensitive trigrams without positions, and texts without NUL. Returns SQLite's code. */
+int fulltext_skip_repeats(sqlite3 *db);
 
 #endif

@@ -180,6 +180,55 @@ static void every_text_that_holds_a_string_is_found(void **state)
 	buffer_fini(&key);
 }
 
+/* Add the same texts each time, and list each trigram with each row that has it. */
+static void list_trigrams(bool skips_repeats, struct buffer *to)
+{
+	static const char others[] = "\xc3\xa9\xe3\x81\x82\xf0\x9f\xc0\x80\xff";
+	sqlite3_stmt *s;
+	sqlite3 *db;
+	char text[3000];
+
+	seed = 5;
+	assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
+	assert_true(!skips_repeats || fulltext_skip_repeats(db) == SQLITE_OK);
+	assert_int_equal(sqlite3_exec(db,
+	                              "CREATE VIRTUAL TABLE t USING fts5(c, content='', detail=none,"
+	                              " tokenize='trigram case_sensitive 1');"
+	                              "CREATE VIRTUAL TABLE v USING fts5vocab(t, instance)",
+	                              NULL, NULL, NULL),
+	                 SQLITE_OK);
+	assert_int_equal(sqlite3_prepare_v2(db, "INSERT INTO t VALUES(?1)", -1, &s, NULL), SQLITE_OK);
+	for (unsigned row = 0; row < 1000; row++) {
+		const bool is_long = row % 100 == 0;
+		const unsigned n = is_long ? sizeof(text) : below(20);
+
+		for (unsigned i = 0; i < n; i++)
+			text[i] = below(is_long ? 1000 : 4) == 0 ? others[below(sizeof(others) - 1)]
+			                                         : (char)('X' + below(is_long ? 16 : 3));
+		assert_int_equal(sqlite3_bind_text(s, 1, text, (int)n, SQLITE_STATIC), SQLITE_OK);
+		assert_int_equal(sqlite3_step(s), SQLITE_DONE);
+		(void)sqlite3_reset(s);
+	}
+	(void)sqlite3_finalize(s);
+	assert_int_equal(sqlite3_prepare_v2(db, "SELECT hex(term), doc FROM v", -1, &s, NULL), SQLITE_OK);
+	while (sqlite3_step(s) == SQLITE_ROW)
+		buffer_addf(to, "%s %d\n", sqlite3_column_text(s, 0), sqlite3_column_int(s, 1));
+	assert_int_equal(sqlite3_finalize(s), SQLITE_OK);
+	assert_int_equal(sqlite3_close(db), SQLITE_OK);
+}
+
+static void trigrams_are_those_of_sqlite_also_in_broken_text(void **state)
+{
+	struct buffer ours = { 0 }, theirs = { 0 };
+
+	(void)state;
+	list_trigrams(true, &ours);
+	list_trigrams(false, &theirs);
+	assert_true(ours.n > 100000 && bytes_equal(buffer_bytes(&ours), buffer_bytes(&theirs)));
+	buffer_fini(&ours);
+	buffer_fini(&theirs);
+}
+
 static void short_strings_and_nul_are_not_asked_for(void **state)
 {
 	(void)state;
@@ -369,6 +418,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_damaged_file_loses_no_hit_unseen, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_page_without_its_end_is_compared_too, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(what_is_no_index_is_called_damaged, make_dir, remove_dir),
+		cmocka_unit_test(trigrams_are_those_of_sqlite_also_in_broken_text),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -36,12 +36,13 @@
 #define GONE_FACTOR 2
 #define GONE_MIN 1000
 
-/* Sleep for at most MS, or until there is something new. False: the end. */
-static bool sleep_until_changed(struct indexer *ix, uint64_t ms)
+/* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: the end. */
+static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
 {
 	const struct timespec until = clock_deadline(ms);
 
 	(void)pthread_mutex_lock(&ix->lock);
+	ix->is_gathering = gathers;
 	if (!ix->is_stopping)
 		(void)pthread_cond_timedwait(&ix->wake, &ix->lock, &until);
 	(void)pthread_mutex_unlock(&ix->lock);
@@ -222,14 +223,16 @@ static void *indexer_main(void *arg)
 	(void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICE);
 	(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE);
 	while (!atomic_load(&ix->is_ending)) {
-		if (has_work(ix, &ms) || access(request, F_OK) == 0) {
+		const bool works = has_work(ix, &ms) || access(request, F_OK) == 0;
+
+		if (works) {
 			run_round(ix);
 			ms = GATHER_MS;
 		} else if (atomic_load(&ix->state) == INDEXER_CURRENT) {
 			/* Whatever was applied had nothing for us. */
 			atomic_store(&ix->through, store_applied_lsn(ix->store));
 		}
-		(void)sleep_until_changed(ix, ms);
+		(void)sleep_until_changed(ix, ms, works);
 	}
 	batch_drop(ix);
 	free(request);
@@ -311,7 +314,7 @@ void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 		map_fini(&ix->dirty);
 		ix->wants_scan = true;
 	}
-	if (is_first && ix->dirty.n > 0)
+	if (is_first && ix->dirty.n > 0 && !ix->is_gathering)
 		(void)pthread_cond_signal(&ix->wake);
 	(void)pthread_mutex_unlock(&ix->lock);
 }

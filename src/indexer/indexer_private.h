@@ -40,6 +40,7 @@ struct indexer {
 	pthread_mutex_t lock; /* guards what is here; held for moments, as the writer takes it */
 	pthread_cond_t wake;
 	bool is_stopping, wants_scan;
+	bool is_gathering; /* it rests after a round, and a commit does not wake it */
 	enum rebuild wants_rebuild;
 	struct map dirty;                           /* mailbox id -> something */
 	uint64_t serving;                           /* number of the file that is asked; 0: none */

@@ -81,15 +81,18 @@ void mime_casemap(struct bytes utf8, struct buffer *to)
 
 void mime_squeeze(struct buffer *text, size_t from)
 {
+	/* A table, not mime_is_space(): a branch would be mispredicted at the end of each word. */
+	static const uint8_t to_blank[256] = { ['\t'] = '\t' ^ ' ', ['\r'] = '\r' ^ ' ', ['\n'] = '\n' ^ ' ' };
 	uint8_t *p = text->p;
 	size_t n = from, end = text->n;
 	bool was_space = false;
 
 	for (size_t i = from; i < end; i++) {
-		bool is_space = mime_is_space(p[i]);
+		const uint8_t c = p[i] ^ to_blank[p[i]];
+		const bool is_space = c == ' ';
 
-		p[n] = is_space ? ' ' : p[i];
-		n += !(is_space && was_space);
+		p[n] = c;
+		n += !(is_space & was_space);
 		was_space = is_space;
 	}
 	text->n = n;

@@ -100,6 +100,11 @@ void conn_deliver(struct conn *c)
 	conn_update_reading(c);
 }
 
+static bool holds_input_back(const struct conn *c)
+{
+	return c->is_paused && c->state == CONN_OPEN && !c->is_handshaking;
+}
+
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 {
 	struct conn *c = h->data;
@@ -107,6 +112,10 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 	size_t room = 16384;
 
 	(void)suggested;
+	if (holds_input_back(c)) {
+		*buf = uv_buf_init(NULL, 0); /* libuv reads nothing, and tells on_read() */
+		return;
+	}
 	if (c->ssl != NULL || c->stage != NULL || c->state != CONN_OPEN ||
 	    (have == 0 && c->want <= LOOP_SCRATCH_SIZE)) {
 		*buf = uv_buf_init((char *)loop_scratch(c->loop),
@@ -146,6 +155,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
 	if (n == 0 || c->state == CONN_CLOSED)
 		return;
+	if (n == UV_ENOBUFS && buf->len == 0) {
+		c->is_reading = false;
+		(void)uv_read_stop(stream);
+		return;
+	}
 	if (n == UV_EOF) {
 		conn_ended(c);
 		return;
@@ -188,7 +202,9 @@ void conn_update_reading(struct conn *c)
 		should = true;
 	else
 		should = !c->is_paused && !has_more && (c->has_view || input_room(c) > 0);
-	if (should == c->is_reading)
+	/* Most peers are silent during a pause, as they wait for an answer. So the socket stays watched until input
+	 * comes, which saves system calls. */
+	if (should == c->is_reading || (holds_input_back(c) && !c->has_eof))
 		return;
 	c->is_reading = should;
 	if (should) {

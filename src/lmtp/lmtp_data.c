@@ -1,6 +1,8 @@
 /* lmtp_data.c - five states at the lines' starts and ends; what is between goes over in one copy. */
 #include "lmtp_data.h"
 
+#include <string.h>
+
 static void keep(struct buffer *to, struct bytes b, size_t limit, bool *over)
 {
 	size_t room = limit > to->n ? limit - to->n : 0;
@@ -10,6 +12,21 @@ static void keep(struct buffer *to, struct bytes b, size_t limit, bool *over)
 		b.n = room;
 	}
 	buffer_add(to, b);
+}
+
+/* The offset of the first CR that begins CR LF dot or is too near the end to tell; else the length of B. */
+static size_t find_cr_before_dot(struct bytes b)
+{
+	for (size_t at = 0; at < b.n; at++) {
+		const uint8_t *cr = memchr(b.p + at, '\r', b.n - at);
+
+		if (cr == NULL)
+			break;
+		at = (size_t)(cr - b.p);
+		if (b.n - at < 3 || (cr[1] == '\n' && cr[2] == '.'))
+			return at;
+	}
+	return b.n;
 }
 
 enum lmtp_data_result lmtp_data_take(struct lmtp_data *d, struct bytes in, struct buffer *to, size_t limit,
@@ -30,8 +47,8 @@ enum lmtp_data_result lmtp_data_take(struct lmtp_data *d, struct bytes in, struc
 			d->state = LMTP_IN_LINE;
 			break;
 		case LMTP_IN_LINE: {
-			/* The bulk: up to and with the next CR in one copy. */
-			size_t n = bytes_find(bytes_from(in, i), '\r');
+			/* The bulk: all lines that begin with no dot, in one copy. */
+			size_t n = find_cr_before_dot(bytes_from(in, i));
 			bool has_cr = i + n < in.n;
 
 			keep(to, bytes_sub(in, i, n + has_cr), limit, over_r);
@@ -83,9 +100,9 @@ void lmtp_data_write(struct buffer *to, struct bytes body)
 	while (body.n > 0) {
 		/* Up to the LF of a CR LF that a dot follows; a dot after a bare LF needs no stuffing but gets none
 		 * undone. */
-		size_t n = bytes_search(body, BYTES_LIT("\r\n."));
+		size_t n = find_cr_before_dot(body);
 
-		if (n == body.n) {
+		if (body.n - n < 3) {
 			buffer_add(to, body);
 			break;
 		}

@@ -114,8 +114,8 @@ void flusher_begin(struct member_partition *p)
 	(void)pthread_mutex_lock(&f->lock);
 	f->is_asked = true;
 	f->is_done = false;
-	(void)pthread_cond_signal(&f->wake);
 	(void)pthread_mutex_unlock(&f->lock);
+	(void)pthread_cond_signal(&f->wake); /* without the lock, for which the flusher would wait at once */
 }
 
 /* A write or sync may never end, as where the line to the storage is cut, and this loop would go on telling the others

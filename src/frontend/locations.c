@@ -96,6 +96,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 
 	p->o = *options;
 	p->home = home;
+	p->names = names_of(options->config, BYTES_NONE, false);
 	p->part = options->is_successor ? LOCATIONS_SUCCESSOR : LOCATIONS_ONLY;
 	(void)pthread_mutex_init(&p->lock, NULL);
 	p->dir = place_of(options->config, options->is_successor);
@@ -257,12 +258,21 @@ static bool holds_mail(struct locations *p, struct bytes name, struct bytes loca
 	return is_ours;
 }
 
-void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
+bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg)
 {
-	struct bytes key, value, location, acl;
-	struct fault why;
+	struct bytes location, acl;
 	uint64_t generation;
 	bool active;
+
+	if (!locations_decode(value, &generation, &active, &location, &acl) || !active)
+		return true;
+	return !holds_mail(p, name, location) || fn(arg, name, location, acl);
+}
+
+void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
+{
+	struct bytes key, value;
+	struct fault why;
 	struct kv_txn *t = kv_read(p->kv, &why);
 	struct kv_cursor *c;
 
@@ -271,10 +281,7 @@ void locations_each_from(struct locations *p, struct bytes prefix, struct bytes 
 	c = kv_seek(t, T_MAILBOX, bytes_compare(from, prefix) > 0 ? from : prefix, &key, &value);
 	if (c != NULL) {
 		do {
-			if (!bytes_starts(key, prefix))
-				break;
-			if (locations_decode(value, &generation, &active, &location, &acl) && active &&
-			    holds_mail(p, key, location) && !fn(arg, key, location, acl))
+			if (!bytes_starts(key, prefix) || !locations_visit(p, key, value, fn, arg))
 				break;
 		} while (kv_next(c, &key, &value));
 	}

@@ -9,6 +9,7 @@
 #include "buffer.h"
 #include "config.h"
 #include "loop.h"
+#include "names.h"
 #include "services.h"
 #include "tls.h"
 
@@ -92,6 +93,13 @@ typedef bool locations_each_fn(void *arg, struct bytes name, struct bytes locati
 void locations_each(struct locations *p, struct bytes prefix, locations_each_fn *fn, void *arg);
 /* The same from the name FROM on, if that is behind PREFIX. */
 void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
+
+/* The part of the list in which N's user may have the right to look up, with the groups that he has now; in A. */
+struct locations_scope;
+const struct locations_scope *locations_scope_of(struct locations *p, const struct names *n, struct arena *a);
+/* As locations_each_from(), within SCOPE. FN may get other mailboxes, too: it has to check the rights. */
+void locations_each_within(struct locations *p, const struct locations_scope *scope, struct bytes prefix,
+                           struct bytes from, locations_each_fn *fn, void *arg);
 
 /* Address of SERVER's present master for a service, and the epoch (0: the directory does not know the server). A server
  * without members that serve is a host of its name, as with Cyrus. False: it has none that is known. */

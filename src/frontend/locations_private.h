@@ -53,6 +53,9 @@ struct locations {
 	atomic_bool has_user_jobs;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
 	atomic_bool has_awaited;
+	struct names names;       /* of no user: tells who owns a mailbox */
+	atomic_bool has_grants;   /* locations_set_grants() has seen every record, */
+	atomic_bool lacks_grants; /* but could not note one */
 
 	pthread_mutex_t lock; /* guards the servers */
 	struct map servers;   /* struct known_server by lower-cased name */
@@ -64,6 +67,8 @@ struct locations {
 /* A record: u64 generation of the list that had it, u8 active, location, ACL. False: it is none. */
 bool locations_decode(struct bytes value, uint64_t *generation_r, bool *active_r, struct bytes *location_r,
                       struct bytes *acl_r);
+/* Give the record VALUE of NAME to FN, unless locations_each() leaves it out. Whether to go on. */
+bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg);
 /* The server of that name, under the lock; NULL: it is not known, and CREATE is not set. */
 struct known_server *locations_server_of(struct locations *p, struct bytes name, bool create);
 /* S has members, and none of them serves anywhere that the directory knows of: they are another mail server's. Under
@@ -78,6 +83,10 @@ void locations_count_inbox(struct locations *p, struct bytes name, struct bytes 
 /* A list of all mailboxes begins, or IS_COMPLETE. */
 void locations_count_list(struct locations *p, bool is_complete);
 void locations_free_loads(struct locations *p);
+
+/* locations_grants.c, on the home loop: the mailbox NAME has ACL from now on; empty: it goes. To be called in the
+ * turn's transaction, before the record is changed. Neither argument may be lent by that transaction. */
+void locations_set_grants(struct locations *p, struct bytes name, struct bytes acl);
 
 /* locations_update.c */
 extern const struct mupdate_client_events locations_events; /* ARG is the struct places */

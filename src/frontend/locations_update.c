@@ -109,6 +109,7 @@ static void on_record(void *arg, struct bytes name, struct bytes location, bool 
 	if (name.n == 0 || name.n > KV_KEY_MAX || locations_writing(p) == NULL)
 		return;
 	locations_count_inbox(p, name, location);
+	locations_set_grants(p, name, acl);
 	buffer_add_u64le(&b, p->generation);
 	buffer_add_u8(&b, is_active);
 	buffer_add_bytes32(&b, location);
@@ -124,6 +125,7 @@ static void on_deleted(void *arg, struct bytes name)
 	if (locations_writing(p) == NULL)
 		return;
 	locations_count_inbox(p, name, BYTES_NONE);
+	locations_set_grants(p, name, BYTES_NONE);
 	(void)kv_del(p->txn, T_MAILBOX, name);
 }
 
@@ -143,44 +145,53 @@ static bool is_awaited(struct locations *p, struct bytes location)
 	return is;
 }
 
-/* The next record from *AT on that the list did not name, and whose server has told what it has; into *AT. False: none.
- */
-static bool next_gone(struct locations *p, struct buffer *at)
+/* The next record behind *AT that the list did not name, into *AT and *RECORD. False: none. */
+static bool next_unnamed(struct locations *p, struct buffer *at, struct buffer *record)
 {
 	struct bytes key, value, location, acl;
 	struct kv_cursor *c = kv_seek(p->txn, T_MAILBOX, buffer_bytes(at), &key, &value);
 	uint64_t generation;
-	bool active, found = false, has = c != NULL;
+	bool active, has = c != NULL;
 
-	for (; has && !found; has = !found && kv_next(c, &key, &value)) {
-		bool is_whole = locations_decode(value, &generation, &active, &location, &acl);
-
-		if (is_whole && generation == p->generation)
-			continue;
-		if (is_whole && is_awaited(p, location)) {
-			p->doubtful++;
-			continue;
-		}
+	if (has && bytes_equal(key, buffer_bytes(at)))
+		has = kv_next(c, &key, &value);
+	while (has && locations_decode(value, &generation, &active, &location, &acl) && generation == p->generation)
+		has = kv_next(c, &key, &value);
+	if (has) {
 		buffer_clear(at);
 		buffer_add(at, key);
-		found = true;
+		buffer_clear(record);
+		buffer_add(record, value);
 	}
 	kv_cursor_end(&c);
-	return found;
+	return has;
 }
 
 /* What the list did not name is gone, except for what a server that has not told yet may still have. */
 static size_t drop_gone(struct locations *p)
 {
-	struct buffer at = { 0 };
+	struct buffer at = { 0 }, record = { 0 };
 	size_t dropped = 0;
 
 	p->doubtful = 0;
-	while (locations_writing(p) != NULL && next_gone(p, &at)) {
+	while (locations_writing(p) != NULL && next_unnamed(p, &at, &record)) {
+		struct bytes location, acl;
+		uint64_t generation;
+		bool active;
+
+		if (locations_decode(buffer_bytes(&record), &generation, &active, &location, &acl) &&
+		    is_awaited(p, location)) {
+			if (!atomic_load(&p->has_grants)) /* an earlier version may have written it */
+				locations_set_grants(p, buffer_bytes(&at), acl);
+			p->doubtful++;
+			continue;
+		}
+		locations_set_grants(p, buffer_bytes(&at), BYTES_NONE);
 		(void)kv_del(p->txn, T_MAILBOX, buffer_bytes(&at));
 		dropped++;
 	}
 	buffer_fini(&at);
+	buffer_fini(&record);
 	return dropped;
 }
 
@@ -198,6 +209,7 @@ static void on_list_end(void *arg)
 		return;
 	if (p->part != LOCATIONS_RETIRED && !kv_copy_mark(p->dir, false, &why))
 		log_event(LOG_ERROR, "frontend.list.unwritable", LOG_FAULT(&why));
+	atomic_store(&p->has_grants, true);
 	atomic_store(&p->is_ready, true);
 	atomic_store(&p->is_followed, true);
 	drop_hosts(p);

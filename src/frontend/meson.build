@@ -35,6 +35,7 @@ layer_sources = files(
   'lmtp/fe_lmtp_session.c',
   'locations.c',
   'locations_choose.c',
+  'locations_grants.c',
   'locations_update.c',
   'managesieve/fe_managesieve.c',
   'managesieve/sieve_link.c',

@@ -8,9 +8,7 @@
  * for the last they are told without, as the RFCs allow.
  *
  * The names are gone through some milliseconds at a time, and as the client takes the rows; what is renamed meanwhile
- * may be told by both of its names, or neither.
- *
- * BUGS: a pattern that may match other users' or shared mailboxes walks the whole list. */
+ * may be told by both of its names, or neither. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +47,7 @@ struct listing {
 	struct fe_operation operation;
 	struct list_source source;
 	struct lister lister;
+	const struct locations_scope *scope; /* in the command's arena */
 	struct special_uses uses;
 	struct buffer out;
 	enum { ASK_SUBSCRIPTIONS, ASK_USES, TELL_ROWS, ASK_STATUS } phase;
@@ -124,7 +123,8 @@ static bool has_children(void *arg, struct bytes internal)
 
 	buffer_add(&prefix, internal);
 	buffer_add_u8(&prefix, '.');
-	locations_each(fe_imap_locations(f.s), buffer_bytes(&prefix), find_child, &f);
+	locations_each_within(fe_imap_locations(f.s), listing_of(f.s)->scope, buffer_bytes(&prefix), BYTES_NONE,
+	                      find_child, &f);
 	buffer_fini(&prefix);
 	return f.is_found;
 }
@@ -253,8 +253,9 @@ static void tell_rows(struct fe_imap *s)
 	j->looked_at = 0;
 	names_inbox(&s->names, bytes_of(s->user), &own);
 	if (lister_wants_names(&j->lister))
-		locations_each_from(fe_imap_locations(s), looks_elsewhere(s) ? BYTES_NONE : buffer_bytes(&own),
-		                    buffer_bytes(&from), tell_name, s);
+		locations_each_within(fe_imap_locations(s), j->scope,
+		                      looks_elsewhere(s) ? BYTES_NONE : buffer_bytes(&own), buffer_bytes(&from),
+		                      tell_name, s);
 	buffer_fini(&own);
 	buffer_fini(&from);
 	if (j->from.n == 0)
@@ -458,7 +459,8 @@ static void begin_uses(struct fe_imap *s)
 
 	names_inbox(&s->names, bytes_of(s->user), &inbox);
 	if (!s->is_admin)
-		locations_each(fe_imap_locations(s), buffer_bytes(&inbox), note_server, s);
+		locations_each_within(fe_imap_locations(s), listing_of(s)->scope, buffer_bytes(&inbox), BYTES_NONE,
+		                      note_server, s);
 	buffer_fini(&inbox);
 	ask_uses(s);
 }
@@ -557,6 +559,7 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 			"[UNAVAILABLE] your mailboxes are not known now: a server has yet to tell the directory what it has");
 	}
 	j = fe_operation_begin(s, &kind);
+	j->scope = locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena);
 	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };
 	lister_init(&j->lister, &s->names, &s->cmd.c, &j->source);
 	if (lister_wants_subscriptions(&j->lister) && inbox == LOCATIONS_FOUND)

@@ -1,0 +1,64 @@
+"""A frontend's LIST by its index of grants has the rows of a walk of the complete list. SEED= chooses other mailboxes."""
+import os
+import random
+
+from mupdate import Mupdate
+from roost import Murder, Raw, wait_for
+
+LONG = "l" * 60
+USERS = ["fred", "freddy", "fred-x", "Bob", "a.b", "r&d", "eve@example.org", LONG]
+GRANTEES = [*USERS, "FRED", "bob", "r&-d", "fred&AAk-x", "anyone", "group:staff", "group:Staff", "group:staff2", "group:none"]
+ROOTS = ["news", "news-x", "user.fred", "user.freddy", "user.Bob", "user.bob", "user.a^b", "user.r&d", "user.r&-d", "example.org!user.eve",
+         "user.Fred", "user.fred-y", "user.fredd", "example.org!user.ann", "example.org!news", "z" * 460]
+COMMANDS = ['LIST "" *', 'LIST "" %', 'LIST "" %/%/%', 'LIST "" "Other Users/*" RETURN (MYRIGHTS CHILDREN)']
+
+
+def change(m, rng, count):
+    c = Mupdate(m, "admin")
+    for _ in range(count):
+        name = ".".join([rng.choice(ROOTS), *rng.choices("abc", k=rng.randrange(4))])
+        acl = "".join(f"{rng.choice(['', '', '', '-'])}{who}\t{rng.choice(['l', 'lr', 'r'])}\t" for who in rng.sample(GRANTEES, rng.randrange(5)))
+        if rng.random() < 0.8:
+            c.ok("ACTIVATE", name, "backenda!default", acl)
+        else:
+            c.do(*rng.choice([("DELETE", name), ("DEACTIVATE", name, "backenda!default")]))
+    c.close()
+
+
+def answers(frontend):
+    found = {}
+    for user in USERS:
+        c = Raw(frontend.imap).login(f'"{user}"')
+        c.cmd("STATUS nowhere (MESSAGES)")  # an unknown name makes the frontend catch up with the directory
+        for command in COMMANDS:
+            found[user, command], done = c.cmd(command)
+            assert done.startswith("OK"), done
+        c.close()
+    return found
+
+
+def test_the_index_finds_what_a_walk_finds(tmp_path):
+    rng = random.Random(int(os.environ.get("SEED", 1)))
+    (tmp_path / "groups").write_text("staff: fred r&d eve@example.org\nstaff2: fred a.b\n")
+    values = {"virtdomains": "userid", "groups_file": tmp_path / "groups"}
+    m = Murder(users=USERS, limits=values).start()
+    wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "the backend leaves the directory alone")
+    c = Mupdate(m, "admin")
+    change(m, rng, 150)
+    frontend = m.add_frontend(values)
+    assert frontend.stop() == 0
+    change(m, rng, 100)
+    frontend.start()
+    wait_for(lambda: frontend.text().count("frontend.list.complete") == 2 and frontend.has_started(), "it has read the list again")
+    change(m, rng, 150)
+    # Users who are stored under another spelling, with rights in the tree of the usual one.
+    for stored, usual in ("Bob", "bob"), ("r&-d", "r&d"):
+        c.do("DELETE", f"user.{usual}")
+        c.ok("ACTIVATE", f"user.{stored}", "backenda!default", f"{stored}\tl\t")
+        c.ok("ACTIVATE", f"user.{usual}.x", "backenda!default", f"{usual}\tl\t")
+    indexed = answers(frontend)
+    assert all(indexed[user, COMMANDS[0]] for user in USERS)
+    c.ok("ACTIVATE", "y" * 511, "backenda!default", "nobody\tl\t")  # too long for the index, so the frontend walks
+    assert answers(frontend) == indexed
+    c.close()
+    m.stop()

@@ -17,6 +17,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "import.h"
+#include "listed.h"
 #include "location.h"
 #include "log.h"
 #include "map.h"
@@ -30,15 +31,9 @@
 #define FIRST_PAUSE_MS 500
 #define LAST_PAUSE_MS 60000
 
-struct listed {
-	bool is_active, is_ours; /* found here, too */
-	char *acl;
-	size_t partition;
-};
-
 struct mailbox_list {
 	bool is_named;                  /* the directory has this member on record as the master */
-	struct map listed;              /* struct listed by name: the directory's list while it comes */
+	struct listed_names listed;     /* the directory's list while it comes */
 	bool is_comparing, is_compared; /* compared: since the directory knows us as the master */
 	size_t open;                    /* announcements that are not settled */
 	bool owes_end;                  /* XTOLD is to follow them */
@@ -62,19 +57,6 @@ struct announcement {
 	const char *location;
 	bool is_active; /* at AT */
 };
-
-static void clear_listed(struct mailbox_list *l)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&l->listed, &it, &key, &value)) {
-		free(((struct listed *)value)->acl);
-		free(value);
-	}
-	map_fini(&l->listed);
-}
 
 static void clear_contested(struct mailbox_list *l)
 {
@@ -281,17 +263,10 @@ void mailbox_list_changed(struct writer *w, struct bytes name)
 static void on_listed(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct local_member *m = arg;
-	struct listed *l = must_calloc(1, sizeof(*l));
-	struct listed *old;
+	struct listed row = { .name = name, .acl = acl, .is_active = is_active };
 
-	l->partition = m->count == 1 ? 0 : store_set_find(&m->o.partitions->set, location_of(location).partition);
-	l->is_active = is_active;
-	l->acl = bytes_to_str(acl);
-	old = map_put(&m->mailboxes->listed, name, l);
-	if (old != NULL) {
-		free(old->acl);
-		free(old);
-	}
+	row.partition = m->count == 1 ? 0 : store_set_find(&m->o.partitions->set, location_of(location).partition);
+	listed_add(&m->mailboxes->listed, row);
 }
 
 void member_name_begin(struct local_member *m, struct bytes name)
@@ -335,9 +310,10 @@ static size_t announce_missing(struct local_member *m, struct store_view *v)
 	mailbox_id_t id;
 	size_t count = 0;
 
+	listed_finish(&m->mailboxes->listed);
 	store_view_names(v, BYTES_NONE, &it);
 	while (view_names_next(&it, &name, &id)) {
-		struct listed *l = map_get(&m->mailboxes->listed, name);
+		struct listed *l = listed_find(&m->mailboxes->listed, name);
 		struct mailbox mailbox;
 		struct fault why;
 
@@ -347,8 +323,7 @@ static size_t announce_missing(struct local_member *m, struct store_view *v)
 			l->is_ours = true;
 		if (is_busy(m, name) || store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
 			continue;
-		if (l != NULL && l->is_active && l->partition == partition_of(id) &&
-		    bytes_equal_str(mailbox.acl, l->acl))
+		if (l != NULL && l->is_active && l->partition == partition_of(id) && bytes_equal(mailbox.acl, l->acl))
 			continue;
 		announce_mailbox(m, &mailbox);
 		count++;
@@ -359,15 +334,13 @@ static size_t announce_missing(struct local_member *m, struct store_view *v)
 
 static size_t retract_surplus(struct local_member *m)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
+	const struct listed_names *l = &m->mailboxes->listed;
 	size_t count = 0;
 
-	while (map_next(&m->mailboxes->listed, &it, &name, &value)) {
-		if (((struct listed *)value)->is_ours || is_busy(m, name))
+	for (size_t i = 0; i < l->n; i++) {
+		if (l->rows[i].is_ours || is_busy(m, l->rows[i].name))
 			continue;
-		retract_mailbox(m, name);
+		retract_mailbox(m, l->rows[i].name);
 		count++;
 	}
 	return count;
@@ -401,7 +374,7 @@ static void list_ended(void *arg, enum mupdate_outcome outcome, struct bytes tex
 	(void)pthread_mutex_lock(&m->mailboxes->lock);
 	moving_trees_compared(&l->moving);
 	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-	clear_listed(l);
+	listed_fini(&l->listed);
 	end_if_settled(m);
 }
 
@@ -556,7 +529,7 @@ void mailbox_list_free(struct local_member *m)
 {
 	struct mailbox_list *l = m->mailboxes;
 
-	clear_listed(l);
+	listed_fini(&l->listed);
 	clear_contested(l);
 	moving_trees_fini(&l->moving);
 	map_fini(&l->busy_names);

@@ -1,6 +1,7 @@
 layer_sources = files(
   'core_events.c',
   'local_member.c',
+  'listed.c',
   'mailbox_list.c',
   'member_directory.c',
   'member_join.c',

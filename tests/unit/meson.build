@@ -36,6 +36,7 @@ unit_tests = {
   'metric': ['base'],
   'mime': ['base', 'mime'],
   'mupdate': ['base', 'mupdate'],
+  'listed': ['base', 'mupdate', 'net', 'auth', 'peer', 'member'],
   'moving_trees': ['base', 'mupdate', 'net', 'auth', 'peer', 'member'],
   'net': ['base', 'net'],
   'proxy_header': ['base', 'net'],

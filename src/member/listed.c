@@ -1,0 +1,64 @@
+/* listed.c - Roost's directory lists in byte order. RFC 3656 promises no order, so other answers are sorted. */
+#include "listed.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+
+static int listed_by_name(const void *a, const void *b)
+{
+	const struct listed *x = a, *y = b;
+
+	return bytes_compare(x->name, y->name);
+}
+
+void listed_add(struct listed_names *l, struct listed row)
+{
+	if (l->n == l->cap) {
+		l->cap = 2 * l->cap + 64;
+		l->rows = must_realloc(l->rows, l->cap, sizeof(*l->rows));
+	}
+	if (l->n > 0 && listed_by_name(&l->rows[l->n - 1], &row) >= 0)
+		l->is_unsorted = true;
+	row.name = arena_copy(&l->arena, row.name);
+	row.acl = arena_copy(&l->arena, row.acl);
+	row.arrival = l->n;
+	l->rows[l->n++] = row;
+}
+
+void listed_finish(struct listed_names *l)
+{
+	size_t last = 0;
+
+	if (!l->is_unsorted)
+		return;
+	qsort(l->rows, l->n, sizeof(*l->rows), listed_by_name);
+	for (size_t i = 1; i < l->n; i++) {
+		if (!bytes_equal(l->rows[i].name, l->rows[last].name))
+			l->rows[++last] = l->rows[i];
+		else if (l->rows[i].arrival > l->rows[last].arrival)
+			l->rows[last] = l->rows[i];
+	}
+	l->n = last + 1;
+	l->is_unsorted = false;
+}
+
+struct listed *listed_find(struct listed_names *l, struct bytes name)
+{
+	const struct listed key = { .name = name };
+	struct listed *row;
+
+	if (l->expected < l->n && bytes_equal(l->rows[l->expected].name, name))
+		return &l->rows[l->expected++];
+	row = l->n == 0 ? NULL : bsearch(&key, l->rows, l->n, sizeof(*l->rows), listed_by_name);
+	if (row != NULL)
+		l->expected = (size_t)(row - l->rows) + 1;
+	return row;
+}
+
+void listed_fini(struct listed_names *l)
+{
+	free(l->rows);
+	arena_fini(&l->arena);
+	*l = (struct listed_names){ 0 };
+}

@@ -62,6 +62,7 @@ struct store_digest {
 /* index/store_checkpoint.c */
 struct store_checkpoints {
 	atomic_uint_fast64_t newest; /* 0: none */
+	uint64_t newest_bytes;       /* of its file */
 	lsn_t older;                 /* the one kept beside it; 0: none */
 	uint64_t journaled;          /* bytes after the newest, before the flushes counted from FLUSHED_BEFORE on */
 	uint64_t flushed_before;

@@ -111,9 +111,11 @@ static void two_checkpoints_are_kept_and_one_is_wanted_after_so_much(void **stat
 {
 	struct store *s = must_open("kept");
 	char *path;
+	uint64_t bytes;
 
 	(void)state;
 	assert_false(store_wants_checkpoint(s, 0));
+	assert_int_equal(store_checkpoint_bytes(s), 0);
 	some_life(s, 1);
 	assert_true(store_wants_checkpoint(s, 100000));
 	assert_false(store_wants_checkpoint(s, 100u << 20));
@@ -126,11 +128,14 @@ static void two_checkpoints_are_kept_and_one_is_wanted_after_so_much(void **stat
 		assert_true(store_wants_checkpoint(s, 100000));
 		checkpoint(s);
 	}
+	bytes = store_checkpoint_bytes(s);
+	assert_true(bytes > 0);
 	/* The same after a start. */
 	some_life(s, 5);
 	store_close(&s);
 	s = must_open("kept");
 	assert_true(store_checkpoint_lsn(s) > 0);
+	assert_int_equal(store_checkpoint_bytes(s), bytes);
 	assert_true(store_wants_checkpoint(s, 100000));
 	free(path);
 	store_close(&s);

@@ -221,6 +221,16 @@ static bool is_full(struct member_partition *p)
 	return store_is_full(p->store);
 }
 
+/* Bytes of journal between checkpoints. Each has the complete index: at a fixed distance, what is written for one new
+ * message would grow with the partition. */
+static uint64_t checkpoint_distance(const struct member_partition *p)
+{
+	const struct config *config = p->writer->o->config;
+	uint64_t distance = config_number(config, "journal_checkpoint"), newest = store_checkpoint_bytes(p->store);
+
+	return newest > distance && !config_is_set(config, "journal_checkpoint") ? newest : distance;
+}
+
 void maintenance_tick(struct member_partition *p)
 {
 	struct writer *w = p->writer;
@@ -228,7 +238,7 @@ void maintenance_tick(struct member_partition *p)
 	const struct store_compact_options o = { .keep = full ? 0 : config_number(w->o->config, "journal_keep"),
 		                                 .hold = snapshot_send_first_wanted(p),
 		                                 .rate = config_number(w->o->config, "compact_rate") };
-	uint64_t after = p->maintenance->wants_checkpoint ? 0 : config_number(w->o->config, "journal_checkpoint");
+	uint64_t after = p->maintenance->wants_checkpoint ? 0 : checkpoint_distance(p);
 	uint64_t segment = config_number(w->o->config, "journal_segment_size");
 	bool wants_checkpoint, wants_compaction;
 

@@ -43,6 +43,16 @@ void store_checkpoint_drop(struct store *s)
 	s->checkpoints.job = NULL;
 }
 
+static void note_newest_checkpoint(struct store *s, lsn_t lsn)
+{
+	char *path = checkpoint_path(s->journal.dir, lsn);
+	struct stat st;
+
+	atomic_store(&s->checkpoints.newest, lsn);
+	s->checkpoints.newest_bytes = lsn != 0 && stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+	free(path);
+}
+
 void store_note_checkpoints(struct store *s)
 {
 	lsn_t *lsns;
@@ -52,7 +62,7 @@ void store_note_checkpoints(struct store *s)
 	if (!checkpoint_list(s->journal.dir, &lsns, &count, &why))
 		return;
 	checkpoint_prune(s->journal.dir, CHECKPOINTS_KEPT);
-	atomic_store(&s->checkpoints.newest, count > 0 ? lsns[0] : 0);
+	note_newest_checkpoint(s, count > 0 ? lsns[0] : 0);
 	s->checkpoints.older = count > 1 ? lsns[1] : 0;
 	s->checkpoints.journaled = journal_used_after(&s->journal, store_checkpoint_lsn(s));
 	s->checkpoints.flushed_before = s->journal.flushed_bytes;
@@ -62,6 +72,11 @@ void store_note_checkpoints(struct store *s)
 lsn_t store_checkpoint_lsn(const struct store *s)
 {
 	return atomic_load(&s->checkpoints.newest);
+}
+
+uint64_t store_checkpoint_bytes(const struct store *s)
+{
+	return s->checkpoints.newest_bytes;
 }
 
 lsn_t store_first_lsn(struct store *s)
@@ -147,7 +162,7 @@ bool store_checkpoint_done(struct store *s, struct fault *why)
 		s->checkpoints.flushed_before = job->flushed;
 		if (job->head.lsn != store_checkpoint_lsn(s))
 			s->checkpoints.older = store_checkpoint_lsn(s);
-		atomic_store(&s->checkpoints.newest, job->head.lsn);
+		note_newest_checkpoint(s, job->head.lsn);
 		checkpoint_prune(s->journal.dir, CHECKPOINTS_KEPT);
 	} else {
 		*why = job->why;

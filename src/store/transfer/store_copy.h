@@ -29,6 +29,8 @@
 /* Whether more than BYTES were journaled since the newest checkpoint (or since the beginning), and none is being made.
  */
 bool store_wants_checkpoint(const struct store *s, uint64_t bytes);
+/* The size of the newest checkpoint; 0: there is none. */
+uint64_t store_checkpoint_bytes(const struct store *s);
 /* Begin one of what is applied now. false with WHY: no snapshot could be had, or one is being made. */
 bool store_checkpoint_begin(struct store *s, struct fault *why);
 /* Write and sync it; it holds a snapshot of the index for as long as the writing takes. */

@@ -7,6 +7,7 @@
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
 # make threads  daemons with the thread sanitizer
+# make simulate the simulators, with more schedules than make test has time for
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make bench    the measurements of bench/
@@ -16,7 +17,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test test-site threads lint format torture unnoticed bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test test-site threads simulate lint format torture unnoticed bench clean
 
 all: deps-build
 	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
@@ -57,6 +58,10 @@ test-site: deps-test all
 
 threads: deps-test
 	@tests/run-all threads
+
+simulate: deps-test all
+	@meson configure build -Dtests=true
+	@meson test -C build --suite sim --suite long --print-errorlogs
 
 lint: deps-test
 	@tests/lint/run

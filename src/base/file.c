@@ -36,7 +36,7 @@ void file_give(const char *path)
 	 * left alone. */
 	if (stat(in, &dir) == 0 && lstat(path, &file) == 0 && file.st_uid == 0 && dir.st_uid != 0 &&
 	    ((S_ISREG(file.st_mode) && file.st_nlink == 1) || S_ISDIR(file.st_mode)))
-		(void)lchown(path, dir.st_uid, dir.st_gid);
+		(void)!lchown(path, dir.st_uid, dir.st_gid);
 	free(in);
 }
 

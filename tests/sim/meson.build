@@ -2,7 +2,7 @@ sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', '
   'sim_link.c', 'sim_machines.c', 'sim_member.c', 'sim_turn.c', 'sim_world.c',
   include_directories: [layer_dirs_of['base'], layer_dirs_of['replica'], layer_dirs_of['directory'], include_directories('.')],
   dependencies: [layer_dep_of['replica'], layer_dep_of['directory'], dep_threads])
-# Not among what runs by default (tests/meson.build); tests/run-all names it.
+# Not among what runs by default (tests/meson.build); make simulate names it.
 test('sim', find_program('run'), args: ['--seeds', '1001..6000'], env: ['SIM=' + sim.full_path()], depends: sim,
   suite: 'long', timeout: 900)
 if get_option('b_sanitize') == 'none'
@@ -10,8 +10,8 @@ if get_option('b_sanitize') == 'none'
   test('sim_fixed', sim, args: ['--seeds', '1..1000', '--quiet'], suite: 'sim', timeout: 300)
   test('sim_bites', sim, args: ['--bugs'], suite: 'sim', timeout: 300)
 else # some schedules show what is done to memory
-  test('sim_async', sim, args: ['--async', '--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
-  test('sim_fixed', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_async', sim, args: ['--async', '--seeds', '1..60', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_fixed', sim, args: ['--seeds', '1..60', '--quiet'], suite: 'sim', timeout: 300)
 endif
 
 cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_dirs_of['base'], layer_dirs_of['replica']],

@@ -355,7 +355,7 @@ const struct config_key config_keys[] = {
 	{ "journal_segment_size", "B", CONFIG_NUMBER, "64M", 64u << 10, 1ull << 40, NULL,
 	  "Size at which a new journal segment is started" },
 	{ "index_map_size", "MBF", CONFIG_NUMBER, "64G", 1u << 20, 1ull << 44, NULL,
-	  "Largest size of an LMDB environment; memory and disk are used only as needed. A backend reserves twice as much address space" },
+	  "Largest size of an LMDB environment; memory and disk are used only as needed. A backend reserves twice as much address space, and 256M more" },
 
 	/* Limits for messages and MIME */
 	{ "maxmessagesize", "BF", CONFIG_NUMBER, "64M", 1024, 1u << 30, NULL, "Largest message, in bytes" },

@@ -15,7 +15,8 @@
 #include "store_private.h"
 
 #define HOLD_MIN (1u << 20)
-#define MAP_MORE (16u << 20)
+/* While one reader stands still, no page that later commits replace is used again. */
+#define MAP_MORE (256u << 20)
 /* Fewer fit what a new segment leaves for the index (journal_open.c). */
 #define VERY_MANY 256
 /* Pages in which one message has records. */

@@ -55,39 +55,7 @@ void shard_notice(struct shard *s, enum notice why)
 
 struct end_message {
 	struct shard *shard;
-	char *user;
-};
-
-static void end_user_here(void *arg)
-{
-	struct end_message *m = arg;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *client;
-
-	while (map_next(&m->shard->clients, &it, &key, &client)) {
-		struct client *c = client;
-		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
-
-		if (user != NULL && strcmp(user, m->user) == 0)
-			c->class->notice(c, NOTICE_USER);
-	}
-	free(m->user);
-	free(m);
-}
-
-void backend_end_user(struct backend *b, struct bytes user)
-{
-	for (size_t i = 0; i < b->shard_count; i++) {
-		struct end_message *m = must_alloc(sizeof(*m));
-
-		*m = (struct end_message){ &b->shards[i], bytes_to_str(user) };
-		loop_post(b->shards[i].loop, end_user_here, m);
-	}
-}
-
-struct moved_message {
-	struct shard *shard;
+	enum notice why;
 	char *user;
 	size_t count;
 	mailbox_id_t ids[]; /* ascending */
@@ -100,9 +68,9 @@ static int compare_ids(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-static void end_moved_here(void *arg)
+static void end_clients_here(void *arg)
 {
-	struct moved_message *m = arg;
+	struct end_message *m = arg;
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *client;
@@ -114,22 +82,35 @@ static void end_moved_here(void *arg)
 
 		if ((user != NULL && strcmp(user, m->user) == 0) ||
 		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), compare_ids) != NULL))
-			c->class->notice(c, NOTICE_NOT_MASTER);
+			c->class->notice(c, m->why);
 	}
 	free(m->user);
 	free(m);
 }
 
-void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count)
+/* Those of USER, and those that have one of the COUNT mailboxes IDS selected. */
+static void end_clients(struct backend *b, enum notice why, struct bytes user, const mailbox_id_t *ids, size_t count)
 {
 	for (size_t i = 0; i < b->shard_count; i++) {
-		struct moved_message *m = must_alloc(sizeof(*m) + count * sizeof(m->ids[0]));
+		struct end_message *m = must_alloc(sizeof(*m) + count * sizeof(m->ids[0]));
 
 		m->shard = &b->shards[i];
-		m->user = must_strdup(user);
+		m->why = why;
+		m->user = bytes_to_str(user);
 		m->count = count;
-		memcpy(m->ids, ids, count * sizeof(m->ids[0]));
+		if (count > 0)
+			memcpy(m->ids, ids, count * sizeof(m->ids[0]));
 		qsort(m->ids, count, sizeof(m->ids[0]), compare_ids);
-		loop_post(b->shards[i].loop, end_moved_here, m);
+		loop_post(b->shards[i].loop, end_clients_here, m);
 	}
+}
+
+void backend_end_user(struct backend *b, struct bytes user)
+{
+	end_clients(b, NOTICE_USER, user, NULL, 0);
+}
+
+void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count)
+{
+	end_clients(b, NOTICE_NOT_MASTER, bytes_of(user), ids, count);
 }

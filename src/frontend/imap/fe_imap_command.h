@@ -78,6 +78,7 @@ enum fe_step fe_imap_missing(struct fe_imap *s, const char *text);
 enum fe_step fe_imap_choose(struct fe_imap *s, const char *server);
 /* The same because the mailbox INTERNAL is there: if it has moved before anything is done, its new server gets it. */
 enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const char *server);
+enum fe_step fe_imap_choose_for_inbox(struct fe_imap *s, const char *server);
 
 /* Tell the client that its command could not be read, or BYE where that happens too often. */
 void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text);

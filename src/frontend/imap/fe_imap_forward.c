@@ -115,11 +115,7 @@ void fe_imap_forward_for(struct fe_imap *s, struct bytes internal, const char *s
 
 void fe_imap_forward_for_inbox(struct fe_imap *s, const char *server)
 {
-	struct buffer inbox = { 0 };
-
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
-	(void)fe_imap_choose_for(s, buffer_bytes(&inbox), server);
-	buffer_fini(&inbox);
+	(void)fe_imap_choose_for_inbox(s, server);
 	fe_imap_try(s);
 }
 

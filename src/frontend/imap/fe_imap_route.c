@@ -104,15 +104,8 @@ enum fe_step fe_to_inbox(struct fe_imap *s)
 	struct place place;
 	enum locations_result result = fe_imap_find_inbox(s, &place);
 
-	if (result == LOCATIONS_FOUND) {
-		struct buffer inbox = { 0 };
-		enum fe_step step;
-
-		names_inbox(&s->names, bytes_of(s->user), &inbox);
-		step = fe_imap_choose_for(s, buffer_bytes(&inbox), place.server);
-		buffer_fini(&inbox);
-		return step;
-	}
+	if (result == LOCATIONS_FOUND)
+		return fe_imap_choose_for_inbox(s, place.server);
 	if (result != LOCATIONS_NONE)
 		return fe_imap_missing(s, "[UNAVAILABLE] where your INBOX is is not known now");
 	if (s->cmd.c.verb == IMAP_LSUB && s->cmd.has_synced)

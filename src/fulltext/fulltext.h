@@ -1,5 +1,5 @@
-/* fulltext.h - an index of texts by what they contain: which texts of a scope may hold a given string. SQLite's FTS5
- * with its trigram tokenizer; the only home of sqlite3.h.
+/* fulltext.h - an index of texts by what they contain: which texts of a scope may hold a given string. Filters of
+ * trigrams (trigram_filter.h), stored in SQLite; the only home of sqlite3.h.
  *
  * A text is the header or the body's content of a body (a number that the caller gives), which belongs to a scope. What
  * is asked comes back as a superset: every text that holds the string is among the hits, some that do not may be, too:
@@ -17,9 +17,6 @@
 
 #include "bytes.h"
 #include "fault.h"
-
-/* Characters that a string has at least. */
-#define FULLTEXT_KEY_MIN 3
 
 enum fulltext_result {
 	FULLTEXT_OK,
@@ -43,6 +40,7 @@ enum fulltext_fact {
 	FULLTEXT_CURRENT, /* 1: it has once had everything that there was */
 	FULLTEXT_TEXTS,   /* how many texts it had then */
 	FULLTEXT_BODIES,  /* of how many bodies */
+	FULLTEXT_ADDED,   /* fulltext_texts() */
 	FULLTEXT_FACTS,
 };
 
@@ -68,12 +66,10 @@ bool fulltext_mailbox(struct fulltext *f, uint64_t mailbox, struct fulltext_mail
 bool fulltext_put_mailbox(struct fulltext *f, uint64_t mailbox, const struct fulltext_mailbox *m);
 /* Also outside of a transaction. */
 bool fulltext_has(struct fulltext *f, uint32_t scope, uint64_t body, bool *has_r);
-/* Add BODY to SCOPE, in which it is not yet: *row_r is for its texts. */
-bool fulltext_add(struct fulltext *f, uint32_t scope, uint64_t body, int64_t *row_r);
-/* Its text of KIND, one of each. Of one that is not IS_WHOLE nothing is known but what is in TEXT: it is among the hits
- * of every string. In one transaction scopes ascend, and within a scope all of kind HEADER come before all of kind
- * BODY, both in the order in which they were added; else it is slow. */
-bool fulltext_add_text(struct fulltext *f, int64_t row, enum fulltext_kind kind, struct bytes text, bool is_whole);
+/* Add BODY to SCOPE, in which it is not yet, with its two texts. Unless IS_WHOLE it is among the hits of every string.
+ */
+bool fulltext_add(struct fulltext *f, uint32_t scope, uint64_t body, struct bytes header, struct bytes text,
+                  bool is_whole);
 bool fulltext_set_fact(struct fulltext *f, enum fulltext_fact fact, uint64_t value);
 /* End it, keeping its changes if nothing failed and IS_KEPT. WHY is set unless OK. Outside of a transaction: what
  * failed. */
@@ -96,7 +92,7 @@ struct fulltext_hits {
 	size_t count;
 	bool is_over; /* there are more than were asked for: nothing is known */
 };
-/* Whether KEY can be asked for: long enough, and without NUL. */
+/* Whether KEY can be asked for: it is UTF-8 of three characters or more. */
 bool fulltext_may_ask(struct bytes key);
 /* Bodies of SCOPE whose texts of KINDS may hold KEY, at most LIMIT texts. hits_r is empty unless OK. */
 enum fulltext_result fulltext_find(struct fulltext_reader *r, uint32_t scope, unsigned kinds, struct bytes key,

@@ -1,18 +1,14 @@
 /* fulltext_read.c - asking: the trigrams of a string, all of which a text that holds it must have. */
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
-#include "buffer.h"
 #include "fulltext_private.h"
-#include "utf8.h"
-
-/* Trigrams asked for; of a longer string some that stand apart. More would not make the hits fewer to speak of. */
-#define GRAMS_MAX 16
 
 struct fulltext_reader {
 	sqlite3 *db;
-	sqlite3_stmt *mailbox, *find;
+	sqlite3_stmt *mailbox, *loose, *slice;
 	bool is_open;
 };
 
@@ -31,11 +27,10 @@ enum fulltext_result fulltext_reader_open(const char *path, struct fulltext_read
 	rc = sqlite3_prepare_v3(r->db, "SELECT scope, next FROM mailbox WHERE id = ?1", -1, SQLITE_PREPARE_PERSISTENT,
 	                        &r->mailbox, NULL);
 	if (rc == SQLITE_OK)
-		rc = sqlite3_prepare_v3(
-			r->db,
-			"SELECT text.body FROM texts CROSS JOIN text ON text.id = (texts.rowid & ~2147483648)"
-			" WHERE texts MATCH ?1 AND texts.rowid BETWEEN ?2 AND ?3",
-			-1, SQLITE_PREPARE_PERSISTENT, &r->find, NULL);
+		rc = sqlite3_prepare_v3(r->db, SQL_LOOSE_FILTERS, -1, SQLITE_PREPARE_PERSISTENT, &r->loose, NULL);
+	if (rc == SQLITE_OK)
+		rc = sqlite3_prepare_v3(r->db, "SELECT bits FROM slice WHERE id = ?1", -1, SQLITE_PREPARE_PERSISTENT,
+		                        &r->slice, NULL);
 	result = fulltext_result_of(r->db, rc, why);
 	if (result != FULLTEXT_OK)
 		fulltext_reader_close(&r);
@@ -48,7 +43,8 @@ void fulltext_reader_close(struct fulltext_reader **r)
 	if (*r == NULL)
 		return;
 	(void)sqlite3_finalize((*r)->mailbox);
-	(void)sqlite3_finalize((*r)->find);
+	(void)sqlite3_finalize((*r)->loose);
+	(void)sqlite3_finalize((*r)->slice);
 	(void)sqlite3_close((*r)->db);
 	free(*r);
 	*r = NULL;
@@ -83,54 +79,145 @@ enum fulltext_result fulltext_read_begin(struct fulltext_reader *r, uint64_t mai
 	return result;
 }
 
-static size_t characters(struct bytes key)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < key.n; i += utf8_length(bytes_from(key, i)))
-		count++;
-	return count;
-}
-
 bool fulltext_may_ask(struct bytes key)
 {
-	return bytes_find(key, '\0') == key.n && characters(key) >= FULLTEXT_KEY_MIN;
+	struct filter_probe probes[FILTER_PROBES_MAX];
+
+	return filter_probes(key, probes) > 0;
 }
 
-static void add_gram(struct buffer *to, struct bytes gram)
+struct candidate {
+	uint64_t body;
+	uint32_t at, width; /* in each slice of its block */
+};
+
+struct finding {
+	struct filter_probe probes[FILTER_PROBES_MAX];
+	size_t probe_count;
+	struct fulltext_hits *hits;
+	size_t hit_cap, limit;
+	/* Of the block that is looked at: the texts that have passed all probes so far, and the size of a slice. */
+	struct candidate candidates[BLOCK_WIDTH];
+	size_t count;
+	uint32_t width;
+};
+
+static void add_hit(struct finding *q, uint64_t body)
 {
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < gram.n; i++) {
-		if (gram.p[i] == '"')
-			buffer_add_u8(to, '"');
-		buffer_add_u8(to, gram.p[i]);
+	struct fulltext_hits *hits = q->hits;
+
+	hits->is_over = hits->count == q->limit;
+	if (hits->is_over)
+		return;
+	if (hits->count == q->hit_cap) {
+		q->hit_cap = q->hit_cap == 0 ? 256 : q->hit_cap * 2;
+		hits->bodies = must_realloc(hits->bodies, q->hit_cap, sizeof(*hits->bodies));
 	}
-	buffer_add_u8(to, '"');
+	hits->bodies[hits->count++] = body;
 }
 
-/* ("abc" AND "bcd") OR what is in every text that is not whole. */
-static void write_query(struct buffer *to, struct bytes key)
+/* The first row that S has for ID. */
+static int first_row(sqlite3_stmt *s, int64_t id)
 {
-	size_t grams = characters(key) - 2, every = (grams + GRAMS_MAX - 1) / GRAMS_MAX, at = 0;
-	bool is_first = true;
+	int rc;
 
-	buffer_add_u8(to, '(');
-	for (size_t i = 0; i < grams; i++) {
-		size_t n = 0;
+	(void)sqlite3_reset(s);
+	rc = sqlite3_bind_int64(s, 1, id);
+	return rc != SQLITE_OK ? rc : sqlite3_step(s);
+}
 
-		/* The last one as well: of a long string the end is often what tells it from others. */
-		if (i % every == 0 || i == grams - 1) {
-			for (unsigned k = 0; k < 3; k++)
-				n += utf8_length(bytes_from(key, at + n));
-			if (!is_first)
-				buffer_add_str(to, " AND ");
-			add_gram(to, bytes_sub(key, at, n));
-			is_first = false;
-		}
-		at += utf8_length(bytes_from(key, at));
+static bool list_candidates(struct finding *q, struct bytes list)
+{
+	q->count = list.n / BLOCK_LIST_ITEM;
+	q->width = 0;
+	if (q->count == 0 || q->count > BLOCK_WIDTH)
+		return false;
+	for (size_t i = 0; i < q->count; i++) {
+		const uint8_t *item = list.p + i * BLOCK_LIST_ITEM;
+		const uint8_t width = item[BLOCK_LIST_ITEM - 1];
+		uint64_t body;
+
+		if (width == 0)
+			return false;
+		memcpy(&body, item, sizeof(body));
+		q->candidates[i] = (struct candidate){ le64toh(body), q->width, width };
+		q->width += width;
 	}
-	buffer_add_str(to, ") OR ");
-	add_gram(to, BYTES_LIT(FULLTEXT_UNKNOWN));
+	return true;
+}
+
+/* Keep the candidates that pass probe I. */
+static bool sift_candidates(struct finding *q, size_t i, struct bytes slice)
+{
+	const struct filter_probe probe = q->probes[i];
+	size_t kept = 0;
+
+	if (slice.n != q->width)
+		return false;
+	for (size_t k = 0; k < q->count; k++) {
+		const struct candidate c = q->candidates[k];
+
+		q->candidates[kept] = c;
+		kept += filter_passes(slice.p + c.at, c.width, c.body, probe.trigram);
+	}
+	/* A rare trigram goes first in the next block. */
+	if (kept < q->count / 2) {
+		memmove(q->probes + 1, q->probes, i * sizeof(probe));
+		q->probes[0] = probe;
+	}
+	q->count = kept;
+	return true;
+}
+
+/* SQLITE_OK; SQLITE_DONE: no block begins at ROW. */
+static int find_in_block(sqlite3_stmt *s, int64_t row, struct finding *q)
+{
+	int rc = first_row(s, row + BLOCK_LIST);
+
+	if (rc != SQLITE_ROW)
+		return rc;
+	if (!list_candidates(q, fulltext_column(s, 0)))
+		return SQLITE_CORRUPT;
+	for (size_t i = 0; i < q->probe_count && q->count > 0; i++) {
+		rc = first_row(s, row + q->probes[i].slice);
+		if (rc != SQLITE_ROW && rc != SQLITE_DONE)
+			return rc;
+		if (rc == SQLITE_DONE || !sift_candidates(q, i, fulltext_column(s, 0)))
+			return SQLITE_CORRUPT;
+	}
+	for (size_t i = 0; i < q->count; i++)
+		add_hit(q, q->candidates[i].body);
+	return SQLITE_OK;
+}
+
+static int find_in_loose(sqlite3_stmt *s, int64_t series, struct finding *q)
+{
+	int rc;
+
+	for (rc = first_row(s, series); rc == SQLITE_ROW; rc = sqlite3_step(s)) {
+		const uint64_t body = (uint64_t)sqlite3_column_int64(s, 0);
+		const struct bytes filter = fulltext_column(s, 1);
+		const size_t width = filter.n / FILTER_SLICES;
+		bool passes = true;
+
+		if (width == 0)
+			return SQLITE_CORRUPT;
+		for (size_t i = 0; passes && i < q->probe_count; i++)
+			passes = filter_passes(filter.p + q->probes[i].slice * width, width, body,
+			                       q->probes[i].trigram);
+		if (passes)
+			add_hit(q, body);
+	}
+	return rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
+static int find_in_series(struct fulltext_reader *r, int64_t series, struct finding *q)
+{
+	int rc = SQLITE_OK;
+
+	for (int64_t row = series; rc == SQLITE_OK && !q->hits->is_over; row += BLOCK_ROWS)
+		rc = find_in_block(r->slice, row, q);
+	return rc == SQLITE_DONE ? find_in_loose(r->loose, series, q) : rc;
 }
 
 static int compare_bodies(const void *a, const void *b)
@@ -138,25 +225,6 @@ static int compare_bodies(const void *a, const void *b)
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
 	return x < y ? -1 : x > y;
-}
-
-static int collect_hits(sqlite3_stmt *s, size_t limit, struct fulltext_hits *hits)
-{
-	size_t cap = 0;
-	int rc;
-
-	while ((rc = sqlite3_step(s)) == SQLITE_ROW) {
-		if (hits->count == limit) {
-			hits->is_over = true;
-			return SQLITE_DONE;
-		}
-		if (hits->count == cap) {
-			cap = cap == 0 ? 256 : cap * 2;
-			hits->bodies = must_realloc(hits->bodies, cap, sizeof(*hits->bodies));
-		}
-		hits->bodies[hits->count++] = (uint64_t)sqlite3_column_int64(s, 0);
-	}
-	return rc;
 }
 
 /* Ascending, each once. Mostly they are already: bodies grow as texts are added. */
@@ -180,25 +248,22 @@ static void sort_hits(struct fulltext_hits *hits)
 enum fulltext_result fulltext_find(struct fulltext_reader *r, uint32_t scope, unsigned kinds, struct bytes key,
                                    size_t limit, struct fulltext_hits *hits_r, struct fault *why)
 {
-	struct buffer query = { 0 };
+	struct finding *q = must_calloc(1, sizeof(*q));
 	enum fulltext_result result;
-	int64_t first = FULLTEXT_ROW(scope, (kinds & FULLTEXT_HEADER) != 0 ? 0 : FULLTEXT_BODY_BIT);
-	int64_t last = FULLTEXT_ROW(scope, (kinds & FULLTEXT_BODY) != 0 ? UINT32_MAX : FULLTEXT_NUMBER_MAX);
-	int rc;
+	int rc = SQLITE_OK;
 
 	*hits_r = (struct fulltext_hits){ 0 };
-	write_query(&query, key);
-	rc = sqlite3_bind_text64(r->find, 1, (const char *)query.p, query.n, SQLITE_STATIC, SQLITE_UTF8);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_bind_int64(r->find, 2, first);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_bind_int64(r->find, 3, last);
-	if (rc == SQLITE_OK)
-		rc = collect_hits(r->find, limit, hits_r);
+	q->probe_count = filter_probes(key, q->probes);
+	q->hits = hits_r;
+	q->limit = limit;
+	if ((kinds & FULLTEXT_HEADER) != 0)
+		rc = find_in_series(r, SERIES_ROW(scope, FULLTEXT_HEADER), q);
+	if (rc == SQLITE_OK && (kinds & FULLTEXT_BODY) != 0)
+		rc = find_in_series(r, SERIES_ROW(scope, FULLTEXT_BODY), q);
 	result = fulltext_result_of(r->db, rc, why);
-	(void)sqlite3_reset(r->find);
-	(void)sqlite3_clear_bindings(r->find);
-	buffer_fini(&query);
+	(void)sqlite3_reset(r->slice);
+	(void)sqlite3_reset(r->loose);
+	free(q);
 	if (result != FULLTEXT_OK || hits_r->is_over) {
 		free(hits_r->bodies);
 		*hits_r = (struct fulltext_hits){ .is_over = hits_r->is_over };

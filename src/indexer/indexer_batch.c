@@ -31,7 +31,6 @@
 struct batch_row {
 	uint32_t scope;
 	lsn_t body;
-	int64_t at;                          /* where it was added */
 	size_t header_off, header_n, off, n; /* in HEADERS, and in TEXTS */
 	bool is_whole;
 };
@@ -164,24 +163,18 @@ static void sort_rows(struct batch *b)
 	b->row_count = n;
 }
 
-/* The texts of one scope: headers first. False: it failed, or the end. */
-static bool write_scope(struct indexer *ix, struct batch_row *rows, size_t count)
+/* False: it failed, or the end. */
+static bool write_rows(struct indexer *ix)
 {
-	struct bytes headers = buffer_bytes(&ix->batch->headers), texts = buffer_bytes(&ix->batch->texts);
+	const struct batch *b = ix->batch;
 
-	for (size_t i = 0; i < count; i++) {
-		struct batch_row *r = &rows[i];
-
-		if (atomic_load(&ix->is_ending) || !fulltext_add(ix->text, r->scope, r->body, &r->at) ||
-		    !fulltext_add_text(ix->text, r->at, FULLTEXT_HEADER, bytes_sub(headers, r->header_off, r->header_n),
-		                       r->is_whole))
-			return false;
-	}
-	for (size_t i = 0; i < count; i++) {
-		const struct batch_row *r = &rows[i];
+	for (size_t i = 0; i < b->row_count; i++) {
+		const struct batch_row *r = &b->rows[i];
 
 		if (atomic_load(&ix->is_ending) ||
-		    !fulltext_add_text(ix->text, r->at, FULLTEXT_BODY, bytes_sub(texts, r->off, r->n), r->is_whole))
+		    !fulltext_add(ix->text, r->scope, r->body,
+		                  bytes_sub(buffer_bytes(&b->headers), r->header_off, r->header_n),
+		                  bytes_sub(buffer_bytes(&b->texts), r->off, r->n), r->is_whole))
 			return false;
 	}
 	return true;
@@ -215,12 +208,8 @@ bool batch_flush(struct indexer *ix)
 		return false;
 	}
 	sort_rows(b);
-	for (size_t i = 0, end; i < b->row_count; i = end) {
-		for (end = i + 1; end < b->row_count && b->rows[end].scope == b->rows[i].scope;)
-			end++;
-		if (!write_scope(ix, &b->rows[i], end - i))
-			return abandon_batch(ix);
-	}
+	if (!write_rows(ix))
+		return abandon_batch(ix);
 	for (size_t i = 0; i < b->mailbox_count; i++) {
 		if (!fulltext_put_mailbox(ix->text, b->mailboxes[i].id, &b->mailboxes[i].m))
 			return abandon_batch(ix);

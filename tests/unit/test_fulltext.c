@@ -77,16 +77,6 @@ static struct fulltext_reader *open_reader(void)
 	return r;
 }
 
-/* Both texts of a body at once, which is slow, but allowed. */
-static bool add(struct fulltext *f, uint32_t scope, uint64_t body, struct bytes header, struct bytes text,
-                bool is_whole)
-{
-	int64_t row;
-
-	return fulltext_add(f, scope, body, &row) && fulltext_add_text(f, row, FULLTEXT_HEADER, header, is_whole) &&
-	       fulltext_add_text(f, row, FULLTEXT_BODY, text, is_whole);
-}
-
 static bool is_among(const struct fulltext_hits *hits, uint64_t body)
 {
 	for (size_t i = 0; i < hits->count; i++) {
@@ -117,8 +107,8 @@ static void every_text_that_holds_a_string_is_found(void **state)
 			assert_true(fulltext_begin(f) && fulltext_scope(f, BYTES_LIT("user.a"), &scope[0]) &&
 			            fulltext_scope(f, BYTES_LIT("user.b"), &scope[1]));
 		/* Scopes may come in any order. */
-		assert_true(
-			add(f, scope[i % 2], i + 1, buffer_bytes(&headers[i]), buffer_bytes(&texts[i]), is_whole[i]));
+		assert_true(fulltext_add(f, scope[i % 2], i + 1, buffer_bytes(&headers[i]), buffer_bytes(&texts[i]),
+		                         is_whole[i]));
 		if (i % 25 == 24)
 			assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
 	}
@@ -180,63 +170,137 @@ static void every_text_that_holds_a_string_is_found(void **state)
 	buffer_fini(&key);
 }
 
-/* Add the same texts each time, and list each trigram with each row that has it. */
-static void list_trigrams(bool skips_repeats, struct buffer *to)
+static struct bytes random_letters(struct buffer *to, size_t n)
 {
-	static const char others[] = "\xc3\xa9\xe3\x81\x82\xf0\x9f\xc0\x80\xff";
-	sqlite3_stmt *s;
-	sqlite3 *db;
-	char text[3000];
-
-	seed = 5;
-	assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
-	assert_true(!skips_repeats || fulltext_skip_repeats(db) == SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db,
-	                              "CREATE VIRTUAL TABLE t USING fts5(c, content='', detail=none,"
-	                              " tokenize='trigram case_sensitive 1');"
-	                              "CREATE VIRTUAL TABLE v USING fts5vocab(t, instance)",
-	                              NULL, NULL, NULL),
-	                 SQLITE_OK);
-	assert_int_equal(sqlite3_prepare_v2(db, "INSERT INTO t VALUES(?1)", -1, &s, NULL), SQLITE_OK);
-	for (unsigned row = 0; row < 1000; row++) {
-		const bool is_long = row % 100 == 0;
-		const unsigned n = is_long ? sizeof(text) : below(20);
-
-		for (unsigned i = 0; i < n; i++)
-			text[i] = below(is_long ? 1000 : 4) == 0 ? others[below(sizeof(others) - 1)]
-			                                         : (char)('X' + below(is_long ? 16 : 3));
-		assert_int_equal(sqlite3_bind_text(s, 1, text, (int)n, SQLITE_STATIC), SQLITE_OK);
-		assert_int_equal(sqlite3_step(s), SQLITE_DONE);
-		(void)sqlite3_reset(s);
-	}
-	(void)sqlite3_finalize(s);
-	assert_int_equal(sqlite3_prepare_v2(db, "SELECT hex(term), doc FROM v", -1, &s, NULL), SQLITE_OK);
-	while (sqlite3_step(s) == SQLITE_ROW)
-		buffer_addf(to, "%s %d\n", sqlite3_column_text(s, 0), sqlite3_column_int(s, 1));
-	assert_int_equal(sqlite3_finalize(s), SQLITE_OK);
-	assert_int_equal(sqlite3_close(db), SQLITE_OK);
+	buffer_clear(to);
+	for (size_t i = 0; i < n; i++)
+		buffer_add_u8(to, (uint8_t)(' ' + below(95)));
+	return buffer_bytes(to);
 }
 
-static void trigrams_are_those_of_sqlite_also_in_broken_text(void **state)
+static int64_t rows_of_blocks(void)
 {
-	struct buffer ours = { 0 }, theirs = { 0 };
+	enum fulltext_result result;
+	struct fault why;
+	sqlite3 *db = fulltext_connect(path, false, &result, &why);
+	sqlite3_stmt *s;
+	int64_t rows;
+
+	assert_int_equal(sqlite3_prepare_v2(db, "SELECT count(*) FROM slice", -1, &s, NULL), SQLITE_OK);
+	assert_int_equal(sqlite3_step(s), SQLITE_ROW);
+	rows = sqlite3_column_int64(s, 0);
+	(void)sqlite3_finalize(s);
+	(void)sqlite3_close(db);
+	return rows;
+}
+
+/* Texts of all widths, in blocks and behind them. Text 3 is not whole, and text 5 is too rich for a filter. */
+static void texts_in_blocks_are_found_and_few_others(void **state)
+{
+	struct buffer text = { 0 };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r;
+	struct fulltext_hits hits;
+	struct fault why;
+	uint8_t keys[TEXTS][24];
+	size_t all = 0;
 
 	(void)state;
-	list_trigrams(true, &ours);
-	list_trigrams(false, &theirs);
-	assert_true(ours.n > 100000 && bytes_equal(buffer_bytes(&ours), buffer_bytes(&theirs)));
-	buffer_fini(&ours);
-	buffer_fini(&theirs);
+	for (size_t i = 0; i < TEXTS; i++) {
+		const struct bytes t = random_letters(&text, i == 5 ? 400000 : 30 + below(i % 5 == 0 ? 80000 : 2000));
+
+		memcpy(keys[i], t.p + below((unsigned)t.n - 23), 24);
+		/* An attempt that is taken back leaves no block. */
+		for (int is_kept = i > TEXTS / 2; is_kept < 2; is_kept++) {
+			assert_true(fulltext_begin(f) && fulltext_add(f, 2, i, BYTES_NONE, t, i != 3));
+			assert_int_equal(fulltext_end(f, is_kept, &why), FULLTEXT_OK);
+		}
+	}
+	fulltext_close(&f);
+	f = open_it();
+	assert_int_equal(fulltext_texts(f), TEXTS);
+	assert_true(rows_of_blocks() >= 2 * BLOCK_ROWS);
+	r = open_reader();
+	for (size_t i = 0; i < TEXTS; i++) {
+		assert_int_equal(fulltext_find(r, 2, FULLTEXT_BODY, bytes_make(keys[i], 3 + i % 22), TEXTS, &hits,
+		                               &why),
+		                 FULLTEXT_OK);
+		assert_true(is_among(&hits, i) && is_among(&hits, 3) && is_among(&hits, 5));
+		all += hits.count;
+		free(hits.bodies);
+	}
+	assert_true(all < 4 * TEXTS);
+	assert_int_equal(fulltext_find(r, 2, FULLTEXT_BODY, BYTES_LIT("abcdef"), 1, &hits, &why), FULLTEXT_OK);
+	assert_true(hits.is_over);
+	for (uint32_t scope = 1; scope <= 3; scope += 2) {
+		assert_int_equal(fulltext_find(r, scope, FULLTEXT_HEADER | FULLTEXT_BODY, BYTES_LIT("abc"), TEXTS,
+		                               &hits, &why),
+		                 FULLTEXT_OK);
+		assert_int_equal(hits.count, 0);
+	}
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+	buffer_fini(&text);
 }
 
-static void short_strings_and_nul_are_not_asked_for(void **state)
+static bool lets_pass(struct bytes filter, uint64_t filter_seed, struct bytes key)
+{
+	struct filter_probe probes[FILTER_PROBES_MAX];
+	const size_t width = filter.n / FILTER_SLICES, count = filter_probes(key, probes);
+
+	assert_in_range(count, 1, FILTER_PROBES_MAX);
+	for (size_t i = 0; i < count; i++) {
+		if (!filter_passes(filter.p + probes[i].slice * width, width, filter_seed, probes[i].trigram))
+			return false;
+	}
+	return true;
+}
+
+static void a_string_is_found_between_broken_characters(void **state)
+{
+	static const uint8_t broken[] = { 0, 0x80, 0xa9, 0xc0, 0xc3, 0xe3, 0x81, 0xf0, 0x9f, 0xff };
+	struct filter_maker *m = filter_maker_new();
+	struct buffer text = { 0 }, key = { 0 };
+
+	(void)state;
+	for (unsigned round = 0; round < 3000; round++) {
+		random_text(&key, 3 + round % 70);
+		buffer_clear(&text);
+		while (below(3) > 0)
+			buffer_add_u8(&text, broken[below(sizeof(broken))]);
+		buffer_add(&text, buffer_bytes(&key));
+		while (below(3) > 0)
+			buffer_add_u8(&text, broken[below(sizeof(broken))]);
+		assert_true(lets_pass(filter_make(m, buffer_bytes(&text), true, round), round, buffer_bytes(&key)));
+	}
+	buffer_fini(&text);
+	buffer_fini(&key);
+	free(m);
+}
+
+/* Other bits would hide the mail in existing files: whoever changes them raises FULLTEXT_FORMAT. */
+static void the_bits_are_those_of_the_format(void **state)
+{
+	struct filter_maker *m = filter_maker_new();
+	const struct bytes filter = filter_make(m, BYTES_LIT("caf\xc3\xa9 \xe3\x81\x82\xf0\x9f\x90\xa6 \xff end"), true,
+	                                        77);
+	uint32_t sum = 0;
+
+	(void)state;
+	for (size_t i = 0; i < filter.n; i++)
+		sum = sum * 31 + filter.p[i];
+	assert_int_equal(sum, 0xc3c20265);
+	free(m);
+}
+
+static void short_and_broken_strings_are_not_asked_for(void **state)
 {
 	(void)state;
 	assert_false(fulltext_may_ask(BYTES_LIT("ab")));
 	assert_false(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9")));
 	assert_true(fulltext_may_ask(BYTES_LIT("abc")));
 	assert_true(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9\xc3\xa9")));
-	assert_false(fulltext_may_ask(BYTES_LIT("ab\0cd")));
+	assert_false(fulltext_may_ask(BYTES_LIT("abcd\xc3")));
 }
 
 static void what_is_not_kept_leaves_nothing(void **state)
@@ -250,7 +314,7 @@ static void what_is_not_kept_leaves_nothing(void **state)
 	(void)state;
 	assert_true(fulltext_begin(f) && fulltext_put_mailbox(f, 5, &put) && fulltext_set_fact(f, FULLTEXT_LSN, 9));
 	assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
-	assert_true(fulltext_begin(f) && add(f, 1, 77, BYTES_LIT("text"), BYTES_NONE, true) &&
+	assert_true(fulltext_begin(f) && fulltext_add(f, 1, 77, BYTES_LIT("text"), BYTES_NONE, true) &&
 	            fulltext_set_fact(f, FULLTEXT_LSN, 10));
 	assert_int_equal(fulltext_end(f, false, &why), FULLTEXT_OK);
 	assert_int_equal(fulltext_fact(f, FULLTEXT_LSN), 9);
@@ -279,7 +343,7 @@ static void fill(void)
 		for (unsigned k = 0; k < 200; k++)
 			buffer_addf(&text, "%x ", below(65536));
 		buffer_addf(&text, "number%uend", i);
-		assert_true(add(f, scope, i + 1, BYTES_NONE, buffer_bytes(&text), true));
+		assert_true(fulltext_add(f, scope, i + 1, BYTES_NONE, buffer_bytes(&text), true));
 	}
 	assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
 	fulltext_close(&f);
@@ -413,12 +477,14 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(every_text_that_holds_a_string_is_found, make_dir, remove_dir),
-		cmocka_unit_test(short_strings_and_nul_are_not_asked_for),
+		cmocka_unit_test(short_and_broken_strings_are_not_asked_for),
 		cmocka_unit_test_setup_teardown(what_is_not_kept_leaves_nothing, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_damaged_file_loses_no_hit_unseen, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_page_without_its_end_is_compared_too, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(what_is_no_index_is_called_damaged, make_dir, remove_dir),
-		cmocka_unit_test(trigrams_are_those_of_sqlite_also_in_broken_text),
+		cmocka_unit_test_setup_teardown(texts_in_blocks_are_found_and_few_others, make_dir, remove_dir),
+		cmocka_unit_test(a_string_is_found_between_broken_characters),
+		cmocka_unit_test(the_bits_are_those_of_the_format),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,147 @@
+/* fulltext_connect.c - connections to the file, its tables, and what SQLite's answers mean.
+ *
+ * The write-ahead log is synced at its checkpoints only (synchronous=NORMAL): an indexed message is not a promise. */
+#include "fulltext_private.h"
+
+#define STRINGIFY(x) #x
+#define STRING(x) STRINGIFY(x)
+
+#define BUSY_MS 10000
+/* KiB of pages that are kept. */
+#define WRITER_CACHE "-8192"
+#define READER_CACHE "-2048"
+
+struct bytes fulltext_column(sqlite3_stmt *s, int column)
+{
+	const void *p = sqlite3_column_blob(s, column);
+
+	return p == NULL ? BYTES_NONE : bytes_make(p, (size_t)sqlite3_column_bytes(s, column));
+}
+
+enum fulltext_result fulltext_result_of(sqlite3 *db, int rc, struct fault *why)
+{
+	const char *path = db != NULL ? sqlite3_db_filename(db, "main") : NULL;
+	int extended = db != NULL ? sqlite3_extended_errcode(db) : rc;
+	enum fulltext_result result;
+
+	switch (rc & 0xff) {
+	case SQLITE_OK:
+	case SQLITE_ROW:
+	case SQLITE_DONE:
+		return FULLTEXT_OK;
+	case SQLITE_FULL:
+		result = FULLTEXT_NO_SPACE;
+		break;
+	case SQLITE_CORRUPT:
+	case SQLITE_NOTADB:
+	case SQLITE_FORMAT:
+		result = FULLTEXT_DAMAGED;
+		break;
+	case SQLITE_IOERR:
+		if ((extended & 0xff) != SQLITE_IOERR)
+			extended = rc;
+		result = extended == SQLITE_IOERR_DATA || extended == SQLITE_IOERR_READ ||
+		                         extended == SQLITE_IOERR_SHORT_READ || extended == SQLITE_IOERR_CORRUPTFS
+		                 ? FULLTEXT_DAMAGED
+		                 : FULLTEXT_FAILED;
+		break;
+	default:
+		result = FULLTEXT_FAILED;
+	}
+	(void)fault_set(why, FAULT_OPERATOR, "%s: %s (SQLite's code %d)", path != NULL ? path : "the search index",
+	                db != NULL && sqlite3_extended_errcode(db) == rc ? sqlite3_errmsg(db) : sqlite3_errstr(rc),
+	                extended);
+	return result;
+}
+
+/* The number that SQL, which has no parameters, answers in its one row. */
+static int ask_number(sqlite3 *db, const char *sql, int64_t *value_r)
+{
+	sqlite3_stmt *s = NULL;
+	int rc = sqlite3_prepare_v2(db, sql, -1, &s, NULL);
+
+	if (rc == SQLITE_OK) {
+		rc = sqlite3_step(s);
+		*value_r = sqlite3_column_int64(s, 0);
+		rc = rc == SQLITE_ROW ? SQLITE_OK : rc;
+	}
+	(void)sqlite3_finalize(s);
+	return rc;
+}
+
+static int make_tables(sqlite3 *db)
+{
+	static const char schema[] = "PRAGMA page_size = " STRING(
+		FULLTEXT_PAGE) ";"
+			       "PRAGMA journal_mode = WAL;"
+			       "BEGIN IMMEDIATE;"
+			       "CREATE TABLE fact(id INTEGER PRIMARY KEY, value INTEGER NOT NULL);"
+			       "CREATE TABLE scope(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);"
+			       "CREATE TABLE mailbox(id INTEGER PRIMARY KEY, scope INTEGER NOT NULL, next INTEGER NOT NULL);"
+			       "CREATE TABLE text(body INTEGER, scope INTEGER, PRIMARY KEY(body, scope)) WITHOUT ROWID;"
+			       "CREATE TABLE filter(id INTEGER PRIMARY KEY, body INTEGER NOT NULL, bits BLOB NOT NULL);"
+			       "CREATE TABLE slice(id INTEGER PRIMARY KEY, bits BLOB NOT NULL);"
+			       "PRAGMA application_id = " STRING(
+				       FULLTEXT_APPLICATION) ";"
+							     "PRAGMA user_version = " STRING(FULLTEXT_FORMAT) ";"
+													      "COMMIT;";
+	int reserved = 8;
+	int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
+
+	return rc != SQLITE_OK ? rc : sqlite3_exec(db, schema, NULL, NULL, NULL);
+}
+
+/* Ours, of this format and with room for the hashes; made where there is nothing. */
+static enum fulltext_result check_format(sqlite3 *db, const char *path, bool may_write, struct fault *why)
+{
+	int64_t pages = 0, application = 0, format = 0, size = 0;
+	int rc = ask_number(db, "PRAGMA page_count", &pages);
+
+	if (rc == SQLITE_OK && pages == 0 && may_write)
+		rc = make_tables(db);
+	if (rc == SQLITE_OK)
+		rc = ask_number(db, "PRAGMA application_id", &application);
+	if (rc == SQLITE_OK)
+		rc = ask_number(db, "PRAGMA user_version", &format);
+	if (rc == SQLITE_OK)
+		rc = ask_number(db, "PRAGMA page_size", &size);
+	if (rc != SQLITE_OK)
+		return fulltext_result_of(db, rc, why);
+	if (application == FULLTEXT_APPLICATION && format == FULLTEXT_FORMAT && size == FULLTEXT_PAGE)
+		return FULLTEXT_OK;
+	(void)fault_set(why, FAULT_OPERATOR, "%s: not a search index of format %d", path, FULLTEXT_FORMAT);
+	return FULLTEXT_DAMAGED;
+}
+
+sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result *result_r, struct fault *why)
+{
+	const char *vfs = fulltext_vfs();
+	sqlite3 *db = NULL;
+	int rc;
+
+	if (vfs == NULL) {
+		(void)fault_set(why, FAULT_OPERATOR, "SQLite was built without threads (SQLITE_THREADSAFE=0) or files");
+		*result_r = FULLTEXT_FAILED;
+		return NULL;
+	}
+	/* Readers share memory with the writer, so they write as well, if not to the database. */
+	rc = sqlite3_open_v2(path, &db,
+	                     SQLITE_OPEN_READWRITE | (may_write ? SQLITE_OPEN_CREATE : 0) | SQLITE_OPEN_NOMUTEX, vfs);
+	if (rc == SQLITE_OK) {
+		(void)sqlite3_extended_result_codes(db, 1);
+		(void)sqlite3_busy_timeout(db, BUSY_MS);
+		rc = sqlite3_exec(db,
+		                  may_write ? "PRAGMA cache_size = " WRITER_CACHE
+		                              "; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = OFF;"
+		                              "PRAGMA wal_autocheckpoint = 0; PRAGMA temp_store = MEMORY"
+		                            : "PRAGMA cache_size = " READER_CACHE
+		                              "; PRAGMA query_only = ON; PRAGMA temp_store = MEMORY",
+		                  NULL, NULL, NULL);
+	}
+	*result_r = rc == SQLITE_OK ? check_format(db, path, may_write, why) : fulltext_result_of(db, rc, why);
+	if (*result_r == FULLTEXT_OK)
+		return db;
+	(void)fault_context(why, "%s", path);
+	(void)sqlite3_close(db);
+	return NULL;
+}

@@ -49,15 +49,18 @@ static struct settings *settings_new(void)
 	return s;
 }
 
-static struct setting *find_in(const struct settings *all, const char *name)
+static struct setting *find_of_key(const struct settings *all, const struct config_key *key, const char *name)
 {
-	const struct config_key *key = config_key_of(bytes_of(name));
-
 	for (struct setting *s = all->first; s != NULL; s = s->next) {
 		if (s->key == key && bytes_equal_nocase_str(bytes_of(s->name), name))
 			return s;
 	}
 	return NULL;
+}
+
+static struct setting *find_in(const struct settings *all, const char *name)
+{
+	return find_of_key(all, config_key_of(bytes_of(name)), name);
 }
 
 static struct setting *find(const struct config *c, const char *name)
@@ -260,7 +263,8 @@ bool config_is_set(const struct config *c, const char *key)
 static const char *value_of(const struct config *c, const char *key, enum config_type type)
 {
 	const struct config_key *k = config_key_of(bytes_of(key));
-	const struct setting *s = find(c, key);
+	const struct setting *s = find_of_key(atomic_load_explicit(&c->current->settings, memory_order_acquire), k,
+	                                      key);
 
 	assert(k != NULL && (k->type == type || (type == CONFIG_STRING && k->type == CONFIG_CHOICE)));
 	return s != NULL ? s->value : k->preset;

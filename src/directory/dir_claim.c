@@ -6,18 +6,14 @@
 #include "alloc.h"
 #include "dir_rival.h"
 #include "log.h"
+#include "net_address.h"
 #include "option_words.h"
 
 /* An address that means another machine on each. */
 static bool is_local(struct bytes address)
 {
-	static const char *const starts[] = { "127.", "0.0.0.0:", "[::]:", "[::1]:", "localhost:" };
-
-	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
-		if (bytes_starts(address, bytes_of(starts[i])))
-			return true;
-	}
-	return address.n == 0;
+	return address.n == 0 || net_address_is_loopback(address) || bytes_starts(address, BYTES_LIT("0.0.0.0:")) ||
+	       bytes_starts(address, BYTES_LIT("[::]:"));
 }
 
 static bool is_shared(const struct services *a, const struct services *b, enum service service)

@@ -7,6 +7,7 @@
 
 #include "dir_session.h"
 #include "json.h"
+#include "metric.h"
 #include "node_line.h"
 #include "role.h"
 
@@ -178,24 +179,14 @@ static void status_front(struct buffer *b, const struct node *f)
 	buffer_add_u8(b, '}');
 }
 
-/* A label's value in Prometheus's text format. */
-static void add_label(struct buffer *b, const char *value)
-{
-	for (; *value != '\0'; value++) {
-		if (*value == '\\' || *value == '"')
-			buffer_add_u8(b, '\\');
-		buffer_add_u8(b, *value == '\n' ? ' ' : (uint8_t)*value);
-	}
-}
-
 static void metric_of_member(struct buffer *b, const char *metric, const struct server *server, const struct member *m,
                              bool value)
 {
-	buffer_addf(b, "%s{server=\"", metric);
-	add_label(b, server->name);
-	buffer_add_str(b, "\",member=\"");
-	add_label(b, m->node.name);
-	buffer_addf(b, "\"} %d\n", value ? 1 : 0);
+	buffer_addf(b, "%s{", metric);
+	metric_add_label(b, "server", server->name);
+	buffer_add_str(b, ",");
+	metric_add_label(b, "member", m->node.name);
+	buffer_addf(b, "} %d\n", value ? 1 : 0);
 }
 
 static void metrics_of_presence(struct directory *d, struct buffer *b)
@@ -219,9 +210,9 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 	while (map_next(&d->registry.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
-		buffer_add_str(b, "roost_directory_server_awaited{server=\"");
-		add_label(b, server->name);
-		buffer_addf(b, "\"} %d\n", dir_is_awaited(d, server) ? 1 : 0);
+		buffer_add_str(b, "roost_directory_server_awaited{");
+		metric_add_label(b, "server", server->name);
+		buffer_addf(b, "} %d\n", dir_is_awaited(d, server) ? 1 : 0);
 	}
 }
 

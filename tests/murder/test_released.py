@@ -1,4 +1,4 @@
-"""What the released version has stored (tests/released) is opened by this one: read, verified, written to, rebuilt and restored."""
+"""What released versions have stored (tests/released) is opened by this one: read, verified, written to, rebuilt and restored."""
 import json
 import os
 import re
@@ -17,14 +17,14 @@ def roost(*args):
     return r.stdout
 
 
-@pytest.fixture
-def stored():
+@pytest.fixture(params=["stored", "level-4"])
+def stored(request):
     """A murder that has not been started, with all of it in its places."""
     m = Murder(users=["bob"], limits={"journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": str(1 << 32)})
     m.mupdate.write()
     m.first.write()
     os.rmdir(f"{m.dir}/mupdate")
-    with tarfile.open(f"{ROOT}/tests/released/stored.tar.xz") as tar:
+    with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
         tar.extractall(m.dir)
     yield m
     m.stop()
@@ -33,6 +33,10 @@ def stored():
 def text(m, name):
     with open(f"{m.dir}/{name}") as f:
         return f.read()
+
+
+def status(m):
+    return json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])
 
 
 def emailids(m):
@@ -55,6 +59,7 @@ def test_stored_data_is_read_and_written_to(stored):
     assert c.deliver("zoe@example.org", ["fred"], b"Subject: new\r\n\r\nnew\r\n")[0][0] == 250
     c.close()
     assert emailids(m)[:-1] == before
+    wait_for(lambda: status(m)["search_index"] == "current" and status(m)["search_texts"] > len(before), "the search index is made")
     c = m.imap("fred", member=f, mailbox="INBOX")
     assert c.fetch(str(len(before)), "(BODY.PEEK[TEXT])")[1][0][1] == b"line\r\n" * 1000
     assert c.store("1", "+FLAGS.SILENT", r"(\Deleted)")[0] == c.expunge()[0] == c.create("New")[0] == "OK"
@@ -71,7 +76,7 @@ def test_compacted_partition_without_an_index_is_made_from_its_checkpoint(stored
     m, config = stored, stored.first.config
     os.unlink(f"{m.dir}/backenda1/mail/index.boot")
     m.start()
-    assert json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])["journal_first"] > 1
+    assert status(m)["journal_first"] > 1
     assert re.search(r"store\.checkpoint\.loaded .* lsn=[1-9]", m.first.text()), m.first.tail()
     assert len(emailids(m)) > 0
     dump = roost("dump", "-C", config)
@@ -86,5 +91,10 @@ def test_backup_is_restored(stored):
     os.rename(f"{m.dir}/backenda1", f"{m.dir}/old")
     roost("restore", "--from", f"{m.dir}/backup", "--exact", "-C", config)
     assert roost("dump", "-C", config) == text(m, "dump")
+    if os.path.exists(f"{m.dir}/old/mail/identity"):
+        m.mupdate.start()
+        wait_for(lambda: "directory.role.started" in m.mupdate.text(), "the mupdate server listens")
+        roost("replace", "--yes", "-C", config)
+        m.mupdate.stop()
     m.start()
     wait_for(lambda: emailids(m) == text(m, "emailids").splitlines(), "it is as it was")

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""make.py [TAR]: what the released version stores, made by itself: a partition that is compacted, with all kinds of things in it, its backup, the
+"""make.py [TAR [EXECUTABLE]]: what a released version stores, made by itself: a partition that is compacted, with all kinds of things in it, its backup, the
 mupdate server's directory, a frontend's copy of it, and a users file; and what its own `dump` and `export` say of them.
 
-tests/murder/test_released.py has today's version open it all. It is made once; to add something make a second one."""
+tests/murder/test_released.py has today's version open it all. Each is made once: stored.tar.xz by the first release, and
+level-4.tar.xz, which also has a search index and a second reader, by commit 16d3b741."""
 import imaplib
 import json
 import os
@@ -18,8 +19,10 @@ from local import Lmtp  # noqa: E402
 from roost import PASSWORD, Murder, http, wait_for  # noqa: E402
 
 imaplib.Commands["SETMETADATA"] = ("AUTH", "SELECTED")
-OLD = released.executable()
-LIMITS = {"journal_segment_size": "128K", "journal_checkpoint": "128K", "journal_keep": "256K", "search_index": "no", "expunge_delay": "0"}
+IS_LATER = len(sys.argv) > 2
+OLD = sys.argv[2] if IS_LATER else released.executable()
+LIMITS = {"journal_segment_size": "128K", "journal_checkpoint": "128K", "journal_keep": "256K", "expunge_delay": "0",
+          "search_index": "yes" if IS_LATER else "no"}
 
 
 def roost(*args, **kw):
@@ -64,6 +67,9 @@ def fill(m):
     ok(c.setacl("Work", "bob", "lrs"))
     ok(c.append("Work", r"(\Draft)", None, b"Subject: large\r\n\r\n" + b"0123456789abcdef\r\n" * 6000))  # of several blocks
     c.logout()
+    if IS_LATER:
+        with m.imap("bob", mailbox='"Other Users/fred/Work"') as c:
+            ok(c.store("2:3", "+FLAGS", r"(\Seen)"))
     admin = m.imap("admin")
     ok(admin.setquota("user/fred", "(STORAGE 100000 MESSAGE 5000)"))
     ok(admin._simple_command("SETMETADATA", '""', '(/shared/comment "the server")'))

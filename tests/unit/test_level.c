@@ -189,18 +189,21 @@ static void what_is_newer_is_refused_by_its_name(void **state)
 	struct buffer b = { 0 };
 	struct fault why;
 	struct kv_txn *t;
+	char said[80];
 
 	(void)state;
+	(void)snprintf(said, sizeof(said), "needs format level %d, this program reads up to %d", STORE_FORMAT_LEVEL + 1,
+	               STORE_FORMAT_LEVEL);
 	entry_write(&b, &e);
 	assert_int_equal(store_follow_append(s, buffer_bytes(&b), &why), STORE_FOLLOW_CORRUPT);
-	assert_non_null(strstr(why.what, "needs format level 5, this program reads up to 4"));
+	assert_non_null(strstr(why.what, said));
 	buffer_fini(&b);
 	t = kv_write(s->kv, &why);
 	assert_int_equal(index_put_meta(t, "level", STORE_FORMAT_LEVEL + 1), KV_OK);
 	assert_true(kv_commit(&t, &why));
 	store_close(&s);
 	assert_null(store_open(&o, &why));
-	assert_non_null(strstr(why.what, "needs format level 5, this program reads up to 4"));
+	assert_non_null(strstr(why.what, said));
 }
 
 int main(void)

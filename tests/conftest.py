@@ -15,6 +15,8 @@ import scratch  # noqa: E402
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
+# Nor do new servers get their writers by its cores.
+os.environ["ROOST_CORES"] = "2"
 
 
 class ScratchHooks:

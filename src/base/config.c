@@ -12,6 +12,7 @@
 #include "config_private.h"
 #include "file.h"
 #include "words.h"
+#include "writers.h"
 
 struct setting {
 	struct setting *next; /* in the file's order */
@@ -82,6 +83,29 @@ static void add(struct settings *to, const struct setting *from)
 	to->last = &s->next;
 }
 
+/* Make a setting of each partition that `writers` stands for, so that no reader of partitions can overlook one. A line
+ * of the file for such a partition wins. */
+static void add_writers(const struct config *c, struct settings *all)
+{
+	const struct setting *writers = find_in(all, "writers");
+	const char *first, *dir;
+
+	if (writers == NULL || !config_family(c, "partition-", 0, &first, &dir))
+		return;
+	for (unsigned number = 2; number <= config_number(c, "writers"); number++) {
+		char *name = writers_partition(first, number);
+		struct setting s = { .name = arena_printf(&all->arena, "partition-%s", name),
+			             .value = arena_printf(&all->arena, "%s/%s", dir, name),
+			             .path = writers->path,
+			             .line = writers->line };
+
+		s.key = config_key_of(bytes_of(s.name));
+		if (find_in(all, s.name) == NULL)
+			add(all, &s);
+		free(name);
+	}
+}
+
 static struct config *examine_text(struct bytes text, const char *path, bool is_file)
 {
 	struct config *c = must_calloc(1, sizeof(*c));
@@ -100,6 +124,7 @@ static struct config *examine_text(struct bytes text, const char *path, bool is_
 			                            .path = l->path,
 			                            .line = l->number });
 	}
+	add_writers(c, all);
 	return c;
 }
 

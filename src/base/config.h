@@ -72,7 +72,8 @@ bool config_switch(const struct config *c, const char *key);
 bool config_has_word(const struct config *c, const char *key, struct bytes word);
 /* Word I of KEY; false past the last. */
 bool config_word(const struct config *c, const char *key, size_t i, struct bytes *word_r);
-/* Member I of a family such as "partition-": its NAME and value; false past the last. In the file's order. */
+/* Member I of a family such as "partition-": its NAME and value; false past the last. In the file's order;
+ * the partitions that `writers` stands for come last (writers.h). */
 bool config_family(const struct config *c, const char *family, size_t i, const char **name_r, const char **value_r);
 /* A fault about KEY: "FILE: line N: KEY: ..." (or without a line where only the default stands). Returns false. */
 bool config_fault(const struct config *c, const char *key, struct fault *why, const char *fmt, ...)

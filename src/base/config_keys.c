@@ -18,6 +18,8 @@ const struct config_key config_keys[] = {
 	  "Directory of the partition NAME, with its journal and index; the first such line must stay the first" },
 	{ "placement-", "B", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "New users and shared trees that go to the partition NAME: internal names with * ? [a-m], such as user.a*" },
+	{ "writers", "B", CONFIG_NUMBER, "1", 1, 32, NULL,
+	  "Number of partitions on the disk of the first one, over which its new users are spread; the same on all members" },
 
 	/* Listening addresses */
 	{ "mupdate_listen", "M", CONFIG_STRING, NULL, 0, 0, NULL, "Address of the mupdate server" },
@@ -483,7 +485,7 @@ const struct config_key config_keys[] = {
 
 const char config_keys_of_start[] =
 	/* who, where, and on which disk */
-	"servername member configdirectory partition- mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
+	"servername member configdirectory partition- writers mupdate_listen imap_listen imaps_listen lmtp_listen pop3_listen "
 	"pop3s_listen sieve_listen csync_listen sync_listen admin_listen listen_wait_s advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "

@@ -36,6 +36,7 @@ layer_sources = files(
   'utc.c',
   'utf8.c',
   'words.c',
+  'writers.c',
 )
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })

@@ -70,16 +70,26 @@ void judge_certificates(struct health *h)
 	report_group(h, &soon, NULL);
 }
 
+/* As are the partitions of `writers`. */
+static bool is_part_of(const json_t *disk, const json_t *other)
+{
+	const char *path = health_string(disk, "path"), *above = health_string(other, "path");
+
+	return health_number(disk, "size") == health_number(other, "size") &&
+	       strncmp(path, above, strlen(above)) == 0 && path[strlen(above)] == '/';
+}
+
 static void judge_disks(struct health *h, struct health_daemon *d)
 {
-	json_t *disk;
+	json_t *disks = json_object_get(d->page, "disks"), *disk;
 	size_t i;
 
 	if (json_object_get(d->page, "no_room") != NULL)
 		return;
-	json_array_foreach(json_object_get(d->page, "disks"), i, disk)
+	json_array_foreach(disks, i, disk)
 	{
-		if (health_free_percent(disk) >= DISK_LOW_PERCENT || health_number(disk, "free") >= DISK_PLENTY_BYTES)
+		if (health_free_percent(disk) >= DISK_LOW_PERCENT || health_number(disk, "free") >= DISK_PLENTY_BYTES ||
+		    is_part_of(disk, json_array_get(disks, 0)))
 			continue;
 		health_blame(h, d, HEALTH_WARNING, "disk_low",
 		             health_say(h, "%s has only %s of its disk free", health_name(h, d),

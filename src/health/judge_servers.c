@@ -76,10 +76,27 @@ static void blame_replica(struct health *h, const struct health_server *s, struc
 	             advice);
 }
 
+/* A partition that the page MASTER has and PAGE lacks; NULL: none, or PAGE is not known. A page lists no partitions if
+ * it has one, which is the master's first. */
+static const char *missing_partition(const json_t *master, const json_t *page)
+{
+	json_t *of_master = json_object_get(master, "partitions"), *one;
+	const char *name;
+	size_t seen = 0;
+
+	json_object_foreach(of_master, name, one)
+	{
+		if (page != NULL && seen++ > 0 && json_object_get(json_object_get(page, "partitions"), name) == NULL)
+			return name;
+	}
+	return NULL;
+}
+
 static void judge_replica(struct health *h, const struct health_server *s, struct health_daemon *m)
 {
 	const json_t *master = s->serving->page;
 	long long needed = health_number(m->page, "format_level_needed");
+	const char *missing = missing_partition(master, m->page);
 
 	if (m->life == HEALTH_DOWN)
 		blame_replica(h, s, m, "member_down", health_down_text(h, m),
@@ -95,6 +112,9 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (json_is_false(json_object_get(health_peer(master, m->name), "connected")))
 		blame_replica(h, s, m, "member_not_following", "does not follow",
 		              "Its log says why. Check sync_peers, the firewall between the members, and its disk.");
+	else if (!is_in_sync(s, m) && missing != NULL)
+		blame_replica(h, s, m, "member_not_following", health_say(h, "lacks the partition %s", missing),
+		              "Give it the master's `writers` and `partition-` lines, and restart it.");
 	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m))
 		blame_replica(h, s, m, "member_behind", "is catching up",
 		              "Leave the master running until it is in sync. roost status shows how far it is.");

@@ -7,6 +7,7 @@
 
 #include "log.h"
 #include "partition_list.h"
+#include "writers.h"
 
 /* Whether REIGN is one of this server's: its master, or a member in sync, is one that C knows. */
 static bool is_ours(const struct config *c, const struct store_term *term)
@@ -81,8 +82,30 @@ static bool check_partition_name(const char *dir, const char *name, size_t numbe
 	return true;
 }
 
+static bool check_enough_writers(const struct own_partitions *p, const struct partition_list *list, struct fault *why)
+{
+	const char *highest = NULL;
+	unsigned needed = 0;
+
+	for (size_t i = 0; i < list->count; i++) {
+		const unsigned number = writers_number_of(p->set.config, list->at[i].name);
+
+		if (number > needed && store_set_find(&p->set, bytes_of(list->at[i].name)) == PARTITION_NONE) {
+			needed = number;
+			highest = list->at[i].name;
+		}
+	}
+	return highest == NULL ||
+	       config_fault(
+		       p->set.config, "writers", why,
+		       "this member has a partition \"%s\", which is not given: set writers to %u, or give it a line of its own; \"roost partition remove\" removes one",
+		       highest, needed);
+}
+
 static bool check_none_is_missing(const struct own_partitions *p, const struct partition_list *list, struct fault *why)
 {
+	if (!check_enough_writers(p, list, why))
+		return false;
 	for (size_t i = 0; i < list->count; i++) {
 		size_t number = store_set_find(&p->set, bytes_of(list->at[i].name));
 

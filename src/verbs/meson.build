@@ -15,4 +15,4 @@ layer_sources += files('import/import_accounts.c', 'import/import_copy.c', 'impo
 layer_deps += [dep_ssl]
 layer_dirs += ['setup']
 layer_sources += files('config_files.c', 'installed.c', 'verb_user_create.c', 'setup/setup_ask.c', 'setup/setup_certificates.c', 'setup/setup_configs.c',
-  'setup/setup_folder.c', 'setup/setup_install.c', 'setup/setup_plan.c', 'setup/setup_secrets.c', 'setup/verb_setup.c')
+  'setup/setup_folder.c', 'setup/setup_install.c', 'setup/setup_plan.c', 'setup/setup_secrets.c', 'setup/setup_writers.c', 'setup/verb_setup.c')

@@ -15,11 +15,12 @@
 #include "store_set.h"
 #include "verb_args.h"
 #include "verbs.h"
+#include "writers.h"
 
 #define DEFAULT_PORT_BASE 14300
 #define WATCH_MS 200
 #define USAGE \
-	"--dir DIR [--pairs N] [--frontends N] [--partitions N] [--port-base P] [--user NAME[:PASSWORD]]... [--no-restart]"
+	"--dir DIR [--pairs N] [--frontends N] [--partitions N] [--writers N] [--port-base P] [--user NAME[:PASSWORD]]... [--no-restart]"
 
 static bool take_number(const char *text, uint64_t least, uint64_t most, const char *option, uint64_t *v_r,
                         struct fault *why)
@@ -83,6 +84,8 @@ static int take_arguments(struct murder *m, int argc, char **argv, struct fault 
 			m->fronts = ok ? (size_t)v : 0;
 		} else if (strcmp(option, "--partitions") == 0) {
 			ok = take_number(value, 1, PARTITIONS_MAX, option, &m->partitions, why);
+		} else if (strcmp(option, "--writers") == 0) {
+			ok = take_number(value, 1, WRITERS_MAX, option, &m->writers, why);
 		} else if (strcmp(option, "--port-base") == 0) {
 			ok = take_number(value, 0, 65535, option, &m->port_base, why);
 		} else if (strcmp(option, "--user") == 0) {
@@ -92,6 +95,11 @@ static int take_arguments(struct murder *m, int argc, char **argv, struct fault 
 		}
 		if (!ok)
 			return 1;
+	}
+	if (m->partitions + m->writers > PARTITIONS_MAX + 1) {
+		(void)fault_set(why, FAULT_CLIENT, "--partitions and --writers come to more than %d partitions",
+		                PARTITIONS_MAX);
+		return 1;
 	}
 	return m->dir == NULL ? EXIT_USAGE : 0;
 }

@@ -11,6 +11,7 @@
 #include "file.h"
 #include "murder_private.h"
 #include "users.h"
+#include "writers.h"
 
 /* A listening address of a new configuration, held open until all are chosen so that none is chosen twice. */
 struct ports {
@@ -187,9 +188,19 @@ static bool write_mupdate(struct murder *m, struct ports *p, struct fault *why)
 	return settle(m->mupdate, &text, why);
 }
 
+/* All servers share this machine. */
+static unsigned writers_of_new_pair(const struct murder *m)
+{
+	if (m->writers > 0)
+		return (unsigned)m->writers;
+	return m->partitions > 0 ? 1 : writers_for_cores(writers_cores() / (unsigned)m->pairs);
+}
+
 static void add_partitions(const struct murder *m, struct buffer *text, const char *member)
 {
 	buffer_addf(text, "partition-default: %s/%s/mail\n", m->dir, member);
+	if (writers_of_new_pair(m) > 1)
+		buffer_addf(text, "writers: %u\n", writers_of_new_pair(m));
 	if (m->partitions < 2)
 		return;
 	for (unsigned i = 2; i <= m->partitions; i++)
@@ -307,6 +318,10 @@ static bool read_found(struct murder *m, struct fault *why)
 			return fault_set(why, FAULT_CLIENT,
 			                 "one of %s and %s is missing; put it back, or begin anew in another --dir",
 			                 pair[0].path, pair[1].path);
+		if (pair[0].config != NULL && m->writers > 0 && m->writers != config_number(pair[0].config, "writers"))
+			return fault_set(why, FAULT_CLIENT,
+			                 "%s has another number of writers; change it there, or use another --dir",
+			                 pair[0].path);
 	}
 	if (m->mupdate->config == NULL && m->daemons[1].config != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s is missing; put it back, or begin anew in another --dir",

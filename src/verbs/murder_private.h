@@ -35,6 +35,7 @@ struct murder {
 	char *dir;            /* absolute */
 	size_t pairs, fronts; /* 0: as found, else the default */
 	uint64_t partitions;  /* of members whose configuration is written; 0: one */
+	uint64_t writers;     /* of the same; 0: by the cores, unless PARTITIONS is given */
 	uint64_t port_base;   /* 0: free ones */
 	bool is_restarting;
 	uint64_t restart_ms; /* the least time until what died is started again */

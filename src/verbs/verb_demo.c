@@ -109,6 +109,7 @@ int verb_demo(int argc, char **argv)
 	log_set_level(LOG_ERROR);
 	d.m = murder_new();
 	d.m->port_base = PORT_BASE;
+	d.m->writers = 1; /* its clients are few */
 	if (!read_arguments(&d, argc, argv)) {
 		(void)fprintf(stderr, "usage: roost demo [--seconds N] [--port-base P]\n");
 		murder_free(d.m);

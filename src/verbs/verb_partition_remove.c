@@ -10,6 +10,7 @@
 #include "store_identity.h"
 #include "store_tool.h"
 #include "verbs.h"
+#include "writers.h"
 
 struct mailboxes_left {
 	size_t live, deleted;
@@ -72,6 +73,17 @@ static bool unlist_partition(struct chosen_partitions *p, const char *name, bool
 	return partition_list_write(p->all.at[0].dir, &list, why);
 }
 
+static void print_next_step(const struct config *c, const char *name)
+{
+	const unsigned writer = writers_number_of(c, name);
+
+	if (writer != 0 && writer <= config_number(c, "writers"))
+		(void)printf("%s is removed; its files stay. Set writers below %u.\n", name, writer);
+	else
+		(void)printf("%s is removed; its files stay. Take partition-%s out of the configuration.\n", name,
+		             name);
+}
+
 static bool remove_partition(const struct verb_args *a, struct fault *why)
 {
 	const char *name = a->words[1];
@@ -81,8 +93,7 @@ static bool remove_partition(const struct verb_args *a, struct fault *why)
 
 	file_close(&lock);
 	if (ok)
-		(void)printf("%s is removed; its files stay. Take partition-%s out of the configuration.\n", name,
-		             name);
+		print_next_step(a->config, name);
 	return ok;
 }
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from roost import ROOT, wait_for
 
 CACHE = Path(ROOT, "build/site")
-ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
+ENVIRONMENT = {"ROOST_CORES": "2", "PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 libc = ctypes.CDLL(None)
 

@@ -33,7 +33,9 @@ def has_ended(pid):
 
 
 class LocalMurder:
-    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None):
+    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2):
+        """CORES: what the murder takes for those of the machine, which decide about its writers."""
+        self.cores = cores
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
         self.expected = set()
@@ -57,7 +59,7 @@ class LocalMurder:
             os.unlink(os.path.join(self.dir, "murder.json"))  # of one that was killed
         self.output = open(os.path.join(self.dir, "supervisor.out"), "ab")
         self.process = scratch.popen(argv, stdin=subprocess.PIPE, stdout=self.output, stderr=self.output,
-                                     process_group=0)
+                                     process_group=0, env={**os.environ, "ROOST_CORES": str(self.cores)})
         self.process.stdin.write("".join(password_of(u) + "\n" for u in self.asked).encode())
         self.process.stdin.close()
 

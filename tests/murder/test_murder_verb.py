@@ -36,6 +36,8 @@ def test_interrupt_leaves_nothing_and_the_mail_stays():
     assert m.process.returncode == 0 and pids_of(m.dir) == []
     assert not os.path.exists(m.dir + "/murder.json")
     refused("--dir", m.dir, "--pairs", "3", words=["2 pairs"])
+    refused("--dir", m.dir, "--writers", "3", words=["another number of writers"])
+    refused("--dir", m.dir, "--writers", "17", "--partitions", "17", words=["more than 32"])
     before = m.config_hashes()
     m.start()
     assert m.config_hashes() == before, "configurations are kept"

@@ -56,7 +56,7 @@ def places(daemon, mailbox):
 
 
 def headings(text):
-    return re.findall(r"^partition (\w+)$", text, re.M)
+    return re.findall(r"^partition (\S+)$", text, re.M)
 
 
 def stop_replica(m):

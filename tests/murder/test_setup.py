@@ -3,6 +3,7 @@ import functools
 import imaplib
 import os
 import pty
+import re
 import signal
 import smtplib
 import ssl
@@ -59,6 +60,22 @@ def test_another_run_changes_only_what_it_must(site):
     assert "scp root@f1.test:/etc/roost/users 'root@[2001:db8::3]':/etc/roost/users" in said
 
 
+def writers_in(site):
+    found = {f.stem[8:]: re.findall(r"(?m)^writers: (\d+)$", f.read_text()) for f in site.glob("hosts/*/backend-*.conf")}
+    return {member: int(lines[0]) for member, lines in found.items() if lines}
+
+
+def test_a_server_gets_its_writers_once(site):
+    assert changed_by(site, *FOUR, env={"ROOST_CORES": "64"})[0] == set()
+    assert "have 3 writers" in changed_by(site, "--server", "b=b1.test", env={"ROOST_CORES": "10"})[1]
+    changed_by(site, "--server", "b=b2.test", "--server", "c=c1.test", env={"ROOST_CORES": "512"})
+    for _ in range(2):
+        changed_by(site, "--writers", "5", "--server", "d=d1.test")
+    assert writers_in(site) == {"b1": 3, "b2": 3, "c1": 16, "d1": 5}
+    assert "is for new servers" in changed_by(site, "--writers", "2", status=1)[1]
+    assert changed_by(site, "--writers", "backenda=2")[0] == {"a1.test/backend-backenda1.conf", "a2.test/backend-backenda2.conf"}
+
+
 @pytest.mark.parametrize("lost", ["ca.key", "ca.pem", "passwords/proxy"])
 def test_a_lost_secret_is_not_made_again(site, lost):
     (site / lost).unlink()
@@ -96,6 +113,7 @@ def test_install_notices_a_wrong_folder_and_a_needed_restart(site):
     ("--frontend", "192.0.2.300", 1, "not a host name"), ("--frontend", "::", 1, "cannot connect"), ("--frontend", "localhost", 1, "cannot connect"),
     ("--server", "b", 1, "NAME=HOST"), ("--server", "b=", 1, "host is needed"), ("--server", "=h", 1, "server's name"),
     ("--server", "Admin=h", 1, "reserved"), ("--server", "b=h,H", 1, "twice"), ("--server", "b=" + ",".join("abcdefghi"), 1, "at most 8"),
+    ("--writers", "0", 1, "from 1 to 32"), ("--writers", "backenda=33", 1, "from 1 to 32"), ("--writers", "b=2", 1, "no server"),
     ("--mupdate", "other", 1, "is on dir.test"), ("--days", "0", 2, "from 1"), ("--frontend", "--renew", 2, "needs a value")])
 def test_bad_options_write_nothing(tmp_path, option, value, status, text):
     assert text in roost("setup", *FOUR, option, value, cwd=tmp_path, status=status).splitlines()[0]

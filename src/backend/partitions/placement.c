@@ -3,11 +3,13 @@
 #include "placement.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "entry.h"
 #include "partition_list.h"
 #include "words.h"
+#include "writers.h"
 
 static bool is_given(const struct config *c, struct bytes partition)
 {
@@ -90,6 +92,21 @@ static struct bytes configured_for(const struct config *c, struct bytes root)
 	return count == 0 ? BYTES_NONE : of[(entry_hash(root) >> 32) % count];
 }
 
+size_t placement_on_disk(const struct backend *b, struct bytes partition, struct bytes root)
+{
+	size_t found = store_set_find(b->stores, partition);
+	char *name;
+
+	if (found != 0)
+		return found;
+	/* Other bits of the hash than those that have chosen among `defaultpartition`. */
+	name = writers_partition(b->stores->names[0],
+	                         1 + (uint32_t)entry_hash(root) % (unsigned)config_number(b->cfg, "writers"));
+	found = store_set_find(b->stores, bytes_of(name));
+	free(name);
+	return found;
+}
+
 size_t placement_of(struct backend *b, struct bytes name)
 {
 	struct store_view *v;
@@ -105,7 +122,7 @@ size_t placement_of(struct backend *b, struct bytes name)
 		partition = store_view_partition_near(v, name);
 	store_view_close(&v);
 	if (partition == PARTITION_NONE)
-		partition = store_set_find(b->stores, configured_for(b->cfg, name));
+		partition = placement_on_disk(b, configured_for(b->cfg, name), name);
 	return partition == PARTITION_NONE ? 0 : partition;
 }
 

@@ -8,6 +8,9 @@
 bool placement_check(const struct config *c, struct fault *why);
 /* The partition that NAME is on, or shall be: with the mailboxes near it, else as the configuration says. */
 size_t placement_of(struct backend *b, struct bytes name);
+/* Where the user or shared tree ROOT goes that is meant for PARTITION: there, but the first partition stands for those
+ * of all `writers`. PARTITION_NONE: there is no such partition. */
+size_t placement_on_disk(const struct backend *b, struct bytes partition, struct bytes root);
 /* Whether WHERE, as CREATE, RENAME and XFER have it ("", "server", "partition" or "server!partition"), is on this
  * server. *PARTITION_R is PARTITION_NONE where it names none. */
 bool placement_is_here(const struct backend *b, struct bytes where, size_t *partition_r);

@@ -94,7 +94,7 @@ static bool place_push(struct push *p)
 {
 	struct backend *b = p->r->backend;
 	const struct bytes root = name_root(p->copy.name);
-	size_t partition = store_set_find(b->stores, csync_get_text(p->head, "PARTITION"));
+	size_t partition = placement_on_disk(b, csync_get_text(p->head, "PARTITION"), root);
 	struct copy top;
 
 	if (!copy_find(p->r, root, &top))

@@ -53,7 +53,7 @@ static bool find_reserved_name(struct receiver *r, struct bytes text, struct byt
 static bool place_dump(struct receiver *r, struct dump *d)
 {
 	const struct bytes root = name_root(d->name);
-	size_t partition = store_set_find(r->backend->stores, d->partition);
+	size_t partition = placement_on_disk(r->backend, d->partition, root);
 	struct copies all;
 
 	if (!copy_list(r, root, &all))

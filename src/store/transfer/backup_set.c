@@ -136,7 +136,7 @@ static bool match_cut(const struct partition_options *all, const struct backup_c
 		if (k == all->count)
 			return fault_set(
 				why, FAULT_OPERATOR,
-				"the backup has a partition \"%s\": give partition-%s, behind the first partition",
+				"the backup has a partition \"%s\": give partition-%s, behind the first partition, or as many writers as it was made with",
 				cut->at[i].name, cut->at[i].name);
 		if (!reaches_cut(dir, cut, i, why))
 			return false;

@@ -143,7 +143,7 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 bool setup_plan_takes(const char *kind)
 {
 	return strcmp(kind, "mupdate") == 0 || strcmp(kind, "server") == 0 || strcmp(kind, "frontend") == 0 ||
-	       strcmp(kind, "public-name") == 0;
+	       strcmp(kind, "public-name") == 0 || strcmp(kind, "writers") == 0;
 }
 
 bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct fault *why)
@@ -153,6 +153,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 	struct setup_list seen = { 0 };
 	const char *server = NULL;
 
+	if (strcmp(kind, "writers") == 0)
+		return setup_writers_add(s, value, why);
 	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (strcmp(kind, "server") == 0) {
@@ -203,7 +205,8 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 		return true;
 	kind = arena_str(&s->arena, word);
 	if (!setup_plan_takes(kind))
-		return fault_set(why, FAULT_CLIENT, "does not begin with mupdate, server, frontend or public-name");
+		return fault_set(why, FAULT_CLIENT,
+		                 "does not begin with mupdate, server, frontend, public-name or writers");
 	return setup_plan_add(s, kind, arena_str(&s->arena, line), why);
 }
 
@@ -238,6 +241,10 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		s->mupdate);
 	for (size_t i = 0; i < s->member_count; i++)
 		buffer_addf(&text, "server %s=%s\n", s->members[i].server, s->members[i].host);
+	for (size_t i = 0; i < s->servers.count; i++) {
+		if (s->writers[i] > 1)
+			buffer_addf(&text, "writers %s=%u\n", s->servers.at[i], s->writers[i]);
+	}
 	for (size_t i = 0; i < s->frontends.count; i++)
 		buffer_addf(&text, "frontend %s\n", s->frontends.at[i]);
 	for (size_t i = 0; i < s->public_names.count; i++)

@@ -38,6 +38,11 @@ struct setup {
 	struct setup_member members[SETUP_LIST_MAX];
 	size_t member_count;
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
+
+	/* setup_writers.c's. 0: not known yet, or not given. */
+	unsigned writers[SETUP_LIST_MAX]; /* of each of SERVERS */
+	unsigned new_writers;             /* --writers N */
+	unsigned counted_cores;           /* of this machine, if a server has got its writers by them */
 };
 
 /* setup_plan.c */
@@ -53,6 +58,16 @@ bool setup_plan_check(const struct setup *s, struct fault *why);
 /* DIR/plan; there may be none. */
 bool setup_plan_read(struct setup *s, struct fault *why);
 bool setup_plan_write(struct setup *s, struct fault *why);
+
+/* setup_writers.c */
+
+/* Take the value of --writers: N for new servers, or SERVER=N for one that the plan has by now. */
+bool setup_writers_add(struct setup *s, const char *value, struct fault *why);
+/* Give each server of the checked plan its number. */
+bool setup_writers_choose(struct setup *s, struct fault *why);
+unsigned setup_writers_of(const struct setup *s, const char *server);
+/* Say so if this machine's cores have decided. */
+void setup_writers_print(const struct setup *s);
 
 /* setup_ask.c: add to the plan what the person at the terminal answers. */
 bool setup_ask(struct setup *s, struct fault *why);

@@ -23,7 +23,7 @@ static int setup_usage(const char *wrong)
 		(void)fprintf(stderr, "roost setup: %s\n", wrong);
 	(void)fputs(
 		"usage: roost setup [--dir DIR] [--mupdate HOST] [--server NAME=HOST,HOST]... [--frontend HOST]...\n"
-		"                   [--public-name NAME]... [--renew] [--days N] [--keep | --replace]\n"
+		"                   [--public-name NAME]... [--writers [SERVER=]N]... [--renew] [--days N] [--keep | --replace]\n"
 		"       roost setup install FOLDER [--keep | --replace]\n",
 		stderr);
 	return EXIT_USAGE;
@@ -65,17 +65,22 @@ static bool take_setup_options(struct setup *s, char **argv, const char **added,
 	return true;
 }
 
+/* Add the options --writers, or all others: a server must be known before its writers. */
+static bool add_to_plan(struct setup *s, const char **added, bool are_writers, struct fault *why)
+{
+	for (; *added != NULL; added += 2) {
+		if ((strcmp(added[0], "writers") == 0) == are_writers && !setup_plan_add(s, added[0], added[1], why))
+			return fault_context(why, "--%s %.100s", added[0], added[1]);
+	}
+	return true;
+}
+
 static bool gather_plan(struct setup *s, const char **added, struct fault *why)
 {
 	bool asks = *added == NULL && !s->renews && isatty(STDIN_FILENO);
 
-	if (!setup_plan_read(s, why))
-		return false;
-	for (; *added != NULL; added += 2) {
-		if (!setup_plan_add(s, added[0], added[1], why))
-			return fault_context(why, "--%s %.100s", added[0], added[1]);
-	}
-	return (!asks || setup_ask(s, why)) && setup_plan_check(s, why);
+	return setup_plan_read(s, why) && add_to_plan(s, added, false, why) && add_to_plan(s, added, true, why) &&
+	       (!asks || setup_ask(s, why)) && setup_plan_check(s, why) && setup_writers_choose(s, why);
 }
 
 /* PATH as one word for a shell. It begins so that scp does not take an IPv6 address in it for a host. */
@@ -169,6 +174,7 @@ static bool write_setup(struct setup *s, struct fault *why)
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_folder_write(s, &folders[i], why);
 	if (ok) {
+		setup_writers_print(s);
 		print_install_steps(s, folders);
 		print_later_steps(s);
 	}

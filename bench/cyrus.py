@@ -3,6 +3,7 @@ and its mupdate server.
 
 Needs root (Cyrus runs as its own user) and the packages of [bench] in packaging/debian-packages.txt.
 """
+import contextlib
 import imaplib
 import os
 import shutil
@@ -37,7 +38,8 @@ def stop_master(process, directory):
             process.wait(30)
         except subprocess.TimeoutExpired:
             process.kill()
-    subprocess.run(["pkill", "-9", "-f", f"{directory}/imapd.conf"], check=False)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)  # services that it has left behind
     shutil.rmtree(directory, ignore_errors=True)
 
 

@@ -33,6 +33,7 @@ if dep_lmdb.version().version_compare('>=1.0')
   error('LMDB ' + dep_lmdb.version() + ' has another file format than 0.9, which this program reads and checks page by page: build with LMDB 0.9')
 endif
 dep_xxhash = dependency('libxxhash')
+dep_zstd = dependency('libzstd')
 dep_utf8proc = dependency('libutf8proc')
 dep_idn2 = dependency('libidn2')
 dep_microhttpd = dependency('libmicrohttpd')

@@ -3,6 +3,7 @@ layer_sources = files(
   'changes/intent_answer.c',
   'changes/ops_append.c', 'changes/ops_arrive.c', 'changes/ops_memory.c', 'entries/entry_decisions.c',
   'changes/ops_attribute.c',
+  'changes/ops_body.c',
   'changes/ops_deleted.c',
   'changes/ops_expunged.c',
   'changes/ops_import.c',
@@ -15,6 +16,7 @@ layer_sources = files(
   'changes/store_room.c',
   'changes/undelete.c',
   'entries/apply.c',
+  'entries/compressed_body.c',
   'entries/entry.c',
   'entries/entry_acl.c',
   'entries/entry_append.c',
@@ -105,7 +107,7 @@ layer_sources = files(
   'transfer/store_restore.c',
   'transfer/store_restored.c',
   'partition_list.c', 'store_set.c', 'view_changes.c', 'view_names.c', 'view_others.c', 'view_scripts.c',
-  'view_outbox.c',
+  'view_outbox.c', 'view_body.c',
 )
-layer_deps = [dep_xxhash]
+layer_deps = [dep_xxhash, dep_zstd]
 layer_dirs = ['changes', 'entries', 'index', 'journal', 'salvage', 'tool', 'transfer']

@@ -345,7 +345,7 @@ static enum kv_result find_body(struct store_view *v, lsn_t body, struct index_b
 	return index_decode_body(value, b_r) ? KV_OK : KV_FAILED;
 }
 
-static enum kv_result body_of(struct store_view *v, lsn_t body, struct index_body *b_r)
+enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why)
 {
 	enum kv_result r = KV_OK;
 
@@ -354,16 +354,16 @@ static enum kv_result body_of(struct store_view *v, lsn_t body, struct index_bod
 		r = find_body(v, body, &v->last);
 	v->last_body = r == KV_OK ? body : 0;
 	*b_r = v->last;
-	return r;
+	return result(v, r, why);
 }
 
 enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why)
 {
 	struct index_body b;
-	enum kv_result r = body_of(v, body, &b);
+	enum store_result found = view_body_record(v, body, &b, why);
 
-	*structure_r = r == KV_OK ? b.structure : BYTES_NONE;
-	return result(v, r, why);
+	*structure_r = found == STORE_OK ? b.structure : BYTES_NONE;
+	return found;
 }
 
 lsn_t store_view_next_body(struct store_view *v, lsn_t after)
@@ -392,78 +392,21 @@ uint64_t store_view_bodies(const struct store_view *v)
 enum store_result store_view_body_size(struct store_view *v, lsn_t body, uint32_t *size_r, struct fault *why)
 {
 	struct index_body b;
-	enum kv_result r = body_of(v, body, &b);
+	enum store_result found = view_body_record(v, body, &b, why);
 
-	if (r == KV_OK)
+	if (found == STORE_OK)
 		*size_r = b.size;
-	return result(v, r, why);
+	return found;
 }
 
 enum store_result store_view_body_hash(struct store_view *v, lsn_t body, uint64_t *hash_r, struct fault *why)
 {
 	struct index_body b;
-	enum kv_result r = body_of(v, body, &b);
+	enum store_result found = view_body_record(v, body, &b, why);
 
-	if (r == KV_OK)
+	if (found == STORE_OK)
 		*hash_r = b.hash;
-	return result(v, r, why);
-}
-
-/* The hashes of the body's blocks, from its entry's head, which is checked. False: there are none to be had. */
-static bool read_sums(struct store_view *v, lsn_t body, const struct index_body *b, struct arena *a,
-                      struct bytes *sums_r)
-{
-	struct buffer head = { 0 };
-	struct entry e;
-	struct fault why;
-	bool ok = b->size > ENTRY_BLOCK &&
-	          journal_read(&v->store->journal, body, JOURNAL_HEAD, 0, SIZE_MAX, &head, &why) &&
-	          entry_read(buffer_bytes(&head), BYTES_NONE, false, a, &e, &why) && e.sums.n > 0 &&
-	          e.body_hash == b->hash;
-
-	if (ok)
-		*sums_r = arena_copy(a, e.sums);
-	buffer_fini(&head);
-	return ok;
-}
-
-enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off, size_t n, struct buffer *out,
-                                  struct fault *why)
-{
-	struct index_body b;
-	struct arena a = { 0 };
-	struct bytes sums = BYTES_NONE, got;
-	uint64_t first = 0, last;
-	size_t start = out->n;
-	bool ok;
-	enum kv_result r = body_of(v, body, &b);
-
-	v = view_part(v, &body);
-	if (r != KV_OK)
-		return result(v, r, why);
-	off = off > b.size ? b.size : off;
-	n = n > b.size - off ? (size_t)(b.size - off) : n;
-	last = b.size;
-	if (read_sums(v, body, &b, &a, &sums)) {
-		first = off / ENTRY_BLOCK * ENTRY_BLOCK;
-		last = (off + n + ENTRY_BLOCK - 1) / ENTRY_BLOCK * ENTRY_BLOCK;
-		last = last > b.size ? b.size : last;
-	}
-	ok = journal_read(&v->store->journal, body, JOURNAL_BODY, first, (size_t)(last - first), out, why);
-	got = bytes_from(buffer_bytes(out), start);
-	if (ok && (got.n != last - first ||
-	           (sums.n > 0 ? !entry_blocks_are_whole(sums, first / ENTRY_BLOCK, got) : entry_hash(got) != b.hash)))
-		ok = fault_set(why, FAULT_OPERATOR, "%s: the body of entry %llu has a wrong checksum", v->store->dir,
-		               (unsigned long long)body);
-	arena_fini(&a);
-	if (!ok) {
-		out->n = start;
-		return STORE_DAMAGED;
-	}
-	if (off > first && n > 0)
-		memmove(out->p + start, out->p + start + (off - first), n);
-	out->n = start + n;
-	return STORE_OK;
+	return found;
 }
 
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r)

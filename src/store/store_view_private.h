@@ -44,5 +44,7 @@ static inline struct store_view *view_part(struct store_view *v, uint64_t *id)
 
 /* The view of that partition; of the first for PARTITION_NONE. */
 struct store_view *view_numbered(struct store_view *v, size_t partition);
+/* The index's record of BODY, which may have a tag. NO_MAILBOX: there is none. */
+enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why);
 
 #endif

@@ -41,11 +41,11 @@ static bool was_message(void *arg, mailbox_id_t mailbox, uint32_t uid, struct me
 	return mailbox >= 1 && mailbox <= 3 && uid >= 1 && uid <= 3;
 }
 
-static bool was_body(void *arg, lsn_t body, struct bytes *body_r, struct bytes *structure_r)
+static bool was_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	(void)arg;
 	(void)body;
-	*body_r = *structure_r = BYTES_LIT("body");
+	item->body = item->structure = BYTES_LIT("body");
 	return true;
 }
 

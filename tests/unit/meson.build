@@ -14,6 +14,7 @@ unit_tests = {
   'column': ['base', 'backend'],
   'compact': ['base', 'mime', 'imap', 'kv', 'store'],
   'compress': ['base', 'net'],
+  'compressed_body': ['base', 'mime', 'imap', 'kv', 'store'],
   'digest': ['base', 'mime', 'imap', 'kv', 'store'],
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'directory'],
   'expunged': ['base', 'mime', 'imap', 'kv', 'store'],

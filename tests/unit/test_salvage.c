@@ -70,11 +70,11 @@ static bool was_message(void *arg, mailbox_id_t mailbox, uint32_t uid, struct me
 	return mailbox == 1 && uid <= 3;
 }
 
-static bool was_body(void *arg, lsn_t body, struct bytes *body_r, struct bytes *structure_r)
+static bool was_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	(void)arg;
-	*body_r = BYTES_LIT("old body");
-	*structure_r = BYTES_NONE;
+	item->body = BYTES_LIT("old body");
+	item->structure = BYTES_NONE;
 	return body < 10;
 }
 

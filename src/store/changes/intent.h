@@ -13,6 +13,7 @@
 #define ROOST_STORE_CHANGES_INTENT_H
 
 #include "arena.h"
+#include "compressed_body.h"
 #include "salvage.h"
 #include "sieve_records.h"
 #include "store_types.h"
@@ -420,6 +421,8 @@ struct intent {
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;
 	bool only_repeats; /* nothing but the answer of then is wanted; CONFLICT: there is none */
+	const struct compressed_body *compressed; /* intent_compress(): of its messages, in their order */
+	size_t compressed_count;
 	union {
 		struct intent_epoch epoch;
 		struct intent_create create;
@@ -448,6 +451,10 @@ struct intent {
 		const struct intent_import *import; /* import.h */
 	};
 };
+
+/* Have IN's messages stored compressed at zstd's LEVEL (0: not), where that pays and the format level allows it. The
+ * work is done here, on any thread, and not by the writer. A holds the result: it lives as long as the messages. */
+void intent_compress(struct intent *in, int level, struct arena *a);
 
 /* Bytes of journal the intent needs at most, roughly: for bounding a turn and store_reserve_space(). */
 uint64_t intent_cost(const struct intent *in);

@@ -6,6 +6,7 @@
 #include "index_quota.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
+#include "ops_body.h"
 #include "ops_mailbox.h"
 #include "ops_memory.h"
 #include "ops_message.h"
@@ -277,19 +278,14 @@ static void make_room_for_targets(const struct intent_append *in, struct appendi
 	p->e.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.decisions));
 }
 
-static enum store_result write_appended(struct store *s, struct appending *p)
+static enum store_result write_appended(struct store *s, const struct intent *intent, struct appending *p)
 {
-	struct buffer sums = { 0 };
 	enum store_result result;
 
 	if (p->e.count == 0) /* it is discarded */
 		p->e.body = p->e.structure = BYTES_NONE;
 	give_to_deliveries(p);
-	p->e.body_hash = entry_hash(p->e.body);
-	entry_sums(p->e.body, &sums);
-	p->e.sums = buffer_bytes(&sums);
-	result = turn_entry(s, &p->e);
-	buffer_fini(&sums);
+	result = turn_message(s, &p->e, intent, 0);
 	return result == STORE_OK ? note_seen(s, p) : result;
 }
 
@@ -330,7 +326,7 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	else if (in->target_count > 0)
 		result = in->targets[0].result;
 	if (p.e.count > 0 || p.e.decision_count > 0)
-		result = write_appended(s, &p);
+		result = write_appended(s, intent, &p);
 	arena_fini(&p.a);
 	return result;
 }

@@ -6,6 +6,7 @@
 #include "intent_row.h"
 #include "log.h"
 #include "names.h"
+#include "ops_body.h"
 #include "ops_mailbox.h"
 #include "parcel.h"
 #include "parcel_form.h"
@@ -136,21 +137,15 @@ static enum store_result find_arriving(struct store *s, const struct parcel_head
 	return r == KV_OK ? check_messages(s, h, row.mailbox) : result_of_kv(r);
 }
 
-static enum store_result add_bodies(struct store *s, const struct parcel_head *h)
+static enum store_result add_bodies(struct store *s, const struct intent *intent, const struct parcel_head *h)
 {
 	enum store_result result = STORE_OK;
 
 	for (size_t i = 0; result == STORE_OK && i < h->body_count; i++) {
 		const struct parcel_body *b = &h->bodies[i];
-		struct entry e = {
-			.type = ENTRY_APPEND, .body = b->bytes, .structure = b->structure, .body_hash = b->hash
-		};
-		struct buffer sums = { 0 };
+		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .structure = b->structure };
 
-		entry_sums(b->bytes, &sums);
-		e.sums = buffer_bytes(&sums);
-		result = turn_entry(s, &e);
-		buffer_fini(&sums);
+		result = turn_message(s, &e, intent, i);
 	}
 	return result;
 }
@@ -170,8 +165,9 @@ static enum store_result check_complete(struct store *s, const struct parcel_hea
 	return put_away(s, id, a) == STORE_OK ? STORE_CONFLICT : STORE_FAILED;
 }
 
-static enum store_result take_parcel(struct store *s, const struct intent_arrive *in, struct arena *a)
+static enum store_result take_parcel(struct store *s, const struct intent *intent, struct arena *a)
 {
+	const struct intent_arrive *in = &intent->arrive;
 	struct entry e = { .type = ENTRY_ARRIVE, .name = in->root, .partition = in->partition };
 	struct parcel_head h;
 	struct fault why;
@@ -203,7 +199,7 @@ static enum store_result take_parcel(struct store *s, const struct intent_arrive
 	}
 	if (result != STORE_OK)
 		return result;
-	result = add_bodies(s, &h);
+	result = add_bodies(s, intent, &h);
 	if (result == STORE_OK)
 		result = turn_entry(s, &e);
 	if (result == STORE_OK && h.is_complete)
@@ -333,7 +329,7 @@ static enum store_result run_arrive(struct store *s, struct intent *intent, stru
 		return STORE_BAD;
 	switch (in->how) {
 	case ARRIVE_PARCEL:
-		return take_parcel(s, in, a);
+		return take_parcel(s, intent, a);
 	case ARRIVE_SETTLE:
 		return settle(s, in, a, out);
 	case ARRIVE_DROP:

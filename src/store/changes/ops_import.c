@@ -194,7 +194,7 @@ static enum store_result import_rename(struct importing *w)
 
 static enum store_result run_import(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
 {
-	struct importing w = { .s = s, .a = a, .in = intent->import, .out = out };
+	struct importing w = { .s = s, .a = a, .intent = intent, .in = intent->import, .out = out };
 
 	if (store_level_in_turn(s) < STORE_LEVEL_IMPORT || !can_be_stored_name(w.in->name))
 		return STORE_BAD;

@@ -9,7 +9,8 @@
 struct importing {
 	struct store *s;
 	struct arena *a;
-	const struct intent_import *in;
+	const struct intent *intent;
+	const struct intent_import *in; /* of INTENT */
 	struct intent_answer *out;
 	struct mailbox m;     /* as it was before the intent, but for its keywords */
 	bool is_live;         /* no standby copy */

@@ -1,4 +1,5 @@
 /* ops_import_message.c - imported messages become ordinary entries, with the UIDs and modseqs of their source. */
+#include "ops_body.h"
 #include "ops_import.h"
 
 #include "arena_grow.h"
@@ -82,7 +83,6 @@ static enum store_result import_new(struct importing *w, const struct import_mes
 	struct entry e = {
 		.type = ENTRY_APPEND, .body = p->body, .structure = p->structure, .count = 1, .deliveries = &d
 	};
-	struct buffer sums = { 0 };
 	struct bytes rest;
 	enum store_result result = import_keywords(w, p, &d.keywords, &rest);
 
@@ -93,12 +93,8 @@ static enum store_result import_new(struct importing *w, const struct import_mes
 	attributes_add_new(&e, 0, &p->attributes);
 	if (rest.n > 0)
 		e.given[e.given_count++] = (struct entry_given){ .name = BYTES_LIT(IMPORT_KEYWORDS), .value = rest };
-	e.body_hash = entry_hash(p->body);
-	entry_sums(p->body, &sums);
-	e.sums = buffer_bytes(&sums);
-	result = turn_entry(w->s, &e);
+	result = turn_message(w->s, &e, w->intent, (size_t)(p - w->in->messages));
 	w->out->message_count += result == STORE_OK;
-	buffer_fini(&sums);
 	return result;
 }
 

@@ -7,6 +7,7 @@
 #include "index_quota.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
+#include "ops_body.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "ops_seen.h"
@@ -117,21 +118,6 @@ static enum store_result take_keywords(struct store *s, const struct intent_plac
 	return keyword_mask(s, to, all, count, true, &mask);
 }
 
-static enum store_result add_bytes(struct store *s, const struct place_message *m)
-{
-	struct entry e = {
-		.type = ENTRY_APPEND, .body = m->body, .structure = m->structure, .body_hash = entry_hash(m->body)
-	};
-	struct buffer sums = { 0 };
-	enum store_result result;
-
-	entry_sums(m->body, &sums);
-	e.sums = buffer_bytes(&sums);
-	result = turn_entry(s, &e);
-	buffer_fini(&sums);
-	return result;
-}
-
 /* Half of an intent cannot be taken back: there was room for all of it. */
 static enum store_result whole(enum store_result result)
 {
@@ -185,11 +171,12 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 	give_attributes(in, a, &e);
 	for (size_t i = 0; i < in->count; i++) {
 		const struct place_message *m = &in->messages[i];
+		const struct entry waiting = { .type = ENTRY_APPEND, .body = m->body, .structure = m->structure };
 		uint64_t mask;
 
 		result = keyword_mask(s, &to, m->keywords, m->keyword_count, false, &mask);
 		if (result == STORE_OK)
-			result = add_bytes(s, m);
+			result = turn_message(s, &waiting, intent, i);
 		if (result != STORE_OK)
 			return whole(result);
 		e.copies[i] = (struct entry_copy){ .uid = to.uidnext + (uint32_t)i,

@@ -88,7 +88,8 @@ void entry_write(struct buffer *to, const struct entry *e)
 	              (uint8_t)((e->sums.n > 0 ? ENTRY_PART_SUMS : 0) | (e->time != 0 ? ENTRY_PART_TIME : 0) |
 	                        (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) | (e->skipped != 0 ? ENTRY_PART_SKIPS : 0) |
 	                        (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
-	                        (e->decision_count > 0 ? ENTRY_PART_DECISIONS : 0)));
+	                        (e->decision_count > 0 ? ENTRY_PART_DECISIONS : 0) |
+	                        (e->compressed.size > 0 ? ENTRY_PART_COMPRESSED : 0)));
 	buffer_add_u16le(to, 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
@@ -127,10 +128,11 @@ bool entry_header_read(struct bytes raw, struct entry_header *h_r)
 	h_r->has_skips = (flags & ENTRY_PART_SKIPS) != 0;
 	h_r->has_operation = (flags & ENTRY_PART_OPERATION) != 0;
 	h_r->has_decisions = (flags & ENTRY_PART_DECISIONS) != 0;
+	h_r->is_compressed = (flags & ENTRY_PART_COMPRESSED) != 0;
 	row = entry_row(h_r->type);
 	/* What a later version may mean by other flags is not known here. */
 	if (row == NULL || (flags & ~(row->parts & ENTRY_PART_FLAGS)) != 0 || zero != 0 ||
-	    (h_r->has_sums && h_r->body_size <= ENTRY_BLOCK))
+	    (h_r->has_sums && !h_r->is_compressed && h_r->body_size <= ENTRY_BLOCK))
 		return false;
 	return h_r->head_size >= ENTRY_HEADER && h_r->head_size <= ENTRY_HEAD_MAX && h_r->body_size <= ENTRY_BODY_MAX &&
 	       h_r->lsn > 0;
@@ -230,6 +232,19 @@ static bool read_data(struct cursor *c, struct arena *a, const struct entry_head
 	       (h->body_size == 0 || (row->parts & ENTRY_PART_BODY) != 0) && (row->check == NULL || row->check(e));
 }
 
+static bool body_is_whole(const struct entry *e)
+{
+	if (e->compressed.size > 0)
+		return entry_hash(e->body) == e->compressed.hash;
+	return (entry_row(e->type)->parts & ENTRY_PART_BODY) == 0 ||
+	       (entry_hash(e->body) == e->body_hash && (e->sums.n == 0 || entry_blocks_are_whole(e->sums, 0, e->body)));
+}
+
+uint32_t entry_message_size(const struct entry *e)
+{
+	return e->compressed.size > 0 ? e->compressed.size : (uint32_t)e->body.n;
+}
+
 bool entry_read(struct bytes head, struct bytes body, bool check_body, struct arena *a, struct entry *e_r,
                 struct fault *why)
 {
@@ -250,9 +265,7 @@ bool entry_read(struct bytes head, struct bytes body, bool check_body, struct ar
 	if (h.type == ENTRY_LEVEL && e_r->value > STORE_FORMAT_LEVEL)
 		return fault_set(why, FAULT_OPERATOR, STORE_LEVEL_UNKNOWN, (unsigned long long)e_r->value,
 		                 STORE_FORMAT_LEVEL);
-	if (check_body && (body.n != h.body_size ||
-	                   ((entry_row(h.type)->parts & ENTRY_PART_BODY) != 0 && entry_hash(body) != e_r->body_hash) ||
-	                   (h.has_sums && !entry_blocks_are_whole(e_r->sums, 0, body))))
+	if (check_body && (body.n != h.body_size || !body_is_whole(e_r)))
 		return fault_set(why, FAULT_OPERATOR, "the body of entry %llu has a wrong checksum",
 		                 (unsigned long long)h.lsn);
 	return true;

@@ -143,17 +143,25 @@ struct entry_operation {
 	struct bytes answer;    /* as intent_answer_write() has it */
 };
 
+/* Of a body that is stored as frames (compressed_body.h). */
+struct entry_compressed {
+	uint32_t size;     /* of the message; 0: it is not compressed */
+	uint64_t hash;     /* of the frames: members and scrubbers check them without decompressing */
+	struct bytes ends; /* u32 each */
+};
+
 /* Which fields a type uses stands behind them; the rest is zero. */
 struct entry {
 	enum entry_type type;
 	lsn_t lsn;
 	epoch_t epoch;
 	lsn_t committed;    /* known when it was made: that of the master */
-	struct bytes body;  /* APPEND */
-	uint64_t body_hash; /* APPEND */
+	struct bytes body;  /* APPEND: as it is stored */
+	uint64_t body_hash; /* APPEND: of the message, as SUMS are */
 	int64_t time;       /* APPEND COPY PLACE: when, seconds since 1970 UTC; 0: of an old version */
 	struct bytes sums;  /* APPEND: u64 each, the hashes of the body's blocks; none if it is one block, or of an old
 	                       version */
+	struct entry_compressed compressed; /* APPEND */
 
 	struct entry_given *given; /* CREATE APPEND COPY PLACE: attributes of what it makes, there from the beginning */
 	size_t given_count;
@@ -207,12 +215,15 @@ void entry_write(struct buffer *to, const struct entry *e);
 bool entry_read(struct bytes head, struct bytes body, bool check_body, struct arena *a, struct entry *e_r,
                 struct fault *why);
 
+/* Bytes of an APPEND's message, whose body was given. */
+uint32_t entry_message_size(const struct entry *e);
+
 /* The header alone, without checking anything beyond it. False: fewer bytes than a header, no magic, or absurd lengths.
  */
 struct entry_header {
 	uint32_t head_size, body_size;
 	enum entry_type type;
-	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions;
+	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed;
 	lsn_t lsn;
 	epoch_t epoch;
 	lsn_t committed;

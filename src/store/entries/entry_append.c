@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "apply_private.h"
+#include "compressed_body.h"
 #include "entry_decisions.h"
 #include "entry_row.h"
 #include "index_operation.h"
@@ -18,6 +19,11 @@ static void write_append(struct buffer *to, const struct entry *e)
 	buffer_add_u64le(to, e->body_hash);
 	buffer_add_bytes32(to, e->op_id);
 	buffer_add_bytes32(to, e->structure);
+	if (e->compressed.size > 0) {
+		buffer_add_u32le(to, e->compressed.size);
+		buffer_add_u64le(to, e->compressed.hash);
+		buffer_add(to, e->compressed.ends);
+	}
 	if (e->sums.n > 0)
 		buffer_add(to, e->sums);
 	buffer_add_u32le(to, (uint32_t)e->count);
@@ -35,12 +41,27 @@ static void write_append(struct buffer *to, const struct entry *e)
 		decisions_write(to, e);
 }
 
+static size_t blocks_of(uint32_t size)
+{
+	return ((size_t)size + ENTRY_BLOCK - 1) / ENTRY_BLOCK;
+}
+
+/* Frames are smaller than their message: the index tells by that whether a body is compressed. */
+static bool read_compressed(struct cursor *c, const struct entry_header *h, struct entry_compressed *z)
+{
+	return cursor_u32le(c, &z->size) && z->size > h->body_size && z->size <= ENTRY_BODY_MAX &&
+	       h->has_sums == (z->size > ENTRY_BLOCK) && cursor_u64le(c, &z->hash) &&
+	       cursor_bytes(c, 4 * blocks_of(z->size), &z->ends) && body_frames_fit(z->ends, h->body_size);
+}
+
 static bool read_append(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
-	size_t sums = h->has_sums ? ((size_t)(h->body_size - 1) / ENTRY_BLOCK + 1) * 8 : 0;
-
 	if (!cursor_u64le(c, &e->body_hash) || !cursor_bytes32(c, OP_ID_MAX, &e->op_id) ||
-	    !cursor_bytes32(c, STRUCTURE_MAX, &e->structure) || !cursor_bytes(c, sums, &e->sums) ||
+	    !cursor_bytes32(c, STRUCTURE_MAX, &e->structure) ||
+	    (h->is_compressed && !read_compressed(c, h, &e->compressed)))
+		return false;
+	if ((h->has_sums &&
+	     !cursor_bytes(c, 8 * blocks_of(h->is_compressed ? e->compressed.size : h->body_size), &e->sums)) ||
 	    !entry_read_count(c, 8 + 4 + 8 + 8 + 1 + 8, e))
 		return false;
 	e->deliveries = arena_array(a, e->count, sizeof(*e->deliveries));
@@ -138,16 +159,19 @@ enum kv_result apply_note_delivery(struct kv_txn *t, lsn_t lsn, int64_t time, st
 static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, struct arena *a,
                                    struct store_changes *changes)
 {
-	const struct index_body body = { (uint32_t)e->body.n, e->body_hash, (uint32_t)e->count, e->structure };
+	const struct index_body body = { .size = entry_message_size(e),
+		                         .stored = (uint32_t)e->body.n,
+		                         .hash = e->body_hash,
+		                         .refs = (uint32_t)e->count,
+		                         .structure = e->structure };
 	enum kv_result r = index_put_body(t, e->lsn, &body);
 
 	if (r == KV_OK)
 		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_delivery *d = &e->deliveries[i];
-		const struct message msg = { d->uid,    d->flags,        d->keywords,
-			                     d->modseq, d->internaldate, (uint32_t)e->body.n,
-			                     e->lsn,    e->time };
+		const struct message msg = { d->uid,          d->flags,  d->keywords, d->modseq,
+			                     d->internaldate, body.size, e->lsn,      e->time };
 		struct mailbox m;
 
 		r = apply_read_mailbox(t, d->mailbox, a, &m);
@@ -168,7 +192,7 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 {
 	struct body *body = arena_zalloc(&s->arena, sizeof(*body));
 
-	*body = (struct body){ e->body, e->structure };
+	*body = (struct body){ e->body, e->structure, e->compressed.size };
 	(void)map_put_u64(&s->bodies, e->lsn, body);
 	for (size_t i = 0; i < e->count; i++) {
 		const struct entry_delivery *d = &e->deliveries[i];
@@ -188,7 +212,7 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 
 const struct entry_row entry_append = {
 	.parts = ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION |
-	         ENTRY_PART_DECISIONS,
+	         ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED,
 	.write = write_append,
 	.read = read_append,
 	.check = check_append,

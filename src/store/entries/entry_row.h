@@ -13,17 +13,18 @@ struct salvage;
 
 /* Optional parts of an entry: flags of its header, and its body. */
 enum entry_part {
-	ENTRY_PART_SUMS = 1 << 0,      /* hashes of the body's blocks */
-	ENTRY_PART_TIME = 1 << 1,      /* when: of what makes messages */
-	ENTRY_PART_GIVEN = 1 << 2,     /* attributes of what it makes */
-	ENTRY_PART_SKIPS = 1 << 3,     /* numbers that are left out */
-	ENTRY_PART_BODY = 1 << 4,      /* no flag: its size says it */
-	ENTRY_PART_OPERATION = 1 << 5, /* whose command it is, and the answer; from format level 1 on */
-	ENTRY_PART_DECISIONS = 1 << 6, /* of scripts; from format level 4 on */
+	ENTRY_PART_SUMS = 1 << 0,       /* hashes of the body's blocks */
+	ENTRY_PART_TIME = 1 << 1,       /* when: of what makes messages */
+	ENTRY_PART_GIVEN = 1 << 2,      /* attributes of what it makes */
+	ENTRY_PART_SKIPS = 1 << 3,      /* numbers that are left out */
+	ENTRY_PART_BODY = 1 << 4,       /* no flag: its size says it */
+	ENTRY_PART_OPERATION = 1 << 5,  /* whose command it is, and the answer; from format level 1 on */
+	ENTRY_PART_DECISIONS = 1 << 6,  /* of scripts; from format level 4 on */
+	ENTRY_PART_COMPRESSED = 1 << 7, /* the body is; from format level 5 on */
 };
 #define ENTRY_PART_FLAGS \
 	(ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_SKIPS | ENTRY_PART_OPERATION | \
-	 ENTRY_PART_DECISIONS)
+	 ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED)
 
 /* About what an index holds of one message, its pages half full; and of one that is gone. */
 #define ENTRY_RECORD_BYTES 600

@@ -4,7 +4,9 @@
 #include <endian.h>
 #include <string.h>
 
+#include "compressed_body.h"
 #include "cursor.h"
+#include "entry.h"
 #include "index_quota.h"
 #include "store_digest.h"
 #include "store.h"
@@ -448,14 +450,33 @@ enum kv_result index_del_modseq_next(struct kv_txn *t, mailbox_id_t mailbox, mod
 	return kv_del_next(t, T_MODSEQ, bytes_make(key, key_modseq(key, mailbox, modseq, uid)));
 }
 
+/* In the size of a body's record: the stored size follows the count of references. */
+#define BODY_IS_COMPRESSED (1u << 31)
+
 bool index_decode_body(struct bytes value, struct index_body *b_r)
 {
 	struct cursor c = cursor_of(value);
 
 	if (!cursor_u32le(&c, &b_r->size) || !cursor_u64le(&c, &b_r->hash) || !cursor_u32le(&c, &b_r->refs))
 		return false;
+	b_r->stored = b_r->size;
+	if ((b_r->size & BODY_IS_COMPRESSED) != 0 && !cursor_u32le(&c, &b_r->stored))
+		return false;
+	b_r->size &= ~BODY_IS_COMPRESSED;
 	b_r->structure = cursor_rest(&c);
 	return true;
+}
+
+bool index_body_is(const struct index_body *b, struct bytes stored)
+{
+	struct buffer message = { 0 };
+	bool is = stored.n == b->stored;
+
+	if (b->stored == b->size)
+		return is && entry_hash(stored) == b->hash;
+	is = is && body_decompress(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
+	buffer_fini(&message);
+	return is;
 }
 
 enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r)
@@ -475,9 +496,11 @@ enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_b
 	struct buffer v = { 0 };
 	enum kv_result r;
 
-	buffer_add_u32le(&v, b->size);
+	buffer_add_u32le(&v, b->stored != b->size ? b->size | BODY_IS_COMPRESSED : b->size);
 	buffer_add_u64le(&v, b->hash);
 	buffer_add_u32le(&v, b->refs);
+	if (b->stored != b->size)
+		buffer_add_u32le(&v, b->stored);
 	buffer_add(&v, b->structure);
 	r = kv_put(t, T_BODY, bytes_make(key, key_u64(key, body)), buffer_bytes(&v));
 	buffer_fini(&v);
@@ -494,7 +517,7 @@ enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *fr
 		return r == KV_NOT_FOUND ? KV_FAILED : r;
 	b.refs = (uint32_t)((int64_t)b.refs + by);
 	if (b.refs == 0)
-		*freed += b.size;
+		*freed += b.stored;
 	if (b.refs == 0)
 		return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
 	return index_put_body(t, body, &b);
@@ -508,7 +531,7 @@ enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed)
 
 	if (r != KV_OK)
 		return r;
-	*freed += b.size;
+	*freed += b.stored;
 	return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
 }
 

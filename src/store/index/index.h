@@ -50,15 +50,18 @@ bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r
 /* ---- bodies ---- */
 
 struct index_body {
-	uint32_t size;
+	uint32_t size;   /* of the message */
+	uint32_t stored; /* of the entry's body: less if that is compressed */
 	uint64_t hash;
 	uint32_t refs;
 	struct bytes structure;
 };
 bool index_decode_body(struct bytes value, struct index_body *b_r);
+/* Whether STORED, an entry's body, holds the message that B speaks of. */
+bool index_body_is(const struct index_body *b, struct bytes stored);
 enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r);
 enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_body *b);
-/* One reference more or less; the last takes the record away and adds the body's size to *freed. */
+/* One reference more or less; the last takes the record away and adds the body's stored size to *freed. */
 enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *freed);
 /* The same for a body that nothing refers to. */
 enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed);

@@ -288,7 +288,7 @@ bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r,
 
 		/* The head of an entry is little more than the structure, which the record has, too. */
 		if (index_decode_body(value, &b))
-			*bytes_r += b.size + b.structure.n + ENTRY_HEADER;
+			*bytes_r += b.stored + b.structure.n + ENTRY_HEADER;
 	}
 	kv_cursor_end(&c);
 	kv_end(&t);

@@ -62,13 +62,14 @@ struct salvage_item {
 	                       may be empty */
 	struct bytes structure; /* MESSAGE */
 	struct bytes body;      /* MESSAGE, ATTRIBUTE */
+	uint32_t full_size;     /* not 0: BODY is compressed, and holds so many bytes. Only until the item is written */
 };
 
 /* The index at the common point. False: there is none. What is lent lives until salvage_free(). */
 struct salvage_before {
 	bool (*mailbox)(void *arg, mailbox_id_t id, struct mailbox *m_r);
 	bool (*message)(void *arg, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
-	bool (*body)(void *arg, lsn_t body, struct bytes *body_r, struct bytes *structure_r);
+	bool (*body)(void *arg, lsn_t body, struct salvage_item *item); /* sets body, full_size and structure */
 	bool (*is_subscribed)(void *arg, struct bytes user, struct bytes name);
 	bool (*attribute)(void *arg, mailbox_id_t mailbox, const struct attribute *of, struct bytes *value_r);
 	bool (*limits)(void *arg, struct bytes root, struct quota_limits *limits_r);

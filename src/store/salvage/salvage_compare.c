@@ -83,11 +83,12 @@ static bool compare_new_mail(struct salvage *s, const struct mail *m, struct fau
 		item->op_id = BYTES_NONE;         /* the master may have had it, with another recipient's jobs */
 	}
 	if (body == NULL)
-		return s->before.body(s->before.arg, m->body, &item->body, &item->structure) ||
+		return s->before.body(s->before.arg, m->body, item) ||
 		       fault_set(why, FAULT_OPERATOR,
 		                 "the body of entry %llu, copied by entry %llu of the suffix, cannot be read",
 		                 (unsigned long long)m->body, (unsigned long long)m->made_lsn);
 	item->body = body->bytes;
+	item->full_size = body->full_size;
 	item->structure = body->structure;
 	return true;
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "compressed_body.h"
 #include "cursor.h"
 #include "file.h"
 #include "salvage_out.h"
@@ -38,27 +39,38 @@ struct salvage_file {
 bool salvage_items_write(const char *dir, struct salvage_name name, lsn_t last, const struct salvage_item *items,
                          size_t count, struct fault *why)
 {
-	struct buffer b = { 0 }, head = { 0 };
+	struct buffer b = { 0 }, head = { 0 }, message = { 0 };
 	struct salvage_out o;
 
 	salvage_out_open(&o, dir, name, ".items", why);
 	salvage_out_header(&b, MAGIC_ITEMS, name, last, count);
 	salvage_out_add(&o, buffer_bytes(&b));
 	for (size_t i = 0; o.ok && i < count; i++) {
+		struct bytes body = items[i].body;
+
+		/* One at a time: all together may not fit into memory. */
+		if (items[i].full_size > 0) {
+			buffer_clear(&message);
+			o.ok = body_decompress(body, items[i].full_size, &message) ||
+			       fault_set(why, FAULT_OPERATOR, "%s: the message of entry %llu cannot be decompressed",
+			                 dir, (unsigned long long)items[i].lsn);
+			body = buffer_bytes(&message);
+		}
 		buffer_clear(&b);
 		buffer_clear(&head);
 		salvage_item_write(&b, &items[i]);
 		buffer_add_u32le(&head, (uint32_t)b.n);
-		buffer_add_u32le(&head, (uint32_t)items[i].body.n);
+		buffer_add_u32le(&head, (uint32_t)body.n);
 		buffer_add_u64le(&head, entry_hash(buffer_bytes(&b)));
-		buffer_add_u64le(&head, entry_hash(items[i].body));
+		buffer_add_u64le(&head, entry_hash(body));
 		salvage_out_add(&o, buffer_bytes(&head));
 		salvage_out_add(&o, buffer_bytes(&b));
-		salvage_out_add(&o, items[i].body);
+		salvage_out_add(&o, body);
 		salvage_out_pad(&o);
 	}
 	buffer_fini(&b);
 	buffer_fini(&head);
+	buffer_fini(&message);
 	return salvage_out_close(&o);
 }
 

@@ -58,6 +58,7 @@ struct root {
 
 struct body {
 	struct bytes bytes, structure;
+	uint32_t full_size; /* as in struct salvage_item */
 };
 
 struct salvage {

@@ -46,17 +46,19 @@ static bool before_message(void *arg, mailbox_id_t mailbox, uint32_t uid, struct
 	return r == KV_OK;
 }
 
-static bool before_body(void *arg, lsn_t body, struct bytes *body_r, struct bytes *structure_r)
+static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	struct before *b = arg;
 	struct index_body record;
 	struct bytes head;
 	struct fault ignored;
 
-	if (index_body(b->t, body, &record) != KV_OK || !journal_find(&b->s->journal, body, &head, body_r, &ignored))
+	if (index_body(b->t, body, &record) != KV_OK ||
+	    !journal_find(&b->s->journal, body, &head, &item->body, &ignored))
 		return false;
-	*structure_r = record.structure;
-	return body_r->n == record.size && entry_hash(*body_r) == record.hash;
+	item->structure = record.structure;
+	item->full_size = record.stored != record.size ? record.size : 0;
+	return index_body_is(&record, item->body);
 }
 
 static bool before_is_subscribed(void *arg, struct bytes user, struct bytes name)

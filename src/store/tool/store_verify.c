@@ -120,12 +120,12 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	struct entry e;
 	struct fault why;
 	bool ok = index_body(v->t, lsn, &b) == KV_OK && journal_find(&v->s->journal, lsn, &head, &body, &why) &&
-	          body.n == b.size;
+	          body.n == b.stored;
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
 		ok = e.body_hash == b.hash;
 	else
-		ok = ok && entry_hash(body) == b.hash;
+		ok = ok && index_body_is(&b, body);
 	arena_fini(&a);
 	return ok;
 }

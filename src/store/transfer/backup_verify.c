@@ -20,8 +20,9 @@ static bool check_record(void *arg, size_t table, struct bytes key, struct bytes
 	struct fault ignored;
 
 	(void)why;
-	if (table == T_BODY && (!index_decode_body(value, &b) ||
-	                        !journal_find(c->j, key_read_u64(key, 0), &head, &body, &ignored) || body.n != b.size))
+	if (table == T_BODY &&
+	    (!index_decode_body(value, &b) || !journal_find(c->j, key_read_u64(key, 0), &head, &body, &ignored) ||
+	     body.n != b.stored))
 		c->missing++;
 	return true;
 }

@@ -231,7 +231,7 @@ static bool count_some(struct store *s, struct compaction *c, lsn_t *next, size_
 			break;
 		}
 		if (of != NULL && index_decode_body(value, &b))
-			of->live += journal_padded(ENTRY_REST + (uint64_t)b.size + b.structure.n);
+			of->live += journal_padded(ENTRY_REST + (uint64_t)b.stored + b.structure.n);
 	}
 	kv_cursor_end(&cursor);
 	has = !kv_has_failed(t);

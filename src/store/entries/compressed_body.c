@@ -1,0 +1,120 @@
+/* compressed_body.c - the only user of zstd.h. Each thread keeps its contexts: making one costs more than a small
+ * message. */
+#include "compressed_body.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include <zstd.h>
+
+#include "alloc.h"
+#include "cursor.h"
+#include "entry.h"
+#include "liveness.h"
+
+/* What the entry's head and the index hold more for a compressed body, beside the ends of its frames. */
+#define BOOKKEEPING_BYTES 16
+
+struct zstd_contexts {
+	ZSTD_CCtx *compress;
+	ZSTD_DCtx *decompress;
+};
+
+static pthread_key_t contexts_key;
+
+static void free_contexts(void *arg)
+{
+	struct zstd_contexts *c = arg;
+
+	(void)ZSTD_freeCCtx(c->compress);
+	(void)ZSTD_freeDCtx(c->decompress);
+	free(c);
+}
+
+static void make_contexts_key(void)
+{
+	if (pthread_key_create(&contexts_key, free_contexts) != 0)
+		abort();
+}
+
+static struct zstd_contexts *contexts_of_thread(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct zstd_contexts *c;
+
+	(void)pthread_once(&once, make_contexts_key);
+	c = pthread_getspecific(contexts_key);
+	if (c != NULL)
+		return c;
+	c = must_alloc(sizeof(*c));
+	*c = (struct zstd_contexts){ ZSTD_createCCtx(), ZSTD_createDCtx() };
+	if (c->compress == NULL || c->decompress == NULL || pthread_setspecific(contexts_key, c) != 0)
+		abort(); /* a small allocation has failed */
+	return c;
+}
+
+static bool add_frame(struct buffer *to, struct bytes block, int level)
+{
+	const size_t most = ZSTD_compressBound(block.n);
+	const size_t n = ZSTD_compressCCtx(contexts_of_thread()->compress, buffer_reserve(to, most), most, block.p,
+	                                   block.n, level);
+
+	liveness_note();
+	if (ZSTD_isError(n))
+		return false;
+	to->n += n;
+	return true;
+}
+
+struct compressed_body body_compress(struct bytes message, int level, struct arena *a)
+{
+	const size_t most = message.n - message.n / 8;
+	struct buffer frames = { 0 }, ends = { 0 };
+	struct compressed_body made = { 0 };
+	bool pays = message.n > 0 && message.n <= ENTRY_BODY_MAX;
+
+	for (struct bytes rest = message; pays && rest.n > 0; rest = bytes_from(rest, ENTRY_BLOCK)) {
+		pays = add_frame(&frames, bytes_sub(rest, 0, ENTRY_BLOCK), level);
+		buffer_add_u32le(&ends, (uint32_t)frames.n);
+		pays = pays && frames.n + ends.n + BOOKKEEPING_BYTES <= most;
+	}
+	if (pays) {
+		made = (struct compressed_body){ buffer_bytes(&frames), arena_copy(a, buffer_bytes(&ends)) };
+		arena_on_free(a, free, frames.p);
+	} else {
+		buffer_fini(&frames);
+	}
+	buffer_fini(&ends);
+	return made;
+}
+
+bool body_decompress(struct bytes frames, size_t size, struct buffer *to)
+{
+	const size_t n = ZSTD_decompressDCtx(contexts_of_thread()->decompress, buffer_reserve(to, size), size, frames.p,
+	                                     frames.n);
+
+	if (ZSTD_isError(n) || n != size)
+		return false;
+	to->n += n;
+	return true;
+}
+
+uint32_t body_frame_start(struct bytes ends, size_t block)
+{
+	struct cursor c = cursor_of(block == 0 ? BYTES_NONE : bytes_from(ends, 4 * (block - 1)));
+	uint32_t at;
+
+	return cursor_u32le(&c, &at) ? at : 0;
+}
+
+bool body_frames_fit(struct bytes ends, uint32_t stored)
+{
+	struct cursor c = cursor_of(ends);
+	uint32_t last = 0, end;
+
+	for (; cursor_u32le(&c, &end); last = end) {
+		if (end <= last)
+			return false;
+	}
+	return last == stored;
+}

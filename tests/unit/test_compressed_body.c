@@ -1,0 +1,321 @@
+/* Compressed messages: whoever reads one gets its bytes, or is told that it is damaged. */
+#include "store_lib.h"
+
+#include "salvage_file.h"
+#include "store_backup.h"
+#include "store_compact.h"
+#include "store_entry.h"
+#include "store_private.h"
+#include "store_repair.h"
+
+#define FRED "user.fred"
+#define LONG_SIZE (3 * ENTRY_BLOCK + 1234)
+
+/* Of so many different bytes: 16 compress to a half, 256 not at all. */
+static struct bytes text_of(size_t size, unsigned letters, unsigned seed, struct arena *a)
+{
+	uint8_t *p = arena_alloc(a, size + 1);
+
+	for (size_t i = 0; i < size; i++)
+		p[i] = (uint8_t)('a' + (unsigned)rand_r(&seed) % letters);
+	return bytes_make(p, size);
+}
+
+static struct store *open_at(const char *name, uint64_t level)
+{
+	struct store *s = must_open(name);
+	struct arena a = { 0 };
+
+	assert_int_equal(run(s, (struct intent){ .op = INTENT_LEVEL, .level = { level } }, &a).result, STORE_OK);
+	assert_int_equal(run(s, create(FRED), &a).result, STORE_OK);
+	arena_fini(&a);
+	return s;
+}
+
+/* Returns its body. */
+static lsn_t deliver_compressed(struct store *s, struct bytes message)
+{
+	struct arena a = { 0 };
+	struct append_target t = { .mailbox = BYTES_LIT(FRED) };
+	struct intent in = { .op = INTENT_APPEND, .append = { .targets = &t, .target_count = 1, .body = message } };
+
+	intent_compress(&in, 1, &a);
+	assert_int_equal(run(s, in, &a).result, STORE_OK);
+	arena_fini(&a);
+	return store_last_lsn(s);
+}
+
+static size_t stored_size(struct store *s, lsn_t body)
+{
+	struct bytes head, stored;
+	struct fault why;
+
+	assert_true(journal_find(&s->journal, body, &head, &stored, &why));
+	return stored.n;
+}
+
+/* What is read is that part of MESSAGE, behind what the buffer had. */
+static enum store_result read_part(struct store *s, lsn_t body, struct bytes message, size_t off, size_t n)
+{
+	struct fault why;
+	struct store_view *v = store_view_open(s, &why);
+	struct buffer got = { 0 };
+	enum store_result result;
+
+	buffer_add_u8(&got, '>');
+	result = store_view_body(v, body, off, n, &got, &why);
+	assert_int_equal(got.p[0], '>');
+	assert_true(bytes_equal(bytes_from(buffer_bytes(&got), 1),
+	                        result == STORE_OK ? bytes_sub(message, off, n) : BYTES_NONE));
+	buffer_fini(&got);
+	store_view_close(&v);
+	return result;
+}
+
+/* Turn over the byte AT of an entry, counted from its body; below 0 that is in its head. */
+static void spoil(struct store *s, lsn_t lsn, long at)
+{
+	struct bytes head, body;
+	struct segment *in;
+	struct fault why;
+	uint64_t off;
+	uint8_t byte;
+
+	assert_true(journal_find(&s->journal, lsn, &head, &body, &why));
+	assert_int_equal(journal_locate(&s->journal, lsn, &in, &off, &why), JOURNAL_FOUND);
+	byte = (uint8_t)~body.p[at];
+	assert_int_equal(pwrite(in->fd, &byte, 1, body.p + at - in->map), 1);
+}
+
+static void every_part_is_read_on_master_and_replica(void **state)
+{
+	static const size_t sizes[] = { 0, 1, 500, ENTRY_BLOCK, ENTRY_BLOCK + 1, 2 * ENTRY_BLOCK, LONG_SIZE };
+	static const size_t places[] = {
+		0, 1, 499, ENTRY_BLOCK - 1, ENTRY_BLOCK, 2 * ENTRY_BLOCK, LONG_SIZE, SIZE_MAX
+	};
+	struct store *m = open_at("parts-m", STORE_LEVEL_COMPRESSED), *f = must_open("parts-f");
+	struct arena a = { 0 };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		const struct bytes message = text_of(sizes[i], 16, 1, &a);
+		const lsn_t body = deliver_compressed(m, message);
+
+		copy_entries(m, f);
+		assert_true(sizes[i] < 500 ? stored_size(f, body) == sizes[i]
+		                           : stored_size(f, body) < sizes[i] * 2 / 3);
+		for (size_t k = 0; k < 8 * 8; k++)
+			assert_int_equal(read_part(k % 3 ? m : f, body, message, places[k / 8], places[k % 8]),
+			                 STORE_OK);
+	}
+	arena_fini(&a);
+	store_close(&m);
+	store_close(&f);
+	assert_int_equal(verify("parts-m") + verify("parts-f"), 0);
+}
+
+static void noise_and_lower_format_levels_are_stored_as_they_are(void **state)
+{
+	struct store *old = open_at("plain-old", STORE_LEVEL_COMPRESSED - 1);
+	struct store *s = open_at("plain-new", STORE_LEVEL_COMPRESSED);
+	struct arena a = { 0 };
+
+	(void)state;
+	assert_int_equal(stored_size(old, deliver_compressed(old, text_of(9000, 16, 1, &a))), 9000);
+	assert_int_equal(stored_size(s, deliver_compressed(s, text_of(LONG_SIZE, 256, 1, &a))), LONG_SIZE);
+	arena_fini(&a);
+	store_close(&old);
+	store_close(&s);
+}
+
+static void each_message_of_a_batch_gets_its_own_frames(void **state)
+{
+	struct store *s = open_at("batch", STORE_LEVEL_COMPRESSED);
+	struct arena a = { 0 };
+	const struct place_message m[] = { { .body = text_of(4000, 16, 1, &a) },
+		                           { .body = text_of(4000, 256, 2, &a) },
+		                           { .body = text_of(4000, 16, 3, &a) } };
+	struct intent in = { .op = INTENT_PLACE, .place = { .target = BYTES_LIT(FRED), .messages = m, .count = 3 } };
+	const lsn_t first = store_last_lsn(s) + 1;
+	char *text;
+
+	(void)state;
+	intent_compress(&in, 3, &a);
+	assert_int_equal(run(s, in, &a).result, STORE_OK);
+	for (size_t i = 0; i < 3; i++) {
+		assert_int_equal(read_part(s, first + i, m[i].body, 0, SIZE_MAX), STORE_OK);
+		assert_int_equal(stored_size(s, first + i) < 4000, i != 1);
+	}
+	text = dump(s);
+	assert_non_null(strstr(text, " bytes=12000 ")); /* which is what quotas count */
+	free(text);
+	arena_fini(&a);
+	store_close(&s);
+}
+
+static void no_damaged_byte_is_handed_out(void **state)
+{
+	struct store *s = open_at("bytes", STORE_LEVEL_COMPRESSED);
+	struct arena a = { 0 };
+	const struct bytes message = text_of(600, 16, 1, &a);
+	const lsn_t body = deliver_compressed(s, message);
+	struct buffer raw = { 0 };
+	struct fault why;
+
+	(void)state;
+	for (long at = 0; at < (long)stored_size(s, body); at++) {
+		spoil(s, body, at);
+		(void)read_part(s, body, message, 0, SIZE_MAX);
+		assert_int_equal(store_entry_read(s, body, &raw, &why), STORE_DAMAGED);
+		spoil(s, body, at);
+	}
+	buffer_fini(&raw);
+	arena_fini(&a);
+	store_close(&s);
+}
+
+static void damage_costs_one_block_and_is_repaired(void **state)
+{
+	struct store *s = open_at("block", STORE_LEVEL_COMPRESSED);
+	struct arena a = { 0 };
+	const struct bytes message = text_of(LONG_SIZE, 16, 1, &a);
+	const lsn_t body = deliver_compressed(s, message);
+	struct buffer raw = { 0 };
+	struct fault why;
+
+	(void)state;
+	assert_int_equal(store_entry_read(s, body, &raw, &why), STORE_OK);
+	spoil(s, body, ENTRY_BLOCK * 3 / 4); /* in the second frame */
+	assert_int_equal(read_part(s, body, message, 0, ENTRY_BLOCK), STORE_OK);
+	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), STORE_DAMAGED);
+	assert_int_equal(read_part(s, body, message, 2 * ENTRY_BLOCK, SIZE_MAX), STORE_OK);
+	assert_int_equal(store_entry_repair(s, body, buffer_bytes(&raw), &why), STORE_OK);
+	spoil(s, body, -1); /* without its head it is read as a whole */
+	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), STORE_OK);
+	buffer_fini(&raw);
+	arena_fini(&a);
+	store_close(&s);
+}
+
+static void frames_that_do_not_fit_their_body_are_refused(void **state)
+{
+	static const struct {
+		uint32_t size, end;
+		bool is_good;
+	} rows[] = { { 100, 10, true },
+		     { 100, 9, false },
+		     { 100, 11, false },
+		     { 10, 10, false },
+		     { ENTRY_BLOCK + 1, 10, false },
+		     { UINT32_MAX, 10, false } };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const uint8_t end[4] = { (uint8_t)rows[i].end };
+		struct entry e = { .type = ENTRY_APPEND,
+			           .lsn = 1,
+			           .body = BYTES_LIT("ten bytes."),
+			           .compressed = { rows[i].size, 7, { end, sizeof(end) } } };
+		struct buffer head = { 0 };
+		struct arena a = { 0 };
+		struct fault why;
+
+		entry_write(&head, &e);
+		assert_int_equal(entry_read(buffer_bytes(&head), BYTES_NONE, false, &a, &e, &why), rows[i].is_good);
+		buffer_fini(&head);
+		arena_fini(&a);
+	}
+}
+
+/* By the sizes of the messages that are left the segments would seem full. */
+static void compaction_and_backups_go_by_stored_sizes(void **state)
+{
+	const struct store_compact_options at_once = { 0 };
+	struct store *s = open_at("room", STORE_LEVEL_COMPRESSED);
+	const struct store_options from = options("room"), backup = options("room-backup"), to = options("room-again");
+	struct arena a = { 0 };
+	const struct bytes message = text_of(40000, 4, 1, &a);
+	struct store_compacted what;
+	struct fault why;
+	uint64_t given_back = 0, problems;
+	lsn_t kept = 0;
+
+	(void)state;
+	for (uint32_t uid = 2; uid <= 40; uid += 2) {
+		const struct uid_range gone = { uid, uid };
+
+		kept = deliver_compressed(s, message);
+		(void)deliver_compressed(s, message);
+		(void)run(s,
+		          (struct intent){ .op = INTENT_EXPUNGE,
+		                           .expunge = { .mailbox = 1, .uids = &gone, .uid_count = 1 } },
+		          &a);
+	}
+	checkpoint(s);
+	(void)run(s, create("user.mary"), &a);
+	checkpoint(s);
+	while (store_wants_compaction(s, &at_once)) {
+		store_compact_begin(s, &at_once);
+		store_compact_run(s);
+		assert_true(store_compact_done(s, &what, &why));
+		given_back += what.before - what.after;
+	}
+	assert_true(given_back > 10 * stored_size(s, kept));
+	store_close(&s);
+	assert_true(store_backup(&from, backup.dir, stdout, &why));
+	assert_true(store_backup_verify(backup.dir, stdout, &problems, &why));
+	assert_int_equal(problems, 0);
+	assert_true(store_restore(&to, backup.dir, 0, true, stdout, &why));
+	s = must_open("room-again");
+	assert_int_equal(read_part(s, kept, message, 0, SIZE_MAX), STORE_OK);
+	store_close(&s);
+	arena_fini(&a);
+}
+
+/* One is a copy of a message that both members have; the other has only come here. */
+static void salvaged_messages_are_decompressed(void **state)
+{
+	struct store *s = open_at("lost", STORE_LEVEL_COMPRESSED);
+	struct arena a = { 0 };
+	const struct bytes messages[] = { text_of(5000, 16, 1, &a), text_of(LONG_SIZE, 16, 2, &a) };
+	const lsn_t common = deliver_compressed(s, messages[0]);
+	const struct uid_range first = { 1, 1 };
+	struct salvage_file *f;
+	struct salvage_item item;
+	struct fault why;
+
+	(void)state;
+	(void)run(s,
+	          (struct intent){
+			  .op = INTENT_COPY,
+			  .copy = { .mailbox = 1, .uids = &first, .uid_count = 1, .target = BYTES_LIT(FRED) } },
+	          &a);
+	(void)deliver_compressed(s, messages[1]);
+	assert_int_equal(store_save_after(s, common, &why), STORE_OK);
+	f = salvage_file_open(s->salvage_dir, (struct salvage_name){ epoch, common + 1 }, &why);
+	assert_non_null(f);
+	assert_int_equal(salvage_file_count(f), 2);
+	for (size_t i = 0; i < 2; i++) {
+		assert_true(salvage_file_item(f, i, &a, &item, &why));
+		assert_true(bytes_equal(item.body, messages[i]));
+	}
+	salvage_file_close(&f);
+	arena_fini(&a);
+	store_close(&s);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_part_is_read_on_master_and_replica),
+		cmocka_unit_test(noise_and_lower_format_levels_are_stored_as_they_are),
+		cmocka_unit_test(each_message_of_a_batch_gets_its_own_frames),
+		cmocka_unit_test(no_damaged_byte_is_handed_out),
+		cmocka_unit_test(damage_costs_one_block_and_is_repaired),
+		cmocka_unit_test(frames_that_do_not_fit_their_body_are_refused),
+		cmocka_unit_test(compaction_and_backups_go_by_stored_sizes),
+		cmocka_unit_test(salvaged_messages_are_decompressed),
+	};
+
+	return cmocka_run_group_tests(tests, make_base, drop_base);
+}

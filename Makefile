@@ -85,6 +85,7 @@ bench: deps-test all
 	@bench/failover
 	@bench/imap
 	@bench/cost
+	@bench/space
 
 clean:
 	rm -rf build build-*

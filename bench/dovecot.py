@@ -34,13 +34,13 @@ def available():
 
 class Dovecot:
     """One that is durable as Debian's is by default, and uses its processes again, which is when it is fastest. HIBERNATE: seconds after
-    which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS."""
+    which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS. COMPRESSES: mail is stored by zstd."""
 
-    def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0):
+    def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0, compresses=False):
         self.dir, self.users = directory, users
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.imaps = f"127.0.0.1:{imaps_port}" if imaps_port else None
-        self.certificate, self.hibernate = certificate, hibernate
+        self.certificate, self.hibernate, self.compresses = certificate, hibernate, compresses
         self.process = None
 
     def write(self):
@@ -55,6 +55,7 @@ class Dovecot:
         tls = ""
         if self.certificate:
             tls = f"ssl = yes\nssl_cert = <{self.certificate[0]}\nssl_key = <{self.certificate[1]}\n"
+        plugins = "mail_plugins = zlib\nplugin {\n  zlib_save = zstd\n}" if self.compresses else ""
         with open(f"{self.dir}/dovecot.conf", "w") as f:
             f.write(f"""base_dir = {self.dir}/run
 state_dir = {self.dir}/state
@@ -69,6 +70,7 @@ auth_mechanisms = plain
 auth_cache_size = 10M
 first_valid_uid = 1
 mail_location = sdbox:~/sdbox
+{plugins}
 mail_max_userip_connections = 0
 imap_hibernate_timeout = {self.hibernate}s
 default_vsz_limit = 0

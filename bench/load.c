@@ -4,8 +4,8 @@
  *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE]
  * MODE: lmtp (WORDS: recipients), noop, append, login, idle (WORDS: user:password); idle holds its connections until
  * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked.
- * noop sends --command in place of NOOP. lmtp takes its messages from --messages, --size bytes each, and gives each a
- * Message-ID. */
+ * noop sends --command in place of NOOP. lmtp takes its messages from --messages, each behind a line with its size,
+ * and gives each a Message-ID. */
 #include "load.h"
 
 #include <arpa/inet.h>

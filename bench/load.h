@@ -56,7 +56,7 @@ struct run {
 	bool wants_idle; /* mode idle: send IDLE */
 
 	const char *command; /* mode noop: sent in place of NOOP */
-	FILE *messages;      /* mode lmtp: messages of SIZE bytes each, sent in turn; NULL: always BODY */
+	FILE *messages;      /* mode lmtp: sent in turn; NULL: always BODY */
 
 	uint64_t started, done, errors, lost;
 	uint64_t first_ns, last_ns; /* of the good answers */

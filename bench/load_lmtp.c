@@ -40,13 +40,20 @@ static void answered(struct client *c, const char *line)
 	begin(c);
 }
 
+/* The next one of the file, which begins again at its end. */
 static void read_message(struct run *r)
 {
-	if (fread(r->body, r->size, 1, r->messages) == 1)
-		return;
-	rewind(r->messages);
-	if (fread(r->body, r->size, 1, r->messages) != 1) {
-		(void)fprintf(stderr, "load: --messages: the file has fewer than %zu bytes\n", r->size);
+	char line[32];
+
+	if (fgets(line, sizeof(line), r->messages) == NULL) {
+		rewind(r->messages);
+		if (fgets(line, sizeof(line), r->messages) == NULL)
+			line[0] = '\0';
+	}
+	r->size = strtoul(line, NULL, 10);
+	r->body = r->size == 0 ? NULL : realloc(r->body, r->size);
+	if (r->body == NULL || fread(r->body, r->size, 1, r->messages) != 1) {
+		(void)fprintf(stderr, "load: --messages: a line with a size, and so many bytes, are expected\n");
 		exit(2);
 	}
 }

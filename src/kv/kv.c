@@ -339,20 +339,6 @@ enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key)
 	return kv_result_of(t, rc);
 }
 
-enum kv_result kv_del_next(struct kv_txn *t, size_t table, struct bytes key)
-{
-	MDB_cursor *c;
-	MDB_val v;
-	int rc;
-
-	if (key.n == 0 || key.n > KV_KEY_MAX)
-		return KV_NOT_FOUND;
-	rc = step_to(t, table, key, &c, &v);
-	if (rc == 0)
-		KV_CALL(t->kv, rc, mdb_cursor_del(c, 0));
-	return kv_result_of(t, rc);
-}
-
 size_t kv_count(struct kv_txn *t, size_t table)
 {
 	MDB_stat stat;

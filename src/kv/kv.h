@@ -90,12 +90,10 @@ enum kv_result kv_put(struct kv_txn *t, size_t table, struct bytes key, struct b
 enum kv_result kv_put_last(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
 /* KV_OK, KV_NOT_FOUND, KV_FULL or KV_FAILED. */
 enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key);
-/* What kv_get(), kv_put() and kv_del() do, in a write transaction, quicker for a row of keys in their order: the first
- * and the last where KEY is the next one behind that of the last access to the table, the second where it is the same.
- */
+/* What kv_get() and kv_put() do, in a write transaction, quicker for a row of keys in their order: the first where KEY
+ * is the next one behind that of the last access to the table, the second where it is the same. */
 enum kv_result kv_get_next(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
 enum kv_result kv_put_here(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
-enum kv_result kv_del_next(struct kv_txn *t, size_t table, struct bytes key);
 /* Number of keys in the table. */
 size_t kv_count(struct kv_txn *t, size_t table);
 /* Remove all keys of the table. */

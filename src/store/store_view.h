@@ -112,13 +112,23 @@ struct view_change {
 	modseq_t modseq;
 	bool is_gone;
 };
-struct view_changes {
-	struct store_view *view;
-	struct kv_cursor *cursor;
-	mailbox_id_t mailbox;
+/* The store's own (index_modseq.h). */
+struct modseq_row {
 	modseq_t modseq;
 	uint32_t uid;
-	bool is_started;
+	bool is_gone;
+	uint64_t more; /* bit I: UID + 1 + I, too */
+};
+struct modseq_walk {
+	struct kv_cursor *cursor; /* NULL: it is over */
+	mailbox_id_t mailbox;
+	modseq_t modseq; /* where it began */
+	uint32_t uid;
+	struct modseq_row row; /* what is left of the cursor's */
+};
+struct view_changes {
+	struct store_view *view;
+	struct modseq_walk common;
 	enum store_result result;
 	struct view_change next;  /* read, but not told yet; uid 0: there is none */
 	struct seen_change *seen; /* owned; what the user alone has changed, in the same order */

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "index.h"
+#include "index_modseq.h"
 #include "index_seen.h"
 #include "store_private.h"
 #include "store_reader.h"
@@ -27,7 +28,7 @@ static void gather_change(void *arg, uint32_t uid, modseq_t modseq)
 	struct gathering *g = arg;
 	struct view_changes *it = g->it;
 
-	if (modseq == it->modseq && uid < it->uid)
+	if (modseq == it->common.modseq && uid < it->common.uid)
 		return;
 	if (it->seen_count == g->cap) {
 		g->cap = g->cap == 0 ? 16 : g->cap * 2;
@@ -57,7 +58,8 @@ void store_view_changes_from(struct store_view *v, mailbox_id_t mailbox, modseq_
 	struct seen_reader *reader = store_view_reader(v, mailbox);
 
 	v = view_part(v, &mailbox);
-	*it_r = (struct view_changes){ .view = v, .mailbox = mailbox, .modseq = modseq, .uid = uid };
+	*it_r = (struct view_changes){ .view = v };
+	modseq_walk_begin(store_view_txn(v), mailbox, modseq, uid, &it_r->common);
 	if (reader->by != SEEN_OWN)
 		return;
 	if (seen_each_change(reader, modseq == 0 ? 0 : modseq - 1, gather_change, &g) != KV_OK)
@@ -82,30 +84,6 @@ bool store_view_has_changed(struct store_view *v, const struct mailbox *m, modse
 	return has;
 }
 
-/* The mailbox's next one, into it->next. False: there is none. */
-static bool read_common(struct view_changes *it)
-{
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	bool has;
-
-	if (!it->is_started) {
-		it->is_started = true;
-		it->cursor = kv_seek(store_view_txn(it->view), T_MODSEQ,
-		                     bytes_make(start, key_modseq(start, it->mailbox, it->modseq, it->uid)), &key,
-		                     &value);
-		has = it->cursor != NULL;
-	} else {
-		has = it->cursor != NULL && kv_next(it->cursor, &key, &value);
-	}
-	if (!has || key_read_u64(key, 0) != it->mailbox) {
-		kv_cursor_end(&it->cursor);
-		return false;
-	}
-	it->next = (struct view_change){ key_read_u32(key, 16), key_read_u64(key, 8), value.n > 0 && value.p[0] != 0 };
-	return true;
-}
-
 /* The user's own next one that no later change of the mailbox hides, at it->seen_at. */
 static bool find_own(struct view_changes *it)
 {
@@ -113,7 +91,7 @@ static bool find_own(struct view_changes *it)
 		const struct seen_change *c = &it->seen[it->seen_at];
 		struct message msg;
 
-		if (index_message(store_view_txn(it->view), it->mailbox, c->uid, &msg) == KV_OK &&
+		if (index_message(store_view_txn(it->view), it->common.mailbox, c->uid, &msg) == KV_OK &&
 		    msg.modseq < c->modseq)
 			return true;
 	}
@@ -122,7 +100,7 @@ static bool find_own(struct view_changes *it)
 
 bool view_changes_next(struct view_changes *it, struct view_change *c_r)
 {
-	bool has_common = it->next.uid != 0 || read_common(it), has_own;
+	bool has_common = it->next.uid != 0 || modseq_walk_next(&it->common, &it->next), has_own;
 
 	if (it->seen_count == 0) {
 		*c_r = it->next;
@@ -130,8 +108,8 @@ bool view_changes_next(struct view_changes *it, struct view_change *c_r)
 		return has_common;
 	}
 	while (has_common && !it->next.is_gone &&
-	       seen_modseq(store_view_reader(it->view, it->mailbox), it->next.uid) > it->next.modseq)
-		has_common = read_common(it);
+	       seen_modseq(store_view_reader(it->view, it->common.mailbox), it->next.uid) > it->next.modseq)
+		has_common = modseq_walk_next(&it->common, &it->next);
 	has_own = find_own(it);
 	if (has_own && (!has_common || by_modseq(&it->seen[it->seen_at],
 	                                         &(struct seen_change){ it->next.modseq, it->next.uid }) < 0)) {
@@ -148,7 +126,7 @@ bool view_changes_next(struct view_changes *it, struct view_change *c_r)
 
 void view_changes_end(struct view_changes *it)
 {
-	kv_cursor_end(&it->cursor);
+	modseq_walk_end(&it->common);
 	free(it->seen);
 	it->seen = NULL;
 }

@@ -29,6 +29,7 @@ unit_tests = {
   'imap_url': ['base', 'imap'],
   'kv': ['base', 'kv'],
   'journal': ['base', 'mime', 'imap', 'kv', 'store'],
+  'modseq': ['base', 'mime', 'imap', 'kv', 'store'],
   'level': ['base', 'mime', 'imap', 'kv', 'store'],
   'lmtp': ['base', 'lmtp'],
   'log': ['base'],

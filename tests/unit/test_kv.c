@@ -103,7 +103,7 @@ static void change_next(struct kv_txn *t, struct model *m, size_t table, unsigne
 	assert_int_equal(kv_put_here(t, table, key_of(i, key), value_of(v, value)), KV_OK);
 	m->value[table][i] = v;
 	table = 1 - table;
-	assert_int_equal(kv_del_next(t, table, key_of(gone, key)), m->value[table][gone] == 0 ? KV_NOT_FOUND : KV_OK);
+	assert_int_equal(kv_del(t, table, key_of(gone, key)), m->value[table][gone] == 0 ? KV_NOT_FOUND : KV_OK);
 	m->value[table][gone] = 0;
 }
 

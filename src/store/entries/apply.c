@@ -9,6 +9,7 @@
 #include "entry_row.h"
 #include "imap_flags.h"
 #include "index_attribute.h"
+#include "index_modseq.h"
 #include "index_operation.h"
 #include "log.h"
 #include "liveness.h"
@@ -47,17 +48,27 @@ enum kv_result apply_read_mailbox(struct kv_txn *t, mailbox_id_t id, struct aren
 	return KV_OK;
 }
 
+static void count_flags(struct mailbox *m, uint32_t flags, int by)
+{
+	if ((flags & IMAP_FLAG_SEEN) == 0)
+		m->unseen += (uint32_t)by;
+	if ((flags & IMAP_FLAG_DELETED) != 0)
+		m->deleted += (uint32_t)by;
+}
+
 void apply_count(struct mailbox *m, const struct message *msg, int by)
 {
-	uint32_t one = (uint32_t)by;
-
-	m->exists += one;
+	m->exists += (uint32_t)by;
 	m->bytes += by > 0 ? msg->size : (uint64_t)0 - msg->size;
 	m->digest += by > 0 ? index_message_digest(m->id, msg) : (uint64_t)0 - index_message_digest(m->id, msg);
-	if ((msg->flags & IMAP_FLAG_SEEN) == 0)
-		m->unseen += one;
-	if ((msg->flags & IMAP_FLAG_DELETED) != 0)
-		m->deleted += one;
+	count_flags(m, msg->flags, by);
+}
+
+void apply_count_change(struct mailbox *m, const struct message *before, const struct message *after)
+{
+	m->digest += index_message_digest_change(before, after);
+	count_flags(m, before->flags, -1);
+	count_flags(m, after->flags, 1);
 }
 
 enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const struct message *msg)
@@ -66,7 +77,7 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
 	                                                                   : index_put_message(t, m->id, msg);
 
 	if (r == KV_OK)
-		r = index_put_modseq(t, m->id, msg->modseq, msg->uid, false);
+		r = index_put_new_modseq(t, m->id, msg->modseq, msg->uid);
 	apply_count(m, msg, 1);
 	m->uidnext = msg->uid + 1;
 	if (msg->modseq > m->highestmodseq)

@@ -9,6 +9,8 @@
 enum kv_result apply_read_mailbox(struct kv_txn *t, mailbox_id_t id, struct arena *a, struct mailbox *m_r);
 /* Count MSG in what M says of all its messages (BY 1), or out of it (-1). The caller writes M. */
 void apply_count(struct mailbox *m, const struct message *msg, int by);
+/* The same for a message whose flags or modseq change. */
+void apply_count_change(struct mailbox *m, const struct message *before, const struct message *after);
 /* Add a message. UIDs only grow: one that would take another's place fails. The caller writes M. */
 enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const struct message *msg);
 /* Remove message UID, and leave its tombstone at MODSEQ. KEPT: the time as of which it can be had back; NULL: it

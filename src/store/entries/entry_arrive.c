@@ -9,6 +9,7 @@
 #include "entry_row.h"
 #include "index_arriving.h"
 #include "index_attribute.h"
+#include "index_modseq.h"
 #include "index_operation.h"
 #include "index_seen.h"
 #include "names.h"

@@ -2,6 +2,7 @@
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_attribute.h"
+#include "index_modseq.h"
 #include "salvage_private.h"
 
 static void write_attribute(struct buffer *to, const struct entry *e)
@@ -57,15 +58,15 @@ static bool check_attribute(const struct entry *e)
 /* A message whose attributes change gets the entry's modseq. */
 static enum kv_result touch_message(struct kv_txn *t, const struct entry *e, struct mailbox *m, uint32_t uid)
 {
-	struct message msg;
-	enum kv_result r = index_message(t, m->id, uid, &msg);
+	struct message old, msg;
+	enum kv_result r = index_message(t, m->id, uid, &old);
 
-	if (r != KV_OK || msg.modseq == e->modseq)
+	if (r != KV_OK || old.modseq == e->modseq)
 		return r;
-	apply_count(m, &msg, -1);
-	r = index_del_modseq(t, m->id, msg.modseq, uid);
+	r = index_del_modseq(t, m->id, old.modseq, uid);
+	msg = old;
 	msg.modseq = e->modseq;
-	apply_count(m, &msg, 1);
+	apply_count_change(m, &old, &msg);
 	if (r == KV_OK)
 		r = index_put_message(t, m->id, &msg);
 	return r == KV_OK ? index_put_modseq(t, m->id, e->modseq, uid, false) : r;

@@ -2,6 +2,7 @@
  * that are used up, and UIDs that were expunged before it came. */
 #include "apply_private.h"
 #include "entry_row.h"
+#include "index_modseq.h"
 
 static void write_import(struct buffer *to, const struct entry *e)
 {

@@ -370,6 +370,15 @@ uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m)
 	return digest_of(bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
 }
 
+/* The key's share of digest_of() is the same in both. */
+uint64_t index_message_digest_change(const struct message *before, const struct message *after)
+{
+	uint8_t was[MESSAGE_RECORD], is[MESSAGE_RECORD];
+	const struct bytes old = encode_message(was, before), new = encode_message(is, after);
+
+	return entry_hash(new) - entry_hash(old);
+}
+
 enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
 {
 	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
@@ -427,27 +436,6 @@ enum kv_result index_drop(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, 
 	if (r == KV_OK)
 		r = kv_del(t, T_EXPUNGED_ORDER, bytes_make(order, key_kept_order(order, time, mailbox, uid)));
 	return r == KV_OK ? index_ref_body(t, m.body, -1, freed) : r;
-}
-
-enum kv_result index_put_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, bool is_gone)
-{
-	uint8_t key[KEY_MAX], value = is_gone;
-
-	return kv_put(t, T_MODSEQ, bytes_make(key, key_modseq(key, mailbox, modseq, uid)), bytes_make(&value, 1));
-}
-
-enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
-{
-	uint8_t key[KEY_MAX];
-
-	return kv_del(t, T_MODSEQ, bytes_make(key, key_modseq(key, mailbox, modseq, uid)));
-}
-
-enum kv_result index_del_modseq_next(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
-{
-	uint8_t key[KEY_MAX];
-
-	return kv_del_next(t, T_MODSEQ, bytes_make(key, key_modseq(key, mailbox, modseq, uid)));
 }
 
 /* In the size of a body's record: the stored size follows the count of references. */

@@ -27,16 +27,14 @@ enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes ke
 
 /* What a message adds to its mailbox's digest. */
 uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m);
+/* What that changes by when a message changes from BEFORE to AFTER: half the work. */
+uint64_t index_message_digest_change(const struct message *before, const struct message *after);
 bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r);
 enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
 enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
-enum kv_result index_put_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, bool is_gone);
-enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
-/* The same as index_message(), index_put_message() and index_del_modseq(), quicker for one message behind the other:
- * see kv_get_next(). */
+/* The same as index_message() and index_put_message(), quicker for one message behind the other: see kv_get_next(). */
 enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
 enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
-enum kv_result index_del_modseq_next(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
 /* Call FN for the messages of MAILBOX in RANGES (COUNT 0 with IS_ALL: all), in order, until it says false. */
 typedef bool index_each_fn(void *arg, const struct message *m);
 void index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,

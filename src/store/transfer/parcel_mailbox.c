@@ -4,6 +4,7 @@
  *	3. what has no modseq: its record, its own attributes, what readers have seen, which expunged messages are kept.
  * The next step begins when the one before is done in the same view, so that nothing falls between them. What the
  *target has is a few numbers (struct parcel_place), which it keeps with each parcel. */
+#include "index_modseq.h"
 #include "parcel_source_private.h"
 
 #include <stdlib.h>
@@ -176,24 +177,21 @@ static enum kv_result add_change(struct filling *f, modseq_t modseq, uint32_t ui
 /* Step 2. False: there are more. */
 static bool add_changes(struct filling *f, enum kv_result *r)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(f->t, T_MODSEQ,
-	                              bytes_make(start,
-	                                         key_modseq(start, f->m.id, f->at.changed, f->at.changed_uid + 1)),
-	                              &key, &value);
-	bool has = c != NULL, is_done = true;
+	struct modseq_walk w;
+	struct view_change c;
+	bool is_done = true;
 
-	for (; *r == KV_OK && has && key_read_u64(key, 0) == f->m.id; has = kv_next(c, &key, &value)) {
+	modseq_walk_begin(f->t, f->m.id, f->at.changed, f->at.changed_uid + 1, &w);
+	while (*r == KV_OK && modseq_walk_next(&w, &c)) {
 		if (is_full(f, 0)) {
 			is_done = false;
 			break;
 		}
-		f->at.changed = key_read_u64(key, 8);
-		f->at.changed_uid = key_read_u32(key, 16);
-		*r = add_change(f, f->at.changed, f->at.changed_uid, value.n > 0 && value.p[0] != 0);
+		f->at.changed = c.modseq;
+		f->at.changed_uid = c.uid;
+		*r = add_change(f, c.modseq, c.uid, c.is_gone);
 	}
-	kv_cursor_end(&c);
+	modseq_walk_end(&w);
 	return is_done;
 }
 

@@ -94,11 +94,12 @@ void locations_each(struct locations *p, struct bytes prefix, locations_each_fn 
 /* The same from the name FROM on, if that is behind PREFIX. */
 void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
 
-/* The part of the list in which N's user may have the right to look up, with the groups that he has now; in A. */
-struct locations_scope;
-const struct locations_scope *locations_scope_of(struct locations *p, const struct names *n, struct arena *a);
+/* The part of the list in which N's user may have the right to look up, with the groups that he has now; in A.
+ * NULL: the complete list. */
+struct grants_scope;
+const struct grants_scope *locations_scope_of(struct locations *p, const struct names *n, struct arena *a);
 /* As locations_each_from(), within SCOPE. FN may get other mailboxes, too: it has to check the rights. */
-void locations_each_within(struct locations *p, const struct locations_scope *scope, struct bytes prefix,
+void locations_each_within(struct locations *p, const struct grants_scope *scope, struct bytes prefix,
                            struct bytes from, locations_each_fn *fn, void *arg);
 
 /* Address of SERVER's present master for a service, and the epoch (0: the directory does not know the server). A server

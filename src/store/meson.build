@@ -45,6 +45,7 @@ layer_sources = files(
   'index/index.c',
   'index/index_arriving.c',
   'index/index_attribute.c',
+  'index/index_grants.c',
   'index/index_modseq.c',
   'index/index_operation.c',
   'index/index_quota.c',

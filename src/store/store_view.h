@@ -13,6 +13,7 @@
 #include "buffer.h"
 #include "store_types.h"
 
+struct grants_scope;
 struct names;
 struct seen_change;
 struct store;
@@ -78,6 +79,7 @@ struct view_names {
 	struct names_head *heads; /* owned; one for each partition */
 	size_t count;
 	struct bytes prefix, from;
+	const struct grants_scope *scope; /* set it to leave out names that a user cannot look up; NULL: all */
 	bool with_moving; /* set it to see mailboxes that come from another server, too (names_is_moving()), and the
 	                     outbox */
 	enum store_result result;
@@ -87,6 +89,9 @@ void store_view_names(struct store_view *v, struct bytes prefix, struct view_nam
 void store_view_names_from(struct store_view *v, struct bytes prefix, struct bytes from, struct view_names *it_r);
 bool view_names_next(struct view_names *it, struct bytes *name_r, mailbox_id_t *id_r);
 void view_names_end(struct view_names *it);
+/* The scope of NAMES's user with the groups that he has now, in A; it is good for later views, too. It may hold more
+ * than he may look up: the caller checks the rights. NULL for an administrator. */
+const struct grants_scope *store_view_scope(struct store_view *v, const struct names *names, struct arena *a);
 
 /* Messages of a mailbox by UID, from UID FROM on. */
 struct view_messages {

@@ -3,12 +3,15 @@
 
 #include "alloc.h"
 #include "cursor.h"
+#include "grants.h"
+#include "index_grants.h"
 #include "names.h"
 #include "store_view_private.h"
 
 /* A partition's next name. */
 struct names_head {
-	struct kv_cursor *cursor; /* NULL: it has no more */
+	struct kv_cursor *cursor; /* over all its names, or */
+	struct grants_walk *walk; /* over those in a scope; both NULL: it has no more */
 	struct bytes name, value;
 };
 
@@ -24,22 +27,53 @@ void store_view_names_from(struct store_view *v, struct bytes prefix, struct byt
 		                     .from = bytes_compare(from, prefix) > 0 ? from : prefix };
 }
 
-static void end_behind_prefix(const struct view_names *it, struct names_head *h)
+const struct grants_scope *store_view_scope(struct store_view *v, const struct names *names, struct arena *a)
 {
+	struct grants_scope *scope = names->is_admin ? NULL : grants_scope_new(names, a);
+
+	for (; scope != NULL && v != NULL; v = v->next)
+		grants_scope_add_groups(scope, v->txn, T_META);
+	return scope;
+}
+
+static bool has_name(const struct names_head *h)
+{
+	return h->cursor != NULL || h->walk != NULL;
+}
+
+static void end_head(struct names_head *h)
+{
+	kv_cursor_end(&h->cursor);
+	grants_walk_close(&h->walk);
+}
+
+static void advance_head(const struct view_names *it, struct names_head *h)
+{
+	bool has = h->walk != NULL ? grants_walk_next(h->walk, &h->name, &h->value)
+	                           : kv_next(h->cursor, &h->name, &h->value);
+
+	if (!has || !bytes_starts(h->name, it->prefix))
+		end_head(h);
+}
+
+static void start_head(const struct view_names *it, struct names_head *h, struct kv_txn *t)
+{
+	if (it->scope != NULL && index_grants_are_complete(t)) {
+		h->walk = grants_walk_open(t, T_NAME, T_META, it->scope, it->from);
+		advance_head(it, h);
+		return;
+	}
+	h->cursor = kv_seek(t, T_NAME, it->from, &h->name, &h->value);
 	if (h->cursor != NULL && !bytes_starts(h->name, it->prefix))
-		kv_cursor_end(&h->cursor);
+		end_head(h);
 }
 
 static void start_names(struct view_names *it)
 {
 	it->count = it->view->next == NULL ? 1 : it->view->set->count;
 	it->heads = must_calloc(it->count, sizeof(*it->heads));
-	for (struct store_view *v = it->view; v != NULL; v = v->next) {
-		struct names_head *h = &it->heads[v->number];
-
-		h->cursor = kv_seek(v->txn, T_NAME, it->from, &h->name, &h->value);
-		end_behind_prefix(it, h);
-	}
+	for (struct store_view *v = it->view; v != NULL; v = v->next)
+		start_head(it, &it->heads[v->number], v->txn);
 }
 
 /* A mailbox that is moving between partitions is on two for a moment, and is told once. */
@@ -49,7 +83,7 @@ static bool take_least_name(struct view_names *it, struct bytes *name_r, mailbox
 	struct cursor c;
 
 	for (const struct names_head *h = it->heads; h < it->heads + it->count; h++) {
-		if (h->cursor != NULL && (least == NULL || bytes_compare(h->name, least->name) < 0))
+		if (has_name(h) && (least == NULL || bytes_compare(h->name, least->name) < 0))
 			least = h;
 	}
 	if (least == NULL)
@@ -62,11 +96,8 @@ static bool take_least_name(struct view_names *it, struct bytes *name_r, mailbox
 	*name_r = least->name;
 	*id_r = tagged((size_t)(least - it->heads), *id_r);
 	for (struct names_head *h = it->heads; h < it->heads + it->count; h++) {
-		if (h != least && (h->cursor == NULL || !bytes_equal(h->name, *name_r)))
-			continue;
-		if (!kv_next(h->cursor, &h->name, &h->value))
-			kv_cursor_end(&h->cursor);
-		end_behind_prefix(it, h);
+		if (h == least || (has_name(h) && bytes_equal(h->name, *name_r)))
+			advance_head(it, h);
 	}
 	return true;
 }
@@ -85,7 +116,7 @@ bool view_names_next(struct view_names *it, struct bytes *name_r, mailbox_id_t *
 void view_names_end(struct view_names *it)
 {
 	for (; it->count > 0; it->count--)
-		kv_cursor_end(&it->heads[it->count - 1].cursor);
+		end_head(&it->heads[it->count - 1]);
 	free(it->heads);
 	it->heads = NULL;
 }

@@ -19,6 +19,7 @@ unit_tests = {
   'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'directory'],
   'expunged': ['base', 'mime', 'imap', 'kv', 'store'],
   'fulltext': ['base', 'fulltext'],
+  'grants': ['base', 'mime', 'imap', 'kv', 'store'],
   'health': ['base', 'health', 'net', 'admin'],
   'imap_again': ['base', 'imap', 'frontend'],
   'imap_command': ['base', 'imap'],

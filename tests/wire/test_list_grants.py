@@ -1,4 +1,4 @@
-"""A frontend's LIST by its index of grants has the rows of a walk of the complete list. SEED= chooses other mailboxes."""
+"""LIST by the index of grants has the rows of a walk of the complete list. SEED= chooses other mailboxes."""
 import os
 import random
 
@@ -61,4 +61,27 @@ def test_the_index_finds_what_a_walk_finds(tmp_path):
     c.ok("ACTIVATE", "y" * 511, "backenda!default", "nobody\tl\t")  # too long for the index, so the frontend walks
     assert answers(frontend) == indexed
     c.close()
+    m.stop()
+
+
+def test_a_backend_lists_what_its_frontend_lists(tmp_path):
+    rng = random.Random(int(os.environ.get("SEED", 1)))
+    (tmp_path / "groups").write_text("staff: fred r&d\nstaff2: fred a.b\n")
+    values = {"virtdomains": "userid", "groups_file": tmp_path / "groups"}
+    m = Murder(users=USERS, limits=values).start()
+    frontend = m.add_frontend(values)
+    c = Raw(m.first.imap).login("admin")
+    roots = ["news", "news-x", "user/fred", "user/freddy", "user/bob", "user/a.b"]
+
+    def name():
+        return "/".join([rng.choice(roots), *rng.choices("abc", k=rng.randrange(3))])
+    for _ in range(80):
+        c.cmd(f"CREATE {name()}")
+        for _ in range(3):
+            c.cmd(f'SETACL {name()} "{rng.choice(["", "", "-"])}{rng.choice(GRANTEES)}" {rng.choice(["l", "lr", "r"])}')
+        c.cmd(rng.choice([f"RENAME {name()}/a {name()}/b", f"DELETE {name()}/c"]))
+    c.close()
+    listed = answers(m.first)
+    assert any("Other Users" in row for row in listed["fred", COMMANDS[0]])
+    assert {key: sorted(rows) for key, rows in listed.items()} == {key: sorted(rows) for key, rows in answers(frontend).items()}
     m.stop()

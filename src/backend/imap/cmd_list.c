@@ -2,9 +2,9 @@
  * whole murder. Which rows there are is lister.h's. METADATA stands behind all rows, since there may be much of it: it
  * is told as the client takes it.
  *
- * All names of the backend are gone through, some milliseconds at a time and as the client takes the rows: in each turn
- * from the name behind the last one on, in a view of its own. A mailbox that is renamed meanwhile may be told by both
- * names, or neither. */
+ * The names in the user's scope (grants.h) are gone through, some milliseconds at a time and as the client takes the
+ * rows: in each turn from the name behind the last one on, in a view of its own. A mailbox that is renamed meanwhile
+ * may be told by both names, or neither. */
 #include "answer.h"
 #include "clock.h"
 #include "dispatch.h"
@@ -35,6 +35,7 @@ struct listing {
 	struct session *s;
 	struct command *cmd;
 	struct store_view *v; /* of this turn */
+	const struct grants_scope *scope;
 	struct lister lister;
 	struct list_source source;
 	struct special_uses uses;
@@ -99,6 +100,7 @@ static bool has_children(void *arg, struct bytes internal)
 	buffer_add(&prefix, internal);
 	buffer_add_u8(&prefix, '.');
 	store_view_names(l->v, buffer_bytes(&prefix), &it);
+	it.scope = l->scope;
 	while (!has && view_names_next(&it, &name, &id))
 		has = may_look_up(l, name, id);
 	view_names_end(&it);
@@ -176,6 +178,7 @@ static bool list_some(struct listing *l, uint64_t until)
 
 	store_view_names_from(l->v, l->pass == PASS_OWN ? buffer_bytes(&l->inbox) : BYTES_NONE, buffer_bytes(&l->from),
 	                      &it);
+	it.scope = l->scope;
 	for (size_t done = 1; (has = view_names_next(&it, &name, &id)); done++) {
 		if (is_of_pass(l, name) && names_is_visible(&l->s->names, name) &&
 		    (l->wants_deleted || !names_is_deleted(name, NULL, NULL)) && may_look_up(l, name, id))
@@ -294,6 +297,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if ((cmd->c.list_options & LIST_RETURN_METADATA) != 0)
 		l->wants = arena_zalloc(&cmd->arena, sizeof(*l->wants));
+	l->scope = store_view_scope(l->v, &s->names, &cmd->arena);
 	metadata_special_uses(&s->names, l->v, &l->uses);
 	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
 	lister_init(&l->lister, &s->names, &cmd->c, &l->source);

@@ -217,9 +217,10 @@ void metadata_special_uses(const struct names *names, struct store_view *v, stru
 	unsigned set;
 
 	names_inbox(names, of.user, &inbox);
+	buffer_add_u8(&inbox, '.');
 	store_view_names(v, buffer_bytes(&inbox), &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (names_is_below(name, buffer_bytes(&inbox)) &&
+		if (names_is_below(name, bytes_sub(buffer_bytes(&inbox), 0, inbox.n - 1)) &&
 		    store_view_attribute(v, id, &of, &value, &why) == STORE_OK && special_use_parse(value, &set))
 			special_uses_add(uses, name, set);
 	}

@@ -47,7 +47,7 @@ struct listing {
 	struct fe_operation operation;
 	struct list_source source;
 	struct lister lister;
-	const struct locations_scope *scope; /* in the command's arena */
+	const struct grants_scope *scope; /* in the command's arena */
 	struct special_uses uses;
 	struct buffer out;
 	enum { ASK_SUBSCRIPTIONS, ASK_USES, TELL_ROWS, ASK_STATUS } phase;

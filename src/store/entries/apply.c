@@ -9,6 +9,7 @@
 #include "entry_row.h"
 #include "imap_flags.h"
 #include "index_attribute.h"
+#include "index_grants.h"
 #include "index_modseq.h"
 #include "index_operation.h"
 #include "log.h"
@@ -168,6 +169,8 @@ bool apply_entry(struct kv_txn *t, const struct entry *e, struct store_changes *
 		r = settle_waiting(t, e, changes);
 	if (r == KV_OK)
 		r = index_put_meta(t, "applied", e->lsn);
+	if (r == KV_OK)
+		r = index_grants_advance(t, e->lsn);
 	arena_fini(&a);
 	if (r == KV_OK)
 		return true;

@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "cursor.h"
 #include "entry.h"
+#include "index_grants.h"
 
 #define FILE_HEADER 32
 #define BLOCK_HEADER 32
@@ -84,6 +85,8 @@ static bool write_table(struct writer *w, struct kv_txn *t, size_t table, struct
 	bool has = c != NULL, ok = true;
 
 	for (; ok && has; has = kv_next(c, &key, &value)) {
+		if (index_grants_own(table, key))
+			continue;
 		if (w->block.n > BLOCK_HEADER && w->block.n + key.n + value.n > BLOCK_USUAL)
 			ok = end_block(w, BLOCK_RECORDS, why);
 		buffer_add_u8(&w->block, (uint8_t)table);

@@ -7,6 +7,7 @@
 #include "compressed_body.h"
 #include "cursor.h"
 #include "entry.h"
+#include "index_grants.h"
 #include "index_quota.h"
 #include "store_digest.h"
 #include "store.h"
@@ -170,6 +171,15 @@ static bool read_record(struct cursor *c, struct mailbox *m)
 	return true;
 }
 
+#define MAILBOX_NUMBERS 44 /* bytes of a record before the name */
+
+bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r)
+{
+	struct cursor c = cursor_of(bytes_from(record, MAILBOX_NUMBERS));
+
+	return cursor_bytes32(&c, MAILBOX_NAME_MAX, name_r) && cursor_bytes32(&c, MAILBOX_ACL_MAX, acl_r);
+}
+
 static void write_record(struct buffer *to, const struct mailbox *m)
 {
 	buffer_add_u32le(to, m->uidvalidity);
@@ -269,6 +279,8 @@ enum kv_result index_put_mailbox(struct kv_txn *t, const struct mailbox *m)
 	if (r == KV_OK)
 		r = index_recount(t, m->id, m);
 	if (r == KV_OK)
+		r = index_grants_change(t, bytes_make(key, key_u64(key, m->id)), buffer_bytes(&b));
+	if (r == KV_OK)
 		r = index_put_counted(t, T_MAILBOX, bytes_make(key, key_u64(key, m->id)), buffer_bytes(&b));
 	buffer_fini(&b);
 	return r;
@@ -279,6 +291,8 @@ enum kv_result index_del_mailbox(struct kv_txn *t, mailbox_id_t id)
 	uint8_t key[KEY_MAX];
 	enum kv_result r = index_recount(t, id, NULL);
 
+	if (r == KV_OK)
+		r = index_grants_change(t, bytes_make(key, key_u64(key, id)), BYTES_NONE);
 	return r == KV_OK ? index_del_counted(t, T_MAILBOX, bytes_make(key, key_u64(key, id))) : r;
 }
 

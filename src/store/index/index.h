@@ -15,6 +15,8 @@ enum kv_result index_put_mailbox(struct kv_txn *t, const struct mailbox *m);
 /* The record as bytes that another server can read, and without ID. */
 void index_write_mailbox(struct buffer *to, const struct mailbox *m);
 bool index_read_mailbox(struct bytes b, struct mailbox *m_r);
+/* Name and ACL of a RECORD in the table of mailboxes; they are parts of it. */
+bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r);
 enum kv_result index_del_mailbox(struct kv_txn *t, mailbox_id_t id);
 enum kv_result index_name(struct kv_txn *t, struct bytes name, mailbox_id_t *id_r);
 /* KEY is user, NUL, name. */

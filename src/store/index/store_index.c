@@ -10,6 +10,7 @@
 #include "compaction.h"
 #include "file.h"
 #include "index.h"
+#include "index_grants.h"
 #include "index_tables.h"
 #include "kv_boot.h"
 #include "log.h"
@@ -254,6 +255,15 @@ static bool open_index(struct store *s, const struct store_options *o, struct fa
 	return make_index(s, o, UINT64_MAX, why) && store_mark_index(o->dir, false, why);
 }
 
+/* Without them LIST is only slower, so the partition is used all the same. */
+static void complete_grants(struct store *s)
+{
+	struct fault why;
+
+	if (!index_grants_complete(s->kv, &why))
+		log_event(LOG_WARNING, "store.grants.incomplete", LOG_STR("dir", s->dir), LOG_FAULT(&why));
+}
+
 bool store_recover_index(struct store *s, const struct store_options *o, struct fault *why)
 {
 	lsn_t known;
@@ -262,6 +272,7 @@ bool store_recover_index(struct store *s, const struct store_options *o, struct 
 		return false;
 	if (!journal_settle(&s->journal, store_applied_lsn(s), why))
 		return false;
+	complete_grants(s);
 	known = known_committed(s);
 	while (store_applied_lsn(s) < known) {
 		if (store_apply_to(s, known, 4000, NULL, why) != STORE_OK)
@@ -317,6 +328,7 @@ static bool bring_back(struct store *s, lsn_t lsn, struct fault *why)
 {
 	if (!make_index(s, NULL, lsn, why))
 		return false;
+	complete_grants(s);
 	while (store_applied_lsn(s) < lsn) {
 		if (store_apply_to(s, lsn, SIZE_MAX, NULL, why) != STORE_OK)
 			return false;

@@ -1,0 +1,44 @@
+/* grants.h - an index of who is granted the right to look up which mailbox, so that LIST need not walk all names.
+ *
+ * Each ACL entry that grants 'l' has a key: '+', the grantee, TAB, the mailbox's name. An owner's entry has none, since
+ * his tree is a range of the names themselves. A user's *scope* is the ranges that concern him; a walk merges them.
+ *
+ * The keys only propose: callers check the ACL. So negative rights need no keys, and a key too many is harmless. The
+ * keys depend on no configuration. They may share a table with others that do not begin with GRANTS_MARK.
+ *
+ * Any thread, with a transaction of its own.
+ *
+ * BUGS: to find a user's groups, each group that some ACL names is asked for. */
+#ifndef ROOST_GRANTS_H
+#define ROOST_GRANTS_H
+
+#include "kv.h"
+#include "names.h"
+
+#define GRANTS_MARK "+"
+/* The longest name of a mailbox that a key can hold. */
+#define GRANTS_NAME_MAX (KV_KEY_MAX - 2)
+
+struct arena;
+struct grants_scope;
+struct grants_walk;
+
+/* Put the keys of the mailbox NAME (at most GRANTS_NAME_MAX bytes) with ACL into TABLE, or remove them. NAME and ACL
+ * must not be lent by T. KV_OK, KV_FULL or KV_FAILED. */
+enum kv_result grants_add(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
+enum kv_result grants_remove(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
+
+/* The scope of N's user, who is no administrator, without his groups. It lives in A, and borrows N. */
+struct grants_scope *grants_scope_new(const struct names *n, struct arena *a);
+/* Add those of his present groups that have keys in TABLE. */
+void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table);
+
+/* Walk the records of NAMES_TABLE, whose keys are names of mailboxes, that are in SCOPE: in byte order, from the name
+ * FROM on. Close the walk before T ends; closing sets *W to NULL, which is allowed. */
+struct grants_walk *grants_walk_open(struct kv_txn *t, size_t names_table, size_t grants_table,
+                                     const struct grants_scope *scope, struct bytes from);
+/* False: there is no more. NAME_R and VALUE_R are lent by the transaction. */
+bool grants_walk_next(struct grants_walk *w, struct bytes *name_r, struct bytes *value_r);
+void grants_walk_close(struct grants_walk **w);
+
+#endif

@@ -1,0 +1,93 @@
+/* grants_scope.c - the ranges of keys that concern one user: his trees, and what is granted to him, to anyone and to
+ * his groups. */
+#include "grants_private.h"
+
+#include "arena.h"
+
+#define GROUP_KEYS GRANTS_MARK "group:"
+
+/* Add the keys from the first LOW_BYTES of STEM on, up to the last that begins with STEM. STEM is changed. */
+static void add_range(struct grants_scope *scope, struct buffer *stem, size_t low_bytes, size_t skip)
+{
+	struct bytes low = bytes_sub(buffer_bytes(stem), 0, low_bytes);
+	struct scope_range *range;
+
+	for (range = scope->ranges; range != NULL; range = range->next) {
+		if (range->skip == skip && bytes_equal(range->low, low))
+			return;
+	}
+	range = arena_zalloc(scope->arena, sizeof(*range));
+	range->skip = skip;
+	range->low = arena_copy(scope->arena, low);
+	stem->p[stem->n - 1]++;
+	range->high = arena_copy(scope->arena, buffer_bytes(stem));
+	range->next = scope->ranges;
+	scope->ranges = range;
+	scope->count++;
+}
+
+static void add_tree(struct grants_scope *scope, const struct names *n, struct bytes user)
+{
+	struct buffer stem = { 0 };
+
+	names_inbox(n, user, &stem);
+	buffer_add_u8(&stem, '.');
+	add_range(scope, &stem, stem.n - 1, 0); /* the INBOX itself, too */
+	buffer_fini(&stem);
+}
+
+static void add_granted(struct grants_scope *scope, struct bytes grantee)
+{
+	struct buffer stem = { 0 };
+
+	buffer_add_str(&stem, GRANTS_MARK);
+	buffer_add(&stem, grantee);
+	buffer_add_u8(&stem, '\t');
+	add_range(scope, &stem, stem.n, stem.n);
+	buffer_fini(&stem);
+}
+
+struct grants_scope *grants_scope_new(const struct names *n, struct arena *a)
+{
+	struct grants_scope *scope = arena_zalloc(a, sizeof(*scope));
+	struct buffer grantee = { 0 };
+
+	scope->names = n;
+	scope->arena = a;
+	grants_add_grantee(&grantee, n->user);
+	add_tree(scope, n, n->user);
+	/* Entries that were taken for an owner's may be for this user, too. */
+	for (size_t i = 0; i < GRANTS_NAMINGS; i++)
+		add_tree(scope, &grants_namings[i], buffer_bytes(&grantee));
+	add_granted(scope, buffer_bytes(&grantee));
+	add_granted(scope, GRANTEE_ANYONE);
+	buffer_fini(&grantee);
+	return scope;
+}
+
+/* One seek for each group, however many mailboxes name it. */
+void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table)
+{
+	const struct acl_groups *groups = scope->names->source == NULL ? NULL : scope->names->source->groups;
+	struct buffer behind = { 0 }, scratch = { 0 };
+	struct bytes key, value, login, start = BYTES_LIT(GROUP_KEYS);
+	struct kv_cursor *c;
+
+	if (groups == NULL)
+		return;
+	login = names_decode_user(scope->names->user, &scratch);
+	c = kv_seek(t, table, start, &key, &value);
+	for (bool has = c != NULL; has && bytes_starts(key, start);) {
+		struct bytes stem = bytes_sub(key, 0, bytes_find(key, '\t'));
+
+		if (groups->has(groups->arg, bytes_from(stem, start.n), login))
+			add_granted(scope, bytes_from(stem, 1));
+		buffer_clear(&behind);
+		buffer_add(&behind, stem);
+		buffer_add_u8(&behind, '\t' + 1);
+		has = kv_reseek(c, buffer_bytes(&behind), &key, &value);
+	}
+	kv_cursor_end(&c);
+	buffer_fini(&behind);
+	buffer_fini(&scratch);
+}

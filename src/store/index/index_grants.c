@@ -1,0 +1,145 @@
+/* index_grants.c - the keys follow each change of a mailbox's name or ACL, in its transaction. */
+#include "index_grants.h"
+
+#include "grants.h"
+#include "index.h"
+
+#define MARK_KEY GRANTS_MARK /* all others have a TAB */
+#define BATCH_RECORDS 10000
+
+typedef enum kv_result grants_fn(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
+/* Does one step with the record KEY, VALUE. KV_NOT_FOUND: it is behind the last that counts. */
+typedef enum kv_result step_fn(struct kv_txn *t, struct bytes key, struct bytes value);
+
+bool index_grants_own(size_t table, struct bytes key)
+{
+	return table == T_META && bytes_starts(key, BYTES_LIT(GRANTS_MARK));
+}
+
+/* No user sees a mailbox that is deleted or on its way here. */
+static enum kv_result write_keys(struct kv_txn *t, struct bytes record, grants_fn *fn)
+{
+	struct buffer copy = { 0 }; /* a change may move what T has lent */
+	struct bytes name, acl;
+	enum kv_result r;
+
+	if (!index_decode_rights(record, &name, &acl) || names_is_deleted(name, NULL, NULL) || names_is_moving(name))
+		return KV_OK;
+	buffer_add(&copy, name);
+	buffer_add(&copy, acl);
+	r = fn(t, T_META, bytes_sub(buffer_bytes(&copy), 0, name.n), bytes_from(buffer_bytes(&copy), name.n));
+	buffer_fini(&copy);
+	return r;
+}
+
+static bool have_same_keys(struct bytes a, struct bytes b)
+{
+	struct bytes a_name, a_acl, b_name, b_acl;
+
+	return index_decode_rights(a, &a_name, &a_acl) && index_decode_rights(b, &b_name, &b_acl) &&
+	       bytes_equal(a_name, b_name) && bytes_equal(a_acl, b_acl);
+}
+
+enum kv_result index_grants_change(struct kv_txn *t, struct bytes key, struct bytes record)
+{
+	struct bytes before;
+	enum kv_result r = kv_get(t, T_MAILBOX, key, &before);
+
+	if (r == KV_OK && have_same_keys(before, record))
+		return KV_OK;
+	if (r == KV_OK)
+		r = write_keys(t, before, grants_remove);
+	return r == KV_OK || r == KV_NOT_FOUND ? write_keys(t, record, grants_add) : r;
+}
+
+enum kv_result index_grants_advance(struct kv_txn *t, lsn_t lsn)
+{
+	lsn_t kept;
+	enum kv_result r = index_meta(t, MARK_KEY, &kept);
+
+	return r == KV_OK && kept + 1 == lsn ? index_put_meta(t, MARK_KEY, lsn) : r;
+}
+
+bool index_grants_are_complete(struct kv_txn *t)
+{
+	lsn_t kept, applied;
+
+	return index_meta(t, MARK_KEY, &kept) == KV_OK && index_meta(t, "applied", &applied) == KV_OK &&
+	       kept == applied;
+}
+
+static enum kv_result remove_key(struct kv_txn *t, struct bytes key, struct bytes value)
+{
+	(void)value;
+	return index_grants_own(T_META, key) ? kv_del(t, T_META, key) : KV_NOT_FOUND;
+}
+
+static enum kv_result add_keys(struct kv_txn *t, struct bytes key, struct bytes value)
+{
+	(void)key;
+	return write_keys(t, value, grants_add);
+}
+
+/* Up to BATCH_RECORDS steps from the key AT on, which is left behind the last. KV_NOT_FOUND: these were all. */
+static enum kv_result run_batch(struct kv_txn *t, size_t table, struct buffer *at, step_fn *step)
+{
+	enum kv_result r = KV_OK;
+
+	for (size_t i = 0; r == KV_OK && i < BATCH_RECORDS; i++) {
+		struct bytes key, value;
+		struct kv_cursor *c = kv_seek(t, table, buffer_bytes(at), &key, &value);
+
+		if (c == NULL)
+			return KV_NOT_FOUND;
+		buffer_clear(at);
+		buffer_add(at, key);
+		kv_cursor_end(&c);
+		r = step(t, buffer_bytes(at), value);
+		if (at->n < KV_KEY_MAX) /* a key of that length is one that STEP has removed */
+			buffer_add_u8(at, '\0');
+	}
+	return r;
+}
+
+/* STEP for the records of TABLE from the key FROM on. A transaction keeps its pages in memory, so there are many. */
+static bool run_batches(struct kv *kv, size_t table, struct bytes from, step_fn *step, struct fault *why)
+{
+	struct buffer at = { 0 };
+	enum kv_result r = KV_OK;
+	bool ok = true;
+
+	buffer_add(&at, from);
+	while (ok && r == KV_OK) {
+		struct kv_txn *t = kv_write(kv, why);
+
+		r = t == NULL ? KV_FAILED : run_batch(t, table, &at, step);
+		ok = t != NULL && kv_commit(&t, why);
+	}
+	buffer_fini(&at);
+	return ok && (r == KV_NOT_FOUND || fault_set(why, FAULT_OPERATOR, "the index cannot be written"));
+}
+
+static bool write_mark(struct kv *kv, struct fault *why)
+{
+	struct kv_txn *t = kv_write(kv, why);
+	lsn_t applied;
+
+	if (t == NULL)
+		return false;
+	if (index_meta(t, "applied", &applied) == KV_OK)
+		(void)index_put_meta(t, MARK_KEY, applied); /* a failure shows at the commit */
+	return kv_commit(&t, why);
+}
+
+bool index_grants_complete(struct kv *kv, struct fault *why)
+{
+	struct kv_txn *t = kv_read(kv, why);
+	bool are_complete;
+
+	if (t == NULL)
+		return false;
+	are_complete = index_grants_are_complete(t);
+	kv_end(&t);
+	return are_complete || (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
+	                        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) && write_mark(kv, why));
+}

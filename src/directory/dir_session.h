@@ -84,6 +84,7 @@ struct dir_list {
 	char *tag;           /* also the tag of the updates */
 	struct buffer at;    /* the last name sent */
 	bool is_started;
+	bool is_posted;     /* it goes on in the loop's next turn */
 	struct buffer held; /* updates that wait for the list's end */
 	size_t filter_count;
 	char *filters[DIR_FILTERS_MAX];

@@ -6,6 +6,7 @@
  * way, and all together mupdate_max_pending_all; then it is disconnected; nobody waits for it. */
 #include <stdlib.h>
 
+#include "alloc.h"
 #include "dir_session.h"
 #include "log.h"
 #include "record_store.h"
@@ -13,6 +14,8 @@
 /* A piece of a list ends with the first of these. */
 #define PIECE_RECORDS 512
 #define PIECE_BYTES (64 * 1024)
+/* A list with a filter may never fill the output, and the loop also grants terms. */
+#define TURN_PIECES 4
 /* What of a list may be on its way: a piece after one that was just below the high-water mark, its last record long. */
 #define LIST_PENDING_MAX (CONN_OUTPUT_HIGH + 4 * PIECE_BYTES)
 
@@ -68,12 +71,42 @@ static void list_over(struct dir_session *s)
 	dir_session_resume(s);
 }
 
+/* By its id, since the session may end meanwhile. */
+struct next_turn {
+	struct directory *dir;
+	uint64_t session;
+};
+
+static void resume_list(void *arg)
+{
+	struct next_turn *turn = arg;
+	struct dir_session *s = dir_session_find(turn->dir, turn->session);
+
+	free(turn);
+	if (s == NULL)
+		return;
+	s->list.is_posted = false;
+	dir_list_go_on(s);
+}
+
+static void post_list(struct dir_session *s)
+{
+	struct next_turn *turn = must_alloc(sizeof(*turn));
+
+	*turn = (struct next_turn){ s->dir, s->id };
+	s->list.is_posted = true;
+	loop_post(s->dir->loop, resume_list, turn);
+}
+
 void dir_list_go_on(struct dir_session *s)
 {
 	struct bytes tag = bytes_of(s->list.tag);
 	bool has_more = true;
 
-	while (has_more && conn_pending(s->conn) < CONN_OUTPUT_HIGH) {
+	if (s->list.is_posted)
+		return;
+	for (size_t pieces = 0; has_more && pieces < TURN_PIECES && conn_pending(s->conn) < CONN_OUTPUT_HIGH;
+	     pieces++) {
 		struct buffer out = { 0 };
 		struct record_cursor c;
 		struct bytes name;
@@ -114,6 +147,8 @@ void dir_list_go_on(struct dir_session *s)
 	}
 	if (!has_more)
 		list_over(s);
+	else if (conn_pending(s->conn) < CONN_OUTPUT_HIGH)
+		post_list(s);
 }
 
 void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mupdate_line *line)

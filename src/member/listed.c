@@ -1,4 +1,6 @@
-/* listed.c - Roost's directory lists in byte order. RFC 3656 promises no order, so other answers are sorted. */
+/* listed.c - Roost's directory lists in byte order. RFC 3656 promises no order, so other answers are sorted.
+ *
+ * BUGS: they are sorted at once, while the writer waits. */
 #include "listed.h"
 
 #include <stdlib.h>
@@ -41,19 +43,6 @@ void listed_finish(struct listed_names *l)
 	}
 	l->n = last + 1;
 	l->is_unsorted = false;
-}
-
-struct listed *listed_find(struct listed_names *l, struct bytes name)
-{
-	const struct listed key = { .name = name };
-	struct listed *row;
-
-	if (l->expected < l->n && bytes_equal(l->rows[l->expected].name, name))
-		return &l->rows[l->expected++];
-	row = l->n == 0 ? NULL : bsearch(&key, l->rows, l->n, sizeof(*l->rows), listed_by_name);
-	if (row != NULL)
-		l->expected = (size_t)(row - l->rows) + 1;
-	return row;
 }
 
 void listed_fini(struct listed_names *l)

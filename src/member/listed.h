@@ -1,5 +1,4 @@
-/* listed.h - the directory's answer to LIST, kept for a comparison. That holds the writer, so this is an array in the
- * order of the names: a hash table of a million would miss the processor's cache at each step. */
+/* listed.h - the directory's answer to LIST, kept for a comparison: an array in the order of the names. */
 #ifndef ROOST_MEMBER_LISTED_H
 #define ROOST_MEMBER_LISTED_H
 
@@ -8,15 +7,14 @@
 struct listed {
 	struct bytes name, acl; /* in the list's arena */
 	size_t partition;
-	size_t arrival;          /* of two with one name the later counts */
-	bool is_active, is_ours; /* found here, too */
+	size_t arrival; /* of two with one name the later counts */
+	bool is_active;
 };
 
 /* Zero-initialise. */
 struct listed_names {
 	struct listed *rows; /* owned */
 	size_t n, cap;
-	size_t expected; /* behind the row that was found last */
 	bool is_unsorted;
 	struct arena arena;
 };
@@ -25,8 +23,6 @@ struct listed_names {
 void listed_add(struct listed_names *l, struct listed row);
 /* All are added: leave one row for each name, in byte order. */
 void listed_finish(struct listed_names *l);
-/* After listed_finish(): the row of NAME, lent; NULL: there is none. Quickest for names in their order. */
-struct listed *listed_find(struct listed_names *l, struct bytes name);
 /* L is empty afterwards, and can be used again. */
 void listed_fini(struct listed_names *l);
 

@@ -1,7 +1,7 @@
 /* mailbox_list.c - this server's mailboxes as the directory has them.
  *
- * Whenever this member serves and the directory has it on record as the master, the two lists are compared and the
- * difference is repaired, ours being the truth about our own server: what the directory lacks is reserved and
+ * Whenever this member serves and the directory has it on record as the master, the two lists are compared in steps and
+ * the difference is repaired, ours being the truth about our own server: what the directory lacks is reserved and
  * activated, what it has too much is deleted. When all is answered the directory is told that this was all (XTOLD).
  * Names that a session is working on are left alone: the session tells the directory itself. So are those that have
  * just moved from or to another server: the directory knows better (moving_trees.h).
@@ -16,8 +16,8 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "comparison.h"
 #include "import.h"
-#include "listed.h"
 #include "location.h"
 #include "log.h"
 #include "map.h"
@@ -31,13 +31,20 @@
 #define FIRST_PAUSE_MS 500
 #define LAST_PAUSE_MS 60000
 
+/* What a comparison has done so far. */
+struct tally {
+	size_t announced, removed, steps;
+};
+
 struct mailbox_list {
-	bool is_named;                  /* the directory has this member on record as the master */
-	struct listed_names listed;     /* the directory's list while it comes */
-	bool is_comparing, is_compared; /* compared: since the directory knows us as the master */
-	size_t open;                    /* announcements that are not settled */
-	bool owes_end;                  /* XTOLD is to follow them */
-	struct map contested;           /* struct contest by name */
+	bool is_named; /* the directory has this member on record as the master */
+	struct comparison comparison;
+	struct tally tally;
+	bool is_stepping, is_step_posted; /* stepping: comparing, and the directory's list has come */
+	bool is_comparing, is_compared;   /* compared: since the directory knows us as the master */
+	size_t open;                      /* announcements that are not settled */
+	bool owes_end;                    /* XTOLD is to follow them */
+	struct map contested;             /* struct contest by name */
 	struct moving_trees moving;
 	uint64_t again_ms, pause_ms;
 	uint64_t conflicts; /* logged since the start */
@@ -266,7 +273,7 @@ static void on_listed(void *arg, struct bytes name, struct bytes location, bool 
 	struct listed row = { .name = name, .acl = acl, .is_active = is_active };
 
 	row.partition = m->count == 1 ? 0 : store_set_find(&m->o.partitions->set, location_of(location).partition);
-	listed_add(&m->mailboxes->listed, row);
+	listed_add(&m->mailboxes->comparison.listed, row);
 }
 
 void member_name_begin(struct local_member *m, struct bytes name)
@@ -303,79 +310,101 @@ static bool is_busy(struct local_member *m, struct bytes name)
 	return busy;
 }
 
-static size_t announce_missing(struct local_member *m, struct store_view *v)
+static void on_missing(void *arg, const struct mailbox *mailbox)
 {
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
-	size_t count = 0;
+	struct local_member *m = arg;
 
-	listed_finish(&m->mailboxes->listed);
-	store_view_names(v, BYTES_NONE, &it);
-	while (view_names_next(&it, &name, &id)) {
-		struct listed *l = listed_find(&m->mailboxes->listed, name);
-		struct mailbox mailbox;
-		struct fault why;
-
-		if (names_is_deleted(name, NULL, NULL)) /* the directory does not know those that are kept */
-			continue;
-		if (l != NULL)
-			l->is_ours = true;
-		if (is_busy(m, name) || store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
-			continue;
-		if (l != NULL && l->is_active && l->partition == partition_of(id) && bytes_equal(mailbox.acl, l->acl))
-			continue;
-		announce_mailbox(m, &mailbox);
-		count++;
-	}
-	view_names_end(&it);
-	return count;
+	if (is_busy(m, mailbox->name))
+		return;
+	announce_mailbox(m, mailbox);
+	m->mailboxes->tally.announced++;
 }
 
-static size_t retract_surplus(struct local_member *m)
+static void on_surplus(void *arg, struct bytes name)
 {
-	const struct listed_names *l = &m->mailboxes->listed;
-	size_t count = 0;
+	struct local_member *m = arg;
 
-	for (size_t i = 0; i < l->n; i++) {
-		if (l->rows[i].is_ours || is_busy(m, l->rows[i].name))
-			continue;
-		retract_mailbox(m, l->rows[i].name);
-		count++;
+	if (is_busy(m, name))
+		return;
+	retract_mailbox(m, name);
+	m->mailboxes->tally.removed++;
+}
+
+static void end_comparison(struct local_member *m)
+{
+	struct mailbox_list *l = m->mailboxes;
+
+	l->is_comparing = l->is_stepping = false;
+	(void)pthread_mutex_lock(&l->lock);
+	moving_trees_compared(&l->moving);
+	(void)pthread_mutex_unlock(&l->lock);
+	comparison_fini(&l->comparison);
+	end_if_settled(m);
+}
+
+/* False: that was the last one. */
+static bool compare_some(struct local_member *m)
+{
+	static const struct comparison_events events = { on_missing, on_surplus };
+	struct mailbox_list *l = m->mailboxes;
+	struct fault why;
+	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
+	enum comparison_state state = v == NULL ? COMPARISON_FAILED : comparison_step(&l->comparison, v, &events, m);
+
+	l->tally.steps++;
+	if (state == COMPARISON_FAILED) {
+		if (v != NULL)
+			(void)fault_set(&why, FAULT_OPERATOR, "the names cannot be read: see the line before");
+		log_event(LOG_ERROR, "driver.compare.failed", LOG_FAULT(&why));
+		/* The directory must not take this for all there is. */
+		mupdate_client_again(m->directory, "the mailboxes here could not be read");
+	} else if (state == COMPARISON_DONE) {
+		log_event(LOG_INFO, "driver.mailboxes.compared", LOG_U64("directory", l->comparison.listed.n),
+		          LOG_U64("announced", l->tally.announced), LOG_U64("removed", l->tally.removed),
+		          LOG_U64("steps", l->tally.steps));
+		l->is_compared = l->owes_end = true;
 	}
-	return count;
+	store_view_close(&v);
+	return state == COMPARISON_MORE;
+}
+
+static void take_step(struct local_member *m);
+
+static void resume_steps(void *arg)
+{
+	struct local_member *m = arg;
+
+	m->mailboxes->is_step_posted = false;
+	if (m->mailboxes->is_stepping)
+		take_step(m);
+}
+
+static void take_step(struct local_member *m)
+{
+	struct mailbox_list *l = m->mailboxes;
+
+	if (!m->is_serving || m->is_closed || !compare_some(m)) {
+		end_comparison(m);
+	} else if (!l->is_step_posted) {
+		l->is_step_posted = true;
+		loop_post(m->loop, resume_steps, m);
+	}
 }
 
 static void list_ended(void *arg, enum mupdate_outcome outcome, struct bytes text)
 {
 	struct local_member *m = arg;
 	struct mailbox_list *l = m->mailboxes;
-	struct store_view *v;
-	struct fault why;
 
 	(void)text;
-	if (outcome == MUPDATE_OUTCOME_OK && m->is_serving && !m->is_closed) {
-		v = store_set_view(&m->o.partitions->set, &why);
-		if (v == NULL) {
-			log_event(LOG_ERROR, "driver.compare.failed", LOG_FAULT(&why));
-			/* The directory must not take this for all there is. */
-			mupdate_client_again(m->directory, "the mailboxes here could not be read");
-		} else {
-			size_t removed, added = announce_missing(m, v);
-
-			store_view_close(&v);
-			removed = retract_surplus(m);
-			log_event(LOG_INFO, "driver.mailboxes.compared", LOG_U64("directory", l->listed.n),
-			          LOG_U64("announced", added), LOG_U64("removed", removed));
-			l->is_compared = l->owes_end = true;
-		}
+	if (outcome != MUPDATE_OUTCOME_OK) {
+		end_comparison(m);
+		return;
 	}
-	l->is_comparing = false;
-	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	moving_trees_compared(&l->moving);
-	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-	listed_fini(&l->listed);
-	end_if_settled(m);
+	listed_finish(&l->comparison.listed);
+	l->tally = (struct tally){ 0 };
+	l->is_stepping = true;
+	take_step(m);
 }
 
 void mailbox_list_compare(struct local_member *m)
@@ -384,6 +413,8 @@ void mailbox_list_compare(struct local_member *m)
 	char *prefix;
 	struct bytes arg;
 
+	if (l->is_stepping) /* what has changed may be among the names that it has passed */
+		end_comparison(m);
 	if (!member_has_joined(m) || !l->is_named || !m->is_serving || l->is_comparing || m->is_closed)
 		return;
 	prefix = must_printf("%s!", m->server);
@@ -398,10 +429,13 @@ void mailbox_list_named(struct local_member *m, bool is_named)
 	struct mailbox_list *l = m->mailboxes;
 
 	l->is_named = is_named;
-	if (!is_named)
+	if (!is_named) {
 		l->is_compared = false;
-	else if (!l->is_compared)
+		if (l->is_stepping)
+			end_comparison(m);
+	} else if (!l->is_compared && !l->is_comparing) {
 		mailbox_list_compare(m);
+	}
 }
 
 /* Tell of all that is at and below ROOT: one that was being created when it moved is not active yet. */
@@ -529,7 +563,7 @@ void mailbox_list_free(struct local_member *m)
 {
 	struct mailbox_list *l = m->mailboxes;
 
-	listed_fini(&l->listed);
+	comparison_fini(&l->comparison);
 	clear_contested(l);
 	moving_trees_fini(&l->moving);
 	map_fini(&l->busy_names);

@@ -1,4 +1,5 @@
 layer_sources = files(
+  'comparison.c',
   'core_events.c',
   'local_member.c',
   'listed.c',

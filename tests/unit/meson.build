@@ -13,6 +13,7 @@ unit_tests = {
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'column': ['base', 'backend'],
   'compact': ['base', 'mime', 'imap', 'kv', 'store'],
+  'comparison': ['base', 'mime', 'imap', 'kv', 'store', 'member'],
   'compress': ['base', 'net'],
   'compressed_body': ['base', 'mime', 'imap', 'kv', 'store'],
   'digest': ['base', 'mime', 'imap', 'kv', 'store'],

@@ -1,4 +1,4 @@
-/* test_listed.c - a directory's list is found again in whatever order it came. */
+/* test_listed.c - a directory's list is sorted, in whatever order it came. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,11 +22,9 @@ static void the_last_row_of_each_name_is_found(void **state)
 			listed_add(&l, (struct listed){ .name = bytes_make(p, 1), .acl = bytes_of(p) });
 		listed_finish(&l);
 		assert_int_equal(l.n, cases[i].count);
-		for (const char *p = "abbcdefeda"; *p != '\0'; p++) {
-			const struct listed *row = listed_find(&l, bytes_make(p, 1));
-			const char *last = strrchr(cases[i].names, *p);
-
-			assert_true(last == NULL ? row == NULL : row != NULL && bytes_equal_str(row->acl, last));
+		for (size_t at = 0; at < l.n; at++) {
+			assert_true(at == 0 || bytes_compare(l.rows[at - 1].name, l.rows[at].name) < 0);
+			assert_true(bytes_equal_str(l.rows[at].acl, strrchr(cases[i].names, l.rows[at].name.p[0])));
 		}
 		listed_fini(&l);
 	}

@@ -1,0 +1,79 @@
+/* comparison.c - a merge of two lists that are in byte order. */
+#include "comparison.h"
+
+#include "names.h"
+#include "store_set.h"
+#include "view_others.h"
+
+/* ROW is NULL: the directory does not have it. */
+static void compare_mailbox(struct store_view *v, mailbox_id_t id, const struct listed *row,
+                            const struct comparison_events *events, void *arg)
+{
+	struct mailbox mailbox;
+	struct fault why;
+
+	if (store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
+		return;
+	if (row == NULL || !row->is_active || row->partition != partition_of(id) || !bytes_equal(mailbox.acl, row->acl))
+		events->on_missing(arg, &mailbox);
+}
+
+/* The next step begins at NAME. Only the directory can have one that is too long for a key. */
+static void stop_at(struct comparison *c, struct bytes name)
+{
+	buffer_clear(&c->from);
+	buffer_add(&c->from, bytes_sub(name, 0, MAILBOX_NAME_MAX + 1));
+}
+
+static enum comparison_state merge_some(struct comparison *c, struct view_names *it,
+                                        const struct comparison_events *events, void *arg)
+{
+	struct bytes name = BYTES_NONE;
+	mailbox_id_t id;
+	bool has_name = view_names_next(it, &name, &id);
+
+	for (size_t done = 0; it->result == STORE_OK && !store_view_has_failed(it->view); done++) {
+		const struct listed *row = c->row < c->listed.n ? &c->listed.rows[c->row] : NULL;
+		int order = row == NULL ? -1 : !has_name ? 1 : bytes_compare(name, row->name);
+
+		if (row == NULL && !has_name)
+			return COMPARISON_DONE;
+		if (done == COMPARISON_STEP) {
+			stop_at(c, order > 0 ? row->name : name);
+			return COMPARISON_MORE;
+		}
+		if (order > 0) {
+			events->on_surplus(arg, row->name);
+			c->row++;
+			continue;
+		}
+		if (!names_is_deleted(name, NULL, NULL)) { /* the directory is not to know those that are kept */
+			compare_mailbox(it->view, id, order == 0 ? row : NULL, events, arg);
+			c->row += order == 0;
+		}
+		has_name = view_names_next(it, &name, &id);
+	}
+	return COMPARISON_FAILED;
+}
+
+enum comparison_state comparison_step(struct comparison *c, struct store_view *v,
+                                      const struct comparison_events *events, void *arg)
+{
+	struct buffer from = c->from; /* the walk borrows it while the next is written */
+	enum comparison_state state;
+	struct view_names it;
+
+	c->from = (struct buffer){ 0 };
+	store_view_names_from(v, BYTES_NONE, buffer_bytes(&from), &it);
+	state = merge_some(c, &it, events, arg);
+	view_names_end(&it);
+	buffer_fini(&from);
+	return state;
+}
+
+void comparison_fini(struct comparison *c)
+{
+	listed_fini(&c->listed);
+	buffer_fini(&c->from);
+	c->row = 0;
+}

@@ -1,0 +1,57 @@
+"""Long lists of the directory: the mupdate server sends them in turns, and a master compares them in steps."""
+import os
+import re
+import select
+import signal
+
+from mupdate import Mupdate
+from roost import Murder, Raw, wait_for
+
+
+def activate(m, names, location):
+    c = Mupdate(m, "admin")
+    for start in range(0, len(names), 500):
+        batch = names[start:start + 500]
+        c.send("".join(f'a ACTIVATE "{name}" "{location}" ""\r\n' for name in batch))
+        assert all(c.line().startswith("a OK") for _ in batch)
+    c.close()
+
+
+def test_a_master_compares_in_steps_and_repairs_all():
+    m = Murder().start()
+    wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "it has compared")
+    ours = [f"m{i:03}" for i in range(0, 600, 2)]
+    c = Raw(m.first.imap).login("admin")
+    c.send("".join(f"c CREATE {name}\r\n" for name in ours))
+    assert all(c.until("c")[1].startswith("OK") for _ in ours)
+    c.close()
+    assert m.first.stop() == 0
+    activate(m, [f"m{i:03}" for i in range(600)], "backenda!default")  # ours get another ACL
+    m.first.start()
+    line = wait_for(lambda: re.findall("driver.mailboxes.compared (.*)\n", m.first.text())[1:], "it has compared again")[0]
+    assert "announced=300 removed=300 steps=3" in line
+    c = Mupdate(m, "admin")
+    wait_for(lambda: re.findall(r'MAILBOX "(m\d+)"', "\n".join(c.cmd('LIST "backenda!"')[0])) == ours, "the directory has ours")
+    c.close()
+    m.stop()
+
+
+def test_others_are_answered_while_a_list_passes_over_many_records():
+    m = Murder()
+    wait_for(m.mupdate.start().has_started, "it listens")
+    activate(m, [f"m{i}" for i in range(7000)], "elsewhere!default")
+    activate(m, ["z"], "backenda!default")
+    other, lister = Mupdate(m, "admin"), Mupdate(m, "admin")  # the server may look at its latest client first
+    with select.epoll() as arrivals:  # which keeps the order in which sockets have become readable
+        for c in lister, other:
+            arrivals.register(c.s, select.EPOLLIN)
+        m.mupdate.process.send_signal(signal.SIGSTOP)
+        os.waitpid(m.mupdate.process.pid, os.WUNTRACED)
+        lister.send('l LIST "backenda!"\r\nn NOOP\r\n')
+        other.send("n NOOP\r\n")
+        m.mupdate.process.send_signal(signal.SIGCONT)
+        assert arrivals.poll(20)[0][0] == other.s.fileno()
+    assert [lister.record() for _ in range(3)] == ['l MAILBOX "z" "backenda!default" ""', 'l OK "list complete"', 'n OK "Noop done"']
+    lister.close()
+    other.close()
+    assert m.mupdate.stop() == 0

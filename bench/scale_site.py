@@ -73,7 +73,6 @@ class Site(Murder):
         self.mupdate.values.update(self.VALUES)
         self.second = self.members["backenda2"]
         self.second.values["search_index"] = "no"  # it would begin one at each size
-        self.first.values["mailbox_cache"] = "128M"  # the default keeps no UID list of over 8 million
         self.partition = self.first.values["partition-default"]
         self.imaps = free_port()
 

@@ -81,6 +81,7 @@ layer_sources = files(
   'imap/session_input.c',
   'imap/session_receive.c',
   'imap/ticket.c',
+  'imap/uid_block.c',
   'imap/uid_list.c',
   'imap/url.c',
   'last_login.c',

@@ -61,6 +61,7 @@ unit_tests = {
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
   'sieve': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
+  'uid_list': ['base', 'mime', 'imap', 'kv', 'store', 'backend'],
   'token': ['base', 'auth'],
 }
 # Functions in whose place a test has its own, "__wrap_" before the name.

@@ -133,6 +133,7 @@ static bool restore_uids(struct selected *selected, struct store_view *v, const 
 	}
 	free(gone.at);
 	selected_set_uids(selected, uids, n, (uint32_t)t->last_uid);
+	free(uids);
 	return selected->sum == t->sum;
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "uid_block.h"
 
 bool column_has_numbers(enum column_kind kind)
 {
@@ -43,7 +44,9 @@ void column_release(struct column **cp)
 	*cp = NULL;
 	if (c == NULL || atomic_fetch_sub(&c->refs, 1) != 1)
 		return;
-	free(c->uids);
+	if (c->block == NULL)
+		free(c->uids);
+	uid_block_release(&c->block);
 	free(c->ranks);
 	free(c->numbers);
 	free(c->bytes);
@@ -113,11 +116,12 @@ struct column *column_cache_get(struct column_cache *cache, enum column_kind kin
 
 void column_cache_put(struct column_cache *cache, struct column *c)
 {
+	size_t most = c->kind == COLUMN_UIDS ? cache->max : cache->max / 2;
 	struct column *before;
 
 	(void)pthread_mutex_lock(&cache->lock);
 	before = map_get_u64(&cache->columns, key_of(c->kind, c->mailbox));
-	if (c->size <= cache->max / 2 && (before == NULL || before->epoch <= c->epoch)) {
+	if (c->size <= most && (before == NULL || before->epoch <= c->epoch)) {
 		if (before != NULL)
 			drop(cache, before);
 		while (cache->size > cache->max - c->size)

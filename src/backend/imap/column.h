@@ -45,11 +45,12 @@ struct column {
 	uint64_t *ids;
 	size_t *ends; /* where each one's text or ids end; each begins where the one before ends */
 	uint8_t *marks;
-	uint64_t modseq;       /* COLUMN_UIDS: the mailbox's then; */
-	uint32_t last_uid;     /* all up to here are known, or were gone; */
-	uint32_t first_unseen; /* a UID, 0: none; */
-	uint64_t sum;          /* of the UIDs, by ticket_sum_of() */
-	size_t size;           /* bytes of memory */
+	struct uid_block *block; /* COLUMN_UIDS: held, and it has UIDS; */
+	uint64_t modseq;         /* the mailbox's then; */
+	uint32_t last_uid;       /* all up to here are known, or were gone; */
+	uint32_t first_unseen;   /* a UID, 0: none; */
+	uint64_t sum;            /* of the UIDs, by ticket_sum_of() */
+	size_t size;             /* bytes of memory */
 
 	/* column.c's: */
 	atomic_uint refs;
@@ -79,7 +80,7 @@ void column_cache_clear(struct column_cache *cache);
 /* The column, held for the caller; NULL: there is none of this epoch. */
 struct column *column_cache_get(struct column_cache *cache, enum column_kind kind, uint64_t mailbox, uint64_t epoch);
 /* Keep C, whose size is set, in the place of the one before; one that is more than a half of all that may be kept is
- * not. The caller goes on holding it. */
+ * not, but for a UID list: no command works without it, so it may take all. The caller goes on holding it. */
 void column_cache_put(struct column_cache *cache, struct column *c);
 
 #endif

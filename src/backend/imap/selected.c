@@ -8,70 +8,50 @@
 #include "alloc.h"
 #include "selected_private.h"
 #include "context.h"
+#include "uid_block.h"
 #include "uid_list.h"
 #include "seqset.h"
 
 #define SELECTED_STEPS 8
 
-void selected_own_uids(struct selected *selected)
+void selected_set_uids(struct selected *selected, const uint32_t *uids, size_t count, uint32_t last_uid)
 {
-	const uint32_t *shared = selected->uids;
-
-	if (selected->shared == NULL)
-		return;
-	selected->cap = selected->count + selected->count / 16 + 16;
-	selected->uids = must_realloc(NULL, selected->cap, sizeof(*selected->uids));
-	memcpy(selected->uids, shared, selected->count * sizeof(*selected->uids));
-	column_release(&selected->shared);
+	uid_block_release(&selected->block);
+	selected->block = uid_block_new(count);
+	memcpy(selected->block->at, uids, count * sizeof(*uids));
+	selected->uids = selected->block->at;
+	selected->count = selected->block->used = count;
+	selected->last_uid = last_uid;
 }
 
-void selected_set_uids(struct selected *selected, uint32_t *uids, size_t count, uint32_t last_uid)
+void selected_drop_gone(struct selected *selected)
 {
-	if (selected->shared == NULL)
-		free(selected->uids);
-	column_release(&selected->shared);
-	selected->uids = uids;
-	selected->count = selected->cap = count;
-	selected->last_uid = last_uid;
+	selected->count = uid_block_remove(&selected->block, selected->count, selected->gone, selected->gone_count);
+	selected->uids = selected->block->at;
+	for (size_t i = 0; i < selected->gone_count; i++)
+		selected->sum -= ticket_sum_of(selected->gone[i]);
+	free(selected->gone);
+	selected->gone = NULL;
+	selected->gone_count = selected->gone_cap = 0;
 }
 
 static void add_uid(struct selected *selected, uint32_t uid)
 {
-	selected_own_uids(selected);
-	if (selected->count == selected->cap) {
-		selected->cap = selected->cap < 16 ? 16 : selected->cap + selected->cap / 2;
-		selected->uids = must_realloc(selected->uids, selected->cap, sizeof(*selected->uids));
-	}
-	selected->uids[selected->count++] = uid;
+	uid_block_append(&selected->block, selected->count++, uid);
+	selected->uids = selected->block->at;
 	selected->sum += ticket_sum_of(uid);
-}
-
-/* Where UID is or would be in the sorted AT[0..N). */
-static size_t position(const uint32_t *at, size_t n, uint32_t uid)
-{
-	size_t low = 0;
-
-	while (low < n) {
-		size_t mid = low + (n - low) / 2;
-
-		if (at[mid] < uid)
-			low = mid + 1;
-		else
-			n = mid;
-	}
-	return low;
 }
 
 uint32_t selected_number(const struct selected *selected, uint32_t uid)
 {
-	size_t at = position(selected->uids, selected->count, uid);
+	size_t at = uid_position(selected->uids, selected->count, uid);
 
 	return at < selected->count && selected->uids[at] == uid ? (uint32_t)at + 1 : 0;
 }
 
 size_t selected_position(const struct selected *selected, uint32_t uid)
 {
-	return position(selected->uids, selected->count, uid);
+	return uid_position(selected->uids, selected->count, uid);
 }
 
 bool selected_read(struct selected_reader *r, uint32_t uid, struct message *m_r)
@@ -115,7 +95,7 @@ void selected_save(struct selected *selected, const uint32_t *index, size_t coun
 
 bool selected_is_saved(const struct selected *selected, uint32_t uid)
 {
-	size_t at = position(selected->saved, selected->saved_count, uid);
+	size_t at = uid_position(selected->saved, selected->saved_count, uid);
 
 	return at < selected->saved_count && selected->saved[at] == uid;
 }
@@ -135,8 +115,8 @@ size_t selected_recent_count(const struct selected *selected)
 	size_t n = 0;
 
 	for (size_t i = 0; i < selected->recent_count; i++)
-		n += position(selected->uids, selected->count, selected->recents[i].last + 1) -
-		     position(selected->uids, selected->count, selected->recents[i].above + 1);
+		n += uid_position(selected->uids, selected->count, selected->recents[i].last + 1) -
+		     uid_position(selected->uids, selected->count, selected->recents[i].above + 1);
 	return n;
 }
 
@@ -176,7 +156,7 @@ enum store_result selected_take_new(struct session *s, struct selected *selected
 
 void selected_add_gone(struct selected *selected, uint32_t uid)
 {
-	size_t at = position(selected->gone, selected->gone_count, uid);
+	size_t at = uid_position(selected->gone, selected->gone_count, uid);
 
 	if (selected_number(selected, uid) == 0 || (at < selected->gone_count && selected->gone[at] == uid))
 		return;
@@ -233,12 +213,13 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	(void)selected_take_rights(selected, rights);
 	selected->modseq = m->highestmodseq;
 	selected->keyword_count = m->keyword_count;
-	selected->shared = all;
+	selected->block = uid_block_hold(all->block);
 	selected->uids = all->uids;
 	selected->count = all->count;
 	selected->sum = all->sum;
 	selected->last_uid = all->last_uid;
 	*first_unseen_r = first_unseen(selected, v, m, all);
+	column_release(&all);
 	claim(s, selected, selected->last_uid);
 	*selected_r = selected;
 	return STORE_OK;
@@ -252,9 +233,7 @@ void selected_free(struct selected **boxp)
 		return;
 	*boxp = NULL;
 	contexts_free(selected);
-	if (selected->shared == NULL)
-		free(selected->uids);
-	column_release(&selected->shared);
+	uid_block_release(&selected->block);
 	free(selected->gone);
 	free(selected->saved);
 	free(selected->recents);
@@ -312,10 +291,10 @@ bool selected_resolve(const struct selected *selected, struct seqset *set, bool 
 
 			if (!is_uid && r->last > max)
 				return false;
-			from = is_uid ? position(selected->uids, selected->count, r->first) : r->first - 1;
+			from = is_uid ? uid_position(selected->uids, selected->count, r->first) : r->first - 1;
 			to = !is_uid                 ? r->last
 			     : r->last == UINT32_MAX ? selected->count
-			                             : position(selected->uids, selected->count, r->last + 1);
+			                             : uid_position(selected->uids, selected->count, r->last + 1);
 			if (pass == 0)
 				room += to - from;
 			for (size_t at = from; pass == 1 && at < to; at++)

@@ -24,12 +24,12 @@ struct selected {
 	acl_rights_t rights;
 	struct bytes reader; /* session_reader() */
 	bool is_examine;
-	bool is_readonly;       /* EXAMINE, or no right to change anything */
-	bool hears_annotations; /* by SELECT (ANNOTATE) */
-	bool has_new_rights;    /* somebody has changed the ACL: see session_take_rights() */
-	uint32_t *uids;         /* ascending; number N is uids[N - 1]; owned, unless they are SHARED's */
-	struct column *shared;  /* held; NULL: the session's UID list has changed since it was opened */
-	size_t count, cap;
+	bool is_readonly;        /* EXAMINE, or no right to change anything */
+	bool hears_annotations;  /* by SELECT (ANNOTATE) */
+	bool has_new_rights;     /* somebody has changed the ACL: see session_take_rights() */
+	const uint32_t *uids;    /* ascending; number N is uids[N - 1]; they are BLOCK's */
+	struct uid_block *block; /* held; other sessions may share it */
+	size_t count;
 	uint64_t sum;        /* of the UIDs, by ticket_sum_of() */
 	uint32_t last_uid;   /* all up to here are known, or were gone before they were */
 	modseq_t modseq;     /* changes up to here were told (or are in GONE), */

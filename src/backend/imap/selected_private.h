@@ -5,10 +5,10 @@
 
 #include "selected.h"
 
-/* Give the box UIDs of its own, which can be changed. */
-void selected_own_uids(struct selected *selected);
-/* Have the UID list be UIDS, COUNT of them, which it owns from now on; it is right up to LAST_UID. */
-void selected_set_uids(struct selected *selected, uint32_t *uids, size_t count, uint32_t last_uid);
+/* Remove those that are gone from the UID list, and forget them. */
+void selected_drop_gone(struct selected *selected);
+/* Have the UID list be a copy of UIDS, COUNT of them; it is right up to LAST_UID. */
+void selected_set_uids(struct selected *selected, const uint32_t *uids, size_t count, uint32_t last_uid);
 /* Add the messages above last_uid that M has. Its result is that of reading V. */
 enum store_result selected_take_new(struct session *s, struct selected *selected, struct store_view *v,
                                     const struct mailbox *m);

@@ -196,7 +196,6 @@ static void tell_gone(struct session *s)
 {
 	struct selected *selected = s->selected;
 	struct buffer out = { 0 };
-	size_t to = 0, g = 0;
 	bool by_uid = (s->features & (IMAP_F_QRESYNC | IMAP_F_UIDONLY)) != 0;
 
 	if (by_uid)
@@ -211,19 +210,7 @@ static void tell_gone(struct session *s)
 	session_write(s, buffer_bytes(&out));
 	buffer_fini(&out);
 	drop_from_contexts(selected);
-	selected_own_uids(selected);
-	for (size_t i = 0; i < selected->count; i++) {
-		if (g < selected->gone_count && selected->uids[i] == selected->gone[g]) {
-			selected->sum -= ticket_sum_of(selected->uids[i]);
-			g++;
-		} else {
-			selected->uids[to++] = selected->uids[i];
-		}
-	}
-	selected->count = to;
-	free(selected->gone);
-	selected->gone = NULL;
-	selected->gone_count = selected->gone_cap = 0;
+	selected_drop_gone(selected);
 }
 
 static void tell_count(struct session *s)

@@ -2,28 +2,30 @@
 #include "uid_list.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-#include "alloc.h"
 #include "imap_flags.h"
+#include "number_list.h"
 #include "ticket.h"
+#include "uid_block.h"
 
 #define KEPT_MIN 256     /* messages; fewer are read each time */
-#define CHANGES_MAX 4096 /* beyond them, or a quarter of the messages, all are read again */
+#define CHANGED_SHARE 16 /* to look one message up costs about as much as to read so many in order */
 
-/* Append the messages of C's mailbox from UID FROM on, and note the first that is not seen. */
-static enum store_result read_from(struct column *c, size_t *cap, struct store_view *v, uint32_t from)
+/* Append the messages of C's mailbox from UID FROM on, and note the first that is not seen. A block that IS_NEW is
+ * nobody else's. */
+static enum store_result read_from(struct column *c, struct store_view *v, uint32_t from, bool is_new)
 {
 	struct view_messages it;
 	struct message msg;
 
 	store_view_messages(v, c->mailbox, from, &it);
 	while (view_messages_next(&it, &msg)) {
-		if (c->count == *cap) {
-			*cap = *cap + *cap / 4 + 16;
-			c->uids = must_realloc(c->uids, *cap, sizeof(*c->uids));
-		}
-		c->uids[c->count++] = msg.uid;
+		if (is_new && c->count < c->block->cap)
+			c->block->at[c->block->used++] = msg.uid;
+		else
+			uid_block_append(&c->block, c->count, msg.uid);
+		c->count++;
+		c->sum += ticket_sum_of(msg.uid);
 		if (c->first_unseen == 0 && (msg.flags & IMAP_FLAG_SEEN) == 0)
 			c->first_unseen = msg.uid;
 	}
@@ -31,40 +33,35 @@ static enum store_result read_from(struct column *c, size_t *cap, struct store_v
 	return it.result;
 }
 
-static int by_value(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 /* What changed since BEFORE among its messages. */
 struct changes {
-	uint32_t gone[CHANGES_MAX], touched[CHANGES_MAX];
-	size_t gone_count, touched_count;
+	struct number_list gone, touched;
 };
+
+static bool has_uid(const struct column *c, uint32_t uid)
+{
+	size_t at = uid_position(c->uids, c->count, uid);
+
+	return at < c->count && c->uids[at] == uid;
+}
 
 /* False: too much changed, or it cannot be read. */
 static bool read_changes(struct changes *ch, struct store_view *v, const struct column *before)
 {
 	struct view_changes it;
 	struct view_change c;
-	size_t n = 0;
+	bool are_few = true;
 
-	ch->gone_count = ch->touched_count = 0;
 	store_view_changes(v, before->mailbox, before->modseq, &it);
-	while (view_changes_next(&it, &c) && n <= CHANGES_MAX) {
-		n++;
-		if (c.uid > before->last_uid || n > CHANGES_MAX)
+	while (are_few && view_changes_next(&it, &c)) {
+		if (c.uid > before->last_uid || (c.is_gone && !has_uid(before, c.uid)))
 			continue;
-		if (c.is_gone)
-			ch->gone[ch->gone_count++] = c.uid;
-		else
-			ch->touched[ch->touched_count++] = c.uid;
+		number_list_add(c.is_gone ? &ch->gone : &ch->touched, c.uid);
+		are_few = ch->gone.count + ch->touched.count <= before->count / CHANGED_SHARE;
 	}
 	view_changes_end(&it);
-	qsort(ch->gone, ch->gone_count, sizeof(*ch->gone), by_value);
-	return it.result == STORE_OK && n <= CHANGES_MAX && n <= before->count / 4;
+	number_list_sort(&ch->gone);
+	return it.result == STORE_OK && are_few;
 }
 
 static bool is_unseen(struct store_view *v, uint64_t mailbox, uint32_t uid)
@@ -90,28 +87,33 @@ static uint32_t first_unseen(const struct changes *ch, struct store_view *v, con
 		first = has && msg.uid <= before->last_uid ? msg.uid : 0;
 		view_messages_end(&it);
 	}
-	for (size_t i = 0; i < ch->touched_count; i++) {
-		if ((first == 0 || ch->touched[i] < first) && is_unseen(v, before->mailbox, ch->touched[i]))
-			first = ch->touched[i];
+	for (size_t i = 0; i < ch->touched.count; i++) {
+		if ((first == 0 || ch->touched.at[i] < first) && is_unseen(v, before->mailbox, ch->touched.at[i]))
+			first = ch->touched.at[i];
 	}
 	return first;
 }
 
-static void copy_but(struct column *c, const struct column *before, const struct changes *ch)
+/* Give C those of BEFORE's messages that V still has. False: C is unchanged. */
+static bool take_over(struct column *c, struct store_view *v, const struct column *before)
 {
-	size_t from = 0;
+	struct changes ch = { 0 };
+	bool ok = read_changes(&ch, v, before);
 
-	for (size_t g = 0; g <= ch->gone_count; g++) {
-		size_t to = from;
-
-		if (g == ch->gone_count)
-			to = before->count;
-		while (g < ch->gone_count && to < before->count && before->uids[to] < ch->gone[g])
-			to++;
-		memcpy(c->uids + c->count, before->uids + from, (to - from) * sizeof(*c->uids));
-		c->count += to - from;
-		from = g < ch->gone_count && to < before->count && before->uids[to] == ch->gone[g] ? to + 1 : to;
+	if (ok) {
+		c->block = uid_block_hold(before->block);
+		c->count = ch.gone.count == 0 ? before->count
+		                              : uid_block_remove(&c->block, before->count, ch.gone.at, ch.gone.count);
+		c->sum = before->sum;
+		for (size_t i = 0; i < ch.gone.count; i++) {
+			if (i == 0 || ch.gone.at[i] != ch.gone.at[i - 1]) /* an import may tell of one twice */
+				c->sum -= ticket_sum_of(ch.gone.at[i]);
+		}
+		c->first_unseen = first_unseen(&ch, v, before);
 	}
+	free(ch.gone.at);
+	free(ch.touched.at);
+	return ok;
 }
 
 struct column *uid_list_take(struct column_cache *cache, struct store_view *v, const struct mailbox *m,
@@ -119,9 +121,6 @@ struct column *uid_list_take(struct column_cache *cache, struct store_view *v, c
 {
 	uint64_t epoch = store_view_epoch(v);
 	struct column *before = column_cache_get(cache, COLUMN_UIDS, m->id, epoch), *c;
-	struct changes *ch = NULL;
-	size_t cap = m->exists;
-	enum store_result result;
 	uint32_t from = 0;
 	bool is_newer;
 
@@ -130,33 +129,19 @@ struct column *uid_list_take(struct column_cache *cache, struct store_view *v, c
 	c = column_new(COLUMN_UIDS, m->id, epoch);
 	c->modseq = m->highestmodseq;
 	c->last_uid = m->uidnext - 1;
-	if (before != NULL && before->modseq < m->highestmodseq) {
-		ch = must_alloc(sizeof(*ch));
-		if (!read_changes(ch, v, before)) {
-			free(ch);
-			ch = NULL;
-		}
-	}
-	if (ch != NULL && cap < before->count)
-		cap = before->count;
-	c->uids = must_realloc(NULL, cap + 1, sizeof(*c->uids));
-	if (ch != NULL) {
-		copy_but(c, before, ch);
-		c->first_unseen = first_unseen(ch, v, before);
-		from = before->last_uid + 1;
-		free(ch);
-	}
 	is_newer = before == NULL || before->modseq < m->highestmodseq;
+	if (before != NULL && is_newer && take_over(c, v, before))
+		from = before->last_uid + 1;
+	else
+		c->block = uid_block_new(m->exists);
 	column_release(&before);
-	result = read_from(c, &cap, v, from);
-	if (result != STORE_OK) {
+	if (read_from(c, v, from, from == 0) != STORE_OK) {
 		(void)fault_set(why, FAULT_OPERATOR, "mailbox %llu cannot be read", (unsigned long long)m->id);
 		column_release(&c);
 		return NULL;
 	}
-	for (size_t i = 0; i < c->count; i++)
-		c->sum += ticket_sum_of(c->uids[i]);
-	c->size = sizeof(*c) + (cap + 1) * sizeof(*c->uids);
+	c->uids = c->block->at;
+	c->size = sizeof(*c) + sizeof(*c->block) + c->block->cap * sizeof(*c->uids);
 	if (is_newer && c->count >= KEPT_MIN)
 		column_cache_put(cache, c);
 	return c;

@@ -8,7 +8,7 @@
 
 /* The UIDs of M, which V has, as V has them: a column of the kind COLUMN_UIDS, held for the caller. NULL with WHY: the
  * mailbox cannot be read. Reads what changed since the last time, else all of the mailbox: 100,000 messages in some 3
- * ms. */
+ * ms. New messages and flags leave the list where it is (uid_block.h); after an expunge it is copied. */
 struct column *uid_list_take(struct column_cache *cache, struct store_view *v, const struct mailbox *m,
                              struct fault *why);
 

@@ -22,6 +22,8 @@ static void arrive_on_loop(void *arg)
 	struct conn *c = conn_new(m->to);
 
 	c->ssl = m->ssl;
+	if (c->ssl != NULL)
+		(void)conn_bio_attach(c, c->ssl); /* it has its BIO */
 	c->count = m->count;
 	c->wire = m->wire;
 	if (conn_adopt(c, m->fd))

@@ -98,6 +98,7 @@ struct conn {
 	struct dial *dial; /* while DIALING */
 	char *host;        /* owned; that was dialled, without its port; NULL: the other side called */
 	SSL *ssl;
+	struct bytes encrypted; /* input that SSL has yet to read; only during conn_tls_input() */
 	bool is_handshaking;
 	bool is_loopback, is_daemon;
 	bool is_proxied;
@@ -150,6 +151,10 @@ void conn_life_wrote(struct conn *c);
 /* Whether output that was under way has reached the peer since the last call: one write of a large piece takes minutes
  * on a slow line. */
 bool conn_life_moves(struct conn *c);
+
+/* conn_bio.c: from now on SSL reads C's ENCRYPTED and writes to its WIRE. False: OpenSSL refuses, which it does not for
+ * an SSL that another connection has had. */
+bool conn_bio_attach(struct conn *c, SSL *ssl);
 
 /* conn_tls.c: RAW bytes came from the system; decrypt, go on with the handshake. */
 void conn_tls_input(struct conn *c, struct bytes raw);

@@ -1,4 +1,4 @@
-/* conn_tls.c - TLS between a connection's owner and its wire, by OpenSSL over memory. */
+/* conn_tls.c - TLS between a connection's owner and its wire, by OpenSSL over conn_bio.c. */
 #include <assert.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -46,16 +46,19 @@ static void fail(struct conn *c, const char *doing)
 	conn_finish(c, &why);
 }
 
-/* Move what OpenSSL wants to send to the wire. */
-static void drain(struct conn *c)
+/* OpenSSL keeps both keys of the key exchange until the connection ends, up to 5 kB, and needs them no more: there is
+ * no renegotiation. It has no call that drops them, but setting a key's type clears it (EVP_PKEY_set_type(3)). */
+static void clear_exchange_keys(SSL *ssl)
 {
-	char *p;
-	long n = BIO_get_mem_data(SSL_get_wbio(c->ssl), &p);
+	EVP_PKEY *keys[2] = { NULL, NULL };
 
-	if (n <= 0)
-		return;
-	out_add(&c->wire, bytes_make(p, (size_t)n));
-	(void)BIO_reset(SSL_get_wbio(c->ssl));
+	(void)SSL_get_tmp_key(ssl, &keys[0]);
+	(void)SSL_get_peer_tmp_key(ssl, &keys[1]);
+	for (size_t i = 0; i < 2; i++) {
+		if (keys[i] != NULL && EVP_PKEY_set_type(keys[i], EVP_PKEY_EC) != 1)
+			ERR_clear_error(); /* it only costs memory */
+		EVP_PKEY_free(keys[i]);
+	}
 }
 
 static void handshake(struct conn *c)
@@ -63,7 +66,6 @@ static void handshake(struct conn *c)
 	int rc = SSL_do_handshake(c->ssl);
 	int err = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, rc);
 
-	drain(c);
 	conn_mark_dirty(c);
 	if (err == SSL_ERROR_WANT_READ || err == SSL_ERROR_WANT_WRITE)
 		return;
@@ -72,6 +74,7 @@ static void handshake(struct conn *c)
 		return;
 	}
 	c->is_handshaking = false;
+	clear_exchange_keys(c->ssl);
 	if (c->events->on_ready != NULL)
 		c->events->on_ready(c, c->arg);
 }
@@ -98,25 +101,35 @@ static void decrypt(struct conn *c)
 	}
 	if (to->n == 0)
 		buffer_fini(to);
-	drain(c);
 	if (c->wire.n > 0)
 		conn_mark_dirty(c);
 }
 
+/* OpenSSL takes all of RAW (SSL_MODE_AUTO_RETRY), and keeps an incomplete record itself. */
+static void take_encrypted(struct conn *c, struct bytes raw)
+{
+	struct buffer copy = { 0 };
+
+	ERR_clear_error();
+	c->encrypted = raw;
+	if (c->is_handshaking) {
+		/* RAW may be in the loop's scratch memory, and on_ready may use that. */
+		buffer_add(&copy, raw);
+		c->encrypted = buffer_bytes(&copy);
+		handshake(c);
+	}
+	if (c->state == CONN_OPEN && !c->is_handshaking)
+		decrypt(c);
+	c->encrypted = BYTES_NONE;
+	buffer_fini(&copy);
+}
+
 void conn_tls_input(struct conn *c, struct bytes raw)
 {
-	ERR_clear_error();
-	if (BIO_write(SSL_get_rbio(c->ssl), raw.p, (int)raw.n) != (int)raw.n) {
-		fail(c, "TLS");
-		return;
-	}
-	if (c->is_handshaking)
-		handshake(c);
+	take_encrypted(c, raw);
 	if (c->state != CONN_OPEN || c->is_handshaking)
 		return;
-	decrypt(c);
-	if (c->state == CONN_OPEN)
-		conn_deliver(c);
+	conn_deliver(c);
 	/* Who sends close_notify may wait for ours before it closes (SSL_shutdown(3)): it is the end of the stream
 	 * already. */
 	if (c->state == CONN_OPEN && !c->has_eof && (SSL_get_shutdown(c->ssl) & SSL_RECEIVED_SHUTDOWN) != 0)
@@ -137,13 +150,10 @@ void conn_tls_output(struct conn *c)
 			return;
 		}
 		out_drop(&c->plain, (size_t)rc);
-		drain(c);
 	}
 	if (c->state == CONN_FLUSHING && c->plain.n == 0 && (c->stage == NULL || c->stage->clear.n == 0) &&
-	    (SSL_get_shutdown(c->ssl) & SSL_SENT_SHUTDOWN) == 0) {
+	    (SSL_get_shutdown(c->ssl) & SSL_SENT_SHUTDOWN) == 0)
 		(void)SSL_shutdown(c->ssl);
-		drain(c);
-	}
 }
 
 static void start(struct conn *c, struct tls_context *tls, const char *host)
@@ -158,6 +168,10 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 	c->ssl = tls_session_new(tls, host, &why);
 	if (c->ssl == NULL) {
 		conn_finish(c, &why);
+		return;
+	}
+	if (!conn_bio_attach(c, c->ssl)) {
+		fail(c, "TLS session");
 		return;
 	}
 	c->is_handshaking = true;

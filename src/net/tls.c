@@ -121,7 +121,7 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 		return refuse(NULL, why, "TLS", "cannot start");
 	(void)SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
 	(void)SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-	                                    SSL_MODE_RELEASE_BUFFERS);
+	                                    SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
 	(void)SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
 	if (is_server) {
 		if (SSL_CTX_use_certificate_chain_file(ctx, t->cert) != 1)
@@ -273,7 +273,6 @@ static bool set_host(SSL *ssl, const char *host)
 SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why)
 {
 	SSL *ssl;
-	BIO *in, *out;
 	char text[200];
 
 	watch(t);
@@ -282,18 +281,11 @@ SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why)
 		t->ctx = make(false, &(const struct tls_files){ .ca_file = NULL }, why);
 	ssl = t->ctx == NULL ? NULL : SSL_new(t->ctx);
 	(void)pthread_mutex_unlock(&t->lock);
-	in = BIO_new(BIO_s_mem());
-	out = BIO_new(BIO_s_mem());
-	if (ssl == NULL || in == NULL || out == NULL || (host != NULL && !set_host(ssl, host))) {
+	if (ssl == NULL || (host != NULL && !set_host(ssl, host))) {
 		(void)fault_set(why, FAULT_TRANSIENT, "TLS session: %s", tls_error(text, sizeof(text)));
 		SSL_free(ssl);
-		(void)BIO_free(in);
-		(void)BIO_free(out);
 		return NULL;
 	}
-	(void)BIO_set_mem_eof_return(in, -1);
-	(void)BIO_set_mem_eof_return(out, -1);
-	SSL_set_bio(ssl, in, out);
 	if (t->is_server)
 		SSL_set_accept_state(ssl);
 	else

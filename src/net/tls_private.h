@@ -6,7 +6,7 @@
 
 #include "tls.h"
 
-/* A session over fresh memory BIOs, set to accept or connect as the context is a server's or a client's. HOST: whom a
+/* A session without a BIO, set to accept or connect as the context is a server's or a client's. HOST: whom a
  * client's peer must prove to be (name or address); NULL for servers. The caller frees with SSL_free(). NULL with WHY
  * where OpenSSL refuses. Any thread. */
 SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why);

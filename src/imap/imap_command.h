@@ -427,7 +427,7 @@ struct imap_command {
 	bool has_partial; /* FETCH */
 	struct fetch_item *update_items;
 	size_t update_item_count;
-	struct sort_criterion criteria[SORT_CRITERIA_MAX]; /* SORT */
+	struct sort_criterion *criteria; /* SORT */
 	size_t criterion_count;
 	enum thread_algorithm algorithm; /* THREAD */
 

@@ -413,6 +413,7 @@ bool imap_parse_sort(struct imap_parser *p)
 		return false;
 	if (!cursor_take(&p->c, '('))
 		return imap_expected(&p->c, "a list of what to sort by", p->why);
+	cmd->criteria = arena_zalloc(p->a, SORT_CRITERIA_MAX * sizeof(*cmd->criteria));
 	do {
 		struct sort_criterion *k = &cmd->criteria[cmd->criterion_count];
 		size_t i = 0;

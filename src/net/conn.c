@@ -47,7 +47,7 @@ struct conn *conn_new(struct loop *l)
 
 	assert(rc == 0);
 	(void)uv_timer_init(loop_uv(l), &c->timer);
-	c->tcp.data = c->timer.data = c->write.data = c->shutdown.data = c;
+	c->tcp.data = c->timer.data = c->shutdown.data = c;
 	c->handles = 2;
 	c->loop = l;
 	c->id = atomic_fetch_add(&next_id, 1);

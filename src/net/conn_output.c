@@ -1,5 +1,8 @@
 /* conn_output.c - output on its way to the system: a queue of pieces that one flush per turn hands over. What the
  * system does not take at once waits for a uv_write(). */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "conn_private.h"
 #include "loop_private.h"
 
@@ -43,6 +46,7 @@ static void on_written(uv_write_t *req, int status)
 	size_t n = 0;
 	unsigned count = 0;
 
+	free(req);
 	c->is_writing = false;
 	if (c->state == CONN_CLOSED)
 		return;
@@ -76,6 +80,19 @@ static void count_written(struct conn *c, size_t n)
 	conn_life_wrote(c);
 }
 
+/* Most connections never wait for the system, so none has a request of its own. */
+static int begin_write(struct conn *c, const uv_buf_t *bufs, unsigned count)
+{
+	uv_write_t *req = must_alloc(sizeof(*req));
+	int rc;
+
+	req->data = c;
+	rc = uv_write(req, (uv_stream_t *)&c->tcp, bufs, count, on_written);
+	if (rc != 0)
+		free(req);
+	return rc;
+}
+
 static void flush(struct conn *c)
 {
 	uv_buf_t bufs[FLUSH_PIECES];
@@ -107,7 +124,7 @@ static void flush(struct conn *c)
 		if (rc > 0 && (c->wire.n == 0 || count == FLUSH_PIECES))
 			continue;
 		count = gather(c, bufs);
-		rc = uv_write(&c->write, (uv_stream_t *)&c->tcp, bufs, count, on_written);
+		rc = begin_write(c, bufs, count);
 		if (rc != 0) {
 			conn_finish_uv(c, "write", rc);
 			return;

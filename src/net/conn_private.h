@@ -66,7 +66,6 @@ struct conn_life {
 struct conn {
 	uv_tcp_t tcp;
 	uv_timer_t timer;
-	uv_write_t write;
 	uv_shutdown_t shutdown;
 	struct loop *loop;
 	const struct conn_events *events;

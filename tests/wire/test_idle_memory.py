@@ -38,7 +38,7 @@ def test_an_idle_tls_client_keeps_no_buffers_and_no_exchange_keys(tmp_path):
             return next(int(line.split()[1]) for line in f if line.startswith("RssAnon:"))
     before = private_kb_with(10)
     each = (private_kb_with(CLIENTS) - before) / CLIENTS
-    assert each < 22 or not is_plain()
+    assert each < 21 or not is_plain()
     for c in clients:
         c.close()
     m.stop()

@@ -356,6 +356,8 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	buffer_fini(&l->collect);
 	buffer_fini(&l->unsent);
 	buffer_fini(&l->ticket);
+	free(l->server);
+	free(l->address);
 	free(l);
 }
 
@@ -397,8 +399,8 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	}
 	l = must_calloc(1, sizeof(*l));
 	l->session = s;
-	(void)snprintf(l->server, sizeof(l->server), "%s", server);
-	(void)snprintf(l->address, sizeof(l->address), "%s", address);
+	l->server = must_strdup(server);
+	l->address = must_strdup(address);
 	l->login = frontend_imap_login(fe_imap_frontend(s), l->address, s->user);
 	list_push(&s->links, &l->in_session);
 	fe_watch_dialled(s, l);

@@ -24,7 +24,7 @@ struct imap_link {
 	struct fe_imap *session; /* NULL once it has ended */
 	struct list in_session;
 	struct conn *conn;
-	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
+	char *server, *address;  /* owned */
 	struct imap_login login; /* until it is ready; its user is the session's */
 	bool is_again; /* the session lost its server: it counts in the shard's dialled_again until it is logged in */
 

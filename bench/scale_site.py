@@ -1,4 +1,5 @@
 """The murder of bench/scale: a mupdate server, a frontend and a pair whose second member runs only for snapshot and failover. Times are in ms."""
+import contextlib
 import os
 import re
 import shutil
@@ -62,7 +63,12 @@ def private_mb(daemon: Any) -> float:
 
 
 def disk_mb(path: str) -> float:
-    return sum(os.path.getsize(f"{top}/{name}") for top, _, names in os.walk(path) for name in names) / 1e6
+    total = 0
+    for top, _, names in os.walk(path):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):  # the daemons are running
+                total += os.path.getsize(f"{top}/{name}")
+    return total / 1e6
 
 
 class Site(Murder):

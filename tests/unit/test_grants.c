@@ -1,6 +1,7 @@
 /* A partition's index of grants: a walk in a user's scope meets only the names that concern him. */
 #include "store_lib.h"
 
+#include "checkpoint_file.h"
 #include "index.h"
 #include "names.h"
 #include "store_index.h"
@@ -109,24 +110,33 @@ static void the_partitions_of_a_set_are_merged(void **state)
 	store_close(&set.stores[1]);
 }
 
+static bool is_no_grant(void *arg, size_t table, struct bytes key, struct bytes value, struct fault *why)
+{
+	(void)arg;
+	(void)value;
+	return table != T_META || key.p[0] != '+' || fault_set(why, FAULT_OPERATOR, "has a grant");
+}
+
 static void a_checkpoint_has_no_grants_and_they_are_rebuilt(void **state)
 {
 	struct store *s = open_filled("checkpoint");
 	const struct store_options o = options("checkpoint");
-	char *command = must_printf("grep -q '+group:staff' %s/journal/*.ckp", o.dir);
+	struct checkpoint_reader reader = { .record = is_no_grant };
+	char *dir = must_printf("%s/journal", o.dir);
 	struct fault why;
 
 	(void)state;
 	checkpoint(s);
+	assert_true(checkpoint_file_read(dir, store_last_lsn(s), &reader, &why));
+	checkpoint_reader_fini(&reader);
 	make(s, "z", "fred\tl\t");
 	store_close(&s);
-	assert_int_equal(WEXITSTATUS(system(command)), 1);
 	assert_true(store_distrust_index(o.dir, &why));
 	s = must_open("checkpoint");
 	assert_int_equal(store_apply_committed(s, store_last_lsn(s), NULL, &why), STORE_OK);
 	expect(s, "fred", FREDS "z ");
 	store_close(&s);
-	free(command);
+	free(dir);
 }
 
 static void what_an_earlier_version_has_left_is_rebuilt(void **state)

@@ -124,7 +124,6 @@ class Cluster:
         values.update({"servername": SERVER, "member": name, "partition-default": f"{self.dir}/{name}/mail", "proxyservers": "frontend",
                        "sync_listen": f"{self.net.address(name)}:{self.sync_ports[name]}", "journal_segment_size": "4M", "loops": 2,
                        "sync_peers": " ".join(f"{n}={self.net.seen_by(name, n, p)}" for n, p in self.sync_ports.items())})
-        values["compression_level"] = self.member_names.index(name) % 2  # so that mail of both forms is there
         values.update({**NO_LOGINS_NOTED, **extra})
         self.add("backend", name, values)
 

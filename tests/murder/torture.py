@@ -310,6 +310,7 @@ class Torture:
         self.seconds, self.seed, self.history, self.is_async = seconds, seed, [], is_async
         self.users = [f"user{i + 1}" for i in range(clients)]
         self.cluster = Cluster(self.users, members, frontends, network_kind, sync_mode="async" if is_async else "sync", lastlogin_interval_s=60)
+        self.cluster.members[-1].values["compression_level"] = 1  # so that mail of both forms is there
         self.only, self.problems, self.dumps = only, [], Dumps()
         self.checks = collections.Counter()
         self.zero = time.monotonic()

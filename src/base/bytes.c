@@ -78,7 +78,7 @@ bool bytes_starts_nocase(struct bytes b, struct bytes prefix)
 	if (b.n < prefix.n)
 		return false;
 	for (size_t i = 0; i < prefix.n; i++) {
-		if (ascii_lower(b.p[i]) != ascii_lower(prefix.p[i]))
+		if (b.p[i] != prefix.p[i] && ascii_lower(b.p[i]) != ascii_lower(prefix.p[i]))
 			return false;
 	}
 	return true;

@@ -14,6 +14,8 @@
 #include "words.h"
 #include "writers.h"
 
+#define KEYS_REMEMBERED 251
+
 struct setting {
 	struct setting *next; /* in the file's order */
 	const struct config_key *key;
@@ -285,9 +287,20 @@ bool config_is_set(const struct config *c, const char *key)
 }
 
 /* The value as text, or NULL; checks that the table knows KEY as TYPE. */
+/* Sessions ask at each command, and nearly always by a literal: the key is remembered by where its name stands. */
+static const struct config_key *key_named(const char *name)
+{
+	static _Thread_local const struct config_key *known[KEYS_REMEMBERED];
+	const struct config_key **k = &known[(uintptr_t)name % KEYS_REMEMBERED];
+
+	if (*k == NULL || strcmp((*k)->name, name) != 0)
+		*k = config_key_of(bytes_of(name));
+	return *k;
+}
+
 static const char *value_of(const struct config *c, const char *key, enum config_type type)
 {
-	const struct config_key *k = config_key_of(bytes_of(key));
+	const struct config_key *k = key_named(key);
 	const struct setting *s = find_of_key(atomic_load_explicit(&c->current->settings, memory_order_acquire), k,
 	                                      key);
 
@@ -306,7 +319,7 @@ uint64_t config_number(const struct config *c, const char *key)
 	uint64_t v = 0;
 
 	if (text != NULL) {
-		bool ok = config_parse_number(bytes_of(text), config_key_of(bytes_of(key)), &v);
+		bool ok = config_parse_number(bytes_of(text), key_named(key), &v);
 
 		assert(ok);
 	}

@@ -65,7 +65,10 @@ static size_t bit_of(uint64_t quarter, size_t width)
 
 static void set_filter_bit(uint8_t *slice, size_t bit)
 {
-	slice[bit / 8] |= (uint8_t)(1u << bit % 8);
+	/* A shift by a variable takes several steps on most processors. */
+	static const uint8_t masks[8] = { 1, 2, 4, 8, 16, 32, 64, 128 };
+
+	slice[bit / 8] |= masks[bit % 8];
 }
 
 static unsigned filter_bit(const uint8_t *slice, size_t bit)
@@ -73,19 +76,38 @@ static unsigned filter_bit(const uint8_t *slice, size_t bit)
 	return slice[bit / 8] >> bit % 8 & 1;
 }
 
+/* Returns how many are listed then. Without a branch: a processor cannot predict which trigram is new. */
+static inline size_t list_if_new(struct filter_maker *m, uint32_t trigram, size_t count)
+{
+	const uint64_t before = m->seen[trigram / 64], after = before | UINT64_C(1) << trigram % 64;
+
+	m->seen[trigram / 64] = after;
+	m->different[count] = trigram;
+	return count + (before != after);
+}
+
+static bool is_ascii_word(const uint8_t *p)
+{
+	uint64_t word;
+
+	memcpy(&word, p, sizeof(word));
+	return (word & UINT64_C(0x8080808080808080)) == 0;
+}
+
 static size_t list_different(struct filter_maker *m, struct bytes text)
 {
 	uint32_t letters = 0;
 	size_t count = 0;
 
-	/* Without a branch: a processor cannot predict which trigram is new. */
 	for (size_t at = 0; at < text.n && count < DIFFERENT_MAX;) {
-		const uint32_t trigram = (letters = next_trigram(letters, text, &at)) % TRIGRAMS;
-		const uint64_t before = m->seen[trigram / 64], after = before | UINT64_C(1) << trigram % 64;
-
-		m->seen[trigram / 64] = after;
-		m->different[count] = trigram;
-		count += before != after;
+		if (text.n - at < 8 || count > DIFFERENT_MAX - 8 || !is_ascii_word(text.p + at)) {
+			count = list_if_new(m, (letters = next_trigram(letters, text, &at)) % TRIGRAMS, count);
+			continue;
+		}
+#pragma GCC unroll 8
+		for (size_t i = 0; i < 8; i++)
+			count = list_if_new(m, letters = (letters << LETTER_BITS | text.p[at + i]) % TRIGRAMS, count);
+		at += 8;
 	}
 	for (size_t i = 0; i < count; i++)
 		m->seen[m->different[i] / 64] = 0;

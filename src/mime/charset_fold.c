@@ -1,4 +1,6 @@
 /* charset_fold.c - the forms in which texts are compared, by utf8proc: one for SEARCH, one for SORT and THREAD. */
+#include <string.h>
+
 #include <utf8proc.h>
 
 #include "mime_private.h"
@@ -79,6 +81,19 @@ void mime_casemap(struct bytes utf8, struct buffer *to)
 	}
 }
 
+/* Whether the eight bytes at P stay as they are: no control character, and no blank behind another. Sums set the high
+ * bit of each byte that reaches a bound. */
+static bool is_squeezed(const uint8_t *p, bool was_space)
+{
+	const uint64_t ones = UINT64_C(0x0101010101010101), high = ones * 0x80;
+	uint64_t word, printable, blanks;
+
+	memcpy(&word, p, sizeof(word));
+	printable = ((word & ~high) + ones * (0x80 - ' ')) | word;
+	blanks = ~(((word & ~high) + ones * (0x7f - ' ')) | word) & high;
+	return (printable & high) == high && (blanks & blanks >> 8) == 0 && !(was_space && p[0] == ' ');
+}
+
 void mime_squeeze(struct buffer *text, size_t from)
 {
 	/* A table, not mime_is_space(): a branch would be mispredicted at the end of each word. */
@@ -87,13 +102,23 @@ void mime_squeeze(struct buffer *text, size_t from)
 	size_t n = from, end = text->n;
 	bool was_space = false;
 
-	for (size_t i = from; i < end; i++) {
-		const uint8_t c = p[i] ^ to_blank[p[i]];
-		const bool is_space = c == ' ';
+	for (size_t i = from; i < end;) {
+		const size_t stop = end - i < 8 ? end : i + 8;
 
-		p[n] = c;
-		n += !(is_space & was_space);
-		was_space = is_space;
+		if (stop - i == 8 && is_squeezed(p + i, was_space)) {
+			was_space = p[i + 7] == ' ';
+			memmove(p + n, p + i, 8);
+			n += 8;
+			i = stop;
+		}
+		for (; i < stop; i++) {
+			const uint8_t c = p[i] ^ to_blank[p[i]];
+			const bool is_space = c == ' ';
+
+			p[n] = c;
+			n += !(is_space & was_space);
+			was_space = is_space;
+		}
 	}
 	text->n = n;
 }

@@ -161,12 +161,41 @@ static void threads_decode_side_by_side_and_leave_nothing(void **state)
 	}
 }
 
+static void blanks_are_squeezed_wherever_they_stand(void **state)
+{
+	static const char letters[] = "abcdefgh!\x01\x1f\x7f\x80\x89\xa0\xff    \t\r\n";
+	struct buffer text = { 0 }, want = { 0 };
+	unsigned seed = 1;
+
+	(void)state;
+	for (unsigned round = 0; round < 5000; round++) {
+		const size_t from = round % 3;
+
+		buffer_clear(&text);
+		buffer_clear(&want);
+		for (size_t i = 0; i < from + round % 50; i++) {
+			const char c = letters[(size_t)rand_r(&seed) % (sizeof(letters) - (round % 2 ? 1 : 4))];
+
+			buffer_add_u8(&text, (uint8_t)c);
+			if (i < from || strchr(" \t\r\n", c) == NULL)
+				buffer_add_u8(&want, (uint8_t)c);
+			else if (i == from || want.p[want.n - 1] != ' ')
+				buffer_add_u8(&want, ' ');
+		}
+		mime_squeeze(&text, from);
+		assert_true(bytes_equal(buffer_bytes(&text), buffer_bytes(&want)));
+	}
+	buffer_fini(&text);
+	buffer_fini(&want);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_text_is_the_same_whatever_was_decoded_before),
 		cmocka_unit_test(what_a_text_left_half_done_does_not_reach_the_next),
 		cmocka_unit_test(the_commonest_are_decoded_as_iconv_does_it),
+		cmocka_unit_test(blanks_are_squeezed_wherever_they_stand),
 		cmocka_unit_test(names_that_are_none_are_not_known),
 		cmocka_unit_test(threads_decode_side_by_side_and_leave_nothing),
 	};

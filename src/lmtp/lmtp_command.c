@@ -10,9 +10,10 @@ static const struct {
 	const char *word;
 	enum lmtp_verb verb;
 } verbs[] = {
-	{ "LHLO", LMTP_LHLO }, { "MAIL", LMTP_MAIL },         { "RCPT", LMTP_RCPT }, { "DATA", LMTP_DATA },
-	{ "RSET", LMTP_RSET }, { "NOOP", LMTP_NOOP },         { "VRFY", LMTP_VRFY }, { "QUIT", LMTP_QUIT },
-	{ "AUTH", LMTP_AUTH }, { "STARTTLS", LMTP_STARTTLS }, { "HELP", LMTP_HELP },
+	{ "LHLO", LMTP_LHLO },         { "MAIL", LMTP_MAIL }, { "RCPT", LMTP_RCPT },
+	{ "DATA", LMTP_DATA },         { "RSET", LMTP_RSET }, { "NOOP", LMTP_NOOP },
+	{ "VRFY", LMTP_VRFY },         { "QUIT", LMTP_QUIT }, { "AUTH", LMTP_AUTH },
+	{ "STARTTLS", LMTP_STARTTLS }, { "HELP", LMTP_HELP }, { "XROOST-DATA", LMTP_DATA_AT_ONCE },
 };
 
 static struct bytes take_word(struct bytes *in)
@@ -186,6 +187,7 @@ enum lmtp_parse lmtp_command_parse(struct bytes line, struct arena *a, struct lm
 		cmd_r->word = rest;
 		return LMTP_PARSE_OK;
 	case LMTP_DATA:
+	case LMTP_DATA_AT_ONCE:
 	case LMTP_RSET:
 	case LMTP_QUIT:
 	case LMTP_STARTTLS:

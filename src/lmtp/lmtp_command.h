@@ -11,6 +11,7 @@ enum lmtp_verb {
 	LMTP_MAIL,
 	LMTP_RCPT,
 	LMTP_DATA,
+	LMTP_DATA_AT_ONCE, /* XROOST-DATA: the message follows without waiting for a reply */
 	LMTP_RSET,
 	LMTP_NOOP,
 	LMTP_VRFY,

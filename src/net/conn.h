@@ -134,6 +134,10 @@ void conn_mark_daemon(struct conn *c);
  */
 bool conn_is_acked(const struct conn *c);
 
+/* Keep output back, or let it go: for a few bytes that the peer does not wait for, so that they leave with what
+ * follows. conn_close() lets them go, too. */
+void conn_hold(struct conn *c, bool is_held);
+
 /* Acknowledge input without delay, for a peer that holds its next answer back until then (Nagle's algorithm). */
 void conn_ack_now(struct conn *c);
 /* Bytes of output that the peer's system has acknowledged since the connection was made: whether a large one moves. */

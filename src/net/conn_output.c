@@ -99,7 +99,8 @@ static void flush(struct conn *c)
 	unsigned count;
 	int rc;
 
-	if (c->state == CONN_CLOSED || c->state == CONN_DIALING || c->is_writing)
+	if (c->state == CONN_CLOSED || c->state == CONN_DIALING || c->is_writing ||
+	    (c->is_held && c->state == CONN_OPEN))
 		return;
 	if (c->stage != NULL)
 		conn_stage_output(c);
@@ -197,6 +198,13 @@ void conn_write_through(struct conn *c, struct bytes b)
 		}
 	}
 	conn_write(c, b);
+}
+
+void conn_hold(struct conn *c, bool is_held)
+{
+	if (c->is_held && !is_held && c->state == CONN_OPEN)
+		conn_mark_dirty(c);
+	c->is_held = is_held;
 }
 
 void conn_write_lent(struct conn *c, struct bytes b, loop_fn *release, void *arg)

@@ -81,6 +81,7 @@ struct conn {
 	size_t in_at;
 	size_t want;
 	bool is_paused, is_reading, has_eof;
+	bool is_held; /* conn_hold() */
 
 	struct conn_stage *stage; /* owned; NULL: not compressed */
 	struct out_queue plain;   /* waits for encryption; unused without TLS */

@@ -68,6 +68,12 @@ static void do_command(struct line_session *s, const struct lmtp_command *cmd)
 	case LMTP_STARTTLS:
 		class->starttls(s, cmd);
 		break;
+	case LMTP_DATA_AT_ONCE:
+		if (class->data_at_once != NULL) {
+			class->data_at_once(s, cmd);
+			break;
+		}
+		__attribute__((fallthrough));
 	case LMTP_UNKNOWN:
 		line_session_refuse(s, class->unknown);
 		return;

@@ -13,6 +13,7 @@ typedef void lmtp_command_fn(struct line_session *s, const struct lmtp_command *
 struct lmtp_class {
 	struct line_class line; /* LMTP_LINE_CLASS sets what is the same for all */
 	lmtp_command_fn *lhlo, *starttls, *mail, *rcpt, *data;
+	lmtp_command_fn *data_at_once; /* NULL: it is unknown */
 	/* RSET: the transaction is given up. */
 	void (*reset)(struct line_session *s);
 	/* Whether AUTH may come now. */

@@ -36,6 +36,7 @@ static void commands_are_read_as_the_table_says(void **state)
 		{ "RCPT TO:<u> SIZE=1", LMTP_PARSE_BAD_PARAMETER, LMTP_RCPT, "", 0 },
 		{ "RCPT", LMTP_PARSE_SYNTAX, LMTP_RCPT, "", 0 },
 		{ "DATA", LMTP_PARSE_OK, LMTP_DATA, "", 0 },
+		{ "xroost-data", LMTP_PARSE_OK, LMTP_DATA_AT_ONCE, "", 0 },
 		{ "DATA x", LMTP_PARSE_SYNTAX, LMTP_DATA, "", 0 },
 		{ "LHLO", LMTP_PARSE_SYNTAX, LMTP_LHLO, "", 0 },
 		{ "EHLO x", LMTP_PARSE_OK, LMTP_UNKNOWN, "", 0 },

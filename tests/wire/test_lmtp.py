@@ -94,6 +94,26 @@ def test_subaddress(backend, l):  # noqa: E741
     c.close()
 
 
+def test_a_message_that_is_sent_at_once_gets_the_replies_of_data(backend, l):  # noqa: E741
+    assert "XROOST-DATA" in say(l, "LHLO frontend")[1]
+    before = count(backend, "cleo")
+    for message, last in (MESSAGE, 250), (b"Subject: \0\r\n", 554), (MESSAGE, 250):
+        l.send(b"MAIL FROM:<>\r\nRCPT TO:<nobody>\r\nRCPT TO:<cleo>\r\nXROOST-DATA\r\n" + stuffed(message))
+        assert [l.reply()[0] for _ in range(5)] == [250, 550, 250, 354, last]
+    assert count(backend, "cleo") == before + 2
+
+
+@pytest.mark.parametrize("envelope, codes", [(b"", [503]), (b"MAIL FROM:<>\r\nRCPT TO:<nobody>\r\n", [250, 550, 503]),
+                                             (b"MAIL FROM:<> SIZE=99999999999\r\nRCPT TO:<cleo>\r\n", [552, 503, 503])])
+def test_a_refused_message_that_was_sent_at_once_is_not_taken_for_commands(backend, l, envelope, codes):  # noqa: E741
+    before = count(backend, "cleo")
+    inside = b"RSET\r\nMAIL FROM:<>\r\nRCPT TO:<cleo>\r\nDATA\r\n" + stuffed(MESSAGE) + b"QUIT\r\n"
+    l.send(envelope + b"XROOST-DATA\r\n" + stuffed(inside * 2000) + b"VRFY cleo\r\n")
+    assert [l.reply()[0] for _ in range(len(codes) + 1)] == [*codes, 252]
+    assert deliver(l, ["cleo"], MESSAGE)[0][0] == 250
+    assert count(backend, "cleo") == before + 1
+
+
 def test_an_operation_id_takes_effect_once(backend):
     l = Raw(backend.first.lmtp)  # noqa: E741
     l.reply()

@@ -24,7 +24,7 @@ void lmtp_drop_body(struct lmtp_session *s)
 	(void)inflight_set(&s->client.backend->inflight, &s->share, 0);
 	s->data = (struct lmtp_data){ 0 };
 	s->body_start = 0;
-	s->is_over = s->is_tight = false;
+	s->is_over = s->is_tight = s->is_refused = false;
 }
 
 void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
@@ -48,6 +48,23 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 	s->body_start = s->body.n;
 	line_session_enter(&s->line, LMTP_BODY);
 	lmtp_say(s, "354 go ahead");
+}
+
+/* The sender reads no reply before the last, so all leave in one write. */
+void lmtp_cmd_data_at_once(struct line_session *line, const struct lmtp_command *cmd)
+{
+	lmtp_cmd_data(line, cmd);
+	conn_hold(line->conn, true);
+	if (line->state == LINE_COMMAND) {
+		lmtp_session_of(line)->is_refused = true;
+		line_session_enter(line, LMTP_BODY);
+	}
+}
+
+static void await_command(struct lmtp_session *s)
+{
+	conn_hold(s->client.conn, false);
+	line_session_enter(&s->line, LINE_COMMAND);
 }
 
 /* The same reply for every recipient: CODES such as "552 5.3.4 ...". */
@@ -135,7 +152,7 @@ static void delivered(struct client *c, struct submission *sub)
 	c->is_awaited = false;
 	if (s->line.state == LINE_ENDING)
 		return;
-	line_session_enter(&s->line, LINE_COMMAND);
+	await_command(s);
 	if (s->is_leaving) {
 		lmtp_say_notice(s);
 		return;
@@ -248,7 +265,9 @@ void lmtp_body_ended(struct lmtp_session *s)
 
 	if (!s->is_over && !s->is_tight)
 		s->size = got.n;
-	if (s->is_over) {
+	if (s->is_refused) {
+		/* It has had its reply. */
+	} else if (s->is_over) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 		reply_all(s, "552 5.3.4 message too large");
 	} else if (s->is_tight) {
@@ -264,7 +283,7 @@ void lmtp_body_ended(struct lmtp_session *s)
 		return;
 	}
 	lmtp_reset(s);
-	line_session_enter(&s->line, LINE_COMMAND);
+	await_command(s);
 }
 
 /* The log names a message that is too large, too. */
@@ -281,7 +300,7 @@ bool lmtp_take_body(struct lmtp_session *s)
 {
 	struct backend *b = s->client.backend;
 	struct bytes in = conn_input(s->client.conn);
-	bool keeps = !s->is_over && !s->is_tight;
+	bool keeps = !s->is_over && !s->is_tight && !s->is_refused;
 	size_t used;
 	enum lmtp_data_result result;
 

@@ -44,8 +44,9 @@ struct lmtp_session {
 	struct buffer body; /* trace lines, then what came */
 	size_t body_start;  /* where what came begins */
 	struct inflight_share share;
-	bool is_over;  /* over maxmessagesize */
-	bool is_tight; /* over max_inflight */
+	bool is_over;    /* over maxmessagesize */
+	bool is_tight;   /* over max_inflight */
+	bool is_refused; /* by the reply to XROOST-DATA: it comes all the same, and is dropped */
 };
 
 /* lmtp_session.c */
@@ -70,7 +71,7 @@ void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct 
 lmtp_command_fn lmtp_cmd_mail, lmtp_cmd_rcpt;
 
 /* lmtp_delivery.c */
-lmtp_command_fn lmtp_cmd_data;
+lmtp_command_fn lmtp_cmd_data, lmtp_cmd_data_at_once;
 /* Take bytes of the body from the connection; true: its end was among them. */
 bool lmtp_take_body(struct lmtp_session *s);
 /* The lone dot has come: deliver the message, or refuse it. */

@@ -62,7 +62,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 		b->server, (unsigned long long)b->limits->max_message);
 	if (line->identity.user == NULL)
 		lmtp_add_login_extensions(line, &out);
-	buffer_add_str(&out, "250-IGNOREQUOTA\r\n250-XROOST-CLIENT\r\n250 XROOST-OP\r\n");
+	buffer_add_str(&out, "250-IGNOREQUOTA\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250 XROOST-OP\r\n");
 	conn_write(line->conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }
@@ -200,6 +200,7 @@ static const struct lmtp_class class_of_lmtp = {
 	.mail = lmtp_cmd_mail,
 	.rcpt = lmtp_cmd_rcpt,
 	.data = lmtp_cmd_data,
+	.data_at_once = lmtp_cmd_data_at_once,
 	.reset = reset,
 	.may_auth = may_auth,
 	.vrfy = "252 2.5.0 try to deliver it",

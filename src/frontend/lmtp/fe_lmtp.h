@@ -65,6 +65,7 @@ struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const 
 void lmtp_link_write(struct lmtp_link *l, struct bytes b);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
 bool lmtp_link_has_client(const struct lmtp_link *l);
+bool lmtp_link_has_data_at_once(const struct lmtp_link *l);
 bool lmtp_link_has_op(const struct lmtp_link *l);
 bool lmtp_link_has_utf8(const struct lmtp_link *l);
 /* Give it back for others (IS_CLEAN) or end it; no event comes after. */

@@ -13,6 +13,9 @@
 #include "peer_link.h"
 #include "role.h"
 
+/* A larger message waits for the reply to DATA: it may be refused, and the round trip is little of its time. */
+#define AT_ONCE_MAX (256u << 10)
+
 struct fe_delivery {
 	struct fe_shard *shard;
 	struct fe_message *message;
@@ -171,9 +174,16 @@ static void again(struct fe_delivery *d, const char *why)
 	over(d);
 }
 
+static void send_message(struct fe_delivery *d)
+{
+	d->has_data = true;
+	lmtp_link_write_message(d->link, d->message);
+}
+
 static void on_ready(void *arg)
 {
 	struct fe_delivery *d = arg;
+	const bool is_at_once = lmtp_link_has_data_at_once(d->link) && d->message->size <= AT_ONCE_MAX;
 	struct buffer out = { 0 };
 
 	buffer_addf(&out, "MAIL FROM:%s SIZE=%zu", d->message->mail, d->message->size);
@@ -195,9 +205,11 @@ static void on_ready(void *arg)
 		buffer_add_str(&out, d->recipients[i]->ignores_quota ? "> IGNOREQUOTA\r\n" : ">\r\n");
 		d->sent[d->sent_count++] = i;
 	}
-	buffer_add_str(&out, "DATA\r\n");
+	buffer_add_str(&out, is_at_once ? "XROOST-DATA\r\n" : "DATA\r\n");
 	lmtp_link_write(d->link, buffer_bytes(&out));
 	buffer_fini(&out);
+	if (is_at_once)
+		send_message(d);
 }
 
 static bool is_not_master(const struct lmtp_reply *r)
@@ -249,9 +261,12 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 			take_final(d, rc, r);
 	} else if (n == d->sent_count + 1) {
 		if (r->code == 354 && d->accepted_count > 0) {
-			d->has_data = true;
-			lmtp_link_write_message(d->link, d->message);
-		} else if (r->code == 354) {
+			if (!d->has_data)
+				send_message(d);
+			return;
+		}
+		d->has_data = false; /* if it is out, the backend drops it */
+		if (r->code == 354) {
 			again(d, "the backend wants a message for nobody");
 		} else if (all_answered(d)) {
 			struct lmtp_link *l = d->link;

@@ -4,6 +4,7 @@ layer_sources = files(
   'frontend.c',
   'frontend_names.c',
   'imap/fe_imap_again.c',
+  'imap/fe_imap_ahead.c',
   'imap/fe_imap_auth.c',
   'imap/fe_imap_autocreate.c',
   'imap/fe_imap_command.c',

@@ -1,15 +1,15 @@
-"""APPENDs that one client pipelines at a backend share commits, and each is answered as if it had come alone."""
+"""APPENDs that one client pipelines, at a backend or through a frontend, share commits, and each is answered as if it had come alone."""
 import contextlib
-import re
 import signal
 import socket
 import struct
 import subprocess
-import threading
 
 import pytest
 
+from operation import Proxy
 from partitioned import metric
+from pipelined import answers, append, appends, send_aside, subjects, uids
 from roost import ROOST, Murder, send_signal, wait_for
 
 PAIR = {"backenda": ["backenda1", "backenda2"]}
@@ -19,42 +19,25 @@ PAIR = {"backenda": ["backenda1", "backenda2"]}
 def pair():
     m = Murder(backends=PAIR, limits={"lease_ms": "60000", "max_inflight": "3M", "maxmessagesize": "200K", "defaultpartition": "default"})
     m.start_pair()
+    m.add_frontend({"max_inflight": "3M", "maxmessagesize": "200K"})
+    wait_for(lambda: "XOPERATION" in Proxy(m.first.imap).capabilities, "the format level is in force")
     yield m
     m.stop()
 
 
-def client(m, box):
-    c = m.raw().login("fred")
+@pytest.fixture(params=["backend", "frontend"])
+def port(pair, request):
+    """The test's mailboxes go afterwards."""
+    yield (pair.first if request.param == "backend" else pair.frontends[0]).imap
+    with pair.imap("fred") as c:
+        for line in c.list()[1]:
+            c.delete(line.split()[-1])
+
+
+def client(m, box, port=None):
+    c = m.raw(port).login("fred")
     assert c.cmd(f"CREATE {box}")[1].startswith("OK")
     return c
-
-
-def append(i, box, size=30):
-    return f"a{i} APPEND {box} {{{size}+}}\r\n" + f"Subject: {i}\r\n\r\n".ljust(size, "x") + "\r\n"
-
-
-def appends(box, count, size=30):
-    return "".join(append(i, box, size) for i in range(count))
-
-
-def send_aside(c, text):
-    threading.Thread(target=c.send, args=(text,), daemon=True).start()
-
-
-def answers(c, count):
-    """They must come in order."""
-    found = [c.until(f"a{i}") for i in range(count)]
-    assert all(line.startswith(("* ", "+ ")) for lines, _ in found for line in lines), found
-    return [done for _, done in found]
-
-
-def uids(found):
-    return [int(re.match(r"OK \[APPENDUID \d+ (\d+)", done)[1]) for done in found]
-
-
-def subjects(c, box):
-    assert c.cmd(f"EXAMINE {box}")[1].startswith("OK")
-    return [int(line[9:]) for line in c.cmd("UID FETCH 1:* BODY[HEADER]")[0] if line.startswith("Subject: ")]
 
 
 def await_held(m, size):
@@ -75,9 +58,10 @@ def no_commits(m):
 
 
 @pytest.mark.parametrize("count,size,held", [(300, 30, 257), (30, 100000, 21)])
-def test_a_bounded_number_waits_for_one_commit(pair, count, size, held):
+def test_a_bounded_number_waits_for_one_commit(pair, port, count, size, held):
     box = f"many{count}"
-    c = client(pair, box)
+    c = client(pair, box, port)
+    held = held if port == pair.first.imap else min(held, 255)
     with no_commits(pair):
         send_aside(c, appends(box, count, size))
         await_held(pair, held * size)
@@ -85,8 +69,8 @@ def test_a_bounded_number_waits_for_one_commit(pair, count, size, held):
     assert subjects(c, box) == list(range(count))
 
 
-def test_without_room_the_next_waits_and_is_not_refused(pair):
-    one, two = client(pair, "one"), client(pair, "two")
+def test_without_room_the_next_waits_and_is_not_refused(pair, port):
+    one, two = client(pair, "one", port), client(pair, "two", port)
     with no_commits(pair):
         one.send(appends("one", 20, 100000))
         await_held(pair, 2000000)
@@ -95,8 +79,8 @@ def test_without_room_the_next_waits_and_is_not_refused(pair):
     assert uids(answers(one, 20))[-1] == 20 and uids(answers(two, 15))[-1] == 15
 
 
-def test_each_has_its_own_result_and_others_wait(pair):
-    c = client(pair, "mixed")
+def test_each_has_its_own_result_and_others_wait(pair, port):
+    c = client(pair, "mixed", port)
     assert pair.raw().login("admin").cmd("SETQUOTA user/fred/mixed (STORAGE 4)")[1].startswith("OK")
     c.cmd("SELECT mixed")
     between = [('a0 APPEND mixed CATENATE (URL "/mixed/;UID=1")\r\n', "OK"),
@@ -117,8 +101,8 @@ def test_each_has_its_own_result_and_others_wait(pair):
     assert [done[:len(want)] for done, (_, want) in zip(found[1::2], between)] == [want for _, want in between]
 
 
-def test_a_synchronizing_literal_is_asked_for_after_the_answers(pair):
-    c = client(pair, "asked")
+def test_a_synchronizing_literal_is_asked_for_after_the_answers(pair, port):
+    c = client(pair, "asked", port)
     c.send(appends("asked", 3) + "b APPEND asked {1}\r\n")
     assert uids(answers(c, 3)) == [1, 2, 3] and c.line().startswith("+ ")
     c.send("x\r\n")
@@ -140,6 +124,19 @@ def test_the_client_ends_within_a_message(pair, end):
         assert uids(answers(c, 5)) == [1, 2, 3, 4, 5] and c.f.read() == b""
     await_held(pair, 0)
     assert subjects(pair.raw().login("fred"), end) == list(range(5))
+
+
+def test_a_frontend_frees_what_a_client_leaves(pair):
+    def held():
+        return metric(pair.frontends[0], "roost_frontend_inflight_octets", "default")
+    c = client(pair, "left", pair.frontends[0].imap)
+    with no_commits(pair):
+        c.send(appends("left", 6))
+        await_held(pair, 6 * 30)
+        assert held() == 5 * len(append(1, "left"))
+        c.close()
+        wait_for(lambda: held() == 0, "the queue is gone")
+    await_held(pair, 0)
 
 
 def test_a_master_that_hands_over_answers_what_it_has_done(pair):

@@ -64,27 +64,50 @@ static enum operation_state look_up(struct session *s, const struct operation_id
 	return state;
 }
 
-bool operation_begin(struct session *s, struct command *cmd, struct bytes text)
+/* The id that was noted for CMD, which came as TEXT; number 0: it has none. */
+static struct operation_id noted_id(const struct session *s, const struct command *cmd, struct bytes text)
 {
 	struct operation_id id = s->next_operation;
-	enum operation_state state;
 
-	s->next_operation.number = 0;
-	s->client.has_operation = id.number != 0 && cmd->c.row != NULL && (cmd->c.row->traits & IMAP_T_CHANGES) != 0;
-	if (!s->client.has_operation)
-		return true;
+	if (id.number == 0 || cmd->c.row == NULL || (cmd->c.row->traits & IMAP_T_CHANGES) == 0)
+		return (struct operation_id){ .number = 0 };
 	id.command = hash_command(text);
-	state = look_up(s, &id);
+	return id;
+}
+
+static void use_id(struct session *s, const struct operation_id *id)
+{
+	s->next_operation.number = 0;
+	s->client.has_operation = id->number != 0;
+	if (s->client.has_operation)
+		s->client.operation = *id;
+}
+
+bool operation_begin(struct session *s, struct command *cmd, struct bytes text)
+{
+	const struct operation_id id = noted_id(s, cmd, text);
+	const enum operation_state state = id.number != 0 ? look_up(s, &id) : OPERATION_NEW;
+
 	if (state == OPERATION_OTHER || state == OPERATION_PASSED) {
-		s->client.has_operation = false;
+		use_id(s, &(struct operation_id){ .number = 0 });
 		cmd->is_quiet = true;
 		(void)answer_no(cmd, "CANNOT",
 		                state == OPERATION_OTHER ? "the session has sent another command of that number"
 		                                         : "the session has sent a command of a higher number");
 		return false;
 	}
-	s->client.operation = id;
+	use_id(s, &id);
 	cmd->is_repeated = state != OPERATION_NEW;
+	return true;
+}
+
+bool operation_begin_new(struct session *s, struct command *cmd, struct bytes text)
+{
+	const struct operation_id id = noted_id(s, cmd, text);
+
+	if (id.number != 0 && look_up(s, &id) != OPERATION_NEW)
+		return false;
+	use_id(s, &id);
 	return true;
 }
 

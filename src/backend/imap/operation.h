@@ -14,6 +14,9 @@ bool operation_note(struct session *s, const struct command *cmd);
 /* CMD, which came as TEXT, is about to be run: its intents have the id that was noted, if one was. False: it must not
  * be run; the tagged answer is set. */
 bool operation_begin(struct session *s, struct command *cmd, struct bytes text);
+/* The same for a command that is run while earlier ones wait. False, and nothing has changed: something is known of its
+ * id, so it has to wait for its turn. */
+bool operation_begin_new(struct session *s, struct command *cmd, struct bytes text);
 /* For a handler of a repeated command with one intent: have ANSWERED called with the answer of then. OP is what the
  * intent was, for those who hear of its commit. Returns CMD_WANT_COMMIT. */
 enum cmd_step operation_repeat(struct session *s, enum intent_op op, submission_fn *answered);

@@ -1,14 +1,17 @@
 /* session_ahead.c - pipelined APPENDs share a commit.
  *
  * While an APPEND of one message waits for the writer, the next ones are read and submitted, each as an intent of its
- * own. The oldest stays the command at hand and the others queue behind it, so they are answered in order.
+ * own. The oldest stays the command at hand and the others queue behind it, so they are answered in order. A frontend's
+ * XOPERATION lines between them are read, too.
  *
  * Nothing is written to the client here. Anything else stays in the input until the queue is empty: other commands,
- * malformed ones, synchronizing literals, large messages, and those for which max_inflight has no room. */
+ * malformed ones, synchronizing literals, large messages, those that a frontend sends again, and those for which
+ * max_inflight has no room. */
 #include "session_private.h"
 
 #include <assert.h>
 
+#include "operation.h"
 #include "selected.h"
 
 #define AHEAD_COMMANDS_MAX 256
@@ -21,14 +24,31 @@ static struct command *newest_command(const struct session *s)
 
 bool session_may_read_ahead(const struct session *s)
 {
-	/* Only a frontend's last command can be repeated. NOTIFY would take queued messages for another client's. */
-	if (s->cmd == NULL || s->is_leaving || s->identity.is_proxy || s->notify != NULL)
+	/* NOTIFY would take queued messages for another client's. */
+	if (s->cmd == NULL || s->is_leaving || s->notify != NULL)
 		return false;
 	/* New rights may end the session, which has answers to give first. */
 	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
 		return false;
 	return newest_command(s)->shares_commit && s->ahead_count < AHEAD_COMMANDS_MAX &&
 	       s->ahead_bytes <= AHEAD_BYTES_MAX - CONN_INPUT_MAX && !session_is_full(s);
+}
+
+/* Whether the first N bytes of the input are a line that a frontend sends before a command: it is noted then. */
+static bool note_ahead(struct session *s, size_t n)
+{
+	const struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
+	struct command line = { 0 };
+	struct fault why = { 0 };
+	bool is_noted;
+
+	if (!s->identity.is_proxy || imap_framer_has_messages(text))
+		return false;
+	is_noted = imap_command_parse(text, &s->client.backend->limits->command, &line.arena, &line.c, &why) ==
+	                   IMAP_PARSE_OK &&
+	           line.c.verb == IMAP_XOPERATION && operation_note(s, &line);
+	arena_fini(&line.arena);
+	return is_noted;
 }
 
 /* The first N bytes of the input as a command; NULL: it has to wait. CATENATE may name a queued message. */
@@ -44,7 +64,8 @@ static struct command *parse_plain_append(struct session *s, size_t n)
 	cmd = session_command_new(s);
 	if (imap_command_parse(text, &s->client.backend->limits->command, &cmd->arena, &cmd->c, &why) !=
 	            IMAP_PARSE_OK ||
-	    cmd->c.verb != IMAP_APPEND || cmd->c.message_count != 1 || cmd->c.messages[0].part_count > 0) {
+	    cmd->c.verb != IMAP_APPEND || cmd->c.message_count != 1 || cmd->c.messages[0].part_count > 0 ||
+	    !operation_begin_new(s, cmd, text)) {
 		session_command_free(cmd);
 		return NULL;
 	}
@@ -83,6 +104,12 @@ bool session_read_ahead(struct session *s)
 	if (found == FRAME_MORE && n <= CONN_INPUT_MAX) {
 		s->input.framer = framer;
 		return false;
+	}
+	if (found == FRAME_COMMAND && note_ahead(s, n)) {
+		atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
+		s->input.framer = framer;
+		conn_consume(s->client.conn, n);
+		return true;
 	}
 	if (found != FRAME_COMMAND || (cmd = parse_plain_append(s, n)) == NULL) {
 		newest_command(s)->shares_commit = false;

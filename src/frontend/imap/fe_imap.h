@@ -2,12 +2,13 @@
  *
  * A session answers what it can from the mailbox list and sends the rest, command by command, to the master of the
  * server that holds the mailbox, over a connection of its own that acts for the user. It holds one such connection for
- * each server it has needed. One command at a time: what the client pipelines waits.
+ * each server it has needed. One command at a time: what the client pipelines waits, but for APPENDs.
  *
  *   fe_imap_session.c    the client's bytes: commands and lines
  *   fe_imap_command.h    the command at hand, and how handlers say what is to be done with it
  *   fe_imap_dispatch.c   the table of handlers; fe_imap_route.c chooses a server by the mailboxes that are named
  *   fe_imap_forward.c    a command to a server, and the answer back
+ *   fe_imap_ahead.h      APPENDs that are sent behind the command at hand
  *   fe_imap_operation.h  commands that need several steps or servers
  *   fe_imap_link.h       a connection to a server; fe_imap_lost.c: what is done when it is lost */
 #ifndef ROOST_FRONTEND_IMAP_FE_IMAP_H
@@ -24,6 +25,7 @@
 
 struct imap_link;
 struct imap_response;
+struct fe_ahead;
 struct fe_notify;
 
 /* The selected mailbox. */
@@ -70,7 +72,8 @@ struct fe_imap {
 
 	struct fe_output output;
 	struct fe_command cmd;
-	uint64_t commands; /* so far */
+	struct fe_ahead *ahead; /* the queue behind it; owned; NULL: it is empty */
+	uint64_t commands;      /* so far */
 	/* fe_imap_once.c: the session's id, empty until it is needed, and the number of its last change. */
 	char key[FRONTEND_ID_SIZE];
 	uint64_t changes;
@@ -119,9 +122,13 @@ void fe_moved_follow(struct fe_imap *s);
 void fe_moved_ask(struct fe_imap *s);
 
 /* fe_imap_once.c */
-/* The command that is about to go to L changes something: tell its id first. False: it was sent before, and this server
+/* CMD, which is about to go to L, changes something: tell its id first. False: it was sent before, and this server
  * cannot tell whether it was done. */
-bool fe_once_tell(struct fe_imap *s, struct imap_link *l);
+bool fe_once_tell(struct fe_imap *s, struct imap_link *l, struct fe_command *cmd);
+/* Give CMD an id under which it can be sent while earlier commands have no answer yet. The lanes are used in turn: the
+ * command that got one FE_LANES calls ago must have ended. */
+#define FE_LANES 255
+void fe_once_open_lane(struct fe_imap *s, struct fe_command *cmd);
 
 /* fe_imap_lost.c */
 /* The selected mailbox's server is not there any more as it was, because of WHY: the client has to come again. */

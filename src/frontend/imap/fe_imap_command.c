@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "fe_imap.h"
+#include "fe_imap_ahead.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 
@@ -76,6 +77,7 @@ void fe_imap_forget(struct fe_imap *s)
 
 void fe_imap_done(struct fe_imap *s)
 {
+	fe_ahead_give_up(s);
 	fe_imap_forget(s);
 	conn_kick(s->conn);
 }
@@ -187,22 +189,27 @@ static enum fe_step dispatch(struct fe_imap *s)
 	return handler(s);
 }
 
+bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_command *cmd, struct fault *why)
+{
+	const struct config *config = fe_imap_frontend(s)->config;
+	const struct imap_command_limits limits = { (size_t)config_number(config, "imap_max_list"),
+		                                    (size_t)config_number(config, "imap_max_depth") };
+
+	/* The command outlives the input buffer: its bytes are copied first, then parsed where they stay. */
+	imap_framer_add_non_sync(&cmd->raw, bytes);
+	return imap_command_parse(buffer_bytes(&cmd->raw), &limits, &cmd->arena, &cmd->c, why) == IMAP_PARSE_OK;
+}
+
 void fe_imap_command(struct fe_imap *s, struct bytes bytes)
 {
 	struct frontend *fe = fe_imap_frontend(s);
-	const struct imap_command_limits limits = { (size_t)config_number(fe->config, "imap_max_list"),
-		                                    (size_t)config_number(fe->config, "imap_max_depth") };
-	enum imap_parse parsed;
 	const char *refusal;
 	struct fault why;
 
 	(void)atomic_fetch_add(&fe->commands, 1);
 	fe_imap_leave_for(s, bytes);
-	/* The command outlives the input buffer: its bytes are copied first, then parsed where they stay. */
-	imap_framer_add_non_sync(&s->cmd.raw, bytes);
-	parsed = imap_command_parse(buffer_bytes(&s->cmd.raw), &limits, &s->cmd.arena, &s->cmd.c, &why);
+	refusal = fe_imap_parse(s, bytes, &s->cmd, &why) ? wrong_state(s) : why.what;
 	conn_consume(s->conn, bytes.n);
-	refusal = parsed != IMAP_PARSE_OK ? why.what : wrong_state(s);
 	if (refusal != NULL) {
 		fe_imap_bad(s, s->cmd.c.tag, refusal);
 		fe_imap_done(s);

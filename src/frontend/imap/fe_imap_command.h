@@ -46,6 +46,8 @@ struct fe_command {
 	bool is_sent;                   /* to the server */
 	unsigned losses;                /* servers that were lost with it */
 	uint64_t change;                /* its number, if it was sent with one: fe_imap_once.c */
+	uint8_t lane;                   /* of that number; 0: it was sent when no other was under way */
+	bool ends_queue;                /* what the client has sent next has to wait for it: fe_imap_ahead.c */
 	bool has_continued;             /* the client has the "+" of IDLE */
 	struct fe_answer answer;        /* how much of it the client has */
 	struct fe_operation *operation; /* owned; NULL: the command is forwarded as it stands */
@@ -57,6 +59,8 @@ struct fe_command {
 /* The handler of VERB; NULL: clients have no such command. */
 fe_handler *fe_imap_handler(enum imap_verb verb);
 
+/* Copy the complete command BYTES to the zeroed CMD and parse it there. False with WHY: it is malformed. */
+bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_command *cmd, struct fault *why);
 /* A complete command: parse it, refuse it where it is not allowed now, and run its handler. BYTES are the beginning of
  * the client's input, and are consumed. */
 void fe_imap_command(struct fe_imap *s, struct bytes bytes);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fe_imap.h"
+#include "fe_imap_ahead.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
@@ -59,13 +60,14 @@ void fe_imap_try_later(struct fe_imap *s, const char *why)
 static void send_command(struct fe_imap *s)
 {
 	imap_link_enable(s->cmd.link);
-	if ((s->cmd.c.row->traits & IMAP_T_CHANGES) != 0 && !fe_once_tell(s, s->cmd.link) &&
+	if ((s->cmd.c.row->traits & IMAP_T_CHANGES) != 0 && !fe_once_tell(s, s->cmd.link, &s->cmd) &&
 	    (s->cmd.c.row->traits & IMAP_T_REPEATABLE) == 0) {
 		fe_imap_end(s, "NO", FE_OUTCOME_UNKNOWN);
 		return;
 	}
 	s->cmd.is_sent = true;
 	imap_link_command(s->cmd.link, buffer_bytes(&s->cmd.raw));
+	fe_ahead_send(s);
 }
 
 void fe_imap_try(struct fe_imap *s)
@@ -142,10 +144,13 @@ static void finish(struct fe_imap *s, struct imap_link *l, struct bytes segment,
 	fe_selected_answered(s, l, r);
 	buffer_add(&s->cmd.final, segment);
 	s->cmd.link = NULL; /* the command is done, even if the connection is lost now */
-	if (is_ok && (s->cmd.c.row->traits & IMAP_T_CHANGES_LIST) != 0)
+	if (is_ok && (s->cmd.c.row->traits & IMAP_T_CHANGES_LIST) != 0) {
 		fe_imap_sync_then(s, pass_final); /* so that the client's next LIST or SELECT finds what it just made */
-	else
-		pass_final(s);
+		return;
+	}
+	fe_imap_write(s, buffer_bytes(&s->cmd.final));
+	if (!fe_ahead_advance(s, l))
+		fe_imap_done(s);
 }
 
 /* A segment of the answer to the command at hand, or of something that L has to say without being asked. */

@@ -42,7 +42,7 @@ void fe_operation_link_ready(struct fe_imap *s, struct imap_link *l)
 	struct buffer out = { 0 };
 
 	imap_link_enable(l);
-	if (s->cmd.operation->kind->repeats && !fe_once_tell(s, l)) {
+	if (s->cmd.operation->kind->repeats && !fe_once_tell(s, l, &s->cmd)) {
 		s->cmd.operation->kind->lost(s, "its next master may do it twice");
 		return;
 	}

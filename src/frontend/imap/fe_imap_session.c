@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "fe_imap.h"
+#include "fe_imap_ahead.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
@@ -117,9 +118,11 @@ static bool read_input(struct fe_imap *s)
 
 	if (s->auth.is_reading || s->cmd.is_idling)
 		return read_line(s);
-	if (s->cmd.number == 0 && s->output.from != NULL)
+	if (s->cmd.number != 0)
+		return fe_ahead_read(s);
+	if (s->output.from != NULL)
 		s->output.is_awaited = true;
-	if (s->cmd.number != 0 || s->auth.is_waiting || s->output.from != NULL)
+	if (s->auth.is_waiting || s->output.from != NULL)
 		return false;
 	if (s->wants_inbox) {
 		s->wants_inbox = false;
@@ -178,6 +181,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	(void)why;
 	s->is_dead = true;
+	fe_ahead_free(s);
 	fe_imap_forget(s);
 	fe_watch_end(s);
 	fe_notify_free(s);

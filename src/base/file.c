@@ -5,10 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -111,6 +113,13 @@ bool file_pwritev(int fd, struct iovec *v, int count, off_t off, const char *pat
 		}
 	}
 	return true;
+}
+
+bool file_overwrites_in_place(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
 }
 
 bool file_datasync(int fd, const char *path, struct fault *why)

@@ -23,6 +23,8 @@ bool file_pread(int fd, void *to, size_t n, off_t off, const char *path, struct 
  */
 bool file_pwritev(int fd, struct iovec *v, int count, off_t off, const char *path, size_t *written_r,
                   struct fault *why);
+/* Whether the file system is known to write over old bytes where they are, which takes no more space. */
+bool file_overwrites_in_place(int fd);
 bool file_datasync(int fd, const char *path, struct fault *why);
 /* Sync a directory, after creating, renaming or removing an entry in it. */
 bool file_sync_dir(const char *dir, struct fault *why);

@@ -167,15 +167,31 @@ bool journal_flush_begin(struct journal *j)
 	return true;
 }
 
+/* Larger batches gain less from zeros ahead than it costs to write their bytes twice. */
+#define SMALL_BATCH (32u << 10)
+#define ZEROS_AHEAD (256u << 10)
+
+/* How many zeros to write behind a batch of BYTES. The first write to allocated space changes the file's extents, which
+ * makes its sync twice as slow. With zeros ahead only one sync in many does that. */
+static size_t zeros_ahead(struct segment *s, uint64_t bytes)
+{
+	const uint64_t end = s->used + bytes;
+
+	if (end <= s->zeroed || bytes > SMALL_BATCH)
+		return 0;
+	s->zeroed = s->size - end < ZEROS_AHEAD ? s->size : end + ZEROS_AHEAD;
+	return file_overwrites_in_place(s->fd) ? (size_t)(s->zeroed - end) : 0;
+}
+
 static bool write_batch(struct journal *j, struct fault *why)
 {
-	static const uint8_t zeros[8];
+	static uint8_t zeros[ZEROS_AHEAD]; /* not const, which would put them into the executable */
 	struct segment *s = j->flush_to;
 	const struct batch *b = &j->flushing;
-	struct iovec *v = must_calloc(1 + b->count * 3, sizeof(*v));
+	struct iovec *v = must_calloc(2 + b->count * 3, sizeof(*v));
 	uint8_t header[BATCH_HEADER];
 	int count = 1;
-	size_t written;
+	size_t written, ahead = zeros_ahead(s, BATCH_HEADER + b->bytes);
 	bool ok;
 
 	segment_write_batch_header(header, b->bytes, b->entries[0].lsn);
@@ -188,8 +204,10 @@ static bool write_batch(struct journal *j, struct fault *why)
 		if (e->body.n > 0)
 			v[count++] = (struct iovec){ (void *)(uintptr_t)e->body.p, e->body.n };
 		if (journal_padded(n) > n)
-			v[count++] = (struct iovec){ (void *)(uintptr_t)zeros, (size_t)(journal_padded(n) - n) };
+			v[count++] = (struct iovec){ zeros, (size_t)(journal_padded(n) - n) };
 	}
+	if (ahead > 0)
+		v[count++] = (struct iovec){ zeros, ahead };
 	ok = file_pwritev(s->fd, v, count, (off_t)s->used, s->path, &written, why) &&
 	     file_datasync(s->fd, s->path, why);
 	free(v);

@@ -33,6 +33,7 @@ struct segment {
 	uint64_t size;         /* allocated */
 	_Atomic uint64_t used; /* end of the last batch; of an old one an estimate until a reader has scanned it, which
 	                          may be at any time */
+	uint64_t zeroed;       /* the flusher's: up to where it has written zeros ahead of the batches */
 	const uint8_t *map;
 	/* Where each entry begins, from FIRST on, 0: its header is damaged; guarded by the journal's lock, grows only.
 	 */

@@ -123,6 +123,7 @@ def lines(count):
     fields = "(UID FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[HEADER.FIELDS (FROM TO SUBJECT DATE)])"
     return [
         ("SELECT", "SELECT big", 5),
+        ("  NOOP, the round trip of a SELECT alone", "NOOP", None),
         ("FETCH 1:* (UID FLAGS)", "FETCH 1:* (UID FLAGS)", 4),
         ("FETCH 1:* (ENVELOPE)", "FETCH 1:* (ENVELOPE)", 3),
         ("FETCH 1:* (BODYSTRUCTURE)", "FETCH 1:* (BODYSTRUCTURE)", 3),

@@ -105,6 +105,15 @@ static bool holds_input_back(const struct conn *c)
 	return c->is_paused && c->state == CONN_OPEN && !c->is_handshaking;
 }
 
+/* How much one read takes. Answers to our own questions come in larger pieces than what clients send: a frontend that
+ * passes mail on then wakes its peers less often. */
+static size_t read_size(const struct conn *c)
+{
+	if (c->ssl != NULL || c->stage != NULL)
+		return LOOP_PACKED_SIZE;
+	return c->host != NULL ? LOOP_SCRATCH_SIZE : CONN_INPUT_MAX;
+}
+
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 {
 	struct conn *c = h->data;
@@ -116,10 +125,8 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 		*buf = uv_buf_init(NULL, 0); /* libuv reads nothing, and tells on_read() */
 		return;
 	}
-	if (c->ssl != NULL || c->stage != NULL || c->state != CONN_OPEN ||
-	    (have == 0 && c->want <= LOOP_SCRATCH_SIZE)) {
-		*buf = uv_buf_init((char *)loop_scratch(c->loop),
-		                   c->ssl != NULL || c->stage != NULL ? LOOP_PACKED_SIZE : LOOP_SCRATCH_SIZE);
+	if (c->ssl != NULL || c->stage != NULL || c->state != CONN_OPEN || (have == 0 && c->want <= read_size(c))) {
+		*buf = uv_buf_init((char *)loop_scratch(c->loop), (unsigned)read_size(c));
 		return;
 	}
 	if (c->want > have && c->want - have > room)

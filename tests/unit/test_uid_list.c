@@ -55,7 +55,11 @@ static void change_some(struct store *s, mailbox_id_t id, unsigned *seed)
 	uint32_t first = 1 + (uint32_t)rand_r(seed) % (rand_r(seed) % 2 ? 20 : MESSAGES + 100);
 	const struct uid_range r = { first, first + (uint32_t)rand_r(seed) % (rand_r(seed) % 20 ? 4 : 200) };
 	struct intent in = { .op = INTENT_STORE,
-		             .store = { id, &r, 1, (enum intent_store_how)(rand_r(seed) % 3), IMAP_FLAG_SEEN } };
+		             .store = { .mailbox = id,
+		                        .uids = &r,
+		                        .uid_count = 1,
+		                        .how = (enum intent_store_how)(rand_r(seed) % 3),
+		                        .flags = IMAP_FLAG_SEEN } };
 	struct arena a = { 0 };
 
 	if (rand_r(seed) % 3 == 0)

@@ -66,7 +66,7 @@ def person(m, name, server="backenda"):
     must(c, r"STORE 4:5 +FLAGS (\Deleted)")
     must(c, "EXPUNGE")
     must(c, 'STORE 1 ANNOTATION (/comment (value.priv "note" value.shared "all"))')
-    must(admin, f"SETQUOTA user/{name} (STORAGE 10000 MESSAGE 5000)")
+    must(admin, f"SETQUOTA user/{name} (STORAGE 10000000 MESSAGE 5000000)")
     must(bob, f'SELECT "Other Users/{name}/Work"')
     must(bob, r"STORE 2 +FLAGS (\Seen)")
     return admin, c, bob

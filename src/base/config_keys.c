@@ -336,7 +336,7 @@ const struct config_key config_keys[] = {
 	{ "journal_checkpoint", "B", CONFIG_NUMBER, "256M", 1u << 16, 1ull << 44, NULL,
 	  "Bytes of journal after which a checkpoint of the index is written; a start or a snapshot begins from it. If not set, at least the size of the newest checkpoint" },
 	{ "copy_rate", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, NULL,
-	  "Bytes a second that a master reads for all members that are not in sync, for snapshots and missing entries; 0: no limit" },
+	  "Bytes a second that a master reads for all members that are not in sync, for snapshots and missing entries, beyond what its journal grows by meanwhile; 0: no limit" },
 	{ "digest_interval_s", "B", CONFIG_NUMBER, "60", 0, 1u << 20, NULL,
 	  "Seconds between the digests that a master journals, if there were changes, for the other members to compare; 0: never" },
 	{ "verify_rate", "B", CONFIG_NUMBER, "4M", 0, 1ull << 40, NULL,

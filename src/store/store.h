@@ -133,6 +133,8 @@ bool store_flush_begin(struct store *s);
 void store_flush_run(struct store *s);
 /* Bytes of the flush under way; 0: there is none. */
 uint64_t store_flushing_bytes(const struct store *s);
+/* Bytes of all flushes since the opening. */
+uint64_t store_flushed_bytes(const struct store *s);
 /* End the flush. true: everything up to store_durable_lsn() is on the disk. false with WHY set: the store is failed. */
 bool store_flush_done(struct store *s, struct fault *why);
 

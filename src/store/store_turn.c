@@ -227,6 +227,11 @@ uint64_t store_flushing_bytes(const struct store *s)
 	return s->journal.is_flushing ? s->journal.flushing.bytes : 0;
 }
 
+uint64_t store_flushed_bytes(const struct store *s)
+{
+	return s->journal.flushed_bytes;
+}
+
 bool store_flush_done(struct store *s, struct fault *why)
 {
 	struct journal *j = &s->journal;

@@ -63,6 +63,20 @@ def test_a_new_member_joins_at_full_speed():
         check(s, [load], SEED)
 
 
+def test_a_member_catches_up_though_mail_comes_faster_than_copy_rate():
+    with Server(2, {"copy_rate": "1M"}) as s:
+        s.begin()
+        c, two = s.lmtp(), list(s.members.values())[1]
+
+        def is_in_sync_after_more_mail():
+            assert all(c.deliver("s@example.org", [user], MESSAGE)[0][0] == 250 for user in USERS)
+            return len(s.in_sync()) == 2
+        assert not is_in_sync_after_more_mail()
+        two.start()
+        wait_for(is_in_sync_after_more_mail, "it is in sync")
+        c.close()
+
+
 @pytest.mark.parametrize("what", ["taker", "giver", "connection"])
 def test_a_copy_that_is_broken_off_goes_on(what):
     seed = SEED + 1

@@ -60,6 +60,7 @@ static void send_turn(struct link *l)
 	}
 	buffer_fini(&raw);
 	l->next = turn_last_lsn(l->writer->partition) + 1;
+	l->kept_pace = store_flushed_bytes(l->writer->partition->store);
 }
 
 static void read_piece(void *arg)
@@ -69,6 +70,17 @@ static void read_piece(void *arg)
 
 	r->result = store_read_entries(p->store, r->from, STREAM_PIECE, &r->raw, &r->last, &r->why);
 	partition_reader_end(p);
+}
+
+/* Of BYTES that are sent, those that count against copy_rate. As many as the journal grows by are free: else a follower
+ * would never catch up while mail comes faster than that rate. */
+static uint64_t beyond_growth(struct link *l, uint64_t bytes)
+{
+	const uint64_t grown = store_flushed_bytes(l->writer->partition->store) - l->kept_pace;
+	const uint64_t free_bytes = grown < bytes ? grown : bytes;
+
+	l->kept_pace += free_bytes;
+	return bytes - free_bytes;
 }
 
 /* What was read is sent, unless the follower has gone or begun again meanwhile. */
@@ -87,7 +99,7 @@ static void piece_read(void *arg)
 			l->is_streaming = false;
 			link_drop(l, NULL);
 		} else if (r->last >= r->from) {
-			copy_rate_note(w, r->raw.n);
+			copy_rate_note(w, beyond_growth(l, r->raw.n));
 			send_entries(l, &r->raw);
 			l->next = r->last + 1;
 		}
@@ -142,6 +154,7 @@ void entry_stream_begin(struct writer *w, size_t peer, lsn_t from)
 	snapshot_send_forget_kept(w->partition, peer);
 	l->is_streaming = true;
 	l->next = from;
+	l->kept_pace = store_flushed_bytes(w->partition->store);
 	entry_stream_pump(l);
 }
 

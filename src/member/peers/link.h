@@ -19,6 +19,7 @@ struct link {
 	struct writer *writer;
 	struct conn *conn;
 	bool is_incoming, has_magic, is_authed, is_streaming, is_dead;
+	uint64_t kept_pace;  /* entry_stream.c: store_flushed_bytes() up to which as much was sent */
 	bool is_over;        /* what still comes is not looked at */
 	bool is_proven;      /* dialler: the other side has shown that it knows the password */
 	struct timer *login; /* until it is authenticated */

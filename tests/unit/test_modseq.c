@@ -45,21 +45,22 @@ static void change_many(struct kv_txn *t, modseq_t modseq, unsigned *seed)
 	static const int one_in[] = { 1, 1, 2, 10, 64 };
 	const int rarity = one_in[rand_r(seed) % 5];
 	const uint32_t first = 1 + (uint32_t)rand_r(seed) % UIDS, last = first + (uint32_t)rand_r(seed) % UIDS;
+	const struct mailbox m = { .id = BOX, .highestmodseq = modseq - 1 };
+	const bool are_gone = rand_r(seed) % 3 == 0;
 	struct modseq_batch b = { .t = t, .mailbox = BOX };
+	uint32_t uids[UIDS];
+	size_t count = 0;
 
 	for (uint32_t uid = first; uid <= last && uid <= UIDS; uid++) {
 		if (rand_r(seed) % rarity != 0)
 			continue;
 		if (model[uid].modseq != 0)
 			assert_int_equal(modseq_batch_remove(&b, model[uid].modseq, uid), KV_OK);
-		model[uid] = (struct view_change){ uid, modseq, false };
+		model[uid] = (struct view_change){ uid, modseq, are_gone };
+		uids[count++] = uid;
 	}
 	assert_int_equal(modseq_batch_end(&b), KV_OK);
-	for (uint32_t uid = 1; uid <= UIDS; uid++) {
-		if (model[uid].modseq == modseq)
-			assert_int_equal(modseq_batch_add(&b, modseq, uid), KV_OK);
-	}
-	assert_int_equal(modseq_batch_end(&b), KV_OK);
+	assert_int_equal(index_put_modseqs(t, &m, modseq, uids, count, are_gone), KV_OK);
 }
 
 /* As an import does: to a modseq that its neighbour, or it, has already. */
@@ -89,6 +90,7 @@ static void walks_agree_with_a_model(void **state)
 		unsigned seed = first_seed;
 
 		memset(model, 0, sizeof(model));
+		assert_int_equal(index_put_meta(t, "level", first_seed == 1 ? 4 : 5), KV_OK);
 		assert_int_equal(index_put_new_modseq(t, BOX - 1, 1, 1), KV_OK);
 		assert_int_equal(index_put_new_modseq(t, BOX + 1, 1, 1), KV_OK);
 		for (modseq_t modseq = 1; modseq <= 40; modseq++) {

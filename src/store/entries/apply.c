@@ -86,9 +86,10 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
 	return r;
 }
 
-enum kv_result apply_remove_message(struct kv_txn *t, struct mailbox *m, uint32_t uid, modseq_t modseq,
-                                    bool with_tombstone, const int64_t *kept, struct store_changes *changes)
+static enum kv_result remove_message(struct modseq_batch *modseqs, struct mailbox *m, uint32_t uid, const int64_t *kept,
+                                     struct store_changes *changes)
 {
+	struct kv_txn *t = modseqs->t;
 	uint8_t key[KEY_MAX];
 	struct message msg;
 	enum kv_result r = index_message(t, m->id, uid, &msg);
@@ -99,14 +100,28 @@ enum kv_result apply_remove_message(struct kv_txn *t, struct mailbox *m, uint32_
 	if (r == KV_OK)
 		r = index_drop_attributes(t, bytes_make(key, key_message(key, m->id, uid)));
 	if (r == KV_OK)
-		r = index_del_modseq(t, m->id, msg.modseq, uid);
-	if (r == KV_OK && with_tombstone)
-		r = index_put_modseq(t, m->id, modseq, uid, true);
+		r = modseq_batch_remove(modseqs, msg.modseq, uid);
 	if (r == KV_OK)
 		r = kept != NULL ? index_keep(t, m->id, &msg, *kept) : index_ref_body(t, msg.body, -1, &changes->freed);
 	apply_count(m, &msg, -1);
-	if (modseq > m->highestmodseq)
-		m->highestmodseq = modseq;
+	return r;
+}
+
+enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const uint32_t *uids, size_t count,
+                                     const modseq_t *modseq, const int64_t *kept, struct store_changes *changes)
+{
+	struct modseq_batch before = { .t = t, .mailbox = m->id };
+	enum kv_result r = KV_OK;
+
+	for (size_t i = 0; r == KV_OK && i < count; i++)
+		r = remove_message(&before, m, uids[i], kept, changes);
+	if (r == KV_OK)
+		r = modseq_batch_end(&before);
+	if (r != KV_OK || modseq == NULL || count == 0)
+		return r;
+	r = index_put_modseqs(t, m, *modseq, uids, count, true);
+	if (*modseq > m->highestmodseq)
+		m->highestmodseq = *modseq;
 	return r;
 }
 

@@ -13,10 +13,10 @@ void apply_count(struct mailbox *m, const struct message *msg, int by);
 void apply_count_change(struct mailbox *m, const struct message *before, const struct message *after);
 /* Add a message. UIDs only grow: one that would take another's place fails. The caller writes M. */
 enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const struct message *msg);
-/* Remove message UID, and leave its tombstone at MODSEQ. KEPT: the time as of which it can be had back; NULL: it
- * cannot. The caller writes M. */
-enum kv_result apply_remove_message(struct kv_txn *t, struct mailbox *m, uint32_t uid, modseq_t modseq,
-                                    bool with_tombstone, const int64_t *kept, struct store_changes *changes);
+/* Remove COUNT messages, and leave their tombstones at *MODSEQ; NULL: none. KEPT: the time as of which they can be had
+ * back; NULL: they cannot. The caller writes M. */
+enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const uint32_t *uids, size_t count,
+                                     const modseq_t *modseq, const int64_t *kept, struct store_changes *changes);
 /* Set the attributes that come with what E makes. A message's modseq is that with which it comes. */
 enum kv_result apply_given(struct kv_txn *t, const struct entry *e);
 /* Message UID of MAILBOX was delivered under OP_ID by entry LSN, at TIME: once only. */

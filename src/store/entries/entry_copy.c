@@ -127,12 +127,15 @@ static enum kv_result apply_leaving(struct kv_txn *t, const struct entry *e, str
                                     struct store_changes *changes)
 {
 	const int64_t kept = (int64_t)e->value; /* of a COPY always 0: its messages are still there */
+	uint32_t *uids = arena_array(a, leaving_count(e), sizeof(*uids));
 	struct mailbox m;
 	enum kv_result r = apply_read_mailbox(t, e->source, a, &m);
 
-	for (size_t i = 0; r == KV_OK && i < leaving_count(e); i++)
-		r = apply_remove_message(t, &m, leaving_uid(e, i), e->source_modseq, true, kept != 0 ? &kept : NULL,
-		                         changes);
+	for (size_t i = 0; i < leaving_count(e); i++)
+		uids[i] = leaving_uid(e, i);
+	if (r == KV_OK)
+		r = apply_remove_messages(t, &m, uids, leaving_count(e), &e->source_modseq, kept != 0 ? &kept : NULL,
+		                          changes);
 	if (r == KV_OK)
 		r = index_expunge_seen(t, m.id, next_leaving, e);
 	if (r == KV_OK)

@@ -106,8 +106,7 @@ static enum kv_result apply_delete(struct kv_txn *t, const struct entry *e, stru
 	if (r != KV_OK)
 		return r;
 	index_each(t, e->mailbox, NULL, 0, true, collect_uid, &c);
-	for (size_t i = 0; r == KV_OK && i < c.count; i++)
-		r = apply_remove_message(t, &m, c.uids[i], 0, false, NULL, changes);
+	r = apply_remove_messages(t, &m, c.uids, c.count, NULL, NULL, changes);
 	if (r == KV_OK)
 		r = drop_kept(t, e->mailbox, changes);
 	if (r == KV_OK)

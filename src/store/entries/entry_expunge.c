@@ -68,8 +68,7 @@ static enum kv_result remove_messages(struct kv_txn *t, const struct entry *e, c
 
 	if (r != KV_OK)
 		return r;
-	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = apply_remove_message(t, &m, e->uids[i], e->modseq, true, kept, changes);
+	r = apply_remove_messages(t, &m, e->uids, e->count, &e->modseq, kept, changes);
 	if (r == KV_OK)
 		r = index_expunge_seen(t, m.id, next_gone, e);
 	changes_note(changes, m.id, STORE_CHANGE_MESSAGES);

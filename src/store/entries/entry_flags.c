@@ -1,6 +1,9 @@
 /* entry_flags.c - FLAGS: the flags and keywords that messages of one mailbox have now. */
 #include "entry_flags.h"
 
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_modseq.h"
@@ -43,37 +46,18 @@ static bool read_flags(struct cursor *c, struct arena *a, const struct entry_hea
 	return cursor_u64le(c, &e->mailbox) && cursor_u64le(c, &e->modseq) && flag_list_read(c, a, e);
 }
 
-static bool flag_list_ascends(const struct entry *e)
-{
-	for (size_t i = 1; i < e->count; i++) {
-		if (e->flags[i].uid <= e->flags[i - 1].uid)
-			return false;
-	}
-	return true;
-}
-
-static enum kv_result put_new_modseqs(struct kv_txn *t, const struct entry *e, const struct mailbox *m)
-{
-	struct modseq_batch batch = { .t = t, .mailbox = m->id };
-	const bool shares = e->modseq > m->highestmodseq && flag_list_ascends(e) && modseq_rows_may_be_shared(t);
-	enum kv_result r = KV_OK;
-
-	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = shares ? modseq_batch_add(&batch, e->modseq, e->flags[i].uid)
-		           : index_put_modseq(t, m->id, e->modseq, e->flags[i].uid, false);
-	return r == KV_OK ? modseq_batch_end(&batch) : r;
-}
-
 /* The modseqs of before go first, then the new ones come: each of the two is one walk along its table. */
 enum kv_result flag_list_apply(struct kv_txn *t, const struct entry *e, struct mailbox *m)
 {
 	struct modseq_batch before = { .t = t, .mailbox = m->id };
+	uint32_t *uids = must_calloc(e->count + 1, sizeof(*uids));
 	enum kv_result r = KV_OK;
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_flag *f = &e->flags[i];
 		struct message old, msg;
 
+		uids[i] = f->uid;
 		r = index_message_next(t, m->id, f->uid, &old);
 		if (r != KV_OK)
 			break;
@@ -90,7 +74,8 @@ enum kv_result flag_list_apply(struct kv_txn *t, const struct entry *e, struct m
 	if (r == KV_OK)
 		r = modseq_batch_end(&before);
 	if (r == KV_OK)
-		r = put_new_modseqs(t, e, m);
+		r = index_put_modseqs(t, m, e->modseq, uids, e->count, false);
+	free(uids);
 	if (e->modseq > m->highestmodseq)
 		m->highestmodseq = e->modseq;
 	return r;

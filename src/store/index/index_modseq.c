@@ -99,6 +99,33 @@ enum kv_result index_put_new_modseq(struct kv_txn *t, mailbox_id_t mailbox, mods
 	return put_modseq_row(t, mailbox, &(struct modseq_row){ .modseq = modseq, .uid = uid });
 }
 
+static bool may_share_rows(struct kv_txn *t, const uint32_t *uids, size_t count)
+{
+	uint64_t level;
+
+	for (size_t i = 1; i < count; i++) {
+		if (uids[i] <= uids[i - 1])
+			return false;
+	}
+	return count == 1 || (index_meta(t, "level", &level) == KV_OK && level >= LEVEL_OF_SHARED_ROWS);
+}
+
+enum kv_result index_put_modseqs(struct kv_txn *t, const struct mailbox *m, modseq_t modseq, const uint32_t *uids,
+                                 size_t count, bool are_gone)
+{
+	const bool shares = modseq > m->highestmodseq && may_share_rows(t, uids, count);
+	enum kv_result r = KV_OK;
+
+	for (size_t i = 0; r == KV_OK && i < count;) {
+		struct modseq_row row = { .modseq = modseq, .uid = uids[i++], .is_gone = are_gone };
+
+		for (; shares && i < count && bit_in_row(&row, modseq, uids[i]) != 0; i++)
+			row.more |= bit_in_row(&row, modseq, uids[i]);
+		r = shares ? put_modseq_row(t, m->id, &row) : index_put_modseq(t, m->id, modseq, row.uid, are_gone);
+	}
+	return r;
+}
+
 enum kv_result modseq_batch_end(struct modseq_batch *b)
 {
 	uint8_t key[KEY_MAX];
@@ -148,31 +175,12 @@ enum kv_result modseq_batch_remove(struct modseq_batch *b, modseq_t modseq, uint
 	return KV_OK;
 }
 
-enum kv_result modseq_batch_add(struct modseq_batch *b, modseq_t modseq, uint32_t uid)
-{
-	const uint64_t bit = bit_in_row(&b->row, modseq, uid);
-	enum kv_result r = bit != 0 ? KV_OK : modseq_batch_end(b);
-
-	if (bit != 0)
-		b->row.more |= bit;
-	else
-		b->row = (struct modseq_row){ .modseq = modseq, .uid = uid };
-	return r;
-}
-
 enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
 {
 	struct modseq_batch b = { .t = t, .mailbox = mailbox };
 	enum kv_result r = modseq_batch_remove(&b, modseq, uid);
 
 	return r == KV_OK ? modseq_batch_end(&b) : r;
-}
-
-bool modseq_rows_may_be_shared(struct kv_txn *t)
-{
-	uint64_t level;
-
-	return index_meta(t, "level", &level) == KV_OK && level >= LEVEL_OF_SHARED_ROWS;
 }
 
 static void walk_to_row(struct modseq_walk *w, bool has, struct bytes key, struct bytes value)

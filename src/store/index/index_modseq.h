@@ -14,19 +14,21 @@ enum kv_result index_put_new_modseq(struct kv_txn *t, mailbox_id_t mailbox, mods
 /* NOT_FOUND: the table does not have that change. */
 enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
 
-/* The same for many messages, much quicker in the order of their UIDs. A batch either adds or removes. It holds one row
- * back, so nothing else uses the table until modseq_batch_end(). Begin with T and MAILBOX, and the rest zero. */
+/* As index_put_modseq() for COUNT messages of M, which is as it was before they got MODSEQ. They share rows if they
+ * ascend, and M has not had that modseq. */
+enum kv_result index_put_modseqs(struct kv_txn *t, const struct mailbox *m, modseq_t modseq, const uint32_t *uids,
+                                 size_t count, bool are_gone);
+
+/* As index_del_modseq() for many messages, much quicker in the order of their UIDs. A batch holds one row back, so
+ * nothing else uses the table until modseq_batch_end(). Begin with T and MAILBOX, and the rest zero. */
 struct modseq_batch {
 	struct kv_txn *t;
 	mailbox_id_t mailbox;
-	struct modseq_row row; /* held back; uid 0: none is */
-	uint32_t stored_uid;   /* under which the table has it; 0: it is new */
+	struct modseq_row row; /* what is left of the one that is held back; uid 0: nothing */
+	uint32_t stored_uid;   /* under which the table has it; 0: none is held */
 };
 enum kv_result modseq_batch_remove(struct modseq_batch *b, modseq_t modseq, uint32_t uid);
-/* Only where modseq_rows_may_be_shared(), with ascending UIDs, and with a MODSEQ that the mailbox has not had. */
-enum kv_result modseq_batch_add(struct modseq_batch *b, modseq_t modseq, uint32_t uid);
 enum kv_result modseq_batch_end(struct modseq_batch *b);
-bool modseq_rows_may_be_shared(struct kv_txn *t);
 
 /* The changes of MAILBOX from MODSEQ on, of that one without the UIDs below UID, in the order of modseqs and UIDs. */
 void modseq_walk_begin(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, struct modseq_walk *w_r);

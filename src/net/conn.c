@@ -34,6 +34,7 @@ static void on_handle_closed(uv_handle_t *h)
 			free(c->count);
 	}
 	SSL_free(c->ssl);
+	conn_tls_end_handshake(c);
 	buffer_fini(&c->in);
 	free(c->why);
 	free(c->host);

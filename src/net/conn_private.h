@@ -158,6 +158,8 @@ bool conn_bio_attach(struct conn *c, SSL *ssl);
 
 /* conn_tls.c: RAW bytes came from the system; decrypt, go on with the handshake. */
 void conn_tls_input(struct conn *c, struct bytes raw);
+/* The handshake is over, well or not, if there was one. */
+void conn_tls_end_handshake(struct conn *c);
 /* Encrypt what waits in plain, as long as wire is not full. */
 void conn_tls_output(struct conn *c);
 

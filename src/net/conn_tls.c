@@ -1,5 +1,6 @@
 /* conn_tls.c - TLS between a connection's owner and its wire, by OpenSSL over conn_bio.c. */
 #include <assert.h>
+#include <malloc.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -61,6 +62,34 @@ static void clear_exchange_keys(SSL *ssl)
 	}
 }
 
+/* Handshakes under way in this process, and the most that there were since memory was last given back. */
+static atomic_size_t handshakes, most_handshakes;
+#define STORM_HANDSHAKES 500
+
+static void begin_handshake(struct conn *c)
+{
+	const size_t now = atomic_fetch_add(&handshakes, 1) + 1;
+
+	c->is_handshaking = true;
+	if (now > atomic_load(&most_handshakes))
+		atomic_store(&most_handshakes, now); /* about right is enough */
+}
+
+/* A handshake needs twice the memory of an idle connection. When many clients come at once, as after a restart, what
+ * they free lies between what they keep, where the C library would hold on to it. */
+void conn_tls_end_handshake(struct conn *c)
+{
+	size_t most = atomic_load(&most_handshakes), now;
+
+	if (!c->is_handshaking)
+		return;
+	c->is_handshaking = false;
+	now = atomic_fetch_sub(&handshakes, 1) - 1;
+	if (most >= STORM_HANDSHAKES && now <= most / 16 &&
+	    atomic_compare_exchange_strong(&most_handshakes, &most, now))
+		(void)malloc_trim(0);
+}
+
 static void handshake(struct conn *c)
 {
 	int rc = SSL_do_handshake(c->ssl);
@@ -73,8 +102,8 @@ static void handshake(struct conn *c)
 		fail(c, "TLS handshake");
 		return;
 	}
-	c->is_handshaking = false;
 	clear_exchange_keys(c->ssl);
+	conn_tls_end_handshake(c);
 	if (c->events->on_ready != NULL)
 		c->events->on_ready(c, c->arg);
 }
@@ -174,7 +203,7 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 		fail(c, "TLS session");
 		return;
 	}
-	c->is_handshaking = true;
+	begin_handshake(c);
 	conn_update_reading(c);
 	handshake(c);
 }

@@ -2,6 +2,7 @@
  * whatever came twice, broke off or was opened again. */
 #include "store_lib.h"
 
+#include "alloc.h"
 #include "entry.h"
 #include "index.h"
 #include "index_quota.h"
@@ -356,6 +357,45 @@ static void make_both(const char *old, const char *new, struct store **from_r, s
 	fill(*from_r);
 }
 
+/* Between the parcels of one mailbox, mail comes, and what has not been sent yet is flagged and expunged. */
+static void large_mailbox_changes_while_it_is_carried(void **state)
+{
+	char *text = must_calloc(1, PARCEL_SIZE / 3);
+	struct store *from, *to;
+
+	(void)state;
+	memset(text, 'x', PARCEL_SIZE / 3 - 1);
+	make_both("busy", "patient", &from, &to);
+	for (int i = 0; i < 12; i++)
+		assert_int_equal(append(from, "user.fred", text, "", NULL), STORE_OK);
+	for (uint32_t uid = 17; uid > 14; uid--) {
+		const struct uid_range one = { uid, uid };
+		const struct intent flag = { .op = INTENT_STORE,
+			                     .store = { .mailbox = 1,
+			                                .uids = &one,
+			                                .uid_count = 1,
+			                                .how = INTENT_FLAGS_ADD,
+			                                .flags = uid % 2 == 0 ? IMAP_FLAG_DELETED : IMAP_FLAG_SEEN } };
+
+		assert_int_equal(carry(from, to, uid == 17 ? 2 : 1), uid == 17 ? 2 : 1);
+		assert_int_equal(append(from, "user.fred", "meanwhile", "", NULL), STORE_OK);
+		assert_int_equal(do_one(from, flag).result, STORE_OK);
+		assert_int_equal(do_one(from, (struct intent){ .op = INTENT_EXPUNGE,
+		                                               .expunge = { .mailbox = 1,
+		                                                            .uids = &one,
+		                                                            .uid_count = 1,
+		                                                            .only_deleted = true } })
+		                         .result,
+		                 STORE_OK);
+	}
+	assert_true(carry(from, to, 1000) > 0);
+	assert_int_equal(do_one(to, arrive(ARRIVE_SETTLE, BYTES_NONE)).result, STORE_OK);
+	assert_same(from, to);
+	free(text);
+	store_close(&from);
+	store_close(&to);
+}
+
 static void command_is_answered_as_it_was(void **state)
 {
 	const struct uid_range all = { 1, 3 };
@@ -581,6 +621,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(moved_tree_is_the_same),
+		cmocka_unit_test(large_mailbox_changes_while_it_is_carried),
 		cmocka_unit_test(command_is_answered_as_it_was),
 		cmocka_unit_test(tree_settles_where_it_has_room),
 		cmocka_unit_test(given_up_tree_goes),

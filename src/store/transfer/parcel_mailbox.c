@@ -21,6 +21,7 @@ struct filling {
 	struct kv_txn *t;
 	struct mailbox m;
 	struct parcel_place at; /* behind what is in it */
+	uint32_t first_uid;     /* messages from this one on are new in it */
 	struct parcel_list messages, gone, delivered, attributes, readers, kept;
 	bool has_rest, has_kept;
 	struct parcel_body *bodies; /* owned; their structures are lent by the view */
@@ -153,12 +154,14 @@ static bool add_new_messages(struct filling *f, enum kv_result *r)
 	return is_done;
 }
 
-/* One change; a message that came in this pass as it is now is left out. */
+/* One change; a message that came in this pass as it is now is left out. That holds for all that are new in this
+ * parcel: the target refuses a change of a message that it does not have yet. */
 static enum kv_result add_change(struct filling *f, modseq_t modseq, uint32_t uid, bool is_gone)
 {
 	uint8_t key[KEY_MAX];
 	struct bytes value;
-	const bool has_come = f->at.pass_uid != 0 && uid >= f->at.pass_uid && modseq <= f->at.pass;
+	const bool has_come = uid >= f->first_uid ||
+	                      (f->at.pass_uid != 0 && uid >= f->at.pass_uid && modseq <= f->at.pass);
 	enum kv_result r = KV_NOT_FOUND;
 
 	if (is_gone) {
@@ -374,6 +377,7 @@ enum parcel_next parcel_read_mailbox(struct parcel_source *p, struct store_view 
 		end_filling(&f);
 		return PARCEL_READ;
 	}
+	f.first_uid = f.at.next_uid;
 	f.at.resync = r == KV_OK ? f.m.resync_modseq : 0;
 	is_complete = r == KV_OK && add_new_messages(&f, &r) && add_changes(&f, &r);
 	if (is_complete)

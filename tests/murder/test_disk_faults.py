@@ -2,6 +2,7 @@
 import errno
 import glob
 import os
+import pathlib
 import re
 import subprocess
 import threading
@@ -56,8 +57,9 @@ def seen(cluster, user="fred"):
     return wait_for(look, "the member serves", 30)
 
 
-def undo_size(member):
-    return os.stat(member.disk.state + "/undo").st_size
+def is_in_journal(cluster, member, text):
+    segments = pathlib.Path(cluster.dir, member.name, "mail").rglob("*.seg")
+    return any(text in segment.read_bytes() for segment in segments)
 
 
 def test_power_lost_everywhere_right_after_the_first_start(alone):
@@ -78,9 +80,8 @@ def test_what_a_killed_process_left_unsynced_is_lost_before_it_is_shown_or_never
     m = alone.members[0]
     before = seen(alone)
     m.disk.rule("sync", delay_us=3000000, match="/journal/")
-    was = undo_size(m)
     c = start_append(m)
-    wait_for(lambda: undo_size(m) > was, "the entry is written")
+    wait_for(lambda: is_in_journal(alone, m, MESSAGE.encode()), "the entry is written")
     m.kill()
     m.disk.heal()
     c.close()
@@ -184,10 +185,10 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
     try:
         master = c.wait_in_sync()
         master.disk.rule("sync", delay_us=(10 * lease_ms + 1500) * 1000, match=".seg")
-        was, mta, answers = undo_size(master), c.lmtp(), []
+        mta, answers = c.lmtp(), []
         sender = threading.Thread(target=lambda: answers.extend(mta.deliver("s@example.org", ["fred"], b"Subject: x\r\n\r\n" + b"0123456789abcd\r\n" * 800000)))
         sender.start()
-        wait_for(lambda: undo_size(master) > was, "it is written", 60)
+        wait_for(lambda: is_in_journal(c, master, b"0123456789abcd"), "it is written", 60)
         time.sleep(1)  # until it is synced; what comes after it is not to wait
         master.disk.heal()
         sender.join()

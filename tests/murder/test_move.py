@@ -4,6 +4,7 @@ import os
 import random
 import re
 import threading
+import time
 
 import pytest
 
@@ -268,6 +269,7 @@ class Mta:
         self.m, self.user, self.step, self.accepted, self.unknown = m, user, None, [], []
 
     def __call__(self, n):
+        time.sleep(0.002)  # each picture reads all that has come
         try:
             self.step = self.step or deliver(self.m, self.user)
             self.unknown.append(n)

@@ -2,6 +2,7 @@
 import os
 import re
 import shutil
+import signal
 import socket
 import struct
 import threading
@@ -266,7 +267,7 @@ def test_debian_s_saslauthd():
             assert c.login("fred") == "ok", open(run + "/log").read()
             c.close()
     finally:
-        os.killpg(p.pid, 15)
+        os.killpg(p.pid, signal.SIGKILL)  # its handler of SIGTERM can hang on a lock
         p.wait()
     c = Client(m, "frontend-imap")
     assert c.login("fred") == "busy"

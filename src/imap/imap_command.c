@@ -102,6 +102,11 @@ bool imap_command_uses_numbers(const struct imap_command *c)
 	       (c->qresync != NULL && c->qresync->has_match);
 }
 
+bool imap_command_is_plain_append(const struct imap_command *c)
+{
+	return c->verb == IMAP_APPEND && c->message_count == 1 && c->messages[0].part_count == 0;
+}
+
 unsigned imap_command_enables(const struct imap_command *c)
 {
 	bool has = c->has_modseq || c->is_condstore || c->qresync != NULL ||

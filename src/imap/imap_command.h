@@ -491,6 +491,9 @@ enum imap_parse imap_command_parse(struct bytes command, const struct imap_comma
 bool imap_command_uses_numbers(const struct imap_command *c);
 #define IMAP_UIDREQUIRED "message numbers are not allowed once UIDONLY is enabled"
 
+/* Whether C is an APPEND that may be pipelined: of one message, and without CATENATE, which may name a queued one. */
+bool imap_command_is_plain_append(const struct imap_command *c);
+
 /* What C enables by being used at all (RFC 7162 section 3.1): bits of enum imap_feature. */
 unsigned imap_command_enables(const struct imap_command *c);
 

@@ -51,7 +51,7 @@ static bool note_ahead(struct session *s, size_t n)
 	return is_noted;
 }
 
-/* The first N bytes of the input as a command; NULL: it has to wait. CATENATE may name a queued message. */
+/* The first N bytes of the input as a command; NULL: it has to wait. */
 static struct command *parse_plain_append(struct session *s, size_t n)
 {
 	const struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
@@ -64,8 +64,7 @@ static struct command *parse_plain_append(struct session *s, size_t n)
 	cmd = session_command_new(s);
 	if (imap_command_parse(text, &s->client.backend->limits->command, &cmd->arena, &cmd->c, &why) !=
 	            IMAP_PARSE_OK ||
-	    cmd->c.verb != IMAP_APPEND || cmd->c.message_count != 1 || cmd->c.messages[0].part_count > 0 ||
-	    !operation_begin_new(s, cmd, text)) {
+	    !imap_command_is_plain_append(&cmd->c) || !operation_begin_new(s, cmd, text)) {
 		session_command_free(cmd);
 		return NULL;
 	}

@@ -40,17 +40,11 @@ static struct fe_command *newest_append(struct fe_imap *s)
 	return s->ahead == NULL ? &s->cmd : queued_command(s->ahead->queue.prev);
 }
 
-/* CATENATE may name a queued message. */
-static bool is_plain_append(const struct imap_command *c)
-{
-	return c->verb == IMAP_APPEND && c->message_count == 1 && c->messages[0].part_count == 0;
-}
-
 static bool may_queue(struct fe_imap *s)
 {
 	const struct fe_command *cmd = &s->cmd;
 
-	if (!cmd->is_sent || cmd->link == NULL || cmd->operation != NULL || !is_plain_append(&cmd->c))
+	if (!cmd->is_sent || cmd->link == NULL || cmd->operation != NULL || !imap_command_is_plain_append(&cmd->c))
 		return false;
 	/* Without ids none could be sent again. A server reads nothing ahead for a session with NOTIFY. */
 	if (cmd->change == 0 || !cmd->link->has_literal_plus || s->notify != NULL || newest_append(s)->ends_queue)
@@ -75,7 +69,7 @@ static struct queued_append *parse_follower(struct fe_imap *s, struct bytes text
 	if (text.n > CONN_INPUT_MAX || !imap_framer_has_messages(text))
 		return NULL;
 	q = must_calloc(1, sizeof(*q));
-	if (fe_imap_parse(s, text, &q->cmd, &why) && is_plain_append(&q->cmd.c) &&
+	if (fe_imap_parse(s, text, &q->cmd, &why) && imap_command_is_plain_append(&q->cmd.c) &&
 	    bytes_equal(q->cmd.c.mailbox, s->cmd.c.mailbox))
 		return q;
 	free_queued(q);

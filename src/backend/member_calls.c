@@ -22,8 +22,9 @@ bool backend_may_serve(struct backend *b)
 
 static int compression_level(const struct backend *b)
 {
-	return store_set_level(b->stores) < STORE_LEVEL_COMPRESSED ? 0
-	                                                           : (int)config_number(b->cfg, "compression_level");
+	const int level = (int)config_number(b->cfg, "compression_level");
+
+	return level == 0 || store_set_level(b->stores) < STORE_LEVEL_COMPRESSED ? 0 : level;
 }
 
 static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)

@@ -286,7 +286,6 @@ bool config_is_set(const struct config *c, const char *key)
 	return find(c, key) != NULL;
 }
 
-/* The value as text, or NULL; checks that the table knows KEY as TYPE. */
 /* Sessions ask at each command, and nearly always by a literal: the key is remembered by where its name stands. */
 static const struct config_key *key_named(const char *name)
 {
@@ -298,6 +297,7 @@ static const struct config_key *key_named(const char *name)
 	return *k;
 }
 
+/* The value as text, or NULL; checks that the table knows KEY as TYPE. */
 static const char *value_of(const struct config *c, const char *key, enum config_type type)
 {
 	const struct config_key *k = key_named(key);

@@ -4,7 +4,6 @@
  *	3. what has no modseq: its record, its own attributes, what readers have seen, which expunged messages are kept.
  * The next step begins when the one before is done in the same view, so that nothing falls between them. What the
  *target has is a few numbers (struct parcel_place), which it keeps with each parcel. */
-#include "index_modseq.h"
 #include "parcel_source_private.h"
 
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #include "alloc.h"
 #include "entry.h"
 #include "index.h"
+#include "index_modseq.h"
 #include "store_reader.h"
 
 /* A parcel of one, while it is filled. */

@@ -42,14 +42,6 @@ def told(m, name):
     return [t for t in m.said(name) if t[0] in ("RESERVE", "ACTIVATE", "DEACTIVATE", "DELETE")]
 
 
-def told_and_answered(m, name, first=0):
-    """The same from number FIRST on, at a moment when no answer is on its way: replication goes on meanwhile."""
-    def look():
-        said = told(m, name)[first:]
-        return all(status is not None for _, _, status in said) and said
-    return wait_for(look, f"all that {name} has asked is answered", 30)
-
-
 def without_own(path, m, name):
     """A member's configuration, but for its host's name and the place of its files."""
     return open(f"{m.base}/{name}/{path}").read().replace(f"{m.base}/{name}/", "").replace(name, "HOST")
@@ -102,7 +94,7 @@ def test_both_members_take_part(directory, murder):
     assert {n for n, r in found.items() if r[1].startswith("backenda!") and not n.startswith("DELETED.")} == {
         "user.u1", "user.u2", "user.u1.new", "user.u1.shared"}
     for member in ("backenda1", "backenda2"):
-        said = told_and_answered(murder, member)
+        said = told(murder, member)
         assert {verb for verb, _, _ in said} >= {"RESERVE", "ACTIVATE", "DELETE"}, said
         assert {status for _, _, status in said} == {"OK"}, said
 
@@ -161,7 +153,7 @@ def test_the_old_master_comes_back_and_changes_nothing(directory, murder):
     come_back(murder)
     # Its ctl_mboxlist -m at the start, and once more by hand: it deletes what it does not know, and makes known what it has.
     assert murder.a1.run("ctl_mboxlist", "-m").returncode == 0
-    said = told_and_answered(murder, "backenda1", asked)
+    said = told(murder, "backenda1")[asked:]
     assert ("DELETE", "user.u1.made-since", "OK") in said and ("ACTIVATE", "user.u1.last", "OK") in said, said
     assert {status for _, _, status in said} == {"OK"}
     murder.follower.flush()

@@ -1,0 +1,77 @@
+"""This version opens the cluster that commit 65d68b50 stored (tests/released/level-5.tar.xz), and restores and continues its backup."""
+import json
+import os
+import shutil
+import subprocess
+import tarfile
+
+import pytest
+
+import level_5
+from local import Lmtp
+from roost import ROOST, ROOT, Raw
+
+
+def roost(daemon, *args):
+    r = subprocess.run([ROOST, *args, *(["-C", daemon.config] if daemon else [])], capture_output=True, text=True)
+    assert r.returncode == 0, r.stdout + r.stderr
+    return r.stdout
+
+
+def assert_unchanged(frontend, shown):
+    for user, lines in level_5.seen_by_users(frontend).items():
+        assert lines == shown["users"][user], user
+
+
+@pytest.fixture
+def stored():
+    """The cluster, not started, and what the released version showed of it."""
+    m = level_5.cluster()
+    os.rmdir(f"{m.dir}/mupdate")
+    for daemon in m.mupdate, *m.members.values():
+        daemon.write()
+    with tarfile.open(f"{ROOT}/tests/released/level-5.tar.xz") as tar:
+        tar.extractall(m.dir)
+    with open(f"{m.dir}/shown.json") as f:
+        yield m, json.load(f)
+    m.stop()
+
+
+def test_users_find_everything_and_can_be_moved_back(stored):
+    m, shown = stored
+    assert roost(m.mupdate, "mupdate", "export") == shown["export"]
+    for name, member in m.members.items():
+        assert roost(member, "dump") == shown["dumps"][name]
+        roost(member, "verify")
+    m.start()
+    frontend = m.add_frontend()
+    assert_unchanged(frontend, shown)
+
+    tools = level_5.tools(m)
+    roost(tools, "user", "move", "bob", "backenda")
+    roost(tools, "user", "move", "eve", "--partition", "default")
+    assert_unchanged(frontend, shown)
+
+    lmtp = Lmtp(f"127.0.0.1:{frontend.lmtp}")
+    assert [code for code, _ in lmtp.deliver("zoe@example.org", level_5.USERS, b"Subject: list five\r\n\r\nx\r\n")] == [250] * 3
+    lmtp.close()
+    for user in level_5.USERS:
+        assert Raw(frontend.imap).login(user).cmd("STATUS Lists (MESSAGES)")[0] == ["* STATUS Lists (MESSAGES 5)"]
+    roost(m.first, "backup", f"{m.dir}/backup")
+    roost(None, "backup", "--verify", f"{m.dir}/backup")
+
+
+def test_indexes_are_rebuilt(stored):
+    m, shown = stored
+    for member in m.members.values():
+        roost(member, "rebuild")
+    m.start()
+    assert_unchanged(m.add_frontend(), shown)
+
+
+def test_backup_is_restored(stored):
+    m, shown = stored
+    roost(None, "backup", "--verify", f"{m.dir}/backup")
+    shutil.rmtree(f"{m.dir}/backenda1")
+    roost(m.first, "restore", "--from", f"{m.dir}/backup", "--exact")
+    assert roost(m.first, "dump") == shown["dumps"]["backenda1"]

@@ -438,42 +438,6 @@ bool locations_is_worth_trying(struct locations *p, const char *server)
 	return is;
 }
 
-struct sync {
-	struct locations *locations;
-	struct loop *loop;
-	loop_fn *done;
-	void *arg;
-};
-
-static void synced(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct sync *s = arg;
-
-	(void)outcome;
-	(void)text;
-	locations_commit(s->locations);
-	loop_post(s->loop, s->done, s->arg);
-	free(s);
-}
-
-/* RFC 3656 section 4.10: NOOP in an update session is answered after everything that is pending. */
-static void sync_here(void *arg)
-{
-	struct sync *s = arg;
-
-	if (s->locations->client == NULL ||
-	    !mupdate_client_send(s->locations->client, "NOOP", NULL, 0, NULL, synced, s))
-		synced(s, MUPDATE_OUTCOME_LOST, BYTES_NONE);
-}
-
-void locations_sync(struct locations *p, loop_fn *done, void *arg)
-{
-	struct sync *s = must_alloc(sizeof(*s));
-
-	*s = (struct sync){ p, loop_current(), done, arg };
-	loop_post(p->home, sync_here, s);
-}
-
 void locations_note(struct locations *p, struct bytes key, struct bytes value)
 {
 	if (locations_writing(p) == NULL)

@@ -131,6 +131,9 @@ bool locations_any_server(struct locations *p, struct bytes key, char server_r[L
 /* Have DONE(ARG) posted to the calling loop once everything that the directory had told anybody before this call is in
  * the list; at once where the directory cannot be reached. On a loop's thread. */
 void locations_sync(struct locations *p, loop_fn *done, void *arg);
+/* The same for callers that can make do with the list as it is: they do not wait for a directory that has left a
+ * request unanswered for two seconds. */
+void locations_refresh(struct locations *p, loop_fn *done, void *arg);
 
 /* Keep VALUE under KEY beside the list (empty: keep nothing there); it goes where the list goes. On HOME's thread. */
 void locations_note(struct locations *p, struct bytes key, struct bytes value);

@@ -34,6 +34,14 @@ enum locations_part {
 	LOCATIONS_RETIRED,   /* the same, and this one ends soon */
 };
 
+/* The callers of locations_sync() and locations_refresh(). On the home loop. */
+struct locations_sync {
+	struct sync_waiter *current; /* they wait for the NOOP that is in flight */
+	struct sync_waiter *next;    /* they came after it was sent, and need another one */
+	struct timer *patience;
+	bool is_asking, is_slow;
+};
+
 struct locations {
 	struct locations_options o;
 	enum locations_part part; /* on the home loop */
@@ -41,6 +49,7 @@ struct locations {
 	struct kv *kv;
 	char *dir;
 	struct mupdate_client *client;
+	struct locations_sync sync;
 	/* Writing, on the home loop: changes of one turn share a transaction. */
 	struct kv_txn *txn;
 	struct timer *commit;

@@ -37,6 +37,7 @@ layer_sources = files(
   'locations.c',
   'locations_choose.c',
   'locations_grants.c',
+  'locations_sync.c',
   'locations_update.c',
   'managesieve/fe_managesieve.c',
   'managesieve/sieve_link.c',

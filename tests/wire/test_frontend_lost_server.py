@@ -62,3 +62,32 @@ def test_a_command_that_was_done_is_not_said_to_have_an_unknown_outcome(murder):
     directory.is_open.set()
     assert c.until("a")[1].startswith("OK")
     ok(c.cmd("LIST \"\" *"))
+
+
+def test_list_shows_what_was_acknowledged_before(murder):
+    """The frontend's copy of the directory is behind when LIST arrives."""
+    m, directory = murder
+    c = m.raw(m.frontends[0].imap).login("fred")
+    there = m.raw(m.first.imap).login("fred")
+    ok(c.cmd("CREATE old"))
+    directory.is_open.clear()
+    asked = directory.questions()
+    ok(there.cmd("RENAME old new"))
+    c.send('a LIST "" *\r\n')
+    wait_for(lambda: directory.questions() > asked, "the frontend asks whether its list is up to date")
+    directory.is_open.set()
+    assert [line.split()[-1] for line in c.until("a")[0]] == ["INBOX", "new"]
+
+
+def test_list_does_not_need_a_directory_that_hangs(murder):
+    m, directory = murder
+    clients = [m.raw(m.frontends[0].imap).login("fred") for _ in range(3)]
+    ok(clients[0].cmd('LIST "" *'))
+    directory.is_open.clear()
+    asked = directory.questions()
+    for c in clients:
+        c.send('a LIST "" *\r\n')
+    for c in clients:
+        assert [line.split()[-1] for line in c.until("a")[0]] == ["INBOX"]
+    assert directory.questions() <= asked + 1
+    directory.is_open.set()

@@ -141,13 +141,25 @@ static void synced(void *arg)
 		w.next(s);
 }
 
-void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s))
+static struct sync_wait *sync_wait_new(struct fe_imap *s, void (*next)(struct fe_imap *s))
 {
 	struct sync_wait *w = must_alloc(sizeof(*w));
 
 	*w = (struct sync_wait){ s->base.shard, s->id, s->cmd.number, next };
+	return w;
+}
+
+void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s))
+{
 	s->cmd.has_synced = true;
-	locations_sync(fe_imap_locations(s), synced, w);
+	locations_sync(fe_imap_locations(s), synced, sync_wait_new(s, next));
+}
+
+enum fe_step fe_imap_refresh_then(struct fe_imap *s, fe_handler *handler)
+{
+	s->cmd.handler = handler;
+	locations_refresh(fe_imap_locations(s), synced, sync_wait_new(s, run_again));
+	return FE_WAITS;
 }
 
 void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text)

@@ -70,6 +70,9 @@ void fe_imap_begin(struct fe_imap *s, uint64_t patience_ms);
 void fe_imap_run(struct fe_imap *s, fe_handler *handler);
 /* Bring the mailbox list up to date, then call NEXT, if the command at hand is still the same. */
 void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s));
+/* For commands that are answered from the mailbox list: run HANDLER when the list has every change that was
+ * acknowledged before, or when the directory has proved too slow (locations_refresh()). */
+enum fe_step fe_imap_refresh_then(struct fe_imap *s, fe_handler *handler);
 
 /* Have TO's bytes sent instead of the command at hand, which stays valid until it is done; TO is emptied. */
 void fe_imap_replace_raw(struct fe_imap *s, struct buffer *to);

@@ -75,6 +75,11 @@ static enum fe_step cmd_select(struct fe_imap *s)
 	return fe_to_mailbox(s);
 }
 
+static enum fe_step cmd_list(struct fe_imap *s)
+{
+	return fe_imap_refresh_then(s, fe_cmd_list);
+}
+
 /* A command that is missing here is unknown to clients, as XAUTOCREATE is, which only frontends send. */
 static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	/* The frontend answers. */
@@ -141,7 +146,7 @@ static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	/* All servers that have a part of the answer. */
 	[IMAP_ESEARCH] = fe_cmd_esearch,
 	[IMAP_GENURLAUTH] = fe_cmd_urls,
-	[IMAP_LIST] = fe_cmd_list,
+	[IMAP_LIST] = cmd_list,
 	[IMAP_NOTIFY] = fe_cmd_notify,
 	[IMAP_RESETKEY] = fe_cmd_resetkey,
 	[IMAP_URLFETCH] = fe_cmd_urls,

@@ -1,0 +1,107 @@
+/* locations_sync.c - waiting until the mailbox list has every change that the directory has acknowledged.
+ *
+ * A NOOP in an update session is answered after all pending changes (RFC 3656 section 4.10). Only one is in flight at a
+ * time, and the callers that arrive meanwhile share the next one, so the directory's load does not grow with the
+ * number of clients. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "locations_private.h"
+
+#define REFRESH_PATIENCE_MS 2000
+
+struct sync_waiter {
+	struct sync_waiter *next;
+	struct locations *locations;
+	struct loop *loop;
+	loop_fn *done;
+	void *arg;
+	bool is_patient;
+};
+
+/* Wake the waiters of LIST; the patient ones only if ALL is set. */
+static void release(struct sync_waiter **list, bool all)
+{
+	while (*list != NULL) {
+		struct sync_waiter *w = *list;
+
+		if (w->is_patient && !all) {
+			list = &w->next;
+			continue;
+		}
+		*list = w->next;
+		loop_post(w->loop, w->done, w->arg);
+		free(w);
+	}
+}
+
+static void lose_patience(void *arg)
+{
+	struct locations_sync *sync = arg;
+
+	sync->is_slow = true;
+	release(&sync->current, false);
+	release(&sync->next, false);
+}
+
+static void ask(struct locations *p);
+
+static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct locations *p = arg;
+
+	locations_commit(p);
+	timer_free(&p->sync.patience);
+	p->sync.is_asking = p->sync.is_slow = false;
+	release(&p->sync.current, true);
+	if (outcome == MUPDATE_OUTCOME_LOST)
+		release(&p->sync.next, true);
+	if (p->sync.next != NULL)
+		ask(p);
+}
+
+static void ask(struct locations *p)
+{
+	p->sync.current = p->sync.next;
+	p->sync.next = NULL;
+	p->sync.is_asking = p->client != NULL && mupdate_client_send(p->client, "NOOP", NULL, 0, NULL, answered, p);
+	if (!p->sync.is_asking) {
+		answered(p, MUPDATE_OUTCOME_LOST, BYTES_NONE);
+		return;
+	}
+	p->sync.patience = timer_new(p->home, lose_patience, &p->sync);
+	timer_start(p->sync.patience, REFRESH_PATIENCE_MS, 0);
+}
+
+static void enqueue(void *arg)
+{
+	struct sync_waiter *w = arg;
+	struct locations *p = w->locations;
+
+	if (p->sync.is_slow && !w->is_patient) {
+		release(&w, true);
+		return;
+	}
+	w->next = p->sync.next;
+	p->sync.next = w;
+	if (!p->sync.is_asking)
+		ask(p);
+}
+
+static void wait_for_list(struct locations *p, loop_fn *done, void *arg, bool is_patient)
+{
+	struct sync_waiter *w = must_alloc(sizeof(*w));
+
+	*w = (struct sync_waiter){ NULL, p, loop_current(), done, arg, is_patient };
+	loop_post(p->home, enqueue, w);
+}
+
+void locations_sync(struct locations *p, loop_fn *done, void *arg)
+{
+	wait_for_list(p, done, arg, true);
+}
+
+void locations_refresh(struct locations *p, loop_fn *done, void *arg)
+{
+	wait_for_list(p, done, arg, false);
+}

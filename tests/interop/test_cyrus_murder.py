@@ -131,7 +131,7 @@ def test_every_answer_was_the_expected_one(murder):
         odd = {(verb, status) for verb, _, status in said} - {(v, "OK") for v in (
             "AUTHENTICATE", "LIST", "FIND", "RESERVE", "ACTIVATE", "DEACTIVATE", "DELETE", "UPDATE", "NOOP", "LOGOUT")}
         # Who says LOGOUT may be gone before the answer; a follower may be cut off by the one who kills its server.
-        assert odd <= {("LOGOUT", None), ("NOOP", None), ("UPDATE", None)}, (name, odd)
+        assert odd <= {("LOGOUT", "BYE"), ("LOGOUT", None), ("NOOP", None), ("UPDATE", None)}, (name, odd)
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256"])

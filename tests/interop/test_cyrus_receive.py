@@ -233,7 +233,10 @@ def test_cyrus_backs_out_before_its_dumps(murder, cyrus):
     before = state(cyrus.ports["imap"], "kept")
     cyrus.old_way.changes[b"user/kept default"] = b"user/else default"
     assert cyrus.imap().xatom("XFER", "user/kept", "oldway")[0] == "NO"
-    answers = re.findall(r"(?m)^(?:Q01|LC1|LD1) \w+", cyrus.old_way.talks[-1]["S"].decode())
+    # Cyrus logs out after it has answered XFER, and tags both SETQUOTA and LOGOUT Q01.
+    talk = cyrus.old_way.talks[-1]
+    wait_for(lambda: talk["is_over"], "Cyrus has closed its connection")
+    answers = re.findall(r"(?m)^(?:Q01|LC1|LD1) \w+", talk["S"].decode().partition("* BYE")[0])
     assert answers == ["Q01 OK", "LC1 OK", "LC1 OK", "LC1 NO", "LD1 OK", "LD1 OK"]
     assert state(cyrus.ports["imap"], "kept") == before
     assert set(homes(murder, "kept").values()) == {("MAILBOX", "backendb!default")}

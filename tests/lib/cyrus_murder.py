@@ -15,7 +15,6 @@ import signal
 import socket
 import subprocess
 import threading
-import time
 
 import scratch
 from local import Lmtp
@@ -326,26 +325,21 @@ class CyrusMurder:
         paths = [p for i in self.all for p in (f"{i.dir}/imapd.conf", f"{i.dir}/cyrus.conf", f"{i.dir}/names")]
         return {p: hashlib.sha256(open(p, "rb").read()).hexdigest() for p in paths}
 
-    def said(self, name, patience=5):
-        """What NAME asked the mupdate server and was told: (verb, first argument, OK, NO, BAD or None).
+    def said(self, name):
+        """What NAME has asked the mupdate server so far, with the answers: (verb, first argument, OK, NO, BAD, BYE or None).
 
-        Answers that are on their way are waited for; who cut its connection has none to come.
+        Answers that are on their way are waited for. None means that the connection ended before the answer.
         """
-        end = time.monotonic() + patience
-        while True:
-            found = self.heard(name)
-            if all(status for _, _, status in found) or time.monotonic() > end:
-                return found
-            time.sleep(0.05)  # until the answers are there
-
-    def heard(self, name):
+        def answers(talk):
+            return dict(re.findall(rb"(?m)^(\w+) (OK|NO|BAD|BYE)\b", bytes(talk["S"])))
         found = []
-        for talk in self.to_mupdate[name].talks:
-            answers = dict(re.findall(rb"(?m)^(\w+) (OK|NO|BAD)\b", bytes(talk["S"])))
-            for words in commands(bytes(talk["C"])):
-                if len(words) > 1:  # else an answer within AUTHENTICATE
-                    status = answers.get(words[0])
-                    found.append((words[1].decode(), b" ".join(words[2:3]).decode().strip('"'), status and status.decode()))
+        for talk in list(self.to_mupdate[name].talks):
+            asked = [words for words in commands(bytes(talk["C"])) if len(words) > 1]  # one word is an answer within AUTHENTICATE
+            wait_for(lambda: talk["is_over"] or answers(talk).keys() >= {words[0] for words in asked}, f"{name} has its answers")
+            statuses = answers(talk)
+            for words in asked:
+                status = statuses.get(words[0])
+                found.append((words[1].decode(), b" ".join(words[2:3]).decode().strip('"'), status and status.decode()))
         return found
 
     def tails(self):

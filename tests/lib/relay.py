@@ -47,7 +47,7 @@ class Relay:
         server.settimeout(None)
         for s in (client, server):
             s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        talk = {"C": bytearray(), "S": bytearray()}
+        talk = {"C": bytearray(), "S": bytearray(), "is_over": False}
         with self.moved:
             self.open |= {client, server}
             if self.records:
@@ -56,6 +56,7 @@ class Relay:
         back.start()
         self.pump(client, server, talk["C"])
         back.join()
+        talk["is_over"] = True
         with self.moved:
             self.open -= {client, server}
         client.close()

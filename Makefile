@@ -85,6 +85,7 @@ bench: deps-test all
 	@bench/failover
 	@bench/imap
 	@bench/cost
+	@bench/fairness
 	@bench/instructions
 	@bench/space
 

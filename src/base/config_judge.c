@@ -29,6 +29,24 @@ static struct config_line *line_that_sets(struct judging *j, const char *name)
 	return map_get(&j->set, lower_name(j, name));
 }
 
+/* NULL: no line sets it. */
+static const char *value_set(struct judging *j, const char *name)
+{
+	const struct config_line *l = line_that_sets(j, name);
+
+	return l != NULL ? l->value : NULL;
+}
+
+/* False: the key is unknown, and L is unchanged. */
+static bool interpret(struct judging *j, struct config_line *l)
+{
+	if (!config_cyrus_translate(j->a, l))
+		return false;
+	if (config_line_is_setting(l))
+		config_list_normalize(j->a, l);
+	return true;
+}
+
 static bool has_all_words(struct bytes list, struct bytes wanted)
 {
 	struct bytes word;
@@ -100,7 +118,7 @@ static bool judge_for_service(struct judging *j, struct config_line *l)
 	                         BYTES_LIT("imap pop lmtp sieve managesieve timsieved mupdate sync csync ptloader"))))
 		return false;
 	l->name = mark + 1;
-	if (!config_cyrus_translate(j->a, l))
+	if (!interpret(j, l))
 		return false;
 	if (is_absent)
 		config_line_judge(l, CONFIG_IGNORED, "Roost has no such service");
@@ -214,7 +232,7 @@ void config_lines_judge(struct config_lines *all)
 	bool is_of_cyrus = false;
 
 	for (struct config_line *l = all->first; l != NULL; l = l->next) {
-		if (l->verdict == CONFIG_TAKEN && config_cyrus_translate(j.a, l) && config_line_is_setting(l))
+		if (l->verdict == CONFIG_TAKEN && interpret(&j, l) && config_line_is_setting(l))
 			enter_setting(&j, l, "keep one of them");
 	}
 	for (struct config_line *l = all->first; l != NULL; l = l->next) {
@@ -224,5 +242,8 @@ void config_lines_judge(struct config_lines *all)
 	}
 	if (is_of_cyrus)
 		judge_false_friends(&j, all->first);
+	if (value_set(&j, "admins") != NULL)
+		config_list_explain_admins(j.a, line_that_sets(&j, "admins"), value_set(&j, "virtdomains"),
+		                           value_set(&j, "defaultdomain"), value_set(&j, "mupdate_listen") != NULL);
 	map_fini(&j.set);
 }

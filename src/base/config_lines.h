@@ -22,7 +22,7 @@ struct config_line {
 	const char *name, *value; /* TAKEN and TRANSLATED: what Roost sets */
 	enum config_verdict verdict;
 	const char *reason; /* IGNORED, REFUSED and doubtful ones: for the operator, without secrets */
-	bool is_doubtful;   /* accepted, but Roost behaves otherwise than Cyrus */
+	bool is_doubtful;   /* accepted, but Roost behaves otherwise than Cyrus or than an earlier version */
 };
 
 struct config_lines {

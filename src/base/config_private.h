@@ -23,6 +23,12 @@ bool config_check_value(const struct config_key *key, struct bytes value, struct
 /* config_judge.c. Give each line its verdict. Those that stay settings have valid values and different keys. */
 void config_lines_judge(struct config_lines *all);
 
+/* config_lists.c. If the setting L is a list, remove a remark from it, with a warning, and commas between accounts. */
+void config_list_normalize(struct arena *a, struct config_line *l);
+/* Warn about accounts with a domain in the line ADMINS. The two values are NULL if they are not set. */
+void config_list_explain_admins(struct arena *a, struct config_line *admins, const char *virtdomains,
+                                const char *defaultdomain, bool is_mupdate);
+
 /* config_cyrus_keys.c */
 enum cyrus_unit { CYRUS_SAME, CYRUS_SECONDS, CYRUS_MINUTES, CYRUS_SECONDS_AS_MS, CYRUS_BYTES, CYRUS_KIB };
 

@@ -14,6 +14,7 @@ layer_sources = files(
   'config_judge.c',
   'config_keys.c',
   'config_lines.c',
+  'config_lists.c',
   'config_value.c',
   'cursor.c',
   'ending.c',

@@ -15,6 +15,7 @@
 #include "installed.h"
 #include "log.h"
 #include "reload.h"
+#include "terminal.h"
 #include "verb_args.h"
 #include "verb_config.h"
 #include "verbs.h"
@@ -188,6 +189,7 @@ static int run_role(const struct verb *verb, int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+	terminal_protect();
 	if (argc >= 2 && strcmp(argv[1], "--version") == 0) {
 		(void)printf("roost %s\n", roost_version);
 		return 0;

@@ -33,6 +33,7 @@ layer_sources = files(
   'pace.c',
   'radix.c',
   'services.c',
+  'terminal.c',
   'user_name.c',
   'utc.c',
   'utf8.c',

@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "demo_private.h"
+#include "terminal.h"
 
 #define PAGE_EVERY_MS 200
 #define LINE_EVERY_MS 1000
@@ -20,8 +21,10 @@ void demo_show(struct demo *d, bool is_last)
 		return;
 	demo_count(d);
 	if (is_terminal)
-		(void)printf("%s%s" END "%s" END, d->shown_ms != 0 ? PAGE_UP : "", d->state[0], d->state[1]);
-	(void)printf(
+		(void)fprintf(terminal_raw(), "%s%s" END "%s" END, d->shown_ms != 0 ? PAGE_UP : "", d->state[0],
+		              d->state[1]);
+	(void)fprintf(
+		terminal_raw(),
 		is_terminal
 			? "%llu s, masters killed: %zu  %s" END END
 			  "connected %zu, disconnected so far %zu, longest pause %.2f s" END
@@ -30,6 +33,6 @@ void demo_show(struct demo *d, bool is_last)
 			  "messages acknowledged %zu: found once %zu, lost %zu, twice %zu; commands refused %zu\n",
 		(unsigned long long)(now - d->began_ms) / 1000, d->kills, d->event, n->connected, d->disconnected,
 		(double)d->pause_ms / 1000, n->acknowledged, n->once, n->lost, n->twice, d->refused);
-	(void)fflush(stdout);
+	(void)fflush(terminal_raw());
 	d->shown_ms = now;
 }

@@ -4,6 +4,7 @@
 #include "health_figures.h"
 #include "health_report.h"
 #include "health_words.h"
+#include "terminal.h"
 
 #define GRAPH_COLUMN 26
 #define PROBLEMS_SHOWN 3 /* on a terminal: the table needs room, too */
@@ -18,6 +19,19 @@ static void set_colour(const struct top_style *style, enum health_severity sever
 		buffer_addf(to, "\033[%sm", codes[severity]);
 }
 
+/* The screen is written to the terminal unfiltered, so the text that daemons report is escaped here, from START on. */
+static void escape_from(const struct top_style *style, size_t start, struct buffer *to)
+{
+	struct buffer text = { 0 };
+
+	if (!style->is_terminal)
+		return;
+	buffer_add(&text, bytes_from(buffer_bytes(to), start));
+	to->n = start;
+	terminal_escape(to, buffer_bytes(&text));
+	buffer_fini(&text);
+}
+
 static void draw_problems(const struct health *h, const struct top_style *style, struct buffer *to)
 {
 	size_t shown = style->is_terminal && h->problem_count > PROBLEMS_SHOWN ? PROBLEMS_SHOWN : h->problem_count;
@@ -25,8 +39,12 @@ static void draw_problems(const struct health *h, const struct top_style *style,
 	if (h->severity < HEALTH_WARNING)
 		buffer_addf(to, "OK: %s\n", health_headline(h));
 	HEALTH_EACH (p, h->problems, shown) {
+		size_t start;
+
 		set_colour(style, p->severity, to);
+		start = to->n;
 		health_report_problem(p, style->columns, to);
+		escape_from(style, start, to);
 		set_colour(style, HEALTH_OK, to);
 	}
 	if (shown < h->problem_count)
@@ -71,8 +89,10 @@ static void draw_daemon(struct health *h, const struct top_style *style, const s
 	static const char *const marks[] = { "", "i", "!", "X" };
 	const struct health_series delivered = health_series(d, 1, "delivered");
 	long long lag = s != NULL ? health_lag(s, d) : -1, sessions = health_sessions(d);
+	size_t start;
 
 	set_colour(style, d->severity, to);
+	start = to->n;
 	buffer_addf(to, DAEMON_LINE, marks[d->severity], health_name(h, d), health_state(s, d),
 	            lag < 0 ? "-" : health_say(h, "%lld", lag),
 	            d->page == NULL || d == h->mupdate ? "-" : health_say(h, "%lld", sessions),
@@ -80,6 +100,7 @@ static void draw_daemon(struct health *h, const struct top_style *style, const s
 	            health_latency_text(h, health_latency_ms(d, 1).minute), health_disk_text(h, health_fullest_disk(d)),
 	            health_certificate_text(h, d),
 	            style->columns < VERSION_FROM_COLUMNS ? "" : health_say(h, " %s", health_version(h, d)));
+	escape_from(style, start, to);
 	set_colour(style, HEALTH_OK, to);
 }
 
@@ -87,13 +108,17 @@ static void draw_server(struct health *h, const struct top_style *style, const s
                         struct buffer *to)
 {
 	const char *failover = health_failover_text(h, s);
+	size_t start = to->n;
 
 	if (s->count == 0)
 		buffer_addf(to, "  %-13s %s\n", s->name, s->is_cyrus ? "Cyrus" : "no members");
+	escape_from(style, start, to);
 	HEALTH_EACH (m, s->members, s->count)
 		draw_daemon(h, style, s, m, to);
+	start = to->n;
 	if (failover[0] != '\0')
 		buffer_addf(to, "    last failover %s\n", failover);
+	escape_from(style, start, to);
 }
 
 void top_screen(struct health *h, const struct top_style *style, struct buffer *to)

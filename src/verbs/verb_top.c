@@ -12,6 +12,7 @@
 
 #include "clock.h"
 #include "murder_health.h"
+#include "terminal.h"
 #include "top_screen.h"
 #include "utc.h"
 #include "verb_args.h"
@@ -56,7 +57,7 @@ static void take_terminal(void)
 	t.c_cc[VSUSP] = _POSIX_VDISABLE;
 	if (has_keyboard)
 		(void)tcsetattr(STDIN_FILENO, TCSANOW, &t);
-	(void)fputs("\033[?1049h\033[?25l\033[?7l", stdout);
+	(void)fputs("\033[?1049h\033[?25l\033[?7l", terminal_raw());
 }
 
 static bool locale_is_utf8(void)
@@ -82,11 +83,11 @@ static void show_lines(struct bytes text, size_t rows, size_t *first)
 		struct bytes line = bytes_sub(text, 0, bytes_find(text, '\n'));
 
 		if (i >= *first)
-			(void)printf("\n\033[K%.*s", BYTES_FMT(line));
+			(void)fprintf(terminal_raw(), "\n\033[K%.*s", BYTES_FMT(line));
 		text = bytes_from(text, line.n + 1);
 	}
-	(void)fputs(count < rows ? "\033[0m\n\033[J" : "\033[0m", stdout);
-	(void)fflush(stdout);
+	(void)fputs(count < rows ? "\033[0m\n\033[J" : "\033[0m", terminal_raw());
+	(void)fflush(terminal_raw());
 }
 
 struct top {
@@ -106,7 +107,7 @@ static void redraw_top(struct top *t)
 	(void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
 	t->style.columns = size.ws_col > 0 ? size.ws_col : 80;
 	utc_text(t->seen_s, "%H:%M:%S UTC", seen);
-	(void)printf("\033[H\033[K\033[7m roost top  %s  q quits, j and k scroll \033[0m", seen);
+	(void)fprintf(terminal_raw(), "\033[H\033[K\033[7m roost top  %s  q quits, j and k scroll \033[0m", seen);
 	if (t->is_lost)
 		buffer_addf(&text, "NO CONTACT with any daemon since %s\n", seen);
 	else
@@ -130,7 +131,7 @@ static bool show_top(struct top *t)
 		t->first_line += key == 'j';
 		t->first_line -= key == 'k' && t->first_line > 0;
 	}
-	return !ferror(stdout);
+	return !ferror(terminal_raw());
 }
 
 static void follow_murder(const struct config *config, struct top *t)

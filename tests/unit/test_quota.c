@@ -415,7 +415,7 @@ static void some_limited_life(struct store *s, unsigned seed)
 			(void)run(s,
 			          (struct intent){ .op = INTENT_STORE,
 			                           .store = { m.id, &r, 1, INTENT_FLAGS_ADD, IMAP_FLAG_DELETED, NULL, 0,
-			                                      false, 0, BYTES_NONE } },
+			                                      false, 0, BYTES_NONE, 0, false } },
 			          &a);
 			break;
 		case 5:
@@ -661,7 +661,7 @@ static void what_is_to_go_is_added_up_in_steps(void **state)
 	(void)run(s,
 	          (struct intent){ .op = INTENT_STORE,
 	                           .store = { id_of(s, "user.fred"), some, 2, INTENT_FLAGS_ADD, IMAP_FLAG_DELETED, NULL,
-	                                      0, false, 0, BYTES_NONE } },
+	                                      0, false, 0, BYTES_NONE, 0, false } },
 	          &a);
 	v = store_view_open(s, &why);
 	assert_int_equal(store_view_mailbox(v, BYTES_LIT("user.fred"), &m, &why), STORE_OK);

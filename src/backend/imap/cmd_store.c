@@ -1,5 +1,5 @@
 /* STORE, UID STORE (RFC 3501 section 6.4.6). Flags that the user may not change are left as they are (RFC 4314 section
- * 4): a replacement is then one intent that adds and one that takes away. The answer tells the flags of all messages
+ * 4). The answer tells the flags of all messages
  * named, whether they had to change or not. */
 #include "annotation.h"
 #include "answer.h"
@@ -19,8 +19,6 @@ struct storing {
 	size_t count, at;
 	uint32_t *failed; /* indices of messages that had changed since UNCHANGEDSINCE */
 	size_t failed_count;
-	uint32_t take; /* to be taken away by a second intent; 0: none */
-	bool is_second;
 };
 
 /* Without those in FAILED, which another change had overtaken. */
@@ -129,7 +127,9 @@ static void submit(struct session *s, struct command *cmd, enum intent_store_how
 	in->uid_count = st->uid_count;
 	in->how = how;
 	in->flags = flags;
-	in->is_conditional = cmd->c.has_modseq && !st->is_second;
+	in->kept_flags = IMAP_FLAGS_ALL & ~access_flags(s->selected->rights);
+	in->keeps_keywords = !has_keywords;
+	in->is_conditional = cmd->c.has_modseq;
 	in->unchanged_since = cmd->c.modseq;
 	in->reader = arena_copy(&sub->arena, s->selected->reader);
 	if (has_keywords && cmd->c.keyword_count > 0) {
@@ -156,14 +156,6 @@ static void stored(struct client *c, struct submission *sub)
 	flag_events_log(s, sub);
 	if (s->state == SESSION_SELECTED)
 		drop_failed(s, cmd, sub->request.answer.new_uids, sub->request.answer.new_uid_count);
-	if (st->take != 0 && st->count > 0 && s->state == SESSION_SELECTED) {
-		uint32_t take = st->take;
-
-		st->take = 0;
-		st->is_second = true;
-		submit(s, cmd, INTENT_FLAGS_TAKE, take, false);
-		return;
-	}
 	cmd->told = st->uids;
 	cmd->told_count = st->uid_count;
 	cmd->told_modseq = sub->request.answer.modseq;
@@ -258,7 +250,6 @@ enum cmd_step cmd_store(struct session *s, struct command *cmd)
 	struct storing *st = arena_zalloc(&cmd->arena, sizeof(*st));
 	bool may_write = (selected->rights & ACL_WRITE) != 0;
 	uint32_t allowed = access_flags(selected->rights), flags = cmd->c.flags & allowed;
-	bool is_partial = allowed != IMAP_FLAGS_ALL;
 
 	cmd->state = st;
 	if (!selected_resolve(selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &st->index, &st->count))
@@ -275,11 +266,6 @@ enum cmd_step cmd_store(struct session *s, struct command *cmd)
 		return answer_ok(cmd, "nothing to do");
 	limit_cut(s, cmd, &st->index, &st->count);
 	st->uids = selected_ranges(selected, st->index, st->count, &cmd->arena, &st->uid_count);
-	if (cmd->c.how == STORE_HOW_REPLACE && is_partial) {
-		st->take = allowed & ~flags;
-		submit(s, cmd, INTENT_FLAGS_ADD, flags, may_write);
-	} else {
-		submit(s, cmd, hows[cmd->c.how], flags, may_write);
-	}
+	submit(s, cmd, hows[cmd->c.how], flags, may_write);
 	return CMD_WANT_COMMIT;
 }

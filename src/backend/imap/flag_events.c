@@ -43,6 +43,18 @@ static void log_flags_of(const struct session *s, const struct intent_store *in,
 	buffer_fini(&names);
 }
 
+/* A replacement of only some flags is reported as the flags that were set and those that were cleared. */
+static void log_store(const struct session *s, struct intent_store in, const struct mailbox *m, struct bytes uids)
+{
+	if (in.how == INTENT_FLAGS_REPLACE && in.kept_flags != 0) {
+		in.how = INTENT_FLAGS_ADD;
+		log_flags_of(s, &in, m, uids);
+		in = (struct intent_store){ .how = INTENT_FLAGS_TAKE,
+			                    .flags = IMAP_FLAGS_ALL & ~in.kept_flags & ~in.flags };
+	}
+	log_flags_of(s, &in, m, uids);
+}
+
 static void log_flags_in(const struct session *s, const struct submission *sub, const struct mailbox *m)
 {
 	const struct intent_answer *a = &sub->request.answer;
@@ -56,7 +68,7 @@ static void log_flags_in(const struct session *s, const struct submission *sub, 
 			ranges[n++] = (struct seq_range){ a->uids[i].first, a->uids[i].last };
 		buffer_clear(&uids);
 		seqset_write(&uids, ranges, n);
-		log_flags_of(s, &sub->intent.store, m, buffer_bytes(&uids));
+		log_store(s, sub->intent.store, m, buffer_bytes(&uids));
 	}
 	buffer_fini(&uids);
 }

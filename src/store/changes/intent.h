@@ -256,6 +256,8 @@ struct intent_store {
 	bool is_conditional;
 	modseq_t unchanged_since; /* if IS_CONDITIONAL */
 	struct bytes reader;
+	uint32_t kept_flags; /* REPLACE leaves these system flags unchanged, */
+	bool keeps_keywords; /* and the keywords */
 };
 
 /* Remove messages. answer.uids: those removed. OK, NO_MAILBOX. */

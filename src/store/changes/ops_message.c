@@ -111,8 +111,8 @@ static bool change_flags(void *arg, const struct message *common)
 	}
 	switch (op->in->how) {
 	case INTENT_FLAGS_REPLACE:
-		f.flags = (uint8_t)flags;
-		f.keywords = op->mask;
+		f.flags = (uint8_t)((flags & ~op->in->kept_flags) | (msg->flags & op->in->kept_flags));
+		f.keywords = op->in->keeps_keywords ? msg->keywords : op->mask;
 		break;
 	case INTENT_FLAGS_ADD:
 		f.flags = (uint8_t)(msg->flags | flags);

@@ -73,6 +73,11 @@ bool auth_takes_passwords(const struct config *c, bool may_send_plain)
 
 bool auth_is_admin(const struct config *c, struct bytes name)
 {
+	return auth_is_any_admin(c, name) && user_name_domain(c, name).n == 0;
+}
+
+bool auth_is_any_admin(const struct config *c, struct bytes name)
+{
 	return user_name_is_listed(c, "admins", name);
 }
 
@@ -88,7 +93,41 @@ bool auth_is_daemon(const struct config *c, struct bytes name)
 
 bool auth_is_privileged(const struct config *c, struct bytes name)
 {
-	return auth_is_admin(c, name) || auth_is_daemon(c, name) || user_name_is_listed(c, "lmtp_admins", name);
+	return auth_is_any_admin(c, name) || auth_is_daemon(c, name) || user_name_is_listed(c, "lmtp_admins", name);
+}
+
+/* The lists that give an account special rights. */
+static const char *const account_lists[] = { "admins", "lmtp_admins", "proxyservers", "servers", "submitservers" };
+#define ACCOUNT_LISTS (sizeof(account_lists) / sizeof(account_lists[0]))
+
+static bool has_special_rights(const struct config *c, struct bytes name)
+{
+	for (size_t i = 0; i < ACCOUNT_LISTS; i++) {
+		if (user_name_is_listed(c, account_lists[i], name))
+			return true;
+	}
+	return false;
+}
+
+static bool is_listed_in_this_form(const struct config *c, const char *key, struct bytes name)
+{
+	struct bytes word;
+
+	for (size_t i = 0; config_word(c, key, i, &word); i++) {
+		if (word.n == name.n && user_name_same(c, word, name))
+			return true;
+	}
+	return false;
+}
+
+bool auth_is_listed_in_other_form(const struct config *c, struct bytes name)
+{
+	for (size_t i = 0; i < ACCOUNT_LISTS; i++) {
+		if (user_name_is_listed(c, account_lists[i], name) &&
+		    !is_listed_in_this_form(c, account_lists[i], name))
+			return true;
+	}
+	return false;
 }
 
 bool auth_may_deliver(const struct config *c, struct bytes name)
@@ -98,15 +137,18 @@ bool auth_may_deliver(const struct config *c, struct bytes name)
 
 bool auth_only_delivers(const struct config *c, struct bytes name)
 {
-	return user_name_is_listed(c, "lmtp_admins", name) && !auth_is_admin(c, name) && !auth_is_daemon(c, name);
+	return user_name_is_listed(c, "lmtp_admins", name) && !auth_is_any_admin(c, name) && !auth_is_daemon(c, name);
 }
 
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid)
 {
-	return user_name_same(c, authcid, authzid) || auth_is_proxy(c, authcid) || auth_is_admin(c, authcid);
+	if (user_name_same(c, authcid, authzid) || auth_is_proxy(c, authcid) || auth_is_admin(c, authcid))
+		return true;
+	return auth_is_any_admin(c, authcid) && !has_special_rights(c, authzid) &&
+	       bytes_equal_nocase(user_name_domain(c, authcid), user_name_domain(c, authzid));
 }
 
 bool auth_is_himself(const struct config *c, struct bytes authcid, struct bytes authzid)
 {
-	return user_name_same(c, authcid, authzid) || !auth_is_admin(c, authcid);
+	return user_name_same(c, authcid, authzid) || !auth_is_any_admin(c, authcid);
 }

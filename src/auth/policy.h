@@ -27,19 +27,26 @@ bool auth_sends_secret(struct bytes mechanism);
 /* Whether a bare name and password are taken (LOGIN, USER and PASS): where PLAIN is. */
 bool auth_takes_passwords(const struct config *c, bool may_send_plain);
 
-/* Whether NAME is one of `admins`, of `proxyservers`. */
+/* Whether NAME administers the whole cluster: it is one of `admins`, and has no domain (user_name_domain()). */
 bool auth_is_admin(const struct config *c, struct bytes name);
+/* Whether NAME is one of `admins`, perhaps for one domain only. This never grants a right. */
+bool auth_is_any_admin(const struct config *c, struct bytes name);
+/* Whether NAME is one of `proxyservers`. */
 bool auth_is_proxy(const struct config *c, struct bytes name);
 /* Whether NAME is a daemon's: one of `proxyservers`, of `servers`. */
 bool auth_is_daemon(const struct config *c, struct bytes name);
 /* Whether NAME is a daemon's, an administrator's or an MTA's, for whom no issuer's word is taken. */
 bool auth_is_privileged(const struct config *c, struct bytes name);
+/* Whether a list of accounts gives special rights to NAME's user, but only under the other form of the name: with the
+ * default domain if NAME has none, or the reverse. */
+bool auth_is_listed_in_other_form(const struct config *c, struct bytes name);
 /* Whether NAME may deliver mail from another machine: one of `lmtp_admins`, `admins`, `proxyservers`. */
 bool auth_may_deliver(const struct config *c, struct bytes name);
 /* Whether NAME may do nothing else: one of `lmtp_admins`, and neither an administrator nor a daemon. */
 bool auth_only_delivers(const struct config *c, struct bytes name);
 /* Whether AUTHCID, having authenticated, may act as AUTHZID (RFC 4422 section 3.4.1): as itself; as anybody if it is
- * one of `proxyservers` or `admins`. */
+ * one of `proxyservers` or administers the cluster; as a user of its domain without special rights if it administers
+ * that domain. */
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid);
 /* Whether it is AUTHZID himself then, or a proxy that brings him, and not an administrator who acts for him. */
 bool auth_is_himself(const struct config *c, struct bytes authcid, struct bytes authzid);

@@ -30,6 +30,7 @@ struct user {
 
 struct users {
 	char *path;
+	const struct config *config;    /* borrowed; NULL: there is no default domain */
 	uint8_t secret[USERS_KEY_SIZE]; /* of this process, for user.seen */
 	pthread_mutex_t lock;           /* guards all below */
 	struct map by_name;             /* struct user */
@@ -67,11 +68,16 @@ static void note_first(struct users *u, const struct users_key *key)
 		abort();
 }
 
+static struct bytes short_name(const struct users *u, struct bytes name)
+{
+	return u->config != NULL ? user_name_short(u->config, name) : name;
+}
+
 /* Names that differ in nothing but capitals are several people's, and are found as they are written only. */
 static void index_names(struct users *u)
 {
 	struct buffer lower = { 0 }, names = { 0 };
-	struct map apart = { 0 };
+	struct map apart = { 0 }, short_apart = { 0 };
 	struct map_iter it = { 0 };
 	struct bytes name;
 	void *user;
@@ -87,20 +93,23 @@ static void index_names(struct users *u)
 		}
 	}
 	it = (struct map_iter){ 0 };
-	while (map_next(&apart, &it, &name, &user))
+	while (map_next(&apart, &it, &name, &user)) {
 		(void)map_take(&u->by_lower, name);
+		(void)map_put(&short_apart, short_name(u, name), u);
+	}
 	if (apart.n > 0)
 		log_event(LOG_WARNING, "auth.users.alike", LOG_STR("file", u->path), LOG_U64("names", apart.n),
 		          LOG_BYTES("such_as", buffer_bytes(&names)),
 		          LOG_STR("why", "accounts that differ in capitals only are several people's, for whom "
 		                         "username_tolower does not count: give all but one of each another name"));
-	user_names_keep_apart(&apart);
+	user_names_keep_apart(&short_apart);
+	map_fini(&apart);
 	buffer_fini(&lower);
 	buffer_fini(&names);
 }
 
-/* The account of that name; NULL: none. Under the lock. */
-static struct user *find(const struct users *u, struct bytes name)
+/* The account with this form of the name; NULL: none. Under the lock. */
+static struct user *find_form(const struct users *u, struct bytes name)
 {
 	struct user *user = map_get(&u->by_name, name);
 	struct buffer lower = { 0 };
@@ -110,6 +119,20 @@ static struct user *find(const struct users *u, struct bytes name)
 	user_name_lower(name, &lower);
 	user = map_get(&u->by_lower, buffer_bytes(&lower));
 	buffer_fini(&lower);
+	return user;
+}
+
+/* The account of that user, preferably in the form given; NULL: none. Under the lock. */
+static struct user *find(const struct users *u, struct bytes name)
+{
+	struct user *user = find_form(u, name);
+	struct buffer full = { 0 };
+
+	if (user == NULL && short_name(u, name).n < name.n)
+		user = find_form(u, short_name(u, name));
+	if (user == NULL && u->config != NULL && user_name_long(u->config, name, &full))
+		user = find_form(u, buffer_bytes(&full));
+	buffer_fini(&full);
 	return user;
 }
 
@@ -223,6 +246,23 @@ void users_ignore_case(struct users *u)
 	(void)pthread_mutex_unlock(&u->lock);
 }
 
+void users_use_default_domain(struct users *u, const struct config *config)
+{
+	u->config = config;
+}
+
+bool users_has_both_forms(struct users *u, struct bytes name)
+{
+	struct buffer other = { 0 };
+	bool has_both = u->config != NULL && user_name_other_form(u->config, name, &other);
+
+	(void)pthread_mutex_lock(&u->lock);
+	has_both = has_both && find(u, name) != find(u, buffer_bytes(&other));
+	(void)pthread_mutex_unlock(&u->lock);
+	buffer_fini(&other);
+	return has_both;
+}
+
 bool users_lookup(struct users *u, struct bytes name, struct users_key *key_r)
 {
 	struct user *user;
@@ -251,9 +291,10 @@ bool users_lookup_or_fake(struct users *u, struct bytes name, struct users_key *
 	(void)pthread_mutex_lock(&u->lock);
 	*key_r = (struct users_key){ .iterations = u->fake_iterations, .salt_size = u->fake_salt_size };
 	if (u->ignores_case)
-		user_name_lower(name, &same); /* a real account has one salt, too, however its name is typed */
+		user_name_lower(short_name(u, name),
+		                &same); /* a real account has one salt, too, however its name is typed */
 	else
-		buffer_add(&same, name);
+		buffer_add(&same, short_name(u, name));
 	if (HMAC(EVP_sha256(), u->fake_secret, USERS_KEY_SIZE, same.p, same.n, salt, &n) == NULL)
 		abort();
 	(void)pthread_mutex_unlock(&u->lock);

@@ -30,6 +30,11 @@ struct users_key {
 struct users *users_open(const char *path, struct fault *why);
 /* Find accounts whatever the ASCII capitals of their names are (user_name.h), from now on. Before other threads ask. */
 void users_ignore_case(struct users *u);
+/* Find accounts with and without the default domain of CONFIG, which is borrowed. If the file has both forms, each has
+ * its own password. Call it before users_ignore_case(), and before other threads ask. */
+void users_use_default_domain(struct users *u, const struct config *config);
+/* Whether NAME has two accounts, one with the default domain and one without. Any thread. */
+bool users_has_both_forms(struct users *u, struct bytes name);
 /* Sets *U to NULL; NULL is allowed. */
 void users_close(struct users **u);
 
@@ -53,7 +58,7 @@ bool users_set_password(const char *path, struct bytes name, struct bytes passwo
 bool users_delete(const char *path, struct bytes name, struct fault *why);
 /* FROM is TO from now on, with the same password. False with WHY also where there is no FROM, or a TO already. */
 bool users_rename(const char *path, struct bytes from, struct bytes to, struct fault *why);
-/* NAME as PATH writes it, if it has one account of that name whatever its capitals are; else as it is canonical. The
+/* NAME as PATH writes it, if it has one account of that user (user_name_same()); else as it is canonical. The
  * caller frees. NULL with WHY: the file is there and cannot be read. */
 char *users_spell(const char *path, const struct config *config, struct bytes name, struct fault *why);
 /* Whether PATH holds NAME: *found_r. False with WHY where it cannot be read. */

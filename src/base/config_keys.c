@@ -64,7 +64,8 @@ const struct config_key config_keys[] = {
 
 	/* Accounts and their rights */
 	{ "users_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "File of user names and SCRAM keys" },
-	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL, "Users with all rights" },
+	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Users with all rights. With virtdomains, user@domain administers only that domain, unless it is defaultdomain" },
 	{ "lmtp_admins", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users who may deliver mail by LMTP from other machines, and do nothing else: MTAs" },
 	{ "defaultacl", "B", CONFIG_STRING, "anyone lrs", 0, 0, NULL,
@@ -203,9 +204,9 @@ const struct config_key config_keys[] = {
 	  "Show personal mailboxes beside INBOX instead of below it" },
 	{ "unixhierarchysep", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL,
 	  "Separate the levels of names with / instead of ." },
-	{ "virtdomains", "BF", CONFIG_CHOICE, "off", 0, 0, "off userid no yes",
+	{ "virtdomains", "MBFT", CONFIG_CHOICE, "off", 0, 0, "off userid no yes",
 	  "Whether user@domain is a user of that domain (userid or yes), or domains do not matter (off or no)" },
-	{ "defaultdomain", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	{ "defaultdomain", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "With virtdomains: the domain whose users and mailboxes have names without a domain" },
 	{ "username_tolower", "MBFT", CONFIG_SWITCH, "yes", 0, 0, NULL,
 	  "Take users' names in lower case, in logins, recipients, rights and commands alike; the same on all daemons" },

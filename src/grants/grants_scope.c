@@ -3,6 +3,7 @@
 #include "grants_private.h"
 
 #include "arena.h"
+#include "user_name.h"
 
 #define GROUP_KEYS GRANTS_MARK "group:"
 
@@ -47,21 +48,44 @@ static void add_granted(struct grants_scope *scope, struct bytes grantee)
 	buffer_fini(&stem);
 }
 
-struct grants_scope *grants_scope_new(const struct names *n, struct arena *a)
+static void add_user(struct grants_scope *scope, struct bytes user)
 {
-	struct grants_scope *scope = arena_zalloc(a, sizeof(*scope));
 	struct buffer grantee = { 0 };
 
-	scope->names = n;
-	scope->arena = a;
-	grants_add_grantee(&grantee, n->user);
-	add_tree(scope, n, n->user);
+	grants_add_grantee(&grantee, user);
 	/* Entries that were taken for an owner's may be for this user, too. */
 	for (size_t i = 0; i < GRANTS_NAMINGS; i++)
 		add_tree(scope, &grants_namings[i], buffer_bytes(&grantee));
 	add_granted(scope, buffer_bytes(&grantee));
-	add_granted(scope, GRANTEE_ANYONE);
 	buffer_fini(&grantee);
+}
+
+/* All mailboxes of the domain of N's user. */
+static void add_own_domain(struct grants_scope *scope, const struct names *n)
+{
+	struct buffer stem = { 0 };
+
+	names_inbox(n, n->user, &stem);
+	stem.n = bytes_find(buffer_bytes(&stem), '!') + 1;
+	add_range(scope, &stem, stem.n, 0);
+	buffer_fini(&stem);
+}
+
+struct grants_scope *grants_scope_new(const struct names *n, struct arena *a)
+{
+	struct grants_scope *scope = arena_zalloc(a, sizeof(*scope));
+	struct buffer other = { 0 };
+
+	scope->names = n;
+	scope->arena = a;
+	add_tree(scope, n, n->user);
+	add_user(scope, n->user);
+	if (n->default_domain != NULL && user_name_other_form(n->config, n->user, &other))
+		add_user(scope, buffer_bytes(&other));
+	if (n->is_domain_admin)
+		add_own_domain(scope, n);
+	add_granted(scope, GRANTEE_ANYONE);
+	buffer_fini(&other);
 	return scope;
 }
 

@@ -25,25 +25,30 @@ struct groups_file {
 
 static void write_key(const struct config *c, struct bytes group, struct bytes user, struct buffer *to)
 {
-	user_name_canonical(c, group, to);
+	user_name_canonical(c, user_name_short(c, group), to);
 	buffer_add_u8(to, '\t');
-	user_name_canonical(c, user, to);
+	user_name_canonical(c, user_name_short(c, user), to);
 }
 
 static bool read_line(const struct groups_file *f, struct bytes line, struct map *to)
 {
-	size_t end = bytes_rfind(line, ':');
-	struct bytes group = bytes_trim(bytes_sub(line, 0, end)), rest = bytes_from(line, end + 1), user;
-	struct buffer key = { 0 };
+	/* Both a group's name and a remark may contain ':'. */
+	const size_t first = bytes_find(line, ':');
+	const size_t end = bytes_rfind(bytes_sub(line, 0, first + words_before_remark(bytes_from(line, first)).n), ':');
+	struct bytes group = bytes_trim(bytes_sub(line, 0, end)), rest, user;
+	struct buffer key = { 0 }, members = { 0 };
 
 	if (end == line.n || group.n == 0 || bytes_find(group, '\t') < group.n)
 		return false;
+	(void)words_of_accounts(bytes_from(line, end + 1), &members);
+	rest = buffer_bytes(&members);
 	while (words_next(&rest, &user)) {
 		buffer_clear(&key);
 		write_key(f->config, group, user, &key);
 		(void)map_put(to, buffer_bytes(&key), to);
 	}
 	buffer_fini(&key);
+	buffer_fini(&members);
 	return true;
 }
 

@@ -91,6 +91,12 @@ bool access_allows(enum imap_verb verb, enum access_part part, acl_rights_t righ
 	return false;
 }
 
+bool access_hides(enum imap_verb verb, acl_rights_t rights)
+{
+	return (rights & ACL_LOOKUP) == 0 && !access_allows(verb, ACCESS_NAMED, rights, NULL) &&
+	       !access_allows(verb, ACCESS_TARGET, rights, NULL);
+}
+
 uint32_t access_flags(acl_rights_t rights)
 {
 	return ((rights & ACL_WRITE) != 0 ? IMAP_FLAG_ANSWERED | IMAP_FLAG_FLAGGED | IMAP_FLAG_DRAFT : 0u) |

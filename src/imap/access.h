@@ -27,6 +27,9 @@ struct access_answer {
  * no_r  set if not; NULL: not wanted */
 bool access_allows(enum imap_verb verb, enum access_part part, acl_rights_t rights, struct access_answer *no_r);
 
+/* Whether VERB must treat the mailbox that it names as missing, for a user with RIGHTS in it. */
+bool access_hides(enum imap_verb verb, acl_rights_t rights);
+
 /* The system flags that somebody with RIGHTS may set and take away (enum imap_flag); keywords need ACL_WRITE. */
 uint32_t access_flags(acl_rights_t rights);
 /* Whether SELECT answers READ-WRITE to somebody with RIGHTS (RFC 4314 section 5.2, RFC 5257 section 4.3). */

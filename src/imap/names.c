@@ -4,22 +4,19 @@
 
 #include <string.h>
 
+#include "user_name.h"
+
 #define DELETED "DELETED." /* as in names_deleted.c */
 #define OTHERS "Other Users"
 #define SHARED "Shared Folders"
 /* By so much the external form may be longer than the internal one. */
 #define PREFIX_MAX 16
 
-static bool is_word(const struct config *config, const char *key, const char *word)
-{
-	return bytes_equal_nocase_str(bytes_of(config_string(config, key)), word);
-}
-
 struct names names_of(const struct config *config, struct bytes user, bool is_admin)
 {
 	struct names n = { .alt = config_switch(config, "altnamespace") && !is_admin,
 		           .unix_sep = config_switch(config, "unixhierarchysep"),
-		           .virt = !is_word(config, "virtdomains", "off") && !is_word(config, "virtdomains", "no"),
+		           .virt = user_names_have_domains(config),
 		           .default_domain = config_string(config, "defaultdomain"),
 		           .is_admin = is_admin,
 		           .user = user,
@@ -177,10 +174,25 @@ static bool first_level(const struct names *n, struct bytes external, const char
 	return true;
 }
 
+/* Remove the domain that its administrator may write at the end of a name. False with WHY: it is another one. */
+static bool remove_own_domain(const struct names *n, struct bytes *external, struct fault *why)
+{
+	const size_t at = bytes_rfind(*external, '@');
+
+	if (at == external->n)
+		return true;
+	if (!bytes_equal_nocase(bytes_from(*external, at), user_name_domain(n->config, n->user)))
+		return fault_set(why, FAULT_CLIENT, "you administer only the mailboxes of your own domain");
+	external->n = at;
+	return check_levels(n, *external, why);
+}
+
 static bool personal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
 {
 	struct bytes rest;
 
+	if (n->is_domain_admin && !remove_own_domain(n, &external, why))
+		return false;
 	if (first_level(n, external, "INBOX", true, &rest)) {
 		names_inbox(n, n->user, to);
 		if (rest.n > 0) {
@@ -310,7 +322,7 @@ static bool leads_back(const struct names *n, struct bytes internal)
 static bool to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
 {
 	size_t start = to->n;
-	struct bytes made;
+	struct bytes made, domain;
 	bool ok;
 
 	if (external.n > 1 && external.p[external.n - 1] == (uint8_t)n->sep)
@@ -323,7 +335,7 @@ static bool to_internal(const struct names *n, struct bytes external, struct buf
 	made = bytes_from(buffer_bytes(to), start);
 	if (ok && made.n > NAMES_MAX)
 		ok = fault_set(why, FAULT_CLIENT, "the mailbox name is too long");
-	if (ok && bytes_equal_str(made, "user"))
+	if (ok && bytes_equal_str(n->is_domain_admin ? split_domain(made, &domain) : made, "user"))
 		ok = fault_set(why, FAULT_CLIENT, "\"user\" is not a mailbox");
 	if (ok && names_is_moving(made))
 		ok = fault_set(why, FAULT_CLIENT, "such names are for mailboxes that come from another server");
@@ -577,6 +589,9 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 	} else {
 		add_external(n, to, local);
 	}
+	/* Without the domain, the end of such a name would be read as one. */
+	if (n->is_domain_admin && bytes_find(local, '@') < local.n)
+		buffer_add(to, user_name_domain(n->config, n->user));
 	buffer_fini(&inbox);
 	buffer_fini(&encoded);
 }

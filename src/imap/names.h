@@ -29,7 +29,8 @@ struct names_source {
 
 struct names {
 	bool alt, unix_sep, virt, is_admin;
-	bool is_utf8; /* external names are UTF-8 (RFC 6855, 9051), not modified UTF-7 */
+	bool is_domain_admin; /* see names_allow_domain_admin(); never together with IS_ADMIN */
+	bool is_utf8;         /* external names are UTF-8 (RFC 6855, 9051), not modified UTF-7 */
 	char sep;
 	const char *default_domain;  /* users and mailboxes of it have names without a domain; NULL: none. Lent by the
 	                                configuration */
@@ -39,6 +40,11 @@ struct names {
 };
 
 struct names names_of(const struct config *config, struct bytes user, bool is_admin);
+/* If N's user is one of `admins` with a domain, give N all rights in the mailboxes of that domain, except deleted ones.
+ * As in Cyrus these are then called user/fred/Work and x; the domain may follow. */
+void names_allow_domain_admin(struct names *n);
+/* Whether N's user administers the mailbox INTERNAL, which need not exist. */
+bool names_administers(const struct names *n, struct bytes internal);
 
 /* Append the internal form of EXTERNAL (a trailing separator is dropped). What is taken is shown under a name that
  * leads back to it. False with WHY (FAULT_CLIENT), TO as before: empty or over-long, an empty level, bad modified
@@ -52,8 +58,8 @@ void names_to_external(const struct names *n, struct bytes internal, struct buff
  * were stored under a name with capitals, before that key was set, are still found: of the names that mean USER the one
  * is taken under which N's source has mailboxes, first as it is written, then in lower case. */
 void names_spell_user(const struct names *n, struct bytes user, struct buffer *to);
-/* The same, but a user whose INBOX is stored under his encoded name only is called by that. It names his mailboxes and
- * what he has in them, not his account. */
+/* The same without the default domain, and a user whose INBOX is stored only under the encoded name is called by that.
+ * The result names the user's mailboxes and data, not the account. */
 void names_stored_user(const struct names *n, struct bytes user, struct buffer *to);
 /* Put the domain of USER into its ASCII form (IDNA), unless it is no domain or his mailboxes are stored under it as it
  * is. */
@@ -76,6 +82,10 @@ void names_recipient(const struct config *config, const struct names_source *sou
 /* Whether USER, as authenticated, can have mailboxes: its INBOX is nobody else's, and its name is nobody else's in
  * lists of rights. False with WHY. */
 bool names_check_user(const struct names *n, struct bytes user, struct fault *why);
+/* The same for a user who is created or logs in: a few more names are reserved (user_name_check_unreserved()). */
+bool names_check_new_user(const struct names *n, struct bytes user, struct fault *why);
+/* False with WHY: INTERNAL would belong to a user with a reserved name. */
+bool names_check_new_owner(const struct names *n, struct bytes internal, struct fault *why);
 /* Append the internal name of USER's INBOX. */
 void names_inbox(const struct names *n, struct bytes user, struct buffer *to);
 /* Whether INTERNAL is USER's: his INBOX or below it. */

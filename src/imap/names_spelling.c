@@ -153,7 +153,7 @@ void names_stored_user(const struct names *n, struct bytes user, struct buffer *
 {
 	struct buffer spelled = { 0 }, encoded = { 0 };
 
-	names_spell_user(n, user, &spelled);
+	names_spell_user(n, n->virt ? user_name_short(n->config, user) : user, &spelled);
 	buffer_add(to, buffer_bytes(find_encoded(n, buffer_bytes(&spelled), &encoded) ? &encoded : &spelled));
 	buffer_fini(&spelled);
 	buffer_fini(&encoded);

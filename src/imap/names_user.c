@@ -1,6 +1,7 @@
 /* names_user.c - which user names are good for mailboxes: those that lead to an INBOX of their own, and back; and what
  * rights a user has, and which names of his folders Cyrus keeps for itself. */
 #include "names.h"
+#include "user_name.h"
 #include "utf8.h"
 
 /* The longest prefix of an INBOX, and room for a folder's name below it. */
@@ -36,13 +37,6 @@ static bool leads_back(const struct names *n, struct bytes user)
 	return is_same;
 }
 
-/* What stands for somebody else, or for nobody, in a list of rights. */
-static bool is_identifier_of_others(struct bytes user)
-{
-	return user.p[0] == '-' || bytes_equal_nocase_str(user, "anyone") ||
-	       bytes_starts_nocase(user, BYTES_LIT("group:"));
-}
-
 bool names_check_user(const struct names *n, struct bytes user, struct fault *why)
 {
 	if (user.n == 0 || user.n > NAMES_MAX - ROOM)
@@ -61,17 +55,44 @@ bool names_check_user(const struct names *n, struct bytes user, struct fault *wh
 				"a user's name may not hold '%c', which means something else in names of mailboxes", c);
 		i += size;
 	}
-	if (is_identifier_of_others(user))
+	if (user_name_is_acl_keyword(user))
 		return fault_set(why, FAULT_CLIENT, "the user's name means something else in lists of rights");
 	return leads_back(n, user) ||
 	       fault_set(why, FAULT_CLIENT, "the INBOX of this user's name would be another user's");
+}
+
+bool names_check_new_user(const struct names *n, struct bytes user, struct fault *why)
+{
+	return names_check_user(n, user, why) && user_name_check_unreserved(n->config, user, why);
+}
+
+bool names_check_new_owner(const struct names *n, struct bytes internal, struct fault *why)
+{
+	struct buffer owner = { 0 };
+	const bool ok = !names_owner(n, internal, &owner) ||
+	                user_name_check_unreserved(n->config, buffer_bytes(&owner), why);
+
+	buffer_fini(&owner);
+	return ok;
+}
+
+void names_allow_domain_admin(struct names *n)
+{
+	n->is_domain_admin = !n->is_admin && user_name_domain(n->config, n->user).n > 0 &&
+	                     user_name_is_listed(n->config, "admins", n->user);
+	n->alt = n->alt && !n->is_domain_admin;
+}
+
+bool names_administers(const struct names *n, struct bytes internal)
+{
+	return n->is_admin || (n->is_domain_admin && names_is_visible(n, internal));
 }
 
 acl_rights_t names_rights(const struct names *n, struct bytes internal, struct bytes acl)
 {
 	const struct acl_user user = { n->user, n->config, n->source == NULL ? NULL : n->source->groups };
 
-	if (n->is_admin)
+	if (names_administers(n, internal))
 		return ACL_ALL;
 	if (names_is_deleted(internal, NULL, NULL))
 		return 0;

@@ -18,6 +18,7 @@
 #include "names.h"
 #include "net_address.h"
 #include "policy.h"
+#include "user_name.h"
 #include "words.h"
 
 #define GROUPS_PATIENCE_MS 3000
@@ -271,7 +272,8 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 		return fault_set(why, FAULT_CLIENT, "may not act as %.*s", BYTES_FMT(authzid));
 	/* A backend has to believe its frontends, which have looked at the administrator's own password. Who speaks for
 	 * users elsewhere, such as webmail, is no administrator. */
-	if (l->class->daemons == LOGIN_NO_DAEMONS && auth_is_admin(cfg, authzid) && !auth_is_admin(cfg, authcid))
+	if (l->class->daemons == LOGIN_NO_DAEMONS && auth_is_any_admin(cfg, authzid) && !auth_is_admin(cfg, authcid) &&
+	    !user_name_same(cfg, authcid, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as the administrator %.*s", BYTES_FMT(authzid));
 	if (!l->class->has_mailboxes)
 		return true;
@@ -279,7 +281,7 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 		return fault_set(why, FAULT_CLIENT, "one of lmtp_admins may only deliver mail");
 	if (!auth_is_privileged(cfg, authcid) && names_is_encoded(authcid))
 		return fault_set(why, FAULT_CLIENT, "the user's name is another user's in modified UTF-7");
-	return auth_is_privileged(cfg, authzid) || names_check_user(&names, authzid, why);
+	return auth_is_privileged(cfg, authzid) || names_check_new_user(&names, authzid, why);
 }
 
 /* One user has one name, whatever capitals it is written with, and whoever is asked about him. */
@@ -355,6 +357,17 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		(void)fault_set(&why, FAULT_CLIENT, "an administrator or a daemon, for whom no token is taken");
 		return refuse(l, REASON_AUTHORIZATION, &why);
 	}
+	/* A separate account admin@DEFAULTDOMAIN, with its own password, must not get the rights of the account admin.
+	 */
+	if (auth_is_listed_in_other_form(cfg, authcid) && users_has_both_forms(l->service->users, authcid)) {
+		(void)fault_set(&why, FAULT_CLIENT,
+		                "users_file has this name with and without defaultdomain, and the other account has "
+		                "special rights: rename one of them");
+		return refuse(l, REASON_AUTHORIZATION, &why);
+	}
+	authcid = user_name_short(cfg, authcid);
+	if (!l->class->takes_any_authzid)
+		authzid = user_name_short(cfg, authzid);
 	if (!may_be(l, authcid, authzid, &why))
 		return refuse(l, REASON_AUTHORIZATION, &why);
 	identity_fini(id);

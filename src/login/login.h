@@ -24,7 +24,7 @@
 struct identity {
 	char *user;              /* owned; the name it acts as; NULL: not authenticated */
 	char *authcid;           /* owned; the name whose password was given */
-	bool is_admin;           /* USER is one of `admins` */
+	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
 	struct login_stay *stay; /* owned; may be NULL */
 };

@@ -17,6 +17,7 @@
 #include "metric.h"
 #include "net_address.h"
 #include "policy.h"
+#include "user_name.h"
 
 #define WAITING_MAX 1000
 /* A password costs thousands of hashes, as many as its account's line says: not on a loop. */
@@ -51,6 +52,20 @@ static enum check_result check_of(enum oauth_result r)
 	return results[r];
 }
 
+/* A name with the default domain may be stored with or without it. */
+static enum saslauthd_result ask_saslauthd(struct login_check *c, struct worker *on)
+{
+	const struct login_service *s = c->service;
+	const struct bytes name = buffer_bytes(&c->name), local = user_name_short(s->config, name),
+			   secret = buffer_bytes(&c->secret);
+	const enum saslauthd_result result = login_saslauthd(s->saslauthd, name, secret, c->protocol, c->client,
+	                                                     s->timeout_ms, on, &c->why);
+
+	if (result != SASLAUTHD_WRONG || local.n == name.n)
+		return result;
+	return login_saslauthd(s->saslauthd, local, secret, c->protocol, c->client, s->timeout_ms, on, &c->why);
+}
+
 /* On a worker's thread. */
 static void run(struct work_item *w, struct worker *on)
 {
@@ -66,8 +81,7 @@ static void run(struct work_item *w, struct worker *on)
 		c->result = check_of(oauth_ask(s->oauth, buffer_bytes(&c->secret), on, &c->user, &c->why));
 		return;
 	}
-	switch (login_saslauthd(s->saslauthd, buffer_bytes(&c->name), buffer_bytes(&c->secret), c->protocol, c->client,
-	                        s->timeout_ms, on, &c->why)) {
+	switch (ask_saslauthd(c, on)) {
 	case SASLAUTHD_RIGHT:
 		c->result = CHECK_RIGHT;
 		break;

@@ -220,6 +220,7 @@ static bool open_all(struct role *r, struct fault *why)
 	r->users = users_open(config_string(c, "users_file"), why);
 	if (r->users == NULL || !reload_open_tls(c, &r->tls_server, &r->tls_client, why))
 		return false;
+	users_use_default_domain(r->users, c);
 	if (config_switch(c, "username_tolower"))
 		users_ignore_case(r->users);
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);

@@ -175,7 +175,9 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
 	const struct names names = names_of(config, bytes_of(user), false);
 	struct buffer name = { 0 };
 
-	if (!names_check_user(&names, bytes_of(user), why))
+	/* An existing user with a reserved name can be renamed or deleted. */
+	if (is_new ? !names_check_new_user(&names, bytes_of(user), why)
+	           : !user_name_is_acl_keyword(bytes_of(user)) && !names_check_user(&names, bytes_of(user), why))
 		return false;
 	if (is_new)
 		user_name_canonical(config, bytes_of(user), &name);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "user_name.h"
 #include "users.h"
 #include "verb_args.h"
 #include "verbs.h"
@@ -57,7 +58,10 @@ int verb_user(int argc, char **argv)
 		} else if ((name = users_spell(file, a.config, bytes_of(a.words[1]), &why)) == NULL) {
 			ok = false;
 		} else if (strcmp(a.words[0], "add") == 0 || strcmp(a.words[0], "passwd") == 0) {
-			ok = verb_user_set_password(file, name, strcmp(a.words[0], "add") == 0, &why);
+			const bool is_new = strcmp(a.words[0], "add") == 0;
+
+			ok = (!is_new || user_name_check_unreserved(a.config, bytes_of(name), &why)) &&
+			     verb_user_set_password(file, name, is_new, &why);
 		} else if (strcmp(a.words[0], "del") == 0) {
 			ok = users_delete(file, bytes_of(name), &why);
 		} else {

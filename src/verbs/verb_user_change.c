@@ -24,6 +24,19 @@ static char *canonical(const struct config *config, const char *name)
 	return copy;
 }
 
+/* A second account with or without the default domain would still log in under the old name. */
+static bool remove_other_form(const struct config *config, const char *file, const char *name, struct fault *why)
+{
+	struct buffer other = { 0 };
+	bool exists = false;
+	const bool ok = !user_name_other_form(config, bytes_of(name), &other) ||
+	                (users_exists(file, buffer_bytes(&other), &exists, why) &&
+	                 (!exists || users_delete(file, buffer_bytes(&other), why)));
+
+	buffer_fini(&other);
+	return ok;
+}
+
 /* The login: TO is NULL: it goes. */
 static bool change_login(const struct config *config, const char *from, const char *to, struct fault *why)
 {
@@ -45,6 +58,8 @@ static bool change_login(const struct config *config, const char *from, const ch
 	else if (ok && (new == NULL || strcmp(old, new) != 0))
 		ok = new != NULL ? users_rename(file, bytes_of(old), bytes_of(new), why)
 		                 : users_delete(file, bytes_of(old), why);
+	if (ok && exists && (new == NULL || !user_name_same(config, bytes_of(old), bytes_of(new))))
+		ok = remove_other_form(config, file, old, why);
 	if (ok && exists)
 		(void)printf("%s: %s; copy the file to machines that have their own\n", file,
 		             to != NULL ? "renamed, with the same password" : "removed");

@@ -23,7 +23,7 @@ static bool check_new_user(const struct verb_args *a, const struct cluster *c, s
 			return fault_set(why, FAULT_CLIENT, "%s is a server's account; choose another name",
 			                 a->words[1]);
 	}
-	return names_check_user(&names, user, why);
+	return names_check_new_user(&names, user, why);
 }
 
 /* Logged in at the first frontend that answers. NULL with WHY. */

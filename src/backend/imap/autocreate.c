@@ -118,8 +118,9 @@ bool autocreate_is_due(struct backend *b, struct bytes user, bool is_mail)
 	bool is_due = false;
 
 	if (!config_switch(b->cfg, is_mail ? "autocreate_post" : "autocreate") || user.n == 0 ||
-	    auth_is_admin(b->cfg, user) || auth_is_proxy(b->cfg, user) || is_server(b, user) ||
-	    !is_listed(b->cfg, user) || (is_mail && !is_somebody(b, user)))
+	    !user_name_check_unreserved(b->cfg, user, NULL) || auth_is_any_admin(b->cfg, user) ||
+	    auth_is_proxy(b->cfg, user) || is_server(b, user) || !is_listed(b->cfg, user) ||
+	    (is_mail && !is_somebody(b, user)))
 		return false;
 	names_inbox(&n, user, &inbox);
 	v = inbox.n <= NAMES_MAX ? backend_view(b, &why) : NULL;

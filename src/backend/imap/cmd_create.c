@@ -48,9 +48,15 @@ static enum cmd_step make(struct session *s, struct command *cmd, struct bytes a
 	struct attribute_changes uses = { .at = &use };
 	struct bytes internal;
 	struct mailbox_op *op;
+	size_t partition;
 
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
+	/* After the check of rights, because the answer reveals where the parent is. */
+	(void)placement_is_here(s->client.backend, cmd->c.partition, &partition);
+	if (!s->identity.is_admin && partition != PARTITION_NONE &&
+	    partition != placement_of(s->client.backend, internal))
+		return answer_no(cmd, "NOPERM", "only administrators choose a partition");
 	if (cmd->c.special_use.n > 0) {
 		use = (struct attribute_change){ .name = BYTES_LIT(METADATA_SPECIAL_USE),
 			                         .value = cmd->c.special_use,
@@ -62,7 +68,7 @@ static enum cmd_step make(struct session *s, struct command *cmd, struct bytes a
 			return answer_no(cmd, "USEATTR", "no such special use, or not of this mailbox");
 	}
 	op = mailbox_op_new(&s->client, ended);
-	(void)placement_is_here(s->client.backend, cmd->c.partition, &op->partition);
+	op->partition = partition;
 	mailbox_op_create(op, internal, acl, &uses);
 	mailbox_op_start(op);
 	return CMD_WANT_COMMIT;
@@ -77,9 +83,6 @@ enum cmd_step cmd_create(struct session *s, struct command *cmd)
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
-	if (!s->identity.is_admin && partition != PARTITION_NONE &&
-	    partition != placement_of(s->client.backend, internal))
-		return answer_no(cmd, "NOPERM", "only administrators choose a partition");
 	if (cmd->is_repeated && operation_stands(s))
 		return operation_repeat_list(s, cmd, &(struct rename_pair){ .to = internal }, 1, ended);
 	return create_check(s, cmd, internal, make);

@@ -97,7 +97,7 @@ static enum cmd_step delete_mailboxes(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if (!names_is_user_root(internal))
 		return delete (s, &internal, 1);
-	if (!s->identity.is_admin)
+	if (!names_administers(&s->names, internal))
 		return answer_no(cmd, "CANNOT", "an INBOX is not deleted");
 	return ask_directory(s, MEMBER_BELOW, internal, delete_user);
 }

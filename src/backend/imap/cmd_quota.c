@@ -18,7 +18,7 @@ static bool may_see(struct session *s, struct command *cmd, struct store_view *v
 	struct mailbox m;
 	acl_rights_t rights;
 
-	return s->identity.is_admin || names_is_owner(&s->names, root, bytes_of(s->identity.user)) ||
+	return names_administers(&s->names, root) || names_is_owner(&s->names, root, bytes_of(s->identity.user)) ||
 	       session_mailbox(s, cmd, v, root, ACCESS_NAMED, &m, &rights);
 }
 
@@ -62,7 +62,7 @@ static bool may_see_root_of(struct session *s, struct command *cmd, struct store
 {
 	acl_rights_t rights = 0;
 
-	if (s->identity.is_admin)
+	if (names_administers(&s->names, *internal))
 		return true;
 	for (struct bytes name = *internal; name.n > 0 && (rights & (ACL_LOOKUP | ACL_READ)) == 0;
 	     name = names_above(name)) {
@@ -169,12 +169,12 @@ enum cmd_step cmd_setquota(struct session *s, struct command *cmd)
 	struct bytes root;
 	struct submission *sub;
 
-	if (!s->identity.is_admin)
+	if (!session_name(s, cmd, cmd->c.mailbox, &root))
+		return CMD_DONE;
+	if (!names_administers(&s->names, root))
 		return answer_no(cmd, "NOPERM", "only administrators set limits");
 	if (!take_settings(&cmd->c, &limits))
 		return answer_no(cmd, "CANNOT", "STORAGE, MESSAGE and MAILBOX can be limited");
-	if (!session_name(s, cmd, cmd->c.mailbox, &root))
-		return CMD_DONE;
 	sub = submission_new(&s->client);
 	sub->intent.op = INTENT_SET_QUOTA;
 	sub->intent.set_quota = (struct intent_set_quota){ arena_copy(&sub->arena, root), limits };

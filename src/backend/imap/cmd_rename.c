@@ -116,7 +116,8 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 /* Whether the user may take FROM away, or what is below it where FROM itself is no mailbox. False: answered. */
 static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 {
-	bool is_own = s->identity.is_admin || names_is_owner(&s->names, from, bytes_of(s->identity.user)), may;
+	bool is_own = names_administers(&s->names, from) || names_is_owner(&s->names, from, bytes_of(s->identity.user)),
+	     may;
 	struct store_view *v = session_view(s, cmd);
 	struct mailbox m;
 	struct fault why;
@@ -197,6 +198,7 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 {
 	size_t partition;
 	struct bytes from, to;
+	struct fault why;
 
 	if (!session_two_names(s, cmd, &from, &to))
 		return CMD_DONE;
@@ -207,9 +209,13 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 		                              : answer_no(cmd, "ALREADYEXISTS", "that is its name");
 	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another server, not both at once");
+	if (partition != PARTITION_NONE && !may_take(s, cmd, from)) /* the next answer reveals where it is */
+		return CMD_DONE;
 	if (partition != PARTITION_NONE && partition != placement_of(s->client.backend, from))
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another partition, not both at once");
 	if (names_is_below(to, from) && !names_is_inbox(&s->names, from, bytes_of(s->identity.user)))
 		return answer_no(cmd, "CANNOT", "a mailbox cannot go below itself");
+	if (names_is_user_root(to) && !names_check_new_owner(&s->names, to, &why))
+		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
 	return user_command(s, cmd, from, to, rename_mailboxes);
 }

@@ -326,6 +326,7 @@ static bool fetch_url(struct session *s, struct command *cmd, struct store_view 
 			                      .is_admin = auth_is_admin(b->cfg, u.user),
 			                      .budget = (size_t)b->limits->max_message };
 		reader.names = backend_names(b, reader.user, reader.is_admin);
+		names_allow_domain_admin(&reader.names);
 		reader.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
 			return false;

@@ -22,9 +22,10 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 {
 	struct buffer own = { 0 }, owner = { 0 };
 	struct bytes made;
+	struct fault why;
 	struct access_answer no = { "NOPERM", "you may not create it" };
 	/* A user's INBOX and shared roots are an administrator's to make. */
-	bool may = acl == NULL ? s->identity.is_admin
+	bool may = acl == NULL ? names_administers(&s->names, c->internal)
 	                       : access_allows(cmd->c.verb, ACCESS_PARENT, session_rights(s, c->above, *acl), &no);
 
 	/* Who could not make it is not told that one he may not see is there. */
@@ -38,6 +39,8 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 		                 "the name is not modified UTF-7 in its shortest form, or holds a control character");
 	if (acl != NULL)
 		return c->allowed(s, cmd, *acl);
+	if (!names_check_new_owner(&s->names, c->internal, &why))
+		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
 	if (names_owner(&s->names, c->internal, &owner)) {
 		acl_write_default(&own, buffer_bytes(&owner));
 	} else {

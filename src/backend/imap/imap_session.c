@@ -135,6 +135,7 @@ void session_logged_in(struct session *s)
 
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->names = backend_names(b, bytes_of(s->identity.user), s->identity.is_admin);
+	names_allow_domain_admin(&s->names);
 	session_enter(s, SESSION_AUTHED);
 	conn_set_timeout(s->client.conn, config_number(b->cfg, "imap_idle_timeout_s") * 1000);
 	log_event(LOG_DEBUG, "imap.login.accepted", LOG_U64("conn", s->client.id), LOG_STR("user", s->identity.user),

@@ -23,7 +23,7 @@ struct bytes metadata_user(struct session *s, struct arena *a, struct bytes inte
 
 	if (!is_private(name))
 		return BYTES_NONE;
-	if (s->identity.is_admin && bytes_equal_str(name, METADATA_SPECIAL_USE) &&
+	if (names_administers(&s->names, internal) && bytes_equal_str(name, METADATA_SPECIAL_USE) &&
 	    names_owner(&s->names, internal, &owner)) {
 		user = arena_copy(a, buffer_bytes(&owner));
 		buffer_fini(&owner);
@@ -124,7 +124,7 @@ static struct bytes last_login_user(struct session *s, struct arena *a, struct b
 	struct bytes user = BYTES_NONE;
 	struct buffer owner = { 0 };
 
-	if (s->identity.is_admin && names_owner(&s->names, internal, &owner) &&
+	if (names_administers(&s->names, internal) && names_owner(&s->names, internal, &owner) &&
 	    names_is_inbox(&s->names, internal, buffer_bytes(&owner)))
 		user = arena_copy(a, buffer_bytes(&owner));
 	buffer_fini(&owner);

@@ -149,7 +149,7 @@ static enum cmd_step ask(struct session *s, enum member_directory_verb verb, str
 /* False: answered. */
 static bool user_command_may_move(struct session *s, struct command *cmd, struct bytes root)
 {
-	if (!s->identity.is_admin || !names_is_user_root(root) ||
+	if (!names_administers(&s->names, root) || !names_is_user_root(root) ||
 	    config_switch(s->client.backend->cfg, "allowusermoves"))
 		return true;
 	(void)answer_no(cmd, "CANNOT", "allowusermoves is off on this server");
@@ -159,7 +159,7 @@ static bool user_command_may_move(struct session *s, struct command *cmd, struct
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
                            cmd_fn *only_mailboxes)
 {
-	if (!s->identity.is_admin || !names_is_user_root(from) || (to.n > 0 && !names_is_user_root(to)) ||
+	if (!names_administers(&s->names, from) || !names_is_user_root(from) || (to.n > 0 && !names_is_user_root(to)) ||
 	    (to.n > 0 && names_is_inbox(&s->names, from, bytes_of(s->identity.user))) ||
 	    store_set_level(s->client.backend->stores) < USER_PART_LEVEL)
 		return only_mailboxes(s, cmd);

@@ -155,7 +155,8 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 		struct mailbox m;
 		struct fault why;
 
-		if (!is_his(c, name) && !is_his_deleted(c, name) &&
+		/* Entries for anyone are not those of a user who was once given that name. */
+		if (!user_name_is_acl_keyword(c->from) && !is_his(c, name) && !is_his_deleted(c, name) &&
 		    store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && user_plan_new_acl(c, m.acl, &acl)) {
 			p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &cap, sizeof(*p->acls));
 			p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, name),

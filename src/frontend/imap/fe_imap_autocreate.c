@@ -25,7 +25,7 @@ bool fe_autocreate_is_due(struct fe_imap *s)
 {
 	struct bytes user = bytes_of(s->user);
 	struct buffer inbox = { 0 };
-	bool is_due = config_switch(fe_of(s)->config, "autocreate") && !s->is_admin &&
+	bool is_due = config_switch(fe_of(s)->config, "autocreate") && !auth_is_any_admin(fe_of(s)->config, user) &&
 	              !auth_is_proxy(fe_of(s)->config, user) && locations_is_ready(fe_of(s)->locations) &&
 	              find_inbox(s, &inbox) == LOCATIONS_NONE;
 

@@ -32,7 +32,20 @@ struct found {
 	struct place place;    /* if it is there */
 };
 
-/* Find the mailbox that the client calls EXTERNAL. False: *STEP_R is what the handler returns. */
+/* Whether only a backend can evaluate ACL, because this frontend is configured without groups. */
+static bool has_unknown_groups(const struct fe_imap *s, struct bytes acl)
+{
+	return s->names.source->groups == NULL && bytes_search(acl, BYTES_LIT("group:")) < acl.n;
+}
+
+/* Whether the command must be answered as if the mailbox were missing. */
+static bool is_hidden(const struct fe_imap *s, struct bytes internal, struct bytes acl)
+{
+	return access_hides(s->cmd.c.verb, fe_imap_rights(s, internal, acl)) && !has_unknown_groups(s, acl);
+}
+
+/* Find the mailbox that the client calls EXTERNAL; a hidden one is not there. False: *STEP_R is what the handler
+ * returns. */
 static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, enum fe_step *step_r)
 {
 	struct buffer internal = { 0 };
@@ -48,6 +61,8 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 	f_r->internal = arena_copy(&s->cmd.arena, buffer_bytes(&internal));
 	buffer_fini(&internal);
 	result = locations_find(fe_imap_locations(s), f_r->internal, &s->cmd.arena, &f_r->place);
+	if (result == LOCATIONS_FOUND && f_r->place.is_active && is_hidden(s, f_r->internal, f_r->place.acl))
+		result = locations_is_complete(fe_imap_locations(s)) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
 	f_r->is_there = result == LOCATIONS_FOUND && f_r->place.is_active;
 	if (result == LOCATIONS_FAILED)
 		*step_r = fe_imap_reply(s, "NO", "[UNAVAILABLE] the mailbox list cannot be read now");
@@ -211,6 +226,20 @@ static bool is_server(struct fe_imap *s, struct bytes name)
 	return false;
 }
 
+/* Whether the user may be able to create INTERNAL. Otherwise no answer may depend on the mailboxes above it. */
+static bool may_create(struct fe_imap *s, struct bytes internal)
+{
+	char server[LOCATIONS_SERVER_MAX];
+	struct place place;
+
+	if (names_administers(&s->names, internal) || names_is_owner(&s->names, internal, bytes_of(s->user)))
+		return true;
+	return find_above(s, &internal, 0, server) &&
+	       locations_find(fe_imap_locations(s), internal, &s->cmd.arena, &place) == LOCATIONS_FOUND &&
+	       (access_allows(IMAP_CREATE, ACCESS_PARENT, fe_imap_rights(s, internal, place.acl), NULL) ||
+	        has_unknown_groups(s, place.acl));
+}
+
 /* CREATE: where asked, else with its nearest parent, else anywhere. */
 enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 {
@@ -225,6 +254,8 @@ enum fe_step fe_to_new_mailbox(struct fe_imap *s)
 
 	if (!find(s, s->cmd.c.mailbox, &f, &step))
 		return step;
+	if (!f.is_there && !may_create(s, f.internal))
+		return fe_imap_missing(s, "[NOPERM] you may not create it");
 	above = f.internal;
 	has_above = !f.is_there && find_above(s, &above, 0, server);
 	if (f.is_there) /* whether he may be told so its server knows */
@@ -262,7 +293,7 @@ static bool find_below(struct fe_imap *s, struct bytes internal, char server_r[L
 enum fe_step fe_to_quota_root(struct fe_imap *s)
 {
 	const acl_rights_t knows = ACL_LOOKUP | ACL_READ;
-	bool is_mailbox = s->cmd.c.verb == IMAP_GETQUOTAROOT;
+	bool is_mailbox = s->cmd.c.verb == IMAP_GETQUOTAROOT, is_admin;
 	char server[LOCATIONS_SERVER_MAX];
 	enum fe_step step;
 	struct bytes above;
@@ -270,14 +301,18 @@ enum fe_step fe_to_quota_root(struct fe_imap *s)
 
 	if (!find(s, s->cmd.c.mailbox, &f, &step))
 		return step;
+	is_admin = names_administers(&s->names, f.internal);
+	if (s->cmd.c.verb == IMAP_SETQUOTA && !is_admin)
+		return fe_imap_reply(s, "NO", "[NOPERM] only administrators set limits");
 	above = f.internal;
 	if (f.is_there && (!is_mailbox || (rights_in(s, &f) & knows) != 0))
 		return fe_imap_choose_for(s, f.internal, f.place.server);
 	if (!s->cmd.has_synced)
 		return FE_SYNC;
 	if (is_mailbox ? find_above(s, &above, knows, server) ||
-	                         (s->is_admin && locations_any_server(fe_imap_locations(s), f.internal, server))
-	               : find_below(s, f.internal, server))
+	                         (is_admin && locations_any_server(fe_imap_locations(s), f.internal, server))
+	               : (is_admin || names_is_owner(&s->names, f.internal, bytes_of(s->user))) &&
+	                         find_below(s, f.internal, server))
 		return fe_imap_choose(s, server);
 	return fe_imap_reply(s, "NO",
 	                     is_mailbox ? "[NONEXISTENT] no such mailbox" : "[NONEXISTENT] no such quota root");
@@ -356,7 +391,8 @@ static bool is_of_user(struct fe_imap *s, const struct found *f)
 {
 	struct buffer target = { 0 };
 	struct fault why;
-	bool is = s->is_admin && names_is_user_root(f->internal) && locations_has_user_jobs(fe_imap_locations(s));
+	bool is = names_administers(&s->names, f->internal) && names_is_user_root(f->internal) &&
+	          locations_has_user_jobs(fe_imap_locations(s));
 
 	if (is && s->cmd.c.verb == IMAP_RENAME)
 		is = names_to_internal(&s->names, s->cmd.c.target, &target, &why) &&
@@ -374,8 +410,9 @@ static const char *is_split(struct fe_imap *s, const struct found *f)
 
 	if (is_of_user(s, f))
 		return NULL;
-	if (s->cmd.c.verb == IMAP_DELETE ? !names_is_user_root(f->internal) || !s->is_admin
-	                                 : names_is_inbox(&s->names, f->internal, bytes_of(s->user)))
+	if (s->cmd.c.verb == IMAP_DELETE
+	            ? !names_is_user_root(f->internal) || !names_administers(&s->names, f->internal)
+	            : names_is_inbox(&s->names, f->internal, bytes_of(s->user)))
 		return NULL;
 	below = arena_printf(&s->cmd.arena, "%.*s.", BYTES_FMT(f->internal));
 	locations_each(fe_imap_locations(s), bytes_of(below), look_elsewhere, &e);

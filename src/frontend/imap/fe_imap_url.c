@@ -90,6 +90,7 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 
 	names_stored_user(&n, user, &name);
 	n.user = arena_copy(&s->cmd.arena, buffer_bytes(&name));
+	names_allow_domain_admin(&n);
 	buffer_fini(&name);
 	return n;
 }

@@ -19,7 +19,8 @@ static bool may_have_inbox(struct frontend *fe, struct bytes user)
 	(void)snprintf(server, sizeof(server), "%.*s", BYTES_FMT(user));
 	return config_switch(cfg, "autocreate_post") &&
 	       !(locations_master(fe->locations, server, SERVICE_LMTP, address, &epoch) && epoch > 0) &&
-	       !auth_is_admin(cfg, user) && !auth_is_proxy(cfg, user) &&
+	       !auth_is_any_admin(cfg, user) && user_name_check_unreserved(cfg, user, NULL) &&
+	       !auth_is_proxy(cfg, user) &&
 	       (user_name_is_listed(cfg, "autocreate_users", user) || users_lookup(fe->users, user, &ignored));
 }
 

@@ -73,7 +73,7 @@ bool import_accounts_add(struct import_job *j, struct bytes line, struct fault *
 	user_name_canonical(j->args.config, name.n > 0 ? name : old, &canonical);
 	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
-	if (!names_check_user(&names, bytes_of(new_name), why))
+	if (!names_check_new_user(&names, bytes_of(new_name), why))
 		return fault_set(why, FAULT_CLIENT, "%.*s needs a new name that a user of Roost can have",
 		                 BYTES_FMT(old));
 	if (map_put(&j->new_names, old, new_name) != NULL)

@@ -61,6 +61,7 @@ layer_sources = files(
   'imap/imap_session.c',
   'imap/inprogress.c',
   'imap/limit.c',
+  'imap/long_name.c',
   'imap/mailbox_op.c',
   'imap/metadata.c',
   'imap/metadata_cyrus.c',

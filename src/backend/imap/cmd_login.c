@@ -4,6 +4,7 @@
 #include "autocreate.h"
 #include "dispatch.h"
 #include "last_login.h"
+#include "long_name.h"
 #include "policy.h"
 
 static enum cmd_step sasl_line(struct session *s, struct command *cmd, struct bytes line);
@@ -37,7 +38,7 @@ static enum cmd_step logged_in(struct session *s, struct command *cmd)
 	note_login(s);
 	/* A frontend says when: his INBOX may be elsewhere. */
 	if (s->identity.is_proxy || !autocreate_is_due(s->client.backend, bytes_of(s->identity.user), false))
-		return CMD_DONE;
+		return long_name_transfer(s) ? CMD_WANT_COMMIT : CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
 }

@@ -1,0 +1,72 @@
+/* long_name.c - the transfer is this server's part of renaming a user, from a root under which there are no mailboxes.
+ */
+#include "long_name.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "user_name.h"
+#include "user_part.h"
+
+struct transfer {
+	struct shard *shard;
+	uint64_t client;
+};
+
+static void transferred(void *arg, enum user_part_result result)
+{
+	struct transfer *t = arg;
+	struct session *s = map_get_u64(&t->shard->clients, t->client);
+
+	(void)result;
+	free(t);
+	if (s == NULL)
+		return;
+	s->client.waiting--;
+	session_resume(s, CMD_DONE);
+}
+
+/* Mailboxes below ROOT were stored before the domain became the default one, and are not this user's. */
+static bool needs_transfer(const struct backend *b, struct bytes long_name, struct bytes root)
+{
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+	struct view_subscriptions it;
+	struct bytes name;
+	bool needs;
+
+	if (v == NULL)
+		return false;
+	store_view_subscriptions(v, long_name, &it);
+	needs = view_subscriptions_next(&it, &name);
+	view_subscriptions_end(&it);
+	needs = needs && store_view_partitions_below(v, root) == 0 && store_set_level(b->stores) >= USER_PART_LEVEL;
+	store_view_close(&v);
+	return needs;
+}
+
+bool long_name_transfer(struct session *s)
+{
+	struct backend *b = s->client.backend;
+	struct buffer long_name = { 0 }, from = { 0 }, to = { 0 };
+	struct names names = s->names;
+	bool starts;
+
+	if (!user_name_long(b->cfg, names.user, &long_name))
+		return false;
+	names.default_domain = NULL;
+	names_inbox(&names, buffer_bytes(&long_name), &from);
+	names_inbox(&names, names.user, &to);
+	starts = needs_transfer(b, buffer_bytes(&long_name), buffer_bytes(&from));
+	if (starts) {
+		struct transfer *t = must_alloc(sizeof(*t));
+
+		*t = (struct transfer){ s->client.shard, s->client.id };
+		s->client.waiting++;
+		user_part_start(b, buffer_bytes(&from), buffer_bytes(&to), false, transferred, t);
+	}
+	buffer_fini(&long_name);
+	buffer_fini(&from);
+	buffer_fini(&to);
+	return starts;
+}

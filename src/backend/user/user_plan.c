@@ -142,6 +142,15 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 	}
 }
 
+/* An entry for anyone stands for a user who was once given that name only in that user's own, renamed mailboxes. */
+static bool may_name_user(const struct user_change *c, struct bytes name)
+{
+	const struct user_change renamed = { .from_root = c->to_root };
+
+	return !user_name_is_acl_keyword(c->from) ||
+	       (c->to_root.n > 0 && (is_his(&renamed, name) || is_his_deleted(&renamed, name)));
+}
+
 static void plan_acls(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct view_names it;
@@ -155,8 +164,7 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 		struct mailbox m;
 		struct fault why;
 
-		/* Entries for anyone are not those of a user who was once given that name. */
-		if (!user_name_is_acl_keyword(c->from) && !is_his(c, name) && !is_his_deleted(c, name) &&
+		if (may_name_user(c, name) && !is_his(c, name) && !is_his_deleted(c, name) &&
 		    store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && user_plan_new_acl(c, m.acl, &acl)) {
 			p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &cap, sizeof(*p->acls));
 			p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, name),

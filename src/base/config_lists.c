@@ -28,7 +28,8 @@ void config_list_normalize(struct arena *a, struct config_line *l)
 		buffer_add(&list, words_before_remark(value));
 		has_remark = list.n < value.n;
 	}
-	l->value = arena_str(a, buffer_bytes(&list));
+	if (has_remark || strchr(l->value, ',') != NULL)
+		l->value = arena_str(a, buffer_bytes(&list));
 	buffer_fini(&list);
 	if (has_remark)
 		add_warning(a, l,

@@ -25,6 +25,7 @@ unit_tests = {
   'imap_again': ['base', 'imap', 'frontend'],
   'imap_command': ['base', 'imap'],
   'config': ['base'],
+  'plain_text': ['base'],
   'imap_names': ['base', 'imap'],
   'user_names': ['base', 'imap'],
   'imap_threads': ['base', 'imap'],

@@ -45,9 +45,9 @@ enum entry_type {
 
 /* The format level that this program reads and writes: 0 is the first release; 1 added LEVEL entries and whatever else
  * asks store_format_level(); 2 the types from 20 on, and names for deleted mailboxes that are kept; 3 types 22 and 23,
- * and MAILBOXIDs of other servers; 4 what Sieve needs, and type 24; 5 what formats.md lists under "Format level". A new
- * type, or a new field of one, belongs to the next. */
-#define STORE_FORMAT_LEVEL 5
+ * and MAILBOXIDs of other servers; 4 what Sieve needs, and type 24; 5 and 6 what formats.md lists under "Format level".
+ * A new type, or a new field of one, belongs to the next. */
+#define STORE_FORMAT_LEVEL 6
 #define STORE_LEVEL_UNKNOWN \
 	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
 

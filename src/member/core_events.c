@@ -22,6 +22,7 @@
 #include "snapshot_send.h"
 #include "store_copy.h"
 #include "store_gap.h"
+#include "store_term.h"
 #include "turn.h"
 
 enum { EVENTS_MAX = 4096 };
@@ -212,7 +213,7 @@ void core_event_journal(struct writer *w, enum replica_event_type type)
 	struct replica_event ev = { .type = type };
 
 	for (size_t i = count > HISTORY_MAX ? count - HISTORY_MAX : 0; i < count; i++)
-		history_append(history, epochs[i].epoch, epochs[i].first);
+		history_append(history, epochs[i].epoch, store_term_id(s, epochs[i].epoch), epochs[i].first);
 	ev.start.last = store_last_lsn(s);
 	ev.start.durable = store_durable_lsn(s);
 	ev.start.applied = store_applied_lsn(s);

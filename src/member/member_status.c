@@ -127,6 +127,8 @@ static void write_problems(struct writer *w, struct buffer *to)
 	}
 	if (!is_master && (master < 0 || w->peers[master].link == NULL))
 		add_problem(w, to, must_strdup("this member follows no master"));
+	if (replica_has_diverged(w->core))
+		add_problem(w, to, must_strdup("this member and its master have different histories"));
 	if (no_room != NULL && is_master)
 		add_problem(w, to, must_printf("there is no room for mail: %s", no_room->what));
 	if (contested > 0)
@@ -158,6 +160,7 @@ static void write_status(struct writer *w, struct buffer *to)
 	json_key_string(to, "in_sync", bytes_of(words));
 	json_key_string(to, "sync_mode", bytes_of(w->is_async ? "async" : "sync"));
 	format_level_status(w, to);
+	json_key_bool(to, "diverged", replica_has_diverged(w->core));
 	json_key_u64(to, "salvage_kept", kept);
 	json_key_u64(to, "salvage_pending", pending);
 	json_key_u64(to, "lsn", st->last);

@@ -10,7 +10,7 @@ static bool is_of_copy(unsigned type)
 
 static bool is_type(unsigned type)
 {
-	return type >= MESSAGE_HELLO && type <= MESSAGE_WITNESSED;
+	return type >= MESSAGE_HELLO && type <= MESSAGE_FORKED;
 }
 
 /* Older members send 0 there, and look at none. */
@@ -25,9 +25,32 @@ static bool has_raw(unsigned type)
 	       type == MESSAGE_SALVAGED || type == MESSAGE_ENTRY || type == MESSAGE_WITNESSED;
 }
 
+/* A HELLO without ids has the form that members below format level 6 read. */
+static bool has_ids(const struct history *h)
+{
+	for (size_t i = 0; i < h->count; i++) {
+		if (h->rows[i].id != 0)
+			return true;
+	}
+	return false;
+}
+
+static void write_history(struct buffer *to, const struct history *h)
+{
+	size_t id_count = has_ids(h) ? h->count : 0;
+
+	buffer_add_u32le(to, (uint32_t)h->count);
+	for (size_t i = 0; i < h->count; i++) {
+		buffer_add_u64le(to, h->rows[i].epoch);
+		buffer_add_u64le(to, h->rows[i].first);
+	}
+	for (size_t i = 0; i < id_count; i++)
+		buffer_add_u64le(to, h->rows[i].id);
+}
+
 /* u8 type, u64 epoch, u64 lsn, u64 committed, u64 time, or u32 and u32 levels; then HELLO: u32 count, rows of u64
- * epoch, u64 first; OFFER to TAKEN: u64 lsn, u64 offset, u64 next, u64 left, u64 total; ENTRIES, PIECE, BODIES,
- * SALVAGE, SALVAGED, ENTRY, WITNESSED: raw */
+ * epoch, u64 first, optionally a u64 id for each row; OFFER to TAKEN: u64 lsn, u64 offset, u64 next, u64 left, u64
+ * total; ENTRIES, PIECE, BODIES, SALVAGE, SALVAGED, ENTRY, WITNESSED: raw */
 void message_write(struct buffer *to, const struct peer_message *m)
 {
 	buffer_add_u8(to, (uint8_t)m->type);
@@ -36,11 +59,7 @@ void message_write(struct buffer *to, const struct peer_message *m)
 	buffer_add_u64le(to, m->committed);
 	buffer_add_u64le(to, has_levels(m->type) ? (uint64_t)m->needs << 32 | m->reads : m->time_ms);
 	if (m->type == MESSAGE_HELLO) {
-		buffer_add_u32le(to, (uint32_t)m->history->count);
-		for (size_t i = 0; i < m->history->count; i++) {
-			buffer_add_u64le(to, m->history->rows[i].epoch);
-			buffer_add_u64le(to, m->history->rows[i].first);
-		}
+		write_history(to, m->history);
 	} else if (is_of_copy(m->type)) {
 		buffer_add_u64le(to, m->copy.lsn);
 		buffer_add_u64le(to, m->copy.offset);
@@ -70,9 +89,15 @@ static bool read_history(struct cursor *c, struct history *h)
 			return false;
 		if (first == 0 || (i > 0 && (epoch <= h->rows[i - 1].epoch || first <= h->rows[i - 1].first)))
 			return false;
-		h->rows[h->count++] = (struct history_row){ epoch, first };
+		h->rows[h->count++] = (struct history_row){ epoch, first, 0 };
 	}
-	return true;
+	if (cursor_at_end(c))
+		return true;
+	for (uint32_t i = 0; i < count; i++) {
+		if (!cursor_u64le(c, &h->rows[i].id))
+			return false;
+	}
+	return has_ids(h);
 }
 
 bool message_read(struct bytes in, struct peer_message *m_r, struct history *history_r, struct fault *why)

@@ -31,7 +31,11 @@ enum message_type {
 	MESSAGE_SALVAGE = 16, /* follower: an item of a suffix that only it had */
 	MESSAGE_SALVAGED,     /* master: what came of it: an outcome, by entry LSN, of epoch COMMITTED */
 	MESSAGE_WITNESSED,    /* master: the digest that names its process, whose end a witness will tell */
+	MESSAGE_FORKED, /* master, instead of WELCOME: the histories have forked; salvage the entries after COMMON */
 };
+
+/* The format level that a follower must read to be sent FORKED. */
+#define MESSAGE_LEVEL_FORKED 6
 
 /* Of a copy: the checkpoint of LSN, then the entries up to LSN whose bodies are alive (store_copy.h). */
 struct message_copy {
@@ -44,13 +48,13 @@ struct message_copy {
 /* Which fields a type uses stands behind them. */
 struct peer_message {
 	enum message_type type;
-	uint64_t epoch;        /* all: the one the sender acts in (REFUSE: knows of) */
-	uint64_t lsn;          /* WANTED, ENTRY, NONE: of the entry; HELLO: last durable; WELCOME, OFFER: common; ACK,
-	                          BEACON_ACK: durable;	  BEACON: durable with all who may take over (replica_replicated()) */
-	uint64_t committed;    /* HELLO: applied; ENTRIES, BEACON, WELCOME: committed */
-	uint64_t time_ms;      /* BEACON, BEACON_ACK */
-	uint32_t reads, needs; /* HELLO, WELCOME, REFUSE, OFFER: up to which format level the sender reads entries;
-	                          which one its journal needs. The member's, which fills them in */
+	uint64_t epoch; /* all: the one the sender acts in (REFUSE: knows of) */
+	uint64_t lsn;   /* WANTED, ENTRY, NONE: of the entry; HELLO: last durable; WELCOME, OFFER, FORKED: common; ACK,
+	                   BEACON_ACK: durable;	  BEACON: durable with all who may take over (replica_replicated()) */
+	uint64_t committed;       /* HELLO: applied; ENTRIES, BEACON, WELCOME: committed */
+	uint64_t time_ms;         /* BEACON, BEACON_ACK */
+	uint32_t reads, needs;    /* HELLO, WELCOME, REFUSE, OFFER: up to which format level the sender reads entries;
+	                             which one its journal needs. The member's, which fills them in */
 	struct message_copy copy; /* OFFER to TAKEN */
 	struct bytes raw; /* ENTRIES, BODIES: the entries; PIECE: the bytes; ENTRY: one entry; WITNESSED: the digest;
 	                     SALVAGE, SALVAGED: which item, and what it is; borrowed */

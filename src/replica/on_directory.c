@@ -45,6 +45,9 @@ static void append_epoch(struct replica *r)
  * without being asked to leaves it out of the set. */
 static bool may_lack(const struct replica *r, int old_master, uint64_t old_epoch)
 {
+	/* In either mode, a term behind a gap follows a history that this member may not have. */
+	if (r->last > 0 && r->epoch - history_epoch(&r->history, r->last) >= HISTORY_GAP)
+		return true;
 	if (!r->o.is_async || r->last == 0 || r->o.count == 1)
 		return false;
 	if (old_master == (int)r->o.self)
@@ -62,7 +65,7 @@ static void become_master(struct replica *r)
 	r->is_opened = false;
 	r->hand_over_to = -1;
 	r->beacon_ms = 0;
-	r->is_welcome = r->is_stuck = false;
+	r->is_welcome = r->is_stuck = r->is_forked = false;
 	for (size_t i = 0; i < r->o.count; i++) {
 		struct replica_peer *p = &r->peers[i];
 
@@ -87,7 +90,7 @@ static void become_follower(struct replica *r)
 	r->is_opened = false;
 	r->opened_lsn = 0;
 	r->hand_over_to = -1;
-	r->is_welcome = r->is_stuck = false;
+	r->is_welcome = r->is_stuck = r->is_forked = false;
 	r->heard_committed = r->heard_replicated = 0;
 	replica_set_gate(r, false);
 	if (was_master)
@@ -148,6 +151,11 @@ static void take_up(struct replica *r, uint64_t epoch, int master, member_set_t 
 		/* We were master when we went down, with this journal or the one that was given up. Whether a lease of
 		 * that life still holds cannot be known, and PacificA's configurations name one life of a primary: ask
 		 * for the next epoch before acting. */
+		become_follower(r);
+		return;
+	}
+	/* A directory that had lost terms has granted an epoch that the journal already has: ask for the next. */
+	if (epoch <= history_epoch(&r->history, r->last)) {
 		become_follower(r);
 		return;
 	}

@@ -33,7 +33,7 @@ void replica_on_appended(struct replica *r, const struct replica_event *ev)
 {
 	if (ev->lsn <= r->last)
 		return;
-	history_append(&r->history, ev->epoch, r->last + 1);
+	history_append(&r->history, ev->epoch, ev->term_id, r->last + 1);
 	r->last = ev->lsn;
 	r->needs = ev->needs;
 	r->needs_ms = r->now_ms;
@@ -45,7 +45,7 @@ void replica_on_followed(struct replica *r, const struct replica_event *ev)
 {
 	if (ev->lsn <= r->last)
 		return;
-	history_append(&r->history, ev->epoch, ev->lsn);
+	history_append(&r->history, ev->epoch, ev->term_id, ev->lsn);
 	r->last = ev->lsn;
 }
 
@@ -94,6 +94,7 @@ void replica_on_saved(struct replica *r, uint64_t lsn)
 {
 	history_truncate(&r->history, lsn);
 	r->last = r->durable = r->applied = r->committed = lsn;
+	r->is_stuck = r->is_forked = false;
 	r->heard_committed = r->heard_replicated = 0;
 }
 

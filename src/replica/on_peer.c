@@ -84,6 +84,14 @@ static void on_hello(struct replica *r, size_t peer, const struct replica_event 
 	answer.type = MESSAGE_WELCOME;
 	answer.lsn = history_common(&r->history, r->last, ev->history, m->lsn);
 	p->acked = answer.lsn;
+	/* In asynchronous mode a follower salvages every divergent tail anyway. */
+	if (answer.lsn < m->lsn && !r->o.is_async && m->reads >= MESSAGE_LEVEL_FORKED &&
+	    history_has_forked(&r->history, ev->history, answer.lsn, m->committed)) {
+		p->is_welcomed = false;
+		answer.type = MESSAGE_FORKED;
+		replica_send(r, peer, &answer);
+		return;
+	}
 	if (answer.lsn + 1 < ev->kept.first || (answer.lsn == 0 && ev->kept.prefers_copy)) {
 		p->is_welcomed = false; /* until it has taken a copy and says HELLO again */
 		a = replica_act(r, ACTION_GIVE);
@@ -140,8 +148,22 @@ static void on_welcome(struct replica *r, size_t peer, const struct peer_message
 	if (r->durable > r->last)
 		r->durable = r->last;
 	r->is_welcome = true;
-	r->is_stuck = false;
+	r->is_stuck = r->is_forked = false;
 	replica_send(r, peer, &ack);
+}
+
+static void on_forked(struct replica *r, size_t peer, const struct peer_message *m)
+{
+	if (r->is_welcome || m->lsn >= r->last) {
+		disconnect(r, peer);
+		return;
+	}
+	if (!r->is_forked)
+		replica_act(r, ACTION_REPORT)->text =
+			"this member and its master have different histories: the entries that only this member has are salvaged";
+	r->is_forked = true;
+	disconnect(r, peer);
+	replica_act(r, ACTION_SAVE)->lsn = m->lsn;
 }
 
 /* The copy takes the place of all that is here, so it has to be of more than both have. */
@@ -155,7 +177,7 @@ static void on_offer(struct replica *r, size_t peer, const struct peer_message *
 	}
 	if (!may_part(r, peer, m))
 		return;
-	r->is_stuck = false;
+	r->is_stuck = r->is_forked = false;
 	a = replica_act(r, ACTION_TAKE);
 	a->peer = peer;
 	a->lsn = m->copy.lsn;
@@ -249,6 +271,8 @@ static void from_master(struct replica *r, const struct replica_event *ev)
 		on_welcome(r, ev->peer, m);
 	} else if (m->type == MESSAGE_OFFER) {
 		on_offer(r, ev->peer, m);
+	} else if (m->type == MESSAGE_FORKED) {
+		on_forked(r, ev->peer, m);
 	} else if (!r->is_welcome) {
 		return;
 	} else if (m->type == MESSAGE_BEACON) {
@@ -274,6 +298,7 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 		break;
 	case MESSAGE_WELCOME:
 	case MESSAGE_OFFER:
+	case MESSAGE_FORKED:
 	case MESSAGE_ENTRIES:
 	case MESSAGE_BEACON:
 		if (r->role == REPLICA_FOLLOWER && (int)ev->peer == r->master)

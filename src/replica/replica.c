@@ -308,6 +308,11 @@ uint64_t replica_acked(const struct replica *r, size_t peer)
 	return peer == r->o.self ? r->durable : r->peers[peer].acked;
 }
 
+bool replica_has_diverged(const struct replica *r)
+{
+	return r->is_stuck || r->is_forked;
+}
+
 bool replica_is_connected(const struct replica *r, size_t peer)
 {
 	return peer == r->o.self || r->peers[peer].is_connected;

@@ -92,8 +92,9 @@ struct replica_event {
 	bool is_granted;
 	uint64_t incarnation; /* one process of one member; never 0 */
 	uint64_t lsn, epoch;
-	uint64_t needs; /* LOCAL_APPENDED, asynchronous mode: all of the in-sync set must have this much before LSN is
-	                   committed */
+	uint64_t term_id; /* FOLLOWED, LOCAL_APPENDED: the id of the term EPOCH (history.h) */
+	uint64_t needs;   /* LOCAL_APPENDED, asynchronous mode: all of the in-sync set must have this much before LSN is
+	                     committed */
 	struct {
 		uint64_t last, durable, applied;
 		uint64_t first_complete_lsn; /* of a copy that was taken: whole once durable up to here; 0: always */
@@ -183,6 +184,9 @@ bool replica_is_able(const struct replica *r);
 uint64_t replica_act_until(const struct replica *r);
 /* Durable on PEER as far as known (self: here). */
 uint64_t replica_acked(const struct replica *r, size_t peer);
+/* A follower: whether it has entries that may have been acknowledged and that its master lacks. It is not in sync until
+ * they are salvaged. */
+bool replica_has_diverged(const struct replica *r);
 bool replica_is_connected(const struct replica *r, size_t peer);
 
 #endif

@@ -69,6 +69,7 @@ struct replica {
 	uint64_t heard_replicated; /* asynchronous mode: whoever may take over has that much, by the master's last
 	                              beacon */
 	bool is_stuck;             /* our applied entries are not the master's: an operator must look */
+	bool is_forked;            /* the master has sent FORKED, and our entries are not salvaged yet */
 	uint64_t last_ask_ms;
 	/* By beacons that we acknowledged PROMISED_TO may act until then, by our clock. Kept when we become master. */
 	uint64_t promised_until;

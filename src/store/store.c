@@ -37,9 +37,7 @@ static void close_parts(struct store *s)
 	if (s->journal.dir != NULL)
 		journal_close(&s->journal);
 	s->journal = (struct journal){ 0 };
-	free(s->term.text);
-	s->term.text = NULL;
-	s->term.exists = false;
+	store_forget_terms(s);
 }
 
 static void free_store(struct store *s)

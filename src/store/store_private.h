@@ -46,7 +46,8 @@ struct store_turn {
 struct store_newest_term {
 	bool exists;
 	struct store_term newest;
-	char *text; /* holds its strings */
+	char *text;        /* holds its strings */
+	struct buffer ids; /* of the newest terms, in the form of the index */
 };
 
 /* index/store_digest.c: the digests seen, and where the next slice begins. */

@@ -154,11 +154,8 @@ enum store_result turn_entry(struct store *s, struct entry *e)
 	if (result != STORE_OK)
 		return result;
 	store_level_note(s, e);
-	if (e->type == ENTRY_EPOCH) {
-		const struct store_term term = store_term_of(e);
-
-		store_note_term(s, &term);
-	}
+	if (e->type == ENTRY_EPOCH)
+		store_note_term(s, e);
 	return STORE_OK;
 }
 

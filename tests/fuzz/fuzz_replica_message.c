@@ -38,7 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		FUZZ_CHECK(common == 0 || history_epoch(&a, common) == history_epoch(&b, common));
 		history_truncate(&a, common);
 		FUZZ_CHECK(a.count == 0 || a.rows[a.count - 1].first <= common);
-		history_append(&a, UINT64_MAX, common + 1);
+		history_append(&a, UINT64_MAX, 0, common + 1);
 		FUZZ_CHECK(history_epoch(&a, common + 1) == UINT64_MAX);
 	}
 	return 0;

@@ -96,8 +96,8 @@ static void start(struct member *m, bool is_master, bool is_async)
 		                    .start = { .last = 10, .durable = 10, .applied = 8, .history = &history } };
 
 	history.count = 0;
-	history_append(&history, 1, 1);
-	history_append(&history, 3, 6);
+	history_append(&history, 1, 0, 1);
+	history_append(&history, 3, 0, 6);
 	*m = (struct member){ .core = replica_new(&o),
 		              .now_ms = 5000,
 		              .last = 10,

@@ -214,7 +214,7 @@ static void start_core(struct core *c)
 	for (size_t i = 0; i < world.count; i++)
 		o.names[i] = names[i];
 	for (uint64_t lsn = 1; lsn <= c->last; lsn++)
-		history_append(&history, c->journal[lsn].epoch, lsn);
+		history_append(&history, c->journal[lsn].epoch, 0, lsn);
 	c->replica = replica_new(&o);
 	c->dials = -1;
 	c->is_gate_open = false;

@@ -43,7 +43,7 @@ static void start(void)
 	static struct history h;
 
 	h.count = 0;
-	history_append(&h, 7, 1);
+	history_append(&h, 7, 0, 1);
 	now = 5000;
 	core = replica_new(&o);
 	step((struct replica_event){ .type = EVENT_START, .start = { 10, 10, 10, .history = &h } });
@@ -119,7 +119,7 @@ static void a_handed_over_term_waits_for_nobody_that_it_names(void **state)
 	struct history h = { 0 };
 
 	(void)state;
-	history_append(&h, 7, 1);
+	history_append(&h, 7, 0, 1);
 	start();
 	config(7, "a", "a b");
 	step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
@@ -389,7 +389,7 @@ static void what_may_be_taken_back_is_what_not_all_who_may_take_over_have(void *
 	struct history h = { 0 };
 
 	(void)state;
-	history_append(&h, 7, 1);
+	history_append(&h, 7, 0, 1);
 	now = 5000;
 	core = replica_new(&o);
 	step((struct replica_event){ .type = EVENT_START, .start = { 10, 10, 10, .history = &h } });
@@ -428,7 +428,7 @@ static bool skips(uint64_t epoch, size_t last, const char *const configs[][2])
 	bool skips;
 
 	if (last > 0)
-		history_append(&h, epoch, 1);
+		history_append(&h, epoch, 0, 1);
 	now = 5000;
 	core = replica_new(&o);
 	step((struct replica_event){ .type = EVENT_START, .start = { last, last, last, .history = &h } });

@@ -12,6 +12,7 @@
 #include "maintenance.h"
 #include "salvage_file.h"
 #include "salvager.h"
+#include "store_term.h"
 #include "writer.h"
 
 struct follower {
@@ -35,6 +36,14 @@ bool follower_is_applying(const struct member_partition *p)
 	return p->follower->is_applying;
 }
 
+static void report_followed(struct member_partition *p, lsn_t lsn)
+{
+	struct replica_event ev = { .type = EVENT_FOLLOWED, .lsn = lsn, .epoch = store_epoch_at(p->store, lsn) };
+
+	ev.term_id = store_term_id(p->store, ev.epoch);
+	core_event(p->writer, &ev);
+}
+
 /* Append one entry; false: the connection was dropped. */
 static bool append_one(struct member_partition *p, size_t peer, struct bytes raw, lsn_t lsn, epoch_t epoch,
                        lsn_t *untold)
@@ -47,7 +56,7 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 	/* BUSY at most twice: what is being flushed, and what was appended since. */
 	while ((result = store_follow_append(p->store, raw, &why)) == STORE_FOLLOW_BUSY) {
 		if (*untold != 0)
-			core_event_lsn(w, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
+			report_followed(p, *untold);
 		*untold = 0;
 		flusher_begin(p);
 		flusher_wait(p);
@@ -67,8 +76,8 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 	/* The core must hear of the first entry of each epoch, and of the last of all. */
 	if (lsn == 1 || store_epoch_at(p->store, lsn - 1) != epoch) {
 		if (*untold != 0)
-			core_event_lsn(w, EVENT_FOLLOWED, *untold, store_epoch_at(p->store, *untold));
-		core_event_lsn(w, EVENT_FOLLOWED, lsn, epoch);
+			report_followed(p, *untold);
+		report_followed(p, lsn);
 		*untold = 0;
 	} else {
 		*untold = lsn;
@@ -100,7 +109,7 @@ void follower_append(struct member_partition *p, size_t peer, const struct peer_
 		raw = bytes_from(raw, (size_t)n);
 	}
 	if (untold != 0)
-		core_event_lsn(w, EVENT_FOLLOWED, untold, store_epoch_at(p->store, untold));
+		report_followed(p, untold);
 	flusher_begin(p);
 }
 

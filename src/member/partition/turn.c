@@ -15,6 +15,7 @@
 #include "flusher.h"
 #include "format_level.h"
 #include "log.h"
+#include "store_term.h"
 #include "turn_trace.h"
 #include "writer.h"
 
@@ -463,6 +464,7 @@ void turn_run(struct member_partition *p)
 	t->first = t->last - count + 1;
 	/* The followers get the entries while they are being written here: the two syncs run side by side. */
 	appended.lsn = t->last;
+	appended.term_id = store_term_id(p->store, appended.epoch);
 	appended.needs = needed_by_in_sync(p, &with);
 	core_event(w, &appended);
 	entry_stream_pump_all(w);

@@ -15,6 +15,7 @@
 #include "store_level.h"
 #include "store_private.h"
 #include "store_room.h"
+#include "store_term.h"
 #include "store_turn.h"
 
 enum store_result result_of_kv(enum kv_result r)
@@ -295,6 +296,8 @@ static enum store_result run_epoch(struct store *s, struct intent *intent, struc
 	(void)out;
 	if (in->epoch < s->turn.epoch)
 		return STORE_BAD;
+	if (!store_new_term_id(s, &e.term_id))
+		return STORE_FAILED;
 	if (store_is_restored(s)) {
 		uint64_t count = kv_count(s->turn.txn, T_MAILBOX);
 		enum store_result result = next_uidvalidity(s, UIDVALIDITY_AHEAD, count, &e.uidvalidity);

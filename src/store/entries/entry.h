@@ -185,6 +185,7 @@ struct entry {
 	bool is_on;   /* SUBSCRIBE; SEEN: he has seen them */
 	struct entry_seen seen;        /* SEEN */
 	struct bytes master, in_sync;  /* EPOCH */
+	uint64_t term_id;              /* EPOCH: random, from STORE_LEVEL_TERM_IDS on; else 0 */
 	struct bytes op_id, structure; /* APPEND */
 	struct bytes key;              /* SALVAGED */
 	struct quota_limits limits;    /* QUOTA, of the root "name" */

@@ -14,15 +14,19 @@ static void write_epoch(struct buffer *to, const struct entry *e)
 		buffer_add_u32le(to, e->skipped);
 		buffer_add_u32le(to, e->validities);
 	}
+	if (e->term_id != 0)
+		buffer_add_u64le(to, e->term_id);
 }
 
+/* The UIDVALIDITY has four bytes and the other optional fields eight, so the length shows whether it is present. */
 static bool read_epoch(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)a;
 	return cursor_bytes32(c, 4096, &e->master) && cursor_bytes32(c, 65536, &e->in_sync) &&
-	       (cursor_left(c) == (h->has_skips ? 8 : 0) ||
-	        (cursor_u32le(c, &e->uidvalidity) && e->uidvalidity != 0)) &&
-	       (!h->has_skips || (cursor_u32le(c, &e->skipped) && e->skipped != 0 && cursor_u32le(c, &e->validities)));
+	       (cursor_left(c) % 8 == 0 || (cursor_u32le(c, &e->uidvalidity) && e->uidvalidity != 0)) &&
+	       (!h->has_skips ||
+	        (cursor_u32le(c, &e->skipped) && e->skipped != 0 && cursor_u32le(c, &e->validities))) &&
+	       (cursor_at_end(c) || (cursor_u64le(c, &e->term_id) && e->term_id != 0));
 }
 
 /* All mailboxes get a UIDVALIDITY again, in the order of their ids. */
@@ -76,6 +80,8 @@ static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struc
 	enum kv_result r = index_put_term(t, &term);
 
 	(void)changes;
+	if (r == KV_OK && e->term_id != 0 && !store_index_term_id(t, e))
+		r = KV_FAILED;
 	if (r == KV_OK && e->uidvalidity != 0)
 		r = renew_uidvalidity(t, e, a);
 	return r == KV_OK && e->skipped != 0 ? skip_numbers(t, e) : r;

@@ -17,13 +17,6 @@ static enum store_follow refuse_entry(enum store_follow result, struct fault *wh
 	return result;
 }
 
-static void note_term(struct store *s, const struct entry *e)
-{
-	const struct store_term term = store_term_of(e);
-
-	store_note_term(s, &term);
-}
-
 enum store_follow store_follow_append(struct store *s, struct bytes raw, struct fault *why)
 {
 	struct journal *j = &s->journal;
@@ -55,7 +48,7 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 	s->turn.changed = s->turn.records = 0;
 	has_room = ok && index_has_room_for(s, NULL, &e, why);
 	if (has_room && e.type == ENTRY_EPOCH)
-		note_term(s, &e);
+		store_note_term(s, &e);
 	arena_fini(&a);
 	if (!ok)
 		return STORE_FOLLOW_CORRUPT;

@@ -12,17 +12,20 @@
 #include "file.h"
 #include "salvage_file.h"
 #include "store_private.h"
+#include "store_reader.h"
+#include "store_term.h"
 
-/* The member may be running: its journal is only read. */
+/* The member may be running: its partition is only read. */
 static bool find_common(const struct store *s, const struct store_options *to, lsn_t *common_r, struct fault *why)
 {
-	char *path = must_printf("%s/journal", to->dir);
-	struct journal j;
-	bool ok = journal_open(&j, path, 1 << 20, true, why);
+	struct store *member = store_open_reader(to, NULL, why);
+	bool ok = member != NULL && store_find_term(member, why);
 
-	*common_r = ok ? journal_common(&s->journal, &j) : 0;
-	journal_close(&j);
-	free(path);
+	*common_r = ok ? store_common_lsn(s, member) : 0;
+	if (member != NULL) {
+		store_forget_terms(member);
+		store_close_reader(member);
+	}
 	if (ok && *common_r == 0)
 		ok = fault_set(why, FAULT_OPERATOR, "%s and %s have no entry in common: they are not of one server",
 		               s->dir, to->dir);

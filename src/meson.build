@@ -30,7 +30,7 @@ layer_uses = {
   'store': ['base', 'mime', 'imap', 'kv', 'grants'],
   'peer': ['base', 'imap', 'mupdate', 'net', 'auth'],
   'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'login', 'session', 'peer', 'admin'],
-  'directory': ['base', 'mupdate', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
+  'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
   'member': ['base', 'mime', 'trace', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'indexer': ['base', 'mime', 'fulltext', 'store'],
   'backend': ['base', 'trace', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],

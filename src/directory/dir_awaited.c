@@ -135,7 +135,7 @@ static void settled(void *arg)
 		struct server *s = value;
 
 		has_changed = has_changed || s->is_unheard;
-		s->is_unheard = false;
+		s->is_unheard = s->is_unheard && s->held_epoch != 0; /* a held record may lack mailboxes, too */
 		if (is_new && s->is_awaited)
 			submit(d, CHANGE_TOLD, s, "");
 	}
@@ -167,6 +167,8 @@ void dir_awaited_begin(struct directory *d)
 		is_known = is_known || s->epoch > 0 || s->is_awaited;
 		has_servers = has_servers || (s->epoch > 0 && !s->is_foreign);
 		s->is_unheard = s->epoch > 0 && !s->is_foreign && !is_served_elsewhere(s);
+		if (s->is_unheard)
+			dir_hold_unconfirmed(d, s);
 	}
 	d->began_empty = !has_servers && atomic_load(&d->records) == 0;
 	d->has_members = false;

@@ -32,8 +32,8 @@ static struct record copy_record(struct arena *a, const struct record *r)
 
 static struct term copy_term(struct arena *a, const struct term *r)
 {
-	return (struct term){ r->epoch, arena_copy(a, r->master), arena_copy(a, r->in_sync), r->is_awaited,
-		              arena_copy(a, r->partitions) };
+	return (struct term){ r->epoch,      arena_copy(a, r->master),     arena_copy(a, r->in_sync),
+		              r->is_awaited, arena_copy(a, r->partitions), r->held_epoch };
 }
 
 static bool is_other_server(struct bytes a, struct bytes b)
@@ -176,7 +176,7 @@ static enum kv_result decide_term(const struct dir_view *v, void *at, struct cha
 	}
 	if (c->kind == CHANGE_TERM)
 		refusal = term_refusal(&now, c->member, c->asked_epoch, c->wanted.master, c->wanted.in_sync);
-	else if (c->kind == CHANGE_FIRST_TERM && now.epoch >= next.epoch)
+	else if (c->kind == CHANGE_FIRST_TERM && (now.epoch >= next.epoch || now.held_epoch != next.held_epoch))
 		refusal = "the server has a configuration";
 	if (refusal != NULL) {
 		change_refuse(c, arena_printf(&c->arena, "%s: epoch is %llu", refusal, (unsigned long long)now.epoch));
@@ -187,6 +187,7 @@ static enum kv_result decide_term(const struct dir_view *v, void *at, struct cha
 		next.partitions = c->term.partitions;
 	}
 	next.is_awaited = now.is_awaited;
+	next.held_epoch = 0;
 	c->is_ok = true;
 	c->is_changed = true;
 	c->text = "done";
@@ -216,6 +217,27 @@ static enum kv_result decide_awaited(const struct dir_view *v, void *at, struct 
 	return v->put_term(at, c->server, &c->term);
 }
 
+static enum kv_result decide_hold(const struct dir_view *v, void *at, struct change *c)
+{
+	struct term now;
+	enum kv_result result = v->get_term(at, c->server, &now);
+	uint64_t epoch;
+
+	c->is_old = false;
+	if (result != KV_OK)
+		return result;
+	c->is_ok = true;
+	c->text = "";
+	epoch = c->wanted.epoch != 0 ? c->wanted.epoch : now.epoch;
+	if (now.epoch == 0 || epoch <= now.held_epoch || (c->wanted.epoch != 0 && !term_is_behind(&now, &c->wanted)))
+		return KV_OK;
+	c->term = copy_term(&c->arena, &now);
+	c->term.held_epoch = epoch;
+	c->is_old = c->wanted.epoch != 0;
+	c->is_changed = true;
+	return v->put_term(at, c->server, &c->term);
+}
+
 static enum kv_result decide_partition(const struct dir_view *v, void *at, struct change *c)
 {
 	struct term now;
@@ -232,7 +254,9 @@ static enum kv_result decide_partition(const struct dir_view *v, void *at, struc
 	if (c->verdict != CLAIM_GRANTED || now.epoch == 0 ||
 	    bytes_equal(partition_words_find(now.partitions, c->claim.member), partition_noted(c->claim.partition)))
 		return KV_OK;
-	if (partition_is_other(partition_words_find(now.partitions, c->claim.member), c->claim.partition))
+	/* A record that is behind must not catch up in this way. The end of a hold raises the epoch anyway. */
+	if (now.held_epoch == 0 && c->claim.epoch <= now.epoch &&
+	    partition_is_other(partition_words_find(now.partitions, c->claim.member), c->claim.partition))
 		c->term.epoch++;
 	partition_words_set(&words, c->term.partitions, c->claim.member, partition_noted(c->claim.partition));
 	c->term.partitions = arena_copy(&c->arena, buffer_bytes(&words));
@@ -260,6 +284,8 @@ enum kv_result change_decide(const struct dir_view *v, void *at, struct change *
 		return decide_nothing(v, at, c);
 	if (c->kind == CHANGE_AWAIT || c->kind == CHANGE_TOLD)
 		return decide_awaited(v, at, c);
+	if (c->kind == CHANGE_HOLD)
+		return decide_hold(v, at, c);
 	if (c->kind == CHANGE_PARTITION)
 		return decide_partition(v, at, c);
 	if (c->kind == CHANGE_JOB)

@@ -12,15 +12,16 @@
 enum change_kind {
 	CHANGE_RECORD,     /* RESERVE, ACTIVATE, DEACTIVATE, DELETE */
 	CHANGE_TERM,       /* XREIGN: compare-and-swap */
-	CHANGE_FIRST_TERM, /* only if there is none yet, or an older one: the directory was lost and its members know
-	                      better */
+	CHANGE_FIRST_TERM, /* only if there is none yet, or an older one that is held as WANTED has it */
 	CHANGE_NONE,       /* FIND, where only the store knows for sure what is so now */
 	CHANGE_FORCE_TERM, /* hand a server whose members do not join to another of them */
 	CHANGE_AWAIT,      /* the server has to tell its mailboxes (again) */
 	CHANGE_TOLD,       /* it has told them */
-	CHANGE_PARTITION,  /* a member joins with a partition: note it, if it may */
-	CHANGE_JOB,        /* a user is to be renamed or deleted, or mailboxes are to move */
-	CHANGE_JOB_DONE,   /* SERVER has done its part of it; a move that was not made is over */
+	CHANGE_HOLD, /* grant no terms from the record, if WANTED shows that it is behind (then IS_OLD) or has epoch 0
+	              */
+	CHANGE_PARTITION, /* a member joins with a partition: note it, if it may */
+	CHANGE_JOB,       /* a user is to be renamed or deleted, or mailboxes are to move */
+	CHANGE_JOB_DONE,  /* SERVER has done its part of it; a move that was not made is over */
 
 	/* Of a move, with JOB's FROM and ID, and what is SAID of it: */
 	CHANGE_MOVE_STATE,  /* how far it is */

@@ -280,6 +280,7 @@ static const struct command_row rows[] = {
 	{ "RESERVE", 2, 2, T_WRITES | T_MASTER, cmd_reserve, NULL },
 	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
+	{ "XFORCE", 2, 2, T_MASTER, NULL, dir_force },
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
@@ -365,6 +366,8 @@ void dir_changes_done(void *arg, struct change *first)
 			ignored(d, c);
 		if (c->kind == CHANGE_PARTITION) {
 			dir_partition_noted(d, c);
+		} else if (c->kind == CHANGE_HOLD) {
+			dir_hold_done(d, c);
 		} else if (c->kind == CHANGE_AWAIT || c->kind == CHANGE_TOLD) {
 			dir_awaited_done(d, c);
 		} else if (c->kind >= CHANGE_JOB && c->kind != CHANGE_MOVE_ROW) {

@@ -1,46 +1,32 @@
-/* dir_first.c - the configuration of a server that has none on record, or an older one than its members know: after a
- * loss.
+/* dir_first.c - the next configuration of a server whose record is missing or held (dir_hold.c): by term_first(), or by
+ * an operator's order.
  *
- * It is taken up once every member of its in-sync set has joined (term_first()). A member that was away when the set
- * last changed knows an older one than is in force, which may name itself alone. So members that are in the
- * configuration files and have not joined are given PATIENCE_MS from the first one that has to do so, which is longer
- * than those that live pause between two tries. */
+ * A master of a released version does not report that it is serving. So that a lost directory does not cut such a
+ * master off, a server without a record waits only PATIENCE_MS for members outside the newest in-sync set if all
+ * connected members are of a released version. That is longer than a running daemon pauses between two attempts. */
 #include "dir_claim.h"
 #include "dir_session.h"
+#include "log.h"
 #include "option_words.h"
 
 #define PATIENCE_MS 7000
 
-/* Whether a member of S has a newer configuration than the one on record. */
-static bool is_behind(const struct server *s)
+/* The epoch of M's newest journal entry, as text; empty: M is of a released version. */
+static struct bytes journal_epoch(const struct member *m)
 {
-	LIST_EACH(at, &s->members)
-	{
-		const struct member *m = LIST_OBJECT(at, struct member, in_server);
-
-		if (m->node.session != 0 && m->claim_epoch > s->epoch)
-			return true;
-	}
-	return false;
+	return m->node.options == NULL ? BYTES_NONE : option_words_find(bytes_of(m->node.options), "journal");
 }
 
-static bool has_all_members(const struct server *s)
+static bool has_only_released_members(const struct server *s)
 {
-	uint64_t joined = 0, expected = 0, n;
-
 	LIST_EACH(at, &s->members)
 	{
 		const struct member *m = LIST_OBJECT(at, struct member, in_server);
 
-		if (m->node.session == 0 || member_is_remote(m))
-			continue;
-		joined++;
-		if (m->node.options != NULL &&
-		    bytes_to_u64(option_words_find(bytes_of(m->node.options), "members"), UINT64_MAX, &n) &&
-		    n > expected)
-			expected = n;
+		if (m->node.session != 0 && journal_epoch(m).n > 0)
+			return false;
 	}
-	return joined >= expected;
+	return true;
 }
 
 static void try_all(void *arg)
@@ -64,7 +50,7 @@ static bool is_patient(struct directory *d, struct server *s)
 {
 	uint64_t now = loop_now_ms(d->loop);
 
-	if (has_all_members(s) || d->patience == NULL)
+	if (server_has_all_members(s) || d->patience == NULL)
 		return false;
 	/* One that ended long ago was for others. */
 	if (s->patient_until_ms == 0 || now > s->patient_until_ms + PATIENCE_MS)
@@ -75,20 +61,73 @@ static bool is_patient(struct directory *d, struct server *s)
 	return true;
 }
 
+static struct change *first_term_change(const struct server *s, const struct term *next)
+{
+	struct change *c = change_new(CHANGE_FIRST_TERM);
+
+	c->server = arena_copy(&c->arena, bytes_of(s->name));
+	c->wanted.epoch = next->epoch;
+	c->wanted.master = arena_copy(&c->arena, next->master);
+	c->wanted.in_sync = arena_copy(&c->arena, next->in_sync);
+	c->wanted.partitions = dir_claim_first(&c->arena, s);
+	c->wanted.held_epoch = s->held_epoch;
+	return c;
+}
+
 void dir_try_first(struct directory *d, struct server *s)
 {
-	struct term first;
+	struct term_claim claims[SERVER_MEMBERS_MAX];
+	struct term now = server_term(s), next;
+	size_t count = server_claims(s, claims);
+	bool has_deadline = s->epoch == 0 && has_only_released_members(s);
+
+	if (count == 0 || (s->epoch > 0 && s->held_epoch == 0))
+		return;
+	for (size_t i = 0; has_deadline && i < count; i++)
+		claims[i].members = 0;
+	if (term_first(&now, claims, count, &next) && !(has_deadline && next.epoch > 1 && is_patient(d, s)))
+		dir_writer_submit(d->writer, first_term_change(s, &next));
+}
+
+static const char *force_refusal(const struct dir_session *s, struct server *server, struct bytes member)
+{
+	const struct member *m = server == NULL ? NULL : server_member(server, member, false);
+
+	if (server == NULL)
+		return "no such server";
+	if (!dir_may_promote(s, server))
+		return "only an administrator or the server's own account may do that";
+	if (!server_awaits_members(server))
+		return "the server is not waiting for its members, so there is nothing to override: leave out --yes";
+	if (m == NULL || m->node.session == 0)
+		return "that member is not connected";
+	if (member_is_remote(m))
+		return "that member is remote (sync_remote)";
+	if ((m->claim_epoch == 0 || bytes_equal_str(journal_epoch(m), "0")) &&
+	    option_words_find(bytes_of(m->node.options), "replaces").n == 0)
+		return "that member is empty: restore a backup on it, or run \"roost replace --yes\" there";
+	return NULL;
+}
+
+void dir_force(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct server *server = registry_server(&s->dir->registry, line->args[0], false);
+	const char *refusal = force_refusal(s, server, line->args[1]);
+	struct term_claim claims[SERVER_MEMBERS_MAX];
+	struct term now, next;
 	struct change *c;
 
-	if ((s->epoch > 0 && !is_behind(s)) || !server_first_term(s, &first))
+	if (refusal != NULL) {
+		dir_answer(s, line->tag, "NO", refusal);
 		return;
-	if (first.epoch > 1 && is_patient(d, s))
-		return;
-	c = change_new(CHANGE_FIRST_TERM);
-	c->server = arena_copy(&c->arena, bytes_of(s->name));
-	c->wanted.epoch = first.epoch;
-	c->wanted.master = arena_copy(&c->arena, first.master);
-	c->wanted.in_sync = arena_copy(&c->arena, first.in_sync);
-	c->wanted.partitions = dir_claim_first(&c->arena, s);
-	dir_writer_submit(d->writer, c);
+	}
+	now = server_term(server);
+	next = term_forced(&now, claims, server_claims(server, claims), line->args[1]);
+	log_event(LOG_WARNING, "directory.reign.forced", LOG_STR("server", server->name),
+	          LOG_BYTES("master", next.master), LOG_STR("account", s->account));
+	c = first_term_change(server, &next);
+	c->session = s->id;
+	c->tag = arena_copy(&c->arena, line->tag);
+	s->writes++;
+	dir_writer_submit(s->dir->writer, c);
 }

@@ -172,6 +172,7 @@ static bool put_server(struct in *i)
 
 	if (!bytes_to_u64(i->fields[2], UINT64_MAX, &r.epoch) || r.epoch == 0 || i->fields[1].n == 0)
 		return bad(i, "a server's name and epoch are wanted");
+	r.held_epoch = r.epoch; /* an export may be of any age */
 	if (i->etcd == NULL)
 		return term_put(i->txn, i->fields[1], &r) == KV_OK ||
 		       bad(i, "the store cannot take it: see the line before");

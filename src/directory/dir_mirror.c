@@ -122,7 +122,8 @@ bool dir_mirror_put_term(struct dir_mirror *m, struct bytes server, const struct
 		return false;
 	result = term_get(m->txn, server, &now);
 	if (result == KV_OK && (now.epoch != term->epoch || !bytes_equal(now.master, term->master) ||
-	                        !bytes_equal(now.in_sync, term->in_sync) || now.is_awaited != term->is_awaited)) {
+	                        !bytes_equal(now.in_sync, term->in_sync) || now.is_awaited != term->is_awaited ||
+	                        now.held_epoch != term->held_epoch)) {
 		push(m, change_of_term(server, term));
 		result = term_put(m->txn, server, term);
 	} else if (result == KV_OK && !bytes_equal(now.partitions, term->partitions)) {

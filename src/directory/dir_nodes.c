@@ -198,6 +198,7 @@ static void join(struct dir_session *s, const struct mupdate_line *line, const s
 	dir_awaited_joined(d);
 	if (epoch > server->epoch && epoch > s->epoch_on_record && !server->is_awaited)
 		dir_awaited_again(d, "a member has a newer configuration than the one on record");
+	dir_hold_joined(d, &m->node);
 	dir_try_first(d, server);
 }
 
@@ -265,6 +266,7 @@ void dir_front(struct dir_session *s, const struct mupdate_line *line)
 	dir_tell_node(s->dir, f);
 	dir_presence_tell(s->dir, f);
 	dir_answer(s, line->tag, "OK", "welcome");
+	dir_hold_joined(s->dir, f);
 }
 
 void dir_serve(struct dir_session *s, const struct mupdate_line *line)

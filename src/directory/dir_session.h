@@ -64,11 +64,13 @@ struct directory {
 		struct buffer done; /* words: ids of commands whose jobs were done lately */
 	} jobs;                     /* dir_jobs.c */
 	bool is_stopping;
-	struct buffer line;     /* scratch of a broadcast */
-	bool began_empty;       /* the store had no records, and nobody knew of any, when this process came to it */
-	bool has_members;       /* one has joined since */
-	struct timer *settling; /* dir_awaited.c */
-	struct timer *patience; /* dir_first.c, as below */
+	struct buffer line;      /* scratch of a broadcast */
+	bool began_empty;        /* the store had no records, and nobody knew of any, when this process came to it */
+	bool has_members;        /* one has joined since */
+	struct timer *settling;  /* dir_awaited.c */
+	struct timer *patience;  /* dir_first.c, as below */
+	struct change *deferred; /* dir_hold.c: requests for terms that have to wait */
+	struct timer *refusals;  /* of those */
 
 	/* For the admin's thread. */
 	atomic_bool is_ready, is_in_reach;
@@ -184,6 +186,10 @@ void dir_refused(struct dir_session *s);
  * and see whether SERVER can have one now. */
 void dir_first_begin(struct directory *d);
 void dir_try_first(struct directory *d, struct server *server);
+/* XFORCE server member */
+void dir_force(struct dir_session *s, const struct mupdate_line *line);
+/* Whether S may order a change of SERVER's master. */
+bool dir_may_promote(const struct dir_session *s, const struct server *server);
 /* Ask the master, whose session is TO, to hand over to MEMBER. */
 void dir_ask_master(struct dir_session *to, const struct server *server, struct bytes member);
 /* The session ends: its promotions are nobody's, and nobody is connected by it. */
@@ -196,6 +202,18 @@ bool dir_terms_load(struct directory *d, struct fault *why);
 /* Take up the members of the `members-` rows, and a first configuration for whom has none: at the start, and when the
  * store is in reach again. */
 void dir_terms_foreign(struct directory *d);
+
+/* Records that may be behind (dir_hold.c). The store has been opened, and no daemon has confirmed the record of S. */
+void dir_hold_unconfirmed(struct directory *d, struct server *s);
+/* N has joined: compare what it knows with the records. */
+void dir_hold_joined(struct directory *d, const struct node *n);
+/* Submit C, a member's request for a term, or refuse it after a delay if its server has to wait. Takes C. */
+void dir_hold_submit(struct directory *d, struct change *c);
+/* A CHANGE_HOLD is decided. */
+void dir_hold_done(struct directory *d, const struct change *c);
+/* The record of SERVER has changed. */
+void dir_hold_changed(struct directory *d, struct server *server, bool was_held);
+void dir_hold_stop(struct directory *d);
 
 /* Servers that have yet to tell which mailboxes they have (dir_awaited.c). All configurations are loaded: see who is
  * awaited. */

@@ -119,6 +119,10 @@ static void problems_of_server(struct directory *d, struct buffer *b, const stru
 	if (server->is_foreign)
 		return;
 	problem_of_new(b, server);
+	if (server_awaits_members(server))
+		problem(b,
+		        "%s waits for all its members, because the directory may be out of date: start them, or override that with \"roost promote %s MEMBER --yes\"",
+		        server->name, server->name);
 	while (next_name(&names, &name)) {
 		if (find_member(server, name) == NULL)
 			problem(b, "%.*s of %s is not connected", BYTES_FMT(name), server->name);
@@ -160,6 +164,7 @@ static void status_server(struct buffer *b, const struct server *server)
 		const struct member *master = find_member(server, bytes_of(server->master));
 
 		json_key_bool(b, "master_up", master != NULL && master->node.session != 0);
+		json_key_bool(b, "awaits_members", server_awaits_members(server));
 	}
 	json_key(b, "members");
 	buffer_add_u8(b, '{');

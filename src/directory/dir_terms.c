@@ -129,7 +129,7 @@ void dir_term(struct dir_session *s, const struct mupdate_line *line)
 	c->wanted.master = arena_copy(&c->arena, line->args[2]);
 	c->wanted.in_sync = arena_copy(&c->arena, line->args[3]);
 	s->writes++;
-	dir_writer_submit(s->dir->writer, c);
+	dir_hold_submit(s->dir, c);
 }
 
 static void promotion_over(struct dir_promotion *p, const char *status, const char *text)
@@ -173,7 +173,7 @@ void dir_refused(struct dir_session *s)
 static void term_changed(struct directory *d, struct server *server, const struct term *term)
 {
 	uint64_t old_epoch = server->epoch;
-	bool was_awaited = server->is_awaited;
+	bool was_awaited = server->is_awaited, was_held = server->held_epoch != 0;
 
 	server_set_term(server, term);
 	if (server->epoch != old_epoch) {
@@ -188,6 +188,7 @@ static void term_changed(struct directory *d, struct server *server, const struc
 		dir_awaited_changed(d);
 	if (server->epoch < old_epoch)
 		dir_awaited_again(d, "the store has gone back to an older configuration");
+	dir_hold_changed(d, server, was_held);
 }
 
 void dir_term_done(struct directory *d, const struct change *c)
@@ -236,12 +237,19 @@ static void promote_foreign(struct dir_session *s, const struct mupdate_line *li
 	dir_writer_submit(s->dir->writer, c);
 }
 
+bool dir_may_promote(const struct dir_session *s, const struct server *server)
+{
+	return s->is_admin || (s->server != NULL && location_same_server(bytes_of(s->server), bytes_of(server->name)));
+}
+
 static const char *promote_refusal(struct dir_session *s, struct server *server, struct bytes member)
 {
-	if (server == NULL || server->epoch == 0)
+	if (server == NULL || (server->epoch == 0 && !server_awaits_members(server)))
 		return "no such server";
-	if (!s->is_admin && (s->server == NULL || !location_same_server(bytes_of(s->server), bytes_of(server->name))))
+	if (!dir_may_promote(s, server))
 		return "only an administrator or the server's own account may do that";
+	if (server_awaits_members(server))
+		return "the directory may be out of date, so the server waits for all its members: start them, or override that with \"roost promote SERVER MEMBER --yes\"";
 	if (server->is_foreign)
 		return member.n == 0 || server_member(server, member, false) != NULL ? NULL : "it has no such member";
 	if (member.n > 0 && !term_has_member(bytes_of(server->in_sync), member))

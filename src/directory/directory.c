@@ -277,6 +277,7 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "directory.role.stopping");
 	timer_free(&d->settling);
 	timer_free(&d->patience);
+	dir_hold_stop(d);
 	dir_sessions_end(d, "shutting down");
 }
 

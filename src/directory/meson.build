@@ -12,6 +12,7 @@ layer_sources = files(
   'dir_export.c',
   'dir_first.c',
   'dir_follow.c',
+  'dir_hold.c',
   'dir_import.c',
   'dir_jobs.c',
   'dir_lmdb.c',

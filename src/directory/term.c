@@ -1,7 +1,11 @@
 /* term.c - the arbiter's decisions as functions of the present term and a claim. */
 #include "term.h"
 
+#include "history.h"
 #include "words.h"
+
+/* An epoch above this is no evidence: counting on from it could overflow. */
+#define MAX_EPOCH (UINT64_C(1) << 62)
 
 bool term_has_member(struct bytes words, struct bytes member)
 {
@@ -30,6 +34,8 @@ const char *term_refusal(const struct term *now, struct bytes member, uint64_t a
 {
 	if (now->epoch == 0)
 		return "the server has no configuration yet";
+	if (now->held_epoch != 0)
+		return "the record may be out of date";
 	if (asked_epoch != now->epoch)
 		return "the epoch is another";
 	if (!term_has_member(now->in_sync, member))
@@ -47,40 +53,102 @@ const char *term_refusal(const struct term *now, struct bytes member, uint64_t a
 	return NULL;
 }
 
-static const struct term_claim *newest(const struct term_claim *claims, size_t count)
+bool term_is_behind(const struct term *now, const struct term *shown)
+{
+	if (shown->epoch != now->epoch)
+		return shown->epoch > now->epoch && shown->epoch <= MAX_EPOCH;
+	return shown->master.n > 0 &&
+	       (!bytes_equal(shown->master, now->master) || !is_subset(shown->in_sync, now->in_sync) ||
+	        !is_subset(now->in_sync, shown->in_sync));
+}
+
+/* Of two terms with one epoch, the one that is serving wins. Otherwise a member knows better than the record. */
+static bool is_newer(const struct term *now, const struct term_claim *a, const struct term_claim *b)
+{
+	if (a->last.epoch != b->last.epoch)
+		return a->last.epoch > b->last.epoch;
+	if (a->is_serving != b->is_serving)
+		return a->is_serving;
+	return term_is_behind(now, &a->last) && !term_is_behind(now, &b->last);
+}
+
+/* NULL: no member knows a configuration as new as NOW. */
+static const struct term_claim *newest(const struct term *now, const struct term_claim *claims, size_t count)
 {
 	const struct term_claim *best = NULL;
 
 	for (size_t i = 0; i < count; i++) {
-		if (claims[i].last.epoch > 0 && (best == NULL || claims[i].last.epoch > best->last.epoch))
+		if (claims[i].last.epoch > 0 && claims[i].last.epoch >= now->epoch &&
+		    (best == NULL || is_newer(now, &claims[i], best)))
 			best = &claims[i];
 	}
 	return best;
 }
 
-bool term_first(const struct term_claim *claims, size_t count, struct term *next_r)
+static uint64_t highest_epoch(const struct term *now, const struct term_claim *best)
 {
-	const struct term_claim *best = newest(claims, count);
-	struct bytes words, word;
+	uint64_t epoch = best != NULL ? best->last.epoch : now->epoch;
 
-	if (count == 0)
-		return false;
-	if (best == NULL) {
-		*next_r = (struct term){ .epoch = 1, .master = claims[0].member, .in_sync = claims[0].member };
-		return true;
-	}
-	words = best->last.in_sync;
-	while (words_next(&words, &word)) {
-		bool has_joined = false;
+	return epoch > now->held_epoch ? epoch : now->held_epoch;
+}
 
-		for (size_t i = 0; i < count; i++)
-			has_joined = has_joined || bytes_equal(claims[i].member, word);
-		if (!has_joined)
+bool term_have_all_joined(const struct term_claim *claims, size_t count, struct bytes in_sync)
+{
+	size_t joined = 0, expected = 0;
+	struct bytes word;
+
+	while (words_next(&in_sync, &word)) {
+		size_t i = 0;
+
+		while (i < count && !bytes_equal(claims[i].member, word))
+			i++;
+		if (i == count)
 			return false;
 	}
+	for (size_t i = 0; i < count; i++) {
+		joined += !claims[i].is_remote;
+		expected = claims[i].members > expected ? claims[i].members : expected;
+	}
+	return joined >= expected;
+}
+
+static bool has_rival(const struct term_claim *claims, size_t count, struct bytes master)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (claims[i].is_serving && !bytes_equal(claims[i].member, master))
+			return true;
+	}
+	return false;
+}
+
+bool term_first(const struct term *now, const struct term_claim *claims, size_t count, struct term *next_r)
+{
+	const struct term_claim *best = newest(now, claims, count);
+	const struct term *last = best != NULL ? &best->last : now;
+	uint64_t epoch = highest_epoch(now, best);
+
+	if (last->epoch == 0) {
+		size_t i = 0;
+
+		while (i < count && claims[i].is_remote)
+			i++;
+		if (i < count)
+			*next_r = (struct term){ .epoch = 1, .master = claims[i].member, .in_sync = claims[i].member };
+		return i < count;
+	}
+	if ((best == NULL || !best->is_serving || last->epoch < epoch) &&
+	    !term_have_all_joined(claims, count, last->in_sync))
+		return false;
 	/* A new epoch: nobody may still act on the old one. */
-	*next_r = (struct term){ .epoch = best->last.epoch + 1,
-		                 .master = best->last.master,
-		                 .in_sync = best->last.in_sync };
+	*next_r = (struct term){ .epoch = epoch + (has_rival(claims, count, last->master) ? HISTORY_GAP : 1),
+		                 .master = last->master,
+		                 .in_sync = last->in_sync };
 	return true;
+}
+
+struct term term_forced(const struct term *now, const struct term_claim *claims, size_t count, struct bytes member)
+{
+	return (struct term){ .epoch = highest_epoch(now, newest(now, claims, count)) + HISTORY_GAP,
+		              .master = member,
+		              .in_sync = member };
 }

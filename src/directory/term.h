@@ -18,6 +18,9 @@ struct term {
 	bool is_awaited; /* the server has yet to tell which mailboxes it has: see dir_awaited.c */
 	struct bytes
 		partitions; /* with which each member was joined last (partition_claim.h); no part of what is granted */
+	/* Not 0: the record may be older than the server's members, so no term is granted from it (term_first()). The
+	 * value is the newest epoch that is known to have existed. */
+	uint64_t held_epoch;
 };
 
 /* Whether MEMBER is one of the WORDS. */
@@ -32,17 +35,30 @@ bool term_has_member(struct bytes words, struct bytes member);
 const char *term_refusal(const struct term *now, struct bytes member, uint64_t asked_epoch, struct bytes master,
                          struct bytes in_sync);
 
-/* What a member said of itself when it joined a server of which the directory has no record. */
+/* Whether a daemon that knows the configuration SHOWN proves that the record NOW has lost terms. An empty master in
+ * SHOWN means that only its epoch is known. */
+bool term_is_behind(const struct term *now, const struct term *shown);
+
+/* What a connected member reported when it joined. */
 struct term_claim {
 	struct bytes member;
-	struct term last; /* epoch 0: it holds nothing */
+	struct term last; /* the newest configuration that it knows; epoch 0: none */
+	bool is_serving;  /* it was acting as the master of LAST, so no later term had begun */
+	bool is_remote;
+	size_t members; /* how many members of the server can be master; 0: not reported */
 };
 
-/* The first configuration of a server without record: *next_r is set and true returned if there can be one now.
+/* Whether CLAIMS include all of IN_SYNC, and as many members as the server is reported to have. */
+bool term_have_all_joined(const struct term_claim *claims, size_t count, struct bytes in_sync);
+
+/* The next configuration of a server whose record NOW is missing (epoch 0) or held. True with *NEXT_R, which borrows
+ * from the arguments, if there can be one now.
  *
- * If nobody who joined holds anything, the first to join terms alone. If somebody does (the directory lost its
- * records), the newest configuration claimed is taken up again once every member of its in-sync set has joined; until
- * then the server has no master, for a member that is still missing may hold what the others do not. */
-bool term_first(const struct term_claim *claims, size_t count, struct term *next_r);
+ * The first member of a new server becomes its master. Otherwise the newest configuration continues in a new epoch:
+ * immediately if its master is serving, else once all members have joined, because a missing one may have a newer
+ * history. */
+bool term_first(const struct term *now, const struct term_claim *claims, size_t count, struct term *next_r);
+/* The configuration that an operator forces instead: MEMBER alone, in an epoch far above all that are known. */
+struct term term_forced(const struct term *now, const struct term_claim *claims, size_t count, struct bytes member);
 
 #endif

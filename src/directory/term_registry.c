@@ -2,6 +2,7 @@
 #include "term_registry.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "node_line.h"
@@ -83,6 +84,7 @@ void server_set_term(struct server *s, const struct term *term)
 	registry_set(&s->master, term->master);
 	registry_set(&s->in_sync, term->in_sync);
 	s->is_awaited = term->is_awaited;
+	s->held_epoch = term->held_epoch;
 }
 
 bool member_is_remote(const struct member *m)
@@ -164,25 +166,59 @@ void registry_each(const struct registry *r, registry_fn *fn, void *arg)
 		fn(arg, value);
 }
 
-bool server_first_term(const struct server *s, struct term *next_r)
+struct term server_term(const struct server *s)
 {
-	struct term_claim claims[SERVER_MEMBERS_MAX];
+	return (struct term){ .epoch = s->epoch,
+		              .master = bytes_of(s->master),
+		              .in_sync = bytes_of(s->in_sync),
+		              .held_epoch = s->held_epoch };
+}
+
+size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_MEMBERS_MAX])
+{
 	size_t count = 0;
 
 	LIST_EACH(at, &s->members)
 	{
 		const struct member *m = LIST_OBJECT(at, struct member, in_server);
+		struct bytes options = m->node.options == NULL ? BYTES_NONE : bytes_of(m->node.options);
+		uint64_t members;
 
-		if (m->node.session == 0 || (m->claim_epoch == 0 && member_is_remote(m)))
+		if (m->node.session == 0 || m->claim_master == NULL)
 			continue;
-		claims[count++] = (struct term_claim){
+		if (!bytes_to_u64(option_words_find(options, "members"), SERVER_MEMBERS_MAX, &members))
+			members = 0;
+		claims_r[count++] = (struct term_claim){
 			.member = bytes_of(m->node.name),
 			.last = { .epoch = m->claim_epoch,
 			          .master = bytes_of(m->claim_master),
 			          .in_sync = bytes_of(m->claim_in_sync) },
+			.is_serving = option_words_find(options, "serving").n > 0 &&
+			              strcmp(m->claim_master, m->node.name) == 0,
+			.is_remote = member_is_remote(m),
+			.members = (size_t)members,
 		};
 	}
-	return term_first(claims, count, next_r);
+	return count;
+}
+
+bool server_awaits_members(const struct server *s)
+{
+	struct term_claim claims[SERVER_MEMBERS_MAX];
+	size_t count = s->epoch == 0 ? server_claims(s, claims) : 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (claims[i].last.epoch > 0)
+			return true;
+	}
+	return s->held_epoch != 0 && !s->is_foreign;
+}
+
+bool server_has_all_members(const struct server *s)
+{
+	struct term_claim claims[SERVER_MEMBERS_MAX];
+
+	return term_have_all_joined(claims, server_claims(s, claims), BYTES_NONE);
 }
 
 static void add_u64(struct buffer *to, uint64_t v)

@@ -39,10 +39,12 @@ struct member {
 struct server {
 	char *name; /* lower-cased */
 	uint64_t epoch;
-	char *master, *in_sync;    /* "" while epoch is 0 */
-	struct list members;       /* in the order they joined first */
-	bool is_foreign;           /* its members come from the configuration and do not join */
-	uint64_t patient_until_ms; /* dir_first.c; 0: nobody was waited for */
+	char *master, *in_sync;        /* "" while epoch is 0 */
+	struct list members;           /* in the order they joined first */
+	bool is_foreign;               /* its members come from the configuration and do not join */
+	uint64_t patient_until_ms;     /* dir_first.c; 0: nobody was waited for */
+	uint64_t held_epoch;           /* as in struct term */
+	uint64_t unconfirmed_until_ms; /* dir_hold.c: until then a daemon may yet show that the record is behind */
 	/* It has yet to tell which mailboxes it has (dir_awaited.c): on record; or since this process began. */
 	bool is_awaited, is_unheard;
 };
@@ -67,9 +69,15 @@ typedef void registry_fn(void *arg, struct node *n);
 void registry_each(const struct registry *r, registry_fn *fn, void *arg);
 /* Replace the string at *TO with a copy of VALUE. */
 void registry_set(char **to, struct bytes value);
-/* The first configuration S could have now (term_first() over those who are connected). The result is lent until the
- * members change. */
-bool server_first_term(const struct server *s, struct term *next_r);
+/* The configuration on record; lent until it changes. */
+struct term server_term(const struct server *s);
+/* What the connected members of S reported when they joined; returns how many. Lent until the members change. */
+size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_MEMBERS_MAX]);
+/* Whether S gets no term before all its members have joined: its record is held, or it has none although a member
+ * knows a configuration. */
+bool server_awaits_members(const struct server *s);
+/* Whether as many members are connected as they report to have. */
+bool server_has_all_members(const struct server *s);
 
 /* Whether M only follows, and is never in sync. */
 bool member_is_remote(const struct member *m);

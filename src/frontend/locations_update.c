@@ -347,6 +347,7 @@ void locations_introduce(struct locations *p)
 	size_t count;
 
 	instance_words(&options);
+	mupdate_client_add_epochs(p->client, &options);
 	self.options = buffer_bytes(&options);
 	verb = node_line_command(&self, mupdate_client_level(p->client), &text, args, &count);
 	(void)mupdate_client_send(p->client, verb, args, count, NULL, welcomed, p);

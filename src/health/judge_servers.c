@@ -34,6 +34,34 @@ static void judge_masterless(struct health *h, struct health_server *s)
 	                    advice);
 }
 
+static bool awaits_members(const struct health *h, const struct health_server *s)
+{
+	return health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "awaits_members");
+}
+
+static void judge_waiting(struct health *h, struct health_server *s)
+{
+	const char *missing = "", *candidate = s->serving != NULL ? s->serving->name : NULL;
+	size_t joined = 0;
+
+	HEALTH_EACH (m, s->members, s->count) {
+		if (m->is_remote)
+			continue;
+		if (!m->is_joined)
+			missing = health_join(h, missing, m->name);
+		else if (s->serving == NULL)
+			candidate = joined++ == 0 ? m->name : NULL;
+	}
+	health_blame_server(
+		h, s, s->serving == NULL ? HEALTH_CRITICAL : HEALTH_WARNING, "members_awaited",
+		health_say(h, "%s waits for %s before it gets a new master, because the directory may be out of date",
+	                   s->name, missing[0] != '\0' ? missing : "all its members"),
+		health_say(
+			h,
+			"Start all its members: a missing one may have the newest mail. To continue without it: roost promote %s %s --yes",
+			s->name, candidate != NULL ? candidate : "MEMBER"));
+}
+
 static const char *what_is_left(struct health *h, const struct health_server *s)
 {
 	size_t copies = 1;
@@ -141,6 +169,14 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
 		             health_say(h, "%s acts no more: %s", name, health_string(page, "failed")),
 		             "Check its disk, then restart it.");
+	if (health_flag(page, "diverged"))
+		health_blame(
+			h, m, HEALTH_CRITICAL, "histories_differ",
+			health_say(
+				h,
+				"%s is not in sync: it has another history than its master, which may lack acknowledged mail",
+				name),
+			"Do not empty its partition. If this lasts, its log says why; run roost salvage take there, and restart it.");
 	if (damaged > 0)
 		health_blame(
 			h, m, HEALTH_WARNING, "damaged",
@@ -208,7 +244,9 @@ static void judge_server(struct health *h, struct health_server *s)
 	}
 	if (s->serving != NULL)
 		judge_master(h, s);
-	if (s->serving == NULL && s->count > 0 && !s->is_cyrus)
+	if (awaits_members(h, s))
+		judge_waiting(h, s);
+	else if (s->serving == NULL && s->count > 0 && !s->is_cyrus)
 		judge_masterless(h, s);
 	else if (s->is_awaited)
 		health_blame_server(

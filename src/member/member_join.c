@@ -6,6 +6,7 @@
  * nobody who will come. */
 #include "member_join.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,6 +33,7 @@ struct join {
 	bool is_listed_used[PARTITIONS_MAX];
 	bool has_warned;                   /* of an old mupdate server */
 	uint64_t again_ms, waits_since_ms; /* 0: not */
+	struct journal_claim received; /* the newest configuration from the directory, which no journal may have yet */
 };
 
 void member_join_open(struct local_member *m)
@@ -177,6 +179,17 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 	mailbox_list_compare(m);
 }
 
+void member_join_note_term(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
+{
+	struct journal_claim *c = &m->join->received;
+
+	if (epoch <= c->epoch)
+		return;
+	c->epoch = epoch;
+	(void)snprintf(c->master, sizeof(c->master), "%.*s", BYTES_FMT(master));
+	(void)snprintf(c->in_sync, sizeof(c->in_sync), "%.*s", BYTES_FMT(in_sync));
+}
+
 /* The newest term of all journals: the next one has to be later than each of them. */
 static struct journal_claim newest_claim(struct local_member *m)
 {
@@ -205,16 +218,21 @@ static void add_partition_names(const struct local_member *m, struct buffer *to)
 	buffer_fini(&names);
 }
 
-static void add_options(struct local_member *m, bool is_restored, struct buffer *to)
+static void add_options(struct local_member *m, const struct journal_claim *journal, struct buffer *to)
 {
 	const struct writer *w = m->writers[0];
 	struct join *j = m->join;
-	struct buffer members = { 0 };
+	struct buffer number = { 0 };
 
 	instance_words(to);
-	buffer_add_u64(&members, w->able_count);
-	option_words_add(to, "members", buffer_bytes(&members));
-	buffer_fini(&members);
+	buffer_add_u64(&number, w->able_count);
+	option_words_add(to, "members", buffer_bytes(&number));
+	buffer_clear(&number);
+	buffer_add_u64(&number, journal->epoch);
+	option_words_add(to, "journal", buffer_bytes(&number));
+	buffer_fini(&number);
+	if (member_may_serve(m))
+		option_words_add(to, "serving", BYTES_LIT("1"));
 	/* Only where it is told of jobs: whoever shares the directory's store sees these words. */
 	if (mupdate_client_level(m->directory) >= MUPDATE_LEVEL_MOVES && m->o.moves_users)
 		option_words_add(to, "level", BYTES_LIT("4"));
@@ -232,12 +250,13 @@ static void add_options(struct local_member *m, bool is_restored, struct buffer 
 		option_words_add(to, "partition", bytes_of(partition));
 		free(partition);
 	}
-	if (is_restored || j->replaces)
+	if (journal->is_restored || j->replaces)
 		option_words_add(to, "replaces", BYTES_LIT("1"));
 	if (j->is_old)
 		option_words_add(to, "old", BYTES_LIT("1"));
 	if (j->waits_since_ms != 0 && clock_mono_ms() >= j->waits_since_ms + ALONE_MS)
 		option_words_add(to, "waited", BYTES_LIT("1"));
+	mupdate_client_add_epochs(m->directory, to);
 }
 
 void member_join(struct local_member *m)
@@ -247,7 +266,8 @@ void member_join(struct local_member *m)
 	struct node_line self = { .server = bytes_of(m->server), .name = bytes_of(m->name), .at = m->o.at };
 	struct buffer epoch = { 0 }, options = { 0 }, text = { 0 };
 	struct bytes args[NODE_LINE_ARGS_MAX];
-	const struct journal_claim last = newest_claim(m);
+	const struct journal_claim journal = newest_claim(m);
+	const struct journal_claim last = j->received.epoch > journal.epoch ? j->received : journal;
 	const char *verb;
 	size_t count;
 
@@ -255,7 +275,7 @@ void member_join(struct local_member *m)
 	(void)services_set(&self.at, SERVICE_SYNC, bytes_of(links_address(m->writers[0])));
 	self.at = mupdate_client_advertised(m->directory, &self.at);
 	buffer_add_u64(&epoch, last.epoch);
-	add_options(m, last.is_restored, &options);
+	add_options(m, &journal, &options);
 	self.epoch = buffer_bytes(&epoch);
 	self.master = bytes_of(last.master);
 	self.in_sync = bytes_of(last.in_sync);

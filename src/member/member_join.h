@@ -2,7 +2,7 @@
 #ifndef ROOST_MEMBER_MEMBER_JOIN_H
 #define ROOST_MEMBER_MEMBER_JOIN_H
 
-#include <stdbool.h>
+#include "bytes.h"
 
 struct local_member;
 
@@ -10,6 +10,8 @@ void member_join_open(struct local_member *m);
 void member_join_free(struct local_member *m);
 
 void member_join(struct local_member *m);
+/* The directory has sent the configuration of this member's server. */
+void member_join_note_term(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync);
 /* Ask again, if that is due. */
 void member_join_tick(struct local_member *m);
 /* The connection with the directory is lost. */

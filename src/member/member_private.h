@@ -21,6 +21,7 @@ struct local_member {
 	struct last_failover last_failover;
 	struct ballot ballot;
 	bool is_answer_lost; /* to the ballot's question */
+	bool is_held;        /* the last answer was that the server waits for its members: repetitions are not logged */
 
 	bool is_serving;                    /* all writers do, as sessions were told last */
 	size_t serving_count, closed_count; /* of writers */

@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "core_events.h"
+#include "location.h"
 #include "log.h"
 #include "member_join.h"
 #include "member_private.h"
@@ -32,10 +33,13 @@ static void term_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 {
 	struct local_member *m = arg;
 	uint64_t epoch = m->ballot.asked.epoch;
+	bool is_held = bytes_starts(text, BYTES_LIT(MUPDATE_HELD));
 
 	if (m->is_closed)
 		return;
-	log_event(LOG_INFO, "driver.reign.answered", LOG_U64("epoch", epoch), LOG_BYTES("text", text));
+	if (!is_held || !m->is_held)
+		log_event(LOG_INFO, "driver.reign.answered", LOG_U64("epoch", epoch), LOG_BYTES("text", text));
+	m->is_held = is_held;
 	m->is_answer_lost = outcome == MUPDATE_OUTCOME_LOST;
 	if (m->is_answer_lost)
 		return;
@@ -57,8 +61,9 @@ static void ask_for_term(struct local_member *m)
 	args[1] = buffer_bytes(&epoch);
 	args[2] = bytes_of(w->peers[v->master].name);
 	args[3] = bytes_of(words);
-	log_event(LOG_INFO, "driver.reign.asked", LOG_U64("epoch", v->epoch), LOG_BYTES("master", args[2]),
-	          LOG_STR("in_sync", words));
+	if (!m->is_held)
+		log_event(LOG_INFO, "driver.reign.asked", LOG_U64("epoch", v->epoch), LOG_BYTES("master", args[2]),
+		          LOG_STR("in_sync", words));
 	m->is_answer_lost = !mupdate_client_send(m->directory, "XREIGN", args, 4, NULL, term_answered, m);
 	buffer_fini(&epoch);
 }

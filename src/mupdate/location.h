@@ -7,6 +7,8 @@
 /* What the directory answers to a member that writes without being the master on record. Members know it by this text.
  */
 #define MUPDATE_NOT_MASTER "another member is the master, or none is on record yet"
+/* The beginning of the refusal of a term while the server waits for its members. */
+#define MUPDATE_HELD "[XHELD] "
 /* The refusal of a name that daemons of the last release would show wrongly. */
 #define MUPDATE_NAME_TOO_NEW "[INUSE] a name may hold '!' only when all daemons are upgraded"
 

@@ -327,6 +327,7 @@ void mupdate_client_stop(struct mupdate_client **cp)
 	sasl_client_free(&c->sasl);
 	buffer_fini(&c->mechanisms);
 	buffer_fini(&c->told_names);
+	known_epochs_fini(&c->epochs);
 	free(c);
 }
 
@@ -354,6 +355,11 @@ struct services mupdate_client_advertised(const struct mupdate_client *c, const 
 
 	net_address_of_conn(c->conn, own);
 	return advertised_services(c->o.config, net_address_host(bytes_of(own)), at);
+}
+
+void mupdate_client_add_epochs(const struct mupdate_client *c, struct buffer *options)
+{
+	known_epochs_add_option(&c->epochs, options);
 }
 
 const char *mupdate_client_problem(const struct mupdate_client *c)

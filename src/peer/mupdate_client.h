@@ -106,6 +106,8 @@ bool mupdate_client_is_up(const struct mupdate_client *c);
 unsigned mupdate_client_level(const struct mupdate_client *c);
 /* What the server, and others through it, are told of AT, where this daemon listens (advertised.h). While it is up. */
 struct services mupdate_client_advertised(const struct mupdate_client *c, const struct services *at);
+/* Append the epochs that it has received to the OPTIONS of XSERVE, as the last one (known_epochs.h). */
+void mupdate_client_add_epochs(const struct mupdate_client *c, struct buffer *options);
 /* Why it is not up, for status; "" while it is. Lent until the next call. */
 const char *mupdate_client_problem(const struct mupdate_client *c);
 

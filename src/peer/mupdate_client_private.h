@@ -4,6 +4,7 @@
 
 #include "backoff.h"
 #include "conn.h"
+#include "known_epochs.h"
 #include "list.h"
 #include "mupdate_client.h"
 #include "mupdate_line.h"
@@ -43,6 +44,8 @@ struct mupdate_client {
 	unsigned level; /* of the extension; 0: it is not offered */
 	struct sasl_client *sasl;
 	struct pulse *pulse; /* while it is up */
+
+	struct known_epochs epochs; /* kept from one connection to the next */
 
 	struct list commands;
 	uint64_t next_tag;

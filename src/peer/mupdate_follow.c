@@ -98,6 +98,7 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 			client_fail(c, "an epoch is not a number");
 			return;
 		}
+		known_epochs_set(&c->epochs, a[0], epoch);
 		roster_note_term(c->o.roster, a[0], epoch, a[2], a[3]);
 		if (e->on_server != NULL)
 			e->on_server(c->o.arg, a[0], epoch, a[2], a[3]);

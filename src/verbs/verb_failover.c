@@ -82,10 +82,10 @@ static int hand_over_to(const struct verb_args *a, const char *member)
 		cluster_fini(&c);
 		return verb_failed(a->verb, &why);
 	}
-	before = bytes_to_str(bytes_of(s->master));
+	before = a->is_meant ? NULL : bytes_to_str(bytes_of(s->master));
 	cluster_fini(&c);
 	began = clock_mono_ms();
-	if (cluster_command(a->config, "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
+	if (cluster_command(a->config, a->is_meant ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
 		status = print_master(a, before, began);
 	else
 		status = verb_failed(a->verb, &why);
@@ -96,8 +96,8 @@ static int hand_over_to(const struct verb_args *a, const char *member)
 int verb_promote(int argc, char **argv)
 {
 	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 2,
-	                            "SERVER MEMBER [-C FILE | --murder DIR]");
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_YES, 2, 2,
+	                            "SERVER MEMBER [--yes] [-C FILE | --murder DIR]");
 
 	if (status == 0)
 		status = hand_over_to(&a, a.words[1]);

@@ -62,9 +62,9 @@ static void try_term(struct bytes value, struct bytes member, struct bytes maste
 		FUZZ_CHECK(now.epoch > 0 && term_has_member(now.in_sync, member) && term_has_member(in_sync, master) &&
 		           term_has_member(now.in_sync, master));
 	FUZZ_CHECK(term_refusal(&now, member, now.epoch + 1, master, in_sync) != NULL);
-	claims[0] = (struct term_claim){ member, now };
-	claims[1] = (struct term_claim){ master, { 0 } };
-	if (term_first(claims, 2, &first))
+	claims[0] = (struct term_claim){ .member = member, .last = now };
+	claims[1] = (struct term_claim){ .member = master };
+	if (term_first(&(struct term){ 0 }, claims, 2, &first))
 		FUZZ_CHECK(first.epoch == now.epoch + 1);
 }
 

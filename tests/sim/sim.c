@@ -99,6 +99,8 @@ static void advance(struct sim *s, uint64_t limit)
 	s->now = next > s->now ? next : s->now;
 	if (!s->is_arbiter_up && s->arbiter_up_at <= s->now) {
 		s->is_arbiter_up = true;
+		s->first_conn = s->is_replaced ? s->conns + 1 : s->first_conn;
+		s->is_replaced = false;
 		sim_trace(s, "arbiter: up");
 	}
 	faults_run(s);
@@ -161,7 +163,7 @@ static void recover(struct sim *s, struct result *r)
 		s->clients_rest = true;
 		if (check_converged(s)) {
 			r->converged_after = s->now - healed_at;
-			if (s->is_async)
+			if (s->is_async || s->may_have_forked)
 				check_nothing_lost(s);
 			return;
 		}

@@ -36,6 +36,7 @@
 /* As AHEAD_MOST, which no schedule would get to. */
 #define SIM_AHEAD_MOST 5
 #define LEASE_MS 200
+#define SIM_COPIES 6
 #define SIM_TOKENS 32
 #define MS 1000ull
 #define SECOND 1000000ull
@@ -66,6 +67,8 @@ enum sim_bug {
 	BUG_ASK_UNREAD,
 	BUG_ENDED_EARLIER,
 	BUG_ENDED_CLOSED,
+	BUG_TRUST_EXPORT, /* these two need a directory that is replaced */
+	BUG_NO_TERM_IDS,
 	BUG_SAVE_NOTHING, /* asynchronous mode; so are these */
 	BUG_SKIP_NOTHING,
 	BUG_RUN_AHEAD,
@@ -76,6 +79,7 @@ const char *sim_bug_name(enum sim_bug bug);
 
 struct sim_entry {
 	uint64_t epoch;
+	uint64_t term_id;   /* of its term */
 	uint64_t op;        /* the client's operation; 0: an epoch entry */
 	uint64_t committed; /* known when it was made */
 	uint32_t size;      /* bytes in the file */
@@ -146,6 +150,7 @@ struct packet {
 	int master;
 	member_set_t in_sync;
 	bool is_granted;
+	bool is_serving; /* of a JOIN */
 	uint64_t op;
 	enum sim_result result;
 	size_t client;
@@ -173,6 +178,12 @@ struct sim_machine {
 	uint64_t applied, first_complete_lsn;
 };
 
+struct sim_config {
+	uint64_t epoch;
+	int master;
+	member_set_t in_sync;
+};
+
 struct member {
 	struct sim *sim;
 	int self;
@@ -190,6 +201,7 @@ struct member {
 	uint64_t first_complete_lsn; /* of the copy that it began as */
 	struct history copied;       /* of the event under way */
 	struct sim_machine other;
+	bool wants_salvage; /* "roost salvage take" */
 
 	/* The member. */
 	struct replica_event queue[128];
@@ -208,7 +220,8 @@ struct member {
 
 	uint64_t directory; /* connection to the arbiter; 0: none */
 	bool is_joined;
-	unsigned asked; /* questions without answer on this connection */
+	struct sim_config received; /* the newest from the arbiter */
+	unsigned asked;             /* questions without answer on this connection */
 	uint64_t join_at, join_pause, next_tick;
 };
 
@@ -239,6 +252,8 @@ enum sim_fault_kind {
 	SIM_ARBITER_DOWN,
 	SIM_TWIN,
 	SIM_DISKS,
+	SIM_OLD_EXPORT, /* the directory is replaced by an import */
+	SIM_OLD_COPY,   /* or by a copy of its files, which it cannot notice before a member joins */
 	SIM_KINDS,
 };
 
@@ -268,11 +283,15 @@ struct sim {
 	int master;
 	member_set_t in_sync;
 	uint64_t joined[SIM_MEMBERS_MAX]; /* the connection; 0: none */
-	struct {
-		uint64_t epoch;
-		int master;
-		member_set_t in_sync;
-	} claims[SIM_MEMBERS_MAX];
+	uint64_t held_epoch;              /* as in struct term */
+	struct sim_config claims[SIM_MEMBERS_MAX];
+	bool is_serving[SIM_MEMBERS_MAX];     /* by its claim */
+	struct sim_config copies[SIM_COPIES]; /* earlier records, in a ring by GRANTS */
+	bool is_replaced;                     /* while it is down */
+	uint64_t first_conn;                  /* earlier connections were with the directory that has been replaced */
+	bool is_careless;     /* the operator puts copies back, and overrides the wait for all members */
+	bool may_have_forked; /* that has happened */
+	uint64_t term_ids;
 	struct sim_run noted[SIM_MEMBERS_MAX]; /* with which each has joined last */
 	uint64_t granted_at[SIM_GRANTS];       /* the newest grants, in a ring */
 	uint64_t grants;
@@ -321,6 +340,8 @@ void sim_lose_packets(struct sim *s, int from, int to);
 /* sim_arbiter.c */
 void sim_arbiter_take(struct sim *s, struct packet *p);
 void sim_arbiter_down(struct sim *s, uint64_t until);
+/* The arbiter goes down, and comes back with one of its earlier records. */
+void sim_arbiter_replace(struct sim *s, bool is_import, uint64_t until);
 void sim_arbiter_promote(struct sim *s, int to);
 
 /* sim_disk.c */
@@ -432,9 +453,9 @@ void check_grant(struct sim *s);
 void check_ordered(struct sim *s, const struct client *c);
 void check_all(struct sim *s);
 bool check_converged(const struct sim *s);
-/* Asynchronous mode. M puts aside what it has after LSN. */
+/* M puts aside what it has after LSN. */
 void check_save(struct sim *s, const struct member *m, uint64_t lsn);
-/* Asynchronous mode, at rest: what was acknowledged is in the journal, once, or was put aside. */
+/* Asynchronous mode or after a fork, at rest: what was acknowledged is in the journal, once, or was put aside. */
 void check_nothing_lost(struct sim *s);
 
 #endif

@@ -1,6 +1,6 @@
 /* sim_arbiter.c - the directory as the members' arbiter: the real rules (term.h) in the directory's order: what is
  * granted is durable and told to all before it is answered. It forgets connections when it goes down, configurations
- * never. */
+ * only when it is replaced by an old copy. */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,6 +27,8 @@ static void set_config(struct sim *s, uint64_t epoch, int master, member_set_t i
 	s->epoch = epoch;
 	s->master = master;
 	s->in_sync = in_sync;
+	s->held_epoch = 0;
+	s->copies[s->grants % SIM_COPIES] = (struct sim_config){ epoch, master, in_sync };
 	sim_trace(s, "arbiter: epoch %llu, master %s, in-sync {%s}", (unsigned long long)epoch, sim_names[master],
 	          (const char *)sim_words(in_sync, words).p);
 	for (int i = 0; i < (int)s->count; i++)
@@ -34,17 +36,34 @@ static void set_config(struct sim *s, uint64_t epoch, int master, member_set_t i
 	check_grant(s);
 }
 
+static struct term term_of(const struct sim_config *c, char words[8])
+{
+	if (c->epoch == 0)
+		return (struct term){ 0 };
+	return (struct term){ .epoch = c->epoch,
+		              .master = bytes_of(sim_names[c->master]),
+		              .in_sync = sim_words(c->in_sync, words) };
+}
+
+static struct term record(const struct sim *s, char words[8])
+{
+	struct term now = term_of(&(struct sim_config){ s->epoch, s->master, s->in_sync }, words);
+
+	now.held_epoch = s->held_epoch;
+	return now;
+}
+
 static void take_ask(struct sim *s, const struct packet *p)
 {
 	char now_words[8], asked_words[8];
-	const struct term now = { .epoch = s->epoch,
-		                  .master = bytes_of(sim_names[s->master]),
-		                  .in_sync = sim_words(s->in_sync, now_words) };
+	const struct term now = record(s, now_words);
 	struct packet answer = { .kind = PACKET_ANSWER, .conn = p->conn, .epoch = p->epoch };
 	const char *refusal = term_refusal(&now, bytes_of(sim_names[p->from]), p->epoch, bytes_of(sim_names[p->master]),
 	                                   sim_words(p->in_sync, asked_words));
 
 	answer.is_granted = refusal == NULL || s->bug == BUG_STALE_EPOCH;
+	if (s->held_epoch != 0)
+		answer.at = s->now + LEASE_MS * MS / 2;
 	if (answer.is_granted) {
 		set_config(s, s->epoch + 1, p->master, p->in_sync);
 	} else {
@@ -68,34 +87,54 @@ static member_set_t set_of(struct bytes words)
 	return set;
 }
 
-/* The first configuration, in the order in which members joined. */
-static void try_first(struct sim *s)
+/* In the order in which members joined. */
+static size_t gather_claims(const struct sim *s, struct term_claim *claims, char words[][8])
 {
-	struct term_claim claims[SIM_MEMBERS_MAX];
-	char words[SIM_MEMBERS_MAX][8];
-	struct term first;
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->join_count; i++) {
 		int m = s->join_order[i];
 
-		if (s->joined[m] == 0)
-			continue;
-		claims[count] = (struct term_claim){ bytes_of(sim_names[m]), { .epoch = s->claims[m].epoch } };
-		if (s->claims[m].epoch > 0) {
-			claims[count].last.master = bytes_of(sim_names[s->claims[m].master]);
-			claims[count].last.in_sync = sim_words(s->claims[m].in_sync, words[count]);
-		}
-		count++;
+		if (s->joined[m] != 0)
+			claims[count++] = (struct term_claim){ .member = bytes_of(sim_names[m]),
+				                               .last = term_of(&s->claims[m], words[m]),
+				                               .is_serving = s->is_serving[m],
+				                               .members = s->count };
 	}
-	if (!term_first(claims, count, &first))
+	return count;
+}
+
+static void set_term(struct sim *s, const struct term *term)
+{
+	set_config(s, term->epoch, __builtin_ctz(set_of(term->master)), set_of(term->in_sync));
+}
+
+static void try_first(struct sim *s)
+{
+	struct term_claim claims[SIM_MEMBERS_MAX];
+	char words[SIM_MEMBERS_MAX][8], now_words[8];
+	const struct term now = record(s, now_words);
+	struct term first;
+
+	if ((s->epoch == 0 || s->held_epoch != 0) && term_first(&now, claims, gather_claims(s, claims, words), &first))
+		set_term(s, &first);
+}
+
+/* The claim of MEMBER may show that the record is behind. All members join again when a hold begins. */
+static void compare_claim(struct sim *s, int member)
+{
+	char words[8], now_words[8];
+	const struct term now = record(s, now_words), shown = term_of(&s->claims[member], words);
+
+	if (s->epoch == 0 || shown.epoch <= s->held_epoch || !term_is_behind(&now, &shown))
 		return;
-	for (int i = 0; i < (int)s->count; i++) {
-		if (bytes_equal_str(first.master, sim_names[i])) {
-			set_config(s, first.epoch, i, set_of(first.in_sync));
-			return;
-		}
+	sim_trace(s, "arbiter: %s knows a term %llu that is not on record", sim_names[member],
+	          (unsigned long long)shown.epoch);
+	for (int i = 0; s->held_epoch == 0 && i < (int)s->count; i++) {
+		sim_close(s, ARBITER, i, s->joined[i]);
+		s->joined[i] = 0;
 	}
+	s->held_epoch = shown.epoch;
 }
 
 #define RUN_TEXT 1024
@@ -166,19 +205,20 @@ static void take_join(struct sim *s, const struct packet *p)
 	s->claims[p->from].epoch = p->epoch;
 	s->claims[p->from].master = p->master;
 	s->claims[p->from].in_sync = p->in_sync;
+	s->is_serving[p->from] = p->is_serving;
 	for (size_t i = 0; i < s->join_count; i++)
 		is_known = is_known || s->join_order[i] == p->from;
 	if (!is_known)
 		s->join_order[s->join_count++] = p->from;
 	tell_config(s, p->from);
 	sim_send(s, ARBITER, p->from, &joined);
-	if (s->epoch == 0)
-		try_first(s);
+	compare_claim(s, p->from);
+	try_first(s);
 }
 
 void sim_arbiter_take(struct sim *s, struct packet *p)
 {
-	if (!s->is_arbiter_up) {
+	if (!s->is_arbiter_up || p->conn < s->first_conn) {
 		if (p->kind != PACKET_CLOSED)
 			sim_close(s, ARBITER, p->from, p->conn);
 	} else if (p->kind == PACKET_JOIN) {
@@ -208,12 +248,47 @@ void sim_arbiter_down(struct sim *s, uint64_t until)
 	}
 }
 
+void sim_arbiter_replace(struct sim *s, bool is_import, uint64_t until)
+{
+	const struct sim_config *copy;
+
+	if (s->grants == 0)
+		return;
+	sim_arbiter_down(s, until);
+	copy = &s->copies[sim_random(s, s->grants < SIM_COPIES ? s->grants : SIM_COPIES)];
+	s->epoch = copy->epoch;
+	s->master = copy->master;
+	s->in_sync = copy->in_sync;
+	s->held_epoch = is_import && s->bug != BUG_TRUST_EXPORT ? s->epoch : 0;
+	s->is_replaced = true;
+	s->may_have_forked = s->may_have_forked || !is_import;
+	sim_trace(s, "arbiter: is back at epoch %llu", (unsigned long long)s->epoch);
+}
+
+/* "roost promote --yes" */
+static void force(struct sim *s, int to)
+{
+	const struct member *m = &s->members[to];
+	struct term_claim claims[SIM_MEMBERS_MAX];
+	char words[SIM_MEMBERS_MAX][8], now_words[8];
+	const struct term now = record(s, now_words);
+	struct term next;
+
+	if (s->joined[to] == 0 || m->disk.safe == 0 || m->disk.safe < m->first_complete_lsn)
+		return;
+	next = term_forced(&now, claims, gather_claims(s, claims, words), bytes_of(sim_names[to]));
+	s->may_have_forked = true;
+	set_term(s, &next);
+}
+
 void sim_arbiter_promote(struct sim *s, int to)
 {
 	const struct packet p = { .kind = PACKET_PROMOTE,
 		                  .conn = s->epoch == 0 ? 0 : s->joined[s->master],
 		                  .master = to };
 
-	if (p.conn != 0)
+	if (s->held_epoch != 0 && s->is_careless)
+		force(s, to);
+	else if (s->held_epoch == 0 && p.conn != 0)
 		sim_send(s, ARBITER, s->master, &p);
 }

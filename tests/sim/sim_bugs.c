@@ -23,6 +23,8 @@ const char *sim_bug_name(enum sim_bug bug)
 		[BUG_SKIP_NOTHING] = "in asynchronous mode who takes over gives numbers again",
 		[BUG_RUN_AHEAD] = "an asynchronous master runs ahead of the in-sync set as far as it likes",
 		[BUG_SAVE_NOTHING] = "in asynchronous mode a suffix is dropped, not put aside",
+		[BUG_TRUST_EXPORT] = "an imported directory grants terms without waiting for all members",
+		[BUG_NO_TERM_IDS] = "two terms with the same number are taken for one",
 		[BUG_OLD_COPY] = "a member joins with an old copy of its partition",
 		[BUG_ANY_DISK] = "a member starts and joins with another one's disk",
 		[BUG_ENDED_EARLIER] =

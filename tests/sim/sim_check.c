@@ -12,7 +12,10 @@
  *
  * In asynchronous mode a member may take over that lacks what was acknowledged. Of the above the first holds, and that
  *who answers acts; that no number (a UID, a modseq) is given again, nor one below what a client has seen; and, once all
- *is at rest, every acknowledged operation is in the journal, once, or was put aside. */
+ *is at rest, every acknowledged operation is in the journal, once, or was put aside.
+ *
+ * All this holds when the directory is replaced by an old export. After an old copy of its files, or an override, the
+ * histories may fork. Then only the last promise is left, and that the members end up with the same journal. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,7 +24,7 @@
 
 static bool is_same(const struct sim_entry *a, const struct sim_entry *b)
 {
-	return a->epoch == b->epoch && a->op == b->op && !a->is_torn && !b->is_torn;
+	return a->epoch == b->epoch && a->term_id == b->term_id && a->op == b->op && !a->is_torn && !b->is_torn;
 }
 
 static struct op_row *row_of(struct sim *s, uint64_t op)
@@ -51,7 +54,7 @@ static void note_op(struct sim *s, const struct member *m, uint64_t op, uint64_t
 
 void check_commit(struct sim *s, const struct member *m, uint64_t from, uint64_t to)
 {
-	if (s->is_async)
+	if (s->is_async || s->may_have_forked)
 		return;
 	if (to + 1 > s->agreed_cap) {
 		s->agreed_cap = to * 2 + 64;
@@ -73,7 +76,7 @@ void check_commit(struct sim *s, const struct member *m, uint64_t from, uint64_t
 
 void check_numbers(struct sim *s, const struct member *m, uint64_t from, uint64_t to)
 {
-	for (uint64_t i = from; i <= to; i++) {
+	for (uint64_t i = from; i <= to && !s->may_have_forked; i++) {
 		const struct sim_entry *e = &m->disk.at[i];
 		struct op_row *row = row_of(s, e->op);
 
@@ -93,7 +96,7 @@ void check_ack(struct sim *s, const struct member *m, uint64_t op, uint64_t lsn)
 		            (unsigned long long)op);
 	row_of(s, op)->is_acked = true;
 	s->acked_count++;
-	if (s->is_async)
+	if (s->is_async || s->may_have_forked)
 		return;
 	/* Acknowledged is agreed, as far as clients are concerned, whether or not the member has found it committed. */
 	if (lsn > s->agreed_last)
@@ -129,7 +132,7 @@ void check_ordered(struct sim *s, const struct client *c)
 {
 	uint64_t lsn = row_of(s, c->op)->lsn;
 
-	if (lsn <= c->first_complete_lsn && !s->is_async)
+	if (lsn <= c->first_complete_lsn && !s->is_async && !s->may_have_forked)
 		sim_problem(s, "operation %llu stands at %llu, though %llu was acknowledged before it began",
 		            (unsigned long long)c->op, (unsigned long long)lsn,
 		            (unsigned long long)c->first_complete_lsn);
@@ -157,7 +160,7 @@ static void check_in_sync(struct sim *s, const struct member *m)
 {
 	const struct sim_disk *d = machine_disk(m);
 
-	if (s->acked_last == 0 || (s->in_sync >> m->self & 1) == 0)
+	if (s->acked_last == 0 || s->held_epoch != 0 || s->is_replaced || (s->in_sync >> m->self & 1) == 0)
 		return;
 	if (d->safe < s->acked_last || !is_same(&d->at[s->acked_last], &s->agreed[s->acked_last]))
 		sim_problem(s, "%s is in the in-sync set of epoch %llu, and acknowledged entry %llu is not on its disk",
@@ -169,7 +172,7 @@ void check_all(struct sim *s)
 	int acting = -1;
 
 	s->steps++;
-	for (size_t i = 0; i < s->count; i++) {
+	for (size_t i = 0; i < s->count && !s->may_have_forked; i++) {
 		const struct member *m = &s->members[i];
 		bool acts = member_acts(m);
 
@@ -201,6 +204,8 @@ void check_nothing_lost(struct sim *s)
 {
 	const struct sim_disk *d = &s->members[0].disk;
 
+	for (uint64_t op = 0; op < s->row_cap; op++)
+		s->rows[op].lsn = 0;
 	for (uint64_t lsn = 1; lsn <= d->last; lsn++) {
 		struct op_row *row = row_of(s, d->at[lsn].op);
 
@@ -235,5 +240,5 @@ bool check_converged(const struct sim *s)
 				return false;
 		}
 	}
-	return has_master && s->in_sync == ((member_set_t)1 << s->count) - 1;
+	return has_master && s->held_epoch == 0 && s->in_sync == ((member_set_t)1 << s->count) - 1;
 }

@@ -22,6 +22,8 @@ static const char *const kinds[SIM_KINDS] = {
 	[SIM_ARBITER_DOWN] = "arbiter outage",
 	[SIM_TWIN] = "second machine of",
 	[SIM_DISKS] = "exchange the disks of",
+	[SIM_OLD_EXPORT] = "directory replaced by an old export, and power loss of",
+	[SIM_OLD_COPY] = "directory replaced by an old copy, and power loss of",
 };
 
 /* How often each comes, out of their sum. */
@@ -81,6 +83,21 @@ static uint64_t strike_after_return(struct sim *s, struct sim_fault *before, str
 	return before->at + before->for_us + sim_random(s, 4 * LEASE_MS * MS);
 }
 
+/* In one schedule of four, the operator's mistakes concern the directory instead of the members' disks. In half of
+ * those the operator is careless, so that histories can fork. Most planted bugs are looked for without them. */
+static void replace_directories(struct sim *s)
+{
+	if (s->seed % 4 != 1 || (s->bug != BUG_NONE && s->bug != BUG_TRUST_EXPORT && s->bug != BUG_NO_TERM_IDS))
+		return;
+	s->is_careless = s->seed % 8 == 5;
+	for (struct sim_fault *f = s->faults; f < s->faults + s->fault_count; f++) {
+		if (f->kind == SIM_TWIN)
+			f->kind = s->is_careless ? SIM_OLD_COPY : SIM_OLD_EXPORT;
+		else if (f->kind == SIM_DISKS || f->kind == SIM_ARBITER_DOWN)
+			f->kind = SIM_OLD_EXPORT;
+	}
+}
+
 /* Some schedules are long, with members that sleep for half a minute; most are dense. */
 void faults_make(struct sim *s)
 {
@@ -113,6 +130,7 @@ void faults_make(struct sim *s)
 		                                      : sim_random(s, 600 * MS);
 		at += sim_random(s, pause);
 	}
+	replace_directories(s);
 }
 
 static void break_connection(struct sim *s, int a, int b)
@@ -198,6 +216,13 @@ static void begin(struct sim *s, const struct sim_fault *f)
 	case SIM_TWIN:
 	case SIM_DISKS:
 		mix_up(s, f, until);
+		break;
+	case SIM_OLD_EXPORT:
+	case SIM_OLD_COPY:
+		/* The member stays away long enough for another one to take over. */
+		sim_arbiter_replace(s, f->kind == SIM_OLD_EXPORT, s->now + f->for_us / 4);
+		member_crash(m, true);
+		m->restart_at = until + 4 * LEASE_MS * MS;
 		break;
 	default:
 		sim_arbiter_down(s, until);

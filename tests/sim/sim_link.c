@@ -86,6 +86,7 @@ void link_send(struct member *m, size_t peer, const struct peer_message *message
 	if (message->type == MESSAGE_HELLO) {
 		p.history = must_alloc(sizeof(*p.history));
 		*p.history = *message->history;
+		p.message.reads = MESSAGE_LEVEL_FORKED;
 	}
 	p.message.history = NULL;
 	m->links[peer].traffic_at = m->sim->now;
@@ -219,8 +220,8 @@ static void take_message(struct member *m, struct packet *p)
 		return;
 	if (m->sim->bug == BUG_COMMON_BY_LSN && p->history != NULL) {
 		p->history->count = 0;
-		for (uint64_t lsn = 1; lsn <= p->message.lsn; lsn++)
-			history_append(p->history, disk_epoch(&m->disk, lsn <= m->disk.last ? lsn : m->disk.last), lsn);
+		for (uint64_t lsn = 1; lsn <= p->message.lsn && lsn <= m->disk.last; lsn++)
+			history_append(p->history, m->disk.at[lsn].epoch, m->disk.at[lsn].term_id, lsn);
 	}
 	m->links[p->from].traffic_at = m->sim->now;
 	if (p->message.type == MESSAGE_ACK)

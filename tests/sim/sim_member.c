@@ -132,6 +132,10 @@ static void do_action(struct member *m, const struct replica_action *a)
 		break;
 	case ACTION_REPORT:
 		sim_trace(m->sim, "%s: reports: %s", name(m), a->text);
+		/* A fork whose epochs are all lower than the master's looks like a restore, which the operator
+		 * resolves. */
+		if (m->sim->may_have_forked && strstr(a->text, "an operator must decide") != NULL)
+			m->wants_salvage = m->is_stopping = true;
 		break;
 	}
 }
@@ -218,6 +222,7 @@ static void forget_process(struct member *m)
 	m->dialled = m->directory = 0;
 	m->dial_at = m->stop_at = NEVER;
 	m->asked = 0;
+	m->received.epoch = 0;
 	m->paused_until = 0;
 	memset(m->links, 0, sizeof(m->links));
 }
@@ -228,7 +233,7 @@ void member_start(struct member *m)
 		                     .self = (size_t)m->self,
 		                     .lease_ms = LEASE_MS,
 		                     .is_async = m->sim->is_async,
-		                     .saves = m->sim->is_async };
+		                     .saves = m->sim->is_async || m->wants_salvage };
 	struct history h = { 0 };
 	struct replica_event ev = { .type = EVENT_START };
 
@@ -247,7 +252,7 @@ void member_start(struct member *m)
 	if (m->sim->bug == BUG_NO_GRACE && m->self == 1)
 		o.lease_ms = LEASE_MS / 8;
 	for (uint64_t lsn = 1; lsn <= m->disk.last; lsn++)
-		history_append(&h, m->disk.at[lsn].epoch, lsn);
+		history_append(&h, m->disk.at[lsn].epoch, m->disk.at[lsn].term_id, lsn);
 	machine_begin_run(m);
 	m->core = replica_new(&o);
 	m->is_alive = true;
@@ -303,6 +308,12 @@ static void join(struct member *m)
 		p.in_sync = m->disk.at[lsn].in_sync;
 		break;
 	}
+	if (m->received.epoch > p.epoch) {
+		p.epoch = m->received.epoch;
+		p.master = m->received.master;
+		p.in_sync = m->received.in_sync;
+	}
+	p.is_serving = member_acts(m) && p.master == m->self;
 	p.run = *machine_run(m);
 	m->directory = p.conn;
 	sim_send(m->sim, m->self, ARBITER, &p);
@@ -316,6 +327,8 @@ static void take_directory(struct member *m, const struct packet *p)
 		return;
 	switch (p->kind) {
 	case PACKET_CONFIG:
+		if (p->epoch > m->received.epoch)
+			m->received = (struct sim_config){ p->epoch, p->master, p->in_sync };
 		config(m, p->epoch, p->master, p->in_sync);
 		break;
 	case PACKET_JOINED:

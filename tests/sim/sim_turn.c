@@ -104,6 +104,7 @@ static uint64_t find_op(const struct member *m, uint64_t op)
 static struct sim_entry entry(struct member *m, uint64_t op)
 {
 	return (struct sim_entry){ .epoch = replica_epoch(m->core),
+		                   .term_id = m->disk.last == 0 ? 0 : m->disk.at[m->disk.last].term_id,
 		                   .op = op,
 		                   .committed = m->applied,
 		                   .master = -1,
@@ -116,6 +117,7 @@ static bool append_epoch(struct member *m)
 {
 	struct sim_entry e = entry(m, 0);
 
+	e.term_id = m->sim->bug == BUG_NO_TERM_IDS ? 0 : ++m->sim->term_ids;
 	e.master = (int8_t)m->self;
 	e.in_sync = m->epoch_in_sync;
 	if (m->epoch_skips)
@@ -187,6 +189,7 @@ void turn_begin(struct member *m)
 	m->is_turn_open = true;
 	appended.lsn = m->turn_last;
 	appended.epoch = replica_epoch(m->core);
+	appended.term_id = m->disk.at[m->turn_last].term_id;
 	appended.needs = needs_of_turn(m, with_epoch);
 	member_event(m, &appended);
 	link_pump(m);
@@ -237,7 +240,8 @@ static bool follow_one(struct member *m, const struct sim_entry *e, uint64_t lsn
 		m->has_refused = true;
 		return false;
 	}
-	member_tell(m, EVENT_FOLLOWED, lsn, e->epoch);
+	member_event(m, &(struct replica_event){
+				.type = EVENT_FOLLOWED, .lsn = lsn, .epoch = e->epoch, .term_id = e->term_id });
 	return true;
 }
 
@@ -302,7 +306,7 @@ void turn_take(struct member *m)
 	m->copied.count = 0;
 	for (uint64_t i = 0; i < p->count; i++) {
 		(void)disk_append(m->sim, d, &p->entries[i]);
-		history_append(&m->copied, p->entries[i].epoch, d->last);
+		history_append(&m->copied, p->entries[i].epoch, p->entries[i].term_id, d->last);
 	}
 	disk_make_safe(d);
 	check_commit(m->sim, m, 1, p->count);

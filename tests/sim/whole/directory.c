@@ -98,6 +98,12 @@ struct services mupdate_client_advertised(const struct mupdate_client *c, const 
 	return *at;
 }
 
+void mupdate_client_add_epochs(const struct mupdate_client *c, struct buffer *options)
+{
+	(void)c;
+	(void)options; /* level 1 has none */
+}
+
 void mupdate_client_again(struct mupdate_client *c, const char *why)
 {
 	struct packet p = { .kind = PACKET_CLOSED, .conn = c->conn };
@@ -272,6 +278,8 @@ static void take_join(const struct packet *p, const struct bytes *s)
 {
 	struct member *m = server_member(server, s[2], true);
 	struct packet old = { .kind = PACKET_CLOSED, .conn = joined[p->from] };
+	const struct term none = { 0 };
+	struct term_claim claims[SERVER_MEMBERS_MAX];
 	struct term first;
 
 	if (old.conn != 0 && old.conn != p->conn)
@@ -283,7 +291,7 @@ static void take_join(const struct packet *p, const struct bytes *s)
 	registry_set(&m->claim_in_sync, s[9]);
 	tell_server(p->from);
 	answer(p, MUPDATE_OUTCOME_OK, "joined");
-	if (server->epoch == 0 && server_first_term(server, &first))
+	if (server->epoch == 0 && term_first(&none, claims, server_claims(server, claims), &first))
 		set_term(&first);
 }
 

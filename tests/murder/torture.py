@@ -2,7 +2,8 @@
 """torture.py --seconds N [--seed S] [--members 2] [--clients 4] [--only FAULT,...] [--async]: hurt a murder under load, then check.
 
 Clients (tests/lib/clients.py) work and write down what they were told, while faults of a seeded schedule come, some of them at the
-same time: kills, lost power, disks that fail or fill or stall, frozen processes, networks that are cut, lossy or slow, hand-overs.
+same time: kills, lost power, disks that fail or fill or stall, frozen processes, networks that are cut, lossy or slow, hand-overs,
+and a directory that is replaced by an old copy.
 At the end all heals, and what is there is held against the histories (tests/lib/history.py). Exit status 1: something is
 wrong; the seed and the directory with the logs, interleaved by time in "all.log", and the history are printed.
 
@@ -201,6 +202,44 @@ class Nemesis(threading.Thread):
         a, b = self.rng.sample(self.cluster.members, 2)
         b.kill()
         self.is_refused(a, f"the disk of {b.name}", {"partition-default": b.values["partition-default"]})
+
+    def fault_old_directory(self):
+        """The directory goes back to an export or a copy of its files, in which a member is in sync that has since missed mail.
+        That member must not take over while the master is down. Only a frontend can expose the copy, so nobody else is hurt."""
+        self.heal()
+        directory, is_export = self.cluster.machines["mupdate"], self.rng.random() < 0.5
+        store, copy = directory.values["configdirectory"] + "/directory", self.cluster.dir + "/old-directory"
+        try:
+            self.cluster.wait_in_sync(20, self.restart_dead)
+            master = self.cluster.master()
+            export = directory.run("mupdate", "export").stdout
+            directory.lose_power()
+            shutil.rmtree(copy, ignore_errors=True)
+            shutil.copytree(store, copy)
+            directory.start()
+            stale = [m for m in self.cluster.members if m is not master]
+            for m in stale:
+                m.kill()
+            epoch = wait_for(lambda: (s := master.status()).get("in_sync") == master.name and s["epoch"], "the master is alone", 20)
+            wait_for(lambda: all(re.search(rf"frontend\.server\.changed .* epoch={epoch} ", f.text().encode()[f.said:].decode())
+                                 for f in self.cluster.frontends), "the frontends know that", 10)
+        except AssertionError as e:
+            self.tell(f"the directory is not replaced: {e}")
+            return
+        self.pause(2.0)
+        master.kill()
+        directory.lose_power()
+        shutil.rmtree(store)
+        self.tell(f"{master.name} is killed, and the directory is replaced by an old {'export' if is_export else 'copy'}")
+        if is_export:
+            subprocess.run([ROOST, "mupdate", "import", "-C", directory.config], input=export, text=True, check=True, timeout=60)
+        else:
+            shutil.copytree(copy, store)
+        for m in (directory, *stale):
+            m.start()
+        wait_for(lambda: b"directory.server.held" in directory.text().encode()[directory.said:], "the directory holds its old record")
+        self.pause(4.0)
+        assert not self.cluster.masters(), f"a member that lacks the mail of {master.name} has taken over"
 
     # Networks.
 

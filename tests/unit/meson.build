@@ -22,6 +22,7 @@ unit_tests = {
   'fulltext': ['base', 'fulltext'],
   'grants': ['base', 'mime', 'imap', 'kv', 'store'],
   'health': ['base', 'health', 'net', 'admin'],
+  'histories': ['base', 'mime', 'imap', 'kv', 'store', 'replica', 'directory'],
   'imap_again': ['base', 'imap', 'frontend'],
   'imap_command': ['base', 'imap'],
   'config': ['base'],

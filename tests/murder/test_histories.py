@@ -1,0 +1,215 @@
+"""A directory that is older than its members: servers wait for all of them, and two histories are noticed and salvaged."""
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from etcd import Etcd
+from partitioned import Server, said, status
+from roost import PASSWORD, ROOST, free_port, http, kill_together, wait_for
+
+
+class Site(Server):
+    def __init__(self, count=2, partitions=("two",), **limits):
+        super().__init__(count, partitions, **limits)
+        self.mupdate.admin = free_port()
+        self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
+        self.store = self.dir + "/mupdate/directory"
+        with open(os.open(self.dir + "/admin.conf", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+
+    def __enter__(self):
+        self.begin()
+        wait_for(lambda: all(p["format_level"] >= 6 for d in self.members.values() for p in partitions(d)), "terms get ids")
+        return self
+
+    def __exit__(self, *exception):
+        self.stop()
+
+    def roost(self, *words, config=None, text=None, code=0):
+        r = subprocess.run([ROOST, *words, "-C", config or self.dir + "/admin.conf"], input=text, capture_output=True, text=True, timeout=60)
+        assert code is None or r.returncode == code, r.stdout + r.stderr
+        return r.stdout + r.stderr
+
+    def export(self):
+        return self.roost("mupdate", "export", config=self.mupdate.config)
+
+    def replace_by_export(self, text):
+        self.mupdate.kill()
+        if "etcd_prefix" in self.mupdate.values:
+            self.mupdate.values["etcd_prefix"] += "again/"
+            self.mupdate.write()
+        else:
+            shutil.rmtree(self.store)
+        self.roost("mupdate", "import", config=self.mupdate.config, text=text)
+        self.mupdate.start()
+
+    def copy_directory(self):
+        self.mupdate.stop()
+        shutil.copytree(self.store, self.store + ".copy")
+        self.mupdate.start()
+
+    def replace_by_copy(self, has_copy=True):
+        self.mupdate.kill()
+        shutil.rmtree(self.store)
+        if has_copy:
+            shutil.copytree(self.store + ".copy", self.store)
+        self.mupdate.start()
+
+    def run_ahead(self):
+        """The master takes mail that no other member has. All members, the master first."""
+        master, *others = self.all_in_sync()
+        kill_together(*others)
+        wait_for(lambda: all(p["in_sync"] == master.name for p in partitions(master)), "the master is alone")
+        self.deliver()
+        return master, *others
+
+    def record(self):
+        return json.loads(http(f"127.0.0.1:{self.mupdate.admin}", "/status.json")[1] or "{}").get("servers", {}).get("backenda", {})
+
+    def wait_until_refused(self, d):
+        wait_for(lambda: "[XHELD]" in said(d), f"{d.name} is refused a term")
+        assert not self.is_master(d.name)
+
+    def check_every_member(self):
+        """Each has every acknowledged message once, and they are the same."""
+        members = self.all_in_sync()
+        wait_for(lambda: not any(p["salvage_pending"] or p["diverged"] for d in members for p in partitions(d)), "nothing is left to salvage")
+        self.check()
+        wait_for(lambda: len({self.roost("dump", config=d.config) for d in members}) == 1, "the members are the same")
+
+
+def partitions(d):
+    page = wait_for(lambda: (s := status(d)).get("peers") and s, f"{d.name} has a status")
+    return list(page.get("partitions", {"default": page}).values())
+
+
+def uids(site, user):
+    with site.imap(user, member=site.master(), mailbox="INBOX") as c:
+        rows = c.uid("FETCH", "1:*", "(BODY.PEEK[HEADER.FIELDS (Subject)])")[1]
+    return {int(re.search(rb"UID (\d+)", row[0])[1]): row[1] for row in rows if isinstance(row, tuple)}
+
+
+def test_three_members_wait_for_the_newest_after_an_import():
+    with Site(3) as site:
+        export = site.export()
+        master, second, third = site.run_ahead()
+        master.kill()
+        site.replace_by_export(export)
+        second.start()
+        third.start()
+        site.wait_until_refused(second)
+        site.wait_until_refused(third)
+        report = site.roost("status", code=None)
+        assert f"backenda waits for {master.name} " in report and "roost promote backenda MEMBER --yes" in report, report
+        assert "waits for all its members" in site.roost("promote", "backenda", second.name, code=1)
+        assert "not connected" in site.roost("promote", "backenda", master.name, "--yes", code=1)
+        # The wait is on record.
+        site.mupdate.kill()
+        site.mupdate.start()
+        wait_for(lambda: site.record().get("awaits_members"), "the server still waits")
+        assert site.all_in_sync()[0] is master
+        site.check_every_member()
+        assert not any("store.suffix.saved" in d.text() for d in site.members.values())
+        assert "nothing to override" in site.roost("promote", "backenda", second.name, "--yes", code=1)
+
+
+def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
+    etcd = Etcd(1).start()
+    try:
+        site = Site()
+        site.mupdate.values.update({"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": "/histories/"})
+        with site:
+            export = site.export()
+            master, other = site.run_ahead()
+            seen = uids(site, "bob")
+            master.kill()
+            site.replace_by_export(export)
+            other.start()
+            site.wait_until_refused(other)
+            assert f"{other.name} is the master now" in site.roost("promote", "backenda", other.name, "--yes")
+            site.deliver()
+            assert site.all_in_sync()[0] is other
+            site.check_every_member()
+            assert "different histories" in said(master)
+            now = uids(site, "bob")
+            assert all(now.get(uid, subject) == subject for uid, subject in seen.items()), "a UID names another message"
+    finally:
+        etcd.stop()
+
+
+def test_a_frontend_exposes_an_old_copy():
+    with Site(partitions=()) as site:
+        site.copy_directory()
+        frontend = site.add_frontend()
+        master, other = site.run_ahead()
+        epoch = status(master)["epoch"]
+        wait_for(lambda: re.search(rf"frontend\.server\.changed .* epoch={epoch} ", frontend.text()), "the frontend knows the term")
+        master.kill()
+        site.replace_by_copy()
+        other.start()
+        wait_for(lambda: site.record().get("awaits_members"), "the server waits")
+        site.wait_until_refused(other)
+        assert site.all_in_sync()[0] is master
+        site.check_every_member()
+
+
+def test_a_serving_master_continues_and_a_restart_allows_a_takeover():
+    with Site() as site:
+        export = site.export()
+        site.copy_directory()
+        master, other = site.run_ahead()
+        stops = master.text().count("driver.serving.ended")
+        for replace in (lambda: site.replace_by_export(export), site.replace_by_copy, lambda: site.replace_by_copy(False)):
+            epoch = status(master)["epoch"]
+            replace()
+            wait_for(lambda: status(master)["epoch"] > epoch, "its configuration is on record again")
+            assert site.record()["in_sync"] == master.name and not site.record()["awaits_members"]
+            site.deliver()
+        assert master.text().count("driver.serving.ended") == stops
+        site.all_in_sync()
+        kill_together(site.mupdate, master)
+        site.mupdate.start()
+        assert site.master() is other
+        site.check()
+
+
+@pytest.mark.parametrize("has_more_terms", [False, True])
+def test_terms_with_one_number_are_distinguished(has_more_terms):
+    """No daemon exposes the copy in time. The ids have to come from the index, a checkpoint or the journal."""
+    with Site(journal_checkpoint="64K") as site:
+        site.copy_directory()
+        first, second = site.run_ahead()
+        epoch = status(first)["epoch"]
+        if has_more_terms:
+            first.kill()
+            first.start()
+        site.deliver(lines=1000)
+        first.kill()
+        site.roost("rebuild", config=first.config)
+        site.replace_by_copy()
+        second.start()
+        wait_for(lambda: site.is_master(second.name) and status(second)["epoch"] == epoch, "the epoch is granted again")
+        for _ in range(3):
+            site.deliver()
+        winner, loser = site.all_in_sync()
+        assert winner is (first if has_more_terms else second)
+        site.check_every_member()
+        assert said(loser).count("store.suffix.saved") == 2 and "store.suffix.saved" not in winner.text()
+
+
+def test_a_disk_of_the_other_history_is_salvaged():
+    with Site(partitions=()) as site:
+        site.copy_directory()
+        first, second = site.run_ahead()
+        first.kill()
+        site.replace_by_copy()
+        second.start()
+        site.deliver()
+        site.deliver()
+        assert "1 files of items" in site.roost("salvage", "take", first.values["partition-default"], config=second.config)
+        wait_for(lambda: "driver.salvage.done" in said(second), "the items are merged")
+        site.check()

@@ -167,13 +167,14 @@ void dir_hold_changed(struct directory *d, struct server *server, bool was_held)
 {
 	if (server->held_epoch != 0 && !was_held && !server->is_foreign) {
 		log_hold(server);
-		/* What its members reported when they joined may be long out of date, so they join again. */
+		/* Its members join again, as their claims may be long out of date. One that is ahead of the record is
+		 * not. */
 		LIST_EACH(at, &server->members)
 		{
-			struct dir_session *s =
-				dir_session_find(d, LIST_OBJECT(at, struct member, in_server)->node.session);
+			const struct member *m = LIST_OBJECT(at, struct member, in_server);
+			struct dir_session *s = dir_session_find(d, m->node.session);
 
-			if (s == NULL)
+			if (s == NULL || m->claim_epoch > server->epoch)
 				continue;
 			dir_nodes_left(s);
 			conn_close(s->conn);

@@ -284,8 +284,10 @@ static enum store_result settle(struct store *s, const struct intent_arrive *in,
 	return whole(result == STORE_OK ? forget(s, in->root) : result);
 }
 
-/* So many mailboxes at once. */
-#define DROPPED_MOST 1000
+/* Mailboxes in one turn: their entries have to fit into the smallest spare segment of a full disk. */
+#define DROPPED_MOST 64
+#define DROPPED_MAILBOX_BYTES 512
+#define DROPPED_MESSAGE_BYTES 12
 
 static enum store_result drop(struct store *s, const struct intent_arrive *in, struct arena *a,
                               struct intent_answer *out)
@@ -342,6 +344,8 @@ static uint64_t cost_of_arrive(const struct intent *in)
 {
 	const struct intent_arrive *arrive = &in->arrive;
 
+	if (arrive->how == ARRIVE_DROP)
+		return DROPPED_MOST * DROPPED_MAILBOX_BYTES + arrive->most * DROPPED_MESSAGE_BYTES;
 	/* A settling tree's names are not known yet. */
 	return arrive->parcel.n + arrive->parcel.n / 8 + (arrive->how == ARRIVE_PARCEL ? 4096 : 4u << 20);
 }

@@ -12,6 +12,7 @@ layer_sources = files(
   'own_partitions.c',
   'partition/entry_repair.c',
   'partition/deleted_mailboxes.c', 'partition/expunged_mail.c',
+  'partition/disk_space.c',
   'partition/flusher.c',
   'partition/follower.c',
   'partition/journal_gap.c',

@@ -72,7 +72,6 @@ struct store_checkpoints {
 /* transfer/store_compact.c: what the journal holds of expunged messages. */
 struct store_garbage {
 	uint64_t freed;                  /* bytes of bodies that nothing refers to any more, since the opening */
-	uint64_t given_back;             /* of these, and of other entries, to the disk */
 	atomic_uint_fast64_t replicated; /* see store_note_replicated() */
 	struct compaction *compaction;   /* NULL: never was any, or of a journal that was cut since */
 };

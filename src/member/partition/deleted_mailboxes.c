@@ -6,9 +6,9 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "disk_space.h"
 #include "log.h"
 #include "names.h"
-#include "store_compact.h"
 #include "store_view.h"
 #include "writer.h"
 
@@ -72,7 +72,7 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 {
 	struct writer *w = d->partition->writer;
 	const int64_t now = clock_wall_s(), delay = (int64_t)config_number(w->o->config, "expunge_delay");
-	bool is_early = store_lacks_garbage(d->partition->store);
+	bool is_early = disk_space_needs_early_drop(d->partition);
 	struct store_view *v;
 	struct fault why;
 

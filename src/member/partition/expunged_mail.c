@@ -8,8 +8,8 @@
 #include "alloc.h"
 #include "clock.h"
 #include "deleted_mailboxes.h"
+#include "disk_space.h"
 #include "log.h"
-#include "store_compact.h"
 #include "undelete.h"
 #include "writer.h"
 
@@ -50,7 +50,7 @@ static void reclaim(struct member_partition *p, struct expunged_mail *x)
 	struct writer *w = p->writer;
 
 	/* On a full disk before their time, the oldest first, as many as it takes. */
-	bool is_early = store_lacks_garbage(p->store);
+	bool is_early = disk_space_needs_early_drop(p);
 	int64_t before = is_early ? clock_wall_s() + 1
 	                          : clock_wall_s() - (int64_t)config_number(w->o->config, "expunge_delay");
 

@@ -8,20 +8,17 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "flusher.h"
+#include "disk_space.h"
 #include "log.h"
 #include "snapshot_send.h"
 #include "store_compact.h"
 #include "store_copy.h"
-#include "turn.h"
 #include "writer.h"
 
 /* After a job that failed; what made it fail (a full disk) may be repaired by then. */
 #define RETRY_MS 60000
 /* On a full disk somebody waits for it. */
 #define RETRY_FULL_MS 2000
-#define LOOK_MS 1000
-#define LOOK_ROOM (1u << 20)
 
 enum maintenance_job { MAINTENANCE_IDLE, MAINTENANCE_CHECKPOINT, MAINTENANCE_COMPACTION };
 
@@ -37,8 +34,9 @@ struct maintenance {
 	enum maintenance_job last;    /* that was begun */
 	bool wants_checkpoint;        /* as soon as may be */
 	uint64_t began_ns;
-	uint64_t not_before_ms[3]; /* of each job, after it failed */
-	uint64_t look_ms;          /* when to see whether a full disk still is */
+	uint64_t not_before_ms[3]; /* of each job, after it failed; 0: its last run did not fail */
+	bool is_urgent;            /* space was low, and not all that can be freed has been freed yet */
+	lsn_t urgent_lsn;          /* the end of the closed segments when space was last low */
 };
 
 static void job_done(void *arg);
@@ -152,7 +150,7 @@ static void job_failed(struct member_partition *p, enum maintenance_job job, con
 		log_event(LOG_WARNING, "driver.checkpoint.failed", LOG_FAULT(why));
 	else
 		log_event(LOG_ERROR, "driver.compaction.failed", LOG_FAULT(why));
-	p->maintenance->not_before_ms[job] = clock_mono_ms() + (store_is_full(p->store) ? RETRY_FULL_MS : RETRY_MS);
+	p->maintenance->not_before_ms[job] = clock_mono_ms() + (p->maintenance->is_urgent ? RETRY_FULL_MS : RETRY_MS);
 }
 
 static void checkpoint_done(struct member_partition *p)
@@ -185,6 +183,7 @@ static void job_done(void *arg)
 	enum maintenance_job job = p->maintenance->running;
 
 	p->maintenance->running = MAINTENANCE_IDLE;
+	p->maintenance->not_before_ms[job] = 0;
 	if (job == MAINTENANCE_CHECKPOINT)
 		checkpoint_done(p);
 	else
@@ -207,20 +206,6 @@ static void begin_checkpoint(struct member_partition *p)
 		job_failed(p, MAINTENANCE_CHECKPOINT, &why);
 }
 
-/* Whether the disk, or the index's map, is full: looked at again from time to time, as nobody may try to add anything.
- */
-static bool is_full(struct member_partition *p)
-{
-	struct fault ignored;
-
-	if (store_is_full(p->store) && !turn_is_open(p) && !flusher_is_busy(p) &&
-	    clock_mono_ms() >= p->maintenance->look_ms) {
-		p->maintenance->look_ms = clock_mono_ms() + LOOK_MS;
-		(void)store_reserve_space(p->store, LOOK_ROOM, INTENT_GROWS, &ignored);
-	}
-	return store_is_full(p->store);
-}
-
 /* Bytes of journal between checkpoints. Each has the complete index: at a fixed distance, what is written for one new
  * message would grow with the partition. */
 static uint64_t checkpoint_distance(const struct member_partition *p)
@@ -231,30 +216,50 @@ static uint64_t checkpoint_distance(const struct member_partition *p)
 	return newest > distance && !config_is_set(config, "journal_checkpoint") ? newest : distance;
 }
 
-void maintenance_tick(struct member_partition *p)
+/* Only segments below a checkpoint can be compacted, so a low disk needs one behind its closed segments. */
+static bool is_checkpoint_due(const struct member_partition *p)
 {
-	struct writer *w = p->writer;
-	bool full = is_full(p);
-	const struct store_compact_options o = { .keep = full ? 0 : config_number(w->o->config, "journal_keep"),
-		                                 .hold = snapshot_send_first_wanted(p),
-		                                 .rate = config_number(w->o->config, "compact_rate") };
-	uint64_t after = p->maintenance->wants_checkpoint ? 0 : checkpoint_distance(p);
-	uint64_t segment = config_number(w->o->config, "journal_segment_size");
-	bool wants_checkpoint, wants_compaction;
+	const struct maintenance *t = p->maintenance;
+	bool is_wanted = t->wants_checkpoint || (t->is_urgent && store_checkpoint_lsn(p->store) < t->urgent_lsn);
 
-	store_note_replicated(p->store, replica_replicated(w->core));
-	if (p->maintenance->running != MAINTENANCE_IDLE || p->maintenance->is_stopping)
-		return;
-	/* Only what lies below two checkpoints can be given back. */
-	if (full && after > segment)
-		after = segment;
-	wants_checkpoint = may_try(p, MAINTENANCE_CHECKPOINT) && store_wants_checkpoint(p->store, after);
-	wants_compaction = may_try(p, MAINTENANCE_COMPACTION) && store_wants_compaction(p->store, &o);
+	return may_try(p, MAINTENANCE_CHECKPOINT) &&
+	       store_wants_checkpoint(p->store, is_wanted ? 0 : checkpoint_distance(p));
+}
+
+static void begin_next_job(struct member_partition *p)
+{
+	const struct config *config = p->writer->o->config;
+	const struct maintenance *t = p->maintenance;
+	const struct store_compact_options o = { .keep = t->is_urgent ? 0 : config_number(config, "journal_keep"),
+		                                 .hold = snapshot_send_first_wanted(p),
+		                                 .rate = config_number(config, "compact_rate"),
+		                                 .is_urgent = t->is_urgent };
+	bool wants_checkpoint = is_checkpoint_due(p);
+	bool wants_compaction = may_try(p, MAINTENANCE_COMPACTION) && store_wants_compaction(p->store, &o);
+
 	/* In turns: under much load there is always a checkpoint to be made. */
-	if (wants_compaction && (!wants_checkpoint || p->maintenance->last == MAINTENANCE_CHECKPOINT)) {
+	if (wants_compaction && (!wants_checkpoint || t->last == MAINTENANCE_CHECKPOINT)) {
 		store_compact_begin(p->store, &o);
 		begin_job(p, MAINTENANCE_COMPACTION);
 	} else if (wants_checkpoint) {
 		begin_checkpoint(p);
 	}
+}
+
+void maintenance_tick(struct member_partition *p)
+{
+	struct maintenance *t = p->maintenance;
+	bool is_low = disk_space_is_low(p);
+
+	store_note_replicated(p->store, replica_replicated(p->writer->core));
+	if (is_low) {
+		t->is_urgent = true;
+		t->urgent_lsn = store_closed_lsn(p->store);
+	}
+	if (!maintenance_is_busy(p) && !t->is_stopping)
+		begin_next_job(p);
+	if (!is_low && !maintenance_is_busy(p))
+		t->is_urgent = false;
+	/* The retries of a job that keeps failing must not hold up the other ways to free space. */
+	disk_space_report(p, maintenance_is_busy(p) && t->not_before_ms[t->running] == 0);
 }

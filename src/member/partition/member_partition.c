@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "disk_space.h"
 #include "entry_repair.h"
 #include "expunged_mail.h"
 #include "flusher.h"
@@ -35,6 +36,7 @@ struct member_partition *partition_new(struct writer *w)
 	follower_open(p);
 	flusher_open(p);
 	maintenance_open(p);
+	disk_space_open(p);
 	expunged_mail_open(p);
 	scrub_open(p);
 	entry_repair_open(p);
@@ -72,6 +74,7 @@ void partition_free(struct member_partition **pp)
 
 	*pp = NULL;
 	maintenance_free(p);
+	disk_space_free(p);
 	salvage_merges_free(p);
 	snapshot_receive_free(p);
 	snapshot_send_free(p);

@@ -22,6 +22,7 @@ struct member_partition {
 
 	/* What keeps it in shape. */
 	struct maintenance *maintenance;
+	struct disk_space *space;
 	struct expunged_mail *expunged;
 	struct scrub *scrub;
 	struct repairs *repairs;

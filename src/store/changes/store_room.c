@@ -62,6 +62,11 @@ bool store_keeps_room(struct store *s, struct fault *why)
 	       kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
 }
 
+bool store_is_disk_full(struct store *s)
+{
+	return s->is_full && kv_is_within(s->kv, limit_of(s));
+}
+
 enum store_result index_check_room(struct store *s, uint64_t count)
 {
 	struct fault why;

@@ -65,6 +65,7 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 	case STORE_OK:
 		break;
 	case STORE_NO_SPACE:
+		s->is_full = true;
 		return STORE_FOLLOW_NO_SPACE;
 	default:
 		store_fail(s, why);

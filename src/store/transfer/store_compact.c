@@ -51,7 +51,8 @@ struct compaction {
 	size_t old_count;
 	struct store_epoch *epochs;
 	size_t epoch_count;
-	lsn_t checkpoint; /* the older of the two */
+	lsn_t checkpoint; /* that has everything of the old segments */
+	lsn_t older;      /* of the two that are kept; 0: there is only one */
 
 	struct run *queue; /* of the last survey, the least live first */
 	size_t queue_count, queue_at;
@@ -102,10 +103,16 @@ void store_compaction_tidy(const struct store *s)
 	}
 }
 
+static lsn_t covering_checkpoint(const struct store *s, const struct store_compact_options *o)
+{
+	return o->is_urgent ? atomic_load(&s->checkpoints.newest) : s->checkpoints.older;
+}
+
 /* How many segments, from the first on, are old. */
 static size_t count_old(const struct store *s, const struct store_compact_options *o)
 {
 	const struct journal *j = &s->journal;
+	const lsn_t checkpoint = covering_checkpoint(s, o);
 	uint64_t newer = 0;
 	size_t n = j->count;
 
@@ -114,10 +121,9 @@ static size_t count_old(const struct store *s, const struct store_compact_option
 	/* The last is being written to. */
 	if (n > 0 && n == j->count)
 		n--;
-	while (n > 0 &&
-	       (j->segments[n]->first > s->checkpoints.older + 1 || (o->hold != 0 && j->segments[n]->first > o->hold)))
+	while (n > 0 && (j->segments[n]->first > checkpoint + 1 || (o->hold != 0 && j->segments[n]->first > o->hold)))
 		n--;
-	return s->checkpoints.older == 0 ? 0 : n;
+	return checkpoint == 0 ? 0 : n;
 }
 
 void store_note_replicated(struct store *s, lsn_t lsn)
@@ -126,9 +132,9 @@ void store_note_replicated(struct store *s, lsn_t lsn)
 }
 
 /* So much has to have died for a survey. */
-static uint64_t enough(const struct store *s)
+static uint64_t enough(const struct store *s, bool is_urgent)
 {
-	uint64_t share = s->is_full ? 0 : journal_used((struct journal *)&s->journal) / 50,
+	uint64_t share = is_urgent ? 0 : journal_used((struct journal *)&s->journal) / 50,
 		 least = s->journal.segment_size / 2;
 
 	return share > least ? share : least;
@@ -136,7 +142,14 @@ static uint64_t enough(const struct store *s)
 
 bool store_lacks_garbage(const struct store *s)
 {
-	return s->is_full && s->garbage.freed <= s->garbage.given_back + enough(s);
+	const struct compaction *c = s->garbage.compaction;
+
+	return s->garbage.freed - (c != NULL ? c->surveyed_freed : 0) <= enough(s, true);
+}
+
+lsn_t store_closed_lsn(const struct store *s)
+{
+	return s->journal.count > 0 ? s->journal.segments[s->journal.count - 1]->first - 1 : 0;
 }
 
 bool store_wants_compaction(struct store *s, const struct store_compact_options *o)
@@ -156,7 +169,7 @@ bool store_wants_compaction(struct store *s, const struct store_compact_options 
 		return true;
 	if (c->must_survey || c->queue_at < c->queue_count || s->journal.segments[n]->first - 1 > c->surveyed_to)
 		return true;
-	return s->garbage.freed - c->surveyed_freed > enough(s);
+	return s->garbage.freed - c->surveyed_freed > enough(s, o->is_urgent);
 }
 
 void store_compact_begin(struct store *s, const struct store_compact_options *o)
@@ -190,7 +203,8 @@ void store_compact_begin(struct store *s, const struct store_compact_options *o)
 	c->epoch_count = j->epoch_count;
 	c->epochs = must_calloc(j->epoch_count + 1, sizeof(*c->epochs));
 	memcpy(c->epochs, j->epochs, j->epoch_count * sizeof(*c->epochs));
-	c->checkpoint = s->checkpoints.older;
+	c->checkpoint = covering_checkpoint(s, o);
+	c->older = s->checkpoints.older;
 	c->what = (struct store_compacted){ 0 };
 	if (c->queue_at == c->queue_count)
 		c->surveyed_freed = s->garbage.freed;
@@ -468,6 +482,11 @@ static bool compact(struct store *s, struct compaction *c, const struct run *r)
 	char *fresh = must_printf("%s/compact.new", s->journal.dir);
 	bool ok = rewrite(s, c, r, fresh), is_wanted = atomic_load(&s->garbage.replicated) >= c->asked;
 
+	/* The older checkpoint is useless without the entries after it. */
+	if (ok && is_wanted && c->older != 0 && r->last > c->older) {
+		checkpoint_prune(s->journal.dir, 1);
+		c->older = 0;
+	}
 	if (ok && !is_wanted) {
 		/* What died lately may come to life again: another time. */
 		(void)unlink(fresh);
@@ -503,8 +522,10 @@ void store_compact_run(struct store *s)
 	if (c->old_count == 0)
 		return;
 	/* What was found before somebody wanted it stays. */
-	while (c->queue_at < c->queue_count && c->queue[c->queue_at].last > c->old[c->old_count - 1].last)
+	while (c->queue_at < c->queue_count && c->queue[c->queue_at].last > c->old[c->old_count - 1].last) {
 		c->queue_at++;
+		c->must_survey = true;
+	}
 	c->is_ok = check_checkpoint(s, c) && (c->queue_at < c->queue_count || survey(s, c));
 	if (c->is_ok && c->queue_at < c->queue_count)
 		c->is_ok = compact(s, c, &c->queue[c->queue_at++]);
@@ -518,7 +539,8 @@ bool store_compact_done(struct store *s, struct store_compacted *what_r, struct 
 
 	c->is_running = false;
 	*what_r = c->what;
-	s->garbage.given_back += c->what.before > c->what.after ? c->what.before - c->what.after : 0;
+	if (c->older == 0)
+		s->checkpoints.older = 0;
 	if (!c->is_ok) {
 		*why = c->why;
 		return false;

@@ -15,6 +15,8 @@ struct store_compact_options {
 	uint64_t keep; /* newest bytes of the journal that stay whole */
 	lsn_t hold;    /* entries from here on stay, too: somebody is about to be sent them; 0: none */
 	uint64_t rate; /* bytes a second that are written at most; 0: no bound */
+	/* Space is low: one checkpoint above a segment is enough, and the older one is deleted if it is in the way. */
+	bool is_urgent;
 };
 
 /* What one run did. */
@@ -25,8 +27,10 @@ struct store_compacted {
 
 /* Whether it may be worth a run, by what was expunged and journaled since the last. Cheap. */
 bool store_wants_compaction(struct store *s, const struct store_compact_options *o);
-/* On a full disk: whether more has to die until a run is worth it. */
+/* Whether too little was freed since the last survey for an urgent run to be worthwhile. */
 bool store_lacks_garbage(const struct store *s);
+/* The last entry of the segments that are no longer written to; 0: there are none. */
+lsn_t store_closed_lsn(const struct store *s);
 /* Entries after LSN may still be taken back (asynchronous mode: whoever may take over has them not yet); what they
  * removed is not dropped. UINT64_MAX, as it is at first: none. Writer thread. */
 void store_note_replicated(struct store *s, lsn_t lsn);

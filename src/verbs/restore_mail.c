@@ -1,6 +1,10 @@
 /* restore_mail.c - the backup is read as it lies there, and what is missing goes to the murder by CREATE and APPEND. A
  * message is there already if one with its EMAILID is, as often as the backup has it.
  *
+ * A new folder inherits its parent's rights, which may be wider than its own were. So it is prepared under a temporary
+ * name and renamed when it has the right ones; only then does it get messages. An INBOX, which starts with its owner's
+ * rights alone, is created directly.
+ *
  * BUGS: private annotations and metadata, which IMAP lets nobody set for others, are left out. */
 #include "restore_mail.h"
 
@@ -10,6 +14,7 @@
 #include <unistd.h>
 
 #include <openssl/evp.h>
+#include <xxhash.h>
 
 #include "acl.h"
 #include "alloc.h"
@@ -44,6 +49,12 @@ static void begin(struct restoring *r, const char *verb)
 	buffer_add_str(&r->command, verb);
 	buffer_add_u8(&r->command, ' ');
 	imap_write_string(&r->command, buffer_bytes(&r->extern_name), true);
+}
+
+static void select_name(struct restoring *r, struct bytes internal)
+{
+	buffer_clear(&r->extern_name);
+	names_to_external(&r->names, internal, &r->extern_name);
 }
 
 static bool ask(struct restoring *r, imap_ask_fn *answered, void *arg, struct fault *why)
@@ -175,8 +186,21 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 
 struct identifiers {
 	struct bytes acl;     /* of the backup */
-	struct buffer others; /* that the new mailbox has from above, each with NUL */
+	struct buffer others; /* that only the live mailbox has, each with NUL */
+	size_t equal;         /* how many have the same rights in both */
 };
+
+/* Whether LETTERS, from a response to GETACL, are the rights of WHO in ACL. */
+static bool has_same_rights(struct bytes acl, struct bytes who, struct bytes letters)
+{
+	struct buffer own = { 0 };
+	bool is_same;
+
+	acl_rights_write(&own, acl_get(acl, who), true);
+	is_same = bytes_equal(buffer_bytes(&own), letters);
+	buffer_fini(&own);
+	return is_same;
+}
 
 /* "* ACL name identifier rights identifier rights" */
 static void take_acl(void *arg, struct bytes line)
@@ -190,6 +214,7 @@ static void take_acl(void *arg, struct bytes line)
 	if (cursor_take_nocase(&c, BYTES_LIT("* ACL ")) && imap_take_astring(&c, &a, &word, &why)) {
 		while (cursor_take(&c, ' ') && imap_take_astring(&c, &a, &word, &why) && cursor_take(&c, ' ') &&
 		       imap_take_astring(&c, &a, &rights, &why)) {
+			i->equal += has_same_rights(i->acl, word, rights);
 			if (acl_get(i->acl, word) == 0) {
 				buffer_add(&i->others, word);
 				buffer_add_u8(&i->others, '\0');
@@ -199,23 +224,57 @@ static void take_acl(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-static bool set_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
+/* Negative rights come first, so that nobody has more than in ACL at any moment. */
+static bool grant_rights(struct restoring *r, struct bytes acl, struct fault *why)
+{
+	bool ok = true;
+
+	for (int pass = 0; pass < 2; pass++) {
+		struct bytes rest = acl, who;
+		acl_rights_t rights;
+
+		while (ok && acl_next(&rest, &who, &rights)) {
+			if (bytes_starts(who, BYTES_LIT("-")) != (pass == 0))
+				continue;
+			begin(r, "SETACL");
+			buffer_add_u8(&r->command, ' ');
+			imap_write_string(&r->command, who, true);
+			buffer_add_u8(&r->command, ' ');
+			acl_rights_write(&r->command, rights, false);
+			ok = ask(r, NULL, NULL, why);
+		}
+	}
+	return ok;
+}
+
+/* Print a line unless the mailbox has the rights that the backup has. */
+static bool report_other_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
 {
 	struct identifiers i = { .acl = box->acl };
-	struct bytes acl = box->acl, who, rest;
+	struct bytes rest = box->acl, who;
 	acl_rights_t rights;
+	size_t count = 0;
 	bool ok;
 
 	begin(r, "GETACL");
 	ok = ask(r, take_acl, &i, why);
-	while (ok && acl_next(&acl, &who, &rights)) {
-		begin(r, "SETACL");
-		buffer_add_u8(&r->command, ' ');
-		imap_write_string(&r->command, who, true);
-		buffer_add_u8(&r->command, ' ');
-		acl_rights_write(&r->command, rights, false);
-		ok = ask(r, NULL, NULL, why);
-	}
+	while (acl_next(&rest, &who, &rights))
+		count++;
+	if (ok && (i.others.n > 0 || i.equal != count))
+		(void)printf("%.*s: its rights differ from those in the backup and are left unchanged\n",
+		             BYTES_FMT(box->name));
+	buffer_fini(&i.others);
+	return ok;
+}
+
+static bool set_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct identifiers i = { .acl = box->acl };
+	struct bytes rest;
+	bool ok;
+
+	begin(r, "GETACL");
+	ok = ask(r, take_acl, &i, why) && grant_rights(r, box->acl, why);
 	rest = buffer_bytes(&i.others);
 	while (ok && rest.n > 0) {
 		size_t end = bytes_find(rest, '\0');
@@ -263,20 +322,81 @@ static bool set_metadata(struct restoring *r, const struct mailbox *box, struct 
 	return ok;
 }
 
+/* A name beside INTERNAL that is the same in every run. */
+static void add_temporary_name(struct bytes internal, struct buffer *to)
+{
+	size_t dot = bytes_rfind(internal, '.'), domain = bytes_find(internal, '!');
+	size_t start = domain < internal.n ? domain + 1 : 0;
+
+	buffer_add(to, bytes_sub(internal, 0, dot < internal.n && dot >= start ? dot + 1 : start));
+	buffer_addf(to, "restoring-%08x", (unsigned)(XXH3_64bits(internal.p, internal.n) & 0xffffffffu));
+}
+
+/* An interrupted run may have left the temporary folder. */
+static bool create_folder(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct buffer temporary = { 0 };
+	bool ok;
+
+	add_temporary_name(box->name, &temporary);
+	select_name(r, buffer_bytes(&temporary));
+	buffer_fini(&temporary);
+	begin(r, "CREATE");
+	ok = (ask(r, NULL, NULL, why) || strstr(why->what, "[ALREADYEXISTS]") != NULL) && set_rights(r, box, why) &&
+	     set_metadata(r, box, why);
+	begin(r, "RENAME");
+	select_name(r, box->name);
+	buffer_add_u8(&r->command, ' ');
+	imap_write_string(&r->command, buffer_bytes(&r->extern_name), true);
+	return ok && ask(r, NULL, NULL, why);
+}
+
+struct examined {
+	uint64_t uidvalidity, uidnext;
+};
+
+static void read_code(struct bytes line, struct bytes start, uint64_t *number_r)
+{
+	struct bytes rest = bytes_from(line, start.n);
+
+	if (bytes_starts(line, start))
+		(void)bytes_to_u64(bytes_sub(rest, 0, bytes_find(rest, ']')), UINT32_MAX, number_r);
+}
+
+static void read_examined(void *arg, struct bytes line)
+{
+	struct examined *e = arg;
+
+	read_code(line, BYTES_LIT("* OK [UIDVALIDITY "), &e->uidvalidity);
+	read_code(line, BYTES_LIT("* OK [UIDNEXT "), &e->uidnext);
+}
+
 /* Have it there, with what it has in R->there. */
 static bool have_mailbox(struct restoring *r, const struct mailbox *box, bool *is_new_r, struct fault *why)
 {
+	const bool is_inbox = names_is_user_root(box->name);
+	struct examined live = { 0 };
+
 	map_fini(&r->there);
 	begin(r, "EXAMINE");
-	*is_new_r = !ask(r, NULL, NULL, why);
+	*is_new_r = !ask(r, read_examined, &live, why);
 	if (*is_new_r) {
 		if (strstr(why->what, "[NONEXISTENT]") == NULL)
 			return false;
+		if (!is_inbox)
+			return create_folder(r, box, why);
 		begin(r, "CREATE");
 		return ask(r, NULL, NULL, why) && set_rights(r, box, why) && set_metadata(r, box, why);
 	}
-	return imap_asker_send(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) &&
-	       imap_asker_send(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
+	if (!imap_asker_send(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) ||
+	    !imap_asker_send(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why))
+		return false;
+	if (live.uidvalidity == box->uidvalidity)
+		return true;
+	/* An INBOX that was created again and has never held a message may be that of an interrupted run. */
+	if (is_inbox && live.uidnext == 1)
+		return grant_rights(r, box->acl, why) && set_metadata(r, box, why);
+	return report_other_rights(r, box, why);
 }
 
 /* A script that is there under its name stays as it is. */
@@ -286,8 +406,7 @@ static bool restore_scripts(struct restoring *r, const struct mailbox *box, stru
 	size_t added = 0, all = 0;
 	bool ok = true;
 
-	buffer_clear(&r->extern_name);
-	names_to_external(&r->names, box->name, &r->extern_name);
+	select_name(r, box->name);
 	for (store_view_scripts(r->v, box->id, &it); ok && view_scripts_next(&it); all++) {
 		begin(r, "XADDSCRIPT");
 		buffer_add_u8(&r->command, ' ');
@@ -312,24 +431,27 @@ static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *
 	struct view_messages it;
 	struct mailbox box;
 	struct message m;
-	uint64_t added = 0, all = 0;
+	uint64_t added = 0;
 	bool is_new = false, is_added, ok = store_view_mailbox_by_id(r->v, id, &box, why) == STORE_OK;
 
 	if (!ok)
 		return false;
-	buffer_clear(&r->extern_name);
-	names_to_external(&r->names, box.name, &r->extern_name);
+	select_name(r, box.name);
 	ok = have_mailbox(r, &box, &is_new, why);
 	store_view_messages(r->v, id, 1, &it);
 	while (ok && view_messages_next(&it, &m)) {
 		ok = add_message(r, &box, &m, &is_added, why);
 		added += ok && is_added;
-		all++;
 	}
 	view_messages_end(&it);
+	if (ok && it.result != STORE_OK)
+		ok = fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
+	if (!ok)
+		return fault_context(why, "the restore stopped at %.*s and is incomplete; run it again",
+		                     BYTES_FMT(box.name));
 	(void)printf("%.*s%s: %llu of %llu messages added\n", BYTES_FMT(box.name), is_new ? " was created" : "",
-	             (unsigned long long)added, (unsigned long long)all);
-	return ok;
+	             (unsigned long long)added, (unsigned long long)box.exists);
+	return true;
 }
 
 static bool restore_tree(struct restoring *r, struct bytes root, struct fault *why)
@@ -349,6 +471,8 @@ static bool restore_tree(struct restoring *r, struct bytes root, struct fault *w
 		count++;
 	}
 	view_names_end(&it);
+	if (ok && it.result != STORE_OK)
+		return fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read");
 	/* Last, so that a daemon too old for scripts does not keep mail from coming back. */
 	if (ok && store_view_mailbox(r->v, root, &top, why) == STORE_OK)
 		ok = restore_scripts(r, &top, why);

@@ -123,6 +123,8 @@ static bool parse_args(struct verb_args *a, int argc, char **argv, unsigned take
 			a->has_rate = true;
 		} else if ((takes & VERB_VERIFY) != 0 && strcmp(argv[i], "--verify") == 0) {
 			a->is_verify = true;
+		} else if ((takes & VERB_FORCE) != 0 && strcmp(argv[i], "--force") == 0) {
+			a->is_forced = true;
 		} else if ((takes & VERB_FROM) != 0 && strcmp(argv[i], "--from") == 0) {
 			if (++i == argc)
 				return false;

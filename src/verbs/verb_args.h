@@ -16,6 +16,7 @@ struct verb_args {
 	bool has_rate;
 	uint64_t rate; /* bytes a second */
 	bool is_verify;
+	bool is_forced;             /* --force */
 	const char *from;           /* NULL: not given */
 	const char *user, *mailbox; /* of restore; likewise */
 	uint64_t lsn;               /* 0: not given */
@@ -39,6 +40,7 @@ enum verb_takes {
 	VERB_YES = 256,          /* --yes */
 	VERB_RATE = 8,           /* --rate OCTETS, with an optional K, M or G */
 	VERB_VERIFY = 16,        /* --verify: no configuration is read then */
+	VERB_FORCE = 1 << 28,    /* --force */
 	VERB_FROM = 32,          /* --from DIR, --lsn N, --exact, --user NAME, --mailbox NAME */
 	VERB_PURGE = 512,        /* --purge */
 	VERB_CANCEL = 1024,      /* --cancel */

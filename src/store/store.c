@@ -7,6 +7,7 @@
 #include "file.h"
 #include "index.h"
 #include "log.h"
+#include "restore_marker.h"
 #include "store_checkpoint.h"
 #include "store_copy.h"
 #include "store_incoming.h"
@@ -76,7 +77,7 @@ static bool open_parts(struct store *s, struct fault *why)
 	return true;
 }
 
-struct store *store_open(const struct store_options *o, struct fault *why)
+static struct store *open_store(const struct store_options *o, bool is_restoring, struct fault *why)
 {
 	struct store *s = must_calloc(1, sizeof(*s));
 
@@ -89,12 +90,23 @@ struct store *store_open(const struct store_options *o, struct fault *why)
 	s->map_size = o->map_size;
 	s->segment_size = o->segment_size;
 	(void)pthread_mutex_init(&s->readers.lock, NULL);
-	if (!file_make_dirs(o->dir, 0700, why) || !lock_dir(s, why) ||
+	if (!file_make_dirs(o->dir, 0700, why) ||
+	    (!is_restoring && (!lock_dir(s, why) || !restore_marker_check(s->dir, why))) ||
 	    (o->rebuilds && !store_distrust_index(s->dir, why)) || !open_parts(s, why)) {
 		free_store(s);
 		return NULL;
 	}
 	return s;
+}
+
+struct store *store_open(const struct store_options *o, struct fault *why)
+{
+	return open_store(o, false, why);
+}
+
+struct store *store_open_marked(const struct store_options *o, struct fault *why)
+{
+	return open_store(o, true, why);
 }
 
 void store_close(struct store **sp)

@@ -1,9 +1,13 @@
 /* Backups that are broken off: what was there stays good, and the next run brings it up. */
 #include "store_lib.h"
 
+#include <limits.h>
+
+#include "backup_lib.h"
 #include "crash_lib.h"
 #include "log.h"
-#include "store_backup.h"
+#include "partition_files.h"
+#include "restore_marker.h"
 #include "store_private.h"
 
 static char *backup_dir(void)
@@ -19,7 +23,7 @@ static void back_up(void *arg)
 	struct store_options o = options(arg);
 	struct fault why;
 
-	if (!store_backup(&o, backup_dir(), stdout, &why) && strstr(why.what, "space") == NULL) {
+	if (!backup_partition(&o, backup_dir(), stdout, &why) && strstr(why.what, "space") == NULL) {
 		(void)fprintf(stderr, "%s\n", why.what);
 		_exit(1);
 	}
@@ -40,7 +44,7 @@ static void must_be_as(const char *name, lsn_t lsn, const char *want)
 	struct store *s;
 	char *is;
 
-	if (!store_restore(&o, backup_dir(), lsn, true, stdout, &why))
+	if (!restore_partition(&o, backup_dir(), lsn, true, stdout, &why))
 		fail_msg("%s", why.what);
 	assert_int_equal(verify(name), 0);
 	s = must_open(name);
@@ -97,24 +101,102 @@ static void backup_that_is_killed_or_finds_no_room_harms_nothing(void **state)
 	free(b);
 }
 
-static void restore_again(void *arg)
+/* Two partitions, which both get the one backup. */
+static bool restore_both(struct fault *why)
 {
-	struct store_options o = options(arg);
+	char dirs[2][128];
+	struct store_options o[2];
+	struct restore_part parts[2];
+	const struct restore_request r = { .server = "north", .out = stdout };
+
+	for (size_t i = 0; i < 2; i++) {
+		o[i] = options("half");
+		(void)snprintf(dirs[i], sizeof(dirs[i]), "%s/half%zu", base, i);
+		o[i].dir = dirs[i];
+		parts[i] = (struct restore_part){ &o[i], i == 0 ? "default" : "second", i == 0, backup_dir(), 0 };
+	}
+	return store_restore(parts, 2, true, &r, why);
+}
+
+static void restore_both_or_exit(void *arg)
+{
 	struct fault why;
 
-	if (!store_restore(&o, backup_dir(), 0, false, stdout, &why))
+	(void)arg;
+	if (!restore_both(&why))
 		_exit(1);
 }
 
-static void partition_that_was_half_restored_is_not_taken_for_an_empty_one(void **state)
+/* Whether partition NAME is refused. If it is not, it must be empty or equal to WANT. */
+static bool is_refused(const char *name, const char *want)
 {
-	struct store_options o = options("half");
+	struct store_options o = options(name);
+	struct fault why;
+	struct store *s;
+	char *is;
+
+	if (!restore_marker_check(o.dir, &why)) {
+		assert_null(store_open(&o, &why));
+		assert_non_null(strstr(why.what, "has not finished"));
+		return true;
+	}
+	if (!store_has_journal(o.dir))
+		return false;
+	s = must_open(name);
+	is = dump(s);
+	assert_string_equal(is, want);
+	free(is);
+	store_close(&s);
+	return false;
+}
+
+static void remove_partition(const char *name)
+{
 	struct fault why;
 
+	assert_true(store_remove_tree(options(name).dir, 3, &why));
+}
+
+static void interrupted_restore_is_refused_until_it_is_run_again(void **state)
+{
+	struct store *of = must_open("of");
+	char *want = dump(of);
+	struct fault why;
+	int calls, refusals = 0;
+
 	(void)state;
-	assert_true(crashes_at(15, restore_again, (void *)"half"));
-	assert_false(store_restore(&o, backup_dir(), 0, false, stdout, &why));
+	store_close(&of);
+	crash_left = INT_MAX;
+	assert_true(restore_both(&why));
+	calls = INT_MAX - crash_left;
+	crash_left = -1;
+	assert_false(restore_both(&why));
 	assert_non_null(strstr(why.what, "move it away"));
+	/* Every step that writes or removes a marker, and a sample of those between. */
+	for (int n = 1; n <= calls; n += n < 14 || n > calls - 10 ? 1 : (calls - 10 - n) / 3 + 1) {
+		bool is_first_refused;
+
+		remove_partition("half0");
+		remove_partition("half1");
+		if (n % 3 == 0) {
+			crash_left = n;
+			fault_errno_set = ENOSPC;
+			(void)restore_both(&why);
+			crash_left = -1;
+			fault_errno_set = 0;
+		} else {
+			assert_true(crashes_at(n, restore_both_or_exit, NULL));
+		}
+		is_first_refused = is_refused("half0", want);
+		assert_true(!is_refused("half1", want) || is_first_refused);
+		refusals += is_first_refused;
+		if (is_first_refused || !store_has_journal(options("half0").dir))
+			assert_true(restore_both(&why));
+		assert_true(store_has_journal(options("half0").dir) && !is_refused("half0", want));
+		assert_true(store_has_journal(options("half1").dir) && !is_refused("half1", want));
+	}
+	assert_true(refusals > 15);
+	free(want);
 }
 
 static void must_restore(const char *name, bool is_exact)
@@ -122,7 +204,7 @@ static void must_restore(const char *name, bool is_exact)
 	struct store_options o = options(name);
 	struct fault why;
 
-	if (!store_restore(&o, backup_dir(), 0, is_exact, stdout, &why))
+	if (!restore_partition(&o, backup_dir(), 0, is_exact, stdout, &why))
 		fail_msg("%s", why.what);
 }
 
@@ -288,9 +370,20 @@ static void back_up_to(const char *dir, const char *name)
 	free(output);
 	out = open_memstream(&output, &n);
 	(void)snprintf(path, sizeof(path), "%s/%s", base, dir);
-	if (!store_backup(&o, path, out, &why))
+	if (!backup_partition(&o, path, out, &why))
 		fail_msg("%s", why.what);
 	(void)fclose(out);
+}
+
+static void must_refuse(const char *dir, const char *name, enum backup_state state, const char *text)
+{
+	struct store_options o = options(name);
+	char path[128];
+	struct fault why;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", base, dir);
+	assert_false(backup_in_state(&o, path, state, stdout, &why));
+	assert_non_null(strstr(why.what, text));
 }
 
 /* A new partition as the newest of DIR has it, or as of LSN. */
@@ -301,7 +394,7 @@ static struct store *must_have(const char *dir, const char *name, lsn_t lsn)
 	struct fault why;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", base, dir);
-	if (!store_restore(&o, path, lsn, true, stdout, &why))
+	if (!restore_partition(&o, path, lsn, true, stdout, &why))
 		fail_msg("%s", why.what);
 	return must_open(name);
 }
@@ -333,11 +426,10 @@ static void histories_that_part_are_not_mixed(void **state)
 	second = dump(s);
 	store_close(&s);
 	back_up_to("late", "line");
-	/* A partition that is only behind adds nothing, and takes nothing away. */
+	/* A partition that is only behind is refused, and takes nothing away. */
 	s = must_have("early", "behind", 0);
 	must_be(&s, first);
-	back_up_to("late", "behind");
-	assert_non_null(strstr(output, "nothing to add"));
+	must_refuse("late", "behind", BACKUP_STOPPED, "is behind the backup");
 	s = must_have("late", "still", 0);
 	must_be(&s, second);
 	/* One that went another way under another epoch, and is not as far yet. */
@@ -346,13 +438,15 @@ static void histories_that_part_are_not_mixed(void **state)
 	other = dump(s);
 	assert_true(store_last_lsn(s) < end);
 	store_close(&s);
+	must_refuse("late", "behind", BACKUP_STALE, "not known to be newer");
 	back_up_to("late", "behind");
 	assert_non_null(strstr(output, "another history"));
 	s = must_have("late", "after", 0);
 	must_be(&s, other);
 	back_up_to("late", "behind");
 	assert_non_null(strstr(output, "nothing to add"));
-	/* The old one comes back. */
+	/* The old one comes back, which counts only if it is in sync. */
+	must_refuse("late", "line", BACKUP_UNCONFIRMED, "not known to be newer");
 	back_up_to("late", "line");
 	s = must_have("late", "back", 0);
 	must_be(&s, second);
@@ -400,18 +494,18 @@ static void what_is_not_there_is_refused(void **state)
 	struct fault why;
 
 	(void)state;
-	assert_false(store_restore(&o, backup_dir(), 1, false, stdout, &why));
+	assert_false(restore_partition(&o, backup_dir(), 1, false, stdout, &why));
 	assert_non_null(strstr(why.what, "as old as that"));
-	assert_false(store_restore(&o, backup_dir(), 1u << 30, false, stdout, &why));
+	assert_false(restore_partition(&o, backup_dir(), 1u << 30, false, stdout, &why));
 	assert_non_null(strstr(why.what, "ends with entry"));
-	assert_false(store_restore(&o, "/nonexistent", 0, false, stdout, &why));
+	assert_false(restore_partition(&o, "/nonexistent", 0, false, stdout, &why));
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(backup_that_is_killed_or_finds_no_room_harms_nothing),
-		cmocka_unit_test(partition_that_was_half_restored_is_not_taken_for_an_empty_one),
+		cmocka_unit_test(interrupted_restore_is_refused_until_it_is_run_again),
 		cmocka_unit_test(first_term_after_a_restore_renews_every_uidvalidity_on_all_members),
 		cmocka_unit_test(first_term_that_is_broken_off_renews_once),
 		cmocka_unit_test(exact_restore_changes_no_uidvalidity),

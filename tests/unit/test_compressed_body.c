@@ -1,8 +1,8 @@
 /* Compressed messages: whoever reads one gets its bytes, or is told that it is damaged. */
 #include "store_lib.h"
 
+#include "backup_lib.h"
 #include "salvage_file.h"
-#include "store_backup.h"
 #include "store_compact.h"
 #include "store_entry.h"
 #include "store_private.h"
@@ -262,10 +262,10 @@ static void compaction_and_backups_go_by_stored_sizes(void **state)
 	}
 	assert_true(given_back > 10 * stored_size(s, kept));
 	store_close(&s);
-	assert_true(store_backup(&from, backup.dir, stdout, &why));
+	assert_true(backup_partition(&from, backup.dir, stdout, &why));
 	assert_true(store_backup_verify(backup.dir, stdout, &problems, &why));
 	assert_int_equal(problems, 0);
-	assert_true(store_restore(&to, backup.dir, 0, true, stdout, &why));
+	assert_true(restore_partition(&to, backup.dir, 0, true, stdout, &why));
 	s = must_open("room-again");
 	assert_int_equal(read_part(s, kept, message, 0, SIZE_MAX), STORE_OK);
 	store_close(&s);

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "index.h"
+#include "restore_marker.h"
 #include "store_index.h"
 #include "store_private.h"
 
@@ -29,7 +30,7 @@ struct store *store_open_reader(const struct store_options *o, struct kv_txn **t
 
 	s->dir = must_strdup(o->dir);
 	s->lock_fd = -1;
-	if (store_open_kv(s, o, true, why) && (t = kv_read(s->kv, why)) != NULL &&
+	if (restore_marker_check(o->dir, why) && store_open_kv(s, o, true, why) && (t = kv_read(s->kv, why)) != NULL &&
 	    journal_open(&s->journal, journal, 1 << 20, true, why) && read_meta(s, t, why)) {
 		free(journal);
 		if (t_r != NULL)

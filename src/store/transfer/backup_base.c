@@ -2,8 +2,11 @@
 #include "backup_base.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "alloc.h"
+#include "backup_manifest.h"
+#include "checkpoint_file.h"
 #include "partition_files.h"
 
 bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why)
@@ -25,6 +28,35 @@ bool backup_open_base(struct journal *j, const char *dir, lsn_t base, struct fau
 	return ok;
 }
 
+bool backup_check_files(const struct journal *j, lsn_t base, lsn_t lsn, struct fault *why)
+{
+	char *path = checkpoint_path(j->dir, base);
+	bool ok = access(path, F_OK) == 0 || fault_set(why, FAULT_OPERATOR, "%s is missing", path);
+
+	free(path);
+	for (size_t i = 0; ok && i < j->count && j->segments[i]->first <= lsn; i++) {
+		if (j->segments[i]->is_absent)
+			ok = fault_set(why, FAULT_OPERATOR, "%s is missing or unreadable", j->segments[i]->path);
+	}
+	return ok;
+}
+
+/* Whether LAST is as far as the backup in DIR has ever got. */
+static bool check_is_newest(const char *dir, lsn_t last, struct fault *why)
+{
+	struct backup_manifest m;
+	bool ok = backup_manifest_read(dir, &m, why);
+
+	if (ok && m.base_count > 0 && last < m.bases[0].last)
+		ok = fault_set(
+			why, FAULT_OPERATOR,
+			"%s: the files with entries %llu to %llu are missing; --lsn %llu restores the state before them",
+			dir, (unsigned long long)last + 1, (unsigned long long)m.bases[0].last,
+			(unsigned long long)last);
+	backup_manifest_fini(&m);
+	return ok;
+}
+
 bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journal *j, struct fault *why)
 {
 	lsn_t *bases, base = 0;
@@ -42,6 +74,10 @@ bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journ
 		                 "%s: no base is as old as that; `roost backup --verify` tells what there is", dir);
 	if (!backup_open_base(j, dir, base, why))
 		return false;
+	if (*lsn == 0 && !check_is_newest(dir, j->last, why)) {
+		journal_close(j);
+		return false;
+	}
 	if (*lsn == 0)
 		*lsn = j->last;
 	*base_r = base;

@@ -8,8 +8,6 @@
 
 #include "alloc.h"
 #include "backup_base.h"
-#include "file.h"
-#include "store_backup.h"
 
 char *backup_set_path(const char *dir, size_t number, const char *name)
 {
@@ -25,9 +23,26 @@ static bool has_other_partitions(const char *dir)
 	return has;
 }
 
+/* Whether DIR, which has no cut, is the backup of a single partition according to its manifest. */
+static bool check_is_single(const char *dir, struct fault *why)
+{
+	struct backup_manifest m;
+	bool ok = backup_manifest_read(dir, &m, why);
+
+	if (ok && m.partitions > 1)
+		ok = fault_set(
+			why, FAULT_OPERATOR,
+			"%s/cut is missing, and the backup had %llu partitions: repeat it, or restore each with --partition",
+			dir, (unsigned long long)m.partitions);
+	backup_manifest_fini(&m);
+	return ok;
+}
+
 bool backup_set_read(const char *dir, lsn_t lsn, struct backup_cut *cut_r, struct fault *why)
 {
 	if (!backup_cut_read(dir, cut_r, why))
+		return false;
+	if (cut_r->count == 0 && !check_is_single(dir, why))
 		return false;
 	if (cut_r->count == 0 && has_other_partitions(dir))
 		return fault_set(
@@ -56,33 +71,41 @@ static bool reaches_cut(const char *dir, const struct backup_cut *cut, size_t i,
 	return ok;
 }
 
-static bool back_up_numbered(const struct partition_options *all, size_t i, const char *dir, FILE *out,
-                             struct fault *why)
+static bool back_up_numbered(const struct partition_options *all, size_t i, const char *dir,
+                             const struct backup_request *r, struct fault *why)
 {
 	char *path = backup_set_path(dir, i, all->names[i]);
 	bool ok;
 
-	(void)fprintf(out, "partition %s\n", all->names[i]);
-	ok = store_backup(&all->at[i], path, out, why);
+	(void)fprintf(r->out, "partition %s\n", all->names[i]);
+	ok = store_backup(&all->at[i], path, r, why);
 	free(path);
 	return ok;
 }
 
-bool backup_set_make(const struct partition_options *all, const char *dir, FILE *out, struct fault *why)
+bool backup_set_make(const struct partition_options *all, const char *dir, const struct backup_request *r,
+                     struct fault *why)
 {
 	struct backup_cut cut;
 	bool ok = true;
 
 	if (all->count == 1 && !has_other_partitions(dir) && backup_cut_read(dir, &cut, why) && cut.count == 0)
-		return store_backup(&all->at[0], dir, out, why);
+		return store_backup(&all->at[0], dir, r, why) && store_backup_record(dir, &r->run, 1, why);
 	for (size_t i = 0; ok && i < all->count; i++)
-		ok = back_up_numbered(all, i, dir, out, why);
+		ok = back_up_numbered(all, i, dir, r, why);
 	ok = ok && backup_cut_take(all, &cut, why);
 	for (size_t i = 0; ok && i < all->count; i++) {
 		if (!reaches_cut(dir, &cut, i, why))
-			ok = back_up_numbered(all, i, dir, out, why) && reaches_cut(dir, &cut, i, why);
+			ok = back_up_numbered(all, i, dir, r, why) && reaches_cut(dir, &cut, i, why);
 	}
-	return (ok && backup_cut_write(dir, &cut, why)) || fault_context(why, "the backup is not complete, repeat it");
+	ok = ok && backup_cut_write(dir, &cut, why);
+	for (size_t i = all->count; ok && i > 0; i--) {
+		char *path = backup_set_path(dir, i - 1, all->names[i - 1]);
+
+		ok = store_backup_record(path, &r->run, all->count, why);
+		free(path);
+	}
+	return ok || fault_context(why, "the backup is not complete, repeat it");
 }
 
 bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why)
@@ -109,22 +132,28 @@ bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct 
 	return true;
 }
 
-/* The name is written first: a journal without one passes for a first partition. */
+/* The caller frees FROM. */
+static struct restore_part part_of(const struct partition_options *all, size_t number, const char *dir, lsn_t lsn)
+{
+	return (struct restore_part){ .options = &all->at[number],
+		                      .name = all->names[number],
+		                      .is_first = number == 0,
+		                      .from = backup_set_path(dir, number, all->names[number]),
+		                      .lsn = lsn };
+}
+
 bool backup_set_restore_one(const struct partition_options *all, size_t number, const struct restore_request *r,
                             struct fault *why)
 {
-	const struct store_options *o = &all->at[number];
-	char *path = backup_set_path(r->dir, number, all->names[number]);
-	bool ok = number == 0 || (store_restore_check_empty(o, why) && file_make_dirs(o->dir, 0700, why) &&
-	                          partition_name_write(o->dir, all->names[number], why));
+	struct restore_part part = part_of(all, number, r->dir, r->lsn);
+	bool ok = store_restore(&part, 1, false, r, why);
 
-	ok = ok && store_restore(o, path, r->lsn, r->is_exact, r->out, why);
-	free(path);
+	free(part.from);
 	return ok;
 }
 
 /* Sets the LSN of each partition that the cut has. */
-static bool match_cut(const struct partition_options *all, const struct backup_cut *cut, const char *dir,
+static bool match_cut(const struct partition_options *all, const struct backup_cut *cut,
                       const lsn_t *lsns[PARTITIONS_MAX], struct fault *why)
 {
 	lsns[0] = &cut->at[0].lsn;
@@ -138,8 +167,6 @@ static bool match_cut(const struct partition_options *all, const struct backup_c
 				why, FAULT_OPERATOR,
 				"the backup has a partition \"%s\": give partition-%s, behind the first partition, or as many writers as it was made with",
 				cut->at[i].name, cut->at[i].name);
-		if (!reaches_cut(dir, cut, i, why))
-			return false;
 		lsns[k] = &cut->at[i].lsn;
 	}
 	return true;
@@ -148,22 +175,26 @@ static bool match_cut(const struct partition_options *all, const struct backup_c
 bool backup_set_restore(const struct partition_options *all, const struct restore_request *r, struct fault *why)
 {
 	const lsn_t *lsns[PARTITIONS_MAX] = { NULL };
-	struct restore_request one = *r;
+	struct restore_part parts[PARTITIONS_MAX];
 	struct backup_cut cut;
-	bool ok = backup_set_read(r->dir, r->lsn, &cut, why) && match_cut(all, &cut, r->dir, lsns, why);
+	size_t count = 0;
+	bool ok = backup_set_read(r->dir, r->lsn, &cut, why) && match_cut(all, &cut, lsns, why);
 
-	for (size_t i = 0; ok && i < all->count; i++)
-		ok = store_restore_check_empty(&all->at[i], why);
 	for (size_t i = 0; ok && i < all->count; i++) {
-		if (all->count > 1)
-			(void)fprintf(r->out, "partition %s\n", all->names[i]);
-		if (lsns[i] == NULL) {
-			(void)fprintf(r->out,
-			              "not in the backup: `roost replace --yes` lets the member start with it empty\n");
-			continue;
-		}
-		one.lsn = *lsns[i];
-		ok = backup_set_restore_one(all, i, &one, why);
+		if (lsns[i] != NULL)
+			parts[count++] = part_of(all, i, r->dir, *lsns[i]);
+		else
+			ok = store_restore_check_empty(&all->at[i], why);
 	}
+	ok = ok && store_restore(parts, count, all->count > 1, r, why);
+	for (size_t i = 0; ok && i < all->count; i++) {
+		if (lsns[i] == NULL)
+			(void)fprintf(
+				r->out,
+				"partition %s\nnot in the backup: `roost replace --yes` lets the member start with it empty\n",
+				all->names[i]);
+	}
+	while (count > 0)
+		free(parts[--count].from);
 	return ok;
 }

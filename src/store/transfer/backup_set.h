@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "backup_cut.h"
+#include "store_backup.h"
 
 /* Where partition NUMBER, called NAME, is in the backup DIR. The caller frees. */
 char *backup_set_path(const char *dir, size_t number, const char *name);
@@ -13,18 +14,13 @@ char *backup_set_path(const char *dir, size_t number, const char *name);
  * False with WHY: it has several, and LSN is given or no run has come to its end. */
 bool backup_set_read(const char *dir, lsn_t lsn, struct backup_cut *cut_r, struct fault *why);
 
-/* As store_backup(). False with WHY: the cut is that of the run before. */
-bool backup_set_make(const struct partition_options *all, const char *dir, FILE *out, struct fault *why);
+/* As store_backup(), and record the run. False with WHY: the cut and the recorded run are those of before. */
+bool backup_set_make(const struct partition_options *all, const char *dir, const struct backup_request *r,
+                     struct fault *why);
 /* As store_backup_verify(). A cut that cannot be restored is a problem, too. */
 bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why);
 
-struct restore_request {
-	const char *dir;
-	lsn_t lsn;
-	bool is_exact;
-	FILE *out;
-};
-/* As store_restore(). Nothing is written unless all partitions are empty, and each of the backup is among them. */
+/* As store_restore(). Nothing is written unless all partitions may be filled, and each of the backup is among them. */
 bool backup_set_restore(const struct partition_options *all, const struct restore_request *r, struct fault *why);
 /* Only partition NUMBER, whatever the cut says. */
 bool backup_set_restore_one(const struct partition_options *all, size_t number, const struct restore_request *r,

@@ -27,7 +27,8 @@ static bool check_record(void *arg, size_t table, struct bytes key, struct bytes
 	return true;
 }
 
-static uint64_t verify_base(const char *dir, lsn_t base, FILE *out)
+/* WRITTEN: the last entry according to the manifest. */
+static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *out)
 {
 	char *path = must_printf("%s/%016llx", dir, (unsigned long long)base);
 	struct journal j;
@@ -41,7 +42,12 @@ static uint64_t verify_base(const char *dir, lsn_t base, FILE *out)
 		free(path);
 		return 1;
 	}
-	if (!checkpoint_file_read(path, base, &r, &why)) {
+	if (j.last < written) {
+		(void)fprintf(out, "%s: the last segments, with entries %llu to %llu, are missing\n", path,
+		              (unsigned long long)j.last + 1, (unsigned long long)written);
+		problems++;
+	}
+	if (!backup_check_files(&j, base, j.last, &why) || !checkpoint_file_read(path, base, &r, &why)) {
 		(void)fprintf(out, "%s\n", why.what);
 		problems++;
 	}
@@ -68,16 +74,40 @@ static uint64_t verify_base(const char *dir, lsn_t base, FILE *out)
 	return problems;
 }
 
+/* Operators may remove old bases, but not the newest. */
+static uint64_t verify_manifest(const char *dir, const struct backup_manifest *m, lsn_t newest, FILE *out)
+{
+	uint64_t problems = 0;
+
+	if (m->lost != NULL) {
+		(void)fprintf(out, "%s/%s is missing or damaged; the next backup writes it again\n", dir, m->lost);
+		problems++;
+	}
+	if (m->base_count > 0 && newest < m->bases[0].base) {
+		(void)fprintf(out, "%s/%016llx: the newest base is missing\n", dir,
+		              (unsigned long long)m->bases[0].base);
+		problems++;
+	}
+	return problems;
+}
+
 bool store_backup_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why)
 {
+	struct backup_manifest m;
 	lsn_t *bases;
 	size_t count;
 
 	*problems_r = 0;
 	if (!backup_list_bases(dir, &bases, &count, why))
 		return false;
+	if (!backup_manifest_read(dir, &m, why)) {
+		(void)fprintf(out, "%s\n", why->what);
+		++*problems_r;
+	}
+	*problems_r += verify_manifest(dir, &m, count > 0 ? bases[0] : 0, out);
 	for (size_t i = 0; i < count; i++)
-		*problems_r += verify_base(dir, bases[i], out);
+		*problems_r += verify_base(dir, bases[i], backup_manifest_last(&m, bases[i]), out);
+	backup_manifest_fini(&m);
 	free(bases);
 	return count > 0 || fault_set(why, FAULT_OPERATOR, "%s: holds no base", dir);
 }

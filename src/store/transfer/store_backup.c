@@ -5,7 +5,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -18,19 +20,24 @@
 #include "store_checkpoint.h"
 #include "store_private.h"
 #include "store_reader.h"
+#include "words.h"
 
-#define STALE_TRIES 3
+#define STALE_TRIES 5
+#define STALE_PAUSE_NS 200000000
 
 /* ---- writing ---- */
 
 struct backup {
 	struct store *s; /* the partition, for reading */
 	const char *dir;
+	const struct backup_request *request;
+	struct backup_manifest *manifest;
 	char *base; /* directory being written to */
 	uint64_t segment_size;
 	struct sparse_writer segment;
 	uint64_t bytes;
-	bool is_stale; /* an entry was not found: a daemon may have given its room back since the snapshot */
+	lsn_t common;  /* bases above it are of a history that the partition has left */
+	bool is_stale; /* a newer snapshot may help: this one is behind the backup, or an entry was compacted since */
 };
 
 static bool end_backup_segment(struct backup *b, lsn_t last, struct fault *why)
@@ -99,6 +106,32 @@ static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
 	return ok;
 }
 
+/* Bases of a history that was left: they would pass for newer ones than what is made now. */
+static bool quarantine_parted(const struct backup *b, FILE *out, struct fault *why)
+{
+	lsn_t *bases;
+	size_t count;
+	bool ok = backup_list_bases(b->dir, &bases, &count, why);
+
+	for (size_t i = 0; ok && i < count && bases[i] > b->common; i++) {
+		char *from = must_printf("%s/%016llx", b->dir, (unsigned long long)bases[i]),
+		     *to = must_printf("%s.parted", from);
+
+		for (unsigned n = 2; access(to, F_OK) == 0; n++) {
+			free(to);
+			to = must_printf("%s.parted%u", from, n);
+		}
+		ok = rename(from, to) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot become %s", from, to);
+		if (ok)
+			(void)fprintf(out, "base %llu is of the other history: it is in %s now\n",
+			              (unsigned long long)bases[i], to);
+		free(from);
+		free(to);
+	}
+	free(bases);
+	return ok && file_sync_dir(b->dir, why);
+}
+
 static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct fault *why)
 {
 	lsn_t lsn = store_applied_lsn(b->s);
@@ -107,6 +140,7 @@ static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 
 	b->base = must_printf("%s/new", b->dir);
 	ok = store_remove_tree(b->base, 1, why) && file_make_dirs(b->base, 0700, why) && write_base(b, t, why) &&
+	     quarantine_parted(b, out, why) &&
 	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", path)) &&
 	     file_sync_dir(b->dir, why);
 	if (ok)
@@ -148,8 +182,9 @@ static bool both_have(struct journal *a, struct journal *b, lsn_t lsn, bool *sam
 
 /* The last entry of the history that the base J and the partition's journal, up to APPLIED, have in common. Epochs
  * tell; but those of a restored partition, with a new directory, may be given again, so the entries are looked at, too.
+ * *IS_PROVEN_R: an identical entry was found in both.
  */
-static lsn_t find_common(struct journal *j, struct journal *of, lsn_t applied)
+static lsn_t find_common(struct journal *j, struct journal *of, lsn_t applied, bool *is_proven_r)
 {
 	lsn_t common = journal_common(j, of);
 	bool is_same = false;
@@ -161,75 +196,154 @@ static lsn_t find_common(struct journal *j, struct journal *of, lsn_t applied)
 		if (both_have(j, of, lsn, &is_same) && !is_same)
 			common = lsn - 1;
 	}
+	*is_proven_r = is_same;
 	return common;
 }
 
-/* Bases of a history that was left: they would pass for newer ones than what is made now. */
-static bool quarantine_parted(const struct backup *b, const lsn_t *bases, size_t count, lsn_t common, FILE *out,
-                              struct fault *why)
+/* Whether the newest term in the checkpoint of BASE has a member that the partition's snapshot T knows, too. */
+static bool shares_member(const struct backup *b, struct kv_txn *t, const struct journal *j, lsn_t base)
 {
-	bool ok = true;
+	struct checkpoint_reader r = { 0 };
+	struct store_term own = { 0 };
+	struct bytes theirs = BYTES_NONE, name;
+	struct fault ignored;
+	bool shares = false;
 
-	for (size_t i = 0; ok && i < count && bases[i] > common; i++) {
-		char *from = must_printf("%s/%016llx", b->dir, (unsigned long long)bases[i]),
-		     *to = must_printf("%s.parted", from);
-
-		for (unsigned n = 2; access(to, F_OK) == 0; n++) {
-			free(to);
-			to = must_printf("%s.parted%u", from, n);
-		}
-		ok = rename(from, to) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot become %s", from, to);
-		if (ok)
-			(void)fprintf(out, "base %llu is of the other history: it is in %s now\n",
-			              (unsigned long long)bases[i], to);
-		free(from);
-		free(to);
-	}
-	return ok && file_sync_dir(b->dir, why);
+	(void)index_term(t, &own);
+	if (checkpoint_file_read(j->dir, base, &r, &ignored) && r.head.has_term)
+		theirs = r.head.term.in_sync;
+	while (!shares && words_next(&theirs, &name))
+		shares = bytes_equal_str(name, b->request->run.member) || bytes_has_word(own.in_sync, name);
+	checkpoint_reader_fini(&r);
+	return shares;
 }
 
-/* Where the newest base ends, and whether the partition goes on from there. 0: there is none that it goes on from. */
-static bool find_end(struct backup *b, lsn_t *base_r, lsn_t *last_r, FILE *out, struct fault *why)
+/* Of two histories, only a member that is known to have the current one may replace the later. */
+static bool may_replace_history(const struct backup *b, const struct journal *j)
 {
-	struct store *s = b->s;
-	lsn_t applied = store_applied_lsn(s), common;
+	const enum backup_state state = b->request->run.state;
+
+	return state == BACKUP_IN_SYNC ||
+	       (state != BACKUP_STALE && store_epoch_at(b->s, store_applied_lsn(b->s)) >= journal_epoch_at(j, j->last));
+}
+
+/* Compare the partition with the newest base *BASE, which is open as J. *BASE is set to 0 if a new one is needed. */
+static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal *j, lsn_t *base, struct fault *why)
+{
+	const unsigned long long applied = store_applied_lsn(b->s), whole = journal_first_whole(&b->s->journal);
+	const lsn_t listed = backup_manifest_last(b->manifest, *base), written = listed > j->last ? listed : j->last;
+	bool is_proven;
+	const lsn_t common = find_common(j, &b->s->journal, applied, &is_proven);
+	const bool has_parted = common < applied && common < j->last;
+
+	if (!b->manifest->exists && !is_proven && !b->request->is_forced &&
+	    (has_parted || !shares_member(b, t, j, *base)))
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s appears to be the backup of another server: use a directory for each server, or --force if it is this one's",
+			b->dir);
+	if (has_parted && !may_replace_history(b, j))
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s has another history than the backup %s, and is not known to be newer: back up a member that is in sync, or use another directory",
+			b->s->dir, b->dir);
+	if (!has_parted && applied < written) {
+		b->is_stale = true;
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s ends with entry %llu and is behind the backup %s, which has entry %llu: back up a member that is in sync, or use another directory",
+			b->s->dir, applied, b->dir, (unsigned long long)written);
+	}
+	if (has_parted) {
+		(void)fprintf(
+			b->request->out,
+			"the partition has another history than base %llu from entry %llu on: a new base is made\n",
+			(unsigned long long)*base, (unsigned long long)common + 1);
+		b->common = common;
+		*base = 0;
+	} else if (applied > j->last && whole > j->last + 1) {
+		(void)fprintf(
+			b->request->out,
+			"the journal is whole only from entry %llu on, base %llu ends with %llu: a new base is made\n",
+			whole, (unsigned long long)*base, (unsigned long long)j->last);
+		*base = 0;
+	}
+	return true;
+}
+
+/* The base that the partition continues, and its last entry. *BASE_R is 0 if there is none. */
+static bool find_end(struct backup *b, struct kv_txn *t, lsn_t *base_r, lsn_t *last_r, struct fault *why)
+{
 	struct journal j;
 	lsn_t *bases;
 	size_t count;
-	bool ok = true;
+	bool ok;
 
-	*base_r = *last_r = 0;
 	if (!backup_list_bases(b->dir, &bases, &count, why))
 		return false;
-	if (count == 0) {
-		free(bases);
-		return true;
-	}
-	*base_r = bases[0];
-	if (!backup_open_base(&j, b->dir, *base_r, why)) {
-		free(bases);
-		return fault_context(why, "the newest base (move it away to begin a new one)");
-	}
-	*last_r = j.last;
-	common = find_common(&j, &s->journal, applied);
-	journal_close(&j);
-	if (common < applied && common < *last_r) {
-		(void)fprintf(
-			out,
-			"the partition has another history than base %llu from entry %llu on: a new base is made\n",
-			(unsigned long long)*base_r, (unsigned long long)common + 1);
-		ok = quarantine_parted(b, bases, count, common, out, why);
-		*base_r = 0;
-	} else if (applied > *last_r && journal_first_whole(&s->journal) > *last_r + 1) {
-		(void)fprintf(
-			out,
-			"the journal is whole only from entry %llu on, base %llu ends with %llu: a new base is made\n",
-			(unsigned long long)journal_first_whole(&s->journal), (unsigned long long)*base_r,
-			(unsigned long long)*last_r);
-		*base_r = 0;
-	}
+	*base_r = count > 0 ? bases[0] : 0;
+	*last_r = 0;
 	free(bases);
+	if (count == 0)
+		return true;
+	ok = backup_open_base(&j, b->dir, *base_r, why);
+	if (ok && !backup_check_files(&j, *base_r, j.last, why)) {
+		journal_close(&j);
+		ok = false;
+	}
+	if (!ok)
+		return fault_context(why, "the newest base (move it away to begin a new one)");
+	*last_r = j.last;
+	ok = compare_with_base(b, t, &j, base_r, why);
+	journal_close(&j);
 	return ok;
+}
+
+/* The last entry of a base that an older version has written; 0: it cannot be read. */
+static lsn_t read_last(const char *dir, lsn_t base)
+{
+	struct fault ignored;
+	struct journal j;
+	lsn_t last;
+
+	if (!backup_open_base(&j, dir, base, &ignored))
+		return 0;
+	last = j.last;
+	journal_close(&j);
+	return last;
+}
+
+/* List the bases that exist now in the manifest. The newest ends with the partition's snapshot. */
+static bool record_bases(const struct backup *b, struct fault *why)
+{
+	struct backup_manifest old = *b->manifest;
+	lsn_t *bases;
+	size_t count;
+
+	if (!backup_list_bases(b->dir, &bases, &count, why))
+		return false;
+	b->manifest->bases = NULL;
+	b->manifest->base_count = 0;
+	for (size_t i = 0; i < count; i++) {
+		lsn_t last = i == 0 ? store_applied_lsn(b->s) : backup_manifest_last(&old, bases[i]);
+
+		backup_manifest_add_base(b->manifest, bases[i], last != 0 ? last : read_last(b->dir, bases[i]));
+	}
+	backup_manifest_fini(&old);
+	free(bases);
+	return backup_manifest_write(b->dir, b->manifest, why);
+}
+
+/* Name the server before anything is copied, so that an interrupted first run has an owner, too. */
+static bool claim_backup(const struct backup *b, struct fault *why)
+{
+	struct backup_manifest *m = b->manifest;
+
+	if (m->exists)
+		return true;
+	memcpy(m->run.server, b->request->run.server, sizeof(m->run.server));
+	m->exists = true;
+	return backup_manifest_write(b->dir, m, why);
 }
 
 static int lock_backup(const char *dir, struct fault *why)
@@ -249,7 +363,7 @@ static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 {
 	lsn_t base, last;
 
-	if (!find_end(b, &base, &last, out, why))
+	if (!find_end(b, *t, &base, &last, why) || !claim_backup(b, why))
 		return false;
 	if (base == 0)
 		return new_base(b, t, out, why);
@@ -261,30 +375,65 @@ static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 	return true;
 }
 
-static bool back_up(const struct store_options *o, const char *dir, FILE *out, bool *is_stale_r, struct fault *why)
+static bool back_up(const struct store_options *o, struct backup *b, struct fault *why)
 {
-	struct backup b = { .dir = dir, .segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size };
 	struct kv_txn *t = NULL;
-	bool ok = (b.s = store_open_reader(o, &t, why)) != NULL;
+	bool ok = (b->s = store_open_reader(o, &t, why)) != NULL;
 
-	if (ok && store_applied_lsn(b.s) == 0)
+	if (ok && store_applied_lsn(b->s) == 0)
 		ok = fault_set(why, FAULT_OPERATOR, "%s: nothing is in there yet", o->dir);
-	ok = ok && bring_up(&b, &t, out, why);
+	ok = ok && bring_up(b, &t, b->request->out, why) && record_bases(b, why);
 	kv_end(&t);
-	if (b.s != NULL)
-		store_close_reader(b.s);
-	free(b.base);
-	*is_stale_r = b.is_stale;
+	if (b->s != NULL)
+		store_close_reader(b->s);
+	free(b->base);
 	return ok;
 }
 
-bool store_backup(const struct store_options *o, const char *dir, FILE *out, struct fault *why)
+static bool read_own_manifest(const char *dir, const char *server, struct backup_manifest *m_r, struct fault *why)
 {
-	int lock = file_make_dirs(dir, 0700, why) ? lock_backup(dir, why) : -1;
-	bool is_stale = true, ok = false;
+	return backup_manifest_read(dir, m_r, why) &&
+	       (!backup_manifest_is_foreign(m_r, server) ||
+	        fault_set(why, FAULT_OPERATOR,
+	                  "%s is the backup of server %s, not of %s: use a directory for each server", dir,
+	                  m_r->run.server, server));
+}
 
-	for (int i = 0; lock >= 0 && !ok && is_stale && i < STALE_TRIES; i++)
-		ok = back_up(o, dir, out, &is_stale, why);
+bool store_backup(const struct store_options *o, const char *dir, const struct backup_request *r, struct fault *why)
+{
+	struct backup_manifest manifest = { 0 };
+	int lock = file_make_dirs(dir, 0700, why) ? lock_backup(dir, why) : -1;
+	bool ok = false, may_try = lock >= 0 && read_own_manifest(dir, r->run.server, &manifest, why);
+
+	for (int tries = 1; may_try; tries++) {
+		struct backup b = { .dir = dir,
+			            .request = r,
+			            .manifest = &manifest,
+			            .segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size,
+			            .common = UINT64_MAX };
+
+		ok = back_up(o, &b, why);
+		may_try = !ok && b.is_stale && tries < STALE_TRIES;
+		if (may_try)
+			(void)nanosleep(&(const struct timespec){ .tv_nsec = STALE_PAUSE_NS }, NULL);
+	}
+	backup_manifest_fini(&manifest);
+	file_close(&lock);
+	return ok;
+}
+
+bool store_backup_record(const char *dir, const struct backup_run *run, size_t partitions, struct fault *why)
+{
+	struct backup_manifest m = { 0 };
+	int lock = lock_backup(dir, why);
+	bool ok = lock >= 0 && read_own_manifest(dir, run->server, &m, why);
+
+	m.run = *run;
+	m.partitions = partitions;
+	if (run->state != BACKUP_STALE)
+		m.current_time = run->time;
+	ok = ok && backup_manifest_write(dir, &m, why);
+	backup_manifest_fini(&m);
 	file_close(&lock);
 	return ok;
 }

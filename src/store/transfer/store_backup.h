@@ -9,22 +9,52 @@
 
 #include <stdio.h>
 
+#include "backup_manifest.h"
 #include "store.h"
+
+struct backup_request {
+	struct backup_run run;
+	bool is_forced; /* continue a backup without a manifest even if it appears to be another server's */
+	FILE *out;
+};
 
 /* Bring the backup in DIR (made where missing) up to what is committed in the partition, beside a daemon that has it
  * open. Adds to the newest base, or begins a new one where the journal does not reach back to it; a line on OUT tells
- * which. false with WHY: what is in DIR is as it was, or has grown by whole segments. */
-bool store_backup(const struct store_options *o, const char *dir, FILE *out, struct fault *why);
+ * which. false with WHY, also if DIR belongs to another server or is newer than the partition: what is in DIR is as it
+ * was, or has grown by whole segments. */
+bool store_backup(const struct store_options *o, const char *dir, const struct backup_request *r, struct fault *why);
+/* Record in DIR that RUN has copied all of the member's PARTITIONS. */
+bool store_backup_record(const char *dir, const struct backup_run *run, size_t partitions, struct fault *why);
 /* Check every checksum in DIR; each finding is a line on OUT, and each base that is whole. *problems_r counts them.
  * false with WHY: it cannot be checked at all. */
 bool store_backup_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why);
-/* Make the partition, which is empty and which nobody has open, as it was at LSN (0: the newest there is). Unless
- * IS_EXACT the first term of it gives all mailboxes a new UIDVALIDITY (store_restored.c): nothing else keeps UIDs from
- * being given again that clients saw after LSN. false with WHY, naming what DIR has if it has not that one; a partition
- * that was begun must then be emptied. */
-bool store_restore(const struct store_options *o, const char *dir, lsn_t lsn, bool is_exact, FILE *out,
+
+struct restore_request {
+	const char *dir;    /* of the backup */
+	const char *server; /* that is being restored */
+	lsn_t lsn;          /* 0: the newest there is */
+	/* Otherwise the first term gives all mailboxes a new UIDVALIDITY (store_restored.c): nothing else keeps UIDs
+	 * from being given again that clients saw after LSN. */
+	bool is_exact;
+	bool is_forced; /* accept the backup of another server, or one that lacks messages */
+	FILE *out;
+};
+
+/* One partition of a restore. */
+struct restore_part {
+	const struct store_options *options;
+	const char *name;
+	bool is_first; /* of the member's partitions */
+	char *from;    /* the backup of this partition */
+	lsn_t lsn;     /* 0: the newest there is */
+};
+
+/* Fill the COUNT partitions, which nobody has open, and which are empty or left by an unfinished restore. With
+ * HAS_HEADINGS each is named on R->out. False with WHY: either nothing was changed, or the partitions cannot be opened
+ * until a restore has succeeded (restore_marker.h). */
+bool store_restore(const struct restore_part *parts, size_t count, bool has_headings, const struct restore_request *r,
                    struct fault *why);
-/* Whether the partition is empty, as store_restore() needs it. False with WHY. */
+/* Whether store_restore() may fill the partition. False with WHY. */
 bool store_restore_check_empty(const struct store_options *o, struct fault *why);
 
 #endif

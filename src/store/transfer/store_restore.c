@@ -9,15 +9,21 @@
 #include "backup_base.h"
 #include "checkpoint_file.h"
 #include "file.h"
+#include "partition_files.h"
+#include "partition_list.h"
+#include "restore_marker.h"
 #include "store_backup.h"
 #include "store_copy.h"
 #include "store_restored.h"
+#include "store_tool.h"
 
 bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 {
 	static const char *const names[] = { "journal", "index", "incoming" };
 	bool ok = true;
 
+	if (restore_marker_is_pending(o->dir))
+		return true;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		char *path = must_printf("%s/%s", o->dir, names[i]);
 
@@ -26,6 +32,22 @@ bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 		free(path);
 	}
 	return ok;
+}
+
+/* Delete what an unfinished restore has written. */
+static bool clear_partition(const char *dir, struct fault *why)
+{
+	static const char *const names[] = { "index.boot", "floor",       "restored", "incoming",
+		                             "journal",    "journal.old", "index" };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < sizeof(names) / sizeof(names[0]); i++) {
+		char *path = must_printf("%s/%s", dir, names[i]);
+
+		ok = unlink(path) == 0 || store_remove_tree(path, 2, why);
+		free(path);
+	}
+	return ok && file_sync_dir(dir, why);
 }
 
 static bool take_checkpoint(struct store_incoming *in, const char *dir, lsn_t base, struct fault *why)
@@ -132,29 +154,110 @@ static bool replay(struct store *s, struct journal *j, lsn_t last, struct fault 
 	return ok;
 }
 
-bool store_restore(const struct store_options *o, const char *dir, lsn_t lsn, bool is_exact, FILE *out,
-                   struct fault *why)
-{
-	struct store *s = NULL;
-	struct journal j;
-	lsn_t base = 0;
-	bool ok;
+/* A partition while it is restored. */
+struct target {
+	const struct restore_part *part;
+	struct journal backup;
+	lsn_t base, lsn;
+	bool is_open;
+	int lock;
+};
 
-	if (!file_make_dirs(o->dir, 0700, why) || !store_restore_check_empty(o, why) ||
-	    !backup_choose_base(dir, &lsn, &base, &j, why))
-		return false;
-	/* Marked before there is anything that could be served. */
-	ok = (is_exact ? store_unmark_restored(o->dir, why) : store_mark_restored(o->dir, lsn, why)) &&
-	     take_base(o, dir, base, &j, why) && (s = store_open(o, why)) != NULL;
+static bool check_server(const char *from, const struct restore_request *r, struct fault *why)
+{
+	struct backup_manifest m;
+	bool ok = backup_manifest_read(from, &m, why);
+
+	if (ok && !r->is_forced && backup_manifest_is_foreign(&m, r->server))
+		ok = fault_set(why, FAULT_OPERATOR,
+		               "%s is the backup of server %s, not of %s; --force restores it anyway", from,
+		               m.run.server, r->server);
+	backup_manifest_fini(&m);
+	return ok;
+}
+
+static bool open_backup(struct target *t, const struct restore_request *r, struct fault *why)
+{
+	t->is_open = check_server(t->part->from, r, why) &&
+	             backup_choose_base(t->part->from, &t->lsn, &t->base, &t->backup, why);
+	if (!t->is_open || backup_check_files(&t->backup, t->base, t->lsn, why))
+		return t->is_open;
+	if (!r->is_forced)
+		return fault_context(why, "the backup is incomplete (--force tries it anyway)");
+	(void)fprintf(r->out, "warning: %s; its messages are lost\n", why->what);
+	return true;
+}
+
+/* The name is written first: a journal without one passes for a first partition. */
+static bool fill_partition(struct target *t, const struct restore_request *r, struct fault *why)
+{
+	const struct store_options *o = t->part->options;
+	struct store *s = NULL;
+	bool ok = (t->part->is_first || partition_name_write(o->dir, t->part->name, why)) &&
+	          (r->is_exact ? store_unmark_restored(o->dir, why) : store_mark_restored(o->dir, t->lsn, why)) &&
+	          take_base(o, t->part->from, t->base, &t->backup, why) && (s = store_open_marked(o, why)) != NULL;
+
 	if (ok)
 		store_raise_first_complete_lsn(s);
-	ok = ok && replay(s, &j, lsn, why);
+	ok = ok && replay(s, &t->backup, t->lsn, why);
 	store_close(&s);
-	journal_close(&j);
+	return ok;
+}
+
+static bool fill_all(struct target *all, size_t count, struct bytes plan, const struct restore_request *r,
+                     struct fault *why)
+{
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < count; i++)
+		ok = store_restore_check_empty(all[i].part->options, why);
 	if (!ok)
-		return fault_context(why, "%s is not restored", o->dir);
-	(void)fprintf(out, "restored: as of entry %llu, from base %llu%s\n", (unsigned long long)lsn,
-	              (unsigned long long)base,
-	              is_exact ? "" : "; its first reign gives all mailboxes a new UIDVALIDITY");
-	return true;
+		return false;
+	/* This comes first because the disk may be full. */
+	for (size_t i = 0; ok && i < count; i++)
+		ok = clear_partition(all[i].part->options->dir, why);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = restore_marker_write(all[i].part->options->dir, plan, why);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = fill_partition(&all[i], r, why);
+	return (ok && restore_marker_commit(all[0].part->options->dir, why)) ||
+	       fault_context(why, "the restore is incomplete; remove the cause and run it again");
+}
+
+bool store_restore(const struct restore_part *parts, size_t count, bool has_headings, const struct restore_request *r,
+                   struct fault *why)
+{
+	struct target *all = must_calloc(count, sizeof(*all));
+	struct buffer plan = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; i < count; i++) {
+		all[i] = (struct target){ .part = &parts[i], .lsn = parts[i].lsn, .lock = -1 };
+		ok = ok && open_backup(&all[i], r, why);
+		buffer_addf(&plan, "%llu %s %s\n", (unsigned long long)all[i].lsn, r->is_exact ? "exact" : "renewed",
+		            parts[i].name);
+	}
+	for (size_t i = 0; ok && i < count; i++) {
+		const char *dir = parts[i].options->dir;
+
+		ok = file_make_dirs(dir, 0700, why) && (all[i].lock = store_lock_stopped(dir, why)) >= 0;
+	}
+	ok = ok && (restore_marker_is_committed(parts[0].options->dir, buffer_bytes(&plan)) ||
+	            fill_all(all, count, buffer_bytes(&plan), r, why));
+	for (size_t i = count; ok && i > 0; i--)
+		ok = restore_marker_remove(parts[i - 1].options->dir, why);
+	for (size_t i = 0; i < count; i++) {
+		if (ok && has_headings)
+			(void)fprintf(r->out, "partition %s\n", parts[i].name);
+		if (ok)
+			(void)fprintf(r->out, "restored: as of entry %llu, from base %llu%s\n",
+			              (unsigned long long)all[i].lsn, (unsigned long long)all[i].base,
+			              r->is_exact ? "" : "; its first reign gives all mailboxes a new UIDVALIDITY");
+		if (all[i].is_open)
+			journal_close(&all[i].backup);
+		file_close(&all[i].lock);
+	}
+	buffer_fini(&plan);
+	free(all);
+	return ok;
 }

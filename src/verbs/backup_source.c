@@ -1,0 +1,195 @@
+/* backup_source.c - the directory knows which members are in sync. Without it, the members themselves are asked. */
+#include "backup_source.h"
+
+#include <fcntl.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "cluster.h"
+#include "file.h"
+#include "http_get.h"
+#include "net_address.h"
+
+#define ASK_S 3
+
+struct source {
+	const struct config *config;
+	const char *server, *member;
+	bool is_running; /* a daemon has this very partition open */
+	struct fault *reason;
+};
+
+static bool is_partition_in_use(const char *dir)
+{
+	char *path = must_printf("%s/lock", dir);
+	struct fault ignored;
+	int fd = file_open(path, O_RDONLY, 0, &ignored);
+	bool is = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+
+	file_close(&fd);
+	free(path);
+	return is;
+}
+
+static bool config_lists(const struct config *c, const char *key, const char *name)
+{
+	struct bytes word;
+
+	for (size_t i = 0; config_word(c, key, i, &word); i++) {
+		if (bytes_equal_str(word, name))
+			return true;
+	}
+	return false;
+}
+
+/* The next member of sync_peers, from *AT on, that is not this one. */
+static bool next_peer(const struct source *s, size_t *at, struct bytes *name_r, struct bytes *address_r)
+{
+	struct bytes word;
+
+	while (config_word(s->config, "sync_peers", (*at)++, &word)) {
+		*name_r = bytes_sub(word, 0, bytes_find(word, '='));
+		*address_r = bytes_from(word, name_r->n + 1);
+		if (!bytes_equal_str(*name_r, s->member))
+			return true;
+	}
+	return false;
+}
+
+static bool accepts_connections(struct bytes address)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	const struct timeval timeout = { .tv_sec = ASK_S };
+	char *text = bytes_to_str(address), host[NET_HOST_MAX], service[16];
+	struct addrinfo *all;
+	struct fault ignored;
+	unsigned port = 0;
+	bool accepts = false, is_valid = net_address_split(text, host, &port, &ignored);
+
+	free(text);
+	(void)snprintf(service, sizeof(service), "%u", port);
+	if (!is_valid || getaddrinfo(host, service, &hints, &all) != 0)
+		return false;
+	for (const struct addrinfo *a = all; a != NULL && !accepts; a = a->ai_next) {
+		int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+		accepts = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+		          connect(fd, a->ai_addr, a->ai_addrlen) == 0;
+		file_close(&fd);
+	}
+	freeaddrinfo(all);
+	return accepts;
+}
+
+/* The status with which this member's health port answers PATH; 0: it has none, or does not answer. */
+static long ask_own_daemon(const struct source *s, const char *path)
+{
+	const char *listen = config_string(s->config, "admin_listen");
+	struct bytes first;
+	char *address;
+	long status;
+
+	if (listen == NULL)
+		return 0;
+	first = bytes_sub(bytes_of(listen), 0, strcspn(listen, " \t"));
+	address = listen[0] == '*' ? must_printf("localhost%.*s", BYTES_FMT(bytes_from(first, 1)))
+	                           : bytes_to_str(first);
+	status = http_get(address, path, ASK_S * 1000L, NULL);
+	free(address);
+	return status;
+}
+
+static enum backup_state stale(const struct source *s, const char *reason)
+{
+	(void)fault_set(s->reason, FAULT_OPERATOR, "member %s %s", s->member, reason);
+	return BACKUP_STALE;
+}
+
+static enum backup_state state_without_directory(const struct source *s)
+{
+	struct bytes name, address;
+
+	if (s->is_running && ask_own_daemon(s, "/role") == 200)
+		return BACKUP_IN_SYNC;
+	if (s->is_running) {
+		(void)fault_context(s->reason, "member %s is not known to be in sync", s->member);
+		return BACKUP_STALE;
+	}
+	for (size_t at = 0; next_peer(s, &at, &name, &address);) {
+		if (accepts_connections(address))
+			return stale(s, "is not running, while another member is");
+	}
+	return BACKUP_UNCONFIRMED;
+}
+
+static bool is_member_up(const struct source *s, const struct cluster *c, const char *name)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (strcasecmp(c->members[i].server, s->server) == 0 && strcmp(c->members[i].name, name) == 0)
+			return c->members[i].is_up;
+	}
+	return false;
+}
+
+static enum backup_state state_in_term(const struct source *s, const struct cluster *c,
+                                       const struct cluster_server *term)
+{
+	const bool is_master = strcmp(term->master, s->member) == 0, has_master = is_member_up(s, c, term->master);
+
+	/* A master that is up without this partition being in use runs on another copy of the disk. */
+	if (!s->is_running && has_master)
+		return stale(s, "is not running on this partition, while the server is");
+	if (config_lists(s->config, "sync_remote", s->member)) {
+		return s->is_running && ask_own_daemon(s, "/readyz") == 200
+		               ? BACKUP_FOLLOWING
+		               : stale(s, "is a remote member that is not known to follow a master");
+	}
+	if (!bytes_has_word(bytes_of(term->in_sync), bytes_of(s->member))) {
+		(void)fault_set(s->reason, FAULT_OPERATOR, "member %s is not in sync (in sync: %s)", s->member,
+		                term->in_sync);
+		return BACKUP_STALE;
+	}
+	if (!is_master && strcmp(config_string(s->config, "sync_mode"), "async") == 0)
+		return BACKUP_FOLLOWING;
+	return s->is_running ? BACKUP_IN_SYNC : BACKUP_STOPPED;
+}
+
+static enum backup_state find_state(const struct source *s)
+{
+	const struct cluster_server *term = NULL;
+	struct bytes name, address;
+	enum backup_state state;
+	struct cluster c;
+	size_t at = 0;
+
+	if (!next_peer(s, &at, &name, &address))
+		return s->is_running ? BACKUP_IN_SYNC : BACKUP_STOPPED;
+	if (cluster_read(s->config, &c, s->reason)) {
+		(void)fault_set(s->reason, FAULT_OPERATOR, "the directory knows no master of %s", s->server);
+		for (size_t i = 0; i < c.server_count; i++) {
+			if (strcasecmp(c.servers[i].name, s->server) == 0 && c.servers[i].in_sync[0] != '\0')
+				term = &c.servers[i];
+		}
+	}
+	state = term != NULL ? state_in_term(s, &c, term) : state_without_directory(s);
+	cluster_fini(&c);
+	return state;
+}
+
+void backup_source_examine(const struct config *config, const char *dir, struct backup_run *run_r,
+                           struct fault *reason_r)
+{
+	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
+	const struct source s = { config, run_r->server, run_r->member, is_partition_in_use(dir), reason_r };
+
+	(void)snprintf(run_r->server, sizeof(run_r->server), "%s", server != NULL ? server : "");
+	(void)snprintf(run_r->member, sizeof(run_r->member), "%s", member != NULL ? member : "");
+	run_r->time = (uint64_t)clock_wall_s();
+	run_r->state = find_state(&s);
+}

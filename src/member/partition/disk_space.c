@@ -68,14 +68,14 @@ static struct disk_state read_disk_state(const struct member_partition *p)
 	return state;
 }
 
-/* This is true a segment before mail is refused, so that a replica frees space before it falls out of sync. */
+/* A replica holds fewer reserves than its master. The margin lets it free space before it falls out of sync. */
 static bool is_nearly_full(const struct member_partition *p)
 {
 	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
 	struct statvfs v;
 
 	return statvfs(p->dir, &v) == 0 && v.f_blocks > 0 &&
-	       (uint64_t)v.f_bavail * v.f_frsize < 2 * (segment + PROBE_BYTES);
+	       (uint64_t)v.f_bavail * v.f_frsize < 3 * (segment + PROBE_BYTES);
 }
 
 static void measure(struct member_partition *p)

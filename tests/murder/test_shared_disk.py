@@ -1,0 +1,86 @@
+"""A full disk is freed by whichever partition has garbage, on both members, and kept mail is the last to go."""
+import os
+import re
+import subprocess
+
+import pytest
+
+from roost import ROOST, Murder, wait_for
+from test_undelete_folders import must
+
+MESSAGE = "Subject: bulk\r\n\r\n" + ("y" * 78 + "\r\n") * 2500
+
+
+@pytest.fixture(name="cluster")
+def cluster_on_small_disks(small_disk):
+    """A function that starts the pair "small", each member on a disk of SIZE, and the server "large"."""
+    made = []
+
+    def start(size, partitions=(), **keys):
+        m = Murder(backends={"small": ["small1", "small2"], "large": ["large1"]}, partitions=partitions,
+                   limits={"journal_segment_size": "1M", **keys})
+        made.append(m)
+        m.disks = [small_disk(size), small_disk(size)]
+        for d, disk in zip(m.members.values(), m.disks):
+            d.values.update({key: f"{disk}/{key}" for key in d.values if key.startswith("partition-")})
+        for event in "driver.turn.refused", "driver.follow.refused", "driver.compaction.failed":
+            m.expect_event(event)
+        m.start()
+        m.master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")
+        return m
+    yield start
+    for m in made:
+        m.stop()
+
+
+def append(c):
+    return c.cmd(f"APPEND INBOX {{{len(MESSAGE)}+}}\r\n{MESSAGE}")[1].startswith("OK")
+
+
+def make_user(m, member, name, partition=""):
+    must(m.raw(member.imap).login("admin"), f"CREATE user/{name} {partition}".strip())
+    return m.raw(member.imap).login(name)
+
+
+def expunge_all(c):
+    for command in "SELECT INBOX", r"STORE 1:* +FLAGS.SILENT (\Deleted)", "CLOSE":
+        must(c, command)
+
+
+def roost(member, *words):
+    return subprocess.run([ROOST, *words, "-C", member.config], stdout=subprocess.PIPE, text=True, timeout=120, check=True).stdout
+
+
+def free_megabytes(disk):
+    v = os.statvfs(str(disk))
+    return v.f_bavail * v.f_frsize >> 20
+
+
+def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(cluster):
+    m = cluster("24m")
+    bob, fred = make_user(m, m.master, "bob"), make_user(m, m.members["large1"], "fred")
+    assert append(bob)
+    expunge_all(bob)
+    assert all(append(fred) for _ in range(130))
+    before = min(map(free_megabytes, m.disks))
+    assert "no room" in m.raw(m.members["large1"].imap).login("admin").cmd("XFER user/fred small")[1]
+    wait_for(lambda: min(map(free_megabytes, m.disks)) >= before - 4, "both members have their space back")
+    wait_for(lambda: append(bob), "mail is accepted")
+    master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")
+    assert len(re.findall(r"(?m)^expunged ", roost(master, "dump"))) == 1
+    assert "driver.expunged.early" not in master.text()
+
+
+@pytest.mark.parametrize("delay", [0, 86400])
+def test_one_partition_makes_room_for_another(cluster, delay):
+    m = cluster("32m", ["other"], expunge_delay=delay)
+    bob, fred = make_user(m, m.master, "bob", "other"), make_user(m, m.master, "fred", "default")
+    assert all(append(bob) for _ in range(60))
+    expunge_all(bob)
+    for _ in range(75):
+        wait_for(lambda: append(fred), "there is room")
+    assert ("driver.expunged.early" in m.master.text()) == (delay > 0)
+    wait_for(lambda: m.in_sync_master("small"), "the replica has room, too")
+    for d in m.members["small1"], m.members["small2"]:
+        assert d.stop() == 0
+        assert roost(d, "rebuild").count("rebuilt: ") >= 2

@@ -73,6 +73,11 @@ void backend_take_limits(struct backend *b)
 	l->max_notify_mailboxes = (size_t)config_number(c, "imap_max_notify_mailboxes");
 	l->max_contexts = (size_t)config_number(c, "imap_max_contexts");
 	l->progress_ns = config_number(c, "imap_progress_ms") * 1000000;
+	l->user = (struct user_limits){
+		.folders = config_number(c, "max_user_folders"),
+		.subscriptions = config_number(c, "max_user_subscriptions"),
+		.metadata = config_number(c, "max_user_metadata"),
+	};
 	l->frame = (struct imap_frame_limits){
 		.line = (size_t)config_number(c, "imap_max_line"),
 		.literal = (size_t)config_number(c, "imap_max_literal"),

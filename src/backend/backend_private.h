@@ -121,6 +121,7 @@ struct backend_limits {
 	size_t max_notify_mailboxes; /* of one session */
 	size_t max_contexts;         /* of one session */
 	uint64_t progress_ns;        /* after which a client is told how far its command is */
+	struct user_limits user;
 	struct imap_frame_limits frame;
 	struct imap_command_limits command;
 	const struct backend_limits *older;

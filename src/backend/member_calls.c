@@ -1,6 +1,7 @@
 /* member_calls.c - what sessions ask of the store and the member, which may be stopped meanwhile. */
 #include "backend_private.h"
 #include "move_gate.h"
+#include "policy.h"
 #include "routing.h"
 
 struct store_view *backend_view(const struct backend *b, struct fault *why)
@@ -50,6 +51,11 @@ static void submit(struct backend *b, size_t partition, struct member_request *r
 
 void backend_submit(struct backend *b, struct member_request *r)
 {
+	const struct intent_origin *origin = r->intent->origin;
+
+	/* Existing data arrives by way of administrators and of the server itself, and must never be refused. */
+	if (origin != NULL && (origin->user.n == 0 || !auth_is_admin(b->cfg, origin->user)))
+		r->intent->limits = b->limits->user;
 	submit(b, b->stores->count == 1 ? 0 : PARTITION_NONE, r, false);
 }
 

@@ -40,6 +40,10 @@ struct store_turn {
 	/* The intent at hand, until one of its entries carries its id and ANSWER; NULL: none has to. */
 	const struct intent *operation;
 	const struct intent_answer *answer;
+
+	/* ops_limit.c: of the current intent, including those that it consists of. */
+	struct user_limits limits;
+	struct limit_hit limit_hit;
 };
 
 /* store_term.h: the newest EPOCH entry. */

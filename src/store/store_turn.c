@@ -14,6 +14,7 @@
 #include "intent_row.h"
 #include "log.h"
 #include "ops_attribute.h"
+#include "ops_limit.h"
 #include "store_entry.h"
 #include "store_level.h"
 #include "store_private.h"
@@ -139,7 +140,7 @@ enum store_result turn_entry(struct store *s, struct entry *e)
 	carry_operation(s, e, &answer);
 	entry_write(&head, e);
 	if (head.n > ENTRY_HEAD_MAX)
-		result = STORE_LIMIT;
+		result = limit_reached(s, "the change has too many bytes for one journal entry", NULL, ENTRY_HEAD_MAX);
 	else if (!journal_append(&s->journal, e->epoch, buffer_bytes(&head), e->body, false))
 		result = STORE_NO_SPACE;
 	buffer_fini(&head);
@@ -187,7 +188,10 @@ void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct 
 		return;
 	s->turn.operation = in->operation.number != 0 && store_format_level(s) >= 1 ? in : NULL;
 	s->turn.answer = answer_r;
+	s->turn.limits = in->limits;
+	s->turn.limit_hit = (struct limit_hit){ 0 };
 	answer_r->result = intent_run(s, in, a, answer_r);
+	answer_r->limit = s->turn.limit_hit;
 	s->turn.operation = NULL;
 	answer_r->lsn = s->turn.count > before ? s->journal.last : 0;
 }

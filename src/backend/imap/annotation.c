@@ -7,6 +7,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "imap_writer.h"
+#include "limit.h"
 #include "list_pattern.h"
 #include "map.h"
 #include "mime.h"
@@ -208,11 +209,10 @@ static bool may_set(struct session *s, struct command *cmd, acl_rights_t rights,
 
 	if ((rights & (an->is_shared ? ACL_ANNOTATE : ACL_READ)) == 0)
 		(void)answer_no(cmd, "NOPERM", "you may not set such annotations");
-	else if (an->entry.n > config_number(cfg, "metadata_max_name") ||
-	         an->entry.n + bytes_of(s->identity.user).n > ATTRIBUTE_USER_AND_NAME_MAX)
-		(void)answer_no(cmd, "LIMIT", "an entry's name is too long");
+	else if (!limit_allows_entry_name(s, cmd, an->entry))
+		return false;
 	else if (an->value.n > config_number(cfg, "annotation_max_value"))
-		(void)answer_no(cmd, "ANNOTATE TOOBIG", "the value is too long");
+		(void)limit_answer_key(s, cmd, "ANNOTATE TOOBIG", "the value is too long", "annotation_max_value");
 	else
 		return true;
 	return false;

@@ -3,6 +3,7 @@
 #include "answer.h"
 
 #include "imap_writer.h"
+#include "limit.h"
 #include "log.h"
 
 static enum cmd_step set(struct command *cmd, enum answer_status status, const char *code, struct bytes text)
@@ -76,8 +77,7 @@ enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum s
 	case STORE_BAD:
 		return answer_no(cmd, "CANNOT", "that name or keyword cannot be");
 	case STORE_LIMIT:
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		return answer_no(cmd, "LIMIT", "over a limit of the mailbox");
+		return limit_answer(s, cmd, &(struct limit_hit){ 0 });
 	case STORE_OVER_QUOTA:
 		client_over_quota(&s->client, "imap", s->identity.user, BYTES_NONE);
 		return answer_no(cmd, "OVERQUOTA", "over quota");
@@ -111,6 +111,8 @@ enum cmd_step answer_result(struct session *s, struct command *cmd, const struct
 		cmd->has_answer = false;
 		return CMD_DONE;
 	}
+	if (result == STORE_LIMIT)
+		return limit_answer(s, cmd, &sub->request.answer.limit);
 	return answer_store_result(s, cmd, result, sub->request.had_no_effect);
 }
 

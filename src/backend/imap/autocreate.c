@@ -57,6 +57,8 @@ static bool check_folders(const struct config *cfg, const char *key, struct faul
 {
 	struct bytes rest = bytes_of(config_string(cfg, key)), folder;
 	struct names n = names_of_user(cfg, BYTES_LIT("user"));
+	const uint64_t max = config_number(cfg, "max_user_folders");
+	uint64_t count = 1; /* the INBOX */
 	bool ok = true;
 
 	while (ok && next_folder(&rest, &folder)) {
@@ -64,9 +66,12 @@ static bool check_folders(const struct config *cfg, const char *key, struct faul
 		struct fault what;
 
 		if (!names_to_internal(&n, folder, &internal, &what) ||
-		    !names_is_owner(&n, buffer_bytes(&internal), n.user))
+		    !names_is_owner(&n, buffer_bytes(&internal), n.user) ||
+		    !names_is_canonical(buffer_bytes(&internal)))
 			ok = config_fault(cfg, key, why, "\"%.*s\" cannot be the name of a user's folder",
 			                  BYTES_FMT(folder));
+		else if (max > 0 && ++count > max)
+			ok = config_fault(cfg, key, why, "names more folders than max_user_folders allows");
 		buffer_fini(&internal);
 	}
 	return ok;

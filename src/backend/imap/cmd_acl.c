@@ -2,6 +2,7 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "limit.h"
 #include "mailbox_op.h"
 #include "operation.h"
 
@@ -167,6 +168,12 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	now = acl_get_for(acl, cfg, who);
 	now = how == '+' ? now | letters : how == '-' ? now & ~letters : letters;
 	acl_set_for(&to, acl, cfg, who, now);
+	if (to.n > MAILBOX_ACL_MAX) {
+		buffer_fini(&to);
+		return limit_answer(s, cmd,
+		                    &(struct limit_hit){ "the mailbox's ACL has too many bytes", NULL,
+		                                         MAILBOX_ACL_MAX });
+	}
 	op = mailbox_op_new(&s->client, ended);
 	mailbox_op_set_acl(op, internal, acl, buffer_bytes(&to));
 	buffer_fini(&to);

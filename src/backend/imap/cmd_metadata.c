@@ -5,6 +5,7 @@
  * open. */
 #include "answer.h"
 #include "dispatch.h"
+#include "limit.h"
 #include "metadata.h"
 #include "metadata_cyrus.h"
 
@@ -109,14 +110,10 @@ static void ended(struct client *c, struct submission *sub)
 
 	if (result == STORE_OK)
 		warn_of_idle_entries(s, &sub->intent.attribute.changes);
-	if (result == STORE_LIMIT) {
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		session_resume(s, answer_no(s->cmd, "METADATA TOOMANY", "there are as many entries as there may be"));
-	} else if (result == STORE_CONFLICT) {
+	if (result == STORE_CONFLICT)
 		session_resume(s, answer_no(s->cmd, "USEATTR", "another mailbox has that special use"));
-	} else {
+	else
 		session_resume(s, answer_result(s, s->cmd, sub));
-	}
 }
 
 /* What is wrong with one entry. False: answered. */
@@ -134,11 +131,10 @@ static bool may_set(struct session *s, struct command *cmd, struct bytes interna
 		(void)answer_no(cmd, "CANNOT", "the entry is read-only");
 	else if (is_shared(e->name) && (internal.n == 0 ? !s->identity.is_admin : (rights & ACL_WRITE) == 0))
 		(void)answer_no(cmd, "NOPERM", "you may not set shared entries");
-	else if (e->name.n > config_number(cfg, "metadata_max_name") ||
-	         e->name.n + bytes_of(s->identity.user).n > ATTRIBUTE_USER_AND_NAME_MAX)
-		(void)answer_no(cmd, "LIMIT", "an entry's name is too long");
+	else if (!limit_allows_entry_name(s, cmd, e->name))
+		return false;
 	else if (e->value.n > most) {
-		(void)answer_no(cmd, NULL, "the value is too long");
+		(void)limit_answer_key(s, cmd, NULL, "the value is too long", "metadata_max_value");
 		buffer_addf(answer_code(cmd), "METADATA MAXSIZE %llu", (unsigned long long)most);
 	} else
 		return true;

@@ -174,18 +174,6 @@ static void stored(struct client *c, struct submission *sub)
 		session_resume(s, tell(s, cmd));
 }
 
-static void annotated(struct client *c, struct submission *sub)
-{
-	struct session *s = (struct session *)c;
-
-	if (sub->request.answer.result != STORE_LIMIT) {
-		stored(c, sub);
-		return;
-	}
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-	session_resume(s, answer_no(s->cmd, "ANNOTATE TOOMANY", "there are as many annotations as there may be"));
-}
-
 /* Whether all messages have the parts that are named (RFC 5257 section 3.2.1). False: the tagged answer is set. */
 static bool have_parts(struct session *s, struct command *cmd)
 {
@@ -243,7 +231,7 @@ static enum cmd_step annotate(struct session *s, struct command *cmd)
 	in->uid_count = st->uid_count;
 	in->is_conditional = cmd->c.has_modseq;
 	in->unchanged_since = cmd->c.modseq;
-	client_submit(&s->client, sub, annotated);
+	client_submit(&s->client, sub, stored);
 	return CMD_WANT_COMMIT;
 }
 

@@ -4,6 +4,40 @@
 #include "answer.h"
 #include "selected.h"
 
+static enum cmd_step answer_with_limit(struct session *s, struct command *cmd, const char *code,
+                                       const struct limit_hit *hit)
+{
+	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	return answer_no(cmd, code, limit_hit_text(hit, &cmd->arena));
+}
+
+enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit)
+{
+	const char *code = "LIMIT";
+
+	if (bytes_equal_str(bytes_of(hit->key), LIMIT_METADATA_ENTRIES))
+		code = "METADATA TOOMANY";
+	else if (bytes_equal_str(bytes_of(hit->key), LIMIT_ANNOTATION_ENTRIES))
+		code = "ANNOTATE TOOMANY";
+	return answer_with_limit(s, cmd, code, hit);
+}
+
+enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
+                               const char *key)
+{
+	return answer_with_limit(s, cmd, code,
+	                         &(struct limit_hit){ reason, key, config_number(s->client.backend->cfg, key) });
+}
+
+bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name)
+{
+	const bool fits = name.n <= config_number(s->client.backend->cfg, "metadata_max_name");
+
+	if (!fits)
+		(void)limit_answer_key(s, cmd, "LIMIT", "an entry's name is too long", "metadata_max_name");
+	return fits;
+}
+
 static size_t most(const struct session *s)
 {
 	return s->client.backend->limits->message_limit;

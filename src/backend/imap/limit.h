@@ -1,8 +1,17 @@
-/* limit.h - how many messages one command may work on (RFC 9738): imap_message_limit, 0 where there is no limit. */
+/* limit.h - refusals that name their limit, and how many messages one command may work on (RFC 9738):
+ * imap_message_limit, 0 where there is no limit. */
 #ifndef ROOST_BACKEND_IMAP_LIMIT_H
 #define ROOST_BACKEND_IMAP_LIMIT_H
 
 #include "imap_session.h"
+
+/* Answers NO with the name and value of a limit. The code is LIMIT, unless an RFC has one for that limit. */
+enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit);
+/* The same with CODE, for the configuration key KEY. */
+enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
+                               const char *key);
+/* Whether NAME is short enough for a metadata entry or annotation. False: the command is answered. */
+bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name);
 
 /* Keep of the COUNT ascending indices at *INDEX the last, as many as are allowed; then the command's OK tells so. */
 void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t *count);

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "answer.h"
+#include "limit.h"
 #include "log.h"
 #include "placement.h"
 
@@ -341,6 +342,8 @@ static void committed(void *arg)
 	} else if (result == STORE_OK || (result == STORE_NO_MAILBOX && op->at > 0) ||
 	           (result == STORE_EXISTS && op->takes_existing)) {
 		op->at++; /* a child that somebody else has deleted meanwhile is as gone as it should be */
+	} else if (result == STORE_LIMIT && op->request.intent->op == INTENT_SUBSCRIBE) {
+		op->at++; /* the new mailbox exists, and stays unsubscribed */
 	} else {
 		op->result = result;
 		op->had_no_effect = op->request.had_no_effect;
@@ -452,5 +455,7 @@ enum cmd_step mailbox_op_answer(struct session *s, struct command *cmd, const st
 		s->notice = NOTICE_NOT_MASTER;
 		return CMD_DONE;
 	}
+	if (op->result == STORE_LIMIT)
+		return limit_answer(s, cmd, &op->request.answer.limit);
 	return answer_store_result(s, cmd, op->result, op->had_no_effect);
 }

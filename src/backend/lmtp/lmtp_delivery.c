@@ -77,8 +77,7 @@ static void reply_all(struct lmtp_session *s, const char *text)
 	atomic_fetch_add(&s->client.backend->counters.lmtp_refused, s->recipient_count);
 }
 
-static const char *result_text(const struct lmtp_session *s, const struct submission *sub,
-                               const struct append_target *target)
+static const char *result_text(const struct lmtp_session *s, struct submission *sub, const struct append_target *target)
 {
 	switch (append_target_result(target, sub->request.answer.result)) {
 	case STORE_OK:
@@ -86,7 +85,8 @@ static const char *result_text(const struct lmtp_session *s, const struct submis
 	case STORE_NO_MAILBOX:
 		return "550 5.1.1 user unknown";
 	case STORE_LIMIT:
-		return "552 5.2.3 over a limit of the mailbox";
+		return arena_printf(&sub->arena, "552 5.2.3 %s",
+		                    limit_hit_text(&sub->request.answer.limit, &sub->arena));
 	case STORE_OVER_QUOTA:
 		return lmtp_quota_text(s->client.backend);
 	case STORE_NO_SPACE:

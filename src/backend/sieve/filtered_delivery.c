@@ -240,6 +240,7 @@ static void group_journaled(void *arg)
 	struct filtering *x = arg;
 
 	x->sub->request.answer.lsn = x->request.answer.lsn;
+	x->sub->request.answer.limit = x->request.answer.limit;
 	for (size_t i = 0; i < x->count; i++) {
 		if (x->to[i].sent != NULL)
 			note_delivered_to(x, i, append_target_result(x->to[i].sent, x->request.answer.result));

@@ -162,7 +162,8 @@ struct intent_set_acl {
  * STORE_LEVEL_SIEVE on. */
 struct append_decision {
 	struct bytes inbox;
-	bool is_rejected;              /* the message is taken after all if it comes again and is not */
+	bool is_rejected; /* the message is taken after all if it comes again and is not */
+	bool may_return;  /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
 	struct append_target *filings; /* on this partition; OUTBOX_NAME may be one */
 	size_t filing_count;
 	const struct append_memory {
@@ -386,10 +387,30 @@ struct intent_renew {
 	uint64_t progress;
 };
 
+/* What one user may store on a partition (index_usage.h); 0: no limit. An intent that would grow beyond one is answered
+ * LIMIT. */
+struct user_limits {
+	uint64_t folders, subscriptions;
+	uint64_t metadata; /* bytes */
+};
+
+/* The limit that has refused an intent. The texts are static. */
+struct limit_hit {
+	const char *reason; /* NULL: it has no name */
+	const char *key;    /* of the configuration; NULL: the limit is fixed */
+	uint64_t value;
+};
+/* The keys of the limits for which IMAP has response codes of their own. */
+#define LIMIT_METADATA_ENTRIES "metadata_max_entries"
+#define LIMIT_ANNOTATION_ENTRIES "annotation_max_entries"
+/* The reason and the limit as one line for a client, in A. */
+const char *limit_hit_text(const struct limit_hit *hit, struct arena *a);
+
 struct intent_answer {
 	enum store_result result;
-	lsn_t lsn;            /* of the entry; 0: nothing had to change */
-	mailbox_id_t mailbox; /* changed or made */
+	struct limit_hit limit; /* with STORE_LIMIT */
+	lsn_t lsn;              /* of the entry; 0: nothing had to change */
+	mailbox_id_t mailbox;   /* changed or made */
 	uint32_t uidvalidity;
 	modseq_t modseq;        /* highest of the mailbox after this */
 	struct uid_range *uids; /* in the arena handed to store_turn_add() */
@@ -407,7 +428,7 @@ struct intent_answer {
 	struct bytes new_name, new_acl, gone_name; /* empty: none. In the arena, or the item's */
 };
 
-/* Who wants it, for the log only (docs/trace.md). Any text may be empty. */
+/* Who wants it, for the log (docs/trace.md). Any text may be empty. */
 struct intent_origin {
 	struct bytes id, user, client, via, sender, msgid, queue, job;
 	uint64_t began_ns; /* clock_mono_ns() */
@@ -416,7 +437,9 @@ struct intent_origin {
 struct intent {
 	enum intent_op op;
 	const struct intent_origin *origin; /* NULL: the server itself */
-	bool needs_in_sync;                 /* it is answered when the in-sync set has it, also in asynchronous mode */
+	struct user_limits limits;
+	bool ignores_quota; /* of INTENT_RENAME */
+	bool needs_in_sync; /* it is answered when the in-sync set has it, also in asynchronous mode */
 	/* What has an id is done once: if it was, whoever was master then, the answer is the one of then, with lsn 0
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;

@@ -7,6 +7,7 @@
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
+#include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_memory.h"
 #include "ops_message.h"
@@ -126,6 +127,7 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 	const bool is_outbox = bytes_equal_str(t->mailbox, OUTBOX_NAME);
 	struct entry *e = &p->e;
 	struct entry_delivery *d = &e->deliveries[e->count];
+	struct metadata_growth growth = { 0 };
 	struct mailbox m;
 	uint64_t keywords;
 	enum store_result result = is_outbox ? find_outbox(s, &p->a, &m) : find_mailbox(s, t->mailbox, &m);
@@ -139,7 +141,7 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 	if (t->was_done)
 		return STORE_OK;
 	if (m.uidnext >= UINT32_MAX - 1)
-		return STORE_LIMIT;
+		return limit_uids_reached(s);
 	/* The same mailbox twice in one intent is one delivery. */
 	for (size_t i = 0; i < e->count; i++) {
 		if (e->deliveries[i].mailbox == m.id) {
@@ -147,7 +149,10 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 			return STORE_OK;
 		}
 	}
-	result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
+	limit_add_changes(&growth, &t->attributes);
+	result = limit_check_growth(s, t->mailbox, &growth);
+	if (result == STORE_OK)
+		result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
 	if (result == STORE_OK)
 		result = keywords_of_target(s, &m, t, is_filing, &keywords);
 	if (result != STORE_OK)
@@ -196,6 +201,17 @@ static bool repeats_jobs(const struct appending *p, const struct attribute_chang
 	return false;
 }
 
+/* Mail that returns from the outbox is stored regardless of quota, so no more is queued while INBOX is over it. */
+static enum store_result check_room_for_return(struct store *s, struct bytes inbox)
+{
+	struct quota q;
+	const enum kv_result r = index_quota_in_use(s->turn.txn, inbox, &q);
+
+	if (r != KV_OK)
+		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
+	return quota_is_over(&q) ? STORE_OVER_QUOTA : STORE_OK;
+}
+
 static enum store_result prepare_decision(struct store *s, const struct intent_append *in, struct append_target *t,
                                           struct appending *p)
 {
@@ -216,7 +232,10 @@ static enum store_result prepare_decision(struct store *s, const struct intent_a
 	t->was_done = was_accepted(s, in, d->mailbox, &t->uid);
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
-	result = memories_decide(s, wanted, &p->e, &p->a, d);
+	if (wanted->may_return && t->quota != QUOTA_CHECK_NONE)
+		result = check_room_for_return(s, wanted->inbox);
+	if (result == STORE_OK)
+		result = memories_decide(s, wanted, &p->e, &p->a, d);
 	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++) {
 		if (!repeats_jobs(p, &wanted->filings[i].attributes))
 			result = prepare_target(s, in, &wanted->filings[i], true, p);
@@ -300,7 +319,7 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	enum store_result result = STORE_NO_MAILBOX;
 	bool any_ok = false;
 
-	if (in->body.n > ENTRY_BODY_MAX || in->structure.n > STRUCTURE_MAX || in->op_id.n > OP_ID_MAX)
+	if (limit_check_message(s, in->body, in->structure) != STORE_OK || in->op_id.n > OP_ID_MAX)
 		return STORE_LIMIT;
 	make_room_for_targets(in, &p);
 	for (size_t i = 0; i < in->target_count; i++) {

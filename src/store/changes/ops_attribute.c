@@ -9,6 +9,7 @@
 #include "index_attribute.h"
 #include "intent_row.h"
 #include "map.h"
+#include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "sieve_records.h"
@@ -20,13 +21,26 @@
 /* Of an INBOX that is renamed, with those of its messages: intent_cost() reserves more. */
 #define RENAMED_BYTES_MAX (4u << 20)
 
-static enum store_result check_change(const struct attribute_change *c)
+static enum store_result refuse_rows(struct store *s)
+{
+	return limit_reached(s, "too many bytes of metadata or annotations in one command", NULL, ROWS_BYTES_MAX);
+}
+
+static enum store_result refuse_count(struct store *s, bool is_of_message, size_t max)
+{
+	return is_of_message ? limit_reached(s, "too many annotations", LIMIT_ANNOTATION_ENTRIES, max)
+	                     : limit_reached(s, "too many metadata entries", LIMIT_METADATA_ENTRIES, max);
+}
+
+static enum store_result check_change(struct store *s, const struct attribute_change *c)
 {
 	if (c->name.n == 0 || c->name.n > ATTRIBUTE_NAME_MAX || bytes_find(c->name, '\0') < c->name.n ||
 	    c->user.n > MAILBOX_NAME_MAX || bytes_find(c->user, '\0') < c->user.n)
 		return STORE_BAD;
-	if (c->user.n + c->name.n > ATTRIBUTE_USER_AND_NAME_MAX || (c->is_set && c->value.n > ATTRIBUTE_VALUE_MAX))
-		return STORE_LIMIT;
+	if (c->user.n + c->name.n > ATTRIBUTE_USER_AND_NAME_MAX)
+		return limit_reached(s, "the names of entry and user are too long", NULL, ATTRIBUTE_USER_AND_NAME_MAX);
+	if (c->is_set && c->value.n > ATTRIBUTE_VALUE_MAX)
+		return limit_reached(s, "the value is too long", NULL, ATTRIBUTE_VALUE_MAX);
 	return STORE_OK;
 }
 
@@ -39,9 +53,14 @@ uint64_t attributes_cost(const struct attribute_changes *c)
 	return cost;
 }
 
-bool attributes_fit(const struct attribute_changes *c)
+enum store_result attributes_check_size(struct store *s, const struct attribute_changes *c)
 {
-	return c->count <= (c->most == 0 ? ATTRIBUTES_MOST : c->most) && attributes_cost(c) <= ROWS_BYTES_MAX;
+	const size_t max = c->most == 0 ? ATTRIBUTES_MOST : c->most;
+
+	/* Clients give a new mailbox one attribute at most, so these belong to a message. */
+	if (c->count > max)
+		return refuse_count(s, true, max);
+	return attributes_cost(c) <= ROWS_BYTES_MAX ? STORE_OK : refuse_rows(s);
 }
 
 /* The first word of *rest, which is moved behind it; empty at the end. */
@@ -116,7 +135,7 @@ enum store_result attributes_check(struct store *s, mailbox_id_t mailbox, const 
 		const struct attribute_change *c = &in->at[i];
 
 		out->at = i;
-		result = check_change(c);
+		result = check_change(s, c);
 		if (result == STORE_OK && c->words_unique_below.n > 0 && c->is_set && c->value.n > 0)
 			result = check_words(s, mailbox, c, a, out);
 	}
@@ -132,6 +151,7 @@ struct rows {
 	struct entry e;
 	size_t cap;
 	uint64_t bytes;
+	struct metadata_growth growth;
 	struct uid_list changed, refused;
 	struct intent_answer *out;
 	enum store_result result;
@@ -195,8 +215,12 @@ static enum store_result add_rows(struct rows *r, uint32_t uid, int64_t added_r[
 		if (c->is_set ? found == KV_OK && (r->in->only_new || bytes_equal(was, c->value))
 		              : found == KV_NOT_FOUND)
 			continue;
-		if (c->is_set)
+		if (c->is_set) {
 			of.value = c->value;
+			limit_add_growth(&r->growth, c->user, (int64_t)index_usage_size(c->user, c->name, c->value));
+		}
+		if (found == KV_OK)
+			limit_add_growth(&r->growth, c->user, -(int64_t)index_usage_size(c->user, c->name, was));
 		if (found == KV_NOT_FOUND) {
 			added_r[c->user.n > 0]++;
 			newest_r[c->user.n > 0] = c;
@@ -204,7 +228,7 @@ static enum store_result add_rows(struct rows *r, uint32_t uid, int64_t added_r[
 			added_r[c->user.n > 0]--;
 		}
 		if (!add_row(r, &of, c->is_set))
-			return STORE_LIMIT;
+			return refuse_rows(r->s);
 	}
 	return STORE_OK;
 }
@@ -225,7 +249,7 @@ static enum store_result rows_of(struct rows *r, uint32_t uid)
 		if (index_count_attributes(r->s->turn.txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
 			result = STORE_FAILED;
 		else if (added[k] > 0 && (uint64_t)added[k] > most - count)
-			result = STORE_LIMIT;
+			result = refuse_count(r->s, uid != 0, most);
 	}
 	return result;
 }
@@ -280,6 +304,8 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 	else
 		r.result = rows_of(&r, 0);
 	map_fini(&r.last);
+	if (r.result == STORE_OK)
+		r.result = limit_check_growth(s, m.name, &r.growth);
 	if (r.result != STORE_OK)
 		return r.result;
 	out->new_uids = r.refused.at;
@@ -342,7 +368,9 @@ enum store_result attributes_gather(struct store *s, const struct intent_copy *i
 	kv_cursor_end(&k);
 	if (kv_has_failed(s->turn.txn))
 		return STORE_FAILED;
-	return bytes > most ? STORE_LIMIT : STORE_OK;
+	return bytes > most
+	               ? limit_reached(s, "the messages have too many bytes of annotations for one command", NULL, most)
+	               : STORE_OK;
 }
 
 enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, struct arena *a, struct entry *e)
@@ -368,14 +396,17 @@ enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, stru
 	kv_cursor_end(&k);
 	if (kv_has_failed(s->turn.txn))
 		return STORE_FAILED;
-	return bytes > RENAMED_BYTES_MAX ? STORE_LIMIT : STORE_OK;
+	return bytes > RENAMED_BYTES_MAX ? limit_reached(s, "the INBOX has too many bytes of metadata to be renamed",
+	                                                 NULL, RENAMED_BYTES_MAX)
+	                                 : STORE_OK;
 }
 
 enum store_result attributes_check_new(struct store *s, const struct attribute_changes *in, struct arena *a)
 {
 	struct intent_answer ignored = { 0 };
+	const enum store_result result = attributes_check_size(s, in);
 
-	return attributes_fit(in) ? attributes_check(s, 0, in, a, &ignored) : STORE_LIMIT;
+	return result == STORE_OK ? attributes_check(s, 0, in, a, &ignored) : result;
 }
 
 void attributes_add_new(struct entry *e, uint32_t at, const struct attribute_changes *in)

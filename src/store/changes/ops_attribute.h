@@ -10,7 +10,7 @@ struct store;
 /* Bytes of journal that they take. */
 uint64_t attributes_cost(const struct attribute_changes *c);
 /* Whether what has no attributes yet can have all these, by their number and their bytes. */
-bool attributes_fit(const struct attribute_changes *c);
+enum store_result attributes_check_size(struct store *s, const struct attribute_changes *c);
 /* Whether the changes can be made to MAILBOX (0: one that does not exist yet), but for their number. */
 enum store_result attributes_check(struct store *s, mailbox_id_t mailbox, const struct attribute_changes *in,
                                    struct arena *a, struct intent_answer *out);

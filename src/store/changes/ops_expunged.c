@@ -3,6 +3,7 @@
 #include "imap_flags.h"
 #include "index.h"
 #include "intent_row.h"
+#include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "store_private.h"
@@ -94,7 +95,7 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 	if (result != STORE_OK)
 		return result;
 	if (m.uidnext > UINT32_MAX - 1 - UNDELETE_MOST)
-		return STORE_LIMIT;
+		return limit_uids_reached(s);
 	back.mailbox = out->mailbox = m.id;
 	back.modseq = m.highestmodseq + 1;
 	out->uidvalidity = m.uidvalidity;

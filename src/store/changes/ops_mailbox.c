@@ -8,7 +8,9 @@
 #include "index_quota.h"
 #include "intent_row.h"
 #include "log.h"
+#include "names.h"
 #include "ops_attribute.h"
+#include "ops_limit.h"
 #include "ops_message.h"
 #include "ops_quota.h"
 #include "ops_seen.h"
@@ -64,7 +66,7 @@ static enum store_result next_uidvalidity(struct store *s, uint64_t ahead, uint6
 		last = now;
 	last += ahead;
 	if (last >= UINT32_MAX || count >= UINT32_MAX - last)
-		return STORE_LIMIT;
+		return limit_reached(s, "the server has used all UIDVALIDITY values", NULL, UINT32_MAX - 1);
 	*v_r = (uint32_t)last;
 	return STORE_OK;
 }
@@ -87,10 +89,12 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 	if (result != STORE_NO_MAILBOX)
 		return result == STORE_OK ? STORE_EXISTS : result;
 	result = check_quota(s, in->name, one);
+	if (result == STORE_OK && !names_is_user_root(in->name))
+		result = limit_check(s, USAGE_FOLDERS, index_usage_owner(in->name), 1);
 	if (result == STORE_OK)
 		result = attributes_check(s, 0, &in->attributes, a, out);
-	if (result == STORE_OK && !attributes_fit(&in->attributes))
-		result = STORE_LIMIT;
+	if (result == STORE_OK)
+		result = attributes_check_size(s, &in->attributes);
 	if (result == STORE_OK)
 		result = next_uidvalidity(s, 0, 1, &e.uidvalidity);
 	if (e.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
@@ -107,6 +111,8 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 		attributes_add_new(&e, 0, &in->attributes);
 	} else if (from != 0) {
 		result = attributes_gather_own(s, from, a, &e);
+		if (result == STORE_OK)
+			result = limit_check_given(s, BYTES_NONE, in->name, &e);
 	}
 	if (result == STORE_OK)
 		result = turn_entry(s, &e);
@@ -181,8 +187,12 @@ static enum store_result run_rename(struct store *s, struct intent *intent, stru
 		e.names[i] = in->pairs[i].to;
 		out->mailbox = i == 0 ? m.id : out->mailbox;
 	}
-	result = check_quota_of_rename(s, in, a);
-	return in->count == 0 || result != STORE_OK ? result : turn_entry(s, &e);
+	if (in->count == 0)
+		return STORE_OK;
+	result = intent->ignores_quota ? STORE_OK : check_quota_of_rename(s, in, a);
+	if (result == STORE_OK)
+		result = limit_check_rename(s, in);
+	return result == STORE_OK ? turn_entry(s, &e) : result;
 }
 
 /* One entry has all messages and their attributes: fewer than a COPY takes. */
@@ -214,7 +224,7 @@ static enum store_result run_rename_inbox(struct store *s, struct intent *intent
 	result = check_quota_of_move(s, in->from, in->to, m.bytes, m.exists, true);
 	/* Nothing may fail once the first entry is made. */
 	if (result == STORE_OK && m.exists > RENAMED_MOST)
-		result = STORE_LIMIT;
+		result = limit_reached(s, "the INBOX has too many messages to be renamed", NULL, RENAMED_MOST);
 	if (result == STORE_OK)
 		result = index_check_room(s, m.exists);
 	if (result == STORE_OK) {
@@ -270,6 +280,7 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 	struct entry e = { .type = ENTRY_SUBSCRIBE, .user = in->user, .name = in->name, .is_on = is_on };
 	struct buffer key = { 0 };
 	struct bytes value;
+	enum store_result result;
 	enum kv_result r;
 
 	(void)a;
@@ -283,7 +294,10 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 	buffer_fini(&key);
 	if (r == KV_FAILED)
 		return STORE_FAILED;
-	return (r == KV_OK) == is_on ? STORE_OK : turn_entry(s, &e);
+	if ((r == KV_OK) == is_on)
+		return STORE_OK;
+	result = limit_check(s, USAGE_SUBSCRIPTIONS, index_usage_user(in->user), is_on ? 1 : 0);
+	return result == STORE_OK ? turn_entry(s, &e) : result;
 }
 
 static enum store_result run_epoch(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)

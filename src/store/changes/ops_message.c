@@ -12,6 +12,7 @@
 #include "index_seen.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
+#include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_quota.h"
 #include "ops_seen.h"
@@ -67,7 +68,8 @@ enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct 
 			continue;
 		if (bit < 0) {
 			if (m->keyword_count >= s->keywords_max)
-				return STORE_LIMIT;
+				return limit_reached(s, "the mailbox has too many keywords", "imap_max_keywords",
+				                     s->keywords_max);
 			bit = (int)m->keyword_count;
 			m->keywords[m->keyword_count++] = keywords[i];
 		}
@@ -325,7 +327,7 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	struct entry e = { .type = ENTRY_COPY, .time = clock_wall_s() };
 	struct pick p = { .a = a };
 	struct uid_list sources = { .a = a }, made = { .a = a }, seen = { .a = a };
-	struct bytes missing[KEYWORDS_MAX];
+	struct bytes missing[KEYWORDS_MAX], source;
 	size_t missing_count = 0;
 	struct mailbox from, to;
 	uint64_t all = 0, bytes = 0, attributes_most, ignored;
@@ -337,6 +339,7 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	out->no_target = result == STORE_NO_MAILBOX;
 	if (result != STORE_OK)
 		return result;
+	source = arena_copy(a, from.name);
 	keep_keywords(&from, a);
 	keep_keywords(&to, a);
 	index_each(s->turn.txn, in->mailbox, in->uids, in->uid_count, false, pick_message, &p);
@@ -344,8 +347,10 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	out->uidvalidity = to.uidvalidity;
 	if (p.count == 0 || p.count < in->least)
 		return STORE_OK;
-	if (to.uidnext > UINT32_MAX - 1 - p.count || p.count > COPIES_MOST)
-		return STORE_LIMIT;
+	if (to.uidnext > UINT32_MAX - 1 - p.count)
+		return limit_uids_reached(s);
+	if (p.count > COPIES_MOST)
+		return limit_reached(s, "too many messages for one command", NULL, COPIES_MOST);
 	result = look_as(s, from.id, in->reader, &p);
 	if (result != STORE_OK)
 		return result;
@@ -395,6 +400,8 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	if (attributes_most > COPY_BYTES_MAX - p.count * COPY_ROW)
 		attributes_most = COPY_BYTES_MAX - p.count * COPY_ROW;
 	result = attributes_gather(s, is_whole ? NULL : in, from.id, attributes_most, a, &e);
+	if (result == STORE_OK && !is_whole)
+		result = limit_check_given(s, is_move ? source : BYTES_NONE, in->target, &e);
 	if (result == STORE_OK)
 		result = split_seen(s, in, &e, &seen);
 	if (result == STORE_OK)

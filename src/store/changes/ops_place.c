@@ -8,6 +8,7 @@
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
+#include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "ops_seen.h"
@@ -63,27 +64,33 @@ static enum store_result check_room(struct store *s, const struct intent_place *
 static enum store_result check_place(struct store *s, const struct intent_place *in, struct arena *a,
                                      struct intent_answer *out, struct mailbox *to, struct mailbox *from)
 {
+	struct metadata_growth growth = { 0 };
 	struct message old;
 	enum store_result result;
 	uint64_t head;
 
-	if (place_cost(in) > PLACE_MOST || in->count > PLACE_HEAD_MAX / PLACE_ROW)
-		return STORE_LIMIT;
+	if (place_cost(in) > PLACE_MOST)
+		return limit_reached(s, "too many bytes of messages for one command", NULL, PLACE_MOST);
+	if (in->count > PLACE_HEAD_MAX / PLACE_ROW)
+		return limit_reached(s, "too many messages for one command", NULL, PLACE_HEAD_MAX / PLACE_ROW);
 	head = in->count * PLACE_ROW;
 	for (size_t i = 0; i < in->count; i++) {
-		if (in->messages[i].body.n > ENTRY_BODY_MAX || in->messages[i].structure.n > STRUCTURE_MAX)
-			return STORE_LIMIT;
-		result = attributes_check_new(s, &in->messages[i].attributes, a);
+		result = limit_check_message(s, in->messages[i].body, in->messages[i].structure);
+		if (result == STORE_OK)
+			result = attributes_check_new(s, &in->messages[i].attributes, a);
 		if (result != STORE_OK)
 			return result;
 		head += attributes_cost(&in->messages[i].attributes);
 		if (head > PLACE_HEAD_MAX)
-			return STORE_LIMIT;
+			return limit_reached(s, "too many bytes of annotations for one command", NULL, PLACE_HEAD_MAX);
+		limit_add_changes(&growth, &in->messages[i].attributes);
 	}
 	result = find_mailbox(s, in->target, to);
 	out->no_target = result == STORE_NO_MAILBOX;
+	if (result == STORE_OK)
+		result = limit_check_growth(s, in->target, &growth);
 	if (result == STORE_OK && to->uidnext > UINT32_MAX - 1 - in->count)
-		result = STORE_LIMIT;
+		result = limit_uids_reached(s);
 	if (result == STORE_OK)
 		result = index_check_room(s, in->count);
 	if (result == STORE_OK && in->source != 0)

@@ -9,6 +9,7 @@
 #include "entry.h"
 #include "index_grants.h"
 #include "index_quota.h"
+#include "index_usage.h"
 #include "store_digest.h"
 #include "store.h"
 
@@ -236,9 +237,10 @@ static enum kv_result count_out(struct kv_txn *t, size_t table, struct bytes key
 
 	if (r == KV_OK)
 		r = kv_get(t, table, key, &old);
-	if (r == KV_OK)
-		*sum_r -= digest_of(key, old);
-	return r;
+	if (r != KV_OK)
+		return r;
+	*sum_r -= digest_of(key, old);
+	return index_usage_count_record(t, table, key, old.n, false);
 }
 
 enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
@@ -248,6 +250,8 @@ enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes ke
 
 	if (r == KV_NOT_FOUND || r == KV_OK)
 		r = kv_put(t, table, key, value);
+	if (r == KV_OK)
+		r = index_usage_count_record(t, table, key, value.n, true);
 	return r == KV_OK ? index_put_meta(t, "digest", sum + digest_of(key, value)) : r;
 }
 

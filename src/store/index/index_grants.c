@@ -3,11 +3,12 @@
 
 #include "grants.h"
 #include "index.h"
+#include "index_usage.h"
 
-#define MARK_KEY GRANTS_MARK /* all others have a TAB */
+/* Versions that keep no usage counters have another mark, so each version rebuilds the keys that the other has kept. */
+#define MARK_KEY GRANTS_MARK "\x02"
 #define BATCH_RECORDS 10000
 
-typedef enum kv_result grants_fn(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
 /* Does one step with the record KEY, VALUE. KV_NOT_FOUND: it is behind the last that counts. */
 typedef enum kv_result step_fn(struct kv_txn *t, struct bytes key, struct bytes value);
 
@@ -17,7 +18,7 @@ bool index_grants_own(size_t table, struct bytes key)
 }
 
 /* No user sees a mailbox that is deleted or on its way here. */
-static enum kv_result write_keys(struct kv_txn *t, struct bytes record, grants_fn *fn)
+static enum kv_result write_keys(struct kv_txn *t, mailbox_id_t id, struct bytes record, bool is_added)
 {
 	struct buffer copy = { 0 }; /* a change may move what T has lent */
 	struct bytes name, acl;
@@ -27,7 +28,11 @@ static enum kv_result write_keys(struct kv_txn *t, struct bytes record, grants_f
 		return KV_OK;
 	buffer_add(&copy, name);
 	buffer_add(&copy, acl);
-	r = fn(t, T_META, bytes_sub(buffer_bytes(&copy), 0, name.n), bytes_from(buffer_bytes(&copy), name.n));
+	name = bytes_sub(buffer_bytes(&copy), 0, name.n);
+	acl = bytes_from(buffer_bytes(&copy), name.n);
+	r = is_added ? grants_add(t, T_META, name, acl) : grants_remove(t, T_META, name, acl);
+	if (r == KV_OK)
+		r = index_usage_count_mailbox(t, id, name, is_added);
 	buffer_fini(&copy);
 	return r;
 }
@@ -48,8 +53,8 @@ enum kv_result index_grants_change(struct kv_txn *t, struct bytes key, struct by
 	if (r == KV_OK && have_same_keys(before, record))
 		return KV_OK;
 	if (r == KV_OK)
-		r = write_keys(t, before, grants_remove);
-	return r == KV_OK || r == KV_NOT_FOUND ? write_keys(t, record, grants_add) : r;
+		r = write_keys(t, key_read_u64(key, 0), before, false);
+	return r == KV_OK || r == KV_NOT_FOUND ? write_keys(t, key_read_u64(key, 0), record, true) : r;
 }
 
 enum kv_result index_grants_advance(struct kv_txn *t, lsn_t lsn)
@@ -76,8 +81,29 @@ static enum kv_result remove_key(struct kv_txn *t, struct bytes key, struct byte
 
 static enum kv_result add_keys(struct kv_txn *t, struct bytes key, struct bytes value)
 {
-	(void)key;
-	return write_keys(t, value, grants_add);
+	return write_keys(t, key_read_u64(key, 0), value, true);
+}
+
+static enum kv_result add_attribute_usage(struct kv_txn *t, struct bytes key, struct bytes value)
+{
+	return index_usage_count_record(t, T_ATTRIBUTE, key, value.n, true);
+}
+
+static enum kv_result add_subscription_usage(struct kv_txn *t, struct bytes key, struct bytes value)
+{
+	return index_usage_count_record(t, T_SUBSCRIPTION, key, value.n, true);
+}
+
+/* Makes KEY the smallest key behind itself. False: there is none. */
+static bool advance_key(struct buffer *key)
+{
+	if (key->n < KV_KEY_MAX) {
+		buffer_add_u8(key, '\0');
+		return true;
+	}
+	while (key->n > 0 && ++key->p[key->n - 1] == 0)
+		key->n--;
+	return key->n > 0;
 }
 
 /* Up to BATCH_RECORDS steps from the key AT on, which is left behind the last. KV_NOT_FOUND: these were all. */
@@ -95,8 +121,8 @@ static enum kv_result run_batch(struct kv_txn *t, size_t table, struct buffer *a
 		buffer_add(at, key);
 		kv_cursor_end(&c);
 		r = step(t, buffer_bytes(at), value);
-		if (at->n < KV_KEY_MAX) /* a key of that length is one that STEP has removed */
-			buffer_add_u8(at, '\0');
+		if (r == KV_OK && !advance_key(at))
+			return KV_NOT_FOUND;
 	}
 	return r;
 }
@@ -140,6 +166,9 @@ bool index_grants_complete(struct kv *kv, struct fault *why)
 		return false;
 	are_complete = index_grants_are_complete(t);
 	kv_end(&t);
-	return are_complete || (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
-	                        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) && write_mark(kv, why));
+	return are_complete ||
+	       (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
+	        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) &&
+	        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_attribute_usage, why) &&
+	        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_subscription_usage, why) && write_mark(kv, why));
 }

@@ -1,7 +1,8 @@
 /* index_grants.h - the index of grants (grants.h) in "meta": derived from the mailboxes' records, and local.
  *
  * It is in no checkpoint and no digest. An earlier version changes mailboxes without it, so a mark says up to which
- * entry it was kept; it counts while that is the entry that was applied last. */
+ * entry it was kept; it counts while that is the entry that was applied last. The counters of index_usage.h
+ * share the prefix and the mark. */
 #ifndef ROOST_STORE_INDEX_INDEX_GRANTS_H
 #define ROOST_STORE_INDEX_INDEX_GRANTS_H
 

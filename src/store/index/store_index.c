@@ -255,7 +255,7 @@ static bool open_index(struct store *s, const struct store_options *o, struct fa
 	return make_index(s, o, UINT64_MAX, why) && store_mark_index(o->dir, false, why);
 }
 
-/* Without them LIST is only slower, so the partition is used all the same. */
+/* Without them LIST is slower and users' limits are not checked, but the partition can be used. */
 static void complete_grants(struct store *s)
 {
 	struct fault why;

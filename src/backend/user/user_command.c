@@ -37,7 +37,7 @@ static struct session *take_back(struct shard *shard, uint64_t client)
 	return s;
 }
 
-static void job_over(void *arg, const char *missing, bool are_down, const char *failure)
+static void job_over(void *arg, const char *missing, bool are_down, const char *failure, size_t omissions)
 {
 	struct waiting *w = arg;
 	struct session *s = take_back(w->shard, w->client);
@@ -47,6 +47,15 @@ static void job_over(void *arg, const char *missing, bool are_down, const char *
 		return;
 	if (failure != NULL)
 		session_resume(s, answer_no(s->cmd, "CANNOT", failure));
+	else if (missing[0] == '\0' && omissions > 0)
+		session_resume(
+			s,
+			answer_ok(
+				s->cmd,
+				arena_printf(
+					&s->cmd->arena,
+					"done on all servers, with exceptions: the log of %s lists %zu as backend.user.incomplete",
+					s->client.backend->server, omissions)));
 	else if (missing[0] == '\0')
 		session_resume(s, answer_ok(s->cmd, "done on all servers"));
 	else

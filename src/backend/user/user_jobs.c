@@ -42,7 +42,8 @@ struct open_job {
 	bool purges, is_running;
 	char *source, *target, *note, *options; /* of a move */
 	bool is_moved;
-	bool is_closing; /* of a move to here: its present attempt has been allowed to freeze */
+	bool is_closing;  /* of a move to here: its present attempt has been allowed to freeze */
+	size_t omissions; /* of this server's part */
 	unsigned round;
 	uint64_t again_ms, pause_ms; /* its part is begun then */
 };
@@ -53,6 +54,7 @@ struct waiter {
 	struct loop *loop; /* of who waits */
 	char *id, *missing, *failure;
 	bool are_down;
+	size_t omissions;
 	uint64_t deadline_ms;
 	user_job_fn *fn;
 	void *arg;
@@ -78,7 +80,7 @@ static void waiter_called(void *arg)
 {
 	struct waiter *w = arg;
 
-	w->fn(w->arg, w->missing, w->are_down, w->failure);
+	w->fn(w->arg, w->missing, w->are_down, w->failure, w->omissions);
 	free(w->id);
 	free(w->missing);
 	free(w->failure);
@@ -116,6 +118,8 @@ static void look_at_waiters(struct user_jobs *j)
 		const struct open_job *o = map_get(&j->all, bytes_of(w->id));
 
 		next = at->next;
+		if (o != NULL)
+			w->omissions = o->omissions;
 		if (o == NULL)
 			answer_waiter(w, "", false);
 		else if (strcmp(o->missing, o->down) == 0 || now >= w->deadline_ms || j->is_stopping)
@@ -151,6 +155,7 @@ struct running {
 	char *id;
 	struct member_directory_request request;
 	char *from;
+	size_t omissions;
 };
 
 static uint64_t last_pause_ms(const struct open_job *o)
@@ -183,7 +188,12 @@ static void reported(void *arg)
 static void part_over(void *arg, enum user_part_result result)
 {
 	struct running *r = arg;
+	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
 
+	if (o != NULL && r->omissions > 0) {
+		o->omissions += r->omissions;
+		look_at_waiters(r->jobs);
+	}
 	if (result != USER_PART_DONE) {
 		run_over(r, false);
 		return;
@@ -283,7 +293,7 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .is_moved = o->is_moved };
 
 	if (o->kind != USER_JOB_MOVE)
-		user_part_start(j->backend, bytes_of(o->from), bytes_of(o->to), o->purges, part_over, r);
+		user_part_start(j->backend, bytes_of(o->from), bytes_of(o->to), o->purges, &r->omissions, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, part_over, r);
 	else if (acts_for_target(o))
@@ -403,6 +413,7 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	if (old != NULL) {
 		news->is_running = old->is_running;
 		news->is_closing = old->is_closing;
+		news->omissions = old->omissions;
 		news->again_ms = old->again_ms;
 		news->pause_ms = old->pause_ms;
 		free_job(old);

@@ -29,8 +29,9 @@ void user_jobs_serve(struct user_jobs *j);
 bool user_jobs_begin_freeze(struct user_jobs *j, const char *id);
 
 /* MISSING: servers that have yet to do their part; "": it is over. ARE_DOWN: none of them is connected. FAILURE: why it
- * was given up, of a move; NULL: it was not. Lent during the call. */
-typedef void user_job_fn(void *arg, const char *missing, bool are_down, const char *failure);
+ * was given up, of a move; NULL: it was not. Lent during the call. OMISSIONS: what this server could not carry over
+ * to the new name (user_part.h). */
+typedef void user_job_fn(void *arg, const char *missing, bool are_down, const char *failure, size_t omissions);
 /* Have FN(ARG) called on this loop when job ID is done, or only waits for servers that are down, or has taken as long
  * as a command should. Exactly once, never from within. */
 void user_jobs_wait(struct user_jobs *j, const char *id, user_job_fn *fn, void *arg);

@@ -30,6 +30,7 @@ struct user_part {
 	struct user_change change;
 	user_part_fn *done;
 	void *arg;
+	size_t *omissions;
 
 	size_t partition; /* that is worked on; the last comes first */
 	struct user_plan plan;
@@ -188,6 +189,7 @@ static void add_mailbox(struct user_part *p, const struct user_mailbox *m)
 	                                                   : INTENT_DELETE);
 
 	s->pair = m->pair;
+	s->intent.ignores_quota = true;
 	if (m->pair.to.n > 0)
 		s->intent.rename = (struct intent_rename){ &s->pair, 1 };
 	else if (is_kept)
@@ -270,6 +272,14 @@ static void planned(void *arg)
 		finish(p, USER_PART_LEFT);
 		return;
 	}
+	for (size_t i = 0; i < p->plan.omission_count; i++) {
+		const struct user_omission *o = &p->plan.omissions[i];
+
+		log_event(LOG_WARNING, "backend.user.incomplete", LOG_BYTES("user", p->change.from),
+		          LOG_BYTES("to", p->change.to), LOG_BYTES("mbox", o->mailbox), LOG_STR("why", o->what),
+		          LOG_BYTES("name", o->detail));
+	}
+	*p->omissions += p->plan.omission_count;
 	if (p->is_final)
 		add_last_words(p);
 	else
@@ -282,8 +292,8 @@ static void plan(struct user_part *p)
 	loop_work(loop_current(), make_plan, planned, p);
 }
 
-void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, user_part_fn *done,
-                     void *arg)
+void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, size_t *omissions,
+                     user_part_fn *done, void *arg)
 {
 	struct user_part *p = must_calloc(1, sizeof(*p));
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
@@ -293,6 +303,7 @@ void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_
 	p->partition = b->stores->count - 1;
 	p->done = done;
 	p->arg = arg;
+	p->omissions = omissions;
 	(void)names_owner(&names, from_root, &from);
 	(void)names_owner(&names, to_root, &to);
 	p->change = (struct user_change){ .from_root = arena_copy(&p->arena, from_root),

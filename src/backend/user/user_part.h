@@ -19,8 +19,9 @@ typedef void user_part_fn(void *arg, enum user_part_result result);
 
 /* Begin. FROM_ROOT and TO_ROOT are internal names of INBOXes, copied; TO_ROOT is empty: he is deleted, and with PURGES
  * nothing is kept that could be had back. The directory is told of each mailbox. Who is logged in under the name is
- * told BYE. On a shard's loop. */
-void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, user_part_fn *done,
-                     void *arg);
+ * told BYE. What cannot be carried over to the new name is logged, and counted in *OMISSIONS, which lives until
+ * DONE. On a shard's loop. */
+void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, size_t *omissions,
+                     user_part_fn *done, void *arg);
 
 #endif

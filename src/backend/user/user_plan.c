@@ -3,7 +3,10 @@
 
 #include "acl.h"
 #include "arena_grow.h"
+#include "entry.h"
 #include "import.h"
+#include "kv.h"
+#include "map.h"
 #include "names.h"
 #include "user_name.h"
 
@@ -11,6 +14,7 @@
 #define RENAMES_MAX 1000
 #define ITEMS_MAX 5000
 #define IMPORT_NOTES_MAX 200
+#define NAME_SUFFIX_SIZE 9 /* "~" and a hash */
 
 static bool is_his(const struct user_change *c, struct bytes name)
 {
@@ -25,20 +29,67 @@ static bool is_his_deleted(const struct user_change *c, struct bytes name)
 	return names_is_deleted(name, &was, NULL) && is_his(c, was);
 }
 
-void user_plan_new_name(const struct user_change *c, struct bytes name, struct buffer *to)
+static void note_omission(struct user_plan *p, const char *what, struct bytes mailbox, struct bytes detail)
+{
+	p->omissions = arena_grow(&p->arena, p->omissions, p->omission_count, &p->omission_cap, sizeof(*p->omissions));
+	p->omissions[p->omission_count++] = (struct user_omission){ what, arena_copy(&p->arena, mailbox),
+		                                                    arena_copy(&p->arena, detail) };
+}
+
+/* Cuts NAME, a folder below a root of ROOT_SIZE bytes, so that a hash of it fits, and appends that hash. */
+static void add_name_suffix(struct buffer *name, size_t root_size, uint32_t attempt)
+{
+	const uint32_t hash = (uint32_t)entry_hash(buffer_bytes(name)) + attempt;
+
+	while (name->n > root_size + 1 &&
+	       (name->n > NAMES_MAX - NAME_SUFFIX_SIZE || !names_is_mutf7(bytes_from(buffer_bytes(name), root_size))))
+		name->n--;
+	buffer_addf(name, "~%08x", hash);
+}
+
+/* As user_plan_new_name(); each ATTEMPT gives another name. True: it is the name of a folder, and has been altered. */
+static bool write_new_name(const struct user_change *c, struct bytes name, uint32_t attempt, struct buffer *to)
 {
 	struct buffer new_name = { 0 };
 	struct bytes was = name;
 	int64_t time;
-	bool is_deleted = names_is_deleted(name, &was, &time);
+	bool is_deleted = names_is_deleted(name, &was, &time), is_altered;
 
 	buffer_add(&new_name, c->to_root);
 	buffer_add(&new_name, bytes_from(was, c->from_root.n));
+	is_altered = !is_deleted && (new_name.n > NAMES_MAX || attempt > 0);
+	if (is_altered)
+		add_name_suffix(&new_name, c->to_root.n, attempt);
 	if (is_deleted)
-		names_add_deleted(buffer_bytes(&new_name), time, to);
+		names_add_deleted(buffer_bytes(&new_name), time + attempt, to);
 	else
 		buffer_add(to, buffer_bytes(&new_name));
 	buffer_fini(&new_name);
+	return is_altered;
+}
+
+void user_plan_new_name(const struct user_change *c, struct bytes name, struct buffer *to)
+{
+	(void)write_new_name(c, name, 0, to);
+}
+
+/* Sets TO to a new name for NAME that neither a mailbox nor the plan, in TAKEN, has yet. The INBOX has no choice. */
+static void choose_new_name(struct store_view *v, const struct user_change *c, struct user_plan *p, struct bytes name,
+                            struct map *taken, struct buffer *to)
+{
+	uint32_t attempt = 0;
+	struct mailbox m;
+	struct fault why;
+	bool is_altered;
+
+	do {
+		buffer_clear(to);
+		is_altered = write_new_name(c, name, attempt++, to);
+	} while (!bytes_equal(name, c->from_root) && (store_view_mailbox(v, buffer_bytes(to), &m, &why) == STORE_OK ||
+	                                              map_put(taken, buffer_bytes(to), p) != NULL));
+	if (is_altered)
+		note_omission(p, "the folder's new name is too long or taken, so it got another", name,
+		              buffer_bytes(to));
 }
 
 /* Replace identifier SIGN FROM by SIGN TO; what TO has already stays. */
@@ -120,6 +171,7 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 static void plan_mailboxes(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct his h = { 0 };
+	struct map taken = { 0 };
 	size_t n;
 
 	find_his(v, c, p, NULL, &h);
@@ -134,11 +186,45 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 		struct buffer to = { 0 };
 
 		if (c->to_root.n > 0)
-			user_plan_new_name(c, h.names[from], &to);
+			choose_new_name(v, c, p, h.names[from], &taken, &to);
 		p->mailboxes[p->mailbox_count] = (struct user_mailbox){
 			{ h.names[from], arena_copy(&p->arena, buffer_bytes(&to)) }, h.acls[from]
 		};
 		buffer_fini(&to);
+	}
+	map_fini(&taken);
+}
+
+/* The identifier that an ACL of MAILBOX can lose without giving anybody more rights: the last one that grants some. The
+ * owner stays. If only negative entries are left, they have nothing to take away from others. */
+static struct bytes expendable_identifier(const struct user_change *c, struct bytes mailbox, struct bytes acl)
+{
+	const struct names names = names_of(c->config, BYTES_NONE, true);
+	struct bytes who, grant = BYTES_NONE, denial = BYTES_NONE;
+	acl_rights_t rights;
+
+	(void)names_is_deleted(mailbox, &mailbox, NULL);
+	while (acl_next(&acl, &who, &rights)) {
+		if (bytes_starts(who, BYTES_LIT("-")))
+			denial = who;
+		else if (!names_is_owner(&names, mailbox, who))
+			grant = who;
+	}
+	return grant.n > 0 ? grant : denial;
+}
+
+/* The entry of the new name is the last one, so that is normally the only one to be removed. */
+static void shrink_acl(const struct user_change *c, struct user_plan *p, struct bytes mailbox, struct buffer *acl)
+{
+	struct bytes who;
+
+	while (acl->n > MAILBOX_ACL_MAX && (who = expendable_identifier(c, mailbox, buffer_bytes(acl))).n > 0) {
+		struct buffer smaller = { 0 };
+
+		note_omission(p, "the ACL is full, so an entry was removed", mailbox, who);
+		acl_set(&smaller, buffer_bytes(acl), who, 0);
+		buffer_fini(acl);
+		*acl = smaller;
 	}
 }
 
@@ -157,6 +243,7 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 
 		if (!is_his(c, name) && !is_his_deleted(c, name) &&
 		    store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && user_plan_new_acl(c, m.acl, &acl)) {
+			shrink_acl(c, p, name, &acl);
 			p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &cap, sizeof(*p->acls));
 			p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, name),
 				                                     arena_copy(&p->arena, m.acl),
@@ -185,6 +272,7 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 	while (p->subscription_count < ITEMS_MAX && view_everyone_subscription(&it, &user, &name)) {
 		struct buffer to = { 0 };
 		bool is_from_him = bytes_equal(user, c->from), is_to_him = is_his(c, name);
+		const struct bytes subscriber = is_from_him ? c->to : user;
 
 		if (is_from_him || is_to_him) {
 			if (is_to_him)
@@ -192,8 +280,10 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 			else
 				buffer_add(&to, name);
 			/* The new one first: what is interrupted is not lost. */
-			if (c->to.n > 0)
-				add_subscription(p, &cap, is_from_him ? c->to : user, buffer_bytes(&to), true);
+			if (c->to.n > 0 && subscriber.n + 1 + to.n > KV_KEY_MAX)
+				note_omission(p, "the subscription is too long, so it was removed", name, subscriber);
+			else if (c->to.n > 0)
+				add_subscription(p, &cap, subscriber, buffer_bytes(&to), true);
 			add_subscription(p, &cap, user, name, false);
 		}
 		buffer_fini(&to);
@@ -241,6 +331,16 @@ static void plan_import_note(const struct user_change *c, struct user_plan *p, c
 		add_import_note(p, of->user, of->name, BYTES_NONE);
 }
 
+static void note_lost_attribute(struct store_view *v, struct user_plan *p, mailbox_id_t mailbox, struct bytes name)
+{
+	struct mailbox m;
+	struct fault why;
+	const bool has_mailbox = mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK;
+
+	note_omission(p, "the private entry's name is too long, so it was removed", has_mailbox ? m.name : BYTES_NONE,
+	              name);
+}
+
 static void plan_places(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct view_everyone it = { .view = v };
@@ -252,6 +352,8 @@ static void plan_places(struct store_view *v, const struct user_change *c, struc
 	while (p->place_count < ITEMS_MAX && view_everyone_attribute(&it, &mailbox, &of)) {
 		if (mailbox == 0 && p->note_count < IMPORT_NOTES_MAX)
 			plan_import_note(c, p, &of);
+		if (bytes_equal(of.user, c->from) && c->to.n + of.name.n > ATTRIBUTE_USER_AND_NAME_MAX)
+			note_lost_attribute(v, p, mailbox, of.name);
 		if (!bytes_equal(of.user, c->from) || (last.mailbox == mailbox && last.uid == of.uid) ||
 		    goes_along(v, c, mailbox))
 			continue;

@@ -36,6 +36,11 @@ struct user_plan {
 	size_t place_count;
 	struct attribute_change *notes; /* of the server: what Cyrus's replication has said of him */
 	size_t note_count, note_cap;
+	struct user_omission {
+		const char *what; /* static */
+		struct bytes mailbox, detail;
+	} * omissions; /* what the steps above cannot carry over to the new name */
+	size_t omission_count, omission_cap;
 	bool is_reader; /* he has a \Seen of his own somewhere: INTENT_USER finds where */
 };
 
@@ -47,7 +52,8 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 bool user_plan_is_empty(const struct user_plan *p);
 void user_plan_fini(struct user_plan *p);
 
-/* Append NAME, which is FROM_ROOT or below it, or was before it was deleted, with TO_ROOT in its place. */
+/* Append NAME, which is FROM_ROOT or below it, or was before it was deleted, with TO_ROOT in its place. A name
+ * that would be too long is shortened. */
 void user_plan_new_name(const struct user_change *c, struct bytes name, struct buffer *to);
 /* Append ACL as it is when C's FROM has become its TO, or is nobody. False, and nothing appended: it does not name him.
  */

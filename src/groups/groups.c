@@ -83,6 +83,18 @@ bool groups_are_known(struct groups *g, struct bytes user)
 	return are;
 }
 
+bool groups_are_cached(struct groups *g, struct bytes user)
+{
+	bool are;
+
+	if (g == NULL || g->file != NULL)
+		return true;
+	(void)pthread_mutex_lock(&g->lock);
+	are = member_of(g, user)->is_known;
+	(void)pthread_mutex_unlock(&g->lock);
+	return are;
+}
+
 static bool has(void *arg, struct bytes group, struct bytes user)
 {
 	struct groups *g = arg;

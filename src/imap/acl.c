@@ -179,6 +179,20 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 	return has;
 }
 
+bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool is_owner)
+{
+	const struct acl_user alone = { user->name, user->config, NULL };
+	const acl_rights_t has = acl_rights_of(acl, &alone, is_owner);
+	acl_rights_t rights;
+	struct bytes who;
+
+	while (acl_next(&acl, &who, &rights)) {
+		if (acl_is_group(who) && (rights & (who.p[0] == '-' ? has : ~has)) != 0)
+			return true;
+	}
+	return false;
+}
+
 acl_rights_t acl_effective(struct bytes acl, struct bytes user, bool is_owner)
 {
 	return acl_rights_of(acl, &(struct acl_user){ .name = user }, is_owner);

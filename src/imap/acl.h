@@ -62,7 +62,9 @@ acl_rights_t acl_get_for(struct bytes acl, const struct config *config, struct b
  * before them; the owner of a personal mailbox (IS_OWNER) always has ACL_OWNER, as with Cyrus, so that nobody locks
  * himself out. */
 acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner);
-/* The same for somebody of exactly that name, who is in no group: "anyone". */
+/* Whether the groups that USER is in can change these rights. USER's own GROUPS are not asked. */
+bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool is_owner);
+/* The same as acl_rights_of() for somebody of exactly that name, who is in no group: "anyone". */
 acl_rights_t acl_effective(struct bytes acl, struct bytes user, bool is_owner);
 /* The ACL of a new personal mailbox: all rights for its owner. */
 void acl_write_default(struct buffer *to, struct bytes owner);

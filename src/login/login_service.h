@@ -25,7 +25,7 @@ struct login_service *login_service_open(const struct config *config, struct use
 void login_service_know_mailboxes(struct login_service *s, const struct names_source *source);
 /* Who is in which group; NULL: there are no groups. Lent for the life of S. */
 const struct acl_groups *login_service_groups(const struct login_service *s);
-/* As groups_are_known(), for a user who has not logged in. */
+/* As groups_are_cached(), for a user who has not logged in. */
 bool login_service_knows_groups(const struct login_service *s, struct bytes user);
 /* Ask nobody any more; logins that wait are told. Before the loops are stopped. NULL is allowed. */
 void login_service_stop(struct login_service *s);

@@ -51,6 +51,8 @@ struct sieve_host {
 	bool (*list)(void *arg, struct bytes name, struct bytes *members_r, struct fault *why);
 	/* An item of the environment (RFC 5183). False: there is none. */
 	bool (*environment)(void *arg, struct bytes name, struct bytes *value_r);
+	/* Whether the user may not send mail from ADDRESS, which is valid. */
+	bool (*forbids_sender)(void *arg, struct bytes address);
 };
 
 struct sieve_options {

@@ -40,11 +40,13 @@ static bool check_actions(struct sieve_state *r)
 		return sieve_fail(r, FAULT_CLIENT,
 		                  "reject does not go with keep, fileinto, redirect, vacation or another reject");
 	if (of[SIEVE_REDIRECT] > o->max_redirects)
-		return sieve_fail(r, FAULT_LIMIT, "more than %zu redirects", o->max_redirects);
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu redirects (limit: sieve_max_redirects)",
+		                  o->max_redirects);
 	if (of[SIEVE_NOTIFY] > o->max_notifications)
-		return sieve_fail(r, FAULT_LIMIT, "more than %zu notifications", o->max_notifications);
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu notifications (limit: sieve_max_notifications)",
+		                  o->max_notifications);
 	if (r->action_count - of[SIEVE_LOG] - of[SIEVE_KEEP] > o->max_actions)
-		return sieve_fail(r, FAULT_LIMIT, "more than %zu actions", o->max_actions);
+		return sieve_fail(r, FAULT_LIMIT, "more than %zu actions (limit: sieve_max_actions)", o->max_actions);
 	return true;
 }
 

@@ -7,6 +7,7 @@
 #define WORD_BYTES 39  /* in an encoded word, which then fits behind "Subject: " */
 #define DISPLAY_NAME_MAX 200
 #define SUBJECT_MAX 900
+#define SENDER_CHECK_STEPS 5000
 
 void sieve_write_escape(struct buffer *to, uint8_t mark, uint8_t c)
 {
@@ -96,7 +97,8 @@ void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value)
 	buffer_fini(&clean);
 }
 
-static void write_display_name(struct buffer *to, struct bytes name)
+/* A name that looks like another address is left out, since many clients show only the name. */
+static void write_display_name(struct buffer *to, struct bytes name, struct bytes address)
 {
 	struct cursor c = cursor_of(name);
 	struct arena scratch = { 0 };
@@ -108,6 +110,8 @@ static void write_display_name(struct buffer *to, struct bytes name)
 	charset_decode_header(name, &decoded);
 	sieve_write_clean(&clean, sieve_cut(buffer_bytes(&decoded), DISPLAY_NAME_MAX), " ");
 	name = buffer_bytes(&clean);
+	if (bytes_find(name, '@') < name.n && !bytes_equal_nocase(name, address))
+		name = BYTES_NONE;
 	if (name.n > 0 && bytes_is_ascii(name) && bytes_find(name, '"') == name.n && bytes_find(name, '\\') == name.n)
 		buffer_addf(to, " \"%.*s\"", BYTES_FMT(name));
 	else
@@ -126,8 +130,16 @@ static void write_from(struct buffer *to, struct bytes from)
 		buffer_addf(to, " %.*s\r\n", BYTES_FMT(address));
 		return;
 	}
-	write_display_name(to, bytes_trim(bytes_sub(from, 0, from.n - address.n - 2)));
+	write_display_name(to, bytes_trim(bytes_sub(from, 0, from.n - address.n - 2)), address);
 	buffer_addf(to, " <%.*s>\r\n", BYTES_FMT(address));
+}
+
+bool sieve_may_send_from(struct sieve_state *r, struct bytes address)
+{
+	const struct sieve_host *host = r->in->host;
+
+	return host->forbids_sender == NULL ||
+	       (sieve_spend(r, SENDER_CHECK_STEPS) && !host->forbids_sender(r->in->arg, address));
 }
 
 void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes from, struct bytes subject)
@@ -137,6 +149,8 @@ void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes f
 		sieve_fail(r, FAULT_CLIENT, "mail cannot be sent from \"%.*s\"", SIEVE_SHOWN(from));
 		return;
 	}
+	if (!sieve_may_send_from(r, sieve_bare_address(from)))
+		from = r->in->address;
 	buffer_addf(to, "Message-ID: <sieve-%zu-%.*s>\r\nDate: ", r->count_of[SIEVE_REPLY] + r->count_of[SIEVE_NOTIFY],
 	            BYTES_FMT(r->in->unique));
 	sieve_date_write(to, r->in->now, r->in->zone);

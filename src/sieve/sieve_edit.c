@@ -10,7 +10,7 @@ static bool run_addheader(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct bytes name = sieve_string(r, n->at[0]), value = sieve_string(r, n->at[1]), text;
 	struct sieve_header *h = sieve_header_of(r, 0);
-	struct sieve_field f = { 0 };
+	struct sieve_field f = { .is_added = true };
 	struct buffer b = { 0 };
 
 	if (!sieve_spend(r, 30 + value.n))

@@ -21,10 +21,41 @@ static bool check_loop(struct sieve_state *r)
 	return sieve_is_ok(r);
 }
 
+static bool check_added_senders(struct sieve_state *r)
+{
+	struct sieve_header *h = sieve_header_of(r, 0);
+
+	for (size_t i = 0; r->is_edited && i < h->count && sieve_spend(r, 2); i++) {
+		struct sieve_field *f = &h->fields[i];
+		struct sieve_list all;
+
+		if (!f->is_added || !words_have(BYTES_LIT("From Sender Resent-From Resent-Sender"), f->name))
+			continue;
+		all = sieve_field_addresses(r, f);
+		if (all.count == 0)
+			return sieve_fail(r, FAULT_CLIENT, "the added field %.*s has no address", SIEVE_SHOWN(f->name));
+		for (size_t k = 0; k < all.count; k++) {
+			if (!sieve_is_address(all.at[k]) || !sieve_may_send_from(r, all.at[k]))
+				return sieve_fail(r, FAULT_CLIENT, "the user may not send mail from \"%.*s\"",
+				                  SIEVE_SHOWN(all.at[k]));
+		}
+	}
+	return sieve_is_ok(r);
+}
+
+/* A message that the script has changed does not leave under the envelope of another user. */
+static struct bytes redirect_sender(struct sieve_state *r)
+{
+	if (!sieve_is_address(r->in->sender))
+		return BYTES_LIT("");
+	if (!r->is_edited || sieve_may_send_from(r, r->in->sender))
+		return r->in->sender;
+	return sieve_is_address(r->in->address) ? r->in->address : BYTES_LIT("");
+}
+
 static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struct bytes text, struct bytes header)
 {
 	struct sieve_action action = { .kind = SIEVE_REDIRECT, .header = header, .recipient_count = 1 };
-	struct bytes sender = r->in->sender;
 	struct bytes *to = arena_alloc(r->arena, sizeof(*to));
 
 	*to = sieve_copy(r, sieve_bare_address(text));
@@ -33,7 +64,7 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 	if (bytes_equal_nocase(*to, r->in->address) || bytes_equal_nocase(*to, r->in->recipient))
 		return sieve_fail(r, FAULT_CLIENT, "redirect loop: %.*s is the user's own address", SIEVE_SHOWN(*to));
 	action.recipients = to;
-	action.sender = sieve_is_address(sender) ? sender : BYTES_LIT("");
+	action.sender = redirect_sender(r);
 	r->is_keep_cancelled |= !HAS_TAG(n, COPY);
 	return sieve_act(r, action);
 }
@@ -43,7 +74,7 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	struct bytes target = sieve_string(r, n->at[0]), header;
 	struct buffer b = { 0 };
 
-	if (!check_loop(r))
+	if (!check_loop(r) || !check_added_senders(r))
 		return false;
 	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);
 	sieve_header_write(r, &b, "Return-Path");

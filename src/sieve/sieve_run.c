@@ -25,7 +25,7 @@ bool sieve_fail(struct sieve_state *r, enum fault_kind kind, const char *fmt, ..
 bool sieve_fail_for_steps(struct sieve_state *r)
 {
 	if (sieve_is_ok(r)) {
-		sieve_fail(r, FAULT_LIMIT, "the script takes too many steps");
+		sieve_fail(r, FAULT_LIMIT, "the script takes too many steps (limit: sieve_max_steps)");
 		r->outcome = SIEVE_OUT_OF_STEPS;
 	}
 	return false;

@@ -18,6 +18,7 @@ struct sieve_field {
 	struct bytes name, body;     /* as they stand, in one piece of memory */
 	struct bytes text;           /* p NULL: not decoded yet */
 	struct sieve_list addresses; /* at NULL: not parsed yet */
+	bool is_added;               /* by addheader */
 };
 
 struct sieve_header {
@@ -184,6 +185,8 @@ void sieve_write_escape(struct buffer *to, uint8_t mark, uint8_t c);
 void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value);
 /* Append Message-ID, Date, From (empty: the user), Subject and MIME-Version of a new message. */
 void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes from, struct bytes subject);
+/* Whether the host lets the user send mail from ADDRESS, which is valid. */
+bool sieve_may_send_from(struct sieve_state *r, struct bytes address);
 /* Append the Content fields, the empty line and the body: of plain TEXT, or of a MIME ENTITY. */
 void sieve_write_text(struct buffer *to, struct bytes text);
 void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes entity);

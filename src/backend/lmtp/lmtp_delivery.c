@@ -131,10 +131,12 @@ static void delivered(struct client *c, struct submission *sub)
 
 	assert(s->line.state == LMTP_COMMITTING || s->line.state == LINE_ENDING);
 	for (size_t i = 0; i < in->target_count; i++) {
-		const char *text = s->filtered != NULL && s->filtered[i].is_rejected
-		                           ? rejection_text(&sub->arena, s->filtered[i].reason)
-		                           : result_text(s, sub, &in->targets[i]);
+		const char *text = result_text(s, sub, &in->targets[i]);
 
+		if (s->filtered != NULL && s->filtered[i].is_rejected)
+			text = rejection_text(&sub->arena, s->filtered[i].reason);
+		else if (s->filtered != NULL && s->filtered[i].is_deferred)
+			text = "451 4.4.3 the recipient's groups cannot be looked up, try again later";
 		done += text[0] == '2';
 		traffic_answered(&c->backend->role->traffic, text);
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)

@@ -126,6 +126,7 @@ static const struct sieve_host backend_host = {
 	.remembers = host_remembers,
 	.list = host_list,
 	.environment = host_environment,
+	.forbids_sender = filter_forbids_sender,
 };
 
 /* A user without a domain has that of the envelope, else the default one, else the server's name. */
@@ -200,7 +201,9 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	arena_fini(&f->arena);
 	f->decision = (struct append_decision){ .is_rejected = false };
 	f->marked = f->keeps_in;
-	f->header = f->rejection = BYTES_NONE;
+	f->header = f->rejection = f->refused_sender = BYTES_NONE;
+	f->sent_count = 0;
+	f->lacks_groups = false;
 	f->may_block = may_block;
 	f->wants_pool = false;
 	f->searched = f->logged_count = 0;

@@ -22,7 +22,8 @@ struct absent_mailbox {
 		ABSENT_UNAVAILABLE, /* the directory did not answer */
 	} state;
 	struct bytes acl;
-	unsigned uses; /* enum special_use */
+	unsigned uses;       /* enum special_use */
+	const char *refusal; /* the limit that has prevented its creation; NULL: none */
 };
 
 /* Zero it, and set the first group. */
@@ -42,9 +43,12 @@ struct filter {
 	struct bytes *logged;
 	size_t logged_count;
 	struct append_decision decision;
-	struct bytes marked;    /* the mailbox of the decision's target */
-	struct bytes header;    /* with which the message is journaled; empty: its own */
-	struct bytes rejection; /* the reason */
+	struct bytes marked;         /* the mailbox of the decision's target */
+	struct bytes header;         /* with which the message is journaled; empty: its own */
+	struct bytes rejection;      /* the reason */
+	struct bytes refused_sender; /* an address that the scripts were not allowed to send from */
+	uint32_t sent_count;         /* recipients of the mail that the decision sends */
+	bool lacks_groups;           /* the outcome does not count: the user's groups are still being looked up */
 	struct fault why;
 
 	/* While it runs. */

@@ -2,6 +2,7 @@
  * user's own on this server. */
 #include "filter_private.h"
 #include "metadata.h"
+#include "outbox_file.h"
 #include "special_use.h"
 
 #define ABSENT_MOST 100 /* for more the directory is not asked */
@@ -49,6 +50,8 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 		return false;
 	}
 	m_r->name = arena_copy(&f->scratch, internal);
+	if (!outbox_file_knows_rights(f->backend, &f->names, internal, *acl_r))
+		f->lacks_groups = true;
 	m_r->rights = names_rights(&f->names, internal, *acl_r);
 	return true;
 }
@@ -58,6 +61,18 @@ bool filter_find_internal(struct filter *f, struct bytes internal, struct filter
 	struct bytes acl;
 
 	return find_with_acl(f, internal, m_r, &acl);
+}
+
+bool filter_may_exist(struct filter *f, struct bytes internal)
+{
+	const struct absent_mailbox *a;
+
+	if (internal.n == 0)
+		return false;
+	if (store_view_partition(f->view, internal) != PARTITION_NONE)
+		return true;
+	a = note_absent(f, internal);
+	return a == NULL || a->state != ABSENT_NOWHERE;
 }
 
 /* Empty: no mailbox can have that name. */
@@ -156,7 +171,8 @@ static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 		if (other->state == ABSENT_TO_ASK || other->state == ABSENT_UNAVAILABLE)
 			return;
 	}
-	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || (above.rights & ACL_CREATE) == 0)
+	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || (above.rights & ACL_CREATE) == 0 ||
+	    f->lacks_groups || !names_is_canonical(bytes_from(name, at.n)))
 		return;
 	a->state = ABSENT_TO_CREATE;
 	a->acl = arena_copy(f->kept, acl);

@@ -37,6 +37,8 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 		                                     .recipients = action->recipients,
 		                                     .recipient_count = action->recipient_count,
 		                                     .flags = action->flags };
+	p->filter->sent_count += (uint32_t)action->recipient_count;
+	p->filter->decision.may_return |= kind != OUTBOX_REPLY;
 	return &p->jobs[p->job_count++];
 }
 
@@ -56,16 +58,25 @@ static bool is_filed_already(const struct planning *p, struct bytes name)
 	return false;
 }
 
+static bool refuse_filing(struct filter *f, const struct sieve_action *action)
+{
+	for (const struct absent_mailbox *a = f->absent; a != NULL; a = a->next) {
+		if (a->refusal != NULL)
+			return fault_set(&f->why, FAULT_LIMIT, "%.*s cannot be created: %s", BYTES_FMT(a->name),
+			                 a->refusal);
+	}
+	return fault_set(&f->why, FAULT_CLIENT,
+	                 "line %u: the mailbox \"%.*s\" cannot be found or made, or takes no mail from this user",
+	                 action->line, BYTES_FMT(action->mailbox.name));
+}
+
 static bool plan_filing(struct planning *p, const struct sieve_action *action)
 {
 	struct filter *f = p->filter;
 	struct filter_mailbox m;
 
 	if (action->kind == SIEVE_KEEP ? !filter_find_internal(f, f->keeps_in, &m) : !filter_find_target(f, action, &m))
-		return fault_set(
-			&f->why, FAULT_CLIENT,
-			"line %u: the mailbox \"%.*s\" cannot be found or made, or takes no mail from this user",
-			action->line, BYTES_FMT(action->mailbox.name));
+		return refuse_filing(f, action);
 	if (action->text.n == 0 && is_filed_already(p, m.name))
 		return true;
 	if (m.id != 0 && partition_of(m.id) == partition_of(f->inbox) && action->text.n == 0 &&

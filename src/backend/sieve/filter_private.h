@@ -1,4 +1,4 @@
-/* filter_private.h - private to filter.c, filter_mailbox.c and filter_plan.c. */
+/* filter_private.h - private to the files filter*.c. */
 #ifndef ROOST_BACKEND_SIEVE_FILTER_PRIVATE_H
 #define ROOST_BACKEND_SIEVE_FILTER_PRIVATE_H
 
@@ -19,6 +19,10 @@ bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct fi
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r);
 /* NAME, as the script has it, whatever the user's rights. */
 bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r);
+/* False only if it is certain that no server has the mailbox INTERNAL. */
+bool filter_may_exist(struct filter *f, struct bytes internal);
+/* For struct sieve_host. */
+bool filter_forbids_sender(void *filter, struct bytes address);
 /* False: searches by id or special use were cut short, so the run does not count. */
 bool filter_may_search(const struct filter *f);
 

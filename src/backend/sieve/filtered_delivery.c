@@ -3,27 +3,35 @@
  * again. */
 #include "filtered_delivery.h"
 
+#include "clock.h"
 #include "email_id.h"
 #include "filter.h"
 #include "log.h"
 #include "mailbox_op.h"
 #include "metadata.h"
+#include "outbox.h"
 #include "outbox_job.h"
+#include "send_limit.h"
 #include "special_use.h"
 #include "trace.h"
 
 #define RUNS_MOST 16     /* for one recipient */
 #define RUNS_ON_A_LOOP 8 /* at once; more go to the pool */
+#define GROUPS_POLL_MS 20
+#define GROUPS_WAIT_MS 3000 /* for all recipients together */
 
 struct delivered_to {
 	enum {
 		TO_RUN,
+		TO_AWAIT_GROUPS,
 		TO_DECIDED,
 		TO_FAILED, /* it gets the message with the keyword */
 		TO_PLAIN,  /* without: no script runs, or the mailbox has no room for another keyword */
 		TO_DONE,
 	} state;
 	unsigned runs;
+	uint32_t counted; /* recipients that count against sieve_max_sent_per_hour for the decision, since */
+	uint64_t counted_ms;
 	struct filter *filter;      /* NULL: no script runs */
 	struct append_target *sent; /* in the intent that is under way; else NULL */
 };
@@ -38,6 +46,9 @@ struct filtering {
 
 	struct absent_mailbox *asked;
 	struct member_directory_request directory;
+	const struct mailbox_op *creation; /* of ASKED */
+	struct timer *groups_timer;
+	uint64_t groups_deadline_ms; /* 0: nobody has waited yet */
 
 	struct intent intent;
 	struct member_request request;
@@ -60,6 +71,8 @@ static bool run_for(struct delivered_to *t, bool may_block)
 		(void)fault_set(&t->filter->why, FAULT_CLIENT, "the script has not come to a decision in %d runs",
 		                RUNS_MOST);
 	t->state = outcome == FILTER_DECIDED ? TO_DECIDED : outcome == FILTER_FAILED ? TO_FAILED : TO_RUN;
+	if (t->state != TO_RUN && t->filter->lacks_groups)
+		t->state = TO_AWAIT_GROUPS;
 	return outcome != FILTER_WANTS_POOL;
 }
 
@@ -98,6 +111,15 @@ static void creation_ended(struct client *c, struct mailbox_op *op)
 	(void)op;
 }
 
+static void creation_freed(void *arg)
+{
+	struct filtering *x = arg;
+
+	if (x->creation->result == STORE_LIMIT)
+		x->asked->refusal = limit_hit_text(&x->creation->request.answer.limit, &x->sub->arena);
+	filtering_step(x);
+}
+
 static void create_absent(struct filtering *x, const struct filter *f, struct absent_mailbox *a)
 {
 	struct client *c = map_get_u64(&x->sub->shard->clients, x->sub->client);
@@ -111,7 +133,9 @@ static void create_absent(struct filtering *x, const struct filter *f, struct ab
 	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
 	                       true, f->user);
 	buffer_fini(&uses);
-	arena_on_free(&op->arena, filtering_step, x); /* also if the client is gone by then */
+	x->asked = a;
+	x->creation = op;
+	arena_on_free(&op->arena, creation_freed, x); /* also if the client is gone by then */
 	mailbox_op_start(op);
 }
 
@@ -128,15 +152,51 @@ static void get_wanted(struct filtering *x, const struct filter *f, struct absen
 	backend_call_directory(x->backend, &x->directory);
 }
 
+static void groups_polled(void *arg)
+{
+	struct filtering *x = arg;
+
+	timer_free(&x->groups_timer);
+	filtering_step(x);
+}
+
+/* Runs T's scripts again once its groups are known, or defers T at the deadline. False: filtering_step() follows. */
+static bool await_groups(struct filtering *x, struct delivered_to *t)
+{
+	struct buffer login = { 0 };
+	const bool are_known = login_service_knows_groups(x->backend->login_service,
+	                                                  names_decode_user(t->filter->user, &login));
+
+	buffer_fini(&login);
+	if (x->groups_deadline_ms == 0)
+		x->groups_deadline_ms = clock_mono_ms() + GROUPS_WAIT_MS;
+	if (are_known) {
+		t->state = TO_RUN;
+	} else if (clock_mono_ms() >= x->groups_deadline_ms) {
+		x->recipients[t - x->to].is_deferred = true;
+		t->state = TO_DONE;
+	} else {
+		x->groups_timer = timer_new(loop_current(), groups_polled, x);
+		timer_start(x->groups_timer, GROUPS_POLL_MS, 0);
+		return false;
+	}
+	return true;
+}
+
 /* False: something is under way, and filtering_step() follows. */
 static bool decide_for_all(struct filtering *x)
 {
 	unsigned runs = 0;
 
 	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
-		while (t->state == TO_RUN) {
+		while (t->state == TO_RUN || t->state == TO_AWAIT_GROUPS) {
 			struct absent_mailbox *wanted = filter_wanted(t->filter);
 
+			if (t->state == TO_AWAIT_GROUPS) {
+				if (!await_groups(x, t))
+					return false;
+				continue;
+			}
 			if (wanted != NULL) {
 				get_wanted(x, t->filter, wanted);
 				return false;
@@ -148,6 +208,37 @@ static bool decide_for_all(struct filtering *x)
 		}
 	}
 	return true;
+}
+
+/* ---- the hourly limit ---- */
+
+/* A decision that would exceed the limit fails, so that the message is kept. */
+static void count_sent_mail(struct filtering *x, struct delivered_to *t)
+{
+	struct filter *f = t->filter;
+	uint64_t max;
+
+	if (t->state != TO_DECIDED || f->sent_count == 0 || t->counted > 0 ||
+	    (max = config_number(x->backend->cfg, "sieve_max_sent_per_hour")) == 0)
+		return;
+	t->counted_ms = clock_mono_ms();
+	if (send_limit_take(outbox_send_limit(x->backend->outbox), f->user, f->sent_count, max, t->counted_ms)) {
+		t->counted = f->sent_count;
+		return;
+	}
+	atomic_fetch_add(&x->backend->counters.limits_hit, 1);
+	(void)fault_set(&f->why, FAULT_LIMIT, "%s",
+	                limit_hit_text(&(struct limit_hit){ "the user's scripts have sent too much mail",
+	                                                    "sieve_max_sent_per_hour", max },
+	                               &x->sub->arena));
+	t->state = TO_FAILED;
+}
+
+static void refund_sent_mail(struct filtering *x, struct delivered_to *t)
+{
+	if (t->counted > 0)
+		send_limit_refund(outbox_send_limit(x->backend->outbox), t->filter->user, t->counted, t->counted_ms);
+	t->counted = 0;
 }
 
 /* ---- the writer ---- */
@@ -192,6 +283,9 @@ static void log_filtered(const struct filtering *x, const struct delivered_to *t
 	}
 	for (size_t i = 0; i < f->decision.filing_count; i++)
 		trace_jobs(x, &f->decision.filings[i].attributes);
+	if (f->refused_sender.n > 0)
+		log_event(LOG_INFO, "sieve.sender.replaced", LOG_BYTES("user", f->user),
+		          LOG_BYTES("from", trace_censor(f->refused_sender)));
 	for (size_t i = 0; i < f->logged_count; i++)
 		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user),
 		          LOG_BYTES("text", trace_censor(f->logged[i])));
@@ -215,6 +309,8 @@ static void note_delivered_to(struct filtering *x, size_t i, enum store_result r
 	struct delivered_to *t = &x->to[i];
 	struct append_target *target = &x->sub->intent.append.targets[i];
 
+	if (result != STORE_OK || t->sent->was_done)
+		refund_sent_mail(x, t);
 	if (t->state == TO_DECIDED && result == STORE_CONFLICT) {
 		t->state = TO_RUN;
 	} else if (t->state == TO_DECIDED && (result == STORE_NO_MAILBOX || result == STORE_LIMIT ||
@@ -322,6 +418,8 @@ static void filtering_step(void *filtering)
 	}
 	if (!decide_for_all(x))
 		return;
+	for (size_t i = 0; i < x->count; i++)
+		count_sent_mail(x, &x->to[i]);
 	for (const struct delivered_to *t = x->to; t < x->to + x->count; t++) {
 		if (is_ready_for_journal(x, t)) {
 			journal_group(x, header_for(t));

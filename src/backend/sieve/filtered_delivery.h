@@ -9,6 +9,8 @@ struct filtered_recipient {
 	struct bytes user; /* whose scripts run; empty: none do */
 	struct bytes address;
 
+	/* answered: the message is not delivered now, since the user's groups cannot be looked up */
+	bool is_deferred;
 	/* answered, where the target's result is OK: */
 	bool is_rejected;
 	struct bytes reason; /* as the script has it */

@@ -6,6 +6,8 @@
 #include "json.h"
 #include "metric.h"
 #include "outbox_private.h"
+#include "send_limit.h"
+#include "trace.h"
 
 #define OUTBOX_IDLE_MS 1000
 #define OUTBOX_STOP_MS 1000
@@ -101,11 +103,9 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	(void)pthread_cond_init(&o->woken, &monotonic);
 	(void)pthread_condattr_destroy(&monotonic);
-	for (size_t i = 0; i < LANE_KINDS; i++) {
-		o->lanes[i].outbox = o;
-		o->lanes[i].kind = (enum lane_kind)i;
-		(void)pthread_mutex_init(&o->lanes[i].lock, NULL);
-	}
+	for (size_t i = 0; i < LANE_KINDS; i++)
+		lane_init(&o->lanes[i], o, (enum lane_kind)i);
+	o->send_limit = send_limit_new();
 	error = pthread_create(&o->thread, NULL, watch_outboxes, o);
 	if (error != 0) {
 		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot start the outbox's thread");
@@ -145,11 +145,17 @@ void outbox_free(struct outbox **o)
 	while (learner_queue_next(*o))
 		;
 	for (size_t i = 0; i < LANE_KINDS; i++)
-		(void)pthread_mutex_destroy(&(*o)->lanes[i].lock);
+		lane_fini(&(*o)->lanes[i]);
+	send_limit_free(&(*o)->send_limit);
 	(void)pthread_cond_destroy(&(*o)->woken);
 	(void)pthread_mutex_destroy(&(*o)->lock);
 	free(*o);
 	*o = NULL;
+}
+
+struct send_limit *outbox_send_limit(struct outbox *o)
+{
+	return o->send_limit;
 }
 
 static uint64_t waiting_jobs(const struct outbox *o)
@@ -187,14 +193,15 @@ void outbox_status_json(struct outbox *o, struct buffer *to)
 void outbox_problems_json(struct outbox *o, struct buffer *to)
 {
 	const uint64_t age = oldest_job_s(o);
+	struct bytes reason;
 	char *text;
 
 	if (age < config_number(o->backend->cfg, "outbox_warn_s") || !backend_may_serve(o->backend))
 		return;
 	(void)pthread_mutex_lock(&o->lock);
-	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %s",
-	                   (unsigned long long)waiting_jobs(o), (unsigned long long)age,
-	                   o->deferred > 0 ? o->last_deferral.what : "no attempt has failed");
+	reason = trace_censor(bytes_of(o->deferred > 0 ? o->last_deferral.what : "no attempt has failed"));
+	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %.*s",
+	                   (unsigned long long)waiting_jobs(o), (unsigned long long)age, BYTES_FMT(reason));
 	(void)pthread_mutex_unlock(&o->lock);
 	json_sep(to);
 	json_add_text(to, bytes_of(text));

@@ -19,6 +19,9 @@ void outbox_free(struct outbox **o);
 /* The rest: any thread. A commit has made CHANGES. */
 void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes);
 
+/* Lent for the life of O. */
+struct send_limit *outbox_send_limit(struct outbox *o);
+
 /* Append members of a JSON object; of the array "problems"; Prometheus lines. */
 void outbox_status_json(struct outbox *o, struct buffer *to);
 void outbox_problems_json(struct outbox *o, struct buffer *to);

@@ -48,6 +48,18 @@ void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t
 	}
 }
 
+bool outbox_file_knows_rights(const struct backend *b, const struct names *names, struct bytes mailbox,
+                              struct bytes acl)
+{
+	const struct acl_user user = { names->user, names->config, NULL };
+	struct buffer login = { 0 };
+	const bool knows = !acl_depends_on_groups(acl, &user, names_is_owner(names, mailbox, names->user)) ||
+	                   login_service_knows_groups(b->login_service, names_decode_user(names->user, &login));
+
+	buffer_fini(&login);
+	return knows;
+}
+
 static enum attempt admit_filing(struct backend *b, const struct bytes *words, const struct mailbox *m,
                                  struct append_target *t, struct arena *a, struct fault *why)
 {
@@ -57,8 +69,7 @@ static enum attempt admit_filing(struct backend *b, const struct bytes *words, c
 
 	t->quota = QUOTA_CHECK_NONE;
 	if (words[XFILE_MAILBOX].n > 0) {
-		if (bytes_search(m->acl, BYTES_LIT("group:")) < m->acl.n &&
-		    !login_service_knows_groups(b->login_service, user)) {
+		if (!outbox_file_knows_rights(b, &names, m->name, m->acl)) {
 			(void)fault_set(why, FAULT_TRANSIENT, "the user's groups are not known yet");
 			return ATTEMPT_LATER;
 		}

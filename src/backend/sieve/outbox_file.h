@@ -15,6 +15,9 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 /* What that intent's RESULT comes to. */
 enum attempt outbox_file_result(enum store_result result, struct fault *why);
 
+/* False: the rights of the user of NAMES in MAILBOX depend on groups that are still being looked up. */
+bool outbox_file_knows_rights(const struct backend *b, const struct names *names, struct bytes mailbox,
+                              struct bytes acl);
 /* Give T those of FLAGS, which are separated by blanks and borrowed, that RIGHTS allow. */
 void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a);
 

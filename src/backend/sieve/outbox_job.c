@@ -42,3 +42,11 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 	}
 	return cursor_at_end(&c);
 }
+
+struct bytes outbox_job_user(struct bytes value)
+{
+	struct cursor c = cursor_of(bytes_from(value, sizeof(uint8_t) + sizeof(uint64_t) + sizeof(uint32_t)));
+	struct bytes user;
+
+	return cursor_bytes32(&c, value.n, &user) ? user : BYTES_NONE;
+}

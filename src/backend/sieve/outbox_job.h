@@ -33,5 +33,7 @@ struct outbox_job {
 void outbox_job_write(struct buffer *to, const struct outbox_job *job);
 /* *JOB_R borrows from VALUE, and lives in A. False: malformed. */
 bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job_r);
+/* Only the user of the job in VALUE, borrowed from it. Empty: malformed. */
+struct bytes outbox_job_user(struct bytes value);
 
 #endif

@@ -130,11 +130,25 @@ static void set_smtp_mail(CURL *curl, struct smtp_upload *u, struct arena *a)
 	(void)curl_easy_setopt(curl, CURLOPT_HEADERDATA, u);
 }
 
+/* The text of a reply may name a recipient in any form, so without log_addresses only its status codes are used. */
+static struct bytes loggable_reply(const struct config *c, const char *reply)
+{
+	const struct bytes all = bytes_of(reply), rest = bytes_from(all, 4);
+	const struct bytes enhanced = bytes_sub(rest, 0, bytes_find(rest, ' '));
+
+	if (config_switch(c, "log_addresses"))
+		return all;
+	if (enhanced.n < 5 || enhanced.p[1] != '.' || strspn((const char *)enhanced.p, "0123456789.") != enhanced.n)
+		return bytes_sub(all, 0, 3);
+	return bytes_sub(all, 0, 4 + enhanced.n);
+}
+
 static enum attempt send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)
 {
 	struct smtp_upload u = { .mail = mail };
 	CURL *curl = curl_easy_init();
 	CURLcode result = CURLE_FAILED_INIT;
+	struct bytes reason;
 	long code = 0;
 
 	if (curl != NULL) {
@@ -146,7 +160,8 @@ static enum attempt send_by_smtp(struct outbox *o, const struct outgoing *mail, 
 	}
 	if (result == CURLE_OK)
 		return ATTEMPT_DONE;
-	(void)fault_set(why, FAULT_TRANSIENT, "smtp_host: %s", code >= 400 ? u.refusal : curl_easy_strerror(result));
+	reason = code >= 400 ? loggable_reply(o->backend->cfg, u.refusal) : bytes_of(curl_easy_strerror(result));
+	(void)fault_set(why, FAULT_TRANSIENT, "smtp_host: %.*s", BYTES_FMT(reason));
 	/* CURLE_SEND_ERROR: the answer was to MAIL, RCPT or DATA, not to the greeting or the login. */
 	if (code >= 500 && code != SMTP_LOGIN_NEEDED && (u.has_begun || result == CURLE_SEND_ERROR))
 		return ATTEMPT_REFUSED;

@@ -5,6 +5,7 @@
 
 #include "outbox.h"
 #include "outbox_job.h"
+#include "outbox_turns.h"
 #include "view_outbox.h"
 
 #define LANE_WORKERS 4
@@ -35,6 +36,7 @@ struct lane_worker {
 	pthread_t thread;
 	bool is_busy, is_retry; /* under the lane's lock, as changes of AT */
 	struct job_place at;
+	uint64_t user; /* of that job, as in struct user_queue */
 };
 
 struct lane {
@@ -46,8 +48,10 @@ struct lane {
 	pthread_mutex_t lock; /* guards all below */
 	struct lane_walk {
 		uint64_t epoch;
-		struct job_place fresh; /* jobs behind it were never tried */
-		struct job_place pass;  /* of the pass over the others; UID 0: none is under way */
+		mailbox_id_t mailbox;
+		struct outbox_turns fresh, retries;
+		uint32_t fresh_uid; /* the first message that has not been queued yet */
+		uint32_t pass_uid;  /* the next one in the pass over the older messages; 0: none is under way */
 		uint32_t pass_end;
 		int64_t pass_s, last_pass_s; /* when it began, and the one before; 0: all jobs are due */
 		uint64_t next_pass_ms, passed_messages;
@@ -62,6 +66,7 @@ struct outbox {
 	struct backend *backend;
 	pthread_t thread;
 	struct lane lanes[LANE_KINDS];
+	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	atomic_uint busy;
 	atomic_uint_fast64_t sent, failed, deferred;
@@ -87,7 +92,10 @@ void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms);
 /* A view of PARTITION alone, and its outbox. NULL: it has none. */
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r);
 
-/* outbox_lane.c: start the workers that are missing. */
+/* outbox_lane.c */
+void lane_init(struct lane *l, struct outbox *o, enum lane_kind kind);
+void lane_fini(struct lane *l);
+/* Start the workers that are missing. */
 void lane_start(struct lane *l);
 
 /* outbox_work.c: try the job AT, and journal what came of it. False: it waits for another attempt. */

@@ -100,6 +100,8 @@ static enum attempt await_program(struct outbox *o, pid_t pid, int *output, stru
 	while ((ended = waitpid(pid, &status, WNOHANG)) == 0 && clock_mono_ms() < until && !o->is_broken_off)
 		hear_program(output, *output < 0 ? 1 : PROGRAM_LOOK_MS, &said);
 	hear_program(output, 0, &said);
+	if (!config_switch(o->backend->cfg, "log_addresses"))
+		buffer_clear(&said); /* it may name a recipient in any form */
 	if (ended == pid)
 		result = attempt_of_exit(status, bytes_trim(buffer_bytes(&said)), why);
 	else

@@ -54,7 +54,7 @@ void backend_submit(struct backend *b, struct member_request *r)
 	const struct intent_origin *origin = r->intent->origin;
 
 	/* Existing data arrives by way of administrators and of the server itself, and must never be refused. */
-	if (origin != NULL && (origin->user.n == 0 || !auth_is_admin(b->cfg, origin->user)))
+	if (origin != NULL && (origin->user.n == 0 || !auth_is_any_admin(b->cfg, origin->user)))
 		r->intent->limits = b->limits->user;
 	submit(b, b->stores->count == 1 ? 0 : PARTITION_NONE, r, false);
 }

@@ -3,6 +3,7 @@
 #include "filter_private.h"
 #include "lists.h"
 #include "lmtp_route.h"
+#include "mime_syntax.h"
 
 /* "a\b"@c and ab@c are the same address. */
 static struct bytes unquoted_address(struct arena *a, struct bytes address)

@@ -5,7 +5,6 @@
 #include "arena_grow.h"
 #include "entry.h"
 #include "import.h"
-#include "kv.h"
 #include "map.h"
 #include "names.h"
 #include "user_name.h"
@@ -14,7 +13,8 @@
 #define RENAMES_MAX 1000
 #define ITEMS_MAX 5000
 #define IMPORT_NOTES_MAX 200
-#define NAME_SUFFIX_SIZE 9 /* "~" and a hash */
+#define SUBSCRIPTION_KEY_MAX 511 /* user, NUL and name are one key of the index */
+#define NAME_SUFFIX_SIZE 9       /* "~" and a hash */
 
 static bool is_his(const struct user_change *c, struct bytes name)
 {
@@ -281,7 +281,7 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 			else
 				buffer_add(&to, name);
 			/* The new one first: what is interrupted is not lost. */
-			if (c->to.n > 0 && subscriber.n + 1 + to.n > KV_KEY_MAX)
+			if (c->to.n > 0 && subscriber.n + 1 + to.n > SUBSCRIPTION_KEY_MAX)
 				note_omission(p, "the subscription is too long, so it was removed", name, subscriber);
 			else if (c->to.n > 0)
 				add_subscription(p, &cap, subscriber, buffer_bytes(&to), true);

@@ -87,8 +87,9 @@ const struct cyrus_group cyrus_groups[] = {
 	  "reject8bit lmtp_catchall_mailbox srs_domain" },
 	{ CYRUS_REFUSED, "user+folder needs the folder's exact name: match other spellings in a script in sieve_before",
 	  "lmtp_fuzzy_mailbox_match" },
-	{ CYRUS_REFUSED, "Roost has no such limit: use max_connections and MESSAGE quotas",
-	  "maxlogins_per_host maxlogins_per_user mailbox_maxmessages_email" },
+	{ CYRUS_REFUSED, "Roost counts differently: use max_connections_per_address and max_connections_per_user",
+	  "maxlogins_per_host maxlogins_per_user" },
+	{ CYRUS_REFUSED, "Roost has no such limit: use MESSAGE quotas", "mailbox_maxmessages_email" },
 	{ CYRUS_REFUSED,
 	  "Roost asks LDAP for groups only, with a simple bind, in the whole subtree: use ldap_bind_dn, ldap_filter and ldap_member_filter",
 	  "ldap_sasl ldap_authz ldap_id ldap_mech ldap_realm ldap_sasl_authc ldap_sasl_authz ldap_sasl_mech "

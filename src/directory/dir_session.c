@@ -131,7 +131,6 @@ static void logged_in(struct dir_session *s)
 	s->identity = (struct identity){ 0 };
 	dir_answer(s, bytes_of(s->auth_tag), "OK", "Authenticated");
 	(void)atomic_fetch_add(&s->dir->logins, 1);
-	timer_free(&s->login_deadline);
 	log_event(LOG_DEBUG, "directory.session.authenticated", LOG_U64("conn", s->id), LOG_STR("account", s->account),
 	          LOG_STR("as", s->authzid));
 }
@@ -418,7 +417,7 @@ static void on_secured(struct conn *c, void *arg)
 
 static void login_late(void *arg)
 {
-	end_with(arg, "no login in time");
+	end_with(arg, "no login in time (mupdate_login_timeout_s)");
 }
 
 static void on_closed(struct conn *c, void *arg, const struct fault *why)
@@ -429,7 +428,6 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	if (why != NULL)
 		log_event(why->kind == FAULT_CLIENT ? LOG_INFO : LOG_DEBUG, "directory.session.lost",
 		          LOG_U64("conn", s->id), LOG_FAULT(why));
-	timer_free(&s->login_deadline);
 	pulse_free(&s->pulse);
 	dir_left(s);
 	(void)map_take_u64(&s->dir->sessions, s->id);
@@ -479,6 +477,8 @@ void dir_session_accept(struct conn *c, void *arg)
 	struct directory *d = arg;
 	static const struct login_class logins = { .protocol = "mupdate",
 		                                   .done = login_done,
+		                                   .timeout_key = "mupdate_login_timeout_s",
+		                                   .timed_out = login_late,
 		                                   .may = may_enter,
 		                                   .takes_any_authzid = true,
 		                                   .daemons = LOGIN_DAEMONS_ARE_ALL };
@@ -493,8 +493,6 @@ void dir_session_accept(struct conn *c, void *arg)
 	(void)map_put_u64(&d->sessions, s->id, s);
 	(void)atomic_fetch_add(&d->session_count, 1);
 	conn_set_events(c, &events, s);
-	s->login_deadline = timer_new(d->loop, login_late, s);
-	timer_start(s->login_deadline, config_number(d->config, "mupdate_login_timeout_s") * 1000, 0);
 	if (d->is_stopping)
 		conn_abort(c);
 	else if (d->is_out_of_reach)

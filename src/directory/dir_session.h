@@ -103,7 +103,6 @@ struct dir_session {
 	bool is_authenticating, is_login_waiting; /* a line is its answer; nothing is read */
 	char *auth_tag;
 	bool starts_tls, starts_compress; /* once the command is consumed */
-	struct timer *login_deadline;     /* NULL once authenticated */
 	unsigned failures;
 	bool is_over; /* told BYE: nothing more is taken */
 	bool has_eof; /* the client has ended its direction: answer what it asked, then close */

@@ -392,18 +392,14 @@ static bool close_all(void *arg, struct fault *why)
 	return true;
 }
 
-#define IMAP_FULL "* BYE [UNAVAILABLE] too many connections, try later\r\n"
-#define LMTP_FULL "421 4.3.2 too many connections, try later\r\n"
-#define POP3_FULL "-ERR [SYS/TEMP] too many connections, try later\r\n"
-
 static const struct role_service services[] = {
-	{ .key = "imap_listen", .accept = fe_imap_accept, .too_many = IMAP_FULL },
-	{ .key = "imaps_listen", .is_tls = true, .accept = fe_imap_accept, .too_many = IMAP_FULL },
-	{ .key = "lmtp_listen", .accept = fe_lmtp_accept, .too_many = LMTP_FULL },
-	{ .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, .too_many = LMTP_FULL },
-	{ .key = "pop3_listen", .accept = fe_pop3_accept, .too_many = POP3_FULL },
-	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, .too_many = POP3_FULL },
-	{ .key = "sieve_listen", .accept = fe_managesieve_accept, .too_many = MANAGESIEVE_FULL },
+	{ .key = "imap_listen", .accept = fe_imap_accept, IMAP_SERVICE },
+	{ .key = "imaps_listen", .is_tls = true, .accept = fe_imap_accept, IMAP_SERVICE },
+	{ .key = "lmtp_listen", .accept = fe_lmtp_accept, LMTP_SERVICE },
+	{ .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, LMTP_SERVICE },
+	{ .key = "pop3_listen", .accept = fe_pop3_accept, POP3_SERVICE },
+	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, POP3_SERVICE },
+	{ .key = "sieve_listen", .accept = fe_managesieve_accept, MANAGESIEVE_SERVICE },
 	{ .key = NULL },
 };
 

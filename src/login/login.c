@@ -14,6 +14,7 @@
 #include "base64.h"
 #include "clock.h"
 #include "log.h"
+#include "login_limits.h"
 #include "login_private.h"
 #include "names.h"
 #include "net_address.h"
@@ -59,6 +60,7 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
 	l->arg = arg;
 	l->address = (conn_is_proxied(conn) ? throttle_address_told : throttle_address_of)(service->throttle,
 	                                                                                   conn_peer(conn));
+	login_limits_begin(l);
 }
 
 /* The attempt is over, whatever came of it. */
@@ -82,6 +84,7 @@ static void end_attempt(struct login *l)
 void login_fini(struct login *l)
 {
 	end_attempt(l);
+	timer_free(&l->deadline);
 	buffer_fini(&l->success);
 }
 
@@ -367,6 +370,11 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	if (l->class->may != NULL && !l->class->may(l->arg, &why)) {
 		identity_fini(id);
 		return refuse(l, REASON_AUTHORIZATION, &why);
+	}
+	if (!login_limits_accept(l)) {
+		identity_fini(id);
+		end_attempt(l);
+		return LOGIN_TOO_MANY;
 	}
 	if (id->is_proxy) {
 		conn_mark_daemon(l->conn);

@@ -30,11 +30,14 @@ struct identity {
 };
 void identity_fini(struct identity *id);
 
+#define LOGIN_TOO_MANY_TEXT "this user has too many connections (max_connections_per_user)"
+
 enum login_result {
 	LOGIN_CONTINUE,    /* send login_challenge(), read a line, login_line() */
 	LOGIN_OK,          /* the identity is set */
 	LOGIN_REFUSED,     /* wrong, or may not act as whom it wants; it is logged */
 	LOGIN_UNAVAILABLE, /* nobody could say, or too many attempts wait: it may be tried again */
+	LOGIN_TOO_MANY,    /* the user is at max_connections_per_user; only where the class has mailboxes */
 	LOGIN_MALFORMED,   /* not base64 */
 	LOGIN_ABORTED,     /* the client sent "*" */
 	LOGIN_UNKNOWN,     /* no such mechanism, or not offered on this connection */
@@ -50,6 +53,10 @@ struct login_class {
 	const char *protocol; /* as services are called: "imap", "pop", "lmtp", "mupdate" */
 	/* The result, after LOGIN_WAITS; not if login_fini() comes first. */
 	void (*done)(void *arg, enum login_result result);
+	/* The key with the seconds that a client has to log in, and a function that ends the session after them. */
+	const char *timeout_key;
+	void (*timed_out)(void *arg);
+	bool is_optional_on_loopback; /* local clients need not log in, and have no deadline */
 	/* Whether the identity, which is set, is one for this protocol. NULL: any. False with WHY: it is refused. */
 	bool (*may)(void *arg, struct fault *why);
 	bool takes_any_authzid; /* what it means is the session's business */
@@ -86,6 +93,8 @@ struct login {
 	bool is_counted;   /* it has failed already */
 	unsigned failures; /* on this connection */
 	bool is_spent;
+	struct timer *deadline; /* login_limits.c; NULL: none is running */
+	bool is_overdue;
 };
 
 /* Zero-initialised before; IDENTITY is the session's. CLASS lives for ever. */
@@ -93,6 +102,8 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
                 struct identity *identity, void *arg);
 /* The connection is gone, or nobody wants to know any more. */
 void login_fini(struct login *l);
+/* The session has dropped its identity and awaits a login again, with a new deadline unless one is running. */
+void login_logged_out(struct login *l);
 
 /* Append the mechanisms that are offered now, separated by blanks. */
 void login_mechanisms(const struct login *l, struct buffer *to);

@@ -27,13 +27,15 @@ struct login_service {
 	const struct names_source *mailboxes; /* NULL: there are none here */
 	struct groups *groups;                /* NULL: there are none */
 	struct throttle *throttle;
-	struct oauth *oauth;      /* NULL: no tokens */
-	const char *saslauthd;    /* path; NULL: passwords are the users_file's */
-	struct workers *workers;  /* NULL: nobody else is asked */
-	struct workers *hashers;  /* on which passwords are compared with the users_file's keys */
-	uint8_t secret[32];       /* of this process, for what stands for what was tried */
-	char *oauth_error;        /* owned; see sasl.h */
-	atomic_uint max_failures; /* these are of the configuration; SIGHUP sets them */
+	struct conn_tally *by_address, *by_user;
+	atomic_uint_fast64_t user_logins; /* by users themselves, not by daemons or administrators */
+	struct oauth *oauth;              /* NULL: no tokens */
+	const char *saslauthd;            /* path; NULL: passwords are the users_file's */
+	struct workers *workers;          /* NULL: nobody else is asked */
+	struct workers *hashers;          /* on which passwords are compared with the users_file's keys */
+	uint8_t secret[32];               /* of this process, for what stands for what was tried */
+	char *oauth_error;                /* owned; see sasl.h */
+	atomic_uint max_failures;         /* these are of the configuration; SIGHUP sets them */
 	atomic_uint_fast64_t timeout_ms;
 	atomic_bool wants_certificates, name_is_email;
 	atomic_uint_fast64_t accepted, refused[REASON_COUNT], turned_away, unavailable;

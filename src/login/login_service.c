@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "conn_limits.h"
 #include "json.h"
 #include "log.h"
 #include "login_private.h"
@@ -280,6 +281,8 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 
 	s->config = c;
 	s->users = users;
+	s->by_address = conn_tally_new();
+	s->by_user = conn_tally_new();
 	take_config(s);
 	s->oauth_error = error_of(c);
 	if (getrandom(s->secret, sizeof(s->secret), 0) != sizeof(s->secret))
@@ -326,6 +329,8 @@ void login_service_close(struct login_service **sp)
 	workers_free(&s->hashers);
 	oauth_close(&s->oauth);
 	throttle_free(&s->throttle);
+	conn_tally_free(&s->by_address);
+	conn_tally_free(&s->by_user);
 	groups_close(&s->groups);
 	free(s->oauth_error);
 	free(s);

@@ -270,6 +270,20 @@ void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64
 	(void)pthread_mutex_unlock(&g->lock);
 }
 
+bool throttle_is_trusted(struct throttle *g, const struct throttle_address *a, uint64_t now)
+{
+	const struct entry *e;
+	bool is_trusted;
+
+	if (a->n == 0)
+		return true;
+	(void)pthread_mutex_lock(&g->lock);
+	e = map_get(&g->entries, bytes_make(a->bytes, a->n));
+	is_trusted = e != NULL && e->trusted_ms > now;
+	(void)pthread_mutex_unlock(&g->lock);
+	return is_trusted;
+}
+
 size_t throttle_count(struct throttle *g)
 {
 	size_t n;

@@ -50,6 +50,8 @@ unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, u
 /* One of `proxyservers` has authenticated from there, so that many users' attempts will come from there: trusted for a
  * day. */
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);
+/* Whether A is in a trusted network, or throttle_trust() still holds for it. */
+bool throttle_is_trusted(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);
 /* The delay after N failures. */
 uint64_t throttle_delay_ms(const struct throttle *g, unsigned n);
 /* Addresses that are held up. */

@@ -1,6 +1,7 @@
 layer_sources = files(
   'login.c',
   'login_http.c',
+  'login_limits.c',
   'login_oauth.c',
   'login_saslauthd.c',
   'login_service.c',

@@ -6,6 +6,8 @@
 #include "admission.h"
 
 #include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
 
 #include "alloc.h"
 #include "balancers.h"
@@ -75,6 +77,37 @@ static void refuse_header(struct admission *a, const char *why)
 	admission_free(a);
 }
 
+void admission_refuse(int fd, const struct admission_terms *terms, enum conn_limit limit)
+{
+	const char *refusal = terms->refusal;
+	char *text;
+	int end;
+
+	conn_limit_refused(limit);
+	if (refusal == NULL || terms->tls != NULL)
+		return;
+	/* The name belongs inside the quotes of a protocol that has them. */
+	end = (int)strcspn(refusal, "\r");
+	end -= end > 0 && refusal[end - 1] == '"';
+	text = must_printf("%.*s (%s)%s", end, refusal, conn_limit_name(limit), refusal + end);
+	/* A new socket always has room for one line. */
+	(void)send(fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+	free(text);
+}
+
+/* The client's address is known now. False: it has too many connections; this one is closed and A is freed. */
+static bool check_address(struct admission *a)
+{
+	struct conn *c = a->conn;
+
+	if (a->terms.admit == NULL || a->terms.admit(c, a->terms.admit_arg))
+		return true;
+	admission_refuse(a->fd, &a->terms, CONN_LIMIT_ADDRESS);
+	admission_free(a);
+	conn_abort(c);
+	return false;
+}
+
 static void take_header(struct admission *a, const struct proxy_header *h)
 {
 	struct conn *c = a->conn;
@@ -86,6 +119,8 @@ static void take_header(struct admission *a, const struct proxy_header *h)
 	c->trusts_outer_tls = h->is_tls && config_switch(a->terms.config, "proxy_protocol_tls");
 	a->header_due_ms = 0;
 	a->is_check = h->client.n == 0;
+	if (!a->is_check && !check_address(a))
+		return;
 	if (a->terms.tls != NULL) {
 		begin_handshake(a);
 	} else {
@@ -116,6 +151,14 @@ static void on_header_closed(struct conn *c, void *arg, const struct fault *why)
 		admission_free(arg);
 }
 
+static bool is_past_deadline(const struct admission *a)
+{
+	const struct admission_terms *t = &a->terms;
+	const uint64_t seconds = t->deadline_config != NULL ? config_number(t->deadline_config, t->deadline_key) : 0;
+
+	return seconds > 0 && conn_time_left(a->conn, seconds * 1000) == 0;
+}
+
 static void admission_look(void *arg)
 {
 	struct admission *a = arg;
@@ -127,6 +170,12 @@ static void admission_look(void *arg)
 		refuse_header(
 			a,
 			"no PROXY header in time: have this peer send one, or take it out of proxy_protocol_networks");
+	} else if (is_past_deadline(a)) {
+		conn_limit_timed_out();
+		log_event(LOG_INFO, "net.handshake.timed_out", LOG_STR("peer", conn_peer(a->conn)),
+		          LOG_STR("limit", a->terms.deadline_key));
+		conn_abort(a->conn);
+		admission_free(a);
 	}
 }
 
@@ -144,6 +193,8 @@ static void admission_arrive(void *arg)
 		return;
 	}
 	c->is_proxied = t->config != NULL && balancers_send_header(t->config, t->key, c->peer);
+	if (!c->is_proxied && !check_address(a))
+		return;
 	if (!c->is_proxied && t->tls == NULL) {
 		admit(c, a);
 		return;

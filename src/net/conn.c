@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "conn_limits.h"
 #include "conn_private.h"
 #include "loop_private.h"
 
@@ -28,6 +29,7 @@ static void on_handle_closed(uv_handle_t *h)
 	out_drop(&c->wire, c->wire.n);
 	if (c->events->on_closed != NULL)
 		c->events->on_closed(c, c->arg, c->why);
+	conn_tally_remove(c);
 	if (c->count != NULL) {
 		(void)atomic_fetch_sub(&c->count->open, 1);
 		if (atomic_fetch_sub(&c->count->refs, 1) == 1)
@@ -138,7 +140,7 @@ void conn_opened(struct conn *c)
 	describe_peer(c);
 	(void)uv_tcp_nodelay(&c->tcp, 1);
 	conn_life_begin(c);
-	c->last_ms = uv_now(loop_uv(c->loop));
+	c->opened_ms = c->last_ms = uv_now(loop_uv(c->loop));
 	conn_update_reading(c);
 	conn_mark_dirty(c);
 }

@@ -147,6 +147,9 @@ uint64_t conn_arrived(const struct conn *c);
  * large write; output that leaves while nobody writes may make it twice as long. */
 void conn_set_timeout(struct conn *c, uint64_t ms);
 
+/* How much is left of MS, counted from when the connection was opened. */
+uint64_t conn_time_left(const struct conn *c, uint64_t ms);
+
 /* End it once the queued output has left; no more on_input. It is aborted if for 10 s none has, and in any case after a
  * minute. */
 void conn_close(struct conn *c);

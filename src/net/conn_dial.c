@@ -14,6 +14,7 @@
 
 #include "alloc.h"
 #include "conn_private.h"
+#include "descriptors.h"
 #include "loop_private.h"
 #include "net_address.h"
 #include "net_cure.h"
@@ -172,6 +173,11 @@ static bool begin_attempt(struct dial *d, const struct addrinfo *to)
 
 	if (fd < 0)
 		return false;
+	if (descriptor_is_reserved(fd, DESCRIPTOR_FOR_DAEMON)) {
+		(void)close(fd);
+		errno = EMFILE;
+		return false;
+	}
 	/* A signal leaves the connection under way, like a socket that does not block. */
 	if (connect(fd, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS && errno != EINTR) {
 		int rc = errno;

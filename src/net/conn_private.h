@@ -91,12 +91,13 @@ struct conn {
 	bool was_high;
 
 	uint64_t timeout_ms, last_ms;
-	uint64_t closed_ms;
+	uint64_t opened_ms, closed_ms;
 	struct conn_life life;
 	struct fault *why; /* owned; reason for on_closed */
 	struct conn_count *count;
-	struct dial *dial; /* while DIALING */
-	char *host;        /* owned; that was dialled, without its port; NULL: the other side called */
+	struct tally_entry *tally_entry; /* conn_limits.c; NULL: not counted */
+	struct dial *dial;               /* while DIALING */
+	char *host;                      /* owned; that was dialled, without its port; NULL: the other side called */
 	SSL *ssl;
 	struct bytes encrypted; /* input that SSL has yet to read; only during conn_tls_input() */
 	bool is_handshaking;

@@ -69,3 +69,10 @@ void conn_set_timeout(struct conn *c, uint64_t ms)
 	else
 		(void)uv_timer_start(&c->timer, on_timer, ms, 0);
 }
+
+uint64_t conn_time_left(const struct conn *c, uint64_t ms)
+{
+	const uint64_t age_ms = uv_now(loop_uv(c->loop)) - c->opened_ms;
+
+	return age_ms < ms ? ms - age_ms : 0;
+}

@@ -17,6 +17,7 @@
 #include "admission.h"
 #include "alloc.h"
 #include "conn_private.h"
+#include "descriptors.h"
 #include "local_socket.h"
 #include "log.h"
 #include "loop_private.h"
@@ -41,7 +42,6 @@ struct listener {
 	size_t next;
 	int spare; /* a descriptor to give up when there is no other; -1: none */
 	struct admission_terms terms;
-	const char *refusal;
 	size_t max;
 	struct timer *rest;
 	char address[NET_ADDRESS_MAX];
@@ -63,13 +63,11 @@ static void pause_accepting(struct listener *l)
 		(void)uv_poll_stop(&l->doors[i].poll);
 }
 
-static void turn_away(struct listener *l, int fd)
+static void turn_away(struct listener *l, int fd, enum conn_limit limit)
 {
 	log_event(LOG_WARNING, "net.listener.full", LOG_STR("address", l->address), LOG_U64("max", l->max),
-	          LOG_U64("open", atomic_load(&l->terms.count->open)));
-	/* A new socket takes so little at once, or the caller has gone. */
-	if (l->refusal != NULL && l->terms.tls == NULL)
-		(void)send(fd, l->refusal, strlen(l->refusal), MSG_DONTWAIT | MSG_NOSIGNAL);
+	          LOG_U64("open", atomic_load(&l->terms.count->open)), LOG_STR("limit", conn_limit_name(limit)));
+	admission_refuse(fd, &l->terms, limit);
 	(void)close(fd);
 }
 
@@ -96,7 +94,7 @@ static bool turn_away_with_spare(const struct door *d)
 		fd = accept_one(d);
 		rc = errno;
 		if (fd >= 0)
-			turn_away(l, fd);
+			turn_away(l, fd, CONN_LIMIT_DESCRIPTORS);
 		l->spare = open_spare();
 	}
 	return fd >= 0 || rc == EAGAIN || rc == EWOULDBLOCK;
@@ -105,7 +103,11 @@ static bool turn_away_with_spare(const struct door *d)
 static void hand_over(struct listener *l, int fd)
 {
 	if (atomic_load(&l->terms.count->open) >= l->max) {
-		turn_away(l, fd);
+		turn_away(l, fd, CONN_LIMIT_TOTAL);
+		return;
+	}
+	if (descriptor_is_reserved(fd, l->terms.admit != NULL ? DESCRIPTOR_FOR_USER : DESCRIPTOR_FOR_DAEMON)) {
+		turn_away(l, fd, CONN_LIMIT_DESCRIPTORS);
 		return;
 	}
 	(void)atomic_fetch_add(&l->terms.count->open, 1);
@@ -212,7 +214,19 @@ void listener_set_max(struct listener *l, size_t max)
 
 void listener_set_refusal(struct listener *l, const char *text)
 {
-	l->refusal = text;
+	l->terms.refusal = text;
+}
+
+void listener_set_deadline(struct listener *l, const struct config *config, const char *key)
+{
+	l->terms.deadline_config = config;
+	l->terms.deadline_key = key;
+}
+
+void listener_set_for_users(struct listener *l, listener_admit_fn *admit, void *arg)
+{
+	l->terms.admit = admit;
+	l->terms.admit_arg = arg;
 }
 
 void listener_set_balancers(struct listener *l, const struct config *config, const char *key)

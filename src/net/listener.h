@@ -19,7 +19,7 @@ typedef void listener_fn(struct conn *c, void *arg);
  * to        the loops that get the connections in turn; must outlive the listener
  * tls       NULL, or the server context used from the first byte (the handshake happens before CALLED is called)
  * max       most connections at once; one more is accepted and closed at once, and logged. The process's limit of
- *           descriptors is raised as far as it goes; beyond it connections are turned away likewise
+ *           descriptors is raised as far as it goes; near it (descriptors.h) connections are turned away likewise
  *
  * NULL with WHY set ("127.0.0.1:143: cannot listen: Address already in use"). */
 struct listener *listener_open(struct loop *home, const struct loops *to, const char *addresses,
@@ -27,12 +27,19 @@ struct listener *listener_open(struct loop *home, const struct loops *to, const 
 /* Take at most MAX connections from here on; those that are there stay. On the home loop's thread. L: NULL is allowed.
  */
 void listener_set_max(struct listener *l, size_t max);
-/* What a connection is sent that is turned away, such as "* BYE ...\r\n"; lent for the listener's life. Not sent where
- * TLS begins with the first byte. */
+/* What a connection is sent that is turned away, such as "* BYE ...\r\n"; lent until the loops have ended. The
+ * limit's name is added to its text. Not sent where TLS begins with the first byte. */
 void listener_set_refusal(struct listener *l, const char *text);
 /* Read a PROXY header first where CONFIG asks for one at the service of KEY (balancers.h). Both are lent until the
  * loops have ended. */
 void listener_set_balancers(struct listener *l, const struct config *config, const char *key);
+/* Close connections whose PROXY header and TLS handshake are not complete after the seconds in CONFIG's KEY (0: never).
+ * Both are lent until the loops have ended. */
+void listener_set_deadline(struct listener *l, const struct config *config, const char *key);
+/* Whether C's address may open another connection. Called on C's loop, after the PROXY header and before TLS. */
+typedef bool listener_admit_fn(struct conn *c, void *arg);
+/* Mail clients connect here. They are refused first when descriptors run short, and whenever ADMIT(ARG) is false. */
+void listener_set_for_users(struct listener *l, listener_admit_fn *admit, void *arg);
 /* The bound address with its real port, lent; of several the first that net_address_listen() gives. */
 const char *listener_address(const struct listener *l);
 /* Connections open now. Any thread. */

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "json.h"
 #include "map.h"
+#include "net_address.h"
 
 #define UNNAMED_KEPT_MS 30000
 
@@ -201,6 +202,35 @@ void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, str
 	replace_text(&t->master, master);
 	replace_text(&t->in_sync, in_sync);
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+static bool serves_on(const struct roster_daemon *d, struct bytes host)
+{
+	struct services at;
+
+	if (!services_parse(buffer_bytes(&d->at), &at))
+		return false;
+	for (size_t i = 0; i < SERVICE_COUNT; i++) {
+		if (at.at[i][0] != '\0' && bytes_equal(net_address_host(bytes_of(at.at[i])), host))
+			return true;
+	}
+	return false;
+}
+
+bool roster_has_frontend_on(struct roster *r, struct bytes host)
+{
+	struct bytes key;
+	void *value;
+	bool found = false;
+
+	(void)pthread_mutex_lock(&r->lock);
+	for (struct map_iter it = { 0 }; !found && map_next(&r->daemons, &it, &key, &value);) {
+		const struct roster_daemon *d = value;
+
+		found = d->kind == ROSTER_FRONTEND && serves_on(d, host);
+	}
+	(void)pthread_mutex_unlock(&r->lock);
+	return found;
 }
 
 static bool is_kept(const struct roster *r, bool is_named)

@@ -23,6 +23,9 @@ void roster_note_awaited(struct roster *r, struct bytes servers);
 void roster_note_node(struct roster *r, const struct node_line *n);
 void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync);
 
+/* Whether a frontend has advertised an address on HOST. */
+bool roster_has_frontend_on(struct roster *r, struct bytes host);
+
 /* Append all as one JSON object: the facts of health.h, before any daemon was asked. */
 void roster_json(struct roster *r, struct buffer *to);
 /* Append "lost_s" to a JSON object: for how long this process has known of each absence. */

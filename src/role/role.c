@@ -14,6 +14,7 @@
 #include "events.h"
 #include "inherited.h"
 #include "log.h"
+#include "login_limits.h"
 #include "reload.h"
 #include "trace.h"
 #include "trace_port.h"
@@ -85,6 +86,22 @@ bool role_is_draining(const struct role *r)
 
 /* Opening. */
 
+/* After a failover a frontend opens all its connections at once, before the new master has seen it log in. */
+static bool comes_from_frontend(const struct conn *c, void *arg)
+{
+	const struct role *r = arg;
+
+	return r->class->kind == ROSTER_MEMBER &&
+	       roster_has_frontend_on(r->roster, net_address_host(bytes_of(conn_peer(c))));
+}
+
+static bool admit_client(struct conn *c, void *arg)
+{
+	struct role *r = arg;
+
+	return login_limits_admit(r->login_service, c, comes_from_frontend, r);
+}
+
 static bool open_listeners(struct role *r, struct fault *why)
 {
 	const struct role_service *s = r->class->services;
@@ -102,6 +119,10 @@ static bool open_listeners(struct role *r, struct fault *why)
 			return config_fault(r->config, s[i].key, why, "%s", why->what);
 		listener_set_refusal(r->listeners[i], s[i].too_many);
 		listener_set_balancers(r->listeners[i], r->config, s[i].key);
+		if (s[i].login_timeout_key != NULL)
+			listener_set_deadline(r->listeners[i], r->config, s[i].login_timeout_key);
+		if (s[i].is_for_users)
+			listener_set_for_users(r->listeners[i], admit_client, r);
 		if (r->takeover != NULL)
 			listener_pause(r->listeners[i]);
 	}

@@ -24,12 +24,27 @@ struct role;
 
 /* A service is offered where the configuration has its key. */
 struct role_service {
-	const char *key;      /* such as "imap_listen" */
-	bool is_tls;          /* from the first byte: it needs a certificate */
-	bool is_local;        /* the key names a UNIX socket */
-	listener_fn *accept;  /* called with the role's ARG */
-	const char *too_many; /* what a connection over max_connections is told */
+	const char *key;               /* such as "imap_listen" */
+	bool is_tls;                   /* from the first byte: it needs a certificate */
+	bool is_local;                 /* the key names a UNIX socket */
+	listener_fn *accept;           /* called with the role's ARG */
+	const char *too_many;          /* what a connection over max_connections is told */
+	bool is_for_users;             /* mail clients connect here, so max_connections_per_address applies */
+	const char *login_timeout_key; /* bounds the PROXY header and the TLS handshake; NULL: it has neither */
 };
+
+/* The members of a role_service that depend on its protocol alone. */
+#define IMAP_SERVICE \
+	.too_many = "* BYE [UNAVAILABLE] too many connections, try later\r\n", .is_for_users = true, \
+	.login_timeout_key = "imap_login_timeout_s"
+#define POP3_SERVICE \
+	.too_many = "-ERR [SYS/TEMP] too many connections, try later\r\n", .is_for_users = true, \
+	.login_timeout_key = "pop3_login_timeout_s"
+#define MANAGESIEVE_SERVICE \
+	.too_many = "BYE (TRYLATER) \"too many connections\"\r\n", .is_for_users = true, \
+	.login_timeout_key = "sieve_login_timeout_s"
+#define LMTP_SERVICE \
+	.too_many = "421 4.3.2 too many connections, try later\r\n", .login_timeout_key = "lmtp_login_timeout_s"
 
 /* What a role wants after SIGTERM. */
 enum role_wind {

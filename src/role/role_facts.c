@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "clock.h"
+#include "conn_limits.h"
 #include "health.h"
 #include "json.h"
 #include "metric.h"
@@ -97,6 +98,7 @@ void role_facts_json(const struct role *r, struct buffer *to)
 
 void role_facts_metrics(const struct role *r, struct buffer *to)
 {
+	conn_limit_metrics(to);
 	disks_metric(r, "roost_disk_free_bytes", true, to);
 	disks_metric(r, "roost_disk_size_bytes", false, to);
 	if (!r->class->serves_people)

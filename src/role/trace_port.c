@@ -12,7 +12,6 @@
 
 #define TRACE_SESSIONS_MAX 32
 #define TRACE_SEARCHES_MAX 2 /* the pool also serves mail */
-#define TRACE_LOGIN_MS 10000
 #define TRACE_IDLE_MS 300000
 
 enum { TRACE_SEARCHING = LINE_OWNERS, TRACE_WAITING };
@@ -22,7 +21,6 @@ struct trace_session {
 	struct list in_port;
 	struct role *role;
 	int fd;
-	uint64_t login_until_ms;
 	bool is_on_pool, is_closed;
 
 	/* The pool's while it is there: */
@@ -169,8 +167,7 @@ static void on_trace_input(struct conn *c, void *arg)
 {
 	struct trace_session *s = arg;
 
-	if (!s->line.identity.is_admin && loop_now_ms(conn_loop(c)) > s->login_until_ms)
-		line_session_end(&s->line, "-ERR it took too long to log in");
+	(void)c;
 	read_trace_commands(&s->line);
 }
 
@@ -189,7 +186,7 @@ static void on_trace_closed(struct conn *c, void *arg, const struct fault *why)
 }
 
 static const struct login_class trace_logins = { .protocol = "imap",
-	                                         .done = line_session_login_done,
+	                                         LINE_LOGIN_CLASS("trace_login_timeout_s"),
 	                                         .may = may_trace };
 
 static const char *const trace_login_texts[] = {
@@ -212,6 +209,7 @@ static const struct line_class trace_class = {
 	.too_many_logins = "-ERR too many failed logins",
 	.too_many_errors = "-ERR too many errors",
 	.too_long = "-ERR the line is too long",
+	.too_late = "-ERR it took too long to log in (trace_login_timeout_s)",
 	.errors_max = 5,
 };
 
@@ -234,8 +232,6 @@ static void begin_trace_session(void *arg)
 	line_session_init(&s->line, &trace_class, &server, c);
 	list_push(&trace_port.sessions, &s->in_port);
 	conn_set_events(c, &events, s);
-	conn_set_timeout(c, TRACE_LOGIN_MS);
-	s->login_until_ms = loop_now_ms(conn_loop(c)) + TRACE_LOGIN_MS;
 	if (++trace_port.count > TRACE_SESSIONS_MAX)
 		line_session_end(&s->line, "HTTP/1.1 503 Too many traces\r\nConnection: close\r\n");
 	else

@@ -138,6 +138,19 @@ void line_session_login_done(void *arg, enum login_result result)
 	s->class->resume(s);
 }
 
+void line_session_login_timed_out(void *arg)
+{
+	struct line_session *s = arg;
+
+	line_session_end(s, s->class->too_late);
+}
+
+void line_session_log_out(struct line_session *s)
+{
+	identity_fini(&s->identity);
+	login_logged_out(&s->login);
+}
+
 /* Of the line that IN begins with; tokens and proofs are longer than commands (RFC 4954 section 4). */
 static size_t line_max(const struct line_session *s, struct bytes in)
 {

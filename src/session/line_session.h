@@ -40,7 +40,7 @@ struct line_class {
 	const char *challenge;          /* what stands before the base64 of a challenge */
 	const char *const *login_texts; /* by enum login_result, from LOGIN_REFUSED to LOGIN_NEEDS_TLS */
 	unsigned login_errors;          /* 1 << enum login_result: those that count as errors */
-	const char *too_many_logins, *too_many_errors, *too_long;
+	const char *too_many_logins, *too_many_errors, *too_long, *too_late;
 	unsigned errors_max; /* with so many the session ends */
 };
 
@@ -88,5 +88,12 @@ bool line_session_read(struct line_session *s);
 void line_session_login(struct line_session *s, enum login_result result);
 /* The same for one that had to wait: done() of a login_class. */
 void line_session_login_done(void *line_session, enum login_result result);
+/* timed_out() of a login_class: ends the session with the class's TOO_LATE. */
+void line_session_login_timed_out(void *line_session);
+/* The members of a login_class that all line sessions have; KEY is its timeout_key. */
+#define LINE_LOGIN_CLASS(key) \
+	.done = line_session_login_done, .timeout_key = (key), .timed_out = line_session_login_timed_out
+/* Drop the identity and await a login again. */
+void line_session_log_out(struct line_session *s);
 
 #endif

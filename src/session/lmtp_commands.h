@@ -27,6 +27,7 @@ void lmtp_command_line(struct line_session *s, struct bytes line);
 size_t lmtp_line_max(const struct line_session *s);
 #define LMTP_LINE_CLASS \
 	.command = lmtp_command_line, .line_max = lmtp_line_max, .challenge = "334 ", \
+	.too_late = "421 4.4.2 it took too long to log in (lmtp_login_timeout_s)", \
 	.too_many_logins = "421 4.7.0 too many failed logins", .too_many_errors = "421 4.7.0 too many errors"
 
 /* Append the lines of an answer to LHLO that offer STARTTLS and AUTH, if there is something to offer. */

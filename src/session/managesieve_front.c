@@ -128,7 +128,7 @@ static void front_dispatch(struct managesieve_front *f, const struct managesieve
 		line_session_end(&f->line, "OK \"bye\"");
 		break;
 	case MANAGESIEVE_UNAUTHENTICATE:
-		identity_fini(&f->line.identity);
+		line_session_log_out(&f->line);
 		line_session_reply(&f->line, "OK \"logged out\"");
 		break;
 	default:
@@ -286,7 +286,7 @@ void managesieve_answer(struct managesieve_front *f, const char *status, const c
 
 void managesieve_refuse_login(struct managesieve_front *f, const char *status, const char *text)
 {
-	identity_fini(&f->line.identity);
+	line_session_log_out(&f->line);
 	managesieve_answer(f, status, text);
 }
 
@@ -351,17 +351,20 @@ static void front_on_closed(struct conn *c, void *arg, const struct fault *why)
 static const char *const front_login_texts[] = {
 	[LOGIN_REFUSED] = "NO \"wrong name or password\"",
 	[LOGIN_UNAVAILABLE] = "NO (TRYLATER) \"logins cannot be checked now\"",
+	[LOGIN_TOO_MANY] = ("NO (TRYLATER) \"" LOGIN_TOO_MANY_TEXT "\""),
 	[LOGIN_MALFORMED] = "NO \"not base64\"",
 	[LOGIN_ABORTED] = "NO \"cancelled\"",
 	[LOGIN_UNKNOWN] = "NO \"that mechanism is not offered here\"",
 	[LOGIN_NEEDS_TLS] = "NO (ENCRYPT-NEEDED) \"use STARTTLS first\"",
 };
 
-#define FRONT_LOGINS .protocol = "sieve", .done = line_session_login_done, .takes_tokens = true, .has_mailboxes = true
+#define FRONT_LOGINS \
+	.protocol = "sieve", LINE_LOGIN_CLASS("sieve_login_timeout_s"), .takes_tokens = true, .has_mailboxes = true
 #define FRONT_LINES \
 	.logged_in = front_logged_in, .resume = front_run, .send_challenge = front_challenge, \
 	.login_texts = front_login_texts, .login_errors = ~0u, .too_many_logins = "BYE \"too many failed logins\"", \
-	.too_many_errors = "BYE \"too many errors\"", .too_long = "BYE \"the line is too long\"", .errors_max = 10
+	.too_many_errors = "BYE \"too many errors\"", .too_long = "BYE \"the line is too long\"", \
+	.too_late = "BYE \"timeout (sieve_login_timeout_s)\"", .errors_max = 10
 
 void managesieve_init(struct managesieve_front *f, const struct managesieve_role *role,
                       const struct line_server *server, struct inflight *inflight, struct conn *conn)

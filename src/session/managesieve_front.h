@@ -9,7 +9,6 @@
 #include "managesieve_command.h"
 
 #define MANAGESIEVE_IMPLEMENTATION "\"IMPLEMENTATION\" \"Roost\"\r\n"
-#define MANAGESIEVE_FULL "BYE (TRYLATER) \"too many connections\"\r\n"
 
 struct managesieve_front;
 

@@ -8,6 +8,7 @@
 const char *const pop3_login_texts[] = {
 	[LOGIN_REFUSED] = "-ERR [AUTH] wrong name or password",
 	[LOGIN_UNAVAILABLE] = "-ERR [SYS/TEMP] logins cannot be checked now, try again later",
+	[LOGIN_TOO_MANY] = ("-ERR [SYS/TEMP] " LOGIN_TOO_MANY_TEXT),
 	[LOGIN_MALFORMED] = "-ERR not base64",
 	[LOGIN_ABORTED] = "-ERR cancelled",
 	[LOGIN_UNKNOWN] = "-ERR that mechanism is not offered here",

@@ -294,7 +294,7 @@ def test_thousands_of_connections(server):
     assert left == 0, f"{left} were not served"
     for _ in range(20):
         extra = Raw(server.mupdate_port)
-        assert extra.line() == '* BYE "too many connections"' and extra.line() == ""
+        assert extra.line() == '* BYE "too many connections (max_connections)"' and extra.line() == ""
         extra.close()
     pace.end()  # there is room for two more
     c = wait_for(lambda: Mupdate(server, "admin"), "one is let in")
@@ -360,7 +360,7 @@ def test_out_of_descriptors(server):
     within, told = [], 0
     for _ in range(100):
         c = Raw(server.mupdate_port)
-        if c.line() == '* BYE "too many connections"':
+        if c.line() == '* BYE "too many connections (LimitNOFILE)"':
             told += 1
             c.close()
         else:

@@ -320,7 +320,7 @@ def test_limits(port, mail, murder):
     assert p.cmd("RETR " + "1" * 400) == "-ERR the line is too long" and p.line() == ""
     p = Pop3(port)
     begin = time.monotonic()
-    assert p.line() == "-ERR timeout" and 1 < time.monotonic() - begin < 8, "pop3_login_timeout_s"
+    assert p.line() == "-ERR timeout (pop3_login_timeout_s)" and 1 < time.monotonic() - begin < 8, "pop3_login_timeout_s"
     assert p.line() == ""
     uids = mail([b"Subject: %d\r\n\r\n" % i for i in range(60)])
     p = Pop3(port, "fred")

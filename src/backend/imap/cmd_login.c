@@ -72,6 +72,8 @@ static enum cmd_step took(struct session *s, struct command *cmd, enum login_res
 		return answer_no(cmd, "AUTHENTICATIONFAILED", "wrong name or password");
 	case LOGIN_UNAVAILABLE:
 		return answer_no(cmd, "UNAVAILABLE", "logins cannot be checked now, try again later");
+	case LOGIN_TOO_MANY:
+		return answer_no(cmd, "UNAVAILABLE", LOGIN_TOO_MANY_TEXT);
 	case LOGIN_MALFORMED:
 		return answer_bad(cmd, "not base64");
 	case LOGIN_ABORTED:

@@ -172,7 +172,7 @@ void session_logged_out(struct session *s)
 	client_set_peer(&s->client, BYTES_NONE);
 	s->names = (struct names){ 0 };
 	identity_fini(&s->identity);
-	s->deadline_ms = loop_now_ms(conn_loop(s->client.conn)) + login_ms;
+	login_logged_out(&s->login);
 	conn_set_timeout(s->client.conn, login_ms);
 }
 
@@ -185,10 +185,7 @@ static void on_input(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->state == SESSION_NOT_AUTHED && loop_now_ms(conn_loop(c)) > s->deadline_ms) {
-		session_bye(s, "it took too long to log in");
-		return;
-	}
+	(void)c;
 	shard_take_changes(s->client.shard);
 	session_run(s);
 }
@@ -342,6 +339,11 @@ static void changed(struct client *c, uint32_t what)
 	session_tell_news(s);
 }
 
+static void login_timed_out(void *arg)
+{
+	session_bye(arg, "it took too long to log in (imap_login_timeout_s)");
+}
+
 void imap_session_accept(struct conn *conn, void *arg)
 {
 	static const struct conn_events events = {
@@ -360,6 +362,8 @@ void imap_session_accept(struct conn *conn, void *arg)
 		                                   .describe = describe_imap };
 	static const struct login_class logins = { .protocol = "imap",
 		                                   .done = session_login_done,
+		                                   .timeout_key = "imap_login_timeout_s",
+		                                   .timed_out = login_timed_out,
 		                                   .takes_tokens = true,
 		                                   .has_mailboxes = true,
 		                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };
@@ -369,7 +373,6 @@ void imap_session_accept(struct conn *conn, void *arg)
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
-	s->deadline_ms = loop_now_ms(conn_loop(conn)) + login_ms;
 	session_input_init(s, b, conn);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	if (!client_enter(&s->client, b, conn)) {

@@ -91,13 +91,12 @@ struct session {
 	struct command *cmd;       /* NULL: none; owned */
 	struct list ahead;         /* APPENDs that have begun behind CMD, oldest first; owned */
 	size_t ahead_count, ahead_bytes;
-	uint64_t deadline_ms; /* until authenticated */
-	unsigned bad;         /* refused commands in a row */
-	unsigned features;    /* enum imap_feature: what the client enabled */
-	bool is_ready;        /* greeted */
-	bool is_leaving;      /* good-bye once the command at hand is done */
-	bool is_running;      /* session_run() is on the stack */
-	bool has_eof;         /* the client sends no more: close once it has its answers */
+	unsigned bad;      /* refused commands in a row */
+	unsigned features; /* enum imap_feature: what the client enabled */
+	bool is_ready;     /* greeted */
+	bool is_leaving;   /* good-bye once the command at hand is done */
+	bool is_running;   /* session_run() is on the stack */
+	bool has_eof;      /* the client sends no more: close once it has its answers */
 	bool is_turn_posted;
 	bool collects_news; /* what is written goes to NEWS: ticket.h */
 	struct buffer news;

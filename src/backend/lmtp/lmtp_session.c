@@ -180,7 +180,8 @@ static void notice(struct client *c, enum notice why)
 }
 
 static const struct login_class logins = { .protocol = "lmtp",
-	                                   .done = line_session_login_done,
+	                                   LINE_LOGIN_CLASS("lmtp_login_timeout_s"),
+	                                   .is_optional_on_loopback = true,
 	                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };
 
 static const char *const login_texts[] = {

@@ -114,7 +114,7 @@ void pop3_logged_in(struct line_session *line)
 	const char *refusal = open_maildrop(s, NULL);
 
 	if (refusal != NULL) {
-		identity_fini(&line->identity);
+		line_session_log_out(line);
 		line_session_refuse(line, refusal);
 		return;
 	}

@@ -195,7 +195,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.notice = notice, .is_busy = pop3_is_busy, .user = user, .describe = describe_pop3
 	};
 	static const struct login_class logins = { .protocol = "pop",
-		                                   .done = line_session_login_done,
+		                                   LINE_LOGIN_CLASS("pop3_login_timeout_s"),
 		                                   .takes_tokens = true,
 		                                   .has_mailboxes = true,
 		                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };

@@ -16,7 +16,6 @@ struct csync_session {
 	struct receiver *receiver; /* once it has logged in */
 	enum { CSYNC_AT_COMMAND, CSYNC_IN_EXCHANGE, CSYNC_WAITING, CSYNC_ENDING } state;
 	unsigned lines;
-	uint64_t deadline_ms; /* of the login */
 };
 
 static void csync_go_on(struct conn *conn, void *arg);
@@ -91,6 +90,11 @@ static void csync_login_done(void *arg, enum login_result result)
 	csync_go_on(s->client.conn, s);
 }
 
+static void csync_login_timed_out(void *arg)
+{
+	csync_hang_up(arg, "BYE it took too long to log in (imap_login_timeout_s)\r\n");
+}
+
 static bool csync_may_log_in(void *arg, struct fault *why)
 {
 	return ((struct csync_session *)arg)->identity.is_admin ||
@@ -130,7 +134,7 @@ static bool csync_login_line(struct csync_session *s)
 	struct arena a = { .is_secret = true };
 	struct bytes line;
 
-	if (n > LOGIN_LINE_MAX || s->lines == CSYNC_LINES_BEFORE_LOGIN || loop_now_ms(conn_loop(conn)) > s->deadline_ms)
+	if (n > LOGIN_LINE_MAX || s->lines == CSYNC_LINES_BEFORE_LOGIN)
 		csync_hang_up(s, "BYE the login is too long\r\n");
 	if (n == in.n || s->state == CSYNC_ENDING)
 		return false;
@@ -185,15 +189,14 @@ void csync_session_accept(struct conn *conn, void *arg)
 	static const struct client_class class = { .notice = csync_notice };
 	static const struct login_class logins = { .protocol = "csync",
 		                                   .done = csync_login_done,
+		                                   .timeout_key = "imap_login_timeout_s",
+		                                   .timed_out = csync_login_timed_out,
 		                                   .may = csync_may_log_in };
 	struct backend *b = arg;
 	struct csync_session *s = must_calloc(1, sizeof(*s));
-	const uint64_t login_ms = config_number(b->cfg, "imap_login_timeout_s") * 1000;
 
 	s->client.class = &class;
-	s->deadline_ms = loop_now_ms(conn_loop(conn)) + login_ms;
 	conn_set_events(conn, &events, s);
-	conn_set_timeout(conn, login_ms);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	if (!client_enter(&s->client, b, conn))
 		csync_notice(&s->client, NOTICE_STOPPING);

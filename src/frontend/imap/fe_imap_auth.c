@@ -36,11 +36,22 @@ void fe_auth_write_capability(struct fe_imap *s, struct buffer *out)
 
 static void login_done(void *arg, enum login_result result);
 
+static void login_timed_out(void *arg)
+{
+	struct fe_imap *s = arg;
+
+	if (!s->is_leaving)
+		fe_imap_bye(s, "it took too long to log in (imap_login_timeout_s)");
+}
+
 void fe_auth_init(struct fe_imap *s)
 {
-	static const struct login_class logins = {
-		.protocol = "imap", .done = login_done, .takes_tokens = true, .has_mailboxes = true
-	};
+	static const struct login_class logins = { .protocol = "imap",
+		                                   .done = login_done,
+		                                   .timeout_key = "imap_login_timeout_s",
+		                                   .timed_out = login_timed_out,
+		                                   .takes_tokens = true,
+		                                   .has_mailboxes = true };
 
 	login_init(&s->auth.login, &logins, fe_imap_frontend(s)->login_service, s->conn, &s->auth.identity, s);
 }
@@ -51,14 +62,6 @@ void fe_auth_fini(struct fe_imap *s)
 	identity_fini(&s->auth.identity);
 	free(s->auth.tag);
 	s->auth.tag = NULL;
-}
-
-void fe_auth_await_login(struct fe_imap *s)
-{
-	uint64_t ms = config_number(fe_imap_frontend(s)->config, "imap_login_timeout_s") * 1000;
-
-	s->auth.deadline_ms = loop_now_ms(s->base.shard->loop) + ms;
-	conn_set_timeout(s->conn, ms);
 }
 
 static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
@@ -111,6 +114,9 @@ static void answer_login(struct fe_imap *s, enum login_result result)
 		break;
 	case LOGIN_UNAVAILABLE:
 		fe_imap_answer(s, tag, "NO", "[UNAVAILABLE] logins cannot be checked now, try again later");
+		break;
+	case LOGIN_TOO_MANY:
+		fe_imap_answer(s, tag, "NO", "[UNAVAILABLE] " LOGIN_TOO_MANY_TEXT);
 		break;
 	case LOGIN_MALFORMED:
 		fe_imap_answer(s, tag, "BAD", "not base64");
@@ -190,6 +196,7 @@ enum fe_step fe_cmd_unauthenticate(struct fe_imap *s)
 	s->is_admin = false;
 	s->features = 0;
 	s->names = (struct names){ 0 };
-	fe_auth_await_login(s);
+	conn_set_timeout(s->conn, 0);
+	login_logged_out(&s->auth.login);
 	return fe_imap_reply(s, "OK", "nobody is logged in");
 }

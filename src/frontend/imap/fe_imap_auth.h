@@ -13,15 +13,12 @@ struct fe_auth {
 	char *tag;                /* of its command; owned */
 	bool is_reading;          /* the client's next line is its answer to a challenge */
 	bool is_waiting;          /* the result is awaited: nothing is read meanwhile */
-	uint64_t deadline_ms;     /* the client has to be logged in by then */
 	uint64_t own_until_ms;    /* the user has logged in himself: backends are told until then */
 	uint64_t told_version;    /* of the capabilities that it was told */
 };
 
 void fe_auth_init(struct fe_imap *s);
 void fe_auth_fini(struct fe_imap *s);
-/* The client has so long to log in from now on, however much it says meanwhile. */
-void fe_auth_await_login(struct fe_imap *s);
 /* The client's answer to a challenge came, without its line end. */
 void fe_auth_line(struct fe_imap *s, struct bytes line);
 

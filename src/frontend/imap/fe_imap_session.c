@@ -136,10 +136,6 @@ static void on_input(struct conn *c, void *arg)
 {
 	struct fe_imap *s = arg;
 
-	if (s->user == NULL && loop_now_ms(s->base.shard->loop) > s->auth.deadline_ms) {
-		fe_imap_bye(s, "it took too long to log in");
-		return;
-	}
 	while (!s->is_leaving && (conn_input(c).n > 0) && read_input(s))
 		;
 }
@@ -157,10 +153,8 @@ static void on_drained(struct conn *c, void *arg)
 
 static void on_timeout(struct conn *c, void *arg)
 {
-	const struct fe_imap *s = arg;
-
 	(void)c;
-	fe_imap_bye(arg, s->user == NULL ? "it took too long to log in" : "silent for too long");
+	fe_imap_bye(arg, "silent for too long");
 }
 
 static void greet(struct fe_imap *s)
@@ -223,7 +217,6 @@ void fe_imap_accept(struct conn *c, void *arg)
 	list_init(&s->links);
 	(void)atomic_fetch_add(&fe->imap_sessions, 1);
 	conn_set_events(c, &events, s);
-	fe_auth_await_login(s);
 	if (s->base.shard->is_ending)
 		fe_imap_bye(s, "[UNAVAILABLE] the frontend is stopping");
 	else

@@ -332,7 +332,7 @@ static void cmd_starttls(struct line_session *line, const struct lmtp_command *c
 	}
 	line_session_reply(line, "220 2.0.0 go ahead");
 	session_of(line)->has_lhlo = false;
-	identity_fini(&line->identity);
+	line_session_log_out(line);
 	conn_start_tls_server(line->conn, line->server.tls);
 }
 
@@ -425,7 +425,10 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 
 static const struct conn_events events = { .on_input = on_input, .on_timeout = on_timeout, .on_closed = on_closed };
 
-static const struct login_class logins = { .protocol = "lmtp", .done = line_session_login_done, .may = may_deliver };
+static const struct login_class logins = { .protocol = "lmtp",
+	                                   LINE_LOGIN_CLASS("lmtp_login_timeout_s"),
+	                                   .is_optional_on_loopback = true,
+	                                   .may = may_deliver };
 
 static const char *const login_texts[] = {
 	[LOGIN_REFUSED] = "535 5.7.8 authentication failed",

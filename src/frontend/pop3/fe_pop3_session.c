@@ -77,7 +77,7 @@ static void not_opened(struct fe_pop3 *s, const char *text)
 		fe_pop3_relay_given_up(s, text);
 		return;
 	}
-	identity_fini(&s->auth.line.identity);
+	line_session_log_out(&s->auth.line);
 	free(s->user);
 	s->user = NULL;
 	line_session_enter(&s->auth.line, LINE_COMMAND);
@@ -244,7 +244,7 @@ static void logged_in(struct line_session *line)
 	s->user = line->identity.user;
 	line->identity.user = NULL;
 	if (!locations_is_ready(fe->locations)) {
-		identity_fini(&line->identity);
+		line_session_log_out(line);
 		free(s->user);
 		s->user = NULL;
 		line_session_refuse(line, "-ERR [SYS/TEMP] the mailbox list is not there yet, try again later");
@@ -371,7 +371,7 @@ static const struct conn_events events = {
 void fe_pop3_accept(struct conn *c, void *arg)
 {
 	static const struct login_class logins = {
-		.protocol = "pop", .done = line_session_login_done, .takes_tokens = true, .has_mailboxes = true
+		.protocol = "pop", LINE_LOGIN_CLASS("pop3_login_timeout_s"), .takes_tokens = true, .has_mailboxes = true
 	};
 	static const struct line_class lines = { POP3_LINE_CLASS, .login = &logins, .command = on_command,
 		                                 .logged_in = logged_in, .resume = resume };

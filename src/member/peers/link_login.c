@@ -26,8 +26,11 @@ static void login_late(void *arg)
 /* The whole of it has to be over in time: a byte now and then is no sign of life. */
 void link_await_login(struct link *l)
 {
+	const uint64_t ms = config_number(l->writer->o->config, "sync_login_timeout_s") * 1000;
+
 	l->login = timer_new(l->writer->loop, login_late, l);
-	timer_start(l->login, config_number(l->writer->o->config, "sync_login_timeout_s") * 1000, 0);
+	if (ms > 0)
+		timer_start(l->login, conn_time_left(l->conn, ms), 0);
 }
 
 /* Acceptor: is it one of us? Its account is ours, its authorization id says which member it is. False: it is refused.

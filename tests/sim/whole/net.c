@@ -36,7 +36,7 @@ struct conn {
 	size_t want;
 	const struct conn_events *events;
 	void *arg;
-	uint64_t timeout_us, traffic_at, dial_until;
+	uint64_t timeout_us, opened_at, traffic_at, dial_until;
 	char text[32];
 	struct fault why;
 	bool has_why;
@@ -174,7 +174,7 @@ static struct conn *conn_new(struct whole_member *m, int peer, uint64_t id)
 	c->m = m;
 	c->peer = peer;
 	c->id = id;
-	c->traffic_at = w.now;
+	c->opened_at = c->traffic_at = w.now;
 	c->dial_until = NEVER;
 	(void)snprintf(c->text, sizeof(c->text), "%s:%llu", node_names[peer], (unsigned long long)id);
 	m->conns = c;
@@ -315,6 +315,13 @@ void conn_set_timeout(struct conn *c, uint64_t ms)
 	c->traffic_at = w.now;
 }
 
+uint64_t conn_time_left(const struct conn *c, uint64_t ms)
+{
+	const uint64_t age_ms = (uint64_t)((double)(w.now - c->opened_at) * c->m->rate / 1000);
+
+	return age_ms < ms ? ms - age_ms : 0;
+}
+
 void conn_close(struct conn *c)
 {
 	end(c, true, NULL);
@@ -347,6 +354,9 @@ const char *listener_address(const struct listener *l)
 
 	return addresses[l->m->self];
 }
+
+/* Simulated connections have no handshake. */
+void listener_set_deadline(struct listener *l, const struct config *config, const char *key) {}
 
 void listener_close(struct listener **l)
 {

@@ -62,6 +62,8 @@ static const struct verb {
 	{ "mupdate", "import", import, NULL, "import -C FILE", "read them from standard input into an empty store" },
 	{ "mupdate", NULL, directory_run, NULL, "-C FILE", "run the mupdate server in the foreground" },
 	{ "backend", NULL, backend_run, NULL, "-C FILE", "run one member of a server in the foreground" },
+	{ "frontend", "forget", NULL, verb_frontend_forget, "forget NAME",
+	  "remove a retired frontend from the status" },
 	{ "frontend", NULL, frontend_run, NULL, "-C FILE", "run one frontend in the foreground" },
 	{ "config", NULL, NULL, run_config, "check [FILE] | convert FILE [--role ROLE]",
 	  "all problems of a file, or an imapd.conf in Roost's terms" },

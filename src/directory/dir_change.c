@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "frontend_list.h"
 #include "location.h"
+#include "term_registry.h"
 
 struct change *change_new(enum change_kind kind)
 {
@@ -241,6 +243,24 @@ static enum kv_result decide_partition(const struct dir_view *v, void *at, struc
 	return v->put_term(at, c->server, &c->term);
 }
 
+static enum kv_result decide_frontend(const struct dir_view *v, void *at, struct change *c)
+{
+	struct buffer next = { 0 };
+	struct bytes now;
+	enum kv_result result = v->get_frontends(at, &now);
+
+	if (result != KV_OK)
+		return result;
+	frontend_list_edit(&next, now, c->name, c->command == RECORD_DELETE ? NULL : &c->location, REGISTRY_FRONTS_MAX);
+	c->is_ok = true;
+	c->text = "done";
+	c->is_changed = !bytes_equal(now, buffer_bytes(&next));
+	if (c->is_changed)
+		result = v->put_frontends(at, buffer_bytes(&next));
+	buffer_fini(&next);
+	return result;
+}
+
 static enum kv_result decide_nothing(const struct dir_view *v, void *at, struct change *c)
 {
 	struct record now;
@@ -262,6 +282,8 @@ enum kv_result change_decide(const struct dir_view *v, void *at, struct change *
 		return decide_awaited(v, at, c);
 	if (c->kind == CHANGE_PARTITION)
 		return decide_partition(v, at, c);
+	if (c->kind == CHANGE_FRONTEND)
+		return decide_frontend(v, at, c);
 	if (c->kind == CHANGE_JOB)
 		return change_decide_job(v, at, c);
 	if (c->kind == CHANGE_JOB_DONE)

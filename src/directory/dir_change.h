@@ -19,6 +19,7 @@ enum change_kind {
 	CHANGE_AWAIT,      /* the server has to tell its mailboxes (again) */
 	CHANGE_TOLD,       /* it has told them */
 	CHANGE_PARTITION,  /* a member joins with a partition: note it, if it may */
+	CHANGE_FRONTEND,   /* the frontend NAME is at the addresses in LOCATION, or is removed (RECORD_DELETE) */
 	CHANGE_JOB,        /* a user is to be renamed or deleted, or mailboxes are to move */
 	CHANGE_JOB_DONE,   /* SERVER has done its part of it; a move that was not made is over */
 
@@ -91,6 +92,9 @@ struct dir_view {
 	/* The job that stands under SCOPE; no id: there is none. To put such a one removes it. */
 	enum kv_result (*get_job)(void *at, struct bytes scope, struct job *job_r);
 	enum kv_result (*put_job)(void *at, struct bytes scope, const struct job *job);
+	/* As frontend_list.h has it; empty: there are none. */
+	enum kv_result (*get_frontends)(void *at, struct bytes *list_r);
+	enum kv_result (*put_frontends)(void *at, struct bytes list);
 };
 
 /* Decide C on what V shows at AT, put what it changes, and fill its outcome. May be called again for the same change,

@@ -1,6 +1,7 @@
 /* dir_commands.c - the commands of RFC 3656 section 4 after authentication: the one table, and what each does. */
 #include <string.h>
 
+#include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_session.h"
@@ -280,6 +281,7 @@ static const struct command_row rows[] = {
 	{ "RESERVE", 2, 2, T_WRITES | T_MASTER, cmd_reserve, NULL },
 	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
+	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
@@ -365,6 +367,9 @@ void dir_changes_done(void *arg, struct change *first)
 			ignored(d, c);
 		if (c->kind == CHANGE_PARTITION) {
 			dir_partition_noted(d, c);
+		} else if (c->kind == CHANGE_FRONTEND) {
+			if (c->is_ok)
+				dir_frontends_load(d);
 		} else if (c->kind == CHANGE_AWAIT || c->kind == CHANGE_TOLD) {
 			dir_awaited_done(d, c);
 		} else if (c->kind >= CHANGE_JOB && c->kind != CHANGE_MOVE_ROW) {

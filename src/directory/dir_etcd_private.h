@@ -10,6 +10,9 @@
 #include "etcd.h"
 #include "map.h"
 
+/* The key of frontend_list.h, after the prefix. Earlier versions ignore it. */
+#define DIR_ETCD_FRONTENDS "frontends"
+
 /* A chain that is decided, and is answered when the copy has come to REVISION. */
 struct waiting {
 	struct waiting *next;

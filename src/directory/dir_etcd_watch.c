@@ -93,6 +93,8 @@ static void on_event(void *arg, struct bytes key, const struct bytes *value)
 		ok = take_server(e, name, value, &why);
 	else if (in_table(key, "job/", &name) || in_table(key, "move/", &name))
 		ok = take_job(e, name, value, &why);
+	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
+		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
 	else if (in_table(key, "member/", &name) || in_table(key, "frontend/", &name) ||
 	         in_table(key, "promote/", &name) || in_table(key, "ask/", &name) || in_table(key, "alive/", &name))
 		push_presence(e, value == NULL ? PRESENCE_GONE : PRESENCE_PUT, key,

@@ -143,6 +143,18 @@ static enum kv_result load_job(struct attempt *a, struct bytes scope, bool is_mo
 	return result;
 }
 
+static enum kv_result load_frontends(struct attempt *a, struct touched *t)
+{
+	struct bytes list;
+	enum kv_result result = frontends_get(a->copy, &list);
+
+	t->had = result == KV_OK && list.n > 0;
+	if (t->had)
+		buffer_add(&t->before, list);
+	return result;
+}
+
+static const char frontends[] = DIR_ETCD_FRONTENDS;
 static const char mailboxes[] = "mailbox/", servers[] = "server/", jobs[] = "job/", moves[] = "move/";
 
 /* TABLE is one of these. */
@@ -165,6 +177,8 @@ static enum kv_result touch(struct attempt *a, const char *table, struct bytes n
 		if (r != NULL) {
 			t->had = r->has;
 			buffer_add(&t->before, buffer_bytes(&r->value));
+		} else if (table == frontends) {
+			result = load_frontends(a, t);
 		} else {
 			result = table == mailboxes ? load_record(a, name, t)
 			         : table == servers ? load_term(a, name, t)
@@ -287,7 +301,29 @@ static enum kv_result put_job(void *at, struct bytes scope, const struct job *jo
 	return KV_OK;
 }
 
-static const struct dir_view view = { get_record, get_deleted_by, put_record, get_term, put_term, get_job, put_job };
+static enum kv_result get_frontends(void *at, struct bytes *list_r)
+{
+	struct touched *t;
+	enum kv_result result = touch(at, frontends, BYTES_NONE, &t);
+
+	*list_r = buffer_bytes(&t->after);
+	return result;
+}
+
+static enum kv_result put_frontends(void *at, struct bytes list)
+{
+	struct touched *t;
+	enum kv_result result = touch(at, frontends, BYTES_NONE, &t);
+
+	buffer_clear(&t->after);
+	buffer_add(&t->after, list);
+	t->has = list.n > 0;
+	t->is_written = true;
+	return result;
+}
+
+static const struct dir_view view = { get_record, get_deleted_by, put_record,    get_term,     put_term,
+	                              get_job,    put_job,        get_frontends, put_frontends };
 
 /* A lease for what is kept of deleted names. It is not renewed: a new one is taken each day. */
 static int64_t grave_lease(struct dir_etcd *e)

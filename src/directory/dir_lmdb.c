@@ -43,7 +43,18 @@ static enum kv_result put_job(void *at, struct bytes root, const struct job *job
 	return job_put(at, root, job);
 }
 
-static const struct dir_view view = { get_record, get_deleted_by, put_record, get_term, put_term, get_job, put_job };
+static enum kv_result get_frontends(void *at, struct bytes *list_r)
+{
+	return frontends_get(at, list_r);
+}
+
+static enum kv_result put_frontends(void *at, struct bytes list)
+{
+	return frontends_put(at, list);
+}
+
+static const struct dir_view view = { get_record, get_deleted_by, put_record,    get_term,     put_term,
+	                              get_job,    put_job,        get_frontends, put_frontends };
 
 static bool decide_all(struct kv_txn *t, struct change *first)
 {

@@ -16,7 +16,7 @@ struct dir_mirror {
 	struct kv_txn *txn; /* NULL: nothing is put */
 	struct change *first, **last;
 	size_t count;
-	bool is_listing;
+	bool is_listing, has_seen_frontends;
 	struct buffer swept; /* the name that the sweep has come to */
 };
 
@@ -178,6 +178,26 @@ bool dir_mirror_put_job(struct dir_mirror *m, struct bytes scope, const struct j
 	return result == KV_OK || failed(m, why);
 }
 
+static enum kv_result set_frontends(struct dir_mirror *m, struct bytes list)
+{
+	struct bytes now;
+	enum kv_result result = frontends_get(m->txn, &now);
+	struct change *c;
+
+	if (result != KV_OK || bytes_equal(now, list))
+		return result;
+	c = change_new(CHANGE_FRONTEND);
+	c->is_ok = true;
+	push(m, c);
+	return frontends_put(m->txn, list);
+}
+
+bool dir_mirror_put_frontends(struct dir_mirror *m, struct bytes list, struct fault *why)
+{
+	m->has_seen_frontends = true;
+	return begin(m, why) && (set_frontends(m, list) == KV_OK || failed(m, why));
+}
+
 static void add_scopes(void *arg, const struct job *job)
 {
 	struct bytes scopes[2];
@@ -231,6 +251,7 @@ bool dir_mirror_forget_terms(struct dir_mirror *m, struct fault *why)
 bool dir_mirror_list_begin(struct dir_mirror *m, struct fault *why)
 {
 	m->is_listing = true;
+	m->has_seen_frontends = false;
 	buffer_clear(&m->swept);
 	return begin(m, why) && (record_clear_seen(m->txn) == KV_OK || failed(m, why));
 }
@@ -273,6 +294,8 @@ bool dir_mirror_list_end(struct dir_mirror *m, bool *more_r, struct fault *why)
 	}
 	if (result == KV_OK)
 		result = sweep_jobs(m);
+	if (result == KV_OK && !m->has_seen_frontends)
+		result = set_frontends(m, BYTES_NONE);
 	if (result == KV_OK)
 		result = record_clear_seen(m->txn);
 	m->is_listing = false;

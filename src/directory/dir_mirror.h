@@ -23,6 +23,8 @@ bool dir_mirror_put(struct dir_mirror *m, struct bytes name, const struct record
 bool dir_mirror_put_term(struct dir_mirror *m, struct bytes server, const struct term *term, struct fault *why);
 /* The job that stands under SCOPE; no id: it is over. */
 bool dir_mirror_put_job(struct dir_mirror *m, struct bytes scope, const struct job *job, struct fault *why);
+/* LIST is as frontend_list.h has it. */
+bool dir_mirror_put_frontends(struct dir_mirror *m, struct bytes list, struct fault *why);
 
 /* No server has a configuration until it is put again: the list that follows may be older than the copy. */
 bool dir_mirror_forget_terms(struct dir_mirror *m, struct fault *why);

@@ -4,6 +4,7 @@
 #include "advertised.h"
 #include "alloc.h"
 #include "dir_claim.h"
+#include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_presence.h"
@@ -264,6 +265,7 @@ void dir_front(struct dir_session *s, const struct mupdate_line *line)
 	set_node(f, s, &claim);
 	dir_tell_node(s->dir, f);
 	dir_presence_tell(s->dir, f);
+	dir_frontends_remember(s->dir, f);
 	dir_answer(s, line->tag, "OK", "welcome");
 }
 

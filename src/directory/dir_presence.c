@@ -6,6 +6,7 @@
 #include "dir_presence.h"
 
 #include "cursor.h"
+#include "dir_frontends.h"
 #include "dir_rival.h"
 #include "log.h"
 #include "node_line.h"
@@ -153,8 +154,12 @@ static void heard_front(struct directory *d, struct bytes name, struct cursor *c
 {
 	struct node *f = registry_front(&d->registry, name, c != NULL);
 
-	if (f != NULL && heard_node(d, name, f, NULL, c))
-		dir_tell_node(d, f);
+	if (f == NULL || !heard_node(d, name, f, NULL, c))
+		return;
+	dir_tell_node(d, f);
+	/* Its own mupdate server may be of an earlier version, which stores no frontends. */
+	if (c != NULL)
+		dir_frontends_remember(d, f);
 }
 
 /* The member or frontend that KEY names; NULL: it is not known. */

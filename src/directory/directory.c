@@ -14,6 +14,7 @@
 #include "config_advice.h"
 #include "dir_etcd.h"
 #include "dir_follow.h"
+#include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_lmdb.h"
 #include "dir_members.h"
@@ -59,6 +60,7 @@ static void status_json(void *arg, struct buffer *to)
 {
 	struct directory *d = arg;
 	uint64_t commits, changes;
+	struct bytes word;
 
 	dir_writer_counts(d->writer, &commits, &changes);
 	buffer_add_u8(to, '{');
@@ -75,6 +77,7 @@ static void status_json(void *arg, struct buffer *to)
 	}
 	json_key_string(to, "store", bytes_of(config_string(d->config, "directory_store")));
 	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
+	json_key_bool(to, "expects_frontends", !d->is_follower && config_word(d->config, "proxyservers", 0, &word));
 	role_facts_json(d->role, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	json_sep(to);
@@ -242,6 +245,7 @@ static bool begin(void *arg, struct fault *why)
 	if (!d->is_follower)
 		dir_first_begin(d);
 	if (!d->is_follower && d->etcd == NULL) {
+		dir_frontends_load(d);
 		dir_awaited_begin(d);
 		dir_moves_resume(d);
 	}

@@ -305,6 +305,27 @@ bool term_each(struct kv_txn *t, term_each_fn *fn, void *arg)
 	return ok && !kv_has_failed(t);
 }
 
+/* In "deleted", for the same reason as the jobs. It sorts after them, and its NUL is in no mailbox's name. */
+#define FRONTENDS_KEY BYTES_LIT("\002\000frontends")
+
+enum kv_result frontends_get(struct kv_txn *t, struct bytes *list_r)
+{
+	const enum kv_result result = kv_get(t, TABLE_DELETED, FRONTENDS_KEY, list_r);
+
+	if (result != KV_NOT_FOUND)
+		return result;
+	*list_r = BYTES_NONE;
+	return KV_OK;
+}
+
+enum kv_result frontends_put(struct kv_txn *t, struct bytes list)
+{
+	const enum kv_result result = list.n > 0 ? kv_put(t, TABLE_DELETED, FRONTENDS_KEY, list)
+	                                         : kv_del(t, TABLE_DELETED, FRONTENDS_KEY);
+
+	return result == KV_NOT_FOUND ? KV_OK : result;
+}
+
 static struct bytes job_key(struct buffer *to, uint8_t mark, struct bytes scope)
 {
 	buffer_clear(to);

@@ -61,6 +61,10 @@ enum kv_result term_put(struct kv_txn *t, struct bytes server, const struct term
 typedef void term_each_fn(void *arg, struct bytes server, const struct term *term);
 bool term_each(struct kv_txn *t, term_each_fn *fn, void *arg);
 
+/* The list of frontends (frontend_list.h); empty: there are none. Borrows from the transaction. */
+enum kv_result frontends_get(struct kv_txn *t, struct bytes *list_r);
+enum kv_result frontends_put(struct kv_txn *t, struct bytes list);
+
 /* The job that stands under SCOPE; no id: there is none, and to put it removes one. */
 enum kv_result job_get(struct kv_txn *t, struct bytes scope, struct job *job_r);
 enum kv_result job_put(struct kv_txn *t, struct bytes scope, const struct job *job);

@@ -116,6 +116,11 @@ struct member *server_member(struct server *s, struct bytes name, bool create)
 	return m;
 }
 
+void registry_remove_front(struct registry *r, struct bytes name)
+{
+	front_free(map_take(&r->fronts, name));
+}
+
 static bool forget_front(struct registry *r)
 {
 	struct map_iter it = { 0 };
@@ -126,8 +131,7 @@ static bool forget_front(struct registry *r)
 		struct node *f = value;
 
 		if (f->session == 0) {
-			(void)map_take(&r->fronts, key);
-			front_free(f);
+			registry_remove_front(r, key);
 			return true;
 		}
 	}

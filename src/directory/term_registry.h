@@ -62,6 +62,8 @@ struct member *server_member(struct server *s, struct bytes name, bool create);
 /* The same for frontends. Beyond REGISTRY_FRONTS_MAX one that is down is forgotten for the new one; NULL: all are up.
  */
 struct node *registry_front(struct registry *r, struct bytes name, bool create);
+/* NAME is that of a known frontend. */
+void registry_remove_front(struct registry *r, struct bytes name);
 /* Call FN for each member, server by server, and each frontend. */
 typedef void registry_fn(void *arg, struct node *n);
 void registry_each(const struct registry *r, registry_fn *fn, void *arg);

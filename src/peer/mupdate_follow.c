@@ -105,6 +105,8 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 		told_node(c, &node);
 	} else if (bytes_equal_str(line->word, "XPOP3") && line->count == 3) {
 		told_pop3(c, a[0], a[1], a[2]);
+	} else if (bytes_equal_str(line->word, "XFORGET") && line->count == 1) {
+		roster_forget_frontend(c->o.roster, a[0]);
 	} else if (bytes_equal_str(line->word, "XDIRECTORY") && line->count == 1) {
 		roster_note_directory(c->o.roster, a[0]);
 	} else if (bytes_equal_str(line->word, "XAWAITED") && line->count == 1) {

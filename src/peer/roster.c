@@ -1,7 +1,7 @@
 /* roster.c - two maps under one lock.
  *
- * A mupdate server that has just started names only those who have connected again. The others are kept for a while, as
- * most are on their way; then they are left out, so that a restart of the mupdate server forgets a name everywhere. */
+ * A mupdate server that has just started names only its stored frontends and the members that have connected again. The
+ * others are kept for a while, as most are on their way; then they are left out. */
 #include "roster.h"
 
 #include <pthread.h>
@@ -89,20 +89,22 @@ struct roster *roster_new(enum roster_kind self, const struct config *c)
 	return r;
 }
 
+static void free_daemon(struct roster_daemon *d)
+{
+	buffer_fini(&d->server);
+	buffer_fini(&d->name);
+	buffer_fini(&d->at);
+	free(d);
+}
+
 void roster_free(struct roster **rp)
 {
 	struct roster *r = *rp;
 	struct bytes key;
 	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
-		struct roster_daemon *d = value;
-
-		buffer_fini(&d->server);
-		buffer_fini(&d->name);
-		buffer_fini(&d->at);
-		free(d);
-	}
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);)
+		free_daemon(value);
 	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
 		struct roster_term *t = value;
 
@@ -184,6 +186,22 @@ void roster_note_node(struct roster *r, const struct node_line *n)
 	buffer_clear(&d->at);
 	services_write(&d->at, &n->at);
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_forget_frontend(struct roster *r, struct bytes name)
+{
+	struct buffer key = { 0 };
+	const struct roster_daemon *d;
+
+	if (!lock_roster(r))
+		return;
+	buffer_add_u8(&key, '/');
+	buffer_add(&key, name);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	if (d != NULL && !d->is_self)
+		free_daemon(map_take(&r->daemons, buffer_bytes(&key)));
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_fini(&key);
 }
 
 void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)

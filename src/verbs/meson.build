@@ -1,5 +1,5 @@
 layer_sources = files('restore_mail.c', 'undelete_mailboxes.c', 'cluster.c', 'demo_clients.c', 'demo_kills.c', 'demo_view.c', 'http_get.c', 'imap_ask.c', 'last_logins.c', 'murder.c', 'murder_children.c', 'murder_files.c', 'murder_ready.c',
-  'murder_report.c', 'murder_users.c', 'move_jobs.c', 'mupdate_visit.c', 'standby_list.c', 'verb_standby.c', 'survey.c', 'user_job.c', 'verb_args.c', 'verb_backup.c', 'verb_demo.c', 'verb_failover.c', 'verb_mailbox.c', 'verb_move.c',
+  'murder_report.c', 'murder_users.c', 'move_jobs.c', 'mupdate_visit.c', 'standby_list.c', 'verb_standby.c', 'survey.c', 'user_job.c', 'verb_args.c', 'verb_backup.c', 'verb_demo.c', 'verb_failover.c', 'verb_frontend.c', 'verb_mailbox.c', 'verb_move.c',
   'chosen_partitions.c', 'verb_config.c', 'verb_partition.c', 'verb_partition_remove.c',
   'export_fetch.c', 'export_files.c', 'move_check.c', 'tree_home.c', 'verb_export.c', 'verb_wait.c',
   'verb_reindex.c', 'verb_replace.c', 'verb_resync.c', 'verb_salvage.c', 'verb_server.c', 'verb_session.c', 'verb_sieve.c', 'verb_sieve_list.c', 'verb_status.c', 'verb_store.c', 'verb_undelete.c', 'verb_user.c', 'verb_user_change.c', 'verb_user_list.c')

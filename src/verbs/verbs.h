@@ -29,6 +29,7 @@ int verb_user(int argc, char **argv);
 int verb_user_create(int argc, char **argv);
 /* `roost server forget SERVER`: take the mailboxes of a server that is lost for good out of the directory. */
 int verb_server(int argc, char **argv);
+int verb_frontend_forget(int argc, char **argv);
 /* `roost session list [USER]|end USER`: the mail clients that are connected. */
 int verb_session(int argc, char **argv);
 /* `roost trace ID | --mailbox NAME`: what has happened to a message or a mailbox. */

@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "file.h"
 #include "log.h"
+#include "reload_state.h"
 #include "map.h"
 #include "user_name.h"
 #include "users_private.h"
@@ -149,27 +150,33 @@ static void note_file(struct users *u, const struct stat *st)
 	u->size = st->st_size;
 }
 
-/* Read the file again if it has changed since; a file that cannot be read leaves the old content in use. */
-static void look_again(struct users *u)
+/* Read the file again if it has changed since, or IS_RETRY; a file that cannot be read leaves the old content in use.
+ */
+static void look_again(struct users *u, bool is_retry)
 {
 	uint64_t now = clock_mono_ms();
 	struct map fresh = { 0 };
 	struct fault why;
 	struct stat st;
+	bool is_changed;
 
-	if (now - u->looked_ms < LOOK_AGAIN_MS)
+	if (!is_retry && now - u->looked_ms < LOOK_AGAIN_MS)
 		return;
 	u->looked_ms = now;
 	if (stat(u->path, &st) != 0)
-		return;
-	if (st.st_mtim.tv_sec == u->mtime.tv_sec && st.st_mtim.tv_nsec == u->mtime.tv_nsec && st.st_ino == u->inode &&
-	    st.st_size == u->size)
+		st = (struct stat){ 0 };
+	is_changed = st.st_mtim.tv_sec != u->mtime.tv_sec || st.st_mtim.tv_nsec != u->mtime.tv_nsec ||
+	             st.st_ino != u->inode || st.st_size != u->size;
+	if (!is_changed && !is_retry)
 		return;
 	note_file(u, &st);
 	if (!load(u, &fresh, &why)) {
-		log_event(LOG_ERROR, "auth.users.unreadable", LOG_FAULT(&why));
+		if (is_changed)
+			log_event(LOG_ERROR, "auth.users.unreadable", LOG_FAULT(&why));
+		reload_state_set(RELOAD_USERS, u->path);
 		return;
 	}
+	reload_state_set(RELOAD_USERS, NULL);
 	free_map(&u->by_name);
 	u->by_name = fresh;
 	index_names(u);
@@ -215,6 +222,13 @@ void users_close(struct users **up)
 	free(u);
 }
 
+void users_refresh(struct users *u)
+{
+	(void)pthread_mutex_lock(&u->lock);
+	look_again(u, reload_state_is_refused(RELOAD_USERS));
+	(void)pthread_mutex_unlock(&u->lock);
+}
+
 void users_ignore_case(struct users *u)
 {
 	(void)pthread_mutex_lock(&u->lock);
@@ -228,12 +242,12 @@ bool users_lookup(struct users *u, struct bytes name, struct users_key *key_r)
 	struct user *user;
 
 	(void)pthread_mutex_lock(&u->lock);
-	look_again(u);
+	look_again(u, false);
 	user = find(u, name);
 	if (user == NULL && u->looked_ms != clock_mono_ms()) {
 		/* A user that was just added must not have to wait for the next look. */
 		u->looked_ms = 0;
-		look_again(u);
+		look_again(u, false);
 		user = find(u, name);
 	}
 	if (user != NULL)
@@ -282,7 +296,7 @@ static bool was_seen(struct users *u, struct bytes name, const uint8_t print[USE
 	bool is_same;
 
 	(void)pthread_mutex_lock(&u->lock);
-	look_again(u);
+	look_again(u, false);
 	user = find(u, name);
 	is_same = user != NULL && user->has_seen && CRYPTO_memcmp(user->seen, print, USERS_KEY_SIZE) == 0;
 	(void)pthread_mutex_unlock(&u->lock);

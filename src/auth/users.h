@@ -30,6 +30,8 @@ struct users_key {
 struct users *users_open(const char *path, struct fault *why);
 /* Find accounts whatever the ASCII capitals of their names are (user_name.h), from now on. Before other threads ask. */
 void users_ignore_case(struct users *u);
+/* Read the file again if it has changed or was refused last time (reload_state.h). Any thread. */
+void users_refresh(struct users *u);
 /* Sets *U to NULL; NULL is allowed. */
 void users_close(struct users **u);
 

@@ -176,6 +176,7 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_string(to, "role", bytes_of(role(b)));
 	json_key_bool(to, "ready", is_ready(b));
 	json_key_bool(to, "draining", role_is_draining(b->role));
+	json_key_u64(to, "writers", config_number(b->cfg, "writers"));
 	partitions_json(b, d, to);
 	if (d != NULL) {
 		json_key(to, "problems");

@@ -31,6 +31,7 @@ layer_sources = files(
   'metric_table.c',
   'pace.c',
   'radix.c',
+  'reload_state.c',
   'services.c',
   'user_name.c',
   'utc.c',

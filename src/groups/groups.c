@@ -288,6 +288,12 @@ static bool end_thread(struct groups *g)
 	return has_ended;
 }
 
+void groups_refresh(struct groups *g)
+{
+	if (g != NULL && g->file != NULL)
+		groups_file_refresh(g->file);
+}
+
 void groups_close(struct groups **gp)
 {
 	struct groups *g = *gp;

@@ -25,6 +25,8 @@ void groups_close(struct groups **g);
 
 /* Whether USER's groups are known, or nobody can say now. Else they are asked for: ask here again. */
 bool groups_are_known(struct groups *g, struct bytes user);
+/* Read `groups_file` again if it has changed. G may be NULL. */
+void groups_refresh(struct groups *g);
 /* For those who look at lists of rights; lent for the life of G. NULL for NULL. */
 const struct acl_groups *groups_for_rights(struct groups *g);
 

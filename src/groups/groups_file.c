@@ -8,6 +8,7 @@
 #include "file.h"
 #include "groups_private.h"
 #include "log.h"
+#include "reload_state.h"
 #include "user_name.h"
 #include "words.h"
 
@@ -70,7 +71,7 @@ static bool load(const struct groups_file *f, struct map *to, struct fault *why)
 
 static bool is_same_file(const struct stat *a, const struct stat *b)
 {
-	return a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec &&
+	return a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec &&
 	       a->st_ino == b->st_ino && a->st_size == b->st_size;
 }
 
@@ -89,8 +90,10 @@ static void look_again(struct groups_file *f)
 	f->seen = st;
 	if (!load(f, &fresh, &why)) {
 		log_event(LOG_ERROR, "groups.file.unreadable", LOG_FAULT(&why));
+		reload_state_set(RELOAD_GROUPS, f->path);
 		return;
 	}
+	reload_state_set(RELOAD_GROUPS, NULL);
 	map_fini(&f->members);
 	f->members = fresh;
 	log_event(LOG_INFO, "groups.file.reloaded", LOG_STR("file", f->path), LOG_U64("members", fresh.n));
@@ -121,6 +124,13 @@ void groups_file_close(struct groups_file **fp)
 	(void)pthread_mutex_destroy(&f->lock);
 	free(f->path);
 	free(f);
+}
+
+void groups_file_refresh(struct groups_file *f)
+{
+	(void)pthread_mutex_lock(&f->lock);
+	look_again(f);
+	(void)pthread_mutex_unlock(&f->lock);
 }
 
 bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes user)

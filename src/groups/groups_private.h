@@ -24,6 +24,7 @@ extern const struct groups_source groups_ldap;
 struct groups_file;
 struct groups_file *groups_file_open(const struct config *config, const char *path, struct fault *why);
 void groups_file_close(struct groups_file **f);
+void groups_file_refresh(struct groups_file *f);
 bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes user);
 
 #endif

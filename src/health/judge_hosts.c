@@ -98,10 +98,45 @@ static void judge_disks(struct health *h, struct health_daemon *d)
 	}
 }
 
+static void judge_reloads(struct health *h, struct health_daemon *d)
+{
+	const char *list = "", *subject;
+	json_t *file;
+
+	json_object_foreach(json_object_get(d->page, "refused_reloads"), subject, file)
+	{
+		if (json_is_string(file))
+			list = health_join(h, list, health_say(h, "%s (%s)", subject, json_string_value(file)));
+	}
+	if (list[0] != '\0')
+		health_blame(h, d, HEALTH_WARNING, "reload_refused",
+		             health_say(h, "%s could not reload its %s", health_name(h, d), list),
+		             "It uses the previous version, and may not start again. Its log and roost config check "
+		             "show the error. Correct it, then reload the daemon (SIGHUP).");
+}
+
+static void judge_ports(struct health *h, struct health_daemon *d)
+{
+	json_t *full = json_object_get(d->page, "full"), *value;
+	const char *ports = "", *limit = "", *port;
+
+	json_object_foreach(full, port, value)
+	{
+		ports = health_join(h, ports, port);
+		limit = health_string(full, port);
+	}
+	if (limit[0] != '\0')
+		health_blame(h, d, HEALTH_CRITICAL, "connections_full",
+		             health_say(h, "%s has no room for new connections at %s", health_name(h, d), ports),
+		             health_say(h, "Raise %s there. roost session list shows who is connected.", limit));
+}
+
 static void judge_host(struct health *h, struct health_daemon *d)
 {
 	const char *name = health_name(h, d);
 
+	judge_ports(h, d);
+	judge_reloads(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)
 		health_blame(

@@ -122,8 +122,8 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 			health_say(h, "%s %s; %s", f->name, health_down_text(h, f), rest),
 			health_say(
 				h,
-				"Check %s, then run there: systemctl start roost-frontend (if it is gone for good, restart the mupdate server)",
-				health_host(h, f)));
+				"Check %s, then run there: systemctl start roost-frontend (if it is gone for good: roost frontend forget %s)",
+				health_host(h, f), f->name));
 	} else if (reaches_nobody(h, f, &why)) {
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));
@@ -132,6 +132,50 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 		             health_say(h, "%s does not serve yet", f->name),
 		             "It needs the mailbox list from the mupdate server. If this lasts, read its log.");
 	}
+}
+
+/* No frontend of Roost is known. Those of Cyrus follow the mupdate server's list, and a site without any has no
+ * `proxyservers`, or users who log in at the backends. */
+static void judge_lack_of_frontends(struct health *h)
+{
+	if (!health_flag(h->mupdate->page, "expects_frontends") || health_number(h->mupdate->page, "followers") > 0)
+		return;
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (health_number(d->page, "user_logins") > 0)
+			return;
+	}
+	health_add(h, (struct health_problem){
+			      HEALTH_CRITICAL, "no_frontend", "murder", "No frontend is running for users and mail",
+			      "Start one: systemctl start roost-frontend. If clients connect to the backends directly, "
+			      "remove proxyservers from the mupdate server's configuration." });
+}
+
+/* A frontend passes its backends' replies on, so their figures are not added to its own. */
+static void judge_deferring(struct health *h)
+{
+	int64_t at_frontends = 0, at_members = 0, count;
+	const char *names = "", *reply = "";
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const json_t *deferring = json_object_get(d->page, "deferring");
+
+		count = health_number(deferring, "recipients");
+		if (count == 0)
+			continue;
+		*(d->role == HEALTH_FRONTEND ? &at_frontends : &at_members) += count;
+		names = health_join(h, names, health_name(h, d));
+		reply = health_string(deferring, "reply");
+	}
+	count = at_frontends > at_members ? at_frontends : at_members;
+	if (count == 0 || h->severity == HEALTH_CRITICAL)
+		return;
+	health_add(
+		h,
+		(struct health_problem){
+			HEALTH_WARNING, "mail_deferred", "murder",
+			health_say(h, "Mail for %lld recipient%s is being deferred by %s: %s", (long long)count,
+	                           count == 1 ? "" : "s", names, reply),
+			"Look for mail.message.deferred in the log there. The MTA keeps the mail and tries again." });
 }
 
 /* Only a notice: one user over quota can cause it on a quiet night. */
@@ -159,5 +203,8 @@ void judge_frontends(struct health *h)
 		if (should_be_reached(s))
 			judge_reach(h, s);
 	}
+	if (h->frontend_count == 0)
+		judge_lack_of_frontends(h);
+	judge_deferring(h);
 	judge_deferrals(h);
 }

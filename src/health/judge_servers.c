@@ -92,6 +92,26 @@ static const char *missing_partition(const json_t *master, const json_t *page)
 	return NULL;
 }
 
+/* M follows today, but after a failover its partner would lack a partition, or new users would be placed elsewhere. */
+static void judge_layout(struct health *h, const struct health_server *s, struct health_daemon *m)
+{
+	const json_t *master = s->serving->page;
+	const long long writers = health_number(m->page, "writers"), of_master = health_number(master, "writers");
+	const char *surplus = missing_partition(m->page, master), *text;
+
+	if (writers > 0 && of_master > 0 && writers != of_master)
+		text = health_say(h, "%s has %lld writers and its master %s has %lld", m->name, writers,
+		                  s->serving->name, of_master);
+	else if (surplus != NULL)
+		text = health_say(h, "%s has the partition %s, which its master %s lacks", m->name, surplus,
+		                  s->serving->name);
+	else
+		return;
+	health_blame(h, m, HEALTH_WARNING, "partitions_differ", health_say(h, "%s: %s", s->name, text),
+	             "Give all members the same `writers` and `partition-` lines, and restart them one by one. "
+	             "A member that lacks one of its master's partitions is no second copy.");
+}
+
 static void judge_replica(struct health *h, const struct health_server *s, struct health_daemon *m)
 {
 	const json_t *master = s->serving->page;
@@ -118,6 +138,8 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m))
 		blame_replica(h, s, m, "member_behind", "is catching up",
 		              "Leave the master running until it is in sync. roost status shows how far it is.");
+	if (missing == NULL)
+		judge_layout(h, s, m);
 }
 
 /* SUFFIX: "!" and the partition's name, if there are several. */

@@ -56,7 +56,7 @@ struct login_class {
 	/* The key with the seconds that a client has to log in, and a function that ends the session after them. */
 	const char *timeout_key;
 	void (*timed_out)(void *arg);
-	bool is_optional_on_loopback; /* local clients need not log in, and have no deadline */
+	bool is_for_delivery; /* the deadline ends only for accounts that may deliver; local clients have none */
 	/* Whether the identity, which is set, is one for this protocol. NULL: any. False with WHY: it is refused. */
 	bool (*may)(void *arg, struct fault *why);
 	bool takes_any_authzid; /* what it means is the session's business */

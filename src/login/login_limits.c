@@ -81,7 +81,7 @@ static void start_deadline(struct login *l, bool is_first)
 	const uint64_t ms = config_number(l->service->config, l->class->timeout_key) * 1000;
 
 	l->is_overdue = false;
-	if (ms == 0 || (l->class->is_optional_on_loopback && conn_is_loopback(l->conn)))
+	if (ms == 0 || (l->class->is_for_delivery && conn_is_loopback(l->conn)))
 		return;
 	l->deadline = timer_new(conn_loop(l->conn), on_deadline, l);
 	timer_start(l->deadline, is_first ? conn_time_left(l->conn, ms) : ms, 0);
@@ -97,6 +97,9 @@ bool login_limits_accept(struct login *l)
 	struct login_service *s = l->service;
 	const uint64_t max = connection_share(s->config, "max_connections_per_user");
 
+	/* A backend's LMTP port accepts any account's password, but such a client must not keep the connection. */
+	if (l->class->is_for_delivery && !auth_may_deliver(s->config, bytes_of(l->identity->authcid)))
+		return true;
 	if (!l->class->has_mailboxes || auth_is_privileged(s->config, bytes_of(l->identity->authcid))) {
 		conn_tally_remove(l->conn);
 	} else if (conn_tally_add(s->by_user, l->conn, bytes_of(l->identity->user), max)) {

@@ -20,6 +20,7 @@
 #include "jwt.h"
 #include "list.h"
 #include "log.h"
+#include "reload_state.h"
 #include "login_http.h"
 #include "map.h"
 #include "oauth_message.h"
@@ -146,10 +147,13 @@ static bool has_changed(struct oauth *o)
 void oauth_reload(struct oauth *o)
 {
 	struct fault why;
+	bool ok;
 
 	if (o->file == NULL)
 		return;
-	if (read_file(o, &why))
+	ok = read_file(o, &why);
+	reload_state_set(RELOAD_TOKEN_KEYS, ok ? NULL : o->file);
+	if (ok)
 		log_event(LOG_INFO, "login.keys.read", LOG_STR("from", o->file));
 	else
 		log_event(LOG_ERROR, "login.keys.unreadable", LOG_FAULT(&why));

@@ -348,6 +348,17 @@ void login_service_reload(struct login_service *s)
 		oauth_reload(s->oauth);
 }
 
+void login_service_refresh(struct login_service *s)
+{
+	users_refresh(s->users);
+	groups_refresh(s->groups);
+}
+
+uint64_t login_service_user_logins(const struct login_service *s)
+{
+	return s->user_logins;
+}
+
 void login_service_metrics(struct login_service *s, struct buffer *to)
 {
 	static const char *const reasons[REASON_COUNT] = { "credentials", "token",         "expired",

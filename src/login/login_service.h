@@ -33,6 +33,10 @@ void login_service_stop(struct login_service *s);
 void login_service_close(struct login_service **s);
 /* Take in what SIGHUP changed in the configuration, and read files of keys again. */
 void login_service_reload(struct login_service *s);
+/* Read the files of users and groups again if they have changed, without waiting for a login. Any thread. */
+void login_service_refresh(struct login_service *s);
+/* How often users have logged in with their own credentials. Any thread. */
+uint64_t login_service_user_logins(const struct login_service *s);
 /* Append metrics. Any thread. */
 void login_service_metrics(struct login_service *s, struct buffer *to);
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #define MAX_RESERVE 512
+#define NEARLY_EXHAUSTED 4
 
 uint64_t descriptors_capacity(enum descriptor_use use)
 {
@@ -30,5 +31,5 @@ bool descriptors_are_exhausted(enum descriptor_use use)
 
 	if (fd >= 0)
 		(void)close(fd);
-	return fd < 0 || descriptor_is_reserved(fd, use);
+	return fd < 0 || (uint64_t)fd + NEARLY_EXHAUSTED >= descriptors_capacity(use);
 }

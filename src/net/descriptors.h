@@ -15,7 +15,7 @@ enum descriptor_use {
 uint64_t descriptors_capacity(enum descriptor_use use);
 /* Whether FD, which has just been opened, belongs to the reserve and must be closed again. */
 bool descriptor_is_reserved(int fd, enum descriptor_use use);
-/* Whether the next descriptor for USE would be refused. */
+/* Whether no descriptors, or only a few, are left for USE. */
 bool descriptors_are_exhausted(enum descriptor_use use);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "conn.h"
 #include "log.h"
+#include "reload_state.h"
 
 bool reload_open_tls(const struct config *c, struct tls_context **server_r, struct tls_context **client_r,
                      struct fault *why)
@@ -35,17 +36,19 @@ void reload_process(const struct config *c)
 	conn_set_patience(config_number(c, "peer_timeout_ms"), config_number(c, "client_timeout_s") * 1000);
 }
 
-static void take(const struct reload *r, const struct config *read)
+static bool take(const struct reload *r, const struct config *read)
 {
 	struct buffer fixed = { 0 }, taken = { 0 }, left = { 0 };
 	struct config *merged;
 	struct fault why;
+	bool ok;
 
 	buffer_add_str(&fixed, r->fixed != NULL ? r->fixed : "");
 	buffer_add_str(&fixed, fixed_tls(r, read));
 	buffer_add_u8(&fixed, '\0');
 	merged = config_merged(r->config, read, (const char *)fixed.p, &taken, &left);
-	if (r->check(r->arg, merged, &why)) {
+	ok = r->check(r->arg, merged, &why);
+	if (ok) {
 		config_replace(r->config, &merged);
 		reload_process(r->config);
 		if (taken.n > 0)
@@ -60,17 +63,20 @@ static void take(const struct reload *r, const struct config *read)
 	buffer_fini(&fixed);
 	buffer_fini(&taken);
 	buffer_fini(&left);
+	return ok;
 }
 
 void reload_config(const struct reload *r)
 {
 	struct fault why;
 	struct config *read = config_read(config_path(r->config), &why);
+	bool ok = false;
 
 	if (read != NULL && r->check(r->arg, read, &why))
-		take(r, read);
+		ok = take(r, read);
 	else
 		log_event(LOG_ERROR, "config.file.refused", LOG_FAULT(&why));
+	reload_state_set(RELOAD_CONFIGURATION, ok ? NULL : config_path(r->config));
 	config_free(&read);
 }
 
@@ -86,5 +92,6 @@ bool reload_tls(const struct reload *r, struct fault *why)
 	if (r->client != NULL &&
 	    !tls_reload(r->client, NULL, NULL, config_string(c, "tls_client_ca_file"), ok ? why : &other))
 		ok = false;
+	reload_state_set(RELOAD_CERTIFICATE, ok ? NULL : why->what);
 	return ok;
 }

@@ -156,7 +156,7 @@ struct services role_services(const struct role *r);
 /* How many connections the service of KEY has. Any thread. */
 uint64_t role_connections(struct role *r, const char *key);
 /* Append what all roles tell alike: to the object of /status.json, and to /metrics. Any thread. */
-void role_facts_json(const struct role *r, struct buffer *to);
+void role_facts_json(struct role *r, struct buffer *to);
 void role_facts_metrics(const struct role *r, struct buffer *to);
 /* Another process still serves with this configuration. From OPEN until SUCCEED. */
 bool role_is_successor(const struct role *r);

@@ -4,10 +4,13 @@
 
 #include "clock.h"
 #include "conn_limits.h"
+#include "deferrals.h"
+#include "descriptors.h"
 #include "health.h"
 #include "json.h"
 #include "metric.h"
 #include "peer_link.h"
+#include "reload_state.h"
 #include "role_private.h"
 #include "version.h"
 
@@ -84,7 +87,25 @@ static void certificate_json(const struct role *r, struct buffer *to)
 	buffer_add_u8(to, '}');
 }
 
-void role_facts_json(const struct role *r, struct buffer *to)
+/* A full port has room for a moment whenever a client leaves, so the last percent counts as full. */
+static void full_ports_json(struct role *r, struct buffer *to)
+{
+	const uint64_t max = config_number(r->config, "max_connections");
+
+	json_key(to, "full");
+	buffer_add_u8(to, '{');
+	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
+		if (!config_is_set(r->config, s->key))
+			continue;
+		if (role_connections(r, s->key) >= max - max / 100)
+			json_key_string(to, s->key, bytes_of(conn_limit_name(CONN_LIMIT_TOTAL)));
+		else if (descriptors_are_exhausted(s->is_for_users ? DESCRIPTOR_FOR_USER : DESCRIPTOR_FOR_DAEMON))
+			json_key_string(to, s->key, bytes_of(conn_limit_name(CONN_LIMIT_DESCRIPTORS)));
+	}
+	buffer_add_u8(to, '}');
+}
+
+void role_facts_json(struct role *r, struct buffer *to)
 {
 	json_key_string(to, "version", bytes_of(roost_version));
 	json_key_u64(to, "time", (uint64_t)clock_wall_s());
@@ -92,8 +113,14 @@ void role_facts_json(const struct role *r, struct buffer *to)
 	certificate_json(r, to);
 	disks_json(r, to);
 	roster_lost_json(r->roster, to);
-	if (r->class->serves_people)
-		traffic_json(&r->traffic, to);
+	full_ports_json(r, to);
+	login_service_refresh(r->login_service);
+	reload_state_json(to);
+	if (!r->class->serves_people)
+		return;
+	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
+	deferrals_json(to);
+	traffic_json(&r->traffic, to);
 }
 
 void role_facts_metrics(const struct role *r, struct buffer *to)

@@ -33,8 +33,8 @@ def wait_problems(daemon, *want):
 
 
 class WatchedMurder(Murder):
-    def __init__(self, servers, frontends):
-        super().__init__(backends={s: [s + "1", s + "2"] for s in servers})
+    def __init__(self, servers, frontends, **options):
+        super().__init__(backends={s: [s + "1", s + "2"] for s in servers}, **options)
         self.mupdate.admin = free_port()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
         self.expected |= {"tls.certificate.expired", "tls.certificate.invalid"}

@@ -181,7 +181,7 @@ static void notice(struct client *c, enum notice why)
 
 static const struct login_class logins = { .protocol = "lmtp",
 	                                   LINE_LOGIN_CLASS("lmtp_login_timeout_s"),
-	                                   .is_optional_on_loopback = true,
+	                                   .is_for_delivery = true,
 	                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };
 
 static const char *const login_texts[] = {

@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include "clock.h"
+#include "deferrals.h"
 #include "trace_header.h"
 
 void lmtp_name_delivery(struct lmtp_session *s, const struct lmtp_command *mail)
@@ -60,6 +61,7 @@ void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct 
 		                  [TRACE_WHY] = bytes_of(text) },
 			.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - o->began_ns) / 1000 },
 		});
+	deferrals_note(recipient, bytes_of(text));
 	lmtp_say(s, trace_reply(&a, text, o->id));
 	arena_fini(&a);
 }

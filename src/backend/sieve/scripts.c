@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "file.h"
 #include "log.h"
+#include "reload_state.h"
 #include "script_cache.h"
 #include "sieve_records.h"
 
@@ -88,8 +89,10 @@ bool scripts_check_config(const struct config *c, struct fault *why)
 void scripts_reload(struct backend *b)
 {
 	struct fault why;
+	const bool ok = load_script_settings(b->scripts, b->cfg, &why);
 
-	if (!load_script_settings(b->scripts, b->cfg, &why))
+	reload_state_set(RELOAD_SIEVE_SCRIPTS, ok ? NULL : "sieve_default, sieve_before or sieve_after");
+	if (!ok)
 		log_event(LOG_ERROR, "backend.scripts.unreadable", LOG_FAULT(&why));
 }
 

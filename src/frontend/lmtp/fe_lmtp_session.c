@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "deferrals.h"
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
@@ -126,6 +127,7 @@ static void give_verdict(struct fe_lmtp *s, struct bytes recipient, const char *
 	                  [TRACE_WHY] = text[0] == '2' ? BYTES_NONE : why },
 		.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - s->mail_ns) / 1000 },
 	});
+	deferrals_note(recipient, why);
 	reply_final(s, trace_reply(&a, text, bytes_of(s->id)));
 	arena_fini(&a);
 }
@@ -425,10 +427,9 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 
 static const struct conn_events events = { .on_input = on_input, .on_timeout = on_timeout, .on_closed = on_closed };
 
-static const struct login_class logins = { .protocol = "lmtp",
-	                                   LINE_LOGIN_CLASS("lmtp_login_timeout_s"),
-	                                   .is_optional_on_loopback = true,
-	                                   .may = may_deliver };
+static const struct login_class logins = {
+	.protocol = "lmtp", LINE_LOGIN_CLASS("lmtp_login_timeout_s"), .is_for_delivery = true, .may = may_deliver
+};
 
 static const char *const login_texts[] = {
 	[LOGIN_REFUSED] = "535 5.7.8 authentication failed",

@@ -32,6 +32,7 @@ layer_sources = files(
   'metric_table.c',
   'pace.c',
   'radix.c',
+  'reload_state.c',
   'services.c',
   'terminal.c',
   'user_name.c',

@@ -1,7 +1,7 @@
 /* roster.c - two maps under one lock.
  *
- * A mupdate server that has just started names only those who have connected again. The others are kept for a while, as
- * most are on their way; then they are left out, so that a restart of the mupdate server forgets a name everywhere. */
+ * A mupdate server that has just started names only its stored frontends and the members that have connected again. The
+ * others are kept for a while, as most are on their way; then they are left out. */
 #include "roster.h"
 
 #include <pthread.h>
@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "json.h"
 #include "map.h"
+#include "net_address.h"
 
 #define UNNAMED_KEPT_MS 30000
 
@@ -88,20 +89,22 @@ struct roster *roster_new(enum roster_kind self, const struct config *c)
 	return r;
 }
 
+static void free_daemon(struct roster_daemon *d)
+{
+	buffer_fini(&d->server);
+	buffer_fini(&d->name);
+	buffer_fini(&d->at);
+	free(d);
+}
+
 void roster_free(struct roster **rp)
 {
 	struct roster *r = *rp;
 	struct bytes key;
 	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
-		struct roster_daemon *d = value;
-
-		buffer_fini(&d->server);
-		buffer_fini(&d->name);
-		buffer_fini(&d->at);
-		free(d);
-	}
+	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);)
+		free_daemon(value);
 	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
 		struct roster_term *t = value;
 
@@ -185,6 +188,22 @@ void roster_note_node(struct roster *r, const struct node_line *n)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
+void roster_forget_frontend(struct roster *r, struct bytes name)
+{
+	struct buffer key = { 0 };
+	const struct roster_daemon *d;
+
+	if (!lock_roster(r))
+		return;
+	buffer_add_u8(&key, '/');
+	buffer_add(&key, name);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	if (d != NULL && !d->is_self)
+		free_daemon(map_take(&r->daemons, buffer_bytes(&key)));
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_fini(&key);
+}
+
 void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
 	struct roster_term *t;
@@ -201,6 +220,35 @@ void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, str
 	replace_text(&t->master, master);
 	replace_text(&t->in_sync, in_sync);
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+static bool serves_on(const struct roster_daemon *d, struct bytes host)
+{
+	struct services at;
+
+	if (!services_parse(buffer_bytes(&d->at), &at))
+		return false;
+	for (size_t i = 0; i < SERVICE_COUNT; i++) {
+		if (at.at[i][0] != '\0' && bytes_equal(net_address_host(bytes_of(at.at[i])), host))
+			return true;
+	}
+	return false;
+}
+
+bool roster_has_frontend_on(struct roster *r, struct bytes host)
+{
+	struct bytes key;
+	void *value;
+	bool found = false;
+
+	(void)pthread_mutex_lock(&r->lock);
+	for (struct map_iter it = { 0 }; !found && map_next(&r->daemons, &it, &key, &value);) {
+		const struct roster_daemon *d = value;
+
+		found = d->kind == ROSTER_FRONTEND && serves_on(d, host);
+	}
+	(void)pthread_mutex_unlock(&r->lock);
+	return found;
 }
 
 static bool is_kept(const struct roster *r, bool is_named)

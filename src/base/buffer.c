@@ -35,9 +35,10 @@ struct bytes buffer_bytes(const struct buffer *b)
  * large message takes goes into page faults, and a member that is so long at it sends no beacon. */
 static void want_huge_pages(uint8_t *p, size_t n)
 {
-	size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = (page - (uintptr_t)p % page) % page;
+	size_t page = (size_t)sysconf(_SC_PAGESIZE), before = (uintptr_t)p % page;
 
-	(void)madvise(p + skip, (n - skip) / page * page, MADV_HUGEPAGE);
+	/* All of its pages: realloc() has to copy a mapping that the advice has split. */
+	(void)madvise((void *)((uintptr_t)p - before), before + n, MADV_HUGEPAGE);
 }
 
 /* Apart, so that adding a few bytes is a comparison and a copy. */

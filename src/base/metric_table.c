@@ -49,6 +49,8 @@ const struct metric_row metric_rows[] = {
 	{ "roost_sieve_failed_total", "counter", "deliveries whose scripts failed" },
 	{ "roost_over_quota_total", "counter", "commands and deliveries refused because of a quota" },
 	{ "roost_inflight_octets", "gauge", "bytes of messages in memory" },
+	{ "roost_buffered_bytes", "gauge",
+	  "bytes in the buffers of client connections; they count against max_inflight together with the messages" },
 
 	/* Backends: search index */
 	{ "roost_search_lag", "gauge", "journal entries that may have brought messages which the index lacks" },
@@ -79,6 +81,8 @@ const struct metric_row metric_rows[] = {
 	{ "roost_frontend_refused_total", "counter", "recipients whose delivery was refused" },
 	{ "roost_frontend_resent_total", "counter", "deliveries and commands that were sent again to a new master" },
 	{ "roost_frontend_inflight_octets", "gauge", "bytes of messages in memory" },
+	{ "roost_frontend_buffered_bytes", "gauge",
+	  "bytes in the buffers of client connections; they count against max_inflight together with the messages" },
 	{ "roost_frontend_mailboxes", "gauge", "mailboxes in the frontend's list" },
 
 	/* The mupdate server */

@@ -72,6 +72,7 @@ layer_sources = files(
   'imap/search_answer.c',
   'imap/search_offload.c',
   'imap/search_prefilter.c',
+  'imap/section_reader.c',
   'imap/selected.c',
   'imap/selected_sync.c',
   'imap/selected_tell.c',

@@ -107,9 +107,18 @@ void mime_casemap(struct bytes utf8, struct buffer *to);
 /* Append the words of BODY, decoded and in that form. */
 void mime_fold_words(struct bytes body, struct buffer *to);
 
-/* Append BODY, a part's, without its Content-Transfer-Encoding: HEADER is the part's. False: the encoding is not known.
- */
-bool mime_decode_part(struct bytes header, struct bytes body, struct buffer *to);
+enum mime_encoding { MIME_IDENTITY, MIME_BASE64, MIME_QUOTED_PRINTABLE, MIME_UNKNOWN_ENCODING };
+/* The Content-Transfer-Encoding of the part that has HEADER. */
+enum mime_encoding mime_part_encoding(struct bytes header);
+/* Decodes a part's body piece by piece. Zero-initialise, and set a known ENCODING. */
+struct mime_decoder {
+	enum mime_encoding encoding;
+	uint32_t bits; /* of base64: the lowest HAVE of them belong to the next byte */
+	unsigned have;
+};
+/* Append IN without its encoding. Returns how many bytes of IN are used, at least one if it has any, and all if it
+ * IS_LAST. The rest has to begin the next piece. */
+size_t mime_decode_piece(struct mime_decoder *d, struct bytes in, bool is_last, struct buffer *to);
 
 /* Make one blank of each run of blanks, tabs and line ends in TEXT, from FROM on. */
 void mime_squeeze(struct buffer *text, size_t from);

@@ -35,11 +35,11 @@ static void decode_quoted_printable(struct bytes in, struct buffer *to)
 	}
 }
 
-static void decode_base64(struct bytes in, struct buffer *to)
+static void continue_base64(struct mime_decoder *d, struct bytes in, struct buffer *to)
 {
 	uint8_t *out = buffer_reserve(to, in.n), *p = out;
-	uint32_t bits = 0;
-	unsigned have = 0;
+	uint32_t bits = d->bits;
+	unsigned have = d->have;
 
 	for (size_t i = 0; i < in.n; i++) {
 		uint8_t c = in.p[i];
@@ -62,6 +62,13 @@ static void decode_base64(struct bytes in, struct buffer *to)
 		}
 	}
 	to->n += (size_t)(p - out);
+	d->bits = bits;
+	d->have = have;
+}
+
+static void decode_base64(struct bytes in, struct buffer *to)
+{
+	continue_base64(&(struct mime_decoder){ .encoding = MIME_BASE64 }, in, to);
 }
 
 bool mime_decode_transfer(struct bytes encoding, struct bytes in, struct buffer *to)
@@ -84,15 +91,51 @@ struct bytes mime_encoding_of(struct bytes body)
 	return mime_take_token(&c);
 }
 
-bool mime_decode_part(struct bytes header, struct bytes body, struct buffer *to)
+enum mime_encoding mime_part_encoding(struct bytes header)
 {
 	struct bytes encoding = mime_encoding_of(mime_field(header, "Content-Transfer-Encoding"));
 
-	if (encoding.n > 0 && !bytes_equal_nocase_str(encoding, "7bit") && !bytes_equal_nocase_str(encoding, "8bit") &&
-	    !bytes_equal_nocase_str(encoding, "binary"))
-		return mime_decode_transfer(encoding, body, to);
-	buffer_add(to, body);
-	return true;
+	if (encoding.n == 0 || bytes_equal_nocase_str(encoding, "7bit") || bytes_equal_nocase_str(encoding, "8bit") ||
+	    bytes_equal_nocase_str(encoding, "binary"))
+		return MIME_IDENTITY;
+	if (bytes_equal_nocase_str(encoding, "base64"))
+		return MIME_BASE64;
+	return bytes_equal_nocase_str(encoding, "quoted-printable") ? MIME_QUOTED_PRINTABLE : MIME_UNKNOWN_ENCODING;
+}
+
+/* IN has no line end. What may turn out to be the end of the line, or the start of an escape, is left. */
+static size_t decode_long_line(struct bytes in, struct buffer *to)
+{
+	size_t n = in.n;
+
+	while (n > 0 && (in.p[n - 1] == ' ' || in.p[n - 1] == '\t' || in.p[n - 1] == '\r'))
+		n--;
+	if (n > 0 && in.p[n - 1] == '=')
+		n -= 1;
+	else if (n > 1 && in.p[n - 2] == '=')
+		n -= 2;
+	if (n == 0) /* No relay pads a line with that many spaces, so they count as text. */
+		n = in.n;
+	mime_decode_escapes(bytes_sub(in, 0, n), '=', false, to);
+	return n;
+}
+
+size_t mime_decode_piece(struct mime_decoder *d, struct bytes in, bool is_last, struct buffer *to)
+{
+	if (d->encoding == MIME_BASE64) {
+		continue_base64(d, in, to);
+	} else if (d->encoding == MIME_QUOTED_PRINTABLE) {
+		const size_t last_end = bytes_rfind(in, '\n');
+
+		if (!is_last && last_end == in.n)
+			return decode_long_line(in, to);
+		if (!is_last)
+			in.n = last_end + 1;
+		decode_quoted_printable(in, to);
+	} else {
+		buffer_add(to, in);
+	}
+	return in.n;
 }
 
 struct encoded_word {

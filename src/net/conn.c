@@ -33,6 +33,7 @@ static void on_handle_closed(uv_handle_t *h)
 		if (atomic_fetch_sub(&c->count->refs, 1) == 1)
 			free(c->count);
 	}
+	conn_leave_budget(c);
 	SSL_free(c->ssl);
 	conn_tls_end_handshake(c);
 	buffer_fini(&c->in);

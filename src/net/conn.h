@@ -16,6 +16,8 @@
 #include "tls.h"
 
 struct conn;
+struct inflight;
+struct inflight_share;
 
 struct conn_events {
 	/* Only for conn_dial() and TLS handshakes: connected, and if asked for, TLS established. NULL: not wanted. */
@@ -101,7 +103,8 @@ struct bytes conn_input(struct conn *c);
 bool conn_has_unread(const struct conn *c);
 /* Take N bytes (at most what conn_input() showed) off the front. */
 void conn_consume(struct conn *c, size_t n);
-/* Do not call on_input before N bytes are buffered, and make room for them now: for a literal's body. 0 or 1: at any.
+/* Do not call on_input before N bytes are buffered: for a literal's body. 0 or 1: at any. Memory is allocated only as
+ * the bytes arrive, unless the peer is a daemon. A client's on_input comes early when conn_admit_input() fails.
  * Reading also stops by itself while CONN_INPUT_MAX bytes or N, whichever is more, wait unconsumed. */
 void conn_want(struct conn *c, size_t n);
 #define CONN_INPUT_MAX (128 * 1024)
@@ -117,10 +120,33 @@ void conn_write(struct conn *c, struct bytes b);
 void conn_write_through(struct conn *c, struct bytes b);
 /* Queue B without copying (large bodies); RELEASE(ARG) is called exactly once, when B is no longer needed. */
 void conn_write_lent(struct conn *c, struct bytes b, loop_fn *release, void *arg);
-/* Bytes queued and not yet taken by the system. Long answers stop at CONN_OUTPUT_HIGH and go on at on_drained. */
+/* Bytes queued and not yet taken by the system. */
 size_t conn_pending(const struct conn *c);
 #define CONN_OUTPUT_HIGH (256 * 1024)
 #define CONN_OUTPUT_LOW (64 * 1024)
+/* Whether answers have to stop: CONN_OUTPUT_HIGH bytes wait, or far fewer while memory is short. If so, on_drained
+ * follows. */
+bool conn_is_full(struct conn *c);
+
+/* The peer is a client that has not logged in yet. Its buffers count against INFLIGHT, which must outlive the
+ * connection. While its output is full, nothing is read and on_input is not called; on_input follows on_drained if
+ * input waits. An owner that runs several commands in one on_input checks conn_is_full() between them. */
+void conn_serve_client(struct conn *c, struct inflight *inflight);
+/* Only count the buffers: for a connection to a server that acts for USER. */
+void conn_join_budget(struct conn *c, struct inflight *inflight, const char *user);
+/* From now on the connection counts against the share of USER. NULL: against the total only. */
+void conn_set_user(struct conn *c, const char *user);
+#define CONN_NO_LOGIN "" /* the user of all connections without a login */
+/* inflight_charge() for the connection's user. SHARE may outlive the connection; inflight_set() releases it then. */
+bool conn_charge(struct conn *c, struct inflight_share *share, uint64_t n);
+/* Whether the connection's user or the daemon has used up the budget, so that buffers should be small. */
+bool conn_is_short_of_memory(const struct conn *c);
+/* The input is an incomplete command: count it as a message until it is consumed. Returns NULL, or a static text that
+ * names the limit if the command has to be dropped. After the login, CONN_SMALL_INPUT bytes are never refused. */
+const char *conn_admit_input(struct conn *c);
+#define CONN_SMALL_INPUT (64 * 1024)
+/* The command is complete, and the owner counts it from now on. */
+void conn_release_input(struct conn *c);
 
 /* How long the machine at the other end may answer nothing, not even its TCP, until the connection ends with a reason:
  * those of daemons, and all others. Counted in seconds where nothing is under way. A peer that answers and does not

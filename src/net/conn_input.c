@@ -31,13 +31,28 @@ void conn_consume(struct conn *c, size_t n)
 	if (c->in_at == c->in.n) {
 		buffer_fini(&c->in);
 		c->in_at = 0;
+	} else if (c->budget.is_client && n > LOOP_SCRATCH_SIZE) {
+		/* A few bytes behind a large message must not keep its memory. */
+		struct buffer rest = { 0 };
+
+		buffer_add(&rest, conn_input(c));
+		buffer_fini(&c->in);
+		c->in = rest;
+		c->in_at = 0;
 	}
+	conn_count_buffers(c);
 	conn_update_reading(c);
+}
+
+/* By the owner, or because a client does not read its answers. Output that conn_hold() keeps back cannot drain. */
+static bool is_input_paused(const struct conn *c)
+{
+	return c->is_paused || (c->budget.is_client && c->was_high && !c->is_held);
 }
 
 static bool may_deliver(const struct conn *c)
 {
-	return c->state == CONN_OPEN && !c->is_paused && !c->is_handshaking;
+	return c->state == CONN_OPEN && !is_input_paused(c) && !c->is_handshaking;
 }
 
 /* Copy what the owner left in the scratch memory to a buffer of its own. */
@@ -88,7 +103,7 @@ void conn_deliver(struct conn *c)
 	if (c->stage != NULL && may_deliver(c))
 		conn_stage_input(c, input_room(c));
 	n = conn_input(c).n;
-	if (may_deliver(c) && n > 0 && n >= c->want && c->events->on_input != NULL)
+	if (may_deliver(c) && n > 0 && (n >= c->want || conn_admit_input(c) != NULL) && c->events->on_input != NULL)
 		c->events->on_input(c, c->arg);
 	conn_keep_view(c);
 	if (c->in_at > 0 && (c->in_at >= c->in.n / 2 || c->in.n == 0)) {
@@ -97,28 +112,45 @@ void conn_deliver(struct conn *c)
 	}
 	if (c->stage != NULL)
 		after_stage(c);
+	conn_count_buffers(c);
 	conn_update_reading(c);
 }
 
 static bool holds_input_back(const struct conn *c)
 {
-	return c->is_paused && c->state == CONN_OPEN && !c->is_handshaking;
+	return is_input_paused(c) && c->state == CONN_OPEN && !c->is_handshaking;
 }
 
 /* How much one read takes. Answers to our own questions come in larger pieces than what clients send: a frontend that
  * passes mail on then wakes its peers less often. */
 static size_t read_size(const struct conn *c)
 {
+	if (conn_is_short_of_memory(c))
+		return CONN_SHORT_BUFFER;
 	if (c->ssl != NULL || c->stage != NULL)
 		return LOOP_PACKED_SIZE;
 	return c->host != NULL ? LOOP_SCRATCH_SIZE : CONN_INPUT_MAX;
+}
+
+/* How much one read adds to the HAVE bytes that are buffered. A client's announcement allocates nothing: the buffer
+ * grows with what has arrived, in a few large steps, and is filled in small ones that the budget can refuse. */
+static size_t reserve_input(struct conn *c, size_t have)
+{
+	const size_t missing = c->want > have + CONN_SHORT_BUFFER ? c->want - have : CONN_SHORT_BUFFER;
+	const size_t step = c->is_daemon ? 1u << 30 : 3 * have + CONN_SHORT_BUFFER;
+	size_t room = missing < step ? missing : step;
+
+	if (!c->is_daemon && c->in.cap - c->in.n >= CONN_SHORT_BUFFER && c->in.cap - c->in.n < room)
+		room = c->in.cap - c->in.n;
+	(void)buffer_reserve(&c->in, room);
+	return c->budget.is_client && room > LOOP_SCRATCH_SIZE ? LOOP_SCRATCH_SIZE : room;
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 {
 	struct conn *c = h->data;
 	size_t have = conn_input(c).n;
-	size_t room = 16384;
+	size_t room;
 
 	(void)suggested;
 	if (holds_input_back(c)) {
@@ -129,9 +161,8 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 		*buf = uv_buf_init((char *)loop_scratch(c->loop), (unsigned)read_size(c));
 		return;
 	}
-	if (c->want > have && c->want - have > room)
-		room = c->want - have;
-	*buf = uv_buf_init((char *)buffer_reserve(&c->in, room), (unsigned)(room > 1u << 30 ? 1u << 30 : room));
+	room = reserve_input(c, have);
+	*buf = uv_buf_init((char *)c->in.p + c->in.n, (unsigned)room);
 }
 
 void conn_ended(struct conn *c)
@@ -201,14 +232,14 @@ void conn_update_reading(struct conn *c)
 
 	if (c->state == CONN_CLOSED || c->state == CONN_DIALING)
 		return;
-	if (has_more && !c->is_paused && input_room(c) > 0)
+	if (has_more && !is_input_paused(c) && input_room(c) > 0)
 		conn_kick(c);
 	if (c->state == CONN_FLUSHING || c->has_eof)
 		should = false;
 	else if (c->state == CONN_LINGERING || c->is_handshaking)
 		should = true;
 	else
-		should = !c->is_paused && !has_more && (c->has_view || input_room(c) > 0);
+		should = !is_input_paused(c) && !has_more && (c->has_view || input_room(c) > 0);
 	/* Most peers are silent during a pause, as they wait for an answer. So the socket stays watched until input
 	 * comes, which saves system calls. */
 	if (should == c->is_reading || (holds_input_back(c) && !c->has_eof))

@@ -33,8 +33,11 @@ static void flushed(struct conn *c)
 			conn_finish(c, NULL);
 		return;
 	}
-	if (c->was_high && conn_pending(c) <= CONN_OUTPUT_LOW) {
+	conn_count_buffers(c);
+	if (c->was_high && conn_pending(c) <= CONN_OUTPUT_LOW && !conn_is_full(c)) {
 		c->was_high = false;
+		if (c->budget.is_client)
+			conn_kick(c);
 		if (c->state == CONN_OPEN && c->events->on_drained != NULL)
 			c->events->on_drained(c, c->arg);
 	}
@@ -167,6 +170,8 @@ static void wrote(struct conn *c)
 {
 	if (conn_pending(c) >= CONN_OUTPUT_HIGH)
 		c->was_high = true;
+	if (conn_pending(c) >= CONN_OUTPUT_LOW)
+		conn_count_buffers(c);
 	conn_mark_dirty(c);
 }
 
@@ -215,6 +220,16 @@ void conn_write_lent(struct conn *c, struct bytes b, loop_fn *release, void *arg
 	}
 	out_add_lent(first_queue(c), b, release, arg);
 	wrote(c);
+}
+
+bool conn_is_full(struct conn *c)
+{
+	const size_t n = conn_pending(c);
+
+	if (n < CONN_SHORT_BUFFER || (n < CONN_OUTPUT_HIGH && !conn_is_short_of_memory(c)))
+		return false;
+	c->was_high = true;
+	return true;
 }
 
 size_t conn_pending(const struct conn *c)

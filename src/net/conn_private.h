@@ -9,6 +9,7 @@
 
 #include "buffer.h"
 #include "conn.h"
+#include "inflight.h"
 #include "list.h"
 
 /* A piece of output: either DATA behind it (cap > 0, room for more at its end) or lent memory with its release. */
@@ -63,6 +64,18 @@ struct conn_life {
 	uint64_t unanswered_ms; /* since when its machine answers nothing; 0: it does */
 };
 
+/* conn_budget.c */
+struct conn_budget {
+	struct inflight *inflight; /* NULL: nothing is counted */
+	struct inflight_user *user;
+	struct inflight_share input; /* conn_admit_input() */
+	size_t counted;              /* all other bytes in the buffers, as last reported */
+	bool is_client, is_anonymous;
+};
+
+/* The size of one read, and the high-water mark of the output, while memory is short. */
+#define CONN_SHORT_BUFFER (16 * 1024)
+
 struct conn {
 	uv_tcp_t tcp;
 	uv_timer_t timer;
@@ -93,6 +106,7 @@ struct conn {
 	uint64_t timeout_ms, last_ms;
 	uint64_t closed_ms;
 	struct conn_life life;
+	struct conn_budget budget;
 	struct fault *why; /* owned; reason for on_closed */
 	struct conn_count *count;
 	struct dial *dial; /* while DIALING */
@@ -130,6 +144,10 @@ void conn_update_reading(struct conn *c);
 void conn_ended(struct conn *c);
 /* Call on_input if there is what it waits for. */
 void conn_deliver(struct conn *c);
+
+/* conn_budget.c: report the present size of the buffers; give everything back. */
+void conn_count_buffers(struct conn *c);
+void conn_leave_budget(struct conn *c);
 
 /* conn_output.c: have the turn flush C. */
 void conn_mark_dirty(struct conn *c);

@@ -10,6 +10,7 @@
 #include "arrival.h"
 
 #define TAG_MAX 64
+#define ANNOUNCEMENT_MAX 32 /* bytes at the end of a line that can announce a literal */
 
 /* With room for an ID of 30 fields of 1,024 bytes (RFC 2971 section 3.3). */
 const struct imap_frame_limits imap_limits_before_login = {
@@ -23,6 +24,7 @@ void imap_input_init(struct imap_input *i, const struct imap_input_class *class,
 	i->config = config;
 	i->inflight = inflight;
 	i->conn = conn;
+	conn_serve_client(conn, inflight);
 }
 
 void imap_input_fini(struct imap_input *i)
@@ -33,7 +35,7 @@ void imap_input_fini(struct imap_input *i)
 
 bool imap_input_hold(struct imap_input *i, size_t n)
 {
-	return inflight_set(i->inflight, &i->share, n);
+	return conn_charge(i->conn, &i->share, n);
 }
 
 static void arrives_too_slowly(void *arg)
@@ -43,29 +45,50 @@ static void arrives_too_slowly(void *arg)
 	i->class->bye(i, "[LIMIT] the message comes too slowly");
 }
 
-/* A command of NEED bytes comes: let it in, or refuse and skip it. */
+/* There is no room for the command that the input begins with: answer it, and drop its first N bytes. */
+static void refuse_for_memory(struct imap_input *i, const char *text, size_t n)
+{
+	const struct bytes in = conn_input(i->conn);
+	const size_t length = bytes_find(bytes_sub(in, 0, TAG_MAX), ' ');
+	const struct bytes tag = length > 0 && length < TAG_MAX ? bytes_sub(in, 0, length) : BYTES_LIT("*");
+
+	i->class->refuse(i, &(struct imap_refusal){ FRAME_MORE, tag, "NO [LIMIT]", text });
+	conn_consume(i->conn, n);
+}
+
+/* Wait until the command has NEED bytes, or refuse and skip it if there is no room for those that have arrived. */
 static void await_command(struct imap_input *i, size_t need)
 {
-	struct bytes in = conn_input(i->conn);
-	size_t n = bytes_find(in, ' ');
+	const size_t have = conn_input(i->conn).n, line_start = i->framer.segment;
+	const char *refusal = i->framer.is_skipping ? NULL : conn_admit_input(i->conn);
 
-	if (need <= IMAP_SMALL_COMMAND || imap_input_hold(i, need)) {
+	if (refusal == NULL) {
 		conn_want(i->conn, need);
-		if (need > IMAP_SMALL_COMMAND && i->arrival == NULL)
+		if (need > CONN_SMALL_INPUT && i->arrival == NULL)
 			i->arrival = arrival_watch(i->conn, config_number(i->config, "imap_stall_timeout_s") * 1000,
 			                           arrives_too_slowly, i);
 		return;
 	}
-	i->class->refuse(i, &(struct imap_refusal){ .found = FRAME_MORE,
-	                                            .tag = n > 0 && n < TAG_MAX ? bytes_sub(in, 0, n) : BYTES_LIT("*"),
-	                                            .status = "NO [LIMIT]",
-	                                            .text = "too many messages at once, try later" });
-	(void)imap_input_hold(i, 0);
-	/* What is missing is the rest of a literal, and the end of its line. */
-	i->framer = (struct imap_framer){ .skip = need >= 2 && need - 2 > in.n ? need - 2 - in.n : 0,
-		                          .is_skipping = true };
-	conn_consume(i->conn, in.n);
+	arrival_end(&i->arrival);
 	conn_want(i->conn, 0);
+	i->framer = (struct imap_framer){ .is_skipping = true };
+	if (need > have + 2) {
+		i->framer.skip = need - 2 - have; /* the rest of a literal; NEED includes a line end behind it */
+		refuse_for_memory(i, refusal, have);
+	} else {
+		/* The end of an incomplete line stays, or a literal that it announces would be read as commands. */
+		refuse_for_memory(i, refusal,
+		                  have - line_start > ANNOUNCEMENT_MAX ? have - ANNOUNCEMENT_MAX : line_start);
+	}
+}
+
+static void run_command(struct imap_input *i, size_t n)
+{
+	conn_release_input(i->conn);
+	if (n <= CONN_SMALL_INPUT || imap_input_hold(i, n))
+		i->class->command(i, n);
+	else
+		refuse_for_memory(i, i->share.refusal, n);
 }
 
 bool imap_input_read(struct imap_input *i, const struct imap_frame_limits *limits, uint64_t value_max)
@@ -74,8 +97,11 @@ bool imap_input_read(struct imap_input *i, const struct imap_frame_limits *limit
 	struct fault why = { 0 };
 	struct bytes tag;
 	size_t n = 0;
-	enum imap_frame found = imap_framer_next(&i->framer, conn_input(i->conn), limits, &n, &tag, &why);
+	enum imap_frame found;
 
+	if (conn_is_full(i->conn))
+		return false;
+	found = imap_framer_next(&i->framer, conn_input(i->conn), limits, &n, &tag, &why);
 	if (found != FRAME_MORE) {
 		conn_want(i->conn, 0);
 		arrival_end(&i->arrival);
@@ -85,7 +111,7 @@ bool imap_input_read(struct imap_input *i, const struct imap_frame_limits *limit
 		await_command(i, n);
 		return false;
 	case FRAME_COMMAND:
-		i->class->command(i, n);
+		run_command(i, n);
 		return true;
 	case FRAME_CONTINUE:
 		i->class->write(i, BYTES_LIT("+ go ahead\r\n"));

@@ -1,6 +1,6 @@
 /* imap_input.h - what comes from an IMAP client, on a frontend and on a backend alike: bytes are framed into commands,
- * literals are asked for, and a command over a limit is refused and skipped. One of more than IMAP_SMALL_COMMAND bytes
- * is let in only while max_inflight has room for it, and only as long as it comes (imap_stall_timeout_s).
+ * literals are asked for, and a command over a limit is refused and skipped. One of more than CONN_SMALL_INPUT bytes
+ * is read only while the memory budget has room for what has arrived, and while more arrives (imap_stall_timeout_s).
  *
  * The owner (imap_session.c, fe_imap_session.c) embeds a struct imap_input, calls imap_input_read() when it is ready
  * for a command, and does what the class's functions are told. On the connection's loop. */
@@ -11,9 +11,6 @@
 #include "conn.h"
 #include "imap_framer.h"
 #include "inflight.h"
-
-/* A command of so many bytes is not counted against max_inflight while it is read. */
-#define IMAP_SMALL_COMMAND (64u << 10)
 
 struct arrival;
 struct imap_input;
@@ -41,7 +38,7 @@ struct imap_input {
 	const struct config *config; /* lent */
 	struct conn *conn;           /* lent until on_closed */
 	struct inflight *inflight;   /* lent */
-	struct inflight_share share; /* of the command that is read, or at hand */
+	struct inflight_share share; /* of the command at hand */
 	struct imap_framer framer;
 	struct arrival *arrival; /* of a large command that comes; NULL: none does */
 };
@@ -55,8 +52,8 @@ void imap_input_fini(struct imap_input *i);
 /* What one may send who is not logged in; the owner's limits may be lower. */
 extern const struct imap_frame_limits imap_limits_before_login;
 
-/* One step of framing. VALUE_MAX: what a metadata value may have, for its refusal. False: more input is needed, or the
- * connection ends. */
+/* One step of framing. VALUE_MAX: what a metadata value may have, for its refusal. False: more input is needed, the
+ * output is full, or the connection ends. */
 bool imap_input_read(struct imap_input *i, const struct imap_frame_limits *limits, uint64_t value_max);
 
 /* Take one line that is no command: a step of a login, or DONE. LINE_R is without its line end; free it with
@@ -65,7 +62,8 @@ bool imap_input_line(struct imap_input *i, size_t max, struct bytes *line_r);
 /* Wipes it. */
 void imap_line_free(struct bytes *line);
 
-/* Count N bytes for the command at hand against max_inflight, in all. False: it is too much now; nothing changed. */
+/* Count N bytes for the command at hand against the user's share of the budget, in all. False: there is no room;
+ * i->share.refusal names the limit. */
 bool imap_input_hold(struct imap_input *i, size_t n);
 
 #endif

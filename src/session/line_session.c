@@ -15,6 +15,7 @@ void line_session_init(struct line_session *s, const struct line_class *class, c
 	s->class = class;
 	s->server = *server;
 	s->conn = conn;
+	conn_serve_client(conn, server->inflight);
 	login_init(&s->login, class->login, server->login_service, conn, &s->identity, s);
 }
 
@@ -115,6 +116,7 @@ void line_session_login(struct line_session *s, enum login_result result)
 	}
 	line_session_enter(s, LINE_COMMAND);
 	if (result == LOGIN_OK) {
+		conn_set_user(s->conn, s->identity.user);
 		s->class->logged_in(s);
 		return;
 	}
@@ -148,6 +150,13 @@ static size_t line_max(const struct line_session *s, struct bytes in)
 	return is_login && max < LOGIN_LINE_MAX ? LOGIN_LINE_MAX : max;
 }
 
+bool line_session_has_line(const struct line_session *s)
+{
+	const struct bytes in = conn_input(s->conn);
+
+	return bytes_find(in, '\n') < in.n;
+}
+
 bool line_session_read(struct line_session *s)
 {
 	struct bytes in = conn_input(s->conn);
@@ -156,6 +165,8 @@ bool line_session_read(struct line_session *s)
 	struct bytes line;
 	char *copy;
 
+	if (conn_is_full(s->conn))
+		return false;
 	if (n >= max) {
 		if (s->server.limits_hit != NULL)
 			(void)atomic_fetch_add(s->server.limits_hit, 1);

@@ -52,6 +52,7 @@ struct line_server {
 	struct tls_context *tls; /* NULL: TLS is not configured */
 	atomic_uint_fast64_t *login_failures;
 	atomic_uint_fast64_t *limits_hit; /* counts lines that are too long; NULL: nobody does */
+	struct inflight *inflight;        /* NULL: the daemon has no memory budget */
 };
 
 struct line_session {
@@ -82,8 +83,10 @@ void line_session_refusef(struct line_session *s, const char *fmt, ...) __attrib
 void line_session_end(struct line_session *s, const char *text);
 
 /* Read one line from the connection and do what it says: a step of the login in LINE_SASL, else a command. False: none
- * is complete, or it was too long and the session ends. */
+ * is complete, the output is full, or it was too long and the session ends. */
 bool line_session_read(struct line_session *s);
+/* Whether a complete line waits in the input. */
+bool line_session_has_line(const struct line_session *s);
 /* A step of the login has RESULT: answer it. */
 void line_session_login(struct line_session *s, enum login_result result);
 /* The same for one that had to wait: done() of a login_class. */

@@ -30,8 +30,8 @@ static void front_send(struct managesieve_front *f, struct buffer *given)
 static void front_set_timeout(struct managesieve_front *f)
 {
 	const struct config *c = f->line.server.config;
-	uint64_t seconds = front_has_user(f) && f->share.bytes == 0 ? config_number(c, "sieve_timeout_s")
-	                                                            : config_number(c, "sieve_login_timeout_s");
+	uint64_t seconds = front_has_user(f) && !f->awaits_script ? config_number(c, "sieve_timeout_s")
+	                                                          : config_number(c, "sieve_login_timeout_s");
 
 	conn_set_timeout(f->line.conn, seconds * 1000);
 }
@@ -129,6 +129,7 @@ static void front_dispatch(struct managesieve_front *f, const struct managesieve
 		break;
 	case MANAGESIEVE_UNAUTHENTICATE:
 		identity_fini(&f->line.identity);
+		conn_set_user(f->line.conn, CONN_NO_LOGIN);
 		line_session_reply(&f->line, "OK \"logged out\"");
 		break;
 	default:
@@ -167,7 +168,12 @@ static void front_take_line(struct managesieve_front *f, size_t size)
 
 	conn_consume(f->line.conn, size);
 	conn_want(f->line.conn, 0);
-	if (f->refusal != NULL)
+	f->awaits_script = false;
+	if (f->refusal == NULL && size > CONN_SMALL_INPUT && !conn_charge(f->line.conn, &f->share, size))
+		f->no_room = f->share.refusal;
+	if (f->no_room != NULL)
+		line_session_refusef(&f->line, "NO (TRYLATER) \"%s\"", f->no_room);
+	else if (f->refusal != NULL)
 		line_session_refuse(&f->line, f->refusal);
 	else if (f->line.state == LINE_SASL) /* what is not a string cancels it */
 		line_session_login(&f->line, login_line(&f->line.login, managesieve_read_string(line, &a, &response)
@@ -175,7 +181,9 @@ static void front_take_line(struct managesieve_front *f, size_t size)
 		                                                                : BYTES_LIT("*")));
 	else if (bytes_trim(line).n > 0)
 		front_command(f, line, &a);
-	f->refusal = NULL;
+	f->refusal = f->no_room = NULL;
+	if (f->line.state != MANAGESIEVE_BUSY)
+		(void)conn_charge(f->line.conn, &f->share, 0);
 	arena_fini(&a);
 }
 
@@ -189,14 +197,15 @@ static void front_count_limit(struct managesieve_front *f)
 static bool front_await(struct managesieve_front *f, uint64_t size)
 {
 	size_t has = conn_input(f->line.conn).n;
+	const char *no_room;
 
+	f->awaits_script = size > MANAGESIEVE_LINE_MAX;
 	if (size > MANAGESIEVE_FRAME_MAX) {
 		f->refusal = "NO (QUOTA/MAXSIZE) \"the script is too large\"";
-	} else if (!inflight_set(f->inflight, &f->share, size > MANAGESIEVE_LINE_MAX ? size : 0)) {
-		f->refusal = "NO (TRYLATER) \"the server is busy\"";
+	} else if (f->awaits_script && (no_room = conn_admit_input(f->line.conn)) != NULL) {
+		f->no_room = no_room;
 	} else {
-		/* In steps, so that announcing a literal takes no memory. */
-		conn_want(f->line.conn, size > has && has >= MANAGESIEVE_LINE_MAX ? (size_t)size + 1 : has + 1);
+		conn_want(f->line.conn, (size > has ? (size_t)size : has) + 1);
 		return true;
 	}
 	front_count_limit(f);
@@ -232,21 +241,21 @@ static bool front_read(struct managesieve_front *f)
 
 static bool front_may_read(const struct managesieve_front *f)
 {
-	return (f->line.state == LINE_COMMAND || f->line.state == LINE_SASL) &&
-	       conn_pending(f->line.conn) < CONN_OUTPUT_HIGH;
+	return (f->line.state == LINE_COMMAND || f->line.state == LINE_SASL) && !conn_is_full(f->line.conn);
 }
 
 static void front_run(struct line_session *line)
 {
 	struct managesieve_front *f = front_of(line);
+	bool needs_input = false;
 
 	if (f->is_reading)
 		return;
 	f->is_reading = true;
-	while (front_may_read(f) && front_read(f))
-		continue;
+	while (!needs_input && front_may_read(f))
+		needs_input = !front_read(f);
 	f->is_reading = false;
-	if (f->is_eof && front_may_read(f))
+	if (f->is_eof && needs_input)
 		line_session_end(line, NULL);
 	if (line->state != LINE_ENDING)
 		front_set_timeout(f);
@@ -270,6 +279,7 @@ void managesieve_answer_lines(struct managesieve_front *f, struct bytes lines)
 {
 	if (f->line.state == LINE_ENDING)
 		return;
+	(void)conn_charge(f->line.conn, &f->share, 0);
 	front_write_answer(f, lines);
 	line_session_enter(&f->line, LINE_COMMAND);
 	front_run(&f->line);
@@ -341,9 +351,8 @@ static void front_on_closed(struct conn *c, void *arg, const struct fault *why)
 {
 	struct managesieve_front *f = front_of(arg);
 
-	(void)c;
 	(void)why;
-	(void)inflight_set(f->inflight, &f->share, 0);
+	(void)conn_charge(c, &f->share, 0);
 	line_session_fini(&f->line);
 	f->role->closed(f);
 }
@@ -364,7 +373,7 @@ static const char *const front_login_texts[] = {
 	.too_many_errors = "BYE \"too many errors\"", .too_long = "BYE \"the line is too long\"", .errors_max = 10
 
 void managesieve_init(struct managesieve_front *f, const struct managesieve_role *role,
-                      const struct line_server *server, struct inflight *inflight, struct conn *conn)
+                      const struct line_server *server, struct conn *conn)
 {
 	static const struct conn_events events = {
 		.on_ready = front_on_tls,
@@ -382,7 +391,6 @@ void managesieve_init(struct managesieve_front *f, const struct managesieve_role
 	static const struct line_class of_backend = { FRONT_LINES, .login = &proxies };
 
 	f->role = role;
-	f->inflight = inflight;
 	line_session_init(&f->line, role->serves_frontends ? &of_backend : &of_frontend, server, conn);
 	conn_set_events(conn, &events, &f->line);
 	front_set_timeout(f);

@@ -26,16 +26,16 @@ struct managesieve_role {
 struct managesieve_front {
 	struct line_session line;
 	const struct managesieve_role *role;
-	struct inflight *inflight;
-	struct inflight_share share;
-	const char *refusal; /* the answer to the command that is being skipped; NULL: none is */
-	uint64_t to_skip;    /* bytes of it, up to the end of a literal */
-	bool is_eof, is_reading;
+	struct inflight_share share; /* of a large command while the role works on it */
+	const char *refusal;         /* the answer to the command that is being skipped; NULL: none is */
+	const char *no_room;         /* instead: the memory budget's refusal of it */
+	uint64_t to_skip;            /* bytes of it, up to the end of a literal */
+	bool is_eof, is_reading, awaits_script;
 };
 
 /* F is zeroed; it takes the events of CONN. The role then greets, or ends the session with line_session_end(). */
 void managesieve_init(struct managesieve_front *f, const struct managesieve_role *role,
-                      const struct line_server *server, struct inflight *inflight, struct conn *conn);
+                      const struct line_server *server, struct conn *conn);
 void managesieve_greet(struct managesieve_front *f);
 
 /* Each answers, unless the session is ending. The next command may begin from within. */

@@ -294,10 +294,10 @@ static bool take_room(struct session *s, struct command *cmd, struct appending *
 {
 	struct backend *b = s->client.backend;
 
-	if (inflight_set(&b->inflight, &ap->sub->share, ap->sub->share.bytes + n))
+	if (conn_charge(s->client.conn, &ap->sub->share, ap->sub->share.bytes + n))
 		return true;
 	atomic_fetch_add(&b->counters.limits_hit, 1);
-	(void)answer_no(cmd, "LIMIT", "too many messages at once, try later");
+	(void)answer_no(cmd, "LIMIT", ap->sub->share.refusal);
 	return false;
 }
 
@@ -313,7 +313,8 @@ static bool add_url(struct session *s, struct command *cmd, struct appending *ap
 {
 	struct store_view *v = session_view(s, cmd);
 	enum url_result result = URL_BAD;
-	size_t before = ap->sub->body.n;
+	struct section_reader section = { 0 };
+	bool has_room = true;
 	struct imap_url url;
 	struct fault why;
 
@@ -322,11 +323,20 @@ static bool add_url(struct session *s, struct command *cmd, struct appending *ap
 	if (imap_url_parse(text, &s->client.backend->limits->command, &cmd->arena, &url, &why) &&
 	    url_is_here(s->client.backend->cfg, &url) && url.access == URL_ACCESS_NONE &&
 	    (url.user.p == NULL || bytes_equal(url.user, ap->reader.user)))
-		result = url_read(v, &ap->reader, &url, limit, &ap->sub->body, &why);
+		result = url_open(v, &ap->reader, &url, &section, &why);
+	while (result == URL_READ && section.filter != SECTION_AS_STORED && !section.is_measured)
+		result = url_result_of(section_measure(&section, v, &why));
+	if (result == URL_READ && section.size > limit)
+		result = URL_TOO_BIG;
+	if (result == URL_READ)
+		has_room = take_room(s, cmd, ap, (size_t)section.size);
+	while (result == URL_READ && has_room && section.left > 0)
+		result = url_result_of(section_read(&section, v, limit, &ap->sub->body, &why));
+	section_close(&section);
 	store_view_close(&v);
 	switch (result) {
 	case URL_READ:
-		return take_room(s, cmd, ap, ap->sub->body.n - before);
+		return has_room;
 	case URL_TOO_BIG:
 		return too_big(s, cmd);
 	case URL_FAILED:
@@ -449,6 +459,7 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	ap->count = cmd->c.message_count;
 	ap->sub = submission_new(&s->client);
 	arena_on_free(&cmd->arena, free_unsent, ap);
+	(void)imap_input_hold(&s->input, 0); /* the input is freed once it is copied */
 	if (!take_room(s, cmd, ap, total))
 		return CMD_DONE;
 	(void)buffer_reserve(&ap->sub->body, total);

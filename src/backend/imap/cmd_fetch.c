@@ -1,10 +1,11 @@
 /* FETCH, UID FETCH (RFC 3501 sections 6.4.5 and 7.4.2).
  *
  * If a body is asked for without PEEK, \Seen is set first, for all messages at once, and committed; then the answers go
- * out message by message as fast as the client takes them (fetch_answer.c).
+ * out in pieces as fast as the client takes them (fetch_answer.c).
  *
  * A message whose bytes are damaged waits until they are repaired from another member; where they cannot be it is left
- * out, the others are answered, and the command ends with NO. */
+ * out, the others are answered, and the command ends with NO. If a message becomes unreadable after a part of it has
+ * been sent, the connection ends, because a literal cannot be taken back. */
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
@@ -14,18 +15,16 @@
 #include "limit.h"
 
 #define FETCH_TURN 500 /* messages in one turn of the loop */
-#define FETCH_SLOW 20  /* a message that had to be read for it counts so many in a turn */
 #define FETCH_MENDS 3  /* messages that could not be repaired before one command tries no more */
 
 struct fetching {
 	uint32_t *index;
 	size_t count, at;
 	struct fetch_wanted wanted;
+	struct fetch_answer answer;
 	bool is_broken; /* a message could not be read */
 	lsn_t tried;    /* the body that was last given to be repaired */
 	unsigned not_repaired;
-	bool has_unknown_encoding; /* a part was not to be decoded */
-	bool lacks_part;           /* see fetch_answer.h */
 	struct fault why;
 };
 
@@ -41,63 +40,93 @@ static void repaired(struct client *c, bool is_repaired)
 	session_resume(s, go_on(s, s->cmd));
 }
 
+/* The present message could not be read, as RESULT says. False: it has to be repaired first. */
+static bool skip_unreadable(struct command *cmd, enum store_result result)
+{
+	struct fetching *f = cmd->state;
+
+	if (result == STORE_DAMAGED && f->tried != f->answer.msg.body && f->not_repaired < FETCH_MENDS) {
+		f->tried = f->answer.msg.body;
+		return false;
+	}
+	fetch_answer_drop(&f->answer);
+	if (result == STORE_NO_MAILBOX) {
+		cmd->missed++;
+	} else if (!f->is_broken) {
+		f->why = f->answer.why;
+		f->is_broken = true;
+	}
+	return true;
+}
+
+/* Write one turn's responses. False: a message has to be repaired. */
+static bool write_responses(struct session *s, struct command *cmd, struct store_view *v)
+{
+	struct fetching *f = cmd->state;
+	struct fetch_answer *o = &f->answer;
+	struct selected_reader reader = { .view = v, .mailbox = s->selected->id };
+	struct mailbox m;
+	struct fault why;
+	const bool has_mailbox = selected_mailbox(s->selected, v, &m, &why) == STORE_OK;
+	bool needs_repair = false;
+
+	o->v = v;
+	for (size_t done = 0; f->at < f->count && s->state == SESSION_SELECTED; f->at++, done++) {
+		enum store_result result;
+
+		if (o->phase == FETCH_IDLE) {
+			if (!has_mailbox)
+				f->at = f->count; /* it was deleted: the end tells */
+			if (!has_mailbox || done >= FETCH_TURN || fetch_answer_has_to_wait(o))
+				break;
+			if (m.keyword_count != s->selected->keyword_count) {
+				fetch_answer_flush(o);
+				selected_write_flags(s, &m);
+			}
+			if (!selected_read(&reader, s->selected->uids[f->index[f->at]], &o->msg)) {
+				cmd->missed++;
+				continue;
+			}
+			fetch_answer_begin(o, &m, f->index[f->at] + 1);
+		}
+		result = fetch_answer_continue(o);
+		needs_repair = result != STORE_OK && !skip_unreadable(cmd, result);
+		if (o->phase != FETCH_IDLE)
+			break;
+	}
+	fetch_answer_flush(o);
+	selected_read_end(&reader);
+	return !needs_repair;
+}
+
 static enum cmd_step go_on(struct session *s, struct command *cmd)
 {
 	struct fetching *f = cmd->state;
 	struct store_view *v;
-	struct mailbox m;
-	struct message msg;
-	struct fault why;
-	struct fetch_answer o = { .s = s, .m = &m, .msg = &msg };
-	struct selected_reader reader = { .mailbox = 0 };
-	size_t done = 0;
+	bool needs_repair;
 
 	cmd->resume = go_on;
-	if (s->state != SESSION_SELECTED || (v = session_view(s, cmd)) == NULL)
+	if (s->state != SESSION_SELECTED || (v = session_view(s, cmd)) == NULL) {
+		fetch_answer_drop(&f->answer);
 		return CMD_DONE;
-	o.v = reader.view = v;
-	reader.mailbox = s->selected->id;
-	if (selected_mailbox(s->selected, v, &m, &why) != STORE_OK)
-		f->at = f->count; /* it was deleted: the end tells */
-	if (f->at < f->count && m.keyword_count != s->selected->keyword_count)
-		selected_write_flags(s, &m);
-	for (; f->at < f->count && !session_is_full(s) && done + o.slow * FETCH_SLOW < FETCH_TURN; f->at++, done++) {
-		bool is_whole;
-
-		if (!selected_read(&reader, s->selected->uids[f->index[f->at]], &msg)) {
-			cmd->missed++;
-			continue;
-		}
-		is_whole = fetch_answer_write(&o, &f->wanted, f->index[f->at] + 1);
-		f->has_unknown_encoding = f->has_unknown_encoding || o.has_unknown_encoding;
-		f->lacks_part = f->lacks_part || o.lacks_part;
-		if (is_whole)
-			continue;
-		if (o.is_damaged && f->tried != msg.body && f->not_repaired < FETCH_MENDS) {
-			f->tried = msg.body;
-			fetch_answer_end(&o);
-			selected_read_end(&reader);
-			store_view_close(&v);
-			client_repair(&s->client, msg.body, repaired);
-			return CMD_WANT_COMMIT;
-		}
-		if (!f->is_broken)
-			f->why = o.why;
-		f->is_broken = true;
 	}
-	fetch_answer_end(&o);
-	selected_read_end(&reader);
+	needs_repair = !write_responses(s, cmd, v);
 	store_view_close(&v);
-	if (f->at < f->count)
-		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
+	if (needs_repair) {
+		client_repair(&s->client, f->tried, repaired);
+		return CMD_WANT_COMMIT;
+	}
+	if (f->at < f->count && s->state == SESSION_SELECTED)
+		return fetch_answer_has_to_wait(&f->answer) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	if (f->is_broken)
 		return answer_fault(s, cmd, &f->why);
 	if (cmd->missed > 0 && cmd->missed == f->count && !cmd->c.is_uid)
 		return answer_expunged(cmd);
-	if (f->lacks_part) /* RFC 5257 section 3.2.1 */
+	if (f->answer.lacks_part) /* RFC 5257 section 3.2.1 */
 		return answer_bad(cmd, "a message has no such part");
-	return f->has_unknown_encoding ? answer_no(cmd, "UNKNOWN-CTE", "a part has an encoding that is not known")
-	                               : answer_ok(cmd, "done");
+	return f->answer.has_unknown_encoding
+	               ? answer_no(cmd, "UNKNOWN-CTE", "a part has an encoding that is not known")
+	               : answer_ok(cmd, "done");
 }
 
 /* Where a limit was hit the highest UIDs go first, so that a client that loses the connection goes on below (RFC 9738
@@ -205,6 +234,11 @@ static void keep_partial(struct command *cmd)
 	f->count = last < first ? 0 : (size_t)(last - first + 1);
 }
 
+static void free_answer(void *answer)
+{
+	fetch_answer_fini(answer);
+}
+
 enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 {
 	struct fetching *f = arena_zalloc(&cmd->arena, sizeof(*f));
@@ -212,6 +246,9 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	bool sets_seen = false;
 
 	cmd->state = f;
+	f->answer.s = s;
+	f->answer.wanted = &f->wanted;
+	arena_on_free(&cmd->arena, free_answer, &f->answer);
 	/* "*" is the last message to the one, the last UID that ever was to what is gone. */
 	named.ranges = arena_array(&cmd->arena, named.count, sizeof(*named.ranges));
 	for (size_t i = 0; i < named.count; i++)

@@ -16,7 +16,7 @@
 #include "user_name.h"
 
 #define KEY_NAME ATTRIBUTE_SECRET "urlauth"
-#define FETCH_TURN_NS 5000000u
+#define FETCH_TURN_NS 1000000u
 #define KEY_TRIES 3 /* a mailbox that is deleted again and again while a key is made for it */
 
 struct generating {
@@ -303,16 +303,32 @@ static struct bytes name_of_user(const struct backend *b, struct command *cmd, s
 	return copy;
 }
 
-/* Append what TEXT names; false: nothing that may be told. */
-static bool fetch_url(struct session *s, struct command *cmd, struct store_view *v, struct bytes text,
-                      struct buffer *to)
+struct url_fetch {
+	size_t at; /* of cmd->words */
+	bool is_open;
+	struct arena arena; /* of that URL */
+	struct imap_url url;
+	struct section_reader section;
+};
+
+static void close_url(void *arg)
+{
+	struct url_fetch *f = arg;
+
+	section_close(&f->section);
+	arena_fini(&f->arena);
+	f->is_open = false;
+}
+
+/* Open the present URL. False: it names nothing that the user may read. */
+static bool open_url(struct session *s, struct command *cmd, struct store_view *v, struct url_fetch *f)
 {
 	const struct backend *b = s->client.backend;
 	struct url_reader reader = url_reader_of(s);
 	struct imap_url u;
 	struct fault why;
 
-	if (!imap_url_parse(text, &b->limits->command, &cmd->arena, &u, &why) || !url_is_here(b->cfg, &u))
+	if (!imap_url_parse(cmd->c.words[f->at], &b->limits->command, &f->arena, &u, &why) || !url_is_here(b->cfg, &u))
 		return false;
 	if (u.access == URL_ACCESS_NONE) {
 		/* A frontend puts a message together for its user (CATENATE). */
@@ -330,45 +346,81 @@ static bool fetch_url(struct session *s, struct command *cmd, struct store_view 
 		if (!has_token(v, &reader, &u))
 			return false;
 	}
-	return url_read(v, &reader, &u, (size_t)b->limits->max_message, to, &why) == URL_READ;
+	f->url = u;
+	return url_open(v, &reader, &f->url, &f->section, &why) == URL_READ;
+}
+
+/* Send the next piece of the present URL's bytes, or the end of its response. */
+static void send_url_piece(struct session *s, struct store_view *v, struct url_fetch *f)
+{
+	struct buffer piece = { 0 };
+	struct fault why;
+
+	if (f->section.left == 0) {
+		buffer_add_str(&piece, "\r\n");
+		session_write_piece(s, &piece, false);
+		close_url(f);
+		f->at++;
+	} else if (section_read(&f->section, v, section_piece_size(s->client.conn), &piece, &why) == STORE_OK) {
+		session_write_piece(s, &piece, true);
+	} else {
+		session_bye(s, "[UNAVAILABLE] the message cannot be read any more");
+	}
+	buffer_fini(&piece);
+}
+
+/* Read the next piece of the present URL without sending it. Its response begins once all of it has proved readable. */
+static void prepare_url(struct session *s, struct command *cmd, struct store_view *v, struct url_fetch *f)
+{
+	struct buffer line = { 0 };
+	struct fault why;
+
+	f->is_open = (f->is_open || open_url(s, cmd, v, f)) && section_measure(&f->section, v, &why) == STORE_OK &&
+	             f->section.size <= s->client.backend->limits->max_message;
+	if (f->is_open && !f->section.is_measured)
+		return;
+	buffer_add_str(&line, "* URLFETCH ");
+	imap_write_string(&line, cmd->c.words[f->at], false);
+	if (f->is_open) {
+		buffer_add_u8(&line, ' ');
+		imap_write_literal_head(&line, f->section.size, false);
+	} else {
+		buffer_add_str(&line, " NIL\r\n");
+		close_url(f);
+		f->at++;
+	}
+	session_write_piece(s, &line, f->is_open);
+	buffer_fini(&line);
 }
 
 static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 {
 	uint64_t until = clock_mono_ns() + FETCH_TURN_NS;
-	size_t *at = cmd->state;
+	struct url_fetch *f = cmd->state;
 	struct store_view *v;
 
 	cmd->resume = fetch_some;
-	if (s->state == SESSION_ENDING || (v = session_view(s, cmd)) == NULL)
+	if (s->state == SESSION_ENDING || (v = session_view(s, cmd)) == NULL) {
+		if (s->is_in_response)
+			session_bye(s, "[UNAVAILABLE] the message cannot be read any more");
 		return CMD_DONE;
-	while (*at < cmd->c.word_count && !session_is_full(s) && clock_mono_ns() < until) {
-		struct buffer line = { 0 }, bytes = { 0 };
-		struct bytes url = cmd->c.words[(*at)++];
-
-		buffer_add_str(&line, "* URLFETCH ");
-		imap_write_string(&line, url, false);
-		if (fetch_url(s, cmd, v, url, &bytes)) {
-			buffer_add_u8(&line, ' ');
-			imap_write_literal_head(&line, bytes.n, false);
-			session_write(s, buffer_bytes(&line));
-			session_write(s, buffer_bytes(&bytes));
-			session_write_str(s, "\r\n");
-		} else {
-			buffer_add_str(&line, " NIL\r\n");
-			session_write(s, buffer_bytes(&line));
-		}
-		buffer_fini(&line);
-		buffer_fini(&bytes);
+	}
+	while (f->at < cmd->c.word_count && s->state != SESSION_ENDING && !session_is_full(s) &&
+	       clock_mono_ns() < until) {
+		if (s->is_in_response)
+			send_url_piece(s, v, f);
+		else
+			prepare_url(s, cmd, v, f);
 	}
 	store_view_close(&v);
-	if (*at < cmd->c.word_count)
+	if (f->at < cmd->c.word_count)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	return answer_ok(cmd, "done");
 }
 
 enum cmd_step cmd_urlfetch(struct session *s, struct command *cmd)
 {
-	cmd->state = arena_zalloc(&cmd->arena, sizeof(size_t));
+	cmd->state = arena_zalloc(&cmd->arena, sizeof(struct url_fetch));
+	arena_on_free(&cmd->arena, close_url, cmd->state);
 	return fetch_some(s, cmd);
 }

@@ -1,12 +1,10 @@
 /* fetch_answer.c - one message's FETCH response. ENVELOPE and structures are the texts kept since the message came.
  *
- * A message's answer goes out when all of it could be read. */
+ * A step writes one item, or reads one piece of a section. A step that fails changes nothing, so it can be repeated. */
 #include "fetch_answer.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "annotation.h"
 #include "selected.h"
 #include "email_id.h"
@@ -14,9 +12,12 @@
 #include "imap_flags.h"
 #include "imap_writer.h"
 
-#define FETCH_LENT 65536         /* bodies of at least so much are handed to the connection without another copy */
 #define FETCH_BATCH 16384        /* short answers are handed over together */
-#define FETCH_PREVIEW_READ 65536 /* bytes of a message whose preview is not kept */
+#define FETCH_COLLECT (1u << 20) /* longer responses are streamed */
+#define FETCH_TURN_WORK (1u << 20)
+#define FETCH_ITEM_WORK 64
+#define UNSOLICITED_WORK_FACTOR 4 /* an unsolicited response may read this multiple of its size limit */
+#define FETCH_PREVIEW_READ 65536  /* bytes of a message whose preview is not kept */
 
 /* For the fixed words of every answer: inlined, their length is known and the copy is a store. */
 static inline void add_fixed(struct buffer *b, const char *text)
@@ -45,83 +46,40 @@ static bool was_set_seen(const struct fetch_wanted *w, uint32_t uid)
 static struct bytes blob_of(struct fetch_answer *o)
 {
 	if (!o->has_blob) {
-		o->has_blob = true;
-		if (store_view_structure(o->v, o->msg->body, &o->blob, &o->why) == STORE_FAILED)
-			o->is_broken = true;
+		enum store_result result = store_view_structure(o->v, o->msg.body, &o->blob, &o->why);
+
+		o->has_blob = result == STORE_OK;
+		if (!o->has_blob) {
+			o->blob = BYTES_NONE;
+			o->result = result;
+		}
 	}
 	return o->blob;
 }
 
-static void free_lent(void *arg)
-{
-	free(arg);
-}
-
-/* Take B, which is then empty, as the next piece. What stands in the line of messages before this one goes out first.
- */
-static void add_piece(struct fetch_answer *o, struct buffer *b)
-{
-	if (b == &o->line && o->start > 0) {
-		session_write(o->s, bytes_sub(buffer_bytes(b), 0, o->start));
-		buffer_drop_front(b, o->start);
-		o->start = 0;
-	}
-	if (o->count == o->cap) {
-		o->cap = o->cap == 0 ? 4 : o->cap * 2;
-		o->pieces = must_realloc(o->pieces, o->cap, sizeof(*o->pieces));
-	}
-	o->pieces[o->count++] = *b;
-	*b = (struct buffer){ 0 };
-}
-
-/* Send all pieces, or drop them. */
-static void end_pieces(struct fetch_answer *o, bool is_sent)
-{
-	struct conn *c = o->s->client.conn;
-
-	for (size_t i = 0; i < o->count; i++) {
-		struct buffer *b = &o->pieces[i];
-
-		if (is_sent && b->n >= FETCH_LENT && c != NULL && !o->s->collects_news) {
-			conn_write_lent(c, buffer_bytes(b), free_lent, b->p);
-			continue;
-		}
-		if (is_sent)
-			session_write(o->s, buffer_bytes(b));
-		buffer_fini(b);
-	}
-	o->count = 0;
-}
-
-/* The message is written whole, or to be dropped (IS_SENT false). */
-static void end_message(struct fetch_answer *o, bool is_sent)
-{
-	if (o->count > 0) {
-		add_piece(o, &o->line);
-		end_pieces(o, is_sent);
-		return;
-	}
-	if (!is_sent)
-		o->line.n = o->start;
-	if (o->line.n >= FETCH_BATCH) {
-		session_write(o->s, buffer_bytes(&o->line));
-		buffer_clear(&o->line);
-	}
-}
-
-void fetch_answer_end(struct fetch_answer *o)
-{
-	session_write(o->s, buffer_bytes(&o->line));
-	buffer_fini(&o->line);
-	free(o->pieces);
-}
-
 static bool read_body(struct fetch_answer *o, uint64_t off, uint64_t len, struct buffer *to)
 {
-	enum store_result result = store_view_body(o->v, o->msg->body, off, (size_t)len, to, &o->why);
+	o->result = store_view_body(o->v, o->msg.body, off, (size_t)len, to, &o->why);
+	o->work += len;
+	return o->result == STORE_OK;
+}
 
-	o->is_damaged = o->is_damaged || result == STORE_DAMAGED;
-	return result == STORE_OK;
+/* Whether the present response, with MORE bytes added, is too long to be collected. */
+static bool outgrows_buffer(const struct fetch_answer *o, uint64_t more)
+{
+	const uint64_t size = o->line.n - o->start + more;
+
+	if (o->size_max != 0)
+		return size > o->size_max;
+	return size > FETCH_BATCH &&
+	       size > (conn_is_short_of_memory(o->s->client.conn) ? CONN_OUTPUT_LOW : FETCH_COLLECT);
+}
+
+static void add_separator(struct fetch_answer *o)
+{
+	if (o->has_items)
+		add_fixed(&o->line, " ");
+	o->has_items = true;
 }
 
 /* LEN bytes follow. Some phones wait in vain behind a literal of none. */
@@ -133,47 +91,55 @@ static void begin_string(struct fetch_answer *o, uint64_t len)
 		imap_write_literal_head(&o->line, len, false);
 }
 
-/* A string of LEN bytes of the body from OFF on. */
-static void write_body(struct fetch_answer *o, uint64_t off, uint64_t len)
-{
-	struct buffer body = { 0 };
-
-	begin_string(o, len);
-	if (len == 0)
-		return;
-	if (!read_body(o, off, len, &body) || body.n != len) {
-		o->is_broken = true;
-		buffer_fini(&body);
-		return;
-	}
-	if (len < FETCH_LENT) {
-		buffer_add(&o->line, buffer_bytes(&body));
-		buffer_fini(&body);
-		return;
-	}
-	add_piece(o, &o->line);
-	add_piece(o, &body);
-}
-
-static void clamp(const struct fetch_item *item, uint64_t *off, uint64_t *len)
-{
-	uint64_t skip;
-
-	if (!item->has_partial)
-		return;
-	skip = item->offset < *len ? item->offset : *len;
-	*off += skip;
-	*len -= skip;
-	if (*len > item->length)
-		*len = item->length;
-}
-
 static void write_label(struct fetch_answer *o, const struct fetch_item *item)
 {
+	add_separator(o);
 	buffer_add(&o->line, item->text);
 	if (item->has_partial)
 		buffer_addf(&o->line, "<%llu>", (unsigned long long)item->offset);
 	buffer_add_u8(&o->line, ' ');
+}
+
+/* ITEM as a section; NULL: it is none. */
+static const struct fetch_item *as_section(const struct fetch_item *item)
+{
+	static const struct fetch_item all = { .kind = SECTION_ALL, .text = { (const uint8_t *)"RFC822", 6 } };
+	static const struct fetch_item header = { .kind = SECTION_HEADER,
+		                                  .text = { (const uint8_t *)"RFC822.HEADER", 13 } };
+	static const struct fetch_item text = { .kind = SECTION_TEXT, .text = { (const uint8_t *)"RFC822.TEXT", 11 } };
+
+	switch (item->type) {
+	case FETCH_SECTION:
+	case FETCH_BINARY:
+	case FETCH_BINARY_SIZE:
+		return item;
+	case FETCH_RFC822:
+		return &all;
+	case FETCH_RFC822_HEADER:
+		return &header;
+	case FETCH_RFC822_TEXT:
+		return &text;
+	default:
+		return NULL;
+	}
+}
+
+static bool is_binary(const struct fetch_item *item)
+{
+	return item->type == FETCH_BINARY || item->type == FETCH_BINARY_SIZE;
+}
+
+/* The stored bytes of the section ITEM, and for BINARY those of the part's header. False: there is no such section. */
+static bool find_section(struct fetch_answer *o, const struct fetch_item *item, struct section_range *range_r,
+                         struct section_range *header_r)
+{
+	const struct bytes blob = section_needs_structure(item) ? blob_of(o) : BYTES_NONE;
+
+	o->work += item->part_count > 0 ? blob.n : 0;
+	*header_r = (struct section_range){ 0 };
+	return section_find(&o->msg, blob, item, range_r) &&
+	       (!is_binary(item) || item->part_count == 0 ||
+	        mime_blob_section(blob, item->parts, item->part_count, MIME_MIME, &header_r->off, &header_r->len));
 }
 
 /* Whether all fields of ITEM are kept beside the message: *fields_r is lent as long as the view. */
@@ -190,102 +156,81 @@ static bool has_kept_fields(struct fetch_answer *o, const struct fetch_item *ite
 	return mime_blob_header(blob_of(o), fields_r, &sent);
 }
 
-/* HEADER.FIELDS and .NOT: made from the header. */
-static void write_fields(struct fetch_answer *o, const struct fetch_item *item, uint64_t off, uint64_t len)
+static void write_kept_fields(struct fetch_answer *o, const struct fetch_item *item, struct bytes fields)
 {
-	struct buffer header = { 0 }, picked = { 0 };
-	struct bytes fields;
-	uint64_t from = 0, n;
+	struct buffer picked = { 0 };
+	struct section_range range;
 
-	if (!has_kept_fields(o, item, &fields)) {
-		if (len > 0 && !read_body(o, off, len, &header))
-			o->is_broken = true;
-		fields = buffer_bytes(&header);
-	}
-	mime_header_fields(&picked, fields, item->fields, item->field_count, item->kind == SECTION_FIELDS_NOT);
-	n = picked.n;
-	clamp(item, &from, &n);
-	begin_string(o, n);
-	buffer_add(&o->line, bytes_sub(buffer_bytes(&picked), (size_t)from, (size_t)n));
-	buffer_fini(&header);
+	mime_header_fields(&picked, fields, item->fields, item->field_count, false);
+	o->work += fields.n + item->text.n;
+	range = section_clamp(item, (struct section_range){ 0, picked.n });
+	write_label(o, item);
+	begin_string(o, range.len);
+	buffer_add(&o->line, bytes_sub(buffer_bytes(&picked), (size_t)range.off, (size_t)range.len));
 	buffer_fini(&picked);
 }
 
-static void write_section(struct fetch_answer *o, const struct fetch_item *item)
+/* The size of the open section is known: write what precedes its bytes. */
+static void announce_section(struct fetch_answer *o, const struct fetch_item *item)
 {
-	static const enum mime_section kinds[] = {
-		[SECTION_ALL] = MIME_ALL,           [SECTION_HEADER] = MIME_HEADER, [SECTION_FIELDS] = MIME_HEADER,
-		[SECTION_FIELDS_NOT] = MIME_HEADER, [SECTION_TEXT] = MIME_TEXT,     [SECTION_MIME] = MIME_MIME,
-	};
-	uint64_t off = 0, len = o->msg->size;
+	const uint64_t size = item->type == FETCH_BINARY_SIZE ? 0 : o->section.size;
 
-	write_label(o, item);
-	if ((item->kind != SECTION_ALL || item->part_count > 0) &&
-	    !mime_blob_section(blob_of(o), item->parts, item->part_count, kinds[item->kind], &off, &len)) {
-		buffer_add_str(&o->line, "NIL");
-		return;
+	if (o->size_max != 0 && outgrows_buffer(o, size)) {
+		o->section.left = 0;
+	} else if (item->type == FETCH_BINARY_SIZE) {
+		write_label(o, item);
+		buffer_add_u64(&o->line, o->section.size);
+		o->section.left = 0;
+	} else {
+		write_label(o, item);
+		if (o->section.has_nul)
+			buffer_add_u8(&o->line, '~'); /* literal8 */
+		begin_string(o, size);
 	}
-	if (item->kind == SECTION_FIELDS || item->kind == SECTION_FIELDS_NOT) {
-		write_fields(o, item, off, len);
-		return;
-	}
-	clamp(item, &off, &len);
-	write_body(o, off, len);
+	o->item_phase = FETCH_COPYING;
 }
 
 /* BINARY: the part without its encoding (RFC 3516 section 4). The message as a whole has none. */
-static void write_binary(struct fetch_answer *o, const struct fetch_item *item)
+static void open_binary(struct fetch_answer *o, const struct fetch_item *item, struct section_range range,
+                        struct section_range header_range)
 {
-	struct buffer header = { 0 }, body = { 0 }, decoded = { 0 };
-	uint64_t off = 0, len = o->msg->size, head_off = 0, head_len = 0, from = 0, n;
-	bool is_unknown = false;
-	bool is_there = item->part_count == 0 ||
-	                (mime_blob_section(blob_of(o), item->parts, item->part_count, MIME_ALL, &off, &len) &&
-	                 mime_blob_section(blob_of(o), item->parts, item->part_count, MIME_MIME, &head_off, &head_len));
+	const size_t header_max = o->s->client.backend->mime_limits.header;
+	struct buffer header = { 0 };
+	enum mime_encoding encoding;
 
-	if (is_there && ((head_len > 0 && !read_body(o, head_off, head_len, &header)) ||
-	                 (len > 0 && !read_body(o, off, len, &body))))
-		o->is_broken = true;
-	else if (is_there && !mime_decode_part(buffer_bytes(&header), buffer_bytes(&body), &decoded))
-		is_unknown = true;
-	n = decoded.n;
-	clamp(item, &from, &n);
-	if (is_unknown) {
-		o->has_unknown_encoding = true; /* no item: Roundcube takes NIL for an empty part */
-	} else if (item->type == FETCH_BINARY_SIZE) {
-		buffer_add(&o->line, item->text);
-		buffer_addf(&o->line, " %zu", decoded.n);
-	} else if (!is_there) {
-		write_label(o, item);
-		buffer_add_str(&o->line, "NIL");
-	} else {
-		struct bytes piece = bytes_sub(buffer_bytes(&decoded), (size_t)from, (size_t)n);
-
-		write_label(o, item);
-		if (bytes_find(piece, '\0') < piece.n)
-			buffer_add_u8(&o->line, '~'); /* literal8 */
-		begin_string(o, n);
-		buffer_add(&o->line, piece);
-	}
+	if (header_range.len > 0)
+		(void)read_body(o, header_range.off, header_range.len < header_max ? header_range.len : header_max,
+		                &header);
+	encoding = mime_part_encoding(buffer_bytes(&header));
 	buffer_fini(&header);
-	buffer_fini(&body);
-	buffer_fini(&decoded);
-}
-
-static void write_rfc822(struct fetch_answer *o, enum fetch_type type)
-{
-	uint64_t off = 0, len = o->msg->size;
-
-	buffer_add_str(&o->line, type == FETCH_RFC822          ? "RFC822 "
-	                         : type == FETCH_RFC822_HEADER ? "RFC822.HEADER "
-	                                                       : "RFC822.TEXT ");
-	if (type != FETCH_RFC822 &&
-	    !mime_blob_section(blob_of(o), NULL, 0, type == FETCH_RFC822_HEADER ? MIME_HEADER : MIME_TEXT, &off,
-	                       &len)) {
-		buffer_add_str(&o->line, "NIL");
+	if (o->result != STORE_OK)
+		return;
+	if (encoding == MIME_UNKNOWN_ENCODING) {
+		o->has_unknown_encoding = true; /* no item: Roundcube takes NIL for an empty part */
 		return;
 	}
-	write_body(o, off, len);
+	section_open_decoded(&o->section, o->msg.body, item, range, encoding);
+	o->item_phase = FETCH_MEASURING;
+}
+
+static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
+{
+	struct section_range range, header;
+	struct bytes fields;
+
+	if (!find_section(o, item, &range, &header)) {
+		write_label(o, item);
+		buffer_add_str(&o->line, item->type == FETCH_BINARY_SIZE ? "0" : "NIL");
+	} else if (is_binary(item)) {
+		open_binary(o, item, range, header);
+	} else if (has_kept_fields(o, item, &fields)) {
+		write_kept_fields(o, item, fields);
+	} else if (o->result == STORE_OK) {
+		section_open(&o->section, o->msg.body, item, range);
+		o->item_phase = FETCH_MEASURING;
+		if (o->section.filter == SECTION_AS_STORED)
+			announce_section(o, item);
+	}
 }
 
 static void write_kept(struct fetch_answer *o, const char *label, struct bytes text)
@@ -297,20 +242,20 @@ static void write_kept(struct fetch_answer *o, const char *label, struct bytes t
 		buffer_add_str(&o->line, "NIL");
 }
 
-static void write_flags(struct fetch_answer *o)
+static void write_flags(struct fetch_answer *o, const struct mailbox *m)
 {
 	add_fixed(&o->line, "FLAGS ");
-	imap_write_flags(&o->line, o->msg->flags, selected_is_recent(o->s->selected, o->msg->uid), o->msg->keywords,
-	                 o->m->keywords, o->m->keyword_count);
+	imap_write_flags(&o->line, o->msg.flags, selected_is_recent(o->s->selected, o->msg.uid), o->msg.keywords,
+	                 m->keywords, m->keyword_count);
 }
 
 static void write_email_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	if (email_id_of(o->v, o->msg->body, id, &o->why) != STORE_OK)
-		o->is_broken = true;
-	buffer_addf(&o->line, "EMAILID (%s)", id);
+	o->result = email_id_of(o->v, o->msg.body, id, &o->why);
+	if (o->result == STORE_OK)
+		buffer_addf(&o->line, "EMAILID (%s)", id);
 }
 
 /* RFC 8970. Of a message from before it was kept it is made from the beginning, unless that may wait. */
@@ -320,10 +265,8 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 	struct bytes text;
 	bool has = mime_blob_preview(blob_of(o), &text);
 
-	if (!has && !is_lazy) {
-		o->slow++;
+	if (!has && !is_lazy && o->result == STORE_OK) {
 		has = read_body(o, 0, FETCH_PREVIEW_READ, &body);
-		o->is_broken = o->is_broken || !has;
 		mime_preview(buffer_bytes(&body), &o->s->client.backend->mime_limits, &made);
 		text = buffer_bytes(&made);
 	}
@@ -355,13 +298,13 @@ static void write_item(struct fetch_answer *o, const struct fetch_item *item)
 		break; /* written before the others */
 	case FETCH_INTERNALDATE:
 		buffer_add_str(&o->line, "INTERNALDATE ");
-		imap_datetime_write(&o->line, o->msg->internaldate);
+		imap_datetime_write(&o->line, o->msg.internaldate);
 		break;
 	case FETCH_MODSEQ:
 		break; /* with FLAGS */
 	case FETCH_SIZE:
 		buffer_add_str(&o->line, "RFC822.SIZE ");
-		buffer_add_u64(&o->line, o->msg->size);
+		buffer_add_u64(&o->line, o->msg.size);
 		break;
 	case FETCH_ENVELOPE:
 		write_kept(o, "ENVELOPE ", mime_blob_envelope(blob_of(o)));
@@ -376,7 +319,8 @@ static void write_item(struct fetch_answer *o, const struct fetch_item *item)
 		if (names_parts(item) && annotation_lacks_part(item, blob_of(o)))
 			o->lacks_part = true;
 		else
-			(void)annotation_write(o->s, o->v, o->s->selected->id, o->msg->uid, item, &o->line);
+			(void)annotation_write(o->s, o->v, o->s->selected->id, o->msg.uid, item, &o->line);
+		o->work += item->field_count * FETCH_BATCH;
 		break;
 	case FETCH_EMAILID:
 		write_email_id(o);
@@ -384,86 +328,286 @@ static void write_item(struct fetch_answer *o, const struct fetch_item *item)
 	case FETCH_THREADID: /* RFC 8474 section 5.2: threads are not kept */
 		buffer_add_str(&o->line, "THREADID NIL");
 		break;
-	case FETCH_BINARY:
-	case FETCH_BINARY_SIZE:
-		write_binary(o, item);
-		break;
 	case FETCH_PREVIEW:
 		write_preview(o, item->is_lazy);
 		break;
 	case FETCH_SAVEDATE: /* RFC 8514 section 4.2 */
 		buffer_add_str(&o->line, "SAVEDATE ");
-		if (o->msg->savedate == 0)
+		if (o->msg.savedate == 0)
 			buffer_add_str(&o->line, "NIL");
 		else
-			imap_datetime_write(&o->line, o->msg->savedate);
+			imap_datetime_write(&o->line, o->msg.savedate);
 		break;
 	case FETCH_SECTION:
-		write_section(o, item);
-		break;
+	case FETCH_BINARY:
+	case FETCH_BINARY_SIZE:
 	case FETCH_RFC822:
 	case FETCH_RFC822_HEADER:
 	case FETCH_RFC822_TEXT:
-		write_rfc822(o, item->type);
-		break;
+		break; /* see begin_section() */
 	}
 }
 
-/* What is short goes first, so that a client knows which message it is before the body comes: UID and FLAGS. */
-bool fetch_answer_write(struct fetch_answer *o, const struct fetch_wanted *w, uint32_t number)
+/* Write the next item, or begin its section. */
+static void begin_item(struct fetch_answer *o)
 {
-	bool has_flags = w->flags || was_set_seen(w, o->msg->uid);
-	bool by_uid = (o->s->features & IMAP_F_UIDONLY) != 0, is_empty;
-	/* Flags that the command has changed come with the UID (RFC 7162 section 3.2.4, RFC 9051 section 7.5.2). */
-	unsigned with_uid = was_set_seen(w, o->msg->uid) ? IMAP_F_CONDSTORE | IMAP_F_REV2 : IMAP_F_QRESYNC;
-	const char *blank = "";
-	size_t before, pieces;
+	const struct fetch_item *item = &o->wanted->items[o->next_item], *section = as_section(item);
+	const size_t before = o->line.n;
+	const bool had_items = o->has_items;
+	bool is_left_out = false;
 
+	if (section != NULL) {
+		begin_section(o, section);
+	} else {
+		add_separator(o);
+		write_item(o, item);
+		/* Annotations that are not there have no item. */
+		is_left_out = o->line.n == before + had_items;
+	}
+	o->work += FETCH_ITEM_WORK + (o->line.n - before);
+	if (o->result != STORE_OK || is_left_out ||
+	    (o->size_max != 0 && o->item_phase == FETCH_NEXT_ITEM && outgrows_buffer(o, 0))) {
+		o->line.n = before;
+		o->has_items = had_items;
+	}
+	o->next_item += o->result == STORE_OK;
+}
+
+static void measure_section(struct fetch_answer *o)
+{
+	o->result = section_measure(&o->section, o->v, &o->why);
+	if (o->section.is_measured)
+		announce_section(o, as_section(&o->wanted->items[o->next_item - 1]));
+}
+
+static void copy_section(struct fetch_answer *o)
+{
+	const uint64_t left = o->section.left;
+	const size_t max = o->phase == FETCH_STREAMING ? section_piece_size(o->s->client.conn) : FETCH_COLLECT;
+
+	if (left == 0)
+		return;
+	/* With room for the end of the response, so that adding it does not move the body. */
+	(void)buffer_reserve(&o->line, (size_t)(left < max ? left : max) + FETCH_ITEM_WORK);
+	o->result = section_read(&o->section, o->v, max, &o->line, &o->why);
+}
+
+/* Extend o->needed so that it covers RANGE. */
+static void add_needed(struct fetch_answer *o, struct section_range range)
+{
+	const uint64_t end = range.off + range.len, needed_end = o->needed.off + o->needed.len;
+
+	if (range.len == 0)
+		return;
+	if (o->needed.len == 0 || range.off < o->needed.off)
+		o->needed.off = range.off;
+	o->needed.len = (end > needed_end ? end : needed_end) - o->needed.off;
+}
+
+static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
+{
+	const struct fetch_item *section = as_section(item);
+	struct section_range range, header;
+	struct bytes kept;
+
+	o->work += FETCH_ITEM_WORK;
+	if (item->type == FETCH_PREVIEW && !item->is_lazy && !mime_blob_preview(blob_of(o), &kept))
+		add_needed(o, (struct section_range){ 0, o->msg.size < FETCH_PREVIEW_READ ? o->msg.size
+		                                                                          : FETCH_PREVIEW_READ });
+	if (section == NULL || !find_section(o, section, &range, &header) || has_kept_fields(o, section, &kept))
+		return;
+	add_needed(o, header);
+	add_needed(o, is_binary(section) || section->field_count > 0 ? range : section_clamp(section, range));
+}
+
+/* The response is too long to be collected. Nothing of it is sent until the rest is known to be readable. */
+static void begin_verifying(struct fetch_answer *o)
+{
+	o->phase = FETCH_VERIFYING;
+	o->verified_items = o->next_item;
+	o->needed = (struct section_range){ 0 };
+	if (o->item_phase == FETCH_COPYING && !o->section.is_measured)
+		add_needed(o, o->section.source);
+}
+
+static void verify_step(struct fetch_answer *o)
+{
+	if (o->verified_items < o->wanted->count) {
+		add_needed_by(o, &o->wanted->items[o->verified_items]);
+		o->verified_items += o->result == STORE_OK;
+		return;
+	}
+	if (o->verifier.body == 0)
+		section_open_range(&o->verifier, o->msg.body, o->needed);
+	o->result = section_measure(&o->verifier, o->v, &o->why);
+	o->work += o->verifier.work;
+	o->verifier.work = 0;
+	if (o->verifier.is_measured) {
+		section_close(&o->verifier);
+		o->phase = FETCH_STREAMING;
+	}
+}
+
+static void send_line(struct fetch_answer *o)
+{
+	session_write_piece(o->s, &o->line, o->phase == FETCH_STREAMING);
+	o->start = 0;
+}
+
+static void end_response(struct fetch_answer *o)
+{
+	const bool was_streaming = o->phase == FETCH_STREAMING;
+
+	if (o->has_items)
+		add_fixed(&o->line, ")\r\n");
+	else
+		o->line.n = o->start;
+	o->phase = FETCH_IDLE;
+	if (was_streaming || o->line.n >= FETCH_BATCH)
+		send_line(o);
+}
+
+static void section_step(struct fetch_answer *o)
+{
+	if (o->item_phase == FETCH_MEASURING)
+		measure_section(o);
+	else
+		copy_section(o);
+	o->work += o->section.work;
+	o->section.work = 0;
+	if (o->item_phase == FETCH_COPYING && o->section.left == 0) {
+		section_close(&o->section);
+		o->item_phase = FETCH_NEXT_ITEM;
+	}
+}
+
+static bool is_in_head(const struct fetch_item *item)
+{
+	return item->type == FETCH_UID || item->type == FETCH_FLAGS || item->type == FETCH_MODSEQ;
+}
+
+/* Whether no item is left. */
+static bool skip_head_items(struct fetch_answer *o)
+{
+	while (o->next_item < o->wanted->count && is_in_head(&o->wanted->items[o->next_item]))
+		o->next_item++;
+	return o->next_item == o->wanted->count;
+}
+
+/* End the response with the section that has been announced, if there is one. */
+static void leave_out_rest(struct fetch_answer *o)
+{
+	o->next_item = o->wanted->count;
+	if (o->item_phase == FETCH_MEASURING) {
+		section_close(&o->section);
+		o->item_phase = FETCH_NEXT_ITEM;
+	}
+}
+
+bool fetch_answer_has_to_wait(const struct fetch_answer *o)
+{
+	if (o->size_max != 0)
+		return false;
+	/* A response that is being collected does not wait for the client, since its memory is not counted yet. */
+	return o->work >= FETCH_TURN_WORK ||
+	       ((o->phase == FETCH_IDLE || o->phase == FETCH_STREAMING) && session_is_full(o->s));
+}
+
+enum store_result fetch_answer_continue(struct fetch_answer *o)
+{
+	o->result = STORE_OK;
+	while (o->result == STORE_OK) {
+		if (o->size_max != 0 && o->work / UNSOLICITED_WORK_FACTOR > o->size_max)
+			leave_out_rest(o);
+		if (o->item_phase == FETCH_NEXT_ITEM && skip_head_items(o)) {
+			end_response(o);
+			break;
+		}
+		if (o->phase == FETCH_STREAMING && o->line.n >= FETCH_BATCH)
+			send_line(o);
+		if (fetch_answer_has_to_wait(o))
+			break;
+		if (o->phase == FETCH_VERIFYING)
+			verify_step(o);
+		else if (o->phase == FETCH_COLLECTING && o->size_max == 0 && o->item_phase != FETCH_MEASURING &&
+		         outgrows_buffer(o, o->section.left))
+			begin_verifying(o);
+		else if (o->item_phase == FETCH_NEXT_ITEM)
+			begin_item(o);
+		else
+			section_step(o);
+	}
+	return o->result;
+}
+
+/* What is short goes first, so that a client knows which message it is before the body comes: UID and FLAGS. */
+void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number)
+{
+	const struct fetch_wanted *w = o->wanted;
+	bool has_flags = w->flags || was_set_seen(w, o->msg.uid);
+	bool by_uid = (o->s->features & IMAP_F_UIDONLY) != 0;
+	/* Flags that the command has changed come with the UID (RFC 7162 section 3.2.4, RFC 9051 section 7.5.2). */
+	unsigned with_uid = was_set_seen(w, o->msg.uid) ? IMAP_F_CONDSTORE | IMAP_F_REV2 : IMAP_F_QRESYNC;
+
+	o->phase = FETCH_COLLECTING;
 	o->start = o->line.n;
-	o->has_blob = o->is_broken = o->has_unknown_encoding = o->is_damaged = o->lacks_part = false;
+	o->next_item = 0;
+	o->has_blob = o->has_items = false;
 	add_fixed(&o->line, "* ");
-	buffer_add_u64(&o->line, by_uid ? o->msg->uid : number);
+	buffer_add_u64(&o->line, by_uid ? o->msg.uid : number);
 	if (by_uid)
 		add_fixed(&o->line, " UIDFETCH (");
 	else
 		add_fixed(&o->line, " FETCH (");
 	if (w->uid || (has_flags && !by_uid && (o->s->features & with_uid) != 0)) {
+		add_separator(o);
 		add_fixed(&o->line, "UID ");
-		buffer_add_u64(&o->line, o->msg->uid);
-		blank = " ";
+		buffer_add_u64(&o->line, o->msg.uid);
 	}
 	if (has_flags) {
-		if (blank[0] != '\0')
-			add_fixed(&o->line, " ");
-		write_flags(o);
-		blank = " ";
+		add_separator(o);
+		write_flags(o, m);
 	}
 	if (w->modseq || (has_flags && (o->s->features & IMAP_F_CONDSTORE) != 0)) {
-		buffer_add_str(&o->line, blank);
+		add_separator(o);
 		add_fixed(&o->line, "MODSEQ (");
-		buffer_add_u64(&o->line, o->msg->modseq);
+		buffer_add_u64(&o->line, o->msg.modseq);
 		add_fixed(&o->line, ")");
-		blank = " ";
 	}
-	for (size_t i = 0; i < w->count; i++) {
-		const struct fetch_item *item = &w->items[i];
+}
 
-		if (item->type == FETCH_UID || item->type == FETCH_FLAGS || item->type == FETCH_MODSEQ)
-			continue;
-		before = o->line.n;
-		pieces = o->count;
-		buffer_add_str(&o->line, blank);
-		write_item(o, item);
-		/* Annotations that are not there, and parts that cannot be decoded, have no item. */
-		if (o->count == pieces && o->line.n == before + strlen(blank))
-			o->line.n = before;
-		else
-			blank = " ";
+void fetch_answer_drop(struct fetch_answer *o)
+{
+	if (o->phase == FETCH_IDLE)
+		return;
+	if (o->s->is_in_response)
+		session_bye(o->s, "[UNAVAILABLE] the message cannot be read any more");
+	o->line.n = o->start;
+	section_close(&o->section);
+	section_close(&o->verifier);
+	o->phase = FETCH_IDLE;
+	o->item_phase = FETCH_NEXT_ITEM;
+}
+
+void fetch_answer_flush(struct fetch_answer *o)
+{
+	if (o->phase == FETCH_IDLE || o->phase == FETCH_STREAMING) {
+		send_line(o);
+		buffer_fini(&o->line);
+	} else if (o->start > 0) {
+		session_write(o->s, bytes_sub(buffer_bytes(&o->line), 0, o->start));
+		buffer_drop_front(&o->line, o->start);
+		o->start = 0;
 	}
-	is_empty = blank[0] == '\0';
-	add_fixed(&o->line, ")\r\n");
-	end_message(o, !o->is_broken && !is_empty);
-	return !o->is_broken;
+	o->has_blob = false;
+	o->work = 0;
+}
+
+void fetch_answer_fini(struct fetch_answer *o)
+{
+	section_close(&o->section);
+	section_close(&o->verifier);
+	buffer_fini(&o->line);
 }
 
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count)
@@ -480,10 +624,19 @@ void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, s
 void fetch_answer_tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
                        const struct message *msg, const struct fetch_item *items, size_t count)
 {
+	const uint64_t limit = config_number(s->client.backend->cfg, "imap_max_unsolicited_fetch");
 	struct fetch_wanted w = { .items = NULL };
-	struct fetch_answer o = { .s = s, .v = v, .m = m, .msg = msg };
+	struct fetch_answer o = {
+		.s = s, .wanted = &w, .v = v, .msg = *msg, .size_max = limit == 0 ? UINT64_MAX : limit
+	};
 
 	fetch_answer_want(&w, items, count);
-	(void)fetch_answer_write(&o, &w, number);
-	fetch_answer_end(&o);
+	/* These responses cannot wait for the client. One that is far behind gets no more than UID and flags. */
+	if (limit != 0 && session_pending(s) > CONN_OUTPUT_HIGH + limit)
+		w.count = 0;
+	fetch_answer_begin(&o, m, number);
+	if (fetch_answer_continue(&o) != STORE_OK)
+		fetch_answer_drop(&o);
+	fetch_answer_flush(&o);
+	fetch_answer_fini(&o);
 }

@@ -1,9 +1,14 @@
-/* fetch_answer.h - FETCH responses: to FETCH, and those that no FETCH asked for. */
+/* fetch_answer.h - FETCH responses: to FETCH, and those that no FETCH asked for.
+ *
+ * A response is written in steps, over as many turns of the loop as it takes. A short one is collected and sent when it
+ * is complete. Of a long one, all stored bytes that it needs are verified first, and then it is sent in pieces. So in
+ * both cases a damaged message is left out completely. */
 #ifndef ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 #define ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 
 #include "imap_session.h"
 #include "intent.h"
+#include "section_reader.h"
 
 /* What is wanted of each message. */
 struct fetch_wanted {
@@ -14,33 +19,52 @@ struct fetch_wanted {
 	size_t seen_count;
 };
 
-/* One message's answer, in pieces: LINE is the last, and becomes one where a large body comes between. */
+/* The responses of one command. Zero-initialise, and set S and WANTED. */
 struct fetch_answer {
-	struct buffer *pieces;
-	size_t count, cap;
 	struct session *s;
-	struct store_view *v;
-	const struct mailbox *m;
-	const struct message *msg;
-	struct bytes blob; /* its structure, if asked for */
-	bool has_blob, is_broken, has_unknown_encoding;
-	bool is_damaged;    /* and it may be repaired */
-	bool lacks_part;    /* annotations of a part that it does not have were asked for; they are left out */
-	struct buffer line; /* of several messages; the present one's from START on */
+	const struct fetch_wanted *wanted;
+	struct store_view *v; /* the caller sets it for each turn */
+	uint64_t work;        /* in this turn, roughly in bytes read */
+	uint64_t size_max;    /* not 0: responses are never streamed, and items that would exceed it are left out */
+	struct buffer line;   /* not sent yet: complete responses, then the present one from START on */
 	size_t start;
-	size_t slow; /* messages that took a while */
+
+	/* The present response. */
+	enum { FETCH_IDLE, FETCH_COLLECTING, FETCH_VERIFYING, FETCH_STREAMING } phase;
+	struct message msg;
+	struct bytes blob; /* its structure, from V */
+	bool has_blob, has_items;
+	size_t next_item;
+	enum { FETCH_NEXT_ITEM, FETCH_MEASURING, FETCH_COPYING } item_phase;
+	struct section_reader section; /* of the item before NEXT_ITEM */
+	size_t verified_items;
+	struct section_range needed; /* by those items */
+	struct section_reader verifier;
+
+	enum store_result result; /* of the last step, with WHY */
 	struct fault why;
+	bool has_unknown_encoding; /* a part was not decoded; it is left out */
+	bool lacks_part;           /* annotations of a missing part were asked for; they are left out */
 };
 
 /* W's items are the COUNT ITEMS. */
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count);
-/* Write o->msg, which has NUMBER. False: it could not be read (o->why; is_damaged), and nothing of it is sent. */
-bool fetch_answer_write(struct fetch_answer *o, const struct fetch_wanted *w, uint32_t number);
-/* Send what waits. O is to be begun again then. */
-void fetch_answer_end(struct fetch_answer *o);
+/* Begin the response for o->msg of mailbox M, which has NUMBER. */
+void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number);
+/* Continue it until it is complete (the phase is FETCH_IDLE again) or fetch_answer_has_to_wait(). Unless the result is
+ * STORE_OK, the message could not be read: call this again after a repair, or call fetch_answer_drop(). */
+enum store_result fetch_answer_continue(struct fetch_answer *o);
+/* Whether the turn's work is done, or the output is full. */
+bool fetch_answer_has_to_wait(const struct fetch_answer *o);
+/* Give up the present response. If a part of it has been sent, that ends the session. */
+void fetch_answer_drop(struct fetch_answer *o);
+/* The turn ends, and V is about to be closed: send what can be sent. */
+void fetch_answer_flush(struct fetch_answer *o);
+/* Free what O holds, without sending it. */
+void fetch_answer_fini(struct fetch_answer *o);
 
 /* Tell of message NUMBER, MSG of mailbox M, the COUNT ITEMS; \Seen is left alone. One that cannot be read is not told.
- */
+ * Items beyond imap_max_unsolicited_fetch are left out. */
 void fetch_answer_tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
                        const struct message *msg, const struct fetch_item *items, size_t count);
 

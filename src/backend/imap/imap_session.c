@@ -21,6 +21,8 @@
 #include "session_private.h"
 #include "words.h"
 
+#define LENT_PIECE 65536 /* pieces of this size are handed to the connection without a copy */
+
 void session_enter(struct session *s, enum session_state state)
 {
 	static const unsigned edges[] = {
@@ -44,8 +46,21 @@ void session_write(struct session *s, struct bytes b)
 {
 	if (s->collects_news)
 		buffer_add(&s->news, b);
-	else if (s->client.conn != NULL && b.n > 0)
+	else if (s->client.conn != NULL && b.n > 0 && !s->is_in_response)
 		conn_write(s->client.conn, b);
+}
+
+void session_write_piece(struct session *s, struct buffer *piece, bool ends_in_response)
+{
+	s->is_in_response = false;
+	if (piece->n >= LENT_PIECE && s->client.conn != NULL && !s->collects_news) {
+		conn_write_lent(s->client.conn, buffer_bytes(piece), free, piece->p);
+		*piece = (struct buffer){ 0 };
+	} else {
+		session_write(s, buffer_bytes(piece));
+		buffer_clear(piece);
+	}
+	s->is_in_response = ends_in_response;
 }
 
 void session_write_str(struct session *s, const char *text)
@@ -60,7 +75,7 @@ size_t session_pending(const struct session *s)
 
 bool session_is_full(const struct session *s)
 {
-	return session_pending(s) > CONN_OUTPUT_HIGH;
+	return s->client.conn != NULL && (conn_is_full(s->client.conn) || session_pending(s) > CONN_OUTPUT_HIGH);
 }
 
 void session_bye(struct session *s, const char *text)
@@ -136,6 +151,8 @@ void session_logged_in(struct session *s)
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->names = backend_names(b, bytes_of(s->identity.user), s->identity.is_admin);
 	session_enter(s, SESSION_AUTHED);
+	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
+	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);
 	conn_set_timeout(s->client.conn, config_number(b->cfg, "imap_idle_timeout_s") * 1000);
 	log_event(LOG_DEBUG, "imap.login.accepted", LOG_U64("conn", s->client.id), LOG_STR("user", s->identity.user),
 	          LOG_STR("authcid", s->identity.authcid), LOG_STR("peer", conn_peer(s->client.conn)));
@@ -172,6 +189,7 @@ void session_logged_out(struct session *s)
 	client_set_peer(&s->client, BYTES_NONE);
 	s->names = (struct names){ 0 };
 	identity_fini(&s->identity);
+	conn_set_user(s->client.conn, CONN_NO_LOGIN);
 	s->deadline_ms = loop_now_ms(conn_loop(s->client.conn)) + login_ms;
 	conn_set_timeout(s->client.conn, login_ms);
 }
@@ -211,7 +229,7 @@ static void on_drained(struct conn *c, void *arg)
 	(void)c;
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_OUTPUT && s->state != SESSION_ENDING)
 		session_stepped(s, s->cmd->resume(s, s->cmd));
-	else if (s->notify != NULL || (s->state == SESSION_SELECTED && s->selected->is_behind))
+	else
 		session_tell_news(s);
 	session_run(s);
 }
@@ -248,10 +266,9 @@ static void on_timeout(struct conn *c, void *arg)
 	struct session *s = arg;
 
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->is_leaving) {
-		conn_write(
-			c,
-			BYTES_LIT(
-				"* BYE [UNAVAILABLE] not the master any more; whether the command was done is not known\r\n"));
+		session_write_str(
+			s,
+			"* BYE [UNAVAILABLE] not the master any more; whether the command was done is not known\r\n");
 		conn_close(c);
 		return;
 	}
@@ -339,7 +356,8 @@ static void changed(struct client *c, uint32_t what)
 
 	if (s->state == SESSION_SELECTED && (what & (STORE_CHANGE_ACL | STORE_CHANGE_NAME)) != 0)
 		s->selected->has_new_rights = true;
-	session_tell_news(s);
+	if (!session_is_full(s)) /* else on_drained() does it */
+		session_tell_news(s);
 }
 
 void imap_session_accept(struct conn *conn, void *arg)

@@ -99,7 +99,8 @@ struct session {
 	bool is_running;      /* session_run() is on the stack */
 	bool has_eof;         /* the client sends no more: close once it has its answers */
 	bool is_turn_posted;
-	bool collects_news; /* what is written goes to NEWS: ticket.h */
+	bool is_in_response; /* session_write_piece() has sent a part of one */
+	bool collects_news;  /* what is written goes to NEWS: ticket.h */
 	struct buffer news;
 	enum notice notice;
 	struct notify *notify;              /* what NOTIFY has asked for; owned; NULL: it was never used */
@@ -137,6 +138,9 @@ void session_capabilities(struct session *s, struct buffer *to);
 /* Write to the client. */
 void session_write(struct session *s, struct bytes b);
 void session_write_str(struct session *s, const char *text);
+/* Write PIECE, which is empty afterwards. If it ENDS_IN_RESPONSE, nothing but further pieces reaches the client until
+ * that response is complete, not even a BYE, since it would be taken for a part of the message. */
+void session_write_piece(struct session *s, struct buffer *piece, bool ends_in_response);
 /* Bytes that the client has not taken yet. */
 size_t session_pending(const struct session *s);
 /* Whether a long answer should rest until the output drains. */

@@ -224,7 +224,8 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		                            .name = b->server,
 		                            .login_service = b->login_service,
 		                            .tls = b->tls,
-		                            .login_failures = &b->counters.login_failures };
+		                            .login_failures = &b->counters.login_failures,
+		                            .inflight = &b->inflight };
 	struct lmtp_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;

@@ -161,12 +161,13 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 		                                       managesieve_closed, true };
 	struct backend *b = backend;
 	const struct line_server server = {
-		b->cfg, b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit
+		b->cfg,      b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit,
+		&b->inflight
 	};
 	struct managesieve_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
-	managesieve_init(&s->front, &hooks, &server, &b->inflight, conn);
+	managesieve_init(&s->front, &hooks, &server, conn);
 	if (!client_enter(&s->client, b, conn))
 		managesieve_notice(&s->client, NOTICE_STOPPING);
 	else if (!backend_may_serve(b))

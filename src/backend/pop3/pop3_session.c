@@ -90,7 +90,7 @@ void pop3_run(struct pop3_session *s)
 	struct line_session *line = &s->auth.line;
 	bool goes_on = true;
 
-	while (goes_on && conn_pending(line->conn) < CONN_OUTPUT_HIGH) {
+	while (goes_on && !conn_is_full(line->conn)) {
 		if (line->state == POP3_SENDING) {
 			pop3_send_more(s);
 			goes_on = line->state != POP3_SENDING;
@@ -98,7 +98,7 @@ void pop3_run(struct pop3_session *s)
 			goes_on = reads_lines(s) && line_session_read(line);
 		}
 	}
-	if (s->is_eof && reads_lines(s) && conn_pending(line->conn) < CONN_OUTPUT_HIGH)
+	if (s->is_eof && reads_lines(s) && !line_session_has_line(line))
 		line_session_end(line, NULL);
 }
 
@@ -203,7 +203,8 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		                                 .logged_in = pop3_logged_in, .resume = resume };
 	struct backend *b = arg;
 	const struct line_server server = {
-		b->cfg, b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit
+		b->cfg,      b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit,
+		&b->inflight
 	};
 	struct pop3_session *s = must_calloc(1, sizeof(*s));
 

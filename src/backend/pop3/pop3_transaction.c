@@ -152,7 +152,7 @@ static void send_piece(struct pop3_session *s)
 
 void pop3_send_more(struct pop3_session *s)
 {
-	while (s->auth.line.state == POP3_SENDING && conn_pending(s->client.conn) < CONN_OUTPUT_HIGH) {
+	while (s->auth.line.state == POP3_SENDING && !conn_is_full(s->client.conn)) {
 		if (s->sending.verb == POP3_LIST || s->sending.verb == POP3_UIDL)
 			send_rows(s);
 		else

@@ -81,7 +81,7 @@ static bool push_queued(struct fe_imap *s, struct queued_append *q)
 {
 	struct inflight_share share = s->ahead != NULL ? s->ahead->share : (struct inflight_share){ 0 };
 
-	if (!inflight_set(s->input.inflight, &share, share.bytes + q->cmd.raw.n))
+	if (!conn_charge(s->conn, &share, share.bytes + q->cmd.raw.n))
 		return false;
 	if (s->ahead == NULL) {
 		s->ahead = must_calloc(1, sizeof(*s->ahead));
@@ -98,7 +98,7 @@ static struct queued_append *shift_queued(struct fe_imap *s)
 {
 	struct queued_append *q = LIST_OBJECT(list_shift(&s->ahead->queue), struct queued_append, in_queue);
 
-	(void)inflight_set(s->input.inflight, &s->ahead->share, s->ahead->share.bytes - q->cmd.raw.n); /* less fits */
+	(void)conn_charge(s->conn, &s->ahead->share, s->ahead->share.bytes - q->cmd.raw.n); /* less fits */
 	if (--s->ahead->count == 0) {
 		free(s->ahead);
 		s->ahead = NULL;

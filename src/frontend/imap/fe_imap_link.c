@@ -260,7 +260,7 @@ static bool read_response(struct imap_link *l)
 	if (l->state == LINK_ENDED || in.n == 0)
 		return false;
 	/* The client reads slowly: so does the proxy. */
-	if (conn_pending(l->session->conn) >= CONN_OUTPUT_HIGH) {
+	if (conn_is_full(l->session->conn)) {
 		conn_pause(l->conn, true);
 		return false;
 	}
@@ -338,7 +338,8 @@ static void on_timeout(struct conn *c, void *arg)
 
 	(void)c;
 	/* It may not speak: the client has much to read yet, or another server's response goes first. */
-	if (s != NULL && l->state == LINK_READY && (conn_pending(s->conn) > CONN_OUTPUT_LOW || fe_imap_is_held(s, l)))
+	if (s != NULL && l->state == LINK_READY &&
+	    (conn_pending(s->conn) > CONN_OUTPUT_LOW || conn_is_full(s->conn) || fe_imap_is_held(s, l)))
 		return;
 	lost(l,
 	     l->state == LINK_READY ? "it is not the master any more, or frozen, and says nothing" : "it says nothing");
@@ -409,5 +410,6 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 		s->base.shard->dialled_again++;
 	}
 	l->conn = conn_dial(s->base.shard->loop, address, NULL, DIAL_MS, &link_events, l);
+	conn_join_budget(l->conn, s->input.inflight, s->user);
 	return l;
 }

@@ -1,5 +1,6 @@
 /* fe_lmtp_session.c - an LMTP client of the frontend (RFC 2033): the mailbox list says which server a recipient is on;
  * the message is taken whole, then handed to each server, and each recipient answered. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,6 +35,7 @@ struct fe_lmtp {
 	struct lmtp_data data;
 	struct buffer from, body;
 	bool is_over_size;
+	const char *no_room;         /* the memory budget's refusal of the body; NULL: there is none */
 	struct inflight_share share; /* of the body */
 	struct fe_recipient *rcpts;
 	size_t rcpt_count, rcpt_cap;
@@ -77,6 +79,7 @@ static void reset(struct fe_lmtp *s)
 	s->rcpts = NULL;
 	s->rcpt_count = s->rcpt_cap = 0;
 	s->has_mail = s->is_over_size = false;
+	s->no_room = NULL;
 	buffer_fini(&s->from);
 	buffer_fini(&s->msgid);
 	buffer_fini(&s->queue);
@@ -99,7 +102,7 @@ static void name_message(struct fe_lmtp *s)
 	trace_header_read(buffer_bytes(&s->body), &msgid, &queue);
 	buffer_add(&s->msgid, msgid);
 	buffer_add(&s->queue, queue);
-	if (!s->is_over_size)
+	if (!s->is_over_size && s->no_room == NULL)
 		s->size = s->body.n;
 }
 
@@ -217,17 +220,18 @@ static void deliver(struct fe_lmtp *s)
 
 static void end_of_data(struct fe_lmtp *s)
 {
+	char text[160] = "552 5.3.4 the message is larger than maxmessagesize";
+
 	line_session_enter(&s->line, LINE_COMMAND);
 	name_message(s);
-	if (!s->is_over_size) {
+	if (s->no_room != NULL) {
+		(void)snprintf(text, sizeof(text), "452 4.3.1 %s", s->no_room);
+	} else if (!s->is_over_size) {
 		deliver(s);
 		return;
 	}
 	for (size_t i = 0; i < s->rcpt_count; i++)
-		give_verdict(s, bytes_of(s->rcpts[i].address), "",
-		             fe_of(s)->max_message < s->share.bytes + 1 || s->body.n >= fe_of(s)->max_message
-		                     ? "552 5.3.4 the message is larger than maxmessagesize"
-		                     : "452 4.3.1 too much mail in memory, try again later");
+		give_verdict(s, bytes_of(s->rcpts[i].address), "", text);
 	reset(s);
 }
 
@@ -362,11 +366,13 @@ static bool read_body(struct fe_lmtp *s)
 	size_t before = s->body.n, used;
 	enum lmtp_data_result result;
 
-	result = lmtp_data_take(&s->data, in, &s->body, s->is_over_size ? 0 : (size_t)fe_of(s)->max_message,
+	result = lmtp_data_take(&s->data, in, &s->body,
+	                        s->is_over_size || s->no_room != NULL ? 0 : (size_t)fe_of(s)->max_message,
 	                        &s->is_over_size, &used);
 	if (s->body.n > before && !inflight_set(&fe_of(s)->inflight, &s->share, s->body.n)) {
-		s->is_over_size = true;
+		s->no_room = s->share.refusal;
 		buffer_fini(&s->body);
+		(void)inflight_set(&fe_of(s)->inflight, &s->share, 0);
 	}
 	conn_consume(s->line.conn, used);
 	if (result == LMTP_DATA_END)
@@ -458,7 +464,8 @@ void fe_lmtp_accept(struct conn *c, void *arg)
 		                            .name = fe->name,
 		                            .login_service = fe->login_service,
 		                            .tls = fe->tls,
-		                            .login_failures = &fe->login_failures };
+		                            .login_failures = &fe->login_failures,
+		                            .inflight = &fe->inflight };
 	struct fe_lmtp *s = must_calloc(1, sizeof(*s));
 
 	line_session_init(&s->line, &class_of_lmtp.line, &server, c);

@@ -348,13 +348,12 @@ void fe_managesieve_accept(struct conn *c, void *frontend)
 	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_master_changed, fe_sieve_describe };
 	static const struct managesieve_role hooks = { fe_sieve_logged_in, fe_sieve_command, fe_sieve_closed, false };
 	struct frontend *fe = frontend;
-	const struct line_server server = {
-		fe->config, fe->name, fe->login_service, fe->tls, &fe->login_failures, NULL
-	};
+	const struct line_server server = { fe->config,          fe->name, fe->login_service, fe->tls,
+		                            &fe->login_failures, NULL,     &fe->inflight };
 	struct fe_sieve *s = must_calloc(1, sizeof(*s));
 
 	fe_choose_id(s->request.session);
-	managesieve_init(&s->front, &hooks, &server, &fe->inflight, c);
+	managesieve_init(&s->front, &hooks, &server, c);
 	fe_session_begin(&s->base, &class, fe, c);
 	if (s->base.shard->is_ending)
 		fe_session_notice(&s->base, FE_NOTICE_STOPPING);

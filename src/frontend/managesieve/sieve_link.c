@@ -251,6 +251,7 @@ struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *address, 
 		.fe = shard->fe, .events = owner, .arg = arg, .address = must_strdup(address), .user = must_strdup(user)
 	};
 	l->conn = conn_dial(shard->loop, address, NULL, SLINK_DIAL_MS, &of_conn, l);
+	conn_join_budget(l->conn, &shard->fe->inflight, user);
 	return l;
 }
 

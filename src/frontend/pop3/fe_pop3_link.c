@@ -262,12 +262,12 @@ static void set_asked(struct pop3_link *l, bool is_asked)
 
 static void pass(struct pop3_link *l)
 {
-	const struct conn *client = l->session->auth.line.conn;
+	struct conn *client = l->session->auth.line.conn;
 	struct bytes in;
 	size_t used = 1;
 
 	while (used > 0 && (in = conn_input(l->conn)).n > 0) {
-		if (conn_pending(client) >= CONN_OUTPUT_HIGH) {
+		if (conn_is_full(client)) {
 			l->is_paused = true;
 			conn_pause(l->conn, true);
 			return;
@@ -368,6 +368,7 @@ struct pop3_link *pop3_link_dial(struct fe_pop3 *s, const char *address)
 	l->session = s;
 	(void)snprintf(l->address, sizeof(l->address), "%s", address);
 	l->conn = conn_dial(s->base.shard->loop, address, NULL, DIAL_MS, &link_events, l);
+	conn_join_budget(l->conn, &fe_pop3_frontend(s)->inflight, s->user);
 	return l;
 }
 

@@ -138,7 +138,7 @@ void fe_pop3_relay_run(struct fe_pop3 *s)
 	struct pop3_command cmd;
 	bool goes_on = true;
 
-	while (goes_on && line->state == FPOP3_RELAY && conn_pending(line->conn) < CONN_OUTPUT_HIGH) {
+	while (goes_on && line->state == FPOP3_RELAY && !conn_is_full(line->conn)) {
 		size_t n = command_at(s, s->relay.sent, &cmd);
 
 		if (n > 0)
@@ -146,8 +146,7 @@ void fe_pop3_relay_run(struct fe_pop3 *s)
 		else
 			goes_on = s->relay.sent == 0 && line_session_read(line);
 	}
-	if (s->is_eof && line->state == FPOP3_RELAY && conn_pending(line->conn) < CONN_OUTPUT_HIGH &&
-	    command_at(s, 0, &cmd) == 0)
+	if (s->is_eof && line->state == FPOP3_RELAY && !line_session_has_line(line))
 		fe_pop3_end(s, NULL);
 }
 

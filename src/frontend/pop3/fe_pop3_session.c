@@ -281,7 +281,7 @@ static void on_input(struct conn *c, void *arg)
 	struct line_session *line = &s->auth.line;
 
 	while (line->state == LINE_COMMAND || line->state == LINE_SASL) {
-		if (conn_pending(c) >= CONN_OUTPUT_HIGH || !line_session_read(line))
+		if (!line_session_read(line))
 			return;
 	}
 	if (s->auth.line.state == FPOP3_PIPE && conn_input(c).n > 0) {
@@ -380,7 +380,8 @@ void fe_pop3_accept(struct conn *c, void *arg)
 		                            .name = fe->name,
 		                            .login_service = fe->login_service,
 		                            .tls = fe->tls,
-		                            .login_failures = &fe->login_failures };
+		                            .login_failures = &fe->login_failures,
+		                            .inflight = &fe->inflight };
 	struct fe_pop3 *s = must_calloc(1, sizeof(*s));
 
 	s->id = conn_id(c);

@@ -1,0 +1,141 @@
+/* inflight.c - atomic counters for the daemon and for each user. The lock is taken only to find or remove a user. */
+#include "inflight.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+
+/* For the command around a message, or the trace fields in front of it. */
+#define MESSAGE_OVERHEAD (32u << 10)
+
+struct inflight_user {
+	atomic_size_t refs;
+	atomic_uint_fast64_t now, buffered;
+	char name[];
+};
+
+static pthread_mutex_t users_lock = PTHREAD_MUTEX_INITIALIZER;
+
+void inflight_configure(struct inflight *f, const struct config *config)
+{
+	const uint64_t max = config_number(config, "max_inflight");
+	const uint64_t percent = config_number(config, "max_inflight_user_percent");
+
+	atomic_store(&f->max, max);
+	atomic_store(&f->user_max, percent == 0 ? max : max / 100 * percent);
+	atomic_store(&f->message_max, config_number(config, "maxmessagesize") + MESSAGE_OVERHEAD);
+}
+
+struct inflight_user *inflight_user_get(struct inflight *f, const char *name)
+{
+	const struct bytes key = bytes_of(name);
+	struct inflight_user *user;
+
+	(void)pthread_mutex_lock(&users_lock);
+	user = map_get(&f->users, key);
+	if (user == NULL) {
+		user = must_calloc(1, sizeof(*user) + key.n + 1);
+		memcpy(user->name, name, key.n);
+		(void)map_put(&f->users, key, user);
+	}
+	(void)atomic_fetch_add(&user->refs, 1);
+	(void)pthread_mutex_unlock(&users_lock);
+	return user;
+}
+
+void inflight_user_release(struct inflight *f, struct inflight_user **user_p)
+{
+	struct inflight_user *user = *user_p;
+	size_t refs;
+
+	if (user == NULL)
+		return;
+	*user_p = NULL;
+	/* The last reference is dropped under the lock, so that nobody finds the user meanwhile. */
+	for (refs = atomic_load(&user->refs); refs > 1;) {
+		if (atomic_compare_exchange_weak(&user->refs, &refs, refs - 1))
+			return;
+	}
+	(void)pthread_mutex_lock(&users_lock);
+	if (atomic_fetch_sub(&user->refs, 1) == 1) {
+		(void)map_take(&f->users, bytes_of(user->name));
+		free(user);
+		if (f->users.n == 0)
+			map_fini(&f->users);
+	}
+	(void)pthread_mutex_unlock(&users_lock);
+}
+
+/* The limit for the daemon's total. Users leave room for one delivery. A budget that is too small for the largest
+ * messages is stretched, so that one user cannot fill it. */
+static uint64_t total_limit(const struct inflight *f, bool is_for_user)
+{
+	const uint64_t max = atomic_load(&f->max), user_max = atomic_load(&f->user_max);
+	const uint64_t message = atomic_load(&f->message_max), reserved = is_for_user ? message : 0;
+	const uint64_t least = (user_max < max ? user_max : 0) + 2 * message;
+
+	return max > least + reserved ? max - reserved : least;
+}
+
+/* Add MORE bytes. Returns the refusal if they do not fit, else NULL. */
+static const char *add_bytes(struct inflight *f, struct inflight_user *user, uint64_t more)
+{
+	const uint64_t message = atomic_load(&f->message_max), user_max = atomic_load(&f->user_max);
+	const uint64_t all = atomic_fetch_add(&f->now, more) + more;
+	const uint64_t own = user == NULL ? 0 : atomic_fetch_add(&user->now, more) + more;
+	const char *refusal;
+
+	if (own > message && own + atomic_load(&user->buffered) > user_max && user_max < atomic_load(&f->max))
+		refusal = "you have too much data in transit, try later (limit: max_inflight_user_percent)";
+	else if (all > message && all + atomic_load(&f->buffered) > total_limit(f, user != NULL))
+		refusal = "too many messages at once, try later (limit: max_inflight)";
+	else
+		return NULL;
+	(void)atomic_fetch_sub(&f->now, more);
+	if (user != NULL)
+		(void)atomic_fetch_sub(&user->now, more);
+	return refusal;
+}
+
+bool inflight_charge(struct inflight *f, struct inflight_user *user, struct inflight_share *s, uint64_t n)
+{
+	if (s->bytes > 0)
+		user = s->user;
+	if (n > s->bytes) {
+		s->refusal = add_bytes(f, user, n - s->bytes);
+		if (s->refusal != NULL)
+			return false;
+		if (s->bytes == 0 && user != NULL)
+			(void)atomic_fetch_add(&user->refs, 1);
+		s->user = user;
+	} else if (n < s->bytes) {
+		(void)atomic_fetch_sub(&f->now, s->bytes - n);
+		if (user != NULL)
+			(void)atomic_fetch_sub(&user->now, s->bytes - n);
+		if (n == 0)
+			inflight_user_release(f, &s->user);
+	}
+	s->bytes = n;
+	return true;
+}
+
+bool inflight_set(struct inflight *f, struct inflight_share *s, uint64_t n)
+{
+	return inflight_charge(f, NULL, s, n);
+}
+
+void inflight_count_buffers(struct inflight *f, struct inflight_user *user, uint64_t before, uint64_t n)
+{
+	/* The difference wraps around when the buffers shrink. */
+	(void)atomic_fetch_add(&f->buffered, n - before);
+	if (user != NULL)
+		(void)atomic_fetch_add(&user->buffered, n - before);
+}
+
+bool inflight_is_exhausted(const struct inflight *f, const struct inflight_user *user)
+{
+	return atomic_load(&f->now) + atomic_load(&f->buffered) >= atomic_load(&f->max) ||
+	       (user != NULL && atomic_load(&user->now) + atomic_load(&user->buffered) >= atomic_load(&f->user_max));
+}

@@ -1,0 +1,56 @@
+/* inflight.h - a daemon's memory budget (max_inflight), and each user's share of it. Any thread.
+ *
+ * The budget counts two kinds of bytes. Messages and large commands are counted as they arrive, and are refused when
+ * there is no room. Nothing ever waits for room, so half-received messages cannot deadlock: the one that is refused is
+ * dropped, and its bytes are available to the others. Connection buffers cannot be refused; instead, connections keep
+ * them small while their user or the daemon is over the limit (conn.h).
+ *
+ * Whatever the limits are, a user may hold one message of maxmessagesize, and another user's message fits beside it. */
+#ifndef ROOST_NET_INFLIGHT_H
+#define ROOST_NET_INFLIGHT_H
+
+#include <stdatomic.h>
+
+#include "config.h"
+#include "map.h"
+
+struct inflight_user;
+
+/* Zero-initialise, then call inflight_configure(). It owns no memory once all users are released. */
+struct inflight {
+	atomic_uint_fast64_t now;      /* bytes of messages and large commands */
+	atomic_uint_fast64_t buffered; /* bytes in connection buffers */
+	atomic_uint_fast64_t max, user_max;
+	atomic_uint_fast64_t message_max; /* the largest message with its command or its trace fields */
+	struct map users;                 /* by name; under a lock */
+};
+
+/* The bytes of one holder. Zero-initialise, and set to 0 in the end. It may be moved by assignment. */
+struct inflight_share {
+	uint64_t bytes;
+	struct inflight_user *user; /* whose bytes they are; NULL: there are none, or they are the daemon's own */
+	const char *refusal;        /* after a failure: a static text for the client that names the limit */
+};
+
+/* Read the limits, at the start and after a reload. */
+void inflight_configure(struct inflight *f, const struct config *config);
+
+/* Let S hold N bytes in all. If S is empty, they count for USER; NULL stands for deliveries and the daemon's own work,
+ * which only the total limits. False: there is no room, and S holds what it held before. Shrinking never fails.
+ * Sessions call conn_charge(), which knows the user. */
+bool inflight_charge(struct inflight *f, struct inflight_user *user, struct inflight_share *s, uint64_t n);
+/* The same without a user. */
+bool inflight_set(struct inflight *f, struct inflight_share *s, uint64_t n);
+
+/* The rest is for conn_budget.c. */
+
+/* A counted reference to the account of the user NAME. */
+struct inflight_user *inflight_user_get(struct inflight *f, const char *name);
+/* Sets *USER to NULL; NULL is allowed. */
+void inflight_user_release(struct inflight *f, struct inflight_user **user);
+/* A connection of USER, which may be NULL, had BEFORE bytes in its buffers and now has N. */
+void inflight_count_buffers(struct inflight *f, struct inflight_user *user, uint64_t before, uint64_t n);
+/* Whether the daemon or USER, which may be NULL, has reached the limit. */
+bool inflight_is_exhausted(const struct inflight *f, const struct inflight_user *user);
+
+#endif

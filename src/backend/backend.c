@@ -223,6 +223,7 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_limits_hit_total", atomic_load(&b->counters.limits_hit));
 	metric_add(to, "roost_over_quota_total", atomic_load(&b->counters.over_quota));
 	metric_add(to, "roost_inflight_octets", atomic_load(&b->inflight.now));
+	metric_add(to, "roost_buffered_bytes", atomic_load(&b->inflight.buffered));
 	login_service_metrics(b->login_service, to);
 	role_facts_metrics(b->role, to);
 	tls_metrics(b->tls, to);

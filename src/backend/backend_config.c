@@ -88,7 +88,7 @@ void backend_take_limits(struct backend *b)
 	};
 	l->older = b->limits;
 	b->limits = l;
-	atomic_store(&b->inflight.max, config_number(c, "max_inflight"));
+	inflight_configure(&b->inflight, c);
 }
 
 void backend_free_limits(struct backend *b)

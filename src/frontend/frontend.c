@@ -246,7 +246,7 @@ static void dismiss_here(void *arg)
 static void take_limits(struct frontend *fe)
 {
 	fe->max_message = config_number(fe->config, "maxmessagesize");
-	atomic_store(&fe->inflight.max, config_number(fe->config, "max_inflight"));
+	inflight_configure(&fe->inflight, fe->config);
 	fe->progress_ms = config_number(fe->config, "imap_progress_ms");
 }
 

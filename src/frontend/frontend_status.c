@@ -66,6 +66,7 @@ void frontend_metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_frontend_refused_total", atomic_load(&fe->refused));
 	metric_add(to, "roost_frontend_resent_total", atomic_load(&fe->resent));
 	metric_add(to, "roost_frontend_inflight_octets", atomic_load(&fe->inflight.now));
+	metric_add(to, "roost_frontend_buffered_bytes", atomic_load(&fe->inflight.buffered));
 	metric_add(to, "roost_frontend_mailboxes", locations_count(fe->locations));
 	login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));

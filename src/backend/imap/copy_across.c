@@ -360,8 +360,10 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 		step = abandon_crossing(s, cmd);
 	} else if (b->count == 0) {
 		step = finish_crossing(s, cmd);
-	} else if (x->batches == ACROSS_BATCHES || !inflight_set(&s->client.backend->inflight, &sub->share, b->bytes)) {
-		(void)answer_no(cmd, "LIMIT", "too many messages at once, try later");
+	} else if (x->batches == ACROSS_BATCHES || !conn_charge(s->client.conn, &sub->share, b->bytes)) {
+		(void)answer_no(cmd, "LIMIT",
+		                sub->share.refusal != NULL ? sub->share.refusal
+		                                           : "too many messages at once, try later");
 		step = abandon_crossing(s, cmd);
 	} else {
 		recent_note(&s->client.backend->recent, m.id, m.uidnext);
@@ -401,7 +403,7 @@ enum cmd_step copy_across(struct session *s, struct command *cmd, const uint32_t
                           copy_done_fn *done)
 {
 	struct crossing *x = cmd->state = arena_alloc(&cmd->arena, sizeof(*x));
-	const uint64_t share = atomic_load(&s->client.backend->inflight.max) / 4;
+	const uint64_t share = atomic_load(&s->client.backend->inflight.user_max) / 2;
 
 	*x = (struct crossing){ .uids = arena_array(&cmd->arena, count, sizeof(*x->uids)),
 		                .count = count,

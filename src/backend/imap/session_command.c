@@ -181,7 +181,7 @@ void session_stepped(struct session *s, enum cmd_step step)
 			finish_command(s);
 			return;
 		}
-		if (step == CMD_WANT_OUTPUT && conn_pending(s->client.conn) <= CONN_OUTPUT_HIGH) {
+		if (step == CMD_WANT_OUTPUT && !session_is_full(s)) {
 			step = cmd->resume(s, cmd);
 			continue;
 		}

@@ -15,8 +15,7 @@
 #include "role.h"
 #include "trace_header.h"
 
-#define LMTP_HEADROOM 1024 /* for the trace lines in front of a body */
-#define REJECTION_MAX 250  /* bytes of a reply that frontends pass on */
+#define REJECTION_MAX 250 /* bytes of a reply that frontends pass on */
 
 void lmtp_drop_body(struct lmtp_session *s)
 {
@@ -37,12 +36,6 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 		return;
 	}
 	lmtp_drop_body(s);
-	if (!inflight_set(&s->client.backend->inflight, &s->share, LMTP_HEADROOM)) {
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		lmtp_verdict(s, NULL, BYTES_NONE, "452 4.3.1 too many messages at once, try later");
-		lmtp_reset(s);
-		return;
-	}
 	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->origin, s->client.backend->server,
 	                 s->line.identity.user != NULL, s->is_utf8);
 	s->body_start = s->body.n;
@@ -272,7 +265,7 @@ void lmtp_body_ended(struct lmtp_session *s)
 		reply_all(s, "552 5.3.4 message too large");
 	} else if (s->is_tight) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		reply_all(s, "452 4.3.1 too many messages at once, try later");
+		reply_all(s, arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));
 	} else if (bytes_find(got, '\0') < got.n) {
 		reply_all(s, "554 5.6.0 the message contains NUL octets");
 	} else if (!backend_may_serve(s->client.backend)) {
@@ -304,18 +297,17 @@ bool lmtp_take_body(struct lmtp_session *s)
 	size_t used;
 	enum lmtp_data_result result;
 
-	if (keeps && s->body.n + in.n > s->share.bytes &&
-	    !inflight_set(&b->inflight, &s->share, 2 * (s->body.n + in.n)))
-		s->is_tight = true;
-	if (keeps && s->is_tight)
-		buffer_fini(&s->body);
-	keeps = keeps && !s->is_tight;
 	result = lmtp_data_take(&s->data, in, &s->body, keeps ? s->body_start + (size_t)b->limits->max_message : 0,
 	                        &s->is_over, &used);
-	if (s->is_tight)
-		s->is_over = false;
 	if (s->is_over && keeps)
 		keep_header_only(s);
+	if (keeps && !inflight_set(&b->inflight, &s->share, s->body.n)) {
+		s->is_tight = true;
+		buffer_fini(&s->body);
+		(void)inflight_set(&b->inflight, &s->share, 0);
+	}
+	if (s->is_tight)
+		s->is_over = false;
 	conn_consume(s->client.conn, used);
 	return result == LMTP_DATA_END;
 }

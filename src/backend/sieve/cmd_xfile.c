@@ -62,9 +62,11 @@ enum cmd_step cmd_xfile(struct session *s, struct command *cmd)
 	if (cmd->c.word_count != XFILE_WORDS)
 		return answer_bad(cmd, "XFILE takes an id, a user, a mailbox, flags, a date and a message");
 	sub = submission_new(&s->client);
+	(void)imap_input_hold(&s->input, 0); /* the input is freed once it is copied */
 	if (!inflight_set(&b->inflight, &sub->share, cmd->c.words[XFILE_MESSAGE].n)) {
+		(void)answer_no(cmd, "LIMIT", sub->share.refusal);
 		submission_free(sub);
-		return answer_no(cmd, "LIMIT", "too many messages at once, try later");
+		return CMD_DONE;
 	}
 	x = arena_zalloc(&sub->arena, sizeof(*x));
 	x->sub = sub;

@@ -68,6 +68,7 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	struct buffer out = { 0 };
 
 	s->user = bytes_to_str(user);
+	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);
 	s->auth.own_until_ms = is_himself ? loop_now_ms(s->base.shard->loop) + OWN_LOGIN_MS : 0;
@@ -187,6 +188,7 @@ enum fe_step fe_cmd_unauthenticate(struct fe_imap *s)
 	imap_link_drop(LIST_OBJECT(m, struct imap_link, in_session));
 	free(s->user);
 	s->user = NULL;
+	conn_set_user(s->conn, CONN_NO_LOGIN);
 	s->is_admin = false;
 	s->features = 0;
 	s->names = (struct names){ 0 };

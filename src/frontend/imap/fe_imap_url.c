@@ -272,7 +272,7 @@ static bool count_bytes(struct fe_imap *s, const struct url_item *item)
 	}
 	if (imap_input_hold(&s->input, s->cmd.raw.n + j->bytes))
 		return true;
-	fe_imap_end(s, "NO", "[LIMIT] too many messages at once, try later");
+	fe_imap_end(s, "NO", arena_printf(&s->cmd.arena, "[LIMIT] %s", s->input.share.refusal));
 	return false;
 }
 

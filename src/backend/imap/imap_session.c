@@ -150,6 +150,7 @@ void session_logged_in(struct session *s)
 
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->names = backend_names(b, bytes_of(s->identity.user), s->identity.is_admin);
+	names_allow_domain_admin(&s->names);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);

@@ -193,6 +193,7 @@ void csync_session_accept(struct conn *conn, void *arg)
 	s->client.class = &class;
 	s->deadline_ms = loop_now_ms(conn_loop(conn)) + login_ms;
 	conn_set_events(conn, &events, s);
+	conn_join_budget(conn, &b->inflight, NULL);
 	conn_set_timeout(conn, login_ms);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	if (!client_enter(&s->client, b, conn))

@@ -192,7 +192,7 @@ void fe_imap_link_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 		fe_notify_overflow(s);
 		return;
 	}
-	if (fe_operation_uses(s, l)) {
+	if (fe_operation_uses(s, l) && !fe_operation_relays(s, l, segment, is_first)) {
 		fe_operation_segment(s, l, segment, is_first, has_literal);
 		return;
 	}
@@ -206,7 +206,7 @@ void fe_imap_link_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 
 void fe_imap_link_literal(struct fe_imap *s, struct imap_link *l, struct bytes piece)
 {
-	if (fe_operation_uses(s, l)) {
+	if (fe_operation_uses(s, l) && !l->is_relayed) {
 		fe_operation_literal(l, piece);
 		return;
 	}

@@ -306,6 +306,8 @@ static bool read_response(struct imap_link *l)
 	pass_segment(l, bytes_sub(in, 0, n), has_literal);
 	if (l->state == LINK_ENDED)
 		return false;
+	if (!l->in_response && l->collect.cap > PIECE)
+		buffer_fini(&l->collect); /* an idle link does not keep a message's memory */
 	conn_consume(l->conn, n);
 	return true;
 }

@@ -33,6 +33,7 @@ struct imap_link {
 	bool in_response;      /* the next segment goes on with a response */
 	bool is_last_segment;  /* the segment at hand began with the awaited tag */
 	struct buffer collect; /* a response to an operation's command, or news */
+	bool is_relayed;       /* the response to an operation's command is not collected, but passed on */
 	bool is_in_line;       /* a line is passed on piece by piece */
 
 	/* fe_imap_resume.c: */

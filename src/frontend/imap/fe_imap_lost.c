@@ -61,7 +61,7 @@ bool fe_imap_may_repeat(const struct fe_imap *s)
 	if (s->cmd.number == 0 || !s->cmd.is_sent)
 		return true;
 	if (s->cmd.operation != NULL)
-		return s->cmd.operation->kind->repeats;
+		return s->cmd.operation->kind->repeats || s->output.is_cut; /* within a relayed response */
 	return (s->cmd.c.row->traits & IMAP_T_REPEATABLE) != 0 || s->cmd.change != 0;
 }
 

@@ -62,8 +62,10 @@ static void take_response(struct fe_imap *s, struct imap_link *l)
 	if (l->is_last_segment) {
 		if (!imap_response_parse(response, &r))
 			return;
-		if (kind->repeats && bytes_starts(r.code, BYTES_LIT("XNOTMASTER")))
+		if ((kind->repeats || s->output.is_cut) && bytes_starts(r.code, BYTES_LIT("XNOTMASTER")))
 			fe_imap_link_deposed(s, l);
+		else if (s->output.is_cut)
+			fe_imap_bye(s, "[UNAVAILABLE] a message went while it was sent: please connect again");
 		else
 			kind->tagged(s, &r);
 		return;
@@ -72,6 +74,18 @@ static void take_response(struct fe_imap *s, struct imap_link *l)
 	if ((kind->untagged == NULL || !kind->untagged(s, response)) && fe_imap_is_news(s, l) &&
 	    !(l->can_resume && fe_is_fetch(response)))
 		conn_write(s->conn, response);
+}
+
+bool fe_operation_relays(struct fe_imap *s, struct imap_link *l, struct bytes segment, bool is_first)
+{
+	const struct fe_operation_kind *kind = s->cmd.operation->kind;
+
+	if (!is_first)
+		return l->is_relayed;
+	l->is_relayed = kind->relays != NULL && kind->relays(s, segment);
+	if (l->is_relayed && !s->output.is_cut)
+		s->cmd.answer = (struct fe_answer){ 0 };
+	return l->is_relayed;
 }
 
 void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes segment, bool is_first, bool has_literal)
@@ -94,5 +108,8 @@ void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 
 void fe_operation_literal(struct imap_link *l, struct bytes piece)
 {
-	buffer_add(&l->collect, piece);
+	const struct fe_operation_kind *kind = l->session->cmd.operation->kind;
+
+	if (kind->has_room == NULL || kind->has_room(l->session, l->collect.n + piece.n))
+		buffer_add(&l->collect, piece);
 }

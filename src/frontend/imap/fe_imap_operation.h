@@ -31,6 +31,12 @@ struct fe_operation_kind {
 	/* One untagged response, literals included, lent. False: it is no answer to the command; then it goes to the
 	 * client if that wants to hear of it. NULL: there are no such answers. */
 	bool (*untagged)(struct fe_imap *s, struct bytes response);
+	/* Whether the response that begins with SEGMENT goes to the client as it arrives, instead of to UNTAGGED. If
+	 * its server is lost within it, WRITE is called again, and the client gets the rest. NULL: none does. */
+	bool (*relays)(struct fe_imap *s, struct bytes segment);
+	/* A response that is being collected grows to SIZE bytes. False: there is no room, and this piece of its
+	 * literal is dropped. NULL: there always is. */
+	bool (*has_room)(struct fe_imap *s, size_t size);
 	/* The line that ends the command, lent. */
 	void (*tagged)(struct fe_imap *s, const struct imap_response *r);
 	/* The connection is lost, or none could be had in time. */
@@ -54,6 +60,8 @@ bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l);
 void fe_copy_begin(struct fe_imap *s, struct bytes target, const char *target_server);
 void fe_replace_begin(struct fe_imap *s, struct bytes target, const char *target_server);
 
+/* Whether the response that SEGMENT belongs to bypasses the operation (relays). */
+bool fe_operation_relays(struct fe_imap *s, struct imap_link *l, struct bytes segment, bool is_first);
 /* From the connection: it can take a command; a segment of a response came, or a piece of its literal. */
 void fe_operation_link_ready(struct fe_imap *s, struct imap_link *l);
 void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes segment, bool is_first,

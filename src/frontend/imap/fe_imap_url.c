@@ -34,6 +34,7 @@ struct urls {
 	size_t count, at;
 	struct buffer out;
 	size_t bytes;                      /* of all items */
+	const char *no_room;               /* the memory budget's refusal of one */
 	char target[LOCATIONS_SERVER_MAX]; /* CATENATE */
 };
 
@@ -208,16 +209,33 @@ static void take_bytes(struct url_item *item, struct bytes response)
 	item->has_bytes = true;
 }
 
+static bool urls_relays(struct fe_imap *s, struct bytes segment)
+{
+	struct urls *j = urls_of(s);
+
+	if (s->cmd.c.verb != IMAP_URLFETCH || !bytes_starts_nocase(segment, BYTES_LIT("* URLFETCH ")))
+		return false;
+	j->items[j->at].has_bytes = true;
+	return true;
+}
+
+/* What is fetched for CATENATE counts as it arrives. */
+static bool urls_has_room(struct fe_imap *s, size_t size)
+{
+	struct urls *j = urls_of(s);
+
+	if (is_catenate(s) && j->no_room == NULL && !imap_input_hold(&s->input, s->cmd.raw.n + j->bytes + size))
+		j->no_room = s->input.share.refusal;
+	return j->no_room == NULL;
+}
+
 static bool urls_untagged(struct fe_imap *s, struct bytes response)
 {
 	struct urls *j = urls_of(s);
 	struct imap_response r;
 	bool is_parsed = imap_response_parse(response, &r) && r.is_untagged;
 
-	if (is_parsed && s->cmd.c.verb == IMAP_URLFETCH && bytes_equal_nocase_str(r.word, "URLFETCH")) {
-		j->items[j->at].has_bytes = true;
-		conn_write(s->conn, response);
-	} else if (is_parsed && s->cmd.c.verb == IMAP_GENURLAUTH && bytes_equal_nocase_str(r.word, "GENURLAUTH")) {
+	if (is_parsed && s->cmd.c.verb == IMAP_GENURLAUTH && bytes_equal_nocase_str(r.word, "GENURLAUTH")) {
 		buffer_add_u8(&j->out, ' ');
 		buffer_add(&j->out, bytes_trim(r.rest));
 	} else if (is_parsed && is_catenate(s) && bytes_equal_nocase_str(r.word, "URLFETCH")) {
@@ -284,7 +302,9 @@ static void urls_tagged(struct fe_imap *s, const struct imap_response *r)
 	struct url_item *item = &j->items[j->at];
 	bool is_ok = bytes_equal_nocase_str(r->word, "OK");
 
-	if (!is_ok && s->cmd.c.verb != IMAP_URLFETCH && bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
+	if (j->no_room != NULL) {
+		fe_imap_end(s, "NO", arena_printf(&s->cmd.arena, "[LIMIT] %s", j->no_room));
+	} else if (!is_ok && s->cmd.c.verb != IMAP_URLFETCH && bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
 		fe_imap_end(s, "NO", "[UNAVAILABLE] a server has another master");
 	} else if (!is_ok && !is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH) {
 		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
@@ -309,6 +329,8 @@ static void urls_lost(struct fe_imap *s, const char *why)
 static const struct fe_operation_kind url_kind = { .size = sizeof(struct urls),
 	                                           .write = urls_write,
 	                                           .untagged = urls_untagged,
+	                                           .relays = urls_relays,
+	                                           .has_room = urls_has_room,
 	                                           .tagged = urls_tagged,
 	                                           .lost = urls_lost,
 	                                           .fini = urls_fini };

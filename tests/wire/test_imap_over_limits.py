@@ -277,9 +277,9 @@ def inflight(daemon):
 def test_a_large_search_gives_its_room_back(hasty, hasty_port):
     c = Raw(hasty_port).login("fred")
     assert c.cmd("SELECT INBOX")[1].startswith("OK")
-    c.send(b"a SEARCH SUBJECT {60000+}\r\n" + b"x" * 60000 + b" BODY {60000+}\r\n")
+    c.send(b"a SEARCH SUBJECT {60000+}\r\n" + b"x" * 60000 + b" BODY {60000+}\r\n" + b"y" * 59999)
     wait_for(lambda: inflight(hasty.first) + inflight(hasty.frontends[0]) > 120000, "it is counted", 1)
-    c.send(b"y" * 60000 + b"\r\n")
+    c.send(b"y\r\n")
     while not c.line().startswith("a "):
         pass
     assert inflight(hasty.first) == inflight(hasty.frontends[0]) == 0
@@ -287,15 +287,15 @@ def test_a_large_search_gives_its_room_back(hasty, hasty_port):
 
 
 def test_who_announces_much_and_sends_little_is_cut_off(hasty, hasty_port):
-    """All that may be in memory is announced by clients that send nothing, or an octet now and then; others wait for a second, not for
-    the idle time-out."""
+    """The user's share is held by clients that stop sending, or send an octet now and then; the user's other clients wait for a second,
+    not for the idle time-out."""
     message = b"Subject: x\r\n\r\n" + b"x" * 200000
     other = Raw(hasty_port).login("fred")
     many = [Raw(hasty_port, timeout=15).login("fred") for _ in range(3)]
     for i, c in enumerate(many):
-        c.send(b"a APPEND INBOX {%d%s}\r\n" % (1 << 20, b"+" if i % 2 else b""))
+        c.send(b"a APPEND INBOX {%d%s}\r\n" % (1 << 20, b"+" if i % 2 else b"") + b"x" * 330000)
     daemon = hasty.first if hasty_port == hasty.first.imap else hasty.frontends[0]
-    wait_for(lambda: inflight(daemon) >= 3 << 20, "all room is taken", 3)
+    wait_for(lambda: inflight(daemon) >= 990000, "all room is taken", 3)
     refused = other.cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(message), message))[1]
     assert refused.startswith("NO [LIMIT]"), refused
 

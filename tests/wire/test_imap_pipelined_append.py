@@ -13,13 +13,14 @@ from pipelined import answers, append, appends, send_aside, subjects, uids
 from roost import ROOST, Murder, send_signal, wait_for
 
 PAIR = {"backenda": ["backenda1", "backenda2"]}
+BUDGET = {"max_inflight": "3M", "max_inflight_user_percent": "0", "maxmessagesize": "200K"}
 
 
 @pytest.fixture(scope="module")
 def pair():
-    m = Murder(backends=PAIR, limits={"lease_ms": "60000", "max_inflight": "3M", "maxmessagesize": "200K", "defaultpartition": "default"})
+    m = Murder(backends=PAIR, limits={"lease_ms": "60000", **BUDGET, "defaultpartition": "default"})
     m.start_pair()
-    m.add_frontend({"max_inflight": "3M", "maxmessagesize": "200K"})
+    m.add_frontend(BUDGET)
     wait_for(lambda: "XOPERATION" in Proxy(m.first.imap).capabilities, "the format level is in force")
     yield m
     m.stop()
@@ -75,7 +76,8 @@ def test_without_room_the_next_waits_and_is_not_refused(pair, port):
         one.send(appends("one", 20, 100000))
         await_held(pair, 2000000)
         send_aside(two, appends("two", 15, 100000))
-        await_held(pair, 3100000)
+        # Users leave room for one delivery, and the input that waits counts, too.
+        wait_for(lambda: 2500000 <= metric(pair.first, "roost_inflight_octets", "default") <= 2900000, "the budget is used up")
     assert uids(answers(one, 20))[-1] == 20 and uids(answers(two, 15))[-1] == 15
 
 

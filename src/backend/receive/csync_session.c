@@ -197,6 +197,7 @@ void csync_session_accept(struct conn *conn, void *arg)
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
+	conn_join_budget(conn, &b->inflight, NULL);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	if (!client_enter(&s->client, b, conn))
 		csync_notice(&s->client, NOTICE_STOPPING);

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "backend_private.h"
 #include "config_advice.h"
+#include "crash.h"
 #include "ending.h"
 #include "imap_session.h"
 #include "indexer.h"
@@ -331,13 +332,24 @@ static void on_loop_hangs(void *arg)
 	ending_begin(&why);
 }
 
+/* A fault in the program, not in the disk. The abort names the command, so the next master does not get it. */
+static bool on_loop_spins(void *arg)
+{
+	struct backend *b = arg;
+	const struct local_member *d = atomic_load(&b->local_member);
+
+	log_event(LOG_ERROR, "backend.loop.spins");
+	return !b->role->is_stopping && d != NULL && member_has_successor(d);
+}
+
 static void started(void *arg)
 {
+	static const struct loop_watch_events watch_events = { .hangs = on_loop_hangs, .spins = on_loop_spins };
 	struct backend *b = arg;
 	const char *key = config_string(b->cfg, "imap_listen") != NULL ? "imap_listen" : "imaps_listen";
 
 	b->watch = loop_watch_new(b->role->home, &b->loops, config_number(b->cfg, "lease_ms") * HANG_LEASES,
-	                          on_loop_hangs, b);
+	                          &watch_events, b);
 	config_advise(b->cfg, ADVICE_BACKEND);
 	log_event(LOG_INFO, "backend.role.started", LOG_STR("server", b->server), LOG_STR("member", b->member),
 	          LOG_STR("imap", role_address(b->role, key)), LOG_STR("lmtp", role_address(b->role, "lmtp_listen")),
@@ -471,6 +483,7 @@ bool backend_run(const struct config *config, struct fault *why)
 	struct backend *b = must_calloc(1, sizeof(*b));
 	bool ok;
 
+	crash_install();
 	b->cfg = config;
 	b->server = config_string(config, "servername");
 	b->member = config_string(config, "member");

@@ -16,6 +16,7 @@
 #include "intent.h"
 #include "list.h"
 #include "login.h"
+#include "loop_step.h"
 #include "loop_watch.h"
 #include "map.h"
 #include "mime.h"
@@ -89,6 +90,9 @@ struct client_class {
 	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */
 	/* Set what it knows of id, user, via and began_ns. VIA is fixed text; the others are lent. May be NULL. */
 	void (*describe)(const struct client *c, struct intent_origin *o);
+	/* The line that reports a crash during the client's command (crash.h); it needs DESCRIBE. NULL: none. */
+	const char *crash_reply;
+	bool writes_whole_replies; /* so it need not call conn_mark_boundary() */
 };
 
 /* The part that IMAP, LMTP and POP3 sessions have in common; embedded at their start. */
@@ -100,6 +104,8 @@ struct client {
 	uint64_t id;            /* conn_id() */
 	unsigned waiting;       /* submissions and directory calls under way */
 	struct watcher watcher; /* client_watch()'s */
+	struct list jobs;       /* client_work()'s */
+	struct loop_step step;  /* the session's next one; client_leave() cancels it */
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
@@ -239,7 +245,7 @@ typedef void client_told_fn(struct client *c, bool is_repaired);
 void client_repair(struct client *c, lsn_t lsn, client_told_fn *told);
 
 /* Have FN(ARG) run on a pool thread, then TOLD(client, ARG) called on the client's loop; CLIENT is NULL if it has gone
- * meanwhile. Never from within. */
+ * meanwhile, and FN may then have been skipped. Never from within. The job counts against its user's share (pool.h). */
 typedef void client_worked_fn(struct client *c, void *arg);
 void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg);
 

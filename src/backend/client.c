@@ -5,8 +5,20 @@
 #include "alloc.h"
 #include "backend_private.h"
 #include "clock.h"
+#include "crash.h"
 #include "log.h"
 #include "move_source.h"
+#include "pool.h"
+
+struct client_working {
+	struct list in_client;
+	struct pool_job *job;
+	struct shard *shard;
+	uint64_t client;
+	loop_fn *fn;
+	client_worked_fn *told;
+	void *arg;
+};
 
 static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
 {
@@ -24,12 +36,18 @@ bool client_enter(struct client *c, struct backend *b, struct conn *conn)
 	c->id = conn_id(conn);
 	c->shard = shard_of_loop(b, conn_loop(conn));
 	assert(c->shard != NULL);
+	list_init(&c->jobs);
 	(void)map_put_u64(&c->shard->clients, c->id, c);
 	return !c->shard->is_ending;
 }
 
 void client_leave(struct client *c)
 {
+	struct list *m;
+
+	while ((m = list_shift(&c->jobs)) != NULL)
+		pool_cancel(LIST_OBJECT(m, struct client_working, in_client)->job);
+	loop_step_cancel(&c->step);
 	client_watch(c, 0);
 	move_source_left(c->backend->move_source, c->id);
 	(void)map_take_u64(&c->shard->clients, c->id);
@@ -60,10 +78,13 @@ void submission_answer(void *arg)
 	struct client *c = map_get_u64(&s->shard->clients, s->client);
 
 	if (c != NULL) {
+		const struct crash_suspect outer = crash_enter(c->shard, c->id);
+
 		c->waiting--;
 		if (c->class->committed != NULL)
 			c->class->committed(c, s);
 		s->answered(c, s);
+		crash_leave(outer);
 	}
 	submission_free(s);
 }
@@ -129,20 +150,14 @@ void client_repair(struct client *c, lsn_t lsn, client_told_fn *told)
 	(void)pthread_rwlock_unlock(&c->backend->member_lock);
 }
 
-struct client_working {
-	struct shard *shard;
-	uint64_t client;
-	loop_fn *fn;
-	client_worked_fn *told;
-	void *arg;
-};
-
 /* loop_fn on a pool thread. */
 static void working(void *arg)
 {
 	const struct client_working *w = arg;
+	const struct crash_suspect outer = crash_enter(w->shard, w->client);
 
 	w->fn(w->arg);
+	crash_leave(outer);
 }
 
 /* loop_fn on the client's loop. */
@@ -150,20 +165,25 @@ static void worked(void *arg)
 {
 	struct client_working *w = arg;
 	struct client *c = map_get_u64(&w->shard->clients, w->client);
+	const struct crash_suspect outer = crash_enter(w->shard, w->client);
 
+	list_remove(&w->in_client);
 	if (c != NULL)
 		c->waiting--;
 	w->told(c, w->arg);
+	crash_leave(outer);
 	free(w);
 }
 
 void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg)
 {
 	struct client_working *w = must_alloc(sizeof(*w));
+	const char *user = c->class->user != NULL ? c->class->user(c) : NULL;
 
-	*w = (struct client_working){ c->shard, c->id, fn, told, arg };
+	*w = (struct client_working){ .shard = c->shard, .client = c->id, .fn = fn, .told = told, .arg = arg };
+	list_push(&c->jobs, &w->in_client);
 	c->waiting++;
-	loop_work(c->shard->loop, working, worked, w);
+	w->job = pool_run(c->shard->loop, POOL_COMMAND, bytes_of(user), working, worked, w);
 }
 
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)

@@ -2,7 +2,7 @@ layer_sources = files(
   'backend.c',
   'backend_config.c',
   'client.c',
-  'client_origin.c',
+  'client_origin.c', 'crash.c',
   'email_id.c',
   'imap/annotation.c',
   'imap/answer.c',

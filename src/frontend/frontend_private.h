@@ -11,12 +11,13 @@
 #include "login.h"
 #include "map.h"
 #include "locations.h"
+#include "master_loss.h"
 #include "names.h"
 #include "users.h"
 
 /* How long a command or delivery waits for a server that has no master now. */
 #define FRONTEND_PATIENCE_MS 30000
-/* What keeps ending its servers is not given to all members in turn for ever: so many losses are borne. */
+/* How often one command is sent again for any reason. After crashes it is less (master_loss.h). */
 #define FRONTEND_LOSSES_MAX 4
 /* How long a former master may say nothing. One that lives says that it is not the master any more, and what it still
  * owes, at once; from one that is frozen or cut off nothing comes. The next master is asked then: whatever is sent

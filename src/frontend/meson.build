@@ -46,4 +46,4 @@ layer_sources = files(
   'probe.c',
 )
 layer_dirs = ['imap', 'lmtp', 'managesieve', 'pop3']
-layer_sources += files('frontend_status.c', 'reach.c')
+layer_sources += files('frontend_status.c', 'master_loss.c', 'reach.c')

@@ -1,55 +1,122 @@
-/* list_pattern.c - all places in the pattern that the name read so far could have reached, kept side by side: no
- * backtracking, and so no pattern that takes long. */
+/* list_pattern.c - a bit for each position in the name that the pattern read so far can reach. A byte of the pattern
+ * moves all bits together, so there is no backtracking, and one pass also decides for every parent of the name. */
 #include "list_pattern.h"
 
 #include <string.h>
 
-/* After '*' and '%' no byte need be taken. */
-static void add_empty(struct bytes pattern, uint8_t *at)
+#define WORDS_MAX (LIST_NAME_MAX / 64 + 1)
+
+/* Sets of positions in one name, each of WORDS words. */
+struct name_index {
+	size_t words;
+	uint64_t any[WORDS_MAX];        /* that have a byte */
+	uint64_t in_level[WORDS_MAX];   /* that have another byte than the separator */
+	uint64_t with[256 * WORDS_MAX]; /* that have each byte */
+};
+
+static void index_name(struct name_index *x, struct bytes name, char sep)
+{
+	const bool is_inbox = bytes_starts_nocase(name, BYTES_LIT("INBOX")) &&
+	                      (name.n == 5 || name.p[5] == (uint8_t)sep);
+
+	x->words = name.n / 64 + 1;
+	memset(x->with, 0, 256 * x->words * sizeof(*x->with));
+	for (size_t k = 0; k < name.n; k++)
+		x->with[name.p[k] * x->words + k / 64] |= UINT64_C(1) << k % 64;
+	for (size_t k = 0; is_inbox && k < 5; k++) {
+		x->with[(size_t) "INBOX"[k] * x -> words] |= UINT64_C(1) << k;
+		x->with[(size_t) "inbox"[k] * x -> words] |= UINT64_C(1) << k;
+	}
+	for (size_t w = 0; w < x->words; w++) {
+		x->any[w] = w + 1 < x->words ? UINT64_MAX : (UINT64_C(1) << name.n % 64) - 1;
+		x->in_level[w] = x->any[w] & ~x->with[(uint8_t)sep * x->words + w];
+	}
+}
+
+/* Pass one byte at the positions OVER. False: no position is left. */
+static bool pass_one(uint64_t *at, const uint64_t *over, size_t words)
+{
+	uint64_t carry = 0, left = 0;
+
+	for (size_t w = 0; w < words; w++) {
+		const uint64_t passing = at[w] & over[w];
+
+		at[w] = passing << 1 | carry;
+		carry = passing >> 63;
+		left |= at[w];
+	}
+	return left != 0;
+}
+
+/* Pass any number of them. Adding a bit to a run of ones flips the rest of the run and the bit after it. */
+static void pass_many(uint64_t *at, const uint64_t *over, size_t words)
+{
+	uint64_t carry = 0;
+
+	for (size_t w = 0; w < words; w++) {
+		const uint64_t sum = (at[w] & over[w]) + over[w], total = sum + carry;
+
+		carry = sum < over[w] || total < sum;
+		at[w] |= total ^ over[w];
+	}
+}
+
+/* False: no position is left. */
+static bool pass_pattern(uint64_t *at, const struct name_index *x, struct bytes pattern)
 {
 	for (size_t i = 0; i < pattern.n; i++) {
-		if (at[i] != 0 && (pattern.p[i] == '*' || pattern.p[i] == '%'))
-			at[i + 1] = 1;
+		const uint8_t c = pattern.p[i];
+
+		if (c == '*' || c == '%')
+			pass_many(at, c == '*' ? x->any : x->in_level, x->words);
+		else if (!pass_one(at, &x->with[c * x->words], x->words))
+			return false;
 	}
+	return true;
 }
 
-bool list_match(struct bytes pattern, struct bytes name, char sep)
+void list_match_all(struct bytes head, const struct bytes *tails, size_t count, struct bytes name, char sep,
+                    struct list_matches *m_r)
 {
-	/* The set of places in the pattern that could be reached by the bytes so far. */
-	uint8_t at[LIST_PATTERN_MAX + 1] = { 0 }, next[LIST_PATTERN_MAX + 1];
-	bool is_inbox = bytes_starts_nocase(name, BYTES_LIT("INBOX")) && (name.n == 5 || name.p[5] == (uint8_t)sep);
+	struct list_matches after_head = { { 1 } };
+	struct name_index x;
 
-	if (pattern.n > LIST_PATTERN_MAX)
-		return false;
-	at[0] = 1;
-	add_empty(pattern, at);
-	for (size_t k = 0; k < name.n; k++) {
-		uint8_t c = name.p[k];
+	*m_r = (struct list_matches){ { 0 } };
+	if (name.n > LIST_NAME_MAX || head.n > LIST_PATTERN_MAX)
+		return;
+	index_name(&x, name, sep);
+	if (!pass_pattern(after_head.bits, &x, head))
+		return;
+	for (size_t i = 0; i < count; i++) {
+		struct list_matches m = after_head;
 
-		memset(next, 0, pattern.n + 1);
-		for (size_t i = 0; i < pattern.n; i++) {
-			uint8_t want = pattern.p[i];
-
-			if (at[i] == 0)
-				continue;
-			if (want == '*' || (want == '%' && c != (uint8_t)sep))
-				next[i] = 1;
-			else if (want == c || (is_inbox && k < 5 && ascii_lower(want) == ascii_lower(c)))
-				next[i + 1] = 1;
-		}
-		add_empty(pattern, next);
-		memcpy(at, next, pattern.n + 1);
+		if (tails[i].n > LIST_PATTERN_MAX - head.n || !pass_pattern(m.bits, &x, tails[i]))
+			continue;
+		for (size_t w = 0; w < x.words; w++)
+			m_r->bits[w] |= m.bits[w];
 	}
-	return at[pattern.n] != 0;
 }
 
-bool list_match_parent(struct bytes pattern, struct bytes name, char sep, size_t *n_r)
+bool list_matches_has(const struct list_matches *m, size_t n)
+{
+	return n <= LIST_NAME_MAX && (m->bits[n / 64] >> n % 64 & 1) != 0;
+}
+
+bool list_matches_parent(const struct list_matches *m, struct bytes name, char sep, size_t *n_r)
 {
 	for (size_t n = *n_r + 1; n < name.n; n++) {
-		if (name.p[n] != (uint8_t)sep || !list_match(pattern, bytes_sub(name, 0, n), sep))
+		if (name.p[n] != (uint8_t)sep || !list_matches_has(m, n))
 			continue;
 		*n_r = n;
 		return true;
 	}
 	return false;
+}
+
+bool list_match(struct bytes pattern, struct bytes name, char sep)
+{
+	struct list_matches m;
+
+	list_match_all(BYTES_NONE, &pattern, 1, name, sep, &m);
+	return list_matches_has(&m, name.n);
 }

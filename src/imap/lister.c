@@ -35,18 +35,38 @@ static void spell_owner(const struct names *n, struct buffer *pattern)
 	buffer_fini(&spelled);
 }
 
+/* The reference is matched once for each name, however many patterns there are. */
+static void split_patterns(struct lister *l)
+{
+	l->tails = must_calloc(l->cmd->pattern_count, sizeof(*l->tails));
+	for (size_t i = 0; i < l->cmd->pattern_count; i++) {
+		const struct bytes pattern = buffer_bytes(&l->patterns[i]);
+
+		if (pattern.n == 0)
+			continue;
+		if (l->tail_count == 0)
+			l->head = pattern;
+		while (!bytes_starts(pattern, l->head))
+			l->head.n--;
+		l->tails[l->tail_count++] = pattern;
+	}
+	for (size_t i = 0; i < l->tail_count; i++)
+		l->tails[i] = bytes_from(l->tails[i], l->head.n);
+}
+
 void lister_init(struct lister *l, const struct names *names, const struct imap_command *cmd,
                  const struct list_source *source)
 {
 	*l = (struct lister){ .names = names, .cmd = cmd, .source = source };
 	l->patterns = must_calloc(cmd->pattern_count, sizeof(*l->patterns));
 	for (size_t i = 0; i < cmd->pattern_count; i++) {
-		if (cmd->patterns[i].n == 0)
-			continue; /* RFC 5258 section 3: it matches nothing */
+		if (cmd->patterns[i].n == 0 || cmd->mailbox.n + cmd->patterns[i].n > LIST_PATTERN_MAX)
+			continue; /* it matches nothing (RFC 5258 section 3) */
 		buffer_add(&l->patterns[i], cmd->mailbox);
 		buffer_add(&l->patterns[i], cmd->patterns[i]);
 		spell_owner(names, &l->patterns[i]);
 	}
+	split_patterns(l);
 }
 
 void lister_fini(struct lister *l)
@@ -54,6 +74,7 @@ void lister_fini(struct lister *l)
 	for (size_t i = 0; i < l->cmd->pattern_count; i++)
 		buffer_fini(&l->patterns[i]);
 	free(l->patterns);
+	free(l->tails);
 	for (size_t i = 0; i < l->subscription_count; i++)
 		buffer_fini(&l->subscriptions[i]);
 	free(l->subscriptions);
@@ -90,13 +111,11 @@ struct bytes lister_prefix(const struct lister *l, size_t pattern)
 	return bytes_sub(p, 0, wild);
 }
 
-static bool matches_any(const struct lister *l, struct bytes external)
+/* Whether EXTERNAL itself matches. */
+static bool match_name(const struct lister *l, struct bytes external, struct list_matches *m_r)
 {
-	for (size_t i = 0; i < l->cmd->pattern_count; i++) {
-		if (list_match(buffer_bytes(&l->patterns[i]), external, l->names->sep))
-			return true;
-	}
-	return false;
+	list_match_all(l->head, l->tails, l->tail_count, external, l->names->sep, m_r);
+	return list_matches_has(m_r, external.n);
 }
 
 /* The first subscription that is not before NAME. */
@@ -175,31 +194,29 @@ static void write_row(struct lister *l, struct bytes external, struct bytes inte
 }
 
 /* Levels above EXTERNAL that match: each once. Those that are mailboxes are told only if WITH_MAILBOXES. */
-static void tell_parents(struct lister *l, struct bytes external, bool with_mailboxes, unsigned kind)
+static void tell_parents(struct lister *l, struct bytes external, const struct list_matches *m, bool with_mailboxes,
+                         unsigned kind)
 {
-	for (size_t i = 0; i < l->cmd->pattern_count; i++) {
-		size_t n = 0;
+	size_t n = 0;
 
-		while (list_match_parent(buffer_bytes(&l->patterns[i]), external, l->names->sep, &n)) {
-			struct bytes parent = bytes_sub(external, 0, n);
-			struct buffer internal = { 0 };
-			struct fault why;
-			bool exists;
+	while (list_matches_parent(m, external, l->names->sep, &n)) {
+		struct bytes parent = bytes_sub(external, 0, n);
+		struct buffer internal = { 0 };
+		struct fault why;
+		bool exists;
 
-			if (map_get(&l->told, parent) != NULL)
-				continue;
-			(void)map_put(&l->told, parent, l);
-			if (!lister_wants_names(l) && map_get(&l->subscribed, parent) != NULL)
-				continue; /* has a row of its own */
-			exists = names_to_internal(l->names, parent, &internal, &why) &&
-			         l->source->exists(l->source->arg, buffer_bytes(&internal));
-			if (!exists)
-				write_row(l, parent, BYTES_NONE, kind | ROW_NONEXISTENT | ROW_HAS_CHILDREN, 0);
-			else if (with_mailboxes)
-				write_row(l, parent, buffer_bytes(&internal), kind | ROW_HAS_CHILDREN | ROW_MERE_PARENT,
-				          use_of(l, buffer_bytes(&internal)));
-			buffer_fini(&internal);
-		}
+		if (map_put(&l->told, parent, l) != NULL)
+			continue;
+		if (!lister_wants_names(l) && map_get(&l->subscribed, parent) != NULL)
+			continue; /* has a row of its own */
+		exists = names_to_internal(l->names, parent, &internal, &why) &&
+		         l->source->exists(l->source->arg, buffer_bytes(&internal));
+		if (!exists)
+			write_row(l, parent, BYTES_NONE, kind | ROW_NONEXISTENT | ROW_HAS_CHILDREN, 0);
+		else if (with_mailboxes)
+			write_row(l, parent, buffer_bytes(&internal), kind | ROW_HAS_CHILDREN | ROW_MERE_PARENT,
+			          use_of(l, buffer_bytes(&internal)));
+		buffer_fini(&internal);
 	}
 }
 
@@ -232,15 +249,19 @@ void lister_name(struct lister *l, struct bytes internal)
 	bool by_use = (l->cmd->list_options & LIST_SELECT_SPECIAL_USE) != 0;
 	unsigned uses = by_use ? use_of(l, internal) : 0;
 	struct buffer external = { 0 };
+	struct list_matches m;
+	bool matches;
 
 	flush_held(l, internal);
+	if (by_use && uses == 0)
+		return;
 	names_to_external(l->names, internal, &external);
+	matches = match_name(l, buffer_bytes(&external), &m);
 	if (!by_use)
-		tell_parents(l, buffer_bytes(&external), false, 0);
-	else if (uses != 0 && (l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0 &&
-	         !matches_any(l, buffer_bytes(&external)))
-		tell_parents(l, buffer_bytes(&external), true, ROW_USE_BELOW);
-	if ((!by_use || uses != 0) && matches_any(l, buffer_bytes(&external))) {
+		tell_parents(l, buffer_bytes(&external), &m, false, 0);
+	else if ((l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0 && !matches)
+		tell_parents(l, buffer_bytes(&external), &m, true, ROW_USE_BELOW);
+	if (matches) {
 		buffer_clear(&l->held);
 		buffer_add(&l->held, buffer_bytes(&external));
 		buffer_clear(&l->held_internal);
@@ -295,23 +316,26 @@ static void tell_subscription(struct lister *l, struct bytes external)
 		uses = use_of(l, buffer_bytes(&internal));
 	if ((l->cmd->list_options & LIST_RETURN_CHILDREN) != 0)
 		kind |= shows_children(l, buffer_bytes(&internal), BYTES_NONE) ? ROW_HAS_CHILDREN : ROW_NO_CHILDREN;
-	if (matches_any(l, external) && (uses != 0 || (l->cmd->list_options & LIST_SELECT_SPECIAL_USE) == 0))
+	if (uses != 0 || (l->cmd->list_options & LIST_SELECT_SPECIAL_USE) == 0)
 		write_row(l, external, buffer_bytes(&internal), kind, uses);
 	buffer_fini(&internal);
 }
 
-void lister_finish(struct lister *l)
+bool lister_finish_step(struct lister *l)
 {
-	flush_held(l, BYTES_NONE);
-	if (lister_wants_names(l) || l->subscription_count == 0)
-		return;
-	qsort(l->subscriptions, l->subscription_count, sizeof(*l->subscriptions), by_name);
-	for (size_t i = 0; i < l->subscription_count; i++) {
-		struct bytes external = buffer_bytes(&l->subscriptions[i]);
+	struct list_matches m;
+	struct bytes external;
 
-		/* RFC 5258 section 3.5: a parent stands in only for what is not listed itself. */
-		if ((l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0 && !matches_any(l, external))
-			tell_parents(l, external, true, 0);
+	flush_held(l, BYTES_NONE);
+	if (l->subscriptions_done == l->subscription_count)
+		return true;
+	if (l->subscriptions_done == 0)
+		qsort(l->subscriptions, l->subscription_count, sizeof(*l->subscriptions), by_name);
+	external = buffer_bytes(&l->subscriptions[l->subscriptions_done++]);
+	/* RFC 5258 section 3.5: a parent stands in only for what is not listed itself. */
+	if (match_name(l, external, &m))
 		tell_subscription(l, external);
-	}
+	else if ((l->cmd->list_options & LIST_SELECT_RECURSIVE) != 0)
+		tell_parents(l, external, &m, true, 0);
+	return l->subscriptions_done == l->subscription_count;
 }

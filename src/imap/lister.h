@@ -3,8 +3,9 @@
  *
  *	lister_init(&l, names, cmd, &source);
  *	lister_subscription(&l, internal) ...    all of the user's, if lister_wants_subscriptions()
- *	lister_name(&l, internal) ...            all mailboxes that he may look up, in byte order, if
- *lister_wants_names() lister_finish(&l); lister_fini(&l);
+ *	lister_name(&l, internal) ...            all visible mailboxes, in byte order, if lister_wants_names()
+ *	lister_finish_step(&l) ...               until it returns true
+ *	lister_fini(&l);
  *
  * A level that is no mailbox but has some below it is a row where it matches. */
 #ifndef ROOST_IMAP_LISTER_H
@@ -33,11 +34,14 @@ struct lister {
 	const struct names *names;
 	const struct imap_command *cmd;
 	const struct list_source *source;
-	struct buffer *patterns;      /* owned; with the reference before them */
+	struct buffer *patterns; /* owned; with the reference before them */
+	struct bytes head;       /* the beginning that all of them share, */
+	struct bytes *tails;     /* and the rest of each that can match; owned */
+	size_t tail_count;
 	struct map told;              /* parents that were told */
 	struct map subscribed;        /* external names */
 	struct buffer *subscriptions; /* owned: the same, in byte order once finished */
-	size_t subscription_count, subscription_cap;
+	size_t subscription_count, subscription_cap, subscriptions_done;
 	/* One behind: whether a mailbox has children is mostly known from the next. */
 	struct buffer held, held_internal;
 	bool has_held;
@@ -54,8 +58,8 @@ void lister_subscription(struct lister *l, struct bytes internal);
 /* The same by the name that the user sees. */
 void lister_subscription_external(struct lister *l, struct bytes external);
 void lister_name(struct lister *l, struct bytes internal);
-/* Tell what is still to be told. */
-void lister_finish(struct lister *l);
+/* Write the remaining rows, those of one name in each call. True: there are no more. */
+bool lister_finish_step(struct lister *l);
 /* The longest beginning that all that can match has in common, of the patterns with their reference. */
 struct bytes lister_prefix(const struct lister *l, size_t pattern);
 /* Whether CMD asks for nothing but the separator: then no lister is needed. */

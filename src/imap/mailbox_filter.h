@@ -6,10 +6,22 @@
 #include "imap_command.h"
 #include "names.h"
 
-/* Turn the filter's names into internal ones, in A; what can be no mailbox's name is dropped, as nothing is known by
- * it, and what is named twice, or is below another of a subtree's names, as each costs a walk through all that is below
- * it. */
+#define FILTER_KINDS (FILTER_MAILBOXES + 1)
+
+/* At most one of each kind. */
+struct mailbox_filters {
+	struct mailbox_filter at[FILTER_KINDS];
+	size_t count;
+};
+
+/* Turn the filter's names into sorted internal ones, in A; what can be no mailbox's name is dropped, as nothing is
+ * known by it, and what is named twice, or is below another of a subtree's names, as each costs a walk through all that
+ * is below it. */
 void mailbox_filter_resolve(struct mailbox_filter *f, const struct names *n, struct arena *a);
+/* Combine the resolved filters of the ESEARCH or NOTIFY command C, in A, so that the mailboxes are walked a few times
+ * however many filters it has. Groups without events are left out. */
+void mailbox_filter_unite(const struct imap_command *c, const struct names *n, struct arena *a,
+                          struct mailbox_filters *united_r);
 /* Whether the mailbox INTERNAL is in F, which was resolved, for N's user. Nothing is in FILTER_SELECTED,
  * _SELECTED_DELAYED and _SUBSCRIBED: the caller knows more. "inboxes" is as "personal": mail may be delivered to any of
  * a user's mailboxes. */

@@ -132,6 +132,8 @@ bool mime_each_text(struct bytes message, const struct mime_limits *limits, bool
  * to 100, 0 not at all. One thread at a time. */
 struct mime_fuzzy;
 struct mime_fuzzy *mime_fuzzy_new(struct arena *a, struct bytes key);
+/* About how many times longer than an exact search it takes. */
+unsigned mime_fuzzy_weight(const struct mime_fuzzy *f);
 unsigned mime_fuzzy_header(struct mime_fuzzy *f, struct bytes header, struct bytes name);
 unsigned mime_fuzzy_text(struct mime_fuzzy *f, struct bytes message, const struct mime_limits *limits,
                          bool with_headers);

@@ -19,6 +19,7 @@
 #include "utf8.h"
 
 #define WORDS_MAX 32
+#define WORD_WEIGHT 4
 /* Characters of a word that may have errors. */
 #define LETTERS_MAX 64
 /* What is kept of the memory that a text took. */
@@ -222,6 +223,11 @@ static bool score_text(void *arg, struct bytes text, unsigned what)
 static size_t words_of(const struct mime_fuzzy *f)
 {
 	return f->count > 0 ? f->count : 1;
+}
+
+unsigned mime_fuzzy_weight(const struct mime_fuzzy *f)
+{
+	return WORD_WEIGHT * (unsigned)words_of(f);
 }
 
 static void clear_scores(struct mime_fuzzy *f)

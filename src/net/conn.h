@@ -119,6 +119,14 @@ void conn_write_through(struct conn *c, struct bytes b);
 void conn_write_lent(struct conn *c, struct bytes b, loop_fn *release, void *arg);
 /* Bytes queued and not yet taken by the system. Long answers stop at CONN_OUTPUT_HIGH and go on at on_drained. */
 size_t conn_pending(const struct conn *c);
+/* The output so far ends with a complete response. */
+void conn_mark_boundary(struct conn *c);
+/* For a process that is about to die: send B immediately as the last output, if it can follow a complete response.
+ * Output that has not begun to leave may be dropped for that. */
+void conn_write_last(struct conn *c, struct bytes b);
+/* Whether the peer has reset the connection or, with COUNTS_EOF, ended its direction. This also works during a pause.
+ */
+bool conn_is_hung_up(const struct conn *c, bool counts_eof);
 #define CONN_OUTPUT_HIGH (256 * 1024)
 #define CONN_OUTPUT_LOW (64 * 1024)
 

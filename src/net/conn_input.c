@@ -3,6 +3,7 @@
  * It normally never gets a buffer of its own: a read goes to the loop's scratch memory, the owner looks at it there,
  * and only what it leaves is copied. */
 #include <assert.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 
 #include "conn_private.h"
@@ -18,6 +19,13 @@ bool conn_has_unread(const struct conn *c)
 	int fd, waiting = 0;
 
 	return uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 && ioctl(fd, FIONREAD, &waiting) == 0 && waiting > 0;
+}
+
+bool conn_is_hung_up(const struct conn *c, bool counts_eof)
+{
+	struct pollfd p = { .events = counts_eof ? POLLRDHUP : 0 };
+
+	return uv_fileno((const uv_handle_t *)&c->tcp, &p.fd) != 0 || poll(&p, 1, 0) > 0;
 }
 
 void conn_consume(struct conn *c, size_t n)

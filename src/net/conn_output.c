@@ -28,6 +28,7 @@ static void on_shutdown(uv_shutdown_t *req, int status)
 /* All output has left: say so to the owner, or go on closing. */
 static void flushed(struct conn *c)
 {
+	c->has_sent_part = c->is_past_boundary || conn_pending(c) > 0;
 	if (c->state == CONN_FLUSHING && conn_pending(c) == 0) {
 		if (uv_shutdown(&c->shutdown, (uv_stream_t *)&c->tcp, on_shutdown) != 0)
 			conn_finish(c, NULL);
@@ -165,6 +166,7 @@ static bool may_write(const struct conn *c)
 
 static void wrote(struct conn *c)
 {
+	c->is_past_boundary = true;
 	if (conn_pending(c) >= CONN_OUTPUT_HIGH)
 		c->was_high = true;
 	conn_mark_dirty(c);
@@ -193,11 +195,31 @@ void conn_write_through(struct conn *c, struct bytes b)
 	    b.n > 0) {
 		rc = uv_try_write((uv_stream_t *)&c->tcp, &buf, 1);
 		if (rc > 0) { /* an error comes again, and is told, at the flush */
+			c->is_past_boundary = c->has_sent_part = true;
 			count_written(c, (size_t)rc);
 			b = bytes_from(b, (size_t)rc);
 		}
 	}
 	conn_write(c, b);
+}
+
+void conn_mark_boundary(struct conn *c)
+{
+	c->is_past_boundary = false;
+	if (conn_pending(c) == 0)
+		c->has_sent_part = false;
+}
+
+void conn_write_last(struct conn *c, struct bytes b)
+{
+	if (c->state != CONN_OPEN || c->is_handshaking || (c->is_past_boundary && c->has_sent_part))
+		return;
+	if (c->is_past_boundary)
+		out_drop(first_queue(c), first_queue(c)->n);
+	conn_write(c, b);
+	c->was_high = c->is_held = false; /* the owner is not called */
+	flush(c);
+	c->is_held = true;
 }
 
 void conn_hold(struct conn *c, bool is_held)

@@ -89,6 +89,8 @@ struct conn {
 	bool is_writing;          /* a uv_write() holds the first pieces of wire: */
 	unsigned writing;         /* so many */
 	bool was_high;
+	bool is_past_boundary; /* something was written since conn_mark_boundary() */
+	bool has_sent_part;    /* the output that has left may end within a response */
 
 	uint64_t timeout_ms, last_ms;
 	uint64_t closed_ms;

@@ -1,5 +1,6 @@
 /* loop.c - a libuv loop with a mailbox. Order of a turn: timers, messages and sockets, then (in uv_prepare, just before
- * the loop would sleep) connections that asked for their input again, then one flush of each connection with output. */
+ * the loop would sleep) steps of long work, connections that asked for their input again, then one flush of each
+ * connection with output. */
 #include "loop.h"
 
 #include <assert.h>
@@ -15,8 +16,10 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "deflater.h"
 #include "loop_private.h"
+#include "loop_step.h"
 #include "liveness.h"
 
 #define PREFERRED_NICE (-10)
@@ -46,6 +49,8 @@ struct loop {
 	bool has_thread;
 	bool is_stopping; /* loop's thread only */
 	char name[16];
+	size_t holds;
+	struct fair_queue steps;
 	struct list dirty;
 	struct list kicked;
 	struct list looked_at; /* what LOOK is called with when the timer fires */
@@ -80,6 +85,11 @@ static _Thread_local struct loop *current;
 uv_loop_t *loop_uv(struct loop *l)
 {
 	return &l->uv;
+}
+
+pthread_t loop_thread(const struct loop *l)
+{
+	return l->thread;
 }
 
 uint8_t *loop_scratch(struct loop *l)
@@ -179,12 +189,49 @@ static void on_bell(uv_poll_t *watch, int status, int events)
 	run_posts(l);
 }
 
+void loop_step_queue(struct loop *l, struct loop_step *step, const char *user, loop_fn *fn, void *arg)
+{
+	if (loop_step_is_queued(step))
+		return;
+	*step = (struct loop_step){ .loop = l, .fn = fn, .arg = arg };
+	fair_queue_push(&l->steps, map_hash(bytes_of(user)), &step->item);
+	loop_wake(l);
+}
+
+bool loop_step_is_queued(const struct loop_step *step)
+{
+	return step->item.owner != NULL;
+}
+
+void loop_step_cancel(struct loop_step *step)
+{
+	if (loop_step_is_queued(step))
+		fair_queue_remove(&step->loop->steps, &step->item);
+}
+
+static void run_steps(struct loop *l)
+{
+	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	struct fair_item *item;
+
+	while ((item = fair_queue_take(&l->steps)) != NULL) {
+		const struct loop_step *step = LIST_OBJECT(item, struct loop_step, item);
+
+		fair_queue_remove(&l->steps, item);
+		step->fn(step->arg);
+		if (clock_mono_ns() >= until)
+			break;
+	}
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
 	struct loop *l = prepare->data;
 	struct list now;
 	struct list *m;
 
+	if (fair_queue_is_ready(&l->steps))
+		run_steps(l);
 	list_init(&now);
 	while ((m = list_shift(&l->kicked)) != NULL)
 		list_push(&now, m);
@@ -198,7 +245,7 @@ static void on_prepare(uv_prepare_t *prepare)
 		/* What a flush has made dirty again waits for the next turn: a list that its reader takes as fast as it
 		 * is written would keep all others waiting. A stopping loop may have no other turn. */
 	} while (l->is_stopping && !list_is_empty(&l->dirty));
-	if (list_is_empty(&l->kicked) && list_is_empty(&l->dirty))
+	if (list_is_empty(&l->kicked) && list_is_empty(&l->dirty) && !fair_queue_is_ready(&l->steps))
 		(void)uv_idle_stop(&l->idle);
 }
 
@@ -217,6 +264,7 @@ struct loop *loop_new(struct fault *why)
 		return NULL;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
+	fair_queue_init(&l->steps, SIZE_MAX);
 	list_init(&l->dirty);
 	list_init(&l->kicked);
 	list_init(&l->looked_at);
@@ -267,24 +315,33 @@ static void *thread_main(void *arg)
 	return NULL;
 }
 
+int loop_create_thread(pthread_t *thread_r, void *(*run)(void *arg), void *arg)
+{
+	static const int faults[] = { SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV };
+	sigset_t all, old;
+	int rc;
+
+	/* Signals are the main thread's, but those that a thread's own fault raises: blocked, they would end the
+	 * process before their handler can report the damaged file or the command that was running. */
+	(void)sigfillset(&all);
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+		(void)sigdelset(&all, faults[i]);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	rc = pthread_create(thread_r, NULL, run, arg);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return rc;
+}
+
 struct loop *loop_start(const char *name, struct fault *why)
 {
 	struct loop *l = loop_new(why);
-	sigset_t all, old;
 	int rc;
 
 	if (l == NULL)
 		return NULL;
 	for (size_t i = 0; name[i] != '\0' && i + 1 < sizeof(l->name); i++)
 		l->name[i] = name[i];
-	/* Signals are the main thread's, but those that a thread's own fault raises: blocked, they would end the
-	 * process before whoever takes them (kv_damage.c, segment_guard.c) can say which file is damaged. */
-	(void)sigfillset(&all);
-	(void)sigdelset(&all, SIGBUS);
-	(void)sigdelset(&all, SIGSEGV);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	rc = pthread_create(&l->thread, NULL, thread_main, l);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	rc = loop_create_thread(&l->thread, thread_main, l);
 	if (rc != 0) {
 		(void)fault_errno(why, FAULT_OPERATOR, rc, "thread %s", name);
 		loop_stop(l);
@@ -316,8 +373,21 @@ static void stop_here(void *arg)
 	}
 	/* The mailbox and the flush at each turn's end serve what is still closing: they no longer keep the loop alive.
 	 */
-	uv_unref((uv_handle_t *)&l->bell_watch);
+	if (l->holds == 0)
+		uv_unref((uv_handle_t *)&l->bell_watch);
 	uv_unref((uv_handle_t *)&l->prepare);
+}
+
+void loop_hold(struct loop *l)
+{
+	l->holds++;
+	uv_ref((uv_handle_t *)&l->bell_watch);
+}
+
+void loop_release(struct loop *l)
+{
+	if (--l->holds == 0 && l->is_stopping)
+		uv_unref((uv_handle_t *)&l->bell_watch);
 }
 
 void loop_stop(struct loop *l)
@@ -345,6 +415,7 @@ void loop_join(struct loop **lp)
 	rc = uv_loop_close(&l->uv);
 	assert(rc == 0);
 	(void)close(l->bell);
+	fair_queue_fini(&l->steps);
 	free(l->posts);
 	free(l->scratch);
 	deflater_free(&l->deflater);

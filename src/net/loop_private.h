@@ -2,6 +2,7 @@
 #ifndef ROOST_NET_LOOP_PRIVATE_H
 #define ROOST_NET_LOOP_PRIVATE_H
 
+#include <pthread.h>
 #include <uv.h>
 
 #include "list.h"
@@ -11,6 +12,13 @@
 #define LOOP_PACKED_SIZE (64 * 1024) /* of it, for what has to be made clear before its owner sees it */
 
 uv_loop_t *loop_uv(struct loop *l);
+/* The thread of a loop that loop_start() made. Any thread. */
+pthread_t loop_thread(const struct loop *l);
+/* pthread_create() for a thread that receives only the signals of its own faults. Any thread. */
+int loop_create_thread(pthread_t *thread_r, void *(*run)(void *arg), void *arg);
+/* Between these calls L does not end, so a message that is posted to it is certain to run. */
+void loop_hold(struct loop *l);
+void loop_release(struct loop *l);
 /* Memory of LOOP_SCRATCH_SIZE bytes that a read may use until its callback returns. */
 uint8_t *loop_scratch(struct loop *l);
 /* The one deflater of the loop's connections, made when first asked for. */

@@ -1,30 +1,50 @@
 /* loop_watch.c - each loop is sent a message, and the next one when it has been taken. Looks without an answer are
- * counted, not time, so that a process that was frozen as a whole finds its loops well. */
+ * counted, not time, so that a process that was frozen as a whole finds its loops well. A thread that waits for a disk
+ * uses no processor time, which tells it from a busy one. */
 #include "loop_watch.h"
 
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "alloc.h"
+#include "loop_private.h"
 
 #define LOOKS 10
+#define BUSY_PERCENT 1 /* of the time between two looks; low, as the machine may be overloaded */
 
 struct watched {
 	atomic_bool is_taken;
-	unsigned looks; /* since it was sent */
+	unsigned looks;    /* since it was sent or the thread was last busy */
+	uint64_t cpu_ns;   /* the thread's processor time at the last look */
+	uint64_t spent_ns; /* of it since the message was sent */
 };
 
 struct loop_watch {
 	const struct loops *loops;
 	struct watched *of;
 	struct timer *timer;
-	loop_fn *hangs;
+	uint64_t look_ms;
+	const struct loop_watch_events *events;
 	void *arg;
 };
 
 static void take(void *arg)
 {
 	atomic_store(&((struct watched *)arg)->is_taken, true);
+}
+
+/* The processor time that THREAD has used since the last look. */
+static uint64_t take_cpu_ns(struct watched *l, pthread_t thread)
+{
+	const uint64_t before = l->cpu_ns;
+	struct timespec now;
+	clockid_t clock;
+
+	if (pthread_getcpuclockid(thread, &clock) == 0 && clock_gettime(clock, &now) == 0)
+		l->cpu_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+	return l->cpu_ns - before;
 }
 
 static void look(void *arg)
@@ -34,20 +54,31 @@ static void look(void *arg)
 
 	for (size_t i = 0; i < w->loops->count; i++) {
 		struct watched *l = &w->of[i];
+		const pthread_t thread = loop_thread(w->loops->at[i]);
+		const uint64_t used_ns = take_cpu_ns(l, thread);
 
 		if (atomic_exchange(&l->is_taken, false)) {
 			l->looks = 0;
+			l->spent_ns = 0;
 			loop_post(w->loops->at[i], take, l);
+		} else if (used_ns * 100 >= w->look_ms * 1000000 * BUSY_PERCENT) {
+			l->looks = 0;
+			l->spent_ns += used_ns;
 		} else if (++l->looks % LOOKS == 0) {
 			hangs = true;
 		}
+		if (l->spent_ns >= LOOP_SPIN_S * UINT64_C(1000000000)) {
+			l->spent_ns = 0;
+			if (w->events->spins(w->arg))
+				(void)pthread_kill(thread, SIGABRT);
+		}
 	}
 	if (hangs)
-		w->hangs(w->arg);
+		w->events->hangs(w->arg);
 }
 
-struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, uint64_t patience_ms, loop_fn *hangs,
-                                  void *arg)
+struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, uint64_t patience_ms,
+                                  const struct loop_watch_events *events, void *arg)
 {
 	struct loop_watch *w = must_calloc(1, sizeof(*w));
 
@@ -55,10 +86,11 @@ struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, 
 	w->of = must_calloc(loops->count, sizeof(*w->of));
 	for (size_t i = 0; i < loops->count; i++)
 		atomic_store(&w->of[i].is_taken, true);
-	w->hangs = hangs;
+	w->look_ms = patience_ms / LOOKS;
+	w->events = events;
 	w->arg = arg;
 	w->timer = timer_new(home, look, w);
-	timer_start(w->timer, patience_ms / LOOKS, patience_ms / LOOKS);
+	timer_start(w->timer, w->look_ms, w->look_ms);
 	return w;
 }
 

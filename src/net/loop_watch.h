@@ -7,10 +7,20 @@
 
 struct loop_watch;
 
-/* Call HANGS(ARG) on HOME for each PATIENCE_MS that a loop of LOOPS has not turned. The loops end before the watch is
- * freed. On HOME's thread, or before it runs. */
-struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, uint64_t patience_ms, loop_fn *hangs,
-                                  void *arg);
+/* No legal work keeps a loop from turning for so much processor time. */
+#define LOOP_SPIN_S 60
+
+struct loop_watch_events {
+	/* A loop has neither turned nor used the processor for the watch's patience. Repeated while that lasts. */
+	loop_fn *hangs;
+	/* A loop has worked for LOOP_SPIN_S without turning. True: abort the process on that loop's thread. */
+	bool (*spins)(void *arg);
+};
+
+/* Watch LOOPS, and call EVENTS, which are borrowed, with ARG on HOME. The watch is stopped before the loops end, and
+ * freed afterwards. On HOME's thread, or before it runs. */
+struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, uint64_t patience_ms,
+                                  const struct loop_watch_events *events, void *arg);
 /* Look no more; on HOME's thread. */
 void loop_watch_stop(struct loop_watch *w);
 /* Once all its loops have ended. Sets *W to NULL; NULL is allowed. */

@@ -419,11 +419,21 @@ void store_view_subscriptions(struct store_view *v, struct bytes user, struct vi
 	it_r->key_length = user.n + 1;
 }
 
+void store_view_subscriptions_from(struct store_view *v, struct bytes user, struct bytes from,
+                                   struct view_subscriptions *it_r)
+{
+	store_view_subscriptions(v, user, it_r);
+	it_r->from_length = from.n < MAILBOX_NAME_MAX ? from.n : MAILBOX_NAME_MAX;
+	if (from.n > 0)
+		memcpy(it_r->key + it_r->key_length, from.p, it_r->from_length);
+}
+
 bool view_subscriptions_next(struct view_subscriptions *it, struct bytes *name_r)
 {
 	struct bytes prefix = bytes_make(it->key, it->key_length), key, value;
 
-	if (!advance(it->view, T_SUBSCRIPTION, &it->cursor, &it->is_started, prefix, &key, &value) ||
+	if (!advance(it->view, T_SUBSCRIPTION, &it->cursor, &it->is_started,
+	             bytes_make(it->key, it->key_length + it->from_length), &key, &value) ||
 	    !bytes_starts(key, prefix))
 		return false;
 	*name_r = bytes_from(key, prefix.n);

@@ -187,12 +187,15 @@ enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off
 struct view_subscriptions {
 	struct store_view *view;
 	struct kv_cursor *cursor;
-	uint8_t key[2 + MAILBOX_NAME_MAX];
-	size_t key_length;
+	uint8_t key[2 + 2 * MAILBOX_NAME_MAX];
+	size_t key_length, from_length;
 	bool is_started;
 	enum store_result result;
 };
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r);
+/* The same from the name FROM on, which an earlier walk has returned, or is empty. */
+void store_view_subscriptions_from(struct store_view *v, struct bytes user, struct bytes from,
+                                   struct view_subscriptions *it_r);
 bool view_subscriptions_next(struct view_subscriptions *it, struct bytes *name_r);
 void view_subscriptions_end(struct view_subscriptions *it);
 bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct bytes name);

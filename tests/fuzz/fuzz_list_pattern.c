@@ -43,6 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char sep = fuzz_take_byte(&in) % 2 == 0 ? '.' : '/';
 	struct bytes pattern = fuzz_take_line(&in);
 	bool matches = list_match(pattern, in, sep);
+	struct bytes tail = bytes_from(pattern, pattern.n / 2);
+	struct list_matches all;
 	size_t n = 0, last = 0;
 
 	if (pattern.n <= LONGEST && in.n <= LONGEST && count_wild(pattern) <= 4) {
@@ -51,7 +53,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		FUZZ_CHECK(matches == slow(pattern, in, 0, sep, is_inbox));
 	}
-	while (list_match_parent(pattern, in, sep, &n)) {
+	list_match_all(bytes_sub(pattern, 0, pattern.n / 2), &tail, 1, in, sep, &all);
+	FUZZ_CHECK(list_matches_has(&all, in.n) == matches);
+	while (list_matches_parent(&all, in, sep, &n)) {
 		FUZZ_CHECK(n > last && n < in.n && in.p[n] == (uint8_t)sep);
 		FUZZ_CHECK(list_match(pattern, bytes_sub(in, 0, n), sep));
 		last = n;

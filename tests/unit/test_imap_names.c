@@ -283,11 +283,14 @@ static void patterns_match_as_the_table_says(void **state)
 			fail_msg("row %zu", i);
 	}
 	{
+		const struct bytes pattern = BYTES_LIT("%");
+		struct list_matches m;
 		size_t n = 0;
 
-		assert_true(list_match_parent(BYTES_LIT("%"), BYTES_LIT("a/b/c"), '/', &n));
+		list_match_all(BYTES_NONE, &pattern, 1, BYTES_LIT("a/b/c"), '/', &m);
+		assert_true(list_matches_parent(&m, BYTES_LIT("a/b/c"), '/', &n));
 		assert_int_equal(n, 1);
-		assert_false(list_match_parent(BYTES_LIT("%"), BYTES_LIT("a/b/c"), '/', &n));
+		assert_false(list_matches_parent(&m, BYTES_LIT("a/b/c"), '/', &n));
 	}
 }
 
@@ -501,7 +504,7 @@ static void a_filter_keeps_no_name_that_another_covers(void **state)
 	struct config *c = config_parse(BYTES_LIT(""), "test", &why);
 	struct bytes names[] = { BYTES_LIT("Work.a"),   BYTES_LIT("Work"),  BYTES_LIT("Work"),
 		                 BYTES_LIT("Workshop"), BYTES_LIT("INBOX"), BYTES_LIT("Work.a.b.c") };
-	static const char *const kept[] = { "user.fred.Work", "user.fred.Workshop", "user.fred" };
+	static const char *const kept[] = { "user.fred", "user.fred.Work", "user.fred.Workshop" };
 	struct mailbox_filter f = { FILTER_SUBTREE, names, sizeof(names) / sizeof(names[0]) };
 	struct arena a = { 0 };
 	struct names n;

@@ -79,6 +79,7 @@ struct collecting {
 	struct session *s;
 	struct esearch *e;
 	struct store_view *v;
+	const struct grants_scope *scope;
 	const struct mailbox_filter *filter;
 };
 
@@ -103,6 +104,7 @@ static void add_prefix(void *arg, struct bytes prefix)
 		return;
 	}
 	store_view_names(c->v, prefix, &it);
+	it.scope = c->scope;
 	while (!c->e->is_over && view_names_next(&it, &name, &id)) {
 		if (mailbox_filter_has(c->filter, &c->s->names, name))
 			add_by_name(c, name, false);
@@ -112,17 +114,19 @@ static void add_prefix(void *arg, struct bytes prefix)
 
 static void collect(struct session *s, struct command *cmd, struct esearch *e, struct store_view *v)
 {
-	struct collecting c = { s, e, v, NULL };
+	struct collecting c = { s, e, v, store_view_scope(v, &s->names, &cmd->arena), NULL };
+	struct mailbox_filters filters;
 	struct view_subscriptions it;
 	struct bytes name;
 
 	if (cmd->c.filter_count == 0)
 		add(s, e, NULL);
-	for (size_t i = 0; i < cmd->c.filter_count; i++) {
-		struct mailbox_filter *f = &cmd->c.filters[i];
+	for (size_t i = 0; i < cmd->c.filter_count; i++)
+		mailbox_filter_resolve(&cmd->c.filters[i], &s->names, &cmd->arena);
+	mailbox_filter_unite(&cmd->c, &s->names, &cmd->arena, &filters);
+	for (size_t i = 0; i < filters.count; i++) {
+		const struct mailbox_filter *f = c.filter = &filters.at[i];
 
-		c.filter = f;
-		mailbox_filter_resolve(f, &s->names, &cmd->arena);
 		if (f->kind == FILTER_SELECTED)
 			add(s, e, NULL);
 		mailbox_filter_each_prefix(f, &s->names, add_prefix, &c);

@@ -13,8 +13,6 @@
 #include "metadata.h"
 #include "status.h"
 
-#define LIST_TURN_NS 5000000u
-
 /* Mailboxes whose METADATA is to be told; in the command's arena. */
 struct metadata_want {
 	struct metadata_want *next;
@@ -27,8 +25,9 @@ struct metadata_wants {
 	struct metadata_rows rows;
 };
 
-/* The names in the order of the answer: the user's own first, INBOX at their head, then everything else. */
-enum list_pass { PASS_OWN, PASS_OTHERS, PASS_ALL, PASS_OVER };
+/* The names in the order of the answer: the user's own first, INBOX at their head, then everything else. The
+ * subscriptions are read before, and the lister's remaining rows come last. */
+enum list_pass { PASS_SUBSCRIPTIONS, PASS_OWN, PASS_OTHERS, PASS_ALL, PASS_REST, PASS_OVER };
 
 /* In the command's arena. */
 struct listing {
@@ -168,6 +167,11 @@ static bool is_of_pass(const struct listing *l, struct bytes name)
 	return l->pass == PASS_ALL || is_own == (l->pass == PASS_OWN);
 }
 
+static bool must_pause(const struct listing *l, uint64_t until)
+{
+	return clock_mono_ns() > until || session_is_full(l->s);
+}
+
 /* Go on with the pass. False: there is more to come. */
 static bool list_some(struct listing *l, uint64_t until)
 {
@@ -179,12 +183,12 @@ static bool list_some(struct listing *l, uint64_t until)
 	store_view_names_from(l->v, l->pass == PASS_OWN ? buffer_bytes(&l->inbox) : BYTES_NONE, buffer_bytes(&l->from),
 	                      &it);
 	it.scope = l->scope;
-	for (size_t done = 1; (has = view_names_next(&it, &name, &id)); done++) {
+	while ((has = view_names_next(&it, &name, &id))) {
 		if (is_of_pass(l, name) && names_is_visible(&l->s->names, name) &&
 		    (l->wants_deleted || !names_is_deleted(name, NULL, NULL)) && may_look_up(l, name, id))
 			lister_name(&l->lister, name);
 		last = name;
-		if (done % 64 == 0 && (clock_mono_ns() > until || session_is_full(l->s)))
+		if (must_pause(l, until))
 			break;
 	}
 	buffer_clear(&l->from);
@@ -198,19 +202,45 @@ static bool list_some(struct listing *l, uint64_t until)
 
 static enum list_pass next_pass(const struct listing *l)
 {
+	if (l->pass == PASS_SUBSCRIPTIONS && lister_wants_names(&l->lister))
+		return l->s->identity.is_admin ? PASS_ALL : PASS_OWN;
 	/* Others' mailboxes are of no special use to him. */
-	return l->pass == PASS_OWN && (l->cmd->c.list_options & LIST_SELECT_SPECIAL_USE) == 0 ? PASS_OTHERS : PASS_OVER;
+	if (l->pass == PASS_OWN && (l->cmd->c.list_options & LIST_SELECT_SPECIAL_USE) == 0)
+		return PASS_OTHERS;
+	return l->pass == PASS_REST ? PASS_OVER : PASS_REST;
 }
 
-static void take_subscriptions(struct listing *l)
+/* False: there are more. */
+static bool take_subscriptions(struct listing *l, uint64_t until)
 {
 	struct view_subscriptions it;
 	struct bytes internal;
+	bool has_more, is_over = false;
 
-	store_view_subscriptions(l->v, bytes_of(l->s->identity.user), &it);
-	while (view_subscriptions_next(&it, &internal))
+	store_view_subscriptions_from(l->v, bytes_of(l->s->identity.user), buffer_bytes(&l->from), &it);
+	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
 		lister_subscription(&l->lister, internal);
+		is_over = clock_mono_ns() > until;
+	}
+	buffer_clear(&l->from);
+	if (has_more)
+		buffer_add(&l->from, internal);
 	view_subscriptions_end(&it);
+	return !has_more;
+}
+
+/* False: the pass is not complete. */
+static bool run_pass(struct listing *l, uint64_t until)
+{
+	if (l->pass == PASS_SUBSCRIPTIONS)
+		return !lister_wants_subscriptions(&l->lister) || take_subscriptions(l, until);
+	if (l->pass != PASS_REST)
+		return list_some(l, until);
+	while (!lister_finish_step(&l->lister)) {
+		if (must_pause(l, until))
+			return false;
+	}
+	return true;
 }
 
 /* More of the next mailbox's entries. One that is gone meanwhile has none. */
@@ -235,6 +265,7 @@ static void tell_some(struct session *s, struct command *cmd, struct store_view 
 
 static enum cmd_step tell_metadata(struct session *s, struct command *cmd)
 {
+	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 	struct metadata_wants *w = cmd->state;
 	struct buffer out = { 0 };
 	struct store_view *v;
@@ -248,24 +279,26 @@ static enum cmd_step tell_metadata(struct session *s, struct command *cmd)
 		tell_some(s, cmd, v, w, &out);
 		session_write(s, buffer_bytes(&out));
 		buffer_clear(&out);
+		if (clock_mono_ns() > until)
+			break;
 	}
 	store_view_close(&v);
 	buffer_fini(&out);
-	return w->first != NULL ? CMD_WANT_OUTPUT : answer_ok(cmd, "done");
+	if (w->first != NULL)
+		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
+	return answer_ok(cmd, "done");
 }
 
 static enum cmd_step go_on(struct session *s, struct command *cmd)
 {
 	struct listing *l = cmd->state;
-	uint64_t until = clock_mono_ns() + LIST_TURN_NS;
+	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 
 	l->v = session_view(s, cmd);
 	if (l->v == NULL)
 		return CMD_DONE;
-	while (l->pass != PASS_OVER && list_some(l, until))
+	while (l->pass != PASS_OVER && run_pass(l, until))
 		l->pass = next_pass(l);
-	if (l->pass == PASS_OVER)
-		lister_finish(&l->lister);
 	store_view_close(&l->v);
 	session_write(s, buffer_bytes(&l->out));
 	buffer_clear(&l->out);
@@ -305,10 +338,8 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 		l->wants_deleted = l->wants_deleted || bytes_starts(lister_prefix(&l->lister, i), BYTES_LIT("DELETED"));
 	arena_on_free(&cmd->arena, free_listing, l);
 	names_inbox(&s->names, bytes_of(s->identity.user), &l->inbox);
-	if (lister_wants_subscriptions(&l->lister))
-		take_subscriptions(l);
 	store_view_close(&l->v);
-	l->pass = !lister_wants_names(&l->lister) ? PASS_OVER : s->identity.is_admin ? PASS_ALL : PASS_OWN;
+	l->pass = PASS_SUBSCRIPTIONS;
 	cmd->state = l;
 	cmd->resume = go_on;
 	return go_on(s, cmd);

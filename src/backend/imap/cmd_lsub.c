@@ -1,17 +1,30 @@
-/* LSUB (RFC 3501 section 6.3.9): the user's subscriptions, whether there are such mailboxes or not. */
+/* LSUB (RFC 3501 section 6.3.9): the user's subscriptions, whether there are such mailboxes or not. They are read in
+ * steps, each from its own snapshot, and as fast as the client takes the rows. */
 #include "answer.h"
+#include "clock.h"
 #include "dispatch.h"
 #include "imap_writer.h"
 #include "list_pattern.h"
 
+/* In the command's arena. */
 struct listing {
 	struct session *s;
 	struct command *cmd;
-	struct store_view *v;
-	struct bytes *patterns; /* with the reference in front */
-	struct map told;        /* levels that were told, external names */
-	struct buffer out;
+	struct store_view *v; /* of this step */
+	struct map told;      /* levels that were told, external names */
+	struct buffer from;   /* the subscription at which the next step begins */
+	struct buffer external, out;
 };
+
+static void free_listing(void *arg)
+{
+	struct listing *l = arg;
+
+	map_fini(&l->told);
+	buffer_fini(&l->from);
+	buffer_fini(&l->external);
+	buffer_fini(&l->out);
+}
 
 static void write_row(struct listing *l, const char *attributes, struct bytes external)
 {
@@ -22,15 +35,6 @@ static void write_row(struct listing *l, const char *attributes, struct bytes ex
 		session_write(l->s, buffer_bytes(&l->out));
 		buffer_clear(&l->out);
 	}
-}
-
-static bool matches_any(const struct listing *l, struct bytes external)
-{
-	for (size_t i = 0; i < l->cmd->c.pattern_count; i++) {
-		if (list_match(l->patterns[i], external, l->s->names.sep))
-			return true;
-	}
-	return false;
 }
 
 static bool is_subscribed(struct listing *l, struct bytes external)
@@ -46,54 +50,63 @@ static bool is_subscribed(struct listing *l, struct bytes external)
 
 /* With "%" a level above is told for what is below it and does not match itself, once, unless it is subscribed itself.
  */
-static void list_parents(struct listing *l, struct bytes external)
+static void list_subscription(struct listing *l, struct bytes external)
 {
-	for (size_t i = 0; i < l->cmd->c.pattern_count; i++) {
-		size_t n = 0;
+	const struct imap_command *c = &l->cmd->c;
+	struct list_matches matches;
+	size_t n = 0;
 
-		if (list_match(l->patterns[i], external, l->s->names.sep))
-			continue;
-		while (list_match_parent(l->patterns[i], external, l->s->names.sep, &n)) {
-			struct bytes parent = bytes_sub(external, 0, n);
-
-			if (map_get(&l->told, parent) != NULL)
-				continue;
-			(void)map_put(&l->told, parent, l);
-			if (!is_subscribed(l, parent))
-				write_row(l, "\\Noselect", parent);
-		}
+	list_match_all(c->mailbox, c->patterns, c->pattern_count, external, l->s->names.sep, &matches);
+	if (list_matches_has(&matches, external.n)) {
+		write_row(l, "", external);
+		return;
 	}
+	while (list_matches_parent(&matches, external, l->s->names.sep, &n)) {
+		struct bytes parent = bytes_sub(external, 0, n);
+
+		if (map_put(&l->told, parent, l) == NULL && !is_subscribed(l, parent))
+			write_row(l, "\\Noselect", parent);
+	}
+}
+
+static enum cmd_step lsub_step(struct session *s, struct command *cmd)
+{
+	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	struct listing *l = cmd->state;
+	struct view_subscriptions it;
+	struct bytes internal;
+	bool has_more, is_over = false;
+
+	l->v = session_view(s, cmd);
+	if (l->v == NULL)
+		return CMD_DONE;
+	store_view_subscriptions_from(l->v, bytes_of(s->identity.user), buffer_bytes(&l->from), &it);
+	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
+		buffer_clear(&l->external);
+		names_to_external(&s->names, internal, &l->external);
+		list_subscription(l, buffer_bytes(&l->external));
+		is_over = clock_mono_ns() > until || session_is_full(s);
+	}
+	buffer_clear(&l->from);
+	if (has_more)
+		buffer_add(&l->from, internal);
+	view_subscriptions_end(&it);
+	store_view_close(&l->v);
+	session_write(s, buffer_bytes(&l->out));
+	buffer_clear(&l->out);
+	if (has_more)
+		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
+	return answer_ok(cmd, "done");
 }
 
 enum cmd_step cmd_lsub(struct session *s, struct command *cmd)
 {
-	struct listing l = { .s = s, .cmd = cmd, .v = session_view(s, cmd) };
-	struct view_subscriptions it;
-	struct bytes internal;
-	struct buffer b = { 0 };
+	struct listing *l = arena_zalloc(&cmd->arena, sizeof(*l));
 
-	if (l.v == NULL)
-		return CMD_DONE;
-	l.patterns = arena_array(&cmd->arena, cmd->c.pattern_count, sizeof(*l.patterns));
-	for (size_t i = 0; i < cmd->c.pattern_count; i++) {
-		buffer_clear(&b);
-		buffer_add(&b, cmd->c.mailbox);
-		buffer_add(&b, cmd->c.patterns[i]);
-		l.patterns[i] = arena_copy(&cmd->arena, buffer_bytes(&b));
-	}
-	store_view_subscriptions(l.v, bytes_of(s->identity.user), &it);
-	while (view_subscriptions_next(&it, &internal)) {
-		buffer_clear(&b);
-		names_to_external(&s->names, internal, &b);
-		list_parents(&l, buffer_bytes(&b));
-		if (matches_any(&l, buffer_bytes(&b)))
-			write_row(&l, "", buffer_bytes(&b));
-	}
-	view_subscriptions_end(&it);
-	store_view_close(&l.v);
-	session_write(s, buffer_bytes(&l.out));
-	buffer_fini(&l.out);
-	buffer_fini(&b);
-	map_fini(&l.told);
-	return answer_ok(cmd, "done");
+	l->s = s;
+	l->cmd = cmd;
+	arena_on_free(&cmd->arena, free_listing, l);
+	cmd->state = l;
+	cmd->resume = lsub_step;
+	return lsub_step(s, cmd);
 }

@@ -11,7 +11,6 @@
 #include "search.h"
 #include "threads.h"
 
-#define THREAD_TURN_NS 5000000u
 #define THREAD_PIECE 32768
 
 struct threading {
@@ -92,13 +91,13 @@ static void add_one(struct session *s, struct command *cmd, size_t i)
 static enum cmd_step add_all(struct session *s, struct command *cmd)
 {
 	struct threading *st = cmd->state;
-	uint64_t until = clock_mono_ns() + THREAD_TURN_NS;
+	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 
 	cmd->resume = add_all;
 	if (s->state != SESSION_SELECTED)
 		return CMD_DONE;
 	for (size_t done = 1; st->at < st->search.count; st->at++, done++) {
-		if (done % 256 == 0 && clock_mono_ns() > until)
+		if (done % 32 == 0 && clock_mono_ns() > until)
 			return CMD_WANT_TURN;
 		if (st->gone_at < st->fill.gone_count && st->fill.gone[st->gone_at] == st->at) {
 			st->gone_at++;

@@ -12,8 +12,6 @@
 #include "clock.h"
 #include "column_fill_private.h"
 
-#define FILL_TURN_NS 5000000u
-
 static void free_draft(struct column_draft *d)
 {
 	column_release(&d->before);
@@ -208,7 +206,7 @@ static bool make_columns(struct session *s, struct column_fill *f, uint64_t unti
 
 enum fill_state column_fill_run(struct session *s, struct command *cmd, struct column_fill *f)
 {
-	uint64_t until = clock_mono_ns() + FILL_TURN_NS;
+	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 	struct store_view *v;
 	struct column_source m = { 0 };
 	struct selected_reader reader;
@@ -230,7 +228,8 @@ enum fill_state column_fill_run(struct session *s, struct command *cmd, struct c
 
 		if (kinds == 0)
 			continue;
-		if (++done % 64 == 0 && clock_mono_ns() > until)
+		/* Header fields are kept beside a message unless they are large. */
+		if ((++done % 16 == 0 || (m.blob.n > 0 && !m.has_kept)) && clock_mono_ns() > until)
 			break;
 		read_one(f, &reader, &m, uid, kinds);
 	}

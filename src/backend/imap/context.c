@@ -33,9 +33,11 @@ struct context {
 	struct list in_box;
 	struct arena arena;      /* holds CMD */
 	struct imap_command cmd; /* its program is ready */
-	uint8_t *bits;           /* owned; by index into the box: it is among the results */
-	size_t bits_cap;         /* bytes */
-	uint32_t *order;         /* owned; SORT: the results' UIDs in their order */
+	struct search search;
+	struct map undecided; /* UIDs of changed messages that have to be evaluated again */
+	uint8_t *bits;        /* owned; by index into the box: it is among the results */
+	size_t bits_cap;      /* bytes */
+	uint32_t *order;      /* owned; SORT: the results' UIDs in their order */
 	size_t count, cap;
 	uint32_t looked_uid;    /* up to here messages were looked at when they came */
 	struct context_op *ops; /* owned; still to be told */
@@ -71,6 +73,7 @@ static void free_context(struct context *x)
 {
 	list_remove(&x->in_box);
 	arena_fini(&x->arena);
+	map_fini(&x->undecided);
 	free(x->bits);
 	free(x->order);
 	free(x->ops);
@@ -116,18 +119,53 @@ bool context_check(struct session *s, struct command *cmd)
 	return false;
 }
 
-/* Sets as they are meant now, as UIDs. */
-static void fix_sets(const struct selected *selected, struct search_key *k, struct arena *a)
+/* A set of numbers as one of UIDs. A set that reaches beyond the end names what is there of it. */
+static void numbers_to_uids(const struct selected *selected, struct seqset *set)
+{
+	size_t count = 0, from, to;
+
+	seqset_resolve(set, (uint32_t)selected->count);
+	for (size_t i = 0; i < set->count; i++) {
+		selected_span(selected, &set->ranges[i], false, &from, &to);
+		if (from < to)
+			set->ranges[count++] = (struct seq_range){ selected->uids[from], selected->uids[to - 1] };
+	}
+	set->count = count;
+}
+
+/* Replace each "$" by the UIDs that it has now. All share SAVED, which is made for the first one. */
+static void fix_saved(const struct selected *selected, struct search_key *k, struct seqset *saved, struct arena *a)
+{
+	for (; k != NULL; k = k->next) {
+		fix_saved(selected, k->children, saved, a);
+		if (!k->set.is_saved)
+			continue;
+		if (saved->is_saved) {
+			const struct uid_range *ranges;
+			uint32_t *index;
+			size_t n;
+
+			(void)selected_resolve(selected, saved, false, a, &index, &n);
+			ranges = selected_ranges(selected, index, n, a, &n);
+			*saved = (struct seqset){ .ranges = arena_array(a, n, sizeof(*saved->ranges)), .count = n };
+			for (size_t i = 0; i < n; i++)
+				saved->ranges[i] = (struct seq_range){ ranges[i].first, ranges[i].last };
+		}
+		k->set = *saved;
+		k->type = SEARCH_UID;
+	}
+}
+
+/* Other sets as they are meant now, as UIDs. */
+static void fix_sets(const struct selected *selected, struct search_key *k)
 {
 	for (; k != NULL; k = k->next) {
 		struct seqset *set = &k->set;
-		uint32_t *index = NULL;
-		size_t n = 0;
 
-		fix_sets(selected, k->children, a);
-		if (k->type != SEARCH_SEQ && k->type != SEARCH_UID)
+		fix_sets(selected, k->children);
+		if ((k->type != SEARCH_SEQ && k->type != SEARCH_UID) || set->is_saved)
 			continue;
-		if (k->type == SEARCH_UID && !set->is_saved) {
+		if (k->type == SEARCH_UID) {
 			for (size_t i = 0; i < set->count; i++) {
 				struct seq_range *r = &set->ranges[i];
 				uint32_t low = r->first < r->last ? r->first : r->last,
@@ -140,25 +178,7 @@ static void fix_sets(const struct selected *selected, struct search_key *k, stru
 			}
 			continue;
 		}
-		if (!set->is_saved) {
-			/* A set that reaches beyond the end names what is there of it. */
-			seqset_resolve(set, (uint32_t)selected->count);
-			while (set->count > 0 && set->ranges[set->count - 1].first > selected->count)
-				set->count--;
-			if (set->count > 0 && set->ranges[set->count - 1].last > selected->count)
-				set->ranges[set->count - 1].last = (uint32_t)selected->count;
-		}
-		if (set->is_saved || set->count > 0)
-			(void)selected_resolve(selected, set, false, a, &index, &n);
-		*set = (struct seqset){ .ranges = arena_array(a, n, sizeof(*set->ranges)) };
-		for (size_t i = 0; i < n; i++) {
-			uint32_t uid = selected->uids[index[i]];
-
-			if (i > 0 && index[i] == index[i - 1] + 1)
-				set->ranges[set->count - 1].last = uid;
-			else
-				set->ranges[set->count++] = (struct seq_range){ uid, uid };
-		}
+		numbers_to_uids(selected, set);
 		k->type = SEARCH_UID;
 	}
 }
@@ -214,12 +234,14 @@ void context_add(struct session *s, struct command *cmd, const uint32_t *results
 	selected->tags_are_new = true;
 	bytes = arena_copy(&x->arena, cmd->bytes);
 	if (imap_command_parse(bytes, &s->client.backend->limits->command, &x->arena, &x->cmd, &why) == IMAP_PARSE_OK)
-		fix_sets(selected, x->cmd.search, &x->arena);
-	if (x->cmd.search == NULL || !search_prepare(selected, &x->cmd, &x->arena)) { /* it was parsed and ready once */
+		fix_sets(selected, x->cmd.search);
+	/* It was parsed and ready once. */
+	if (x->cmd.search == NULL || !search_prepare(&x->search, selected, &x->cmd, &x->arena)) {
 		free_context(x);
 		refuse(s, cmd, "not now");
 		return;
 	}
+	fix_saved(selected, x->cmd.search, &(struct seqset){ .is_saved = true }, &x->arena);
 	x->looked_uid = selected->count > 0 ? selected->uids[selected->count - 1] : 0;
 	if (selected->count > 0)
 		set_bit(x, selected->count - 1, false);
@@ -356,27 +378,35 @@ static void remove_result(struct context *x, uint32_t uid, size_t index)
 	note(x, false, is_sort(x) ? place + 1 : 0, uid);
 }
 
-static void look(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
-                 const struct message *msg, size_t index)
+/* Update the results for MSG. False: it is not decided yet. */
+static bool look(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
+                 const struct message *msg, size_t index, uint64_t until_ns)
 {
-	bool was = has_bit(x, index),
-	     is = search_matches(s, s->selected, v, m, msg, (uint32_t)index + 1, x->cmd.search);
+	const enum search_verdict verdict = search_matches(s, &x->search, v, m, msg, (uint32_t)index + 1, until_ns);
 
-	if (is && !was)
+	if (verdict == SEARCH_HIT && !has_bit(x, index))
 		add_result(x, v, s->selected, msg, index);
-	else if (was && !is)
+	else if (verdict == SEARCH_MISS && has_bit(x, index))
 		remove_result(x, msg->uid, index);
+	return verdict == SEARCH_HIT || verdict == SEARCH_MISS;
 }
 
 void contexts_look(struct session *s, struct store_view *v, const struct mailbox *m, const struct message *msg,
-                   size_t index)
+                   size_t index, uint64_t until_ns)
 {
 	LIST_EACH(l, &s->selected->contexts)
 	{
 		struct context *x = LIST_OBJECT(l, struct context, in_box);
+		struct search *sr = &x->search;
 
-		if (msg->uid <= x->looked_uid)
-			look(x, s, v, m, msg, index);
+		if (sr->undecided_uid == msg->uid)
+			sr->undecided_uid = 0;
+		if (msg->uid > x->looked_uid)
+			continue;
+		/* The partial results for another message are not given up. */
+		if (sr->undecided_uid != 0 || (sr->plans != NULL && clock_mono_ns() > until_ns) ||
+		    !look(x, s, v, m, msg, index, until_ns))
+			(void)map_put_u64(&x->undecided, msg->uid, x);
 	}
 }
 
@@ -391,29 +421,76 @@ void contexts_gone(struct session *s, size_t index)
 	}
 }
 
-bool contexts_take_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns)
+/* False: UID, which is among the changed messages, is still not decided. */
+static bool look_again(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
+                       uint32_t uid, uint64_t until_ns)
+{
+	const uint32_t number = selected_number(s->selected, uid);
+	struct message msg;
+	struct fault why;
+
+	if (clock_mono_ns() > until_ns || (number != 0 && store_view_message(v, m->id, uid, &msg, &why) == STORE_OK &&
+	                                   !look(x, s, v, m, &msg, number - 1, until_ns)))
+		return false;
+	(void)map_take_u64(&x->undecided, uid);
+	return true;
+}
+
+/* False: some are left. */
+static bool look_at_changed(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
+                            uint64_t until_ns)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	uint64_t uid = x->search.undecided_uid;
+	void *value;
+
+	if (map_get_u64(&x->undecided, uid) != NULL && !look_again(x, s, v, m, (uint32_t)uid, until_ns))
+		return false;
+	while (map_next(&x->undecided, &it, &key, &value)) {
+		memcpy(&uid, key.p, sizeof(uid));
+		if (!look_again(x, s, v, m, (uint32_t)uid, until_ns))
+			return false;
+	}
+	map_fini(&x->undecided);
+	return true;
+}
+
+/* False: some are left. */
+static bool look_at_new(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
+                        uint64_t until_ns)
 {
 	const struct selected *selected = s->selected;
+	struct selected_reader reader = { .view = v, .mailbox = selected->id };
+	struct message msg;
+	size_t i = selected_position(selected, x->looked_uid + 1);
+
+	for (; i < selected->count && clock_mono_ns() < until_ns; i++) {
+		if (selected_read(&reader, selected->uids[i], &msg)) {
+			if (!look(x, s, v, m, &msg, i, until_ns))
+				break;
+			if (has_bit(x, i) && x->cmd.update_item_count > 0) /* RFC 5465 section 7 */
+				fetch_answer_tell(s, v, m, (uint32_t)i + 1, &msg, x->cmd.update_items,
+				                  x->cmd.update_item_count);
+		}
+		x->looked_uid = selected->uids[i];
+	}
+	selected_read_end(&reader);
+	return i >= selected->count;
+}
+
+bool contexts_take_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns)
+{
 	bool is_all = true;
 
-	LIST_EACH(l, &selected->contexts)
+	LIST_EACH(l, &s->selected->contexts)
 	{
 		struct context *x = LIST_OBJECT(l, struct context, in_box);
-		struct selected_reader reader = { .view = v, .mailbox = selected->id };
-		struct message msg;
-		size_t i = selected_position(selected, x->looked_uid + 1);
 
-		for (; i < selected->count && clock_mono_ns() < until_ns; i++) {
-			if (selected_read(&reader, selected->uids[i], &msg)) {
-				look(x, s, v, m, &msg, i);
-				if (has_bit(x, i) && x->cmd.update_item_count > 0) /* RFC 5465 section 7 */
-					fetch_answer_tell(s, v, m, (uint32_t)i + 1, &msg, x->cmd.update_items,
-					                  x->cmd.update_item_count);
-			}
-			x->looked_uid = selected->uids[i];
-		}
-		selected_read_end(&reader);
-		is_all = is_all && i >= selected->count;
+		if (look_at_changed(x, s, v, m, until_ns) && look_at_new(x, s, v, m, until_ns))
+			x->search.undecided_uid = 0; /* if there is one, it was expunged */
+		else if (x->search.apart.job == NULL)
+			is_all = false;
 	}
 	return is_all;
 }

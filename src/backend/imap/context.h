@@ -22,12 +22,12 @@ bool contexts_are_there(const struct selected *selected);
 void contexts_write_tags(const struct selected *selected, struct buffer *to);
 
 /* What selected_sync.c has found, in a view of mailbox M. Message number INDEX + 1 has other flags now, or is new; or
- * it is gone. */
+ * it is gone. What cannot be decided by UNTIL_NS, or needs the pool, is left to contexts_take_new(). */
 void contexts_look(struct session *s, struct store_view *v, const struct mailbox *m, const struct message *msg,
-                   size_t index);
+                   size_t index, uint64_t until_ns);
 void contexts_gone(struct session *s, size_t index);
 /* The messages FIRST.. up to the box's end have come: look at those that were not looked at, until the time UNTIL_NS is
- * over. False: not at all of them. */
+ * over. False: it needs another step. A job on the pool wakes the session when it is done. */
 bool contexts_take_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns);
 /* Tell what was collected. */
 void contexts_tell(struct session *s);

@@ -210,7 +210,7 @@ static void on_drained(struct conn *c, void *arg)
 
 	(void)c;
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_OUTPUT && s->state != SESSION_ENDING)
-		session_stepped(s, s->cmd->resume(s, s->cmd));
+		session_continue(s);
 	else if (s->notify != NULL || (s->state == SESSION_SELECTED && s->selected->is_behind))
 		session_tell_news(s);
 	session_run(s);
@@ -352,12 +352,15 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.on_timeout = on_timeout,
 		.on_closed = on_closed,
 	};
-	static const struct client_class class = { .notice = notice,
-		                                   .is_busy = imap_is_busy,
-		                                   .changed = changed,
-		                                   .committed = committed,
-		                                   .user = user,
-		                                   .describe = describe_imap };
+	static const struct client_class class = {
+		.notice = notice,
+		.is_busy = imap_is_busy,
+		.changed = changed,
+		.committed = committed,
+		.user = user,
+		.describe = describe_imap,
+		.crash_reply = "* BYE [UNAVAILABLE] XCRASH the server has failed during this command\r\n"
+	};
 	static const struct login_class logins = { .protocol = "imap",
 		                                   .done = session_login_done,
 		                                   .takes_tokens = true,

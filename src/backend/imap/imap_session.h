@@ -98,8 +98,8 @@ struct session {
 	bool is_leaving;      /* good-bye once the command at hand is done */
 	bool is_running;      /* session_run() is on the stack */
 	bool has_eof;         /* the client sends no more: close once it has its answers */
-	bool is_turn_posted;
-	bool collects_news; /* what is written goes to NEWS: ticket.h */
+	bool has_yielded;     /* the next command waits for the session's turn */
+	bool collects_news;   /* what is written goes to NEWS: ticket.h */
 	struct buffer news;
 	enum notice notice;
 	struct notify *notify;              /* what NOTIFY has asked for; owned; NULL: it was never used */

@@ -19,6 +19,8 @@ unsigned notify_events_of(const struct notify *n, struct bytes internal)
 	for (size_t i = 0; i < n->cmd.group_count; i++) {
 		const struct notify_group *g = &n->cmd.groups[i];
 
+		if ((g->events & ~events) == 0)
+			continue;
 		if (g->filter.kind == FILTER_SUBSCRIBED ? map_get(&n->subscribed, internal) != NULL
 		                                        : mailbox_filter_has(&g->filter, &n->session->names, internal))
 			events |= g->events;
@@ -228,6 +230,7 @@ void notify_read_subscriptions(struct notify *n, struct store_view *v,
 struct collecting {
 	struct notify *n;
 	struct store_view *v;
+	const struct grants_scope *scope;
 	const struct mailbox_filter *filter;
 };
 
@@ -252,6 +255,7 @@ static void collect_prefix(void *arg, struct bytes prefix)
 		return;
 	}
 	store_view_names(c->v, prefix, &it);
+	it.scope = c->scope;
 	while (!c->n->is_over && view_names_next(&it, &name, &id)) {
 		if (mailbox_filter_has(c->filter, &c->n->session->names, name))
 			collect_name(c, name);
@@ -261,16 +265,17 @@ static void collect_prefix(void *arg, struct bytes prefix)
 
 void notify_collect(struct notify *n, struct store_view *v)
 {
-	struct collecting c = { n, v, NULL };
+	struct arena a = { 0 };
+	struct collecting c = { n, v, store_view_scope(v, &n->session->names, &a), NULL };
 	struct map_iter at = { 0 };
 	struct bytes name;
 	void *value;
 
-	for (size_t i = 0; i < n->cmd.group_count; i++) {
-		c.filter = &n->cmd.groups[i].filter;
-		if (n->cmd.groups[i].events != 0)
-			mailbox_filter_each_prefix(c.filter, &n->session->names, collect_prefix, &c);
+	for (size_t i = 0; i < n->united.count; i++) {
+		c.filter = &n->united.at[i];
+		mailbox_filter_each_prefix(c.filter, &n->session->names, collect_prefix, &c);
 	}
+	arena_fini(&a);
 	while (!n->is_over && map_next(&n->subscribed, &at, &name, &value)) {
 		if (notify_events_of(n, name) != 0)
 			collect_name(&c, name);
@@ -295,7 +300,7 @@ void notify_silence(struct notify *n)
 	buffer_fini(&n->subscription_names);
 	free(n->first);
 	n->first = NULL;
-	n->first_count = n->cmd.group_count = 0;
+	n->first_count = n->cmd.group_count = n->united.count = 0;
 	n->selected = NULL;
 	n->is_over = n->subscriptions_changed = n->server_changed = false;
 }
@@ -328,6 +333,7 @@ static bool take_groups(struct notify *n, struct command *cmd)
 		n->is_subscribed_known = n->is_subscribed_known || g->filter.kind == FILTER_SUBSCRIBED;
 		mailbox_filter_resolve(&g->filter, &n->session->names, &n->arena);
 	}
+	mailbox_filter_unite(&n->cmd, &n->session->names, &n->arena, &n->united);
 	n->is_subscribed_known = n->is_subscribed_known || (n->events & NOTIFY_SUBSCRIPTION_CHANGE) != 0;
 	return true;
 }

@@ -44,6 +44,7 @@ struct notify {
 	struct session *session;
 	struct arena arena;                  /* holds CMD */
 	struct imap_command cmd;             /* its filters are resolved */
+	struct mailbox_filters united;       /* the same, for walking the mailboxes */
 	const struct notify_group *selected; /* NULL: nothing of the selected mailbox */
 	unsigned events;                     /* of all groups */
 	struct map mailboxes;                /* id -> struct notify_mailbox, owned */

@@ -16,13 +16,18 @@
 #include "search_offload.h"
 #include "search_prefilter.h"
 
-#define SEARCH_TURN_NS 5000000u
+/* Work is counted in simple keys, so that the clock is read often enough but not for each of them. */
+#define WORK_PER_CLOCK 256
+#define WORK_PER_MESSAGE 3
+#define BYTES_PER_WORK 64
+/* A search that has run for so long checks in each step whether its client is still there. */
+#define LONG_SEARCH_NS 100000000u
 
 /* One message under test. */
 struct candidate {
 	struct session *s;
 	const struct selected *selected;
-	const struct search *sr; /* NULL: one message alone is looked at */
+	struct search *sr;
 	struct store_view *v;
 	const struct mailbox *m;
 	const struct message *msg;
@@ -33,14 +38,30 @@ struct candidate {
 	bool has_header, has_body;
 	bool is_broken;  /* it could not be read: whether it matches is not known */
 	bool is_damaged; /* and it may be repaired */
-	bool is_apart;   /* it is large: whether it matches is found out on a pool thread */
 	struct fault why;
+	enum { SENT_UNREAD, SENT_VALID, SENT_INVALID } sent;
+	int64_t sent_day;
+	char email_id[EMAIL_ID_MAX]; /* "": not read */
+
+	struct search_plan *apart; /* the evaluation has stopped at this key, which needs the pool */
+	bool is_suspended;         /* it has stopped because the time is over */
+	bool has_scored;           /* this step has made progress, so it may stop */
+	uint64_t until_ns, work;
 };
+
+static bool is_out_of_time(struct candidate *c)
+{
+	if (c->work < WORK_PER_CLOCK)
+		return false;
+	c->work = 0;
+	return clock_mono_ns() > c->until_ns;
+}
 
 static void read_body(struct candidate *c, uint64_t off, uint64_t len)
 {
 	enum store_result result = store_view_body(c->v, c->msg->body, off, (size_t)len, &c->body, &c->why);
 
+	c->work += WORK_PER_CLOCK;
 	c->is_broken = result != STORE_OK;
 	c->is_damaged = result == STORE_DAMAGED;
 }
@@ -82,8 +103,9 @@ static struct bytes body_of(struct candidate *c)
 	return buffer_bytes(&c->body);
 }
 
-static bool has_keyword(const struct candidate *c, struct bytes name)
+static bool has_keyword(struct candidate *c, struct bytes name)
 {
+	c->work += c->m->keyword_count;
 	for (size_t i = 0; i < c->m->keyword_count; i++) {
 		if (bytes_equal_nocase(c->m->keywords[i], name))
 			return (c->msg->keywords >> i & 1) != 0;
@@ -106,89 +128,101 @@ static bool sent_day(struct candidate *c, int64_t *day_r)
 {
 	int64_t seconds;
 
-	return mime_date(mime_field(header_with(c, true), "Date"), &seconds, day_r);
+	if (c->sent == SENT_UNREAD)
+		c->sent = mime_date(mime_field(header_with(c, true), "Date"), &seconds, &c->sent_day) ? SENT_VALID
+		                                                                                      : SENT_INVALID;
+	*day_r = c->sent_day;
+	return c->sent == SENT_VALID;
 }
 
 static bool has_email_id(struct candidate *c, struct bytes id)
 {
-	char own[EMAIL_ID_MAX];
-
-	return email_id_of(c->v, c->msg->body, own, &c->why) == STORE_OK && bytes_equal_str(id, own);
+	return (c->email_id[0] != '\0' || email_id_of(c->v, c->msg->body, c->email_id, &c->why) == STORE_OK) &&
+	       bytes_equal_str(id, c->email_id);
 }
 
-/* Whether K's string is certainly not in the message. */
-static bool is_excluded(const struct candidate *c, const struct search_key *k)
+static uint64_t weight_of(const struct search_key *k)
 {
-	return c->sr != NULL && search_prefilter_excludes(c->sr, k, c->msg);
+	return k->fuzzy != NULL ? mime_fuzzy_weight(k->fuzzy) : 1;
 }
 
-static bool is_kept(const struct search_key *k)
+static bool needs_pool(struct candidate *c, const struct search_key *k)
 {
-	return k->plan != NULL ? search_prefilter_is_kept(k) : mime_is_kept_field(k->field);
-}
-
-/* Bytes to be looked at for K. */
-static uint64_t bytes_for(struct candidate *c, const struct search_key *k)
-{
-	uint64_t off, len = 0;
+	const uint64_t weight = weight_of(k);
+	uint64_t off, len;
 	struct bytes blob, kept;
 	int64_t sent;
 
-	if (k->type != SEARCH_HEADER)
-		return c->msg->size;
 	/* A header is as long as its message at most. */
-	if (c->msg->size < SEARCH_OFFLOAD_MIN || store_view_structure(c->v, c->msg->body, &blob, &c->why) != STORE_OK ||
-	    (is_kept(k) && mime_blob_header(blob, &kept, &sent)) ||
-	    !mime_blob_section(blob, NULL, 0, MIME_HEADER, &off, &len))
-		return 0;
-	return len;
-}
-
-/* Whether K is looked for on a pool thread: *score_r says what came of it, 0 while that is not known or could not be
- * read. */
-static bool is_apart(struct candidate *c, const struct search_key *k, unsigned *score_r)
-{
-	*score_r = 0;
-	if (c->sr == NULL || bytes_for(c, k) < SEARCH_OFFLOAD_MIN)
+	if (k->type == SEARCH_ANNOTATION || c->msg->size * weight < SEARCH_OFFLOAD_MIN)
 		return false;
-	if (!search_offload_has(c->sr, c->msg)) {
-		c->is_apart = true;
-	} else if (c->sr->apart.result != STORE_OK) {
-		c->is_broken = true;
-		c->is_damaged = c->sr->apart.result == STORE_DAMAGED;
-		c->why = c->sr->apart.why;
-	} else {
-		*score_r = search_offload_score(k);
-	}
-	return true;
+	if (k->type != SEARCH_HEADER)
+		return true;
+	if (store_view_structure(c->v, c->msg->body, &blob, &c->why) != STORE_OK)
+		return false;
+	if (search_prefilter_is_kept(k) && mime_blob_header(blob, &kept, &sent))
+		return kept.n * weight >= SEARCH_OFFLOAD_MIN;
+	return mime_blob_section(blob, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= SEARCH_OFFLOAD_MIN;
 }
 
+static unsigned score_on_loop(struct candidate *c, const struct search_key *k)
+{
+	const struct mime_limits *limits = &c->s->client.backend->mime_limits;
+	struct bytes text;
+
+	if (k->type == SEARCH_ANNOTATION) {
+		c->work += WORK_PER_CLOCK;
+		return annotation_matches(c->s, c->v, c->m->id, c->msg->uid, k) ? 100 : 0;
+	}
+	text = k->type == SEARCH_HEADER ? header_with(c, search_prefilter_is_kept(k)) : body_of(c);
+	c->work += (text.n * weight_of(k) + k->string.n) / BYTES_PER_WORK;
+	if (k->type == SEARCH_HEADER && k->fuzzy != NULL)
+		return mime_fuzzy_header(k->fuzzy, text, k->field);
+	if (k->type == SEARCH_HEADER)
+		return mime_header_contains(text, k->field, k->string) ? 100 : 0;
+	if (k->fuzzy != NULL)
+		return mime_fuzzy_text(k->fuzzy, text, limits, k->type == SEARCH_TEXT);
+	return mime_text_contains(text, limits, k->string, k->type == SEARCH_TEXT) ? 100 : 0;
+}
+
+/* Give P its score for this attempt. False: the evaluation stops here. */
+static bool find_score(struct candidate *c, struct search_plan *p)
+{
+	const struct search_offload *pool = &c->sr->apart;
+
+	if (!needs_pool(c, p->key)) {
+		c->is_suspended = c->has_scored && is_out_of_time(c);
+		if (c->is_suspended)
+			return false;
+		p->score = score_on_loop(c, p->key);
+		p->attempt = c->sr->attempt;
+		c->has_scored = true;
+		return true;
+	}
+	if (pool->failed_body == c->msg->body) {
+		c->is_broken = true;
+		c->is_damaged = pool->result == STORE_DAMAGED;
+		c->why = pool->why;
+	} else {
+		c->apart = p;
+	}
+	return false;
+}
+
+/* For a key with a string. The result means nothing once the evaluation has stopped. */
 static bool contains(struct candidate *c, const struct search_key *k)
 {
-	unsigned score;
+	struct search_plan *p = k->plan;
 
-	if (is_excluded(c, k))
+	if (c->is_broken || c->is_suspended || c->apart != NULL || search_prefilter_excludes(c->sr, k, c->msg))
 		return false;
-	if (is_apart(c, k, &score))
-		return score > 0;
-	if (k->type == SEARCH_HEADER)
-		return mime_header_contains(header_with(c, is_kept(k)), k->field, k->string);
-	return mime_text_contains(body_of(c), &c->s->client.backend->mime_limits, k->string, k->type == SEARCH_TEXT);
-}
-
-/* The same more or less, with a score. */
-static bool contains_fuzzily(struct candidate *c, const struct search_key *k)
-{
-	unsigned score;
-
-	if (!is_apart(c, k, &score))
-		score = k->type == SEARCH_HEADER
-		                ? mime_fuzzy_header(k->fuzzy, header_with(c, is_kept(k)), k->field)
-		                : mime_fuzzy_text(k->fuzzy, body_of(c), &c->s->client.backend->mime_limits,
-		                                  k->type == SEARCH_TEXT);
-	c->score_sum += score;
-	c->scored += score > 0;
-	return score > 0;
+	if (p->attempt != c->sr->attempt && !find_score(c, p))
+		return false;
+	if (k->fuzzy != NULL && k->type != SEARCH_ANNOTATION) {
+		c->score_sum += p->score;
+		c->scored += p->score > 0;
+	}
+	return p->score > 0;
 }
 
 static bool matches(struct candidate *c, const struct search_key *k);
@@ -206,6 +240,7 @@ static bool matches(struct candidate *c, const struct search_key *k)
 {
 	int64_t day;
 
+	c->work++;
 	switch (k->type) {
 	case SEARCH_ALL:
 		return true;
@@ -252,13 +287,12 @@ static bool matches(struct candidate *c, const struct search_key *k)
 	case SEARCH_HEADER:
 	case SEARCH_BODY:
 	case SEARCH_TEXT:
-		return k->fuzzy != NULL ? contains_fuzzily(c, k) : contains(c, k);
+	case SEARCH_ANNOTATION:
+		return contains(c, k);
 	case SEARCH_MODSEQ:
 		return c->msg->modseq >= k->number;
 	case SEARCH_EMAILID:
 		return has_email_id(c, k->string);
-	case SEARCH_ANNOTATION:
-		return annotation_matches(c->s, c->v, c->m->id, c->msg->uid, k);
 	case SEARCH_THREADID: /* no message has one */
 		return false;
 	case SEARCH_OLDER:
@@ -267,6 +301,32 @@ static bool matches(struct candidate *c, const struct search_key *k)
 		return c->msg->internaldate >= c->now - (int64_t)k->number;
 	}
 	return false;
+}
+
+/* Evaluate the program for the candidate's message. An interrupted evaluation starts again from the top, and finds the
+ * scores of the keys that it has passed. */
+static enum search_verdict evaluate(struct candidate *c)
+{
+	struct search *sr = c->sr;
+	bool has_match;
+
+	sr->attempt += sr->undecided_uid != c->msg->uid;
+	c->score_sum = c->scored = 0;
+	c->has_header = c->has_body = false;
+	c->sent = SENT_UNREAD;
+	c->email_id[0] = '\0';
+	c->work += WORK_PER_MESSAGE;
+	buffer_clear(&c->body);
+	has_match = matches_all(c, sr->program);
+	sr->undecided_uid = 0;
+	if (c->is_broken) {
+		sr->apart.failed_body = 0; /* it is read again after a repair */
+		return SEARCH_MISS;
+	}
+	if (c->apart == NULL && !c->is_suspended)
+		return has_match ? SEARCH_HIT : SEARCH_MISS;
+	sr->undecided_uid = c->msg->uid;
+	return c->apart != NULL ? SEARCH_NEEDS_POOL : SEARCH_NEEDS_TIME;
 }
 
 static void note_found(struct search *sr, const struct candidate *c, const struct message *msg, size_t at)
@@ -288,31 +348,32 @@ static void note_found(struct search *sr, const struct candidate *c, const struc
 	sr->found[sr->count++] = (uint32_t)at;
 }
 
+static void resume_command(struct session *s)
+{
+	session_resume(s, s->cmd->resume(s, s->cmd));
+}
+
 /* client_told_fn: look at it once more, whatever came of it. */
 static void repaired(struct client *c, bool is_repaired)
 {
-	struct session *s = (struct session *)c;
-
 	(void)is_repaired;
-	session_resume(s, s->cmd->resume(s, s->cmd));
+	resume_command((struct session *)c);
 }
 
 /* From sr->at on, until the time is over. */
 static enum search_state walk(struct session *s, struct command *cmd, struct search *sr, struct candidate *c)
 {
-	uint64_t until = clock_mono_ns() + SEARCH_TURN_NS;
+	enum search_verdict verdict = SEARCH_MISS;
 	struct message msg = { 0 };
 	struct view_messages it;
-	bool has_msg = true, is_over = false, has_match;
+	bool has_msg = true;
 
 	c->msg = &msg;
+	c->until_ns = clock_mono_ns() + LOOP_SLICE_NS;
 	store_view_messages(c->v, sr->selected->id, sr->at < sr->end ? sr->selected->uids[sr->at] : 0, &it);
-	for (; sr->at < sr->end && !is_over; sr->at++) {
+	for (; sr->at < sr->end && !is_out_of_time(c); sr->at++) {
 		uint32_t uid = sr->selected->uids[sr->at];
-		bool has_read;
 
-		if (sr->at % 64 == 0 && clock_mono_ns() > until)
-			break;
 		while (has_msg && msg.uid < uid)
 			has_msg = view_messages_next(&it, &msg);
 		if (!has_msg || msg.uid != uid) {
@@ -320,27 +381,20 @@ static enum search_state walk(struct session *s, struct command *cmd, struct sea
 			continue;
 		}
 		c->number = (uint32_t)sr->at + 1;
-		c->score_sum = c->scored = 0;
-		has_match = matches_all(c, sr->program);
-		if (c->is_broken || c->is_apart)
+		verdict = evaluate(c);
+		if (c->is_broken || sr->undecided_uid != 0)
 			break;
-		if (has_match) {
+		if (verdict == SEARCH_HIT) {
 			note_found(sr, c, &msg, sr->at);
 			if (sr->stops_at_first)
 				sr->end = sr->at;
 		}
-		has_read = c->has_header || c->has_body;
-		c->has_header = c->has_body = false;
-		buffer_clear(&c->body);
-		is_over = has_read && clock_mono_ns() > until;
 	}
 	view_messages_end(&it);
-	if (c->is_apart && !c->is_broken) {
-		search_offload_begin(s, sr, &msg);
+	if (verdict == SEARCH_NEEDS_POOL) {
+		search_offload_begin(s, sr, c->apart, &msg, resume_command);
 		return SEARCH_WAITS;
 	}
-	if (c->is_broken)
-		sr->apart.body = 0; /* once it was repaired it is looked at again */
 	if (c->is_damaged && sr->tried != msg.body) {
 		sr->tried = msg.body;
 		client_repair(&s->client, msg.body, repaired);
@@ -359,6 +413,14 @@ static enum search_state walk(struct session *s, struct command *cmd, struct sea
 	return sr->at < sr->end ? SEARCH_GOES_ON : SEARCH_ENDED;
 }
 
+/* Input is not read during a command. A client may end its direction and still wait for answers; a frontend does not.
+ */
+static bool has_lost_client(const struct session *s, const struct command *cmd)
+{
+	return clock_mono_ns() - cmd->started_ns > LONG_SEARCH_NS &&
+	       conn_is_hung_up(s->client.conn, (s->features & IMAP_F_RESUME) != 0);
+}
+
 enum search_state search_run(struct session *s, struct command *cmd, struct search *sr)
 {
 	struct candidate c = { .s = s, .selected = sr->selected, .sr = sr, .now = sr->now };
@@ -366,6 +428,8 @@ enum search_state search_run(struct session *s, struct command *cmd, struct sear
 	struct mailbox m;
 	struct fault why;
 
+	if (has_lost_client(s, cmd))
+		session_bye(s, "the connection was closed");
 	if (!sr->has_asked && s->state != SESSION_ENDING) {
 		sr->has_asked = true;
 		if (search_prefilter_begin(s, sr))
@@ -444,86 +508,114 @@ static void narrow(const struct selected *selected, struct search *sr)
 		sr->at = sr->end;
 }
 
-/* Whether the message at AT is in all sets that it must be in, so that it is looked at. */
-static bool is_candidate(const struct selected *selected, const struct search *sr, size_t at)
+/* The sum of the elements from I + 1 to the end is the number of required sets that lack the message at index I. The
+ * caller frees the array. */
+static int32_t *count_set_changes(const struct search *sr)
 {
+	const struct selected *selected = sr->selected;
+	int32_t *changes = must_calloc(selected->count + 1, sizeof(*changes));
+
 	for (const struct search_key *k = sr->program->children; k != NULL; k = k->next) {
-		if ((k->type == SEARCH_SEQ || k->type == SEARCH_UID) && !k->set.is_saved &&
-		    !seqset_has(&k->set, k->type == SEARCH_SEQ ? (uint32_t)at + 1 : selected->uids[at]))
-			return false;
+		if ((k->type != SEARCH_SEQ && k->type != SEARCH_UID) || k->set.is_saved)
+			continue;
+		changes[selected->count]++;
+		for (size_t i = 0; i < k->set.count; i++) {
+			size_t from, to;
+
+			selected_span(selected, &k->set.ranges[i], k->type == SEARCH_UID, &from, &to);
+			changes[to]--;
+			changes[from]++;
+		}
 	}
-	return true;
+	return changes;
 }
 
 /* No more than the limit are looked at, the highest UIDs (RFC 9738 section 3.1). False: SORT and THREAD cannot do a
  * part. */
 static bool limit_range(struct session *s, struct command *cmd, struct search *sr)
 {
-	size_t most = s->client.backend->limits->message_limit, n = 0;
+	size_t most = s->client.backend->limits->message_limit, n = 0, at;
+	int32_t *changes, outside = 0;
 
 	if (most == 0 || sr->end - sr->at <= most)
 		return true;
-	for (size_t at = sr->end; at > sr->at; at--) {
-		if (!is_candidate(sr->selected, sr, at - 1))
+	changes = count_set_changes(sr);
+	for (at = sr->selected->count; at > sr->at; at--) {
+		outside += changes[at];
+		if (outside > 0)
 			continue;
-		if (n++ < most) {
-			cmd->limited_uid = sr->selected->uids[at - 1];
-			continue;
-		}
-		sr->at = at;
-		if (cmd->c.verb != IMAP_SORT && cmd->c.verb != IMAP_THREAD)
-			return true;
-		cmd->limited_uid = 0;
-		(void)limit_refuse(s, cmd);
-		return false;
+		if (n++ == most)
+			break;
+		cmd->limited_uid = sr->selected->uids[at - 1];
 	}
-	cmd->limited_uid = 0;
+	free(changes);
+	sr->at = at;
+	if (n <= most || cmd->c.verb == IMAP_SORT || cmd->c.verb == IMAP_THREAD) {
+		cmd->limited_uid = 0;
+		if (n > most)
+			(void)limit_refuse(s, cmd);
+		return n <= most;
+	}
 	return true;
 }
 
-static void free_found(void *arg)
+static void free_search(void *arg)
 {
 	struct search *sr = arg;
 
+	search_offload_abandon(sr);
 	free(sr->found);
 	free(sr->scores);
 }
 
-bool search_prepare(const struct selected *selected, struct imap_command *c, struct arena *a)
+bool search_prepare(struct search *sr, const struct selected *selected, struct imap_command *c, struct arena *a)
 {
 	struct buffer probe = { 0 };
 	bool is_known = c->charset.n == 0 || mime_fold_key(BYTES_LIT("a"), c->charset, &probe);
 
 	buffer_fini(&probe);
-	return is_known && prepare(selected, c->charset, a, c->search);
-}
-
-bool search_matches(struct session *s, const struct selected *selected, struct store_view *v, const struct mailbox *m,
-                    const struct message *msg, uint32_t number, const struct search_key *program)
-{
-	struct candidate c = {
-		.s = s, .selected = selected, .v = v, .m = m, .msg = msg, .number = number, .now = clock_wall_s()
-	};
-	bool has_match = matches_all(&c, program) && !c.is_broken;
-
-	buffer_fini(&c.body);
-	return has_match;
-}
-
-bool search_begin_in(struct session *s, struct command *cmd, struct search *sr, const struct selected *selected,
-                     struct imap_command *c, struct arena *a)
-{
-	if (!search_prepare(selected, c, a)) {
-		(void)answer_no(cmd, "BADCHARSET (US-ASCII UTF-8)", "that charset is not known");
+	if (!is_known || !prepare(selected, c->charset, a, c->search))
 		return false;
-	}
 	*sr = (struct search){ .selected = selected,
 		               .program = c->search,
 		               .end = selected->count,
 		               .now = clock_wall_s(),
 		               .is_fuzzy = c->has_fuzzy };
-	arena_on_free(a, free_found, sr);
-	search_prefilter_plan(a, sr, c->search);
+	arena_on_free(a, free_search, sr);
+	search_prefilter_plan(a, sr);
+	return true;
+}
+
+enum search_verdict search_matches(struct session *s, struct search *sr, struct store_view *v, const struct mailbox *m,
+                                   const struct message *msg, uint32_t number, uint64_t until_ns)
+{
+	struct candidate c = { .s = s,
+		               .selected = sr->selected,
+		               .sr = sr,
+		               .v = v,
+		               .m = m,
+		               .msg = msg,
+		               .number = number,
+		               .now = clock_wall_s(),
+		               .until_ns = until_ns };
+	enum search_verdict verdict;
+
+	if (sr->apart.job != NULL)
+		return SEARCH_NEEDS_POOL;
+	verdict = evaluate(&c);
+	if (verdict == SEARCH_NEEDS_POOL)
+		search_offload_begin(s, sr, c.apart, msg, session_wake);
+	buffer_fini(&c.body);
+	return verdict;
+}
+
+bool search_begin_in(struct session *s, struct command *cmd, struct search *sr, const struct selected *selected,
+                     struct imap_command *c, struct arena *a)
+{
+	if (!search_prepare(sr, selected, c, a)) {
+		(void)answer_no(cmd, "BADCHARSET (US-ASCII UTF-8)", "that charset is not known");
+		return false;
+	}
 	narrow(selected, sr);
 	if (!limit_range(s, cmd, sr))
 		return false;

@@ -5,11 +5,12 @@
 
 #include "imap_session.h"
 
-/* How looking for the strings in the message with that body, apart, has ended (search_offload.h). */
+/* A search's work on the pool (search_offload.h). */
 struct search_offload {
-	lsn_t body; /* 0: none */
+	struct search_job *job; /* NULL: none is under way */
+	lsn_t failed_body;      /* the body that the last job could not read; 0: none */
 	enum store_result result;
-	struct fault why; /* unless STORE_OK */
+	struct fault why;
 };
 
 struct search {
@@ -26,6 +27,8 @@ struct search {
 	bool has_asked, is_fuzzy;
 	uint32_t indexed; /* the plans hold for messages below this UID */
 	struct search_offload apart;
+	uint32_t undecided_uid; /* the message whose evaluation was interrupted; 0: none */
+	uint64_t attempt;       /* counts evaluations of messages; the plans' scores are valid for one */
 
 	uint32_t *found; /* what matches: indices, ascending; owned, freed with the command */
 	uint8_t *scores; /* of each, 1 to 100; NULL unless the program has a FUZZY key (RFC 6203); owned as FOUND is */
@@ -41,12 +44,20 @@ enum search_state {
 	SEARCH_FAILED, /* the tagged answer is set, or the session has left the mailbox: return CMD_DONE */
 };
 
-/* Make C's program ready for BOX: sets are resolved, strings folded, in A. False: a string is not of the charset. */
-bool search_prepare(const struct selected *selected, struct imap_command *c, struct arena *a);
-/* Whether the one message MSG of mailbox M, with that number, matches PROGRAM, which was made ready. One that cannot be
- * read does not. */
-bool search_matches(struct session *s, const struct selected *selected, struct store_view *v, const struct mailbox *m,
-                    const struct message *msg, uint32_t number, const struct search_key *program);
+enum search_verdict {
+	SEARCH_MISS,
+	SEARCH_HIT,
+	SEARCH_NEEDS_TIME, /* ask again for this message in a later step */
+	SEARCH_NEEDS_POOL, /* the same, but session_wake() is called first */
+};
+
+/* Prepare SR for search_matches() with C's program: sets are resolved and strings folded. SR must outlive A. False: a
+ * string is not of the charset. */
+bool search_prepare(struct search *sr, const struct selected *selected, struct imap_command *c, struct arena *a);
+/* Whether the message MSG of mailbox M, with that number, matches. One that cannot be read does not. Partial results
+ * are kept for one message, sr->undecided_uid; set that to 0 if the message has changed. */
+enum search_verdict search_matches(struct session *s, struct search *sr, struct store_view *v, const struct mailbox *m,
+                                   const struct message *msg, uint32_t number, uint64_t until_ns);
 
 /* Begin with the command's program and charset, in the selected mailbox. False: the tagged answer is set. */
 bool search_begin(struct session *s, struct command *cmd, struct search *sr);

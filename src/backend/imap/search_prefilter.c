@@ -35,25 +35,28 @@ static void free_hits(void *arg)
 	free(p->hits);
 }
 
-static void add_plan(struct arena *a, struct search *sr, struct search_key *k)
-{
-	struct search_plan *p = arena_zalloc(a, sizeof(*p));
-
-	p->key = k;
-	p->is_kept = k->type == SEARCH_HEADER && mime_is_kept_field(k->field);
-	p->next = sr->plans;
-	sr->plans = p;
-	k->plan = p;
-	arena_on_free(a, free_hits, p);
-}
-
-void search_prefilter_plan(struct arena *a, struct search *sr, struct search_key *k)
+/* Link the plans of K, of its siblings and of their children at LAST. Returns the new end of the list. */
+static struct search_plan **add_plans(struct arena *a, struct search_plan **last, struct search_key *k)
 {
 	for (; k != NULL; k = k->next) {
-		if (k->type == SEARCH_HEADER || k->type == SEARCH_BODY || k->type == SEARCH_TEXT)
-			add_plan(a, sr, k);
-		search_prefilter_plan(a, sr, k->children);
+		if (k->type == SEARCH_HEADER || k->type == SEARCH_BODY || k->type == SEARCH_TEXT ||
+		    k->type == SEARCH_ANNOTATION) {
+			struct search_plan *p = arena_zalloc(a, sizeof(*p));
+
+			p->key = k;
+			p->is_kept = k->type == SEARCH_HEADER && mime_is_kept_field(k->field);
+			k->plan = *last = p;
+			last = &p->next;
+			arena_on_free(a, free_hits, p);
+		}
+		last = add_plans(a, last, k->children);
 	}
+	return last;
+}
+
+void search_prefilter_plan(struct arena *a, struct search *sr)
+{
+	(void)add_plans(a, &sr->plans, sr->program);
 }
 
 bool search_prefilter_is_kept(const struct search_key *k)
@@ -114,7 +117,8 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 		return false;
 	q = must_calloc(1, sizeof(*q));
 	for (struct search_plan *p = sr->plans; p != NULL && q->count < KEYS_MAX; p = p->next) {
-		p->is_asked = !p->key->is_fuzzy && fulltext_may_ask(p->key->string);
+		p->is_asked = !p->key->is_fuzzy && p->key->type != SEARCH_ANNOTATION &&
+		              fulltext_may_ask(p->key->string);
 		if (!p->is_asked)
 			continue;
 		buffer_add(&q->bytes, p->key->string);

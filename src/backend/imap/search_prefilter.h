@@ -6,7 +6,8 @@
 
 #include "search.h"
 
-/* Of a key with a string (SEARCH_HEADER, _BODY, _TEXT), in key->plan; in the arena of the search, but for the hits. */
+/* Of a key with a string (SEARCH_HEADER, _BODY, _TEXT, _ANNOTATION), in key->plan; in the arena of the search, but for
+ * the hits. A search's plans are in the order of its program. */
 struct search_plan {
 	struct search_plan *next;
 	const struct search_key *key;
@@ -15,12 +16,13 @@ struct search_plan {
 	bool is_known;        /* HITS are all messages below UID sr->indexed that may hold the string, by their bodies,
 	                         ascending */
 	lsn_t *hits;          /* owned, freed with the arena at the latest */
-	unsigned score;       /* of the message that was last looked at apart */
+	unsigned score;       /* 1 to 100 (an exact match), or 0, */
+	uint64_t attempt;     /* in this attempt of the search */
 	size_t hit_count, at; /* AT: where the last body that was asked for is, or would be */
 };
 
-/* Make the plans of K, what follows it, and all in them. Their strings are folded. */
-void search_prefilter_plan(struct arena *a, struct search *sr, struct search_key *k);
+/* Make the plans of SR's program. Their strings are folded. */
+void search_prefilter_plan(struct arena *a, struct search *sr);
 /* Ask, if that is likely to be worth it. True: RESUME is called when there is an answer. */
 bool search_prefilter_begin(struct session *s, struct search *sr);
 /* Whether MSG certainly does not hold K's string. */

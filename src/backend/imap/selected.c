@@ -54,6 +54,18 @@ size_t selected_position(const struct selected *selected, uint32_t uid)
 	return uid_position(selected->uids, selected->count, uid);
 }
 
+void selected_span(const struct selected *selected, const struct seq_range *r, bool is_uid, size_t *from_r,
+                   size_t *to_r)
+{
+	if (is_uid) {
+		*from_r = selected_position(selected, r->first);
+		*to_r = r->last == UINT32_MAX ? selected->count : selected_position(selected, r->last + 1);
+	} else {
+		*from_r = r->first <= selected->count ? r->first - 1 : selected->count;
+		*to_r = r->last <= selected->count ? r->last : selected->count;
+	}
+}
+
 bool selected_read(struct selected_reader *r, uint32_t uid, struct message *m_r)
 {
 	/* A few steps are cheaper than a search from the top. */
@@ -103,11 +115,17 @@ bool selected_is_saved(const struct selected *selected, uint32_t uid)
 /* In IMAP4rev2 nothing is recent, and so nothing is claimed. */
 bool selected_is_recent(const struct selected *selected, uint32_t uid)
 {
-	for (size_t i = 0; i < selected->recent_count; i++) {
-		if (uid > selected->recents[i].above && uid <= selected->recents[i].last)
-			return true;
+	size_t low = 0, high = selected->recent_count;
+
+	while (low < high) {
+		size_t mid = low + (high - low) / 2;
+
+		if (selected->recents[mid].last < uid)
+			low = mid + 1;
+		else
+			high = mid;
 	}
-	return false;
+	return low < selected->recent_count && uid > selected->recents[low].above;
 }
 
 size_t selected_recent_count(const struct selected *selected)
@@ -291,10 +309,7 @@ bool selected_resolve(const struct selected *selected, struct seqset *set, bool 
 
 			if (!is_uid && r->last > max)
 				return false;
-			from = is_uid ? uid_position(selected->uids, selected->count, r->first) : r->first - 1;
-			to = !is_uid                 ? r->last
-			     : r->last == UINT32_MAX ? selected->count
-			                             : uid_position(selected->uids, selected->count, r->last + 1);
+			selected_span(selected, r, is_uid, &from, &to);
 			if (pass == 0)
 				room += to - from;
 			for (size_t at = from; pass == 1 && at < to; at++)

@@ -67,6 +67,9 @@ bool selected_take_rights(struct selected *selected, acl_rights_t rights);
 uint32_t selected_number(const struct selected *selected, uint32_t uid);
 /* Where UID is in box->uids, or would be. */
 size_t selected_position(const struct selected *selected, uint32_t uid);
+/* The messages in the resolved range R are those from index *from_r up to, but without, *to_r. */
+void selected_span(const struct selected *selected, const struct seq_range *r, bool is_uid, size_t *from_r,
+                   size_t *to_r);
 bool selected_is_recent(const struct selected *selected, uint32_t uid);
 size_t selected_recent_count(const struct selected *selected);
 /* Reading many of a mailbox's messages, mostly in the order of UIDs, without looking for each. Begin with VIEW and

@@ -87,7 +87,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 			if (!was_told && (events & NOTIFY_ANNOTATION_CHANGE) != 0)
 				annotation_tell(s, v, number, &msg);
 			if (has_contexts)
-				contexts_look(s, v, m, &msg, number - 1);
+				contexts_look(s, v, m, &msg, number - 1, until);
 			is_all = session_pending(s) < SYNC_OUTPUT_MAX;
 		}
 		if (has_contexts && is_all) /* one that goes is looked for in each of them, too */

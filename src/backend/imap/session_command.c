@@ -9,6 +9,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "clock.h"
+#include "crash.h"
 #include "dispatch.h"
 #include "inprogress.h"
 #include "limit.h"
@@ -54,21 +55,19 @@ static bool may_expunge(const struct imap_command *c)
 
 static void turn_come(void *arg);
 
-struct turn_message {
-	struct shard *shard;
-	uint64_t client;
-};
-
 static void post_turn(struct session *s)
 {
-	struct turn_message *m;
+	if (s->client.conn != NULL)
+		loop_step_queue(s->client.shard->loop, &s->client.step, s->identity.user, turn_come, s);
+}
 
-	if (s->is_turn_posted)
-		return;
-	m = must_alloc(sizeof(*m));
-	*m = (struct turn_message){ s->client.shard, s->client.id };
-	s->is_turn_posted = true;
-	loop_post(s->client.shard->loop, turn_come, m);
+bool session_has_time(struct session *s, uint64_t until_ns)
+{
+	if (!s->has_yielded && clock_mono_ns() > until_ns) {
+		s->has_yielded = true;
+		post_turn(s);
+	}
+	return !s->has_yielded;
 }
 
 void session_wake(struct session *s)
@@ -164,7 +163,7 @@ static void check(struct session *s)
 		assert(s->client.waiting > 0);
 		break;
 	case CMD_WANT_TURN:
-		assert(cmd->resume != NULL && s->is_turn_posted);
+		assert(cmd->resume != NULL && loop_step_is_queued(&s->client.step));
 		break;
 	}
 }
@@ -196,19 +195,25 @@ void session_stepped(struct session *s, enum cmd_step step)
 
 static void turn_come(void *arg)
 {
-	struct turn_message *m = arg;
-	struct session *s = map_get_u64(&m->shard->clients, m->client);
+	struct session *s = arg;
 
-	free(m);
-	if (s == NULL)
-		return;
-	s->is_turn_posted = false;
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_TURN) {
-		session_stepped(s, s->cmd->resume(s, s->cmd));
-		session_run(s);
+		session_continue(s);
 	} else {
 		session_tell_news(s);
+		if (!s->has_yielded)
+			return;
 	}
+	s->has_yielded = false;
+	session_run(s);
+}
+
+void session_continue(struct session *s)
+{
+	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+
+	session_stepped(s, s->cmd->resume(s, s->cmd));
+	crash_leave(outer);
 }
 
 void session_resume(struct session *s, enum cmd_step step)
@@ -296,7 +301,7 @@ void session_leave_for(struct session *s, struct bytes command)
 	session_write_str(s, "* OK [CLOSED] the former mailbox is closed\r\n");
 }
 
-void session_command(struct session *s, size_t n)
+static void run_command(struct session *s, size_t n)
 {
 	struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
 	bool in_place = imap_framer_has_messages(text);
@@ -336,4 +341,13 @@ void session_command(struct session *s, size_t n)
 		(void)imap_input_hold(&s->input, 0);
 	}
 	session_stepped(s, step);
+}
+
+void session_command(struct session *s, size_t n)
+{
+	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+
+	conn_mark_boundary(s->client.conn);
+	run_command(s, n);
+	crash_leave(outer);
 }

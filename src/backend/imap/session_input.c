@@ -1,6 +1,7 @@
 /* session_input.c - what an IMAP client sends: commands, or lines for the command at hand. */
 #include "session_private.h"
 
+#include "clock.h"
 #include "receiver.h"
 
 static struct session *session_of(struct imap_input *i)
@@ -88,7 +89,9 @@ static void pace_input(struct session *s)
 {
 	const bool is_busy = s->cmd != NULL && s->cmd->step != CMD_WANT_INPUT;
 
-	if (s->has_eof && !is_busy)
+	if (s->has_yielded)
+		conn_pause(s->client.conn, true);
+	else if (s->has_eof && !is_busy)
 		conn_close(s->client.conn);
 	else
 		conn_pause(s->client.conn, is_busy && !session_may_read_ahead(s));
@@ -96,6 +99,7 @@ static void pace_input(struct session *s)
 
 void session_run(struct session *s)
 {
+	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 	bool goes_on = true;
 
 	if (s->is_running)
@@ -107,7 +111,8 @@ void session_run(struct session *s)
 		if (s->cmd == NULL) {
 			struct bytes in = conn_input(s->client.conn);
 
-			goes_on = in.n > 0 && !session_is_full(s) && !session_receive(s) && read_command(s);
+			goes_on = in.n > 0 && !session_is_full(s) && session_has_time(s, until) &&
+			          !session_receive(s) && read_command(s);
 		} else if (s->cmd->step == CMD_WANT_INPUT) {
 			goes_on = read_line(s);
 		} else {

@@ -19,6 +19,11 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd);
 void session_command(struct session *s, size_t n);
 /* The handler of the command at hand returned STEP. */
 void session_stepped(struct session *s, enum cmd_step step);
+/* Run the next step of the command at hand, which has waited for its turn or for room in the output. */
+void session_continue(struct session *s);
+/* Whether another pipelined command may begin in a slice that ends at UNTIL_NS. If not, session_run() is called again
+ * in the user's next turn. */
+bool session_has_time(struct session *s, uint64_t until_ns);
 /* Tell the news to a client that idles, or that has asked for them at any time; what is too much for one turn in the
  * next. */
 void session_tell_news(struct session *s);

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "crash.h"
 #include "lmtp_private.h"
 #include "log.h"
 
@@ -122,9 +123,11 @@ static void run(struct line_session *line)
 static void on_input(struct conn *c, void *arg)
 {
 	struct lmtp_session *s = arg;
+	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
 
 	(void)c;
 	run(&s->line);
+	crash_leave(outer);
 }
 
 static void on_timeout(struct conn *c, void *arg)
@@ -217,7 +220,12 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {
-		.notice = notice, .is_busy = lmtp_is_busy, .is_pooled = true, .describe = lmtp_describe
+		.notice = notice,
+		.is_busy = lmtp_is_busy,
+		.is_pooled = true,
+		.describe = lmtp_describe,
+		.crash_reply = "421 4.3.0 [XCRASH] the server has failed during this delivery\r\n",
+		.writes_whole_replies = true,
 	};
 	struct backend *b = arg;
 	const struct line_server server = { .config = b->cfg,

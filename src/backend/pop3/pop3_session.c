@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "crash.h"
 #include "log.h"
 #include "pop3_private.h"
 
@@ -65,6 +66,7 @@ static void on_command(struct line_session *line, struct bytes text)
 	struct pop3_command cmd;
 	unsigned errors = line->errors;
 
+	conn_mark_boundary(line->conn);
 	if (pop3_read_command(&s->auth, text, &cmd)) {
 		if (!backend_may_serve(s->client.backend))
 			say_notice(s);
@@ -109,8 +111,12 @@ static void resume(struct line_session *line)
 
 static void on_input(struct conn *c, void *arg)
 {
+	struct pop3_session *s = arg;
+	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+
 	(void)c;
-	pop3_run(arg);
+	pop3_run(s);
+	crash_leave(outer);
 }
 
 /* The client will say no more, but may still read what it asked for. */
@@ -192,7 +198,11 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {
-		.notice = notice, .is_busy = pop3_is_busy, .user = user, .describe = describe_pop3
+		.notice = notice,
+		.is_busy = pop3_is_busy,
+		.user = user,
+		.describe = describe_pop3,
+		.crash_reply = "-ERR [SYS/TEMP] the server has failed during this command\r\n",
 	};
 	static const struct login_class logins = { .protocol = "pop",
 		                                   .done = line_session_login_done,

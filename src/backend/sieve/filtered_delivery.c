@@ -3,12 +3,15 @@
  * again. */
 #include "filtered_delivery.h"
 
+#include "clock.h"
+#include "crash.h"
 #include "email_id.h"
 #include "filter.h"
 #include "log.h"
 #include "mailbox_op.h"
 #include "metadata.h"
 #include "outbox_job.h"
+#include "pool.h"
 #include "special_use.h"
 #include "trace.h"
 
@@ -35,6 +38,7 @@ struct filtering {
 	struct filtered_recipient *recipients;
 	struct delivered_to *to;
 	size_t count;
+	struct delivered_to *pooled; /* the first recipient of the job on the pool */
 
 	struct absent_mailbox *asked;
 	struct member_directory_request directory;
@@ -63,15 +67,20 @@ static bool run_for(struct delivered_to *t, bool may_block)
 	return outcome != FILTER_WANTS_POOL;
 }
 
-/* loop_fn on a pool thread. */
+/* loop_fn on a pool thread. It runs scripts for one slice, which counts against the first recipient's share. */
 static void run_on_pool(void *arg)
 {
 	struct filtering *x = arg;
+	const struct crash_suspect outer = crash_enter(x->sub->shard, x->sub->client);
+	const uint64_t until = clock_mono_ns() + POOL_SLICE_NS;
 
-	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
+	for (struct delivered_to *t = x->pooled; t < x->to + x->count; t++) {
 		if (t->state == TO_RUN && (t->filter->wants_pool || filter_wanted(t->filter) == NULL))
 			(void)run_for(t, true);
+		if (clock_mono_ns() > until)
+			break;
 	}
+	crash_leave(outer);
 }
 
 /* ---- what scripts want ---- */
@@ -142,7 +151,9 @@ static bool decide_for_all(struct filtering *x)
 				return false;
 			}
 			if (runs++ == RUNS_ON_A_LOOP || t->filter->may_block || !run_for(t, false)) {
-				loop_work(loop_current(), run_on_pool, filtering_step, x);
+				x->pooled = t;
+				(void)pool_run(loop_current(), POOL_DELIVERY, t->filter->user, run_on_pool,
+				               filtering_step, x);
 				return false;
 			}
 		}

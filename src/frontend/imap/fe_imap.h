@@ -21,6 +21,7 @@
 #include "fe_imap_output.h"
 #include "frontend_private.h"
 #include "imap_input.h"
+#include "loop_step.h"
 #include "names.h"
 
 struct imap_link;
@@ -47,6 +48,7 @@ struct fe_imap {
 
 	/* What comes from the client. */
 	struct imap_input input;
+	struct loop_step step; /* queued while pipelined commands wait for their turn */
 	struct imap_frame_limits limits;
 	unsigned failures; /* commands in a row that could not be read */
 

@@ -155,6 +155,7 @@ void fe_ahead_send(struct fe_imap *s)
 			/* Any of them may be what ends servers. */
 			if (queued_command(at)->losses < s->cmd.losses)
 				queued_command(at)->losses = s->cmd.losses;
+			queued_command(at)->deaths = s->cmd.deaths;
 			send_queued(s, queued_command(at));
 		}
 	}

@@ -27,6 +27,7 @@ enum fe_step fe_imap_choose(struct fe_imap *s, const char *server)
 {
 	s->cmd.is_sent = false;
 	s->cmd.losses = 0;
+	s->cmd.deaths = (struct master_losses){ 0 };
 	s->cmd.change = 0;
 	s->cmd.place = BYTES_NONE;
 	(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", server);

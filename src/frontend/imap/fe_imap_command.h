@@ -11,6 +11,7 @@
 #include "fe_imap_again.h"
 #include "frontend_private.h"
 #include "imap_command.h"
+#include "master_loss.h"
 
 struct fe_imap;
 struct fe_operation;
@@ -45,6 +46,7 @@ struct fe_command {
 	struct timer *retry;
 	bool is_sent;                   /* to the server */
 	unsigned losses;                /* servers that were lost with it */
+	struct master_losses deaths;    /* of those */
 	uint64_t change;                /* its number, if it was sent with one: fe_imap_once.c */
 	uint8_t lane;                   /* of that number; 0: it was sent when no other was under way */
 	bool ends_queue;                /* what the client has sent next has to wait for it: fe_imap_ahead.c */

@@ -36,6 +36,8 @@ struct esearch {
 	bool has_told;    /* the client was told something that it answered */
 	struct map known; /* internal names */
 	bool is_over;
+	const struct grants_scope *scope; /* in the command's arena */
+	struct mailbox_filters filters;
 	const struct mailbox_filter *filter; /* that is being looked through */
 };
 
@@ -114,7 +116,7 @@ static void add_prefix(void *arg, struct bytes prefix)
 	if (esearch_of(s)->filter->kind == FILTER_MAILBOXES)
 		add_named(s, prefix, true);
 	else
-		locations_each(fe_imap_locations(s), prefix, add_if_wanted, s);
+		locations_each_within(fe_imap_locations(s), esearch_of(s)->scope, prefix, BYTES_NONE, add_if_wanted, s);
 }
 
 static void ask_next_server(struct fe_imap *s);
@@ -299,12 +301,15 @@ enum fe_step fe_cmd_esearch(struct fe_imap *s)
 		return fe_to_selected(s);
 	j = fe_operation_begin(s, &kind);
 	j->wants_subscriptions = wants_subscriptions;
-	for (size_t i = 0; i < c->filter_count; i++) {
-		struct mailbox_filter *f = &c->filters[i];
+	j->scope = locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena);
+	for (size_t i = 0; i < c->filter_count; i++)
+		mailbox_filter_resolve(&c->filters[i], &s->names, &s->cmd.arena);
+	mailbox_filter_unite(c, &s->names, &s->cmd.arena, &j->filters);
+	for (size_t i = 0; i < j->filters.count; i++) {
+		const struct mailbox_filter *f = &j->filters.at[i];
 
 		if (f->kind == FILTER_SELECTED)
 			add_target(s, BYTES_NONE, BYTES_NONE, s->selected.server);
-		mailbox_filter_resolve(f, &s->names, &s->cmd.arena);
 		j->filter = f;
 		mailbox_filter_each_prefix(f, &s->names, add_prefix, s);
 	}

@@ -163,8 +163,10 @@ static void pass_segment(struct fe_imap *s, struct imap_link *l, struct bytes se
 
 	if (is_answer && is_first && r->is_continuation) {
 		/* It was taken up here, so it is not what ends servers: a client may stay in IDLE for many of them. */
-		if (s->cmd.c.verb == IMAP_IDLE)
+		if (s->cmd.c.verb == IMAP_IDLE) {
 			s->cmd.losses = 0;
+			s->cmd.deaths = (struct master_losses){ 0 };
+		}
 		if (s->cmd.has_continued)
 			return;
 		s->cmd.has_continued = true;

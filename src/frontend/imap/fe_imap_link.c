@@ -401,6 +401,7 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	l->session = s;
 	l->server = must_strdup(server);
 	l->address = must_strdup(address);
+	l->epoch = epoch;
 	l->login = frontend_imap_login(fe_imap_frontend(s), l->address, s->user);
 	list_push(&s->links, &l->in_session);
 	fe_watch_dialled(s, l);

@@ -25,6 +25,8 @@ struct imap_link {
 	struct list in_session;
 	struct conn *conn;
 	char *server, *address;  /* owned */
+	uint64_t epoch;          /* of the server when it was dialled */
+	enum master_end end;     /* what its BYE has announced */
 	struct imap_login login; /* until it is ready; its user is the session's */
 	bool is_again; /* the session lost its server: it counts in the shard's dialled_again until it is logged in */
 
@@ -83,7 +85,7 @@ void fe_resume_pass_news(struct imap_link *l);
 bool fe_resume_is_answer(struct imap_link *l, struct bytes segment);
 /* fe_imap_lost.c: the server says BYE; the connection has ended, by itself because of WHY, or because the session
  * dropped it. */
-void fe_imap_link_bye(struct fe_imap *s, const struct imap_link *l, const struct imap_response *r);
+void fe_imap_link_bye(struct fe_imap *s, struct imap_link *l, const struct imap_response *r);
 void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why);
 void fe_imap_link_dropped(struct fe_imap *s, struct imap_link *l);
 

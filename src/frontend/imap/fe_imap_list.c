@@ -22,11 +22,11 @@
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
 #include "lister.h"
+#include "loop_step.h"
 #include "words.h"
 
 #define STATUS_AT_ONCE 50 /* mailboxes that are asked about at one server */
 #define USES_PATIENCE_MS 2000
-#define LIST_TURN_NS 5000000u
 
 /* A mailbox whose STATUS or METADATA is to be asked for. */
 struct status_want {
@@ -52,8 +52,9 @@ struct listing {
 	struct buffer out;
 	enum { ASK_SUBSCRIPTIONS, ASK_USES, TELL_ROWS, ASK_STATUS } phase;
 	struct buffer from; /* TELL_ROWS: where the next turn goes on; empty: at the beginning, or all are told */
-	uint64_t until_ns;  /* of this turn, */
-	size_t looked_at;   /* and names in it */
+	uint64_t until_ns;  /* of this turn */
+	struct loop_step step;
+	bool has_all_names;
 	bool waits_for_client;
 	struct use_server *servers; /* still to be asked; in the command's arena */
 	bool is_use_unknown;        /* one could not be asked */
@@ -72,6 +73,7 @@ static void listing_fini(struct fe_operation *op)
 {
 	struct listing *j = LIST_OBJECT(op, struct listing, operation);
 
+	loop_step_cancel(&j->step);
 	lister_fini(&j->lister);
 	special_uses_fini(&j->uses);
 	buffer_fini(&j->out);
@@ -195,6 +197,11 @@ static void tell_row(void *arg, struct bytes row, struct bytes external, struct 
 	}
 }
 
+static bool may_continue(struct fe_imap *s)
+{
+	return clock_mono_ns() < listing_of(s)->until_ns && conn_pending(s->conn) < CONN_OUTPUT_HIGH;
+}
+
 static bool tell_name(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
 	struct fe_imap *s = arg;
@@ -204,7 +211,7 @@ static bool tell_name(void *arg, struct bytes name, struct bytes location, struc
 	if (names_is_visible(&s->names, name) &&
 	    access_allows(IMAP_LIST, ACCESS_FOUND, fe_imap_rights(s, name, acl), NULL))
 		lister_name(&j->lister, name);
-	if (++j->looked_at % 64 != 0 || (clock_mono_ns() < j->until_ns && conn_pending(s->conn) < CONN_OUTPUT_HIGH))
+	if (may_continue(s))
 		return true;
 	/* The first key behind it. */
 	buffer_add(&j->from, name);
@@ -235,10 +242,7 @@ static void tell_rows(struct fe_imap *s);
 
 static void next_turn(void *arg)
 {
-	struct fe_imap *s = arg;
-
-	timer_free(&s->cmd.retry);
-	tell_rows(s);
+	tell_rows(arg);
 }
 
 /* Some milliseconds of it, and as the client takes it: each turn goes on behind the name that was the last one's last.
@@ -247,22 +251,23 @@ static void tell_rows(struct fe_imap *s)
 {
 	struct listing *j = listing_of(s);
 	struct buffer own = { 0 }, from = j->from;
+	bool is_done = false;
 
 	j->from = (struct buffer){ 0 };
-	j->until_ns = clock_mono_ns() + LIST_TURN_NS;
-	j->looked_at = 0;
+	j->until_ns = clock_mono_ns() + LOOP_SLICE_NS;
 	names_inbox(&s->names, bytes_of(s->user), &own);
-	if (lister_wants_names(&j->lister))
+	if (lister_wants_names(&j->lister) && !j->has_all_names)
 		locations_each_within(fe_imap_locations(s), j->scope,
 		                      looks_elsewhere(s) ? BYTES_NONE : buffer_bytes(&own), buffer_bytes(&from),
 		                      tell_name, s);
 	buffer_fini(&own);
 	buffer_fini(&from);
-	if (j->from.n == 0)
-		lister_finish(&j->lister);
+	j->has_all_names = j->from.n == 0;
+	while (j->has_all_names && !(is_done = lister_finish_step(&j->lister)) && may_continue(s))
+		continue;
 	conn_write(s->conn, buffer_bytes(&j->out));
 	buffer_clear(&j->out);
-	if (j->from.n == 0) {
+	if (is_done) {
 		j->phase = ASK_STATUS;
 		ask_status(s);
 		return;
@@ -270,9 +275,7 @@ static void tell_rows(struct fe_imap *s)
 	j->waits_for_client = conn_pending(s->conn) >= CONN_OUTPUT_HIGH;
 	if (j->waits_for_client)
 		return; /* listing_drained() follows */
-	timer_free(&s->cmd.retry);
-	s->cmd.retry = timer_new(s->base.shard->loop, next_turn, s);
-	timer_start(s->cmd.retry, 0, 0);
+	loop_step_queue(s->base.shard->loop, &j->step, s->user, next_turn, s);
 }
 
 static void listing_drained(struct fe_imap *s)

@@ -3,8 +3,9 @@
  *
  * The client goes on. A command is sent again to the next master if it has certainly done nothing, or does the same
  * when it is done twice, and the client gets what it does not have yet (fe_imap_again.h); else its outcome is unknown
- * and the answer is NO. The selected mailbox is put back before the next command goes there (fe_imap_resume.c). Where
- * one of these cannot be, the client is told BYE and comes again. */
+ * and the answer is NO, as it is for a command that may crash masters (master_loss.h). The selected mailbox is put back
+ * before the next command goes there (fe_imap_resume.c). Where one of these cannot be, the client is told BYE and comes
+ * again. */
 #include <stdlib.h>
 
 #include "fe_imap.h"
@@ -65,11 +66,33 @@ bool fe_imap_may_repeat(const struct fe_imap *s)
 	return (s->cmd.c.row->traits & IMAP_T_REPEATABLE) != 0 || s->cmd.change != 0;
 }
 
-/* The command at hand was sent to a server that is lost. */
-static void send_again(struct fe_imap *s, const char *why)
+/* The session continues, unless the client has a part of a response. */
+static void refuse_resend(struct fe_imap *s, const char *why)
 {
+	const bool is_change = (s->cmd.c.row->traits & IMAP_T_CHANGES) != 0;
+
+	log_event(LOG_WARNING, "frontend.imap.not_resent", LOG_U64("conn", s->id), LOG_STR("user", s->user),
+	          LOG_STR("command", imap_command_name(&s->cmd.c)), LOG_STR("server", s->cmd.server),
+	          LOG_STR("why", why));
+	if (s->output.is_cut)
+		fe_imap_selected_lost(s, why);
+	else if (s->cmd.operation != NULL)
+		s->cmd.operation->kind->lost(s, why);
+	else
+		fe_imap_end(s, "NO",
+		            arena_printf(&s->cmd.arena, "[UNAVAILABLE] %s, so it was not tried again%s", why,
+		                         is_change ? "; it may have taken effect" : ""));
+}
+
+/* The command at hand was sent to a server that is lost. */
+static void send_again(struct fe_imap *s, const struct imap_link *l, const char *why)
+{
+	const char *refusal = master_losses_add(&s->cmd.deaths, l->end, l->epoch);
+
 	if (s->cmd.c.verb == IMAP_IDLE && !s->cmd.is_idling) { /* only the answer to DONE is missing */
 		fe_imap_end(s, "OK", "done");
+	} else if (refusal != NULL) {
+		refuse_resend(s, refusal);
 	} else if (fe_imap_may_repeat(s) && s->cmd.losses++ < FRONTEND_LOSSES_MAX) {
 		/* The client sees a mailbox's answer anew: it may be another one. */
 		if (s->cmd.c.verb == IMAP_SELECT || s->cmd.c.verb == IMAP_EXAMINE)
@@ -95,7 +118,7 @@ void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why)
 		return;
 	s->cmd.link = NULL;
 	if (s->cmd.is_sent)
-		send_again(s, why);
+		send_again(s, l, why);
 	else if (s->cmd.operation != NULL && !s->cmd.operation->kind->repeats)
 		s->cmd.operation->kind->lost(s, why);
 	else
@@ -105,10 +128,11 @@ void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why)
 /* The connection's end follows. Where the selected mailbox's server ends the session, not itself, the client is told
  * why: such as a right that was taken. A mailbox that is there no more may have moved to another server: then the
  * session goes on there. */
-void fe_imap_link_bye(struct fe_imap *s, const struct imap_link *l, const struct imap_response *r)
+void fe_imap_link_bye(struct fe_imap *s, struct imap_link *l, const struct imap_response *r)
 {
 	char *text;
 
+	l->end = master_end_of(r->rest);
 	if (s->selected.link != l || bytes_equal_nocase_str(r->code, "UNAVAILABLE"))
 		return;
 	if (bytes_equal_nocase_str(r->code, "NONEXISTENT")) {
@@ -122,6 +146,7 @@ void fe_imap_link_bye(struct fe_imap *s, const struct imap_link *l, const struct
 
 void fe_imap_link_deposed(struct fe_imap *s, struct imap_link *l)
 {
+	(void)master_losses_add(&s->cmd.deaths, MASTER_LEFT, l->epoch);
 	imap_link_drop(l);
 	if (!s->is_leaving)
 		fe_imap_try_later(s, "it is not the master");

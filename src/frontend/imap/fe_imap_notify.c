@@ -57,6 +57,8 @@ struct notify_update {
 	bool is_overtaken;      /* by an overflow: servers that had taken it were told otherwise */
 	struct target *targets; /* owned */
 	size_t count, at;
+	const struct grants_scope *scope; /* in the command's arena */
+	struct mailbox_filters filters;
 	const struct mailbox_filter *filter;
 };
 
@@ -229,7 +231,7 @@ static void add_prefix(void *arg, struct bytes prefix)
 	struct place place;
 
 	if (update_of(s)->filter->kind != FILTER_MAILBOXES)
-		locations_each(fe_imap_locations(s), prefix, add_server_of, s);
+		locations_each_within(fe_imap_locations(s), update_of(s)->scope, prefix, BYTES_NONE, add_server_of, s);
 	else if (locations_find(fe_imap_locations(s), prefix, &s->cmd.arena, &place) == LOCATIONS_FOUND)
 		add_target(s, fe_server_of(place.location), true);
 }
@@ -442,10 +444,11 @@ enum fe_step fe_cmd_notify(struct fe_imap *s)
 	has_inbox = fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND;
 	if (has_inbox)
 		(void)snprintf(n->inbox_server, sizeof(n->inbox_server), "%s", place.server);
-	for (size_t i = 0; i < n->cmd.group_count; i++) {
-		j->filter = &n->cmd.groups[i].filter;
-		if (n->cmd.groups[i].events != 0)
-			mailbox_filter_each_prefix(j->filter, &s->names, add_prefix, s);
+	j->scope = locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena);
+	mailbox_filter_unite(&n->cmd, &s->names, &s->cmd.arena, &j->filters);
+	for (size_t i = 0; i < j->filters.count; i++) {
+		j->filter = &j->filters.at[i];
+		mailbox_filter_each_prefix(j->filter, &s->names, add_prefix, s);
 	}
 	if (has_inbox && (n->wants_inbox || n->wants_subscribed))
 		add_target(s, bytes_of(n->inbox_server), true);

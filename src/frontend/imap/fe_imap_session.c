@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "fe_imap.h"
 #include "fe_imap_ahead.h"
 #include "fe_imap_command.h"
@@ -132,6 +133,18 @@ static bool read_input(struct fe_imap *s)
 	return imap_input_read(&s->input, limits, limits->literal);
 }
 
+/* Pipelined commands that are answered here run for one slice, and then in the user's next turn. */
+static void read_commands(void *arg)
+{
+	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	struct fe_imap *s = arg;
+
+	while (!s->is_leaving && !loop_step_is_queued(&s->step) && conn_input(s->conn).n > 0 && read_input(s)) {
+		if (conn_input(s->conn).n > 0 && clock_mono_ns() > until)
+			loop_step_queue(s->base.shard->loop, &s->step, s->user, read_commands, s);
+	}
+}
+
 static void on_input(struct conn *c, void *arg)
 {
 	struct fe_imap *s = arg;
@@ -140,8 +153,8 @@ static void on_input(struct conn *c, void *arg)
 		fe_imap_bye(s, "it took too long to log in");
 		return;
 	}
-	while (!s->is_leaving && (conn_input(c).n > 0) && read_input(s))
-		;
+	(void)c;
+	read_commands(s);
 }
 
 static void on_drained(struct conn *c, void *arg)
@@ -181,6 +194,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	(void)why;
 	s->is_dead = true;
+	loop_step_cancel(&s->step);
 	fe_ahead_free(s);
 	fe_imap_forget(s);
 	fe_watch_end(s);

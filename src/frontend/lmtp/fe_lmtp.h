@@ -57,7 +57,7 @@ struct lmtp_link;
 struct lmtp_link_events {
 	void (*on_ready)(void *arg);
 	void (*on_reply)(void *arg, const struct lmtp_reply *reply);
-	void (*on_lost)(void *arg, const char *why); /* it is gone */
+	void (*on_lost)(void *arg, enum master_end end, const char *why); /* it is gone */
 };
 /* Take an idle one to SERVER's member at ADDRESS or dial; on_ready follows in any case. */
 struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const char *address,

@@ -29,6 +29,8 @@ struct fe_delivery {
 	uint64_t deadline_ms;
 	struct fe_wait wait;
 	unsigned losses; /* backends that had it, and gave no answer for everybody */
+	struct master_losses deaths;
+	uint64_t epoch; /* of this flight's server */
 	uint64_t began_ns;
 	bool is_cancelled, is_over, is_waiting;
 	size_t *sent; /* which recipients this flight asked for, in order */
@@ -36,6 +38,7 @@ struct fe_delivery {
 	size_t *accepted; /* of those, which the backend will answer after the message */
 	size_t accepted_count;
 	size_t replies; /* read in this flight */
+	bool is_sent;   /* its commands are out */
 	bool has_data;  /* the message is out */
 	char why[160];  /* why the last flight failed */
 };
@@ -146,7 +149,7 @@ static void again(struct fe_delivery *d, const char *why)
 	/* Patience is for finding the next master, however long the last one took. */
 	if (d->has_data && d->losses++ < FRONTEND_LOSSES_MAX)
 		d->deadline_ms = loop_now_ms(d->shard->loop) + FRONTEND_PATIENCE_MS;
-	d->has_data = false;
+	d->has_data = d->is_sent = false;
 	if (all_answered(d)) {
 		over(d);
 		return;
@@ -196,6 +199,7 @@ static void on_ready(void *arg)
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);
 	buffer_add_str(&out, "\r\n");
 	d->sent_count = d->accepted_count = d->replies = 0;
+	d->is_sent = true;
 	d->has_data = false;
 	for (size_t i = 0; i < d->count; i++) {
 		if (d->recipients[i]->is_answered || strcmp(d->recipients[i]->server, d->server) != 0)
@@ -230,6 +234,7 @@ static void flight_done(struct fe_delivery *d)
 	struct lmtp_link *l = d->link;
 
 	if (!all_answered(d)) {
+		(void)master_losses_add(&d->deaths, MASTER_LEFT, d->epoch);
 		again(d, "the backend is no longer the master");
 		return;
 	}
@@ -288,11 +293,29 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 	}
 }
 
-static void on_lost(void *arg, const char *why)
+/* The recipients of this flight are deferred. Those of other servers still get their own. */
+static void refuse_resend(struct fe_delivery *d, const char *why)
+{
+	char reply[256];
+
+	(void)snprintf(reply, sizeof(reply), "451 4.3.0 %s", why);
+	for (size_t i = 0; i < d->sent_count; i++) {
+		if (!d->recipients[d->sent[i]]->is_answered)
+			answer(d->recipients[d->sent[i]], reply);
+	}
+	log_event(LOG_WARNING, "frontend.lmtp.not_resent", LOG_STR("server", d->server), LOG_STR("why", why));
+}
+
+static void on_lost(void *arg, enum master_end end, const char *why)
 {
 	struct fe_delivery *d = arg;
+	const char *refusal = NULL;
 
 	d->link = NULL;
+	if (d->is_sent)
+		refusal = master_losses_add(&d->deaths, end, d->epoch);
+	if (refusal != NULL)
+		refuse_resend(d, refusal);
 	again(d, why);
 }
 
@@ -302,10 +325,9 @@ static void fly(void *arg)
 {
 	struct fe_delivery *d = arg;
 	char address[LOCATIONS_ADDRESS_MAX];
-	uint64_t epoch;
 
 	choose_server(d);
-	if (!locations_master(d->shard->fe->locations, d->server, SERVICE_LMTP, address, &epoch)) {
+	if (!locations_master(d->shard->fe->locations, d->server, SERVICE_LMTP, address, &d->epoch)) {
 		again(d, "the server has no master");
 		return;
 	}

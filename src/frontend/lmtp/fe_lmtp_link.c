@@ -26,6 +26,7 @@ struct lmtp_link {
 	struct conn *conn;
 	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	enum link_state state;
+	enum master_end end; /* what its 421 has announced */
 	bool is_dead, has_op, has_client, has_data_at_once, has_utf8, offers_tls, is_idle;
 	struct buffer mechanisms;
 	struct sasl_client *sasl;
@@ -47,7 +48,7 @@ static void lost(struct lmtp_link *l, const char *why)
 	l->events = NULL;
 	conn_abort(l->conn);
 	if (events != NULL)
-		events->on_lost(arg, why);
+		events->on_lost(arg, l->end, why);
 }
 
 static void say(struct lmtp_link *l, const char *text)
@@ -162,6 +163,7 @@ static void auth_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 static void on_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 {
 	if (r->code == 421) {
+		l->end = master_end_of(r->text);
 		lost(l, "the backend is closing");
 		return;
 	}
@@ -239,7 +241,8 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 			reach_note(l->shard->fe->reach, l->server, SERVICE_LMTP, l->address, why->what);
 		l->is_dead = true;
 		if (l->events != NULL)
-			l->events->on_lost(l->arg, why == NULL ? "the backend closed the connection" : why->what);
+			l->events->on_lost(l->arg, l->end,
+			                   why == NULL ? "the backend closed the connection" : why->what);
 	}
 	list_remove(&l->in_shard);
 	if (l->is_idle)

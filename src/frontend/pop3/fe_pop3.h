@@ -57,9 +57,11 @@ struct fe_pop3_relay {
 	struct pop3_marks marks;
 	struct pop3_answer answer; /* to the first command, once a backend has it */
 	bool has_answer;
-	bool is_homeless; /* counted among pop3_homeless */
-	size_t sent;      /* bytes of the client's input that the backend has */
-	unsigned losses;  /* backends since the client got anything */
+	bool is_homeless;            /* counted among pop3_homeless */
+	size_t sent;                 /* bytes of the client's input that the backend has */
+	unsigned losses;             /* backends since the client got anything */
+	struct master_losses deaths; /* likewise */
+	uint64_t epoch;              /* of the server when it was last dialled */
 };
 
 struct fe_pop3 {

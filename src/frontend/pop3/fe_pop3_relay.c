@@ -192,8 +192,10 @@ static enum pop3_answer_result pass_answer(struct fe_pop3 *s, struct bytes in, s
 		/* What is left out comes before all that is passed on: the parts adjoin. */
 		pass = pass.n == 0 ? more : bytes_make(pass.p, pass.n + more.n);
 	} while (result == POP3_ANSWER_MORE && used > 0);
-	if (pass.n > 0)
+	if (pass.n > 0) {
 		s->relay.losses = 0;
+		s->relay.deaths = (struct master_losses){ 0 };
+	}
 	if (pass.n >= LARGE)
 		conn_write_through(s->auth.line.conn, pass);
 	else
@@ -219,13 +221,38 @@ size_t fe_pop3_relay_answer(struct fe_pop3 *s, struct bytes in)
 	return used;
 }
 
+/* Answer the first command here. The session continues, unless the client has a part of the answer. */
+static void refuse_resend(struct fe_pop3 *s, const char *why)
+{
+	struct fe_pop3_relay *r = &s->relay;
+	struct pop3_command cmd;
+	const size_t n = command_at(s, 0, &cmd);
+
+	if (r->answer.has_begun || n == 0 || cmd.verb == POP3_QUIT) {
+		fe_pop3_relay_given_up(s, why);
+		return;
+	}
+	log_event(LOG_WARNING, "frontend.pop3.not_resent", LOG_U64("conn", s->id), LOG_STR("server", s->server),
+	          LOG_STR("why", why));
+	line_session_replyf(&s->auth.line, "-ERR [SYS/TEMP] %s", why);
+	conn_consume(s->auth.line.conn, n);
+	r->has_answer = false;
+	r->losses = 0;
+	r->deaths = (struct master_losses){ 0 };
+	fe_pop3_relay_run(s);
+}
+
+/* A backend that crashes answers the command itself. Any other end of its connection comes without notice. */
 void fe_pop3_relay_lost(struct fe_pop3 *s, const char *why)
 {
 	struct fe_pop3_relay *r = &s->relay;
+	const char *refusal = r->has_answer ? master_losses_add(&r->deaths, MASTER_VANISHED, r->epoch) : NULL;
 
 	r->sent = 0;
 	pop3_answer_again(&r->answer);
-	if (r->has_answer && ++r->losses >= FRONTEND_LOSSES_MAX)
+	if (refusal != NULL)
+		refuse_resend(s, refusal);
+	else if (r->has_answer && ++r->losses >= FRONTEND_LOSSES_MAX)
 		fe_pop3_relay_given_up(s, why);
 	else
 		fe_pop3_relay_run(s);

@@ -144,7 +144,6 @@ static void open_inbox(struct fe_pop3 *s)
 	struct locations *locations = fe_pop3_frontend(s)->locations;
 	char address[LOCATIONS_ADDRESS_MAX];
 	bool is_active = false;
-	uint64_t epoch;
 
 	switch (find_inbox(s, &is_active)) {
 	case LOCATIONS_NONE:
@@ -168,7 +167,7 @@ static void open_inbox(struct fe_pop3 *s)
 	}
 	if (!is_active)
 		try_later(s, "the mailbox is being made or moved");
-	else if (!locations_master(locations, s->server, SERVICE_POP3, address, &epoch))
+	else if (!locations_master(locations, s->server, SERVICE_POP3, address, &s->relay.epoch))
 		try_later(s, "the server has no master that serves POP3");
 	else if (peer_link_rests(address))
 		try_later(s, "TLS with the server cannot be had");

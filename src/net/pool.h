@@ -1,0 +1,24 @@
+/* pool.h - threads for work that users cause. Users take turns, and none can occupy more than a quarter of the threads.
+ * The daemon's own jobs use loop_work(), which has other threads. */
+#ifndef ROOST_NET_POOL_H
+#define ROOST_NET_POOL_H
+
+#include "bytes.h"
+#include "loop.h"
+
+/* How long a job that can be divided should work. */
+#define POOL_SLICE_NS 10000000u
+
+/* A user has a separate share for each, so that their own searches do not delay their mail. */
+enum pool_class { POOL_COMMAND, POOL_DELIVERY };
+
+struct pool_job;
+
+/* Call FN(ARG) on a pool thread, where it may block, then DONE(ARG) on L. The job is valid until DONE is called, and L
+ * does not end before. On L's thread. */
+struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,
+                          void *arg);
+/* Skip FN unless it has begun. DONE is still called, never from within this call. On the job's loop. */
+void pool_cancel(struct pool_job *job);
+
+#endif

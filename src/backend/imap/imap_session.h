@@ -98,6 +98,7 @@ struct session {
 	bool is_running;   /* session_run() is on the stack */
 	bool has_eof;      /* the client sends no more: close once it has its answers */
 	bool is_turn_posted;
+	bool has_yielded; /* the next command waits for the session's turn */
 	bool is_in_response; /* session_write_piece() has sent a part of one */
 	bool collects_news;  /* what is written goes to NEWS: ticket.h */
 	struct buffer news;

@@ -47,6 +47,7 @@ layer_sources = files(
   'imap/cmd_xaddscript.c',
   'imap/cmd_xfer.c',
   'imap/cmd_xresume.c',
+  'imap/cmd_xretract.c',
   'imap/cmd_xscripts.c',
   'imap/column.c',
   'imap/column_fill.c',

@@ -205,7 +205,8 @@ static const struct locations_events locations_events = { .changed = on_server_c
 	                                                  .lost = on_master_lost,
 	                                                  .gone = on_server_gone,
 	                                                  .whole = on_list_whole,
-	                                                  .user_leaves = on_user_leaves };
+	                                                  .user_leaves = on_user_leaves,
+	                                                  .moved = frontend_tree_moved };
 
 /* Tell COUNT of the shard's sessions to go, of those that have not been told. */
 static void give_notice(struct fe_shard *sh, size_t count)

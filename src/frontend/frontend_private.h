@@ -88,6 +88,8 @@ struct fe_session_class {
 	void (*master_changed)(struct fe_session *s,
 	                       const char *server); /* SERVER may have another; NULL: not wanted */
 	void (*describe)(const struct fe_session *s, struct fe_session_facts *f_r); /* NULL: it is no user's */
+	void (*tree_moved)(struct fe_session *s,
+	                   struct bytes root); /* as in struct locations_events; NULL: not wanted */
 };
 
 struct fe_session {
@@ -110,6 +112,8 @@ void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);
 
+/* frontend_moves.c: the `moved` of struct locations_events; ARG is the frontend. */
+void frontend_tree_moved(void *arg, struct bytes root);
 /* Have all sessions look whether they wait for a former or frozen master of SERVER. On the home loop. */
 void frontend_tell_shards(struct frontend *fe, struct bytes server);
 /* A login of the frontend's at the backend at ADDRESS for USER ("": for itself); all is lent. */

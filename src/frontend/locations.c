@@ -183,6 +183,7 @@ void locations_free(struct locations **pp)
 	}
 	map_fini(&p->servers);
 	map_fini(&p->awaited);
+	map_fini(&p->settling);
 	map_fini(&p->hosts);
 	locations_free_loads(p);
 	kv_close(&p->kv);
@@ -436,6 +437,15 @@ bool locations_is_worth_trying(struct locations *p, const char *server)
 	}
 	(void)pthread_mutex_unlock(&p->lock);
 	return is;
+}
+
+bool locations_is_settling(struct locations *p, struct bytes name)
+{
+	(void)pthread_mutex_lock(&p->lock);
+	while (name.n > 0 && map_get(&p->settling, name) == NULL)
+		name = names_above(name);
+	(void)pthread_mutex_unlock(&p->lock);
+	return name.n > 0;
 }
 
 void locations_note(struct locations *p, struct bytes key, struct bytes value)

@@ -31,6 +31,8 @@ struct locations_events {
 	void (*whole)(void *arg);
 	/* The user with the INBOX ROOT (an internal name) is being renamed or deleted, or was. */
 	void (*user_leaves)(void *arg, struct bytes root);
+	/* The tree ROOT has moved to another server, which serves it now. An empty ROOT: moves may have been missed. */
+	void (*moved)(void *arg, struct bytes root);
 };
 
 struct locations_options {
@@ -81,6 +83,10 @@ enum locations_result {
 };
 /* Where the mailbox NAME (internal) is; *PLACE_R is set where it was found. */
 enum locations_result locations_find(struct locations *p, struct bytes name, struct arena *a, struct place *place_r);
+
+/* Whether NAME is in a tree whose move is decided but not yet served by the target. The list may then show some of its
+ * mailboxes on the old server and some on the new one. */
+bool locations_is_settling(struct locations *p, struct bytes name);
 
 /* Whether a name that is not in the list is certainly no mailbox's; and whether that is so because servers have yet to
  * tell what they have. */

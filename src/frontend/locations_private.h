@@ -58,6 +58,7 @@ struct locations {
 	struct map hosts; /* servers of mailboxes: name to the generation of the list that had them last, as a pointer's
 	                     value */
 	size_t doubtful;  /* records that the last whole list did not have, of servers that are awaited */
+	char last_move[64]; /* the id of the job for which `moved` was called last */
 	atomic_bool is_ready, is_connected;
 	atomic_bool has_user_jobs;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
@@ -69,6 +70,7 @@ struct locations {
 	pthread_mutex_t lock; /* guards the servers */
 	struct map servers;   /* struct known_server by lower-cased name */
 	struct map loads;     /* likewise: how many users it has (locations_choose.c) */
+	struct map settling;  /* roots of locations_is_settling(): a mark that is not NULL */
 	struct map awaited;   /* servers that have yet to tell what they have, in lower case: a mark that is not NULL */
 };
 

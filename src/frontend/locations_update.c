@@ -214,6 +214,7 @@ static void on_list_end(void *arg)
 	atomic_store(&p->is_followed, true);
 	drop_hosts(p);
 	p->o.events->whole(p->o.arg);
+	p->o.events->moved(p->o.arg, BYTES_NONE);
 	log_event(LOG_INFO, "frontend.list.complete", LOG_U64("mailboxes", locations_count(p)),
 	          LOG_U64("dropped", dropped), LOG_U64("doubtful", p->doubtful));
 }
@@ -354,12 +355,33 @@ void locations_introduce(struct locations *p)
 	buffer_fini(&text);
 }
 
+static void note_move(struct locations *p, const struct user_job_line *job)
+{
+	const bool is_settling = job->is_moved && bytes_has_word(job->missing, job->target);
+
+	if (!is_settling)
+		locations_commit(p);
+	(void)pthread_mutex_lock(&p->lock);
+	if (is_settling)
+		(void)map_put(&p->settling, job->from, p);
+	else
+		(void)map_take(&p->settling, job->from);
+	(void)pthread_mutex_unlock(&p->lock);
+	/* The job is reported again when the source has finished, but a stream may skip either report. */
+	if (job->is_moved && !is_settling && !bytes_equal_str(job->id, p->last_move)) {
+		locations_copy_text(p->last_move, sizeof(p->last_move), job->id);
+		p->o.events->moved(p->o.arg, job->from);
+	}
+}
+
 static void on_user_job(void *arg, const struct user_job_line *job)
 {
 	struct locations *p = arg;
 
 	if (job->kind != USER_JOB_MOVE)
 		p->o.events->user_leaves(p->o.arg, job->from);
+	else if (!bytes_equal(job->source, job->target))
+		note_move(p, job);
 }
 
 static void on_user_jobs(void *arg)
@@ -377,6 +399,7 @@ static void on_up(void *arg, bool is_roost)
 	/* Whoever is awaited is told next; a mupdate server of an earlier version awaits nobody. */
 	(void)pthread_mutex_lock(&p->lock);
 	map_fini(&p->awaited);
+	map_fini(&p->settling);
 	nobody_is_up(p);
 	(void)pthread_mutex_unlock(&p->lock);
 	atomic_store(&p->has_awaited, false);

@@ -454,6 +454,8 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_UNSELECT:
 	case IMAP_XAUTOCREATE:
 		return true;
+	case IMAP_XRETRACT:
+		return astring(p, &c->mailbox) && parse_set(p) && parse_strings(p);
 	case IMAP_XOPERATION:
 		return parse_operation(p);
 	case IMAP_CANCELUPDATE:

@@ -74,6 +74,7 @@ enum imap_verb {
 	IMAP_XPEER,       /* a frontend's: the address of its client (likewise) */
 	IMAP_XSESSIONS,   /* an administrator's: who is connected to this frontend; end a user's sessions (likewise) */
 	IMAP_XRESUME,     /* a frontend's: put a client's session back by a ticket (likewise) */
+	IMAP_XRETRACT,    /* a frontend's: remove the messages that a failed COPY has added (likewise) */
 	IMAP_VERB_COUNT,
 };
 

@@ -17,6 +17,8 @@
 static const struct conn_events no_events;
 static atomic_uint_fast64_t next_id = 1;
 
+static void free_conn(struct conn *c);
+
 static void on_handle_closed(uv_handle_t *h)
 {
 	struct conn *c = h->data;
@@ -28,6 +30,23 @@ static void on_handle_closed(uv_handle_t *h)
 	out_drop(&c->wire, c->wire.n);
 	if (c->events->on_closed != NULL)
 		c->events->on_closed(c, c->arg, c->why);
+	if (c->handles == 0)
+		free_conn(c);
+}
+
+void conn_retain(struct conn *c)
+{
+	c->handles++;
+}
+
+void conn_release(struct conn *c)
+{
+	if (--c->handles == 0)
+		free_conn(c);
+}
+
+static void free_conn(struct conn *c)
+{
 	if (c->count != NULL) {
 		(void)atomic_fetch_sub(&c->count->open, 1);
 		if (atomic_fetch_sub(&c->count->refs, 1) == 1)

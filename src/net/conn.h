@@ -152,6 +152,9 @@ void conn_set_timeout(struct conn *c, uint64_t ms);
 void conn_close(struct conn *c);
 /* End it now; queued output is dropped. If there is any the peer sees a reset. */
 void conn_abort(struct conn *c);
+/* From within on_closed: keep C valid until conn_release(). It stays closed, drops all output and has no events. */
+void conn_retain(struct conn *c);
+void conn_release(struct conn *c);
 
 /* Go on with an accepted connection, TLS included, on the loop TO, where ARRIVED(its new self, ARG) sets its events.
  * Here it ends, and no event comes any more. The peer must be waiting for an answer: input that is not consumed is

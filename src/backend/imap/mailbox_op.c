@@ -15,6 +15,8 @@
 /* What the directory says of a name whose user is being renamed or deleted begins so. */
 #define IN_USE "[INUSE] "
 
+#define GATE_RETRY_MS 5
+
 static void step(struct mailbox_op *op);
 
 struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended)
@@ -247,6 +249,8 @@ static void finish(struct mailbox_op *op)
 {
 	struct client *c = map_get_u64(&op->shard->clients, op->client);
 
+	if (op->pass.request != NULL)
+		move_gate_leave(op->backend->move_gate, &op->pass);
 	mark_names(op, backend_name_end);
 	if (c != NULL) {
 		c->waiting--;
@@ -431,10 +435,39 @@ static void step(struct mailbox_op *op)
 	}
 }
 
+static void refused_at_gate(void *arg)
+{
+	leave_to_next_master(arg);
+}
+
+/* A name that is reserved or activated while its tree changes servers would be refused by the directory. */
+static void enter_gate(void *arg)
+{
+	struct mailbox_op *op = arg;
+	enum move_gate_state state;
+
+	timer_free(&op->timer);
+	op->pass =
+		(struct move_gate_pass){ .intents = op->intents, .count = op->intent_count, .request = &op->request };
+	state = move_gate_enter(op->backend->move_gate, &op->pass);
+	if (state == MOVE_GATE_OPEN) {
+		step(op);
+		return;
+	}
+	op->pass.request = NULL;
+	if (state == MOVE_GATE_MOVED || op->shard->is_ending || !backend_may_serve(op->backend)) {
+		op->had_no_effect = true;
+		loop_post(op->shard->loop, refused_at_gate, op);
+		return;
+	}
+	op->timer = timer_new(op->shard->loop, enter_gate, op);
+	timer_start(op->timer, GATE_RETRY_MS, 0);
+}
+
 void mailbox_op_start(struct mailbox_op *op)
 {
 	mark_names(op, backend_name_begin);
-	step(op);
+	enter_gate(op);
 }
 
 enum cmd_step mailbox_op_answer(struct session *s, struct command *cmd, const struct mailbox_op *op)

@@ -7,6 +7,7 @@
 #define ROOST_BACKEND_IMAP_MAILBOX_OP_H
 
 #include "imap_session.h"
+#include "move_gate.h"
 
 struct mailbox_op;
 /* C is the client that asked; OP is freed on return. Not called if the client is gone. */
@@ -42,6 +43,8 @@ struct mailbox_op {
 	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
 	size_t at;
 	size_t reserved;
+	struct move_gate_pass pass;
+	struct timer *timer; /* while it waits at the gate */
 	struct member_request request;
 	struct member_directory_request directory;
 };

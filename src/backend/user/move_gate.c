@@ -28,7 +28,9 @@ struct gate_waiter {
 struct move_gate {
 	struct backend *backend;
 	struct list trees;    /* guarded by the backend's member_lock */
-	pthread_mutex_t lock; /* guards WAITING of each */
+	pthread_mutex_t lock; /* guards WAITING of each, and the next two */
+	struct list passes;   /* struct move_gate_pass */
+	struct list barriers; /* struct gate_waiter: they wait for passes */
 	atomic_size_t count;  /* of trees; read without a lock */
 };
 
@@ -38,6 +40,8 @@ struct move_gate *move_gate_new(struct backend *b)
 
 	g->backend = b;
 	list_init(&g->trees);
+	list_init(&g->passes);
+	list_init(&g->barriers);
 	(void)pthread_mutex_init(&g->lock, NULL);
 	return g;
 }
@@ -186,25 +190,69 @@ static struct gate_tree *tree_of(struct move_gate *g, size_t partition, const st
 	return found;
 }
 
+static struct gate_tree *tree_of_pass(struct move_gate *g, const struct move_gate_pass *p)
+{
+	struct gate_tree *t = NULL;
+
+	for (size_t i = 0; t == NULL && i < p->count && !list_is_empty(&g->trees); i++)
+		t = tree_of(g, PARTITION_NONE, &p->intents[i]);
+	return t;
+}
+
+/* Whether R belongs to an admitted change; if R is NULL, whether any such change is in a frozen tree. Under the lock.
+ */
+static bool has_pass(struct move_gate *g, const struct member_request *r)
+{
+	LIST_EACH(at, &g->passes)
+	{
+		const struct move_gate_pass *p = LIST_OBJECT(at, struct move_gate_pass, in_gate);
+		const struct gate_tree *t = r == NULL ? tree_of_pass(g, p) : NULL;
+
+		if (p->request == r || (t != NULL && t->state == MOVE_GATE_FROZEN))
+			return true;
+	}
+	return false;
+}
+
+static void add_waiter(struct move_gate *g, struct list *to, size_t partition, struct member_request *r)
+{
+	struct gate_waiter *w = must_alloc(sizeof(*w));
+
+	*w = (struct gate_waiter){ .backend = g->backend, .partition = partition, .request = r };
+	r->loop = loop_current();
+	list_push(to, &w->in_tree);
+}
+
+static bool keeps_barrier(struct move_gate *g, size_t partition, struct member_request *r)
+{
+	bool keeps;
+
+	(void)pthread_mutex_lock(&g->lock);
+	keeps = has_pass(g, NULL);
+	if (keeps)
+		add_waiter(g, &g->barriers, partition, r);
+	(void)pthread_mutex_unlock(&g->lock);
+	return keeps;
+}
+
 bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r)
 {
 	struct gate_tree *t = list_is_empty(&g->trees) ? NULL : tree_of(g, partition, r->intent);
 	const struct local_member *d = atomic_load(&g->backend->local_member);
+	bool keeps = true;
 
 	if (t == NULL)
-		return false;
+		return r->intent->op == INTENT_BARRIER && keeps_barrier(g, partition, r);
 	r->loop = loop_current();
 	(void)pthread_mutex_lock(&g->lock);
-	if (t->state == MOVE_GATE_MOVED || d == NULL || !member_may_serve(d)) {
+	if (t->state == MOVE_GATE_MOVED || d == NULL || !member_may_serve(d))
 		refuse(r);
-	} else {
-		struct gate_waiter *w = must_alloc(sizeof(*w));
-
-		*w = (struct gate_waiter){ .backend = g->backend, .partition = partition, .request = r };
-		list_push(&t->waiting, &w->in_tree);
-	}
+	else if (t->state == MOVE_GATE_FROZEN && !t->is_held && has_pass(g, r))
+		keeps = false;
+	else
+		add_waiter(g, &t->waiting, partition, r);
 	(void)pthread_mutex_unlock(&g->lock);
-	return true;
+	return keeps;
 }
 
 static void submit_again(void *arg)
@@ -213,6 +261,36 @@ static void submit_again(void *arg)
 
 	backend_submit_to(w->backend, w->partition, w->request);
 	free(w);
+}
+
+enum move_gate_state move_gate_enter(struct move_gate *g, struct move_gate_pass *p)
+{
+	const struct gate_tree *t;
+	enum move_gate_state state;
+
+	(void)pthread_rwlock_rdlock(&g->backend->member_lock);
+	t = tree_of_pass(g, p);
+	state = t == NULL ? MOVE_GATE_OPEN : t->state == MOVE_GATE_MOVED ? MOVE_GATE_MOVED : MOVE_GATE_FROZEN;
+	(void)pthread_mutex_lock(&g->lock);
+	if (state == MOVE_GATE_OPEN)
+		list_push(&g->passes, &p->in_gate);
+	(void)pthread_mutex_unlock(&g->lock);
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+	return state;
+}
+
+void move_gate_leave(struct move_gate *g, struct move_gate_pass *p)
+{
+	struct list *at;
+
+	(void)pthread_mutex_lock(&g->lock);
+	list_remove(&p->in_gate);
+	while ((at = list_shift(&g->barriers)) != NULL) {
+		struct gate_waiter *w = LIST_OBJECT(at, struct gate_waiter, in_tree);
+
+		loop_post(w->request->loop, submit_again, w);
+	}
+	(void)pthread_mutex_unlock(&g->lock);
 }
 
 static void end_waiting(struct gate_tree *t, bool refuses)

@@ -27,6 +27,7 @@ struct imap_link;
 struct imap_response;
 struct fe_ahead;
 struct fe_notify;
+struct fe_orphan;
 
 /* The selected mailbox. */
 struct fe_selected {
@@ -34,16 +35,20 @@ struct fe_selected {
 	struct imap_link *link;      /* where it is selected; NULL: that was lost, and the next command that goes to the
 	                                server      puts the session back (fe_imap_resume.c) */
 	struct buffer ticket, saved; /* for that */
-	struct buffer name;          /* internal, as it was when it was selected, or renamed by this client */
+	struct buffer name;  /* internal, as it was when it was selected, or as it was last known to be renamed */
+	uint64_t renamed_in; /* the number of the command during which a ticket last changed the name */
+	struct buffer home;  /* the server where it was last open */
+	struct buffer tried; /* servers that have denied having it since, each followed by a space */
 	bool is_readonly;
 };
 
 struct fe_imap {
 	struct fe_session base;
 	struct conn *conn;
-	uint64_t id;     /* of the connection: what waits for something finds the session by it */
-	bool is_leaving; /* the client has its last words */
-	bool is_dead;    /* it is being freed */
+	uint64_t id;              /* of the connection: what waits for something finds the session by it */
+	bool is_leaving;          /* the client has its last words */
+	bool is_dead;             /* it is being freed */
+	struct fe_orphan *orphan; /* owned; not NULL: the client has left, and an operation is still being finished */
 
 	/* What comes from the client. */
 	struct imap_input input;
@@ -83,6 +88,10 @@ void fe_imap_accept(struct conn *c, void *frontend);
 
 /* fe_imap_session.c */
 struct frontend *fe_imap_frontend(const struct fe_imap *s);
+void fe_imap_free(struct fe_imap *s);
+
+/* fe_imap_orphan.c: the client's connection has closed. True: the session continues without it and frees itself. */
+bool fe_orphan_begin(struct fe_imap *s);
 
 /* fe_imap_enable.c: have all backends that may speak without a command told what is enabled. */
 void fe_imap_enable_all(struct fe_imap *s);
@@ -105,6 +114,8 @@ static inline bool fe_has_selected(const struct fe_imap *s)
 /* None is selected any more; where it is selected is told, or need not be. */
 void fe_selected_leave(struct fe_imap *s);
 void fe_selected_forget(struct fe_imap *s);
+/* The mailbox is open on L. */
+void fe_selected_opened(struct fe_imap *s, struct imap_link *l);
 /* L has answered the command at hand with R: another mailbox may be selected now. */
 void fe_selected_answered(struct fe_imap *s, struct imap_link *l, const struct imap_response *r);
 
@@ -118,6 +129,16 @@ bool fe_resume_begin(struct fe_imap *s, struct imap_link *l);
 /* fe_imap_moved.c */
 /* The selected mailbox's connection is lost, or the command at hand waits: go to where their mailboxes are by now. */
 void fe_moved_follow(struct fe_imap *s);
+/* Whether the command at hand needs mailboxes that are no longer on its server (fe_imap_choose_with()). */
+bool fe_moved_is_split(struct fe_imap *s);
+/* The server of the mailbox INTERNAL, or of its nearest ancestor. False: the list has none; SERVER_R is unchanged. */
+bool fe_moved_locate(struct fe_imap *s, struct bytes internal, char server_r[LOCATIONS_SERVER_MAX]);
+bool fe_moved_locate_near(struct fe_imap *s, struct bytes internal, char server_r[LOCATIONS_SERVER_MAX]);
+/* Whether the command at hand should wait, because a move is updating the list for the tree of INTERNAL. */
+bool fe_moved_is_settling(struct fe_imap *s, struct bytes internal);
+/* The selected mailbox's server has refused to resume the session; IS_MISSING: because it has no such mailbox. Choose
+ * the server to try next. False: none is left. */
+bool fe_moved_search(struct fe_imap *s, bool is_missing);
 /* The selected mailbox's server says that there is no such mailbox: unless it has moved, the client is told so. */
 void fe_moved_ask(struct fe_imap *s);
 

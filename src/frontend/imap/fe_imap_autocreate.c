@@ -61,10 +61,12 @@ static void choose_server(struct fe_imap *s)
 	              locations_any_server(fe_of(s)->locations, buffer_bytes(&inbox), server);
 
 	buffer_fini(&inbox);
-	if (is_due)
-		fe_imap_forward_to(s, server);
-	else
+	if (is_due) {
+		(void)fe_imap_choose(s, server);
+		fe_imap_try(s);
+	} else {
 		fe_imap_done(s);
+	}
 }
 
 void fe_autocreate_begin(struct fe_imap *s)

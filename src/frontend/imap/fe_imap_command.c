@@ -29,6 +29,8 @@ enum fe_step fe_imap_choose(struct fe_imap *s, const char *server)
 	s->cmd.losses = 0;
 	s->cmd.change = 0;
 	s->cmd.place = BYTES_NONE;
+	s->cmd.is_for_selected = false;
+	s->cmd.other_count = 0;
 	(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", server);
 	return FE_FORWARD;
 }
@@ -50,6 +52,12 @@ enum fe_step fe_imap_choose_for_inbox(struct fe_imap *s, const char *server)
 	step = fe_imap_choose_for(s, buffer_bytes(&inbox), server);
 	buffer_fini(&inbox);
 	return step;
+}
+
+void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count)
+{
+	s->cmd.others = names;
+	s->cmd.other_count = count;
 }
 
 void fe_imap_end(struct fe_imap *s, const char *status, const char *text)
@@ -106,6 +114,7 @@ static void run_later(void *arg)
 void fe_imap_run(struct fe_imap *s, fe_handler *handler)
 {
 	s->cmd.handler = handler;
+	fe_moved_follow(s);
 	switch (handler(s)) {
 	case FE_DONE:
 		fe_imap_done(s);
@@ -201,15 +210,33 @@ static enum fe_step dispatch(struct fe_imap *s)
 	return handler(s);
 }
 
-bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_command *cmd, struct fault *why)
+static bool parse_raw(const struct fe_imap *s, struct fe_command *cmd, struct fault *why)
 {
 	const struct config *config = fe_imap_frontend(s)->config;
 	const struct imap_command_limits limits = { (size_t)config_number(config, "imap_max_list"),
 		                                    (size_t)config_number(config, "imap_max_depth") };
 
+	return imap_command_parse(buffer_bytes(&cmd->raw), &limits, &cmd->arena, &cmd->c, why) == IMAP_PARSE_OK;
+}
+
+bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_command *cmd, struct fault *why)
+{
 	/* The command outlives the input buffer: its bytes are copied first, then parsed where they stay. */
 	imap_framer_add_non_sync(&cmd->raw, bytes);
-	return imap_command_parse(buffer_bytes(&cmd->raw), &limits, &cmd->arena, &cmd->c, why) == IMAP_PARSE_OK;
+	return parse_raw(s, cmd, why);
+}
+
+void fe_imap_reroute(struct fe_imap *s)
+{
+	struct fault why;
+
+	fe_operation_end(s);
+	(void)fe_imap_choose(s, "");
+	s->cmd.link = NULL;
+	if (parse_raw(s, &s->cmd, &why))
+		fe_imap_run(s, dispatch);
+	else
+		fe_imap_end(s, "NO", why.what); /* a limit was lowered meanwhile */
 }
 
 void fe_imap_command(struct fe_imap *s, struct bytes bytes)

@@ -40,6 +40,9 @@ struct fe_command {
 	char server[LOCATIONS_SERVER_MAX]; /* the one that was chosen, */
 	struct bytes place; /* as this mailbox (internal, in the arena) is there: it may move. Empty: for another reason
 	                     */
+	bool is_for_selected; /* it goes wherever the selected mailbox is */
+	struct bytes *others; /* more mailboxes (internal) that it needs on the same server; in the arena */
+	size_t other_count;
 	struct imap_link *link; /* the connection to it; NULL: none is used now */
 	struct fe_wait wait;    /* for that server */
 	struct timer *retry;
@@ -68,6 +71,8 @@ void fe_imap_command(struct fe_imap *s, struct bytes bytes);
 void fe_imap_begin(struct fe_imap *s, uint64_t patience_ms);
 /* Carry out the command at hand by HANDLER. */
 void fe_imap_run(struct fe_imap *s, fe_handler *handler);
+/* Parse the command at hand again, since handlers change it, and run its handler from the beginning. */
+void fe_imap_reroute(struct fe_imap *s);
 /* Bring the mailbox list up to date, then call NEXT, if the command at hand is still the same. */
 void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s));
 /* For commands that are answered from the mailbox list: run HANDLER when the list has every change that was
@@ -86,6 +91,9 @@ enum fe_step fe_imap_choose(struct fe_imap *s, const char *server);
 /* The same because the mailbox INTERNAL is there: if it has moved before anything is done, its new server gets it. */
 enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const char *server);
 enum fe_step fe_imap_choose_for_inbox(struct fe_imap *s, const char *server);
+/* The chosen server must also have the COUNT mailboxes NAMES (internal; all in the command's arena). If a move
+ * separates them, the command's handler is run again. */
+void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count);
 
 /* Tell the client that its command could not be read, or BYE where that happens too often. */
 void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text);
@@ -96,10 +104,7 @@ void fe_imap_forget(struct fe_imap *s);
 /* Answer the command at hand; that is its end. */
 void fe_imap_end(struct fe_imap *s, const char *status, const char *text);
 
-/* fe_imap_forward.c: choose SERVER for the command at hand, or the next one of its operation, and go there. */
-void fe_imap_forward_to(struct fe_imap *s, const char *server);
-void fe_imap_forward_for(struct fe_imap *s, struct bytes internal, const char *server);
-void fe_imap_forward_for_inbox(struct fe_imap *s, const char *server);
+/* fe_imap_forward.c */
 /* Go to the server that was chosen, trying again later where it cannot be reached. */
 void fe_imap_try(struct fe_imap *s);
 /* Nothing has happened yet at that server, because of WHY: try again soon, until patience is over; the command fails

@@ -1,9 +1,9 @@
 /* fe_imap_copy.c - COPY and MOVE to a mailbox on another server: each message is fetched from the one and appended to
  * the other, then (MOVE) marked deleted and expunged; the answer carries COPYUID as if it had been one server.
  *
- * Story: FETCH (UID) of the set; for each UID in turn FETCH (FLAGS INTERNALDATE BODY.PEEK[]) here, APPEND there; at the
- * end for MOVE: UID STORE +FLAGS.SILENT (\Deleted), UID EXPUNGE. It is not atomic: when something fails, what was
- * copied stays copied, nothing is removed, and the client is told NO. */
+ * The steps: FETCH (UID) of the set; for each UID, FETCH (FLAGS INTERNALDATE BODY.PEEK[]) here and APPEND there; then,
+ * for MOVE, UID STORE +FLAGS.SILENT (\Deleted) and UID EXPUNGE, a few ranges at a time. If a step fails or the client
+ * leaves, the copies are removed again, except those whose originals may already be marked \Deleted. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,22 +14,23 @@
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
+#include "fe_imap_retract.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "seqset.h"
 #include "words.h"
 
-enum copy_step { COPY_LIST, COPY_FETCH, COPY_ANNOTATIONS, COPY_APPEND, COPY_STORE, COPY_EXPUNGE };
+enum copy_step { COPY_LIST, COPY_IDENTIFY, COPY_FETCH, COPY_ANNOTATIONS, COPY_APPEND, COPY_STORE, COPY_EXPUNGE };
 
 struct copy {
 	struct fe_operation operation;
 	enum copy_step step;
-	char target[LOCATIONS_SERVER_MAX];
-	struct bytes target_name; /* internal; in the command's arena */
+	struct fe_copies *copies;
 	uint32_t *uids;
 	size_t count, cap, at;
-	uint32_t *made; /* UIDs there */
-	char uidvalidity[24];
+	size_t removed, step_end; /* MOVE: the originals before REMOVED are gone; those up to STEP_END are next */
+	size_t marked;            /* the originals before this one may be marked or gone: their copies must stay */
+	bool lacks_uids;          /* the target has not reported the UID of a copy */
 	struct buffer flags, date, message;
 	bool has_message;
 	const char *annotations; /* which go along; NULL: not all servers know of them */
@@ -49,7 +50,6 @@ static void copy_fini(struct fe_operation *op)
 	struct copy *j = LIST_OBJECT(op, struct copy, operation);
 
 	free(j->uids);
-	free(j->made);
 	buffer_fini(&j->flags);
 	buffer_fini(&j->date);
 	buffer_fini(&j->message);
@@ -61,10 +61,37 @@ static void begin_copy_step(struct fe_imap *s, enum copy_step step)
 	struct copy *j = copy_of(s);
 
 	j->step = step;
-	if (step == COPY_APPEND)
-		fe_imap_forward_for(s, j->target_name, j->target);
+	if (step == COPY_APPEND || step == COPY_IDENTIFY)
+		fe_operation_ask(s, j->copies->internal, j->copies->server);
 	else
-		fe_imap_forward_for(s, buffer_bytes(&s->selected.name), s->selected.server);
+		fe_operation_ask_selected(s);
+}
+
+static void fail_copy(struct fe_imap *s, const char *text)
+{
+	struct copy *j = copy_of(s);
+
+	if (j->marked > 0)
+		text = arena_printf(&s->cmd.arena, "%s; %zu messages were copied and may also be in this mailbox", text,
+		                    j->marked);
+	else if (j->lacks_uids)
+		text = arena_printf(&s->cmd.arena, "%s; some messages may have been copied", text);
+	fe_copies_keep(j->copies, j->marked);
+	fe_retract_and_fail(s, j->copies, "NO", text);
+}
+
+/* MOVE: remove the next originals. */
+static void begin_removal(struct fe_imap *s)
+{
+	struct copy *j = copy_of(s);
+	size_t ranges = 0, i;
+
+	for (i = j->removed; i < j->count; i++) {
+		if ((i == j->removed || j->uids[i] != j->uids[i - 1] + 1) && ranges++ == FE_MAX_RANGES)
+			break;
+	}
+	j->step_end = i;
+	begin_copy_step(s, COPY_STORE);
 }
 
 /* The UIDs as ranges that stand in a command. */
@@ -119,6 +146,11 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		add_set(out, &s->cmd.c.set);
 		buffer_add_str(out, " (UID)");
 		break;
+	case COPY_IDENTIFY:
+		buffer_add_str(out, "STATUS ");
+		imap_write_astring(out, s->cmd.c.target, true);
+		buffer_add_str(out, " (MAILBOXID)");
+		break;
 	case COPY_FETCH:
 		buffer_addf(out, "UID FETCH %u (FLAGS INTERNALDATE BODY.PEEK[])", j->uids[j->at]);
 		j->has_message = false;
@@ -127,6 +159,7 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		buffer_addf(out, "UID FETCH %u (ANNOTATION (/* %s))", j->uids[j->at], j->annotations);
 		break;
 	case COPY_APPEND:
+		j->operation.adds_messages = true;
 		buffer_add_str(out, "APPEND ");
 		imap_write_astring(out, s->cmd.c.target, true);
 		buffer_addf(out, " (%.*s) %.*s ", BYTES_FMT(buffer_bytes(&j->flags)),
@@ -136,13 +169,14 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		buffer_add(out, buffer_bytes(&j->message));
 		break;
 	case COPY_STORE:
+		j->marked = j->step_end;
 		buffer_add_str(out, "UID STORE ");
-		add_uids(out, j->uids, j->count);
+		add_uids(out, j->uids + j->removed, j->step_end - j->removed);
 		buffer_add_str(out, " +FLAGS.SILENT (\\Deleted)");
 		break;
 	case COPY_EXPUNGE:
 		buffer_add_str(out, "UID EXPUNGE ");
-		add_uids(out, j->uids, j->count);
+		add_uids(out, j->uids + j->removed, j->step_end - j->removed);
 		break;
 	}
 	buffer_add_str(out, "\r\n");
@@ -160,6 +194,19 @@ static bool note_uid(struct copy *j, struct bytes response)
 		j->uids = must_realloc(j->uids, j->cap, sizeof(*j->uids));
 	}
 	j->uids[j->count++] = uid;
+	return true;
+}
+
+/* The answer to COPY_IDENTIFY. A STATUS that NOTIFY causes has no MAILBOXID. */
+static bool note_id(struct fe_imap *s, struct bytes response)
+{
+	const struct bytes word = BYTES_LIT("(MAILBOXID (");
+	struct bytes id = bytes_from(response, bytes_rfind(response, '(') + 1);
+
+	if (!bytes_starts_nocase(response, BYTES_LIT("* STATUS ")) || response.n - id.n < word.n ||
+	    !bytes_starts_nocase(bytes_from(response, response.n - id.n - word.n), word))
+		return false;
+	copy_of(s)->copies->id = arena_copy(&s->cmd.arena, bytes_sub(id, 0, bytes_find(id, ')')));
 	return true;
 }
 
@@ -201,6 +248,7 @@ static bool note_message(struct copy *j, struct bytes response)
 		return false;
 	buffer_clear(&j->message);
 	buffer_add(&j->message, bytes_sub(response, at, (size_t)n));
+	j->operation.held = j->message.n;
 	flags = behind(response, at, (size_t)n, BYTES_LIT("FLAGS ("));
 	note_flags(j, bytes_sub(flags, 0, bytes_find(flags, ')')));
 	date = behind(response, at, (size_t)n, BYTES_LIT("INTERNALDATE \""));
@@ -275,30 +323,23 @@ static bool note_annotations(struct copy *j, struct bytes response)
 	return ok;
 }
 
-static void all_copied(struct fe_imap *s)
+static void write_copyuid(struct fe_imap *s, struct bytes tag, const char *text)
 {
-	struct copy *j = copy_of(s);
+	const struct copy *j = copy_of(s);
 	struct buffer out = { 0 };
-	bool is_move = s->cmd.c.verb == IMAP_MOVE;
 
-	if (is_move)
-		buffer_add_str(&out, "* OK [COPYUID ");
-	else {
-		buffer_add(&out, s->cmd.c.tag);
-		buffer_add_str(&out, " OK [COPYUID ");
+	buffer_add(&out, tag);
+	buffer_add_str(&out, " OK ");
+	if (!j->lacks_uids) {
+		buffer_addf(&out, "[COPYUID %u ", j->copies->uidvalidity);
+		add_uids(&out, j->uids, j->count);
+		buffer_add_u8(&out, ' ');
+		seqset_write(&out, j->copies->uids, j->copies->count);
+		buffer_add_str(&out, "] ");
 	}
-	buffer_add_str(&out, j->uidvalidity);
-	buffer_add_u8(&out, ' ');
-	add_uids(&out, j->uids, j->count);
-	buffer_add_u8(&out, ' ');
-	add_uids(&out, j->made, j->count);
-	buffer_add_str(&out, is_move ? "] copied\r\n" : "] done\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
+	buffer_addf(&out, "%s\r\n", text);
+	fe_imap_write(s, buffer_bytes(&out));
 	buffer_fini(&out);
-	if (is_move)
-		begin_copy_step(s, COPY_STORE);
-	else
-		fe_imap_done(s);
 }
 
 /* RFC 9585: as a backend tells it (inprogress.h). */
@@ -318,27 +359,47 @@ static void tell_progress(struct fe_imap *s)
 	buffer_fini(&tag);
 }
 
+/* CODE is "APPENDUID uidvalidity uid" (RFC 4315 section 3). False: the copy is in another mailbox than the others. */
+static bool note_copy(struct fe_imap *s, struct bytes code)
+{
+	struct copy *j = copy_of(s);
+	struct fe_copies *c = j->copies, *other;
+	const struct bytes text = bytes_from(code, bytes_find(code, ' ') + 1);
+
+	(void)snprintf(c->server, sizeof(c->server), "%s", s->cmd.server);
+	if (bytes_starts_nocase(code, BYTES_LIT("APPENDUID "))) {
+		if (fe_copies_add(s, c, text))
+			return true;
+		other = fe_copies_new(s, c->name, c->internal, c->server);
+		if (fe_copies_add(s, other, text)) {
+			c->next = other;
+			return false;
+		}
+	}
+	j->lacks_uids = true;
+	return true;
+}
+
 static void appended(struct fe_imap *s, const struct imap_response *r)
 {
 	struct copy *j = copy_of(s);
-	struct bytes code = r->code, word;
-	size_t n;
-	uint64_t uid = 0;
 
-	/* APPENDUID uidvalidity uid (RFC 4315 section 3) */
-	if (bytes_starts_nocase(code, BYTES_LIT("APPENDUID "))) {
-		code = bytes_from(code, 10);
-		n = bytes_find(code, ' ');
-		word = bytes_sub(code, 0, n);
-		(void)snprintf(j->uidvalidity, sizeof(j->uidvalidity), "%.*s", BYTES_FMT(word));
-		(void)bytes_to_u64(bytes_from(code, n + 1), UINT32_MAX, &uid);
+	buffer_fini(&j->message);
+	j->operation.held = 0;
+	if (!note_copy(s, r->code)) {
+		fail_copy(s, "[INUSE] the target was replaced by another mailbox meanwhile");
+		return;
 	}
-	j->made[j->at++] = (uint32_t)uid;
+	j->at++;
 	tell_progress(s);
-	if (j->at < j->count)
+	if (j->at < j->count) {
 		begin_copy_step(s, COPY_FETCH);
-	else
-		all_copied(s);
+	} else if (s->cmd.c.verb == IMAP_MOVE) {
+		begin_removal(s);
+	} else {
+		write_copyuid(s, s->cmd.c.tag, "done");
+		fe_imap_done(s);
+	}
 }
 
 static int by_value(const void *a, const void *b)
@@ -346,6 +407,17 @@ static int by_value(const void *a, const void *b)
 	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
 
 	return x < y ? -1 : x > y;
+}
+
+static bool is_offered(struct fe_imap *s, const char *capability)
+{
+	struct buffer offered = { 0 };
+	bool is;
+
+	(void)capabilities_write(fe_imap_frontend(s)->capabilities, true, &offered);
+	is = words_have(buffer_bytes(&offered), bytes_of(capability));
+	buffer_fini(&offered);
+	return is;
 }
 
 /* All UIDs are known. */
@@ -369,8 +441,7 @@ static void listed(struct fe_imap *s, const struct imap_response *r)
 		return;
 	}
 	qsort(j->uids, j->count, sizeof(*j->uids), by_value);
-	j->made = must_calloc(j->count, sizeof(*j->made));
-	begin_copy_step(s, COPY_FETCH);
+	begin_copy_step(s, j->count > 1 && is_offered(s, "OBJECTID") ? COPY_IDENTIFY : COPY_FETCH);
 }
 
 /* MOVE is over. */
@@ -392,18 +463,28 @@ static void copy_tagged(struct fe_imap *s, const struct imap_response *r)
 {
 	struct copy *j = copy_of(s);
 
-	if (!bytes_equal_nocase_str(r->word, "OK")) {
-		fe_imap_end(s, "NO", fe_failure_text(s, r));
+	/* A user who may not read the target does not learn its id. */
+	if (!bytes_equal_nocase_str(r->word, "OK") && j->step != COPY_IDENTIFY) {
+		if (j->step == COPY_STORE && s->cmd.losses == 0)
+			j->marked = j->removed;
+		fail_copy(s, fe_failure_text(s, r));
+		return;
+	}
+	if (s->orphan != NULL && j->step < COPY_APPEND) {
+		fail_copy(s, "the client has left");
 		return;
 	}
 	switch (j->step) {
 	case COPY_LIST:
 		listed(s, r);
 		return;
+	case COPY_IDENTIFY:
+		begin_copy_step(s, COPY_FETCH);
+		return;
 	case COPY_FETCH:
 		buffer_clear(&j->annotated);
 		if (!j->has_message)
-			fe_imap_end(s, "NO", "a message was removed meanwhile");
+			fail_copy(s, "a message was removed meanwhile");
 		else
 			begin_copy_step(s, j->annotations != NULL ? COPY_ANNOTATIONS : COPY_APPEND);
 		return;
@@ -414,10 +495,16 @@ static void copy_tagged(struct fe_imap *s, const struct imap_response *r)
 		appended(s, r);
 		return;
 	case COPY_STORE:
+		if (j->removed == 0) /* before the first EXPUNGE (RFC 6851 section 4.3) */
+			write_copyuid(s, BYTES_LIT("*"), "copied");
 		begin_copy_step(s, COPY_EXPUNGE);
 		return;
 	case COPY_EXPUNGE:
-		expunged(s, r);
+		j->removed = j->step_end;
+		if (j->removed < j->count)
+			begin_removal(s);
+		else
+			expunged(s, r);
 		return;
 	}
 }
@@ -427,7 +514,7 @@ static bool copy_untagged(struct fe_imap *s, struct bytes response)
 {
 	struct copy *j = copy_of(s);
 
-	return (j->step == COPY_LIST && note_uid(j, response)) ||
+	return (j->step == COPY_LIST && note_uid(j, response)) || (j->step == COPY_IDENTIFY && note_id(s, response)) ||
 	       (j->step == COPY_FETCH && note_message(j, response)) ||
 	       (j->step == COPY_ANNOTATIONS && note_annotations(j, response));
 }
@@ -435,11 +522,13 @@ static bool copy_untagged(struct fe_imap *s, struct bytes response)
 static void copy_lost(struct fe_imap *s, const char *why)
 {
 	(void)why;
-	fe_imap_end(s, "NO", "[UNAVAILABLE] a server was lost while messages were being copied; some may have been");
+	if (copy_of(s)->operation.adds_messages) /* the APPEND was sent, and its outcome is not known */
+		copy_of(s)->lacks_uids = true;
+	fail_copy(s, "[UNAVAILABLE] a server was lost");
 }
 
 static const struct fe_operation_kind copy_kind = { .size = sizeof(struct copy),
-	                                            .repeats = true,
+	                                            .outlives_client = true,
 	                                            .write = copy_write,
 	                                            .untagged = copy_untagged,
 	                                            .tagged = copy_tagged,
@@ -447,24 +536,16 @@ static const struct fe_operation_kind copy_kind = { .size = sizeof(struct copy),
 	                                            .fini = copy_fini };
 
 /* Which annotations go along (RFC 5257 section 4.6): the user's own, and what is shared where he may set that. */
-static const char *annotations_of(struct fe_imap *s)
+static const char *annotations_of(struct fe_imap *s, struct bytes target)
 {
-	struct buffer offered = { 0 }, internal = { 0 };
 	struct place place;
-	struct fault why;
-	acl_rights_t rights = 0;
-	bool are_known;
 
-	(void)capabilities_write(fe_imap_frontend(s)->capabilities, true, &offered);
-	are_known = bytes_search(buffer_bytes(&offered), BYTES_LIT("ANNOTATE-EXPERIMENT-1")) < offered.n;
-	buffer_fini(&offered);
-	if (names_to_internal(&s->names, s->cmd.c.target, &internal, &why) &&
-	    locations_find(fe_imap_locations(s), buffer_bytes(&internal), &s->cmd.arena, &place) == LOCATIONS_FOUND)
-		rights = fe_imap_rights(s, buffer_bytes(&internal), place.acl);
-	buffer_fini(&internal);
-	if (!are_known)
+	if (!is_offered(s, "ANNOTATE-EXPERIMENT-1"))
 		return NULL;
-	return (rights & ACL_ANNOTATE) != 0 ? "value" : "value.priv";
+	return locations_find(fe_imap_locations(s), target, &s->cmd.arena, &place) == LOCATIONS_FOUND &&
+	                       (fe_imap_rights(s, target, place.acl) & ACL_ANNOTATE) != 0
+	               ? "value"
+	               : "value.priv";
 }
 
 void fe_copy_begin(struct fe_imap *s, struct bytes target, const char *target_server)
@@ -472,8 +553,7 @@ void fe_copy_begin(struct fe_imap *s, struct bytes target, const char *target_se
 	struct copy *j = fe_operation_begin(s, &copy_kind);
 
 	j->told_ms = loop_now_ms(s->base.shard->loop);
-	j->annotations = annotations_of(s);
-	j->target_name = target;
-	(void)snprintf(j->target, sizeof(j->target), "%s", target_server);
+	j->annotations = annotations_of(s, target);
+	j->copies = fe_copies_new(s, s->cmd.c.target, target, target_server);
 	begin_copy_step(s, COPY_LIST);
 }

@@ -1,11 +1,10 @@
 /* fe_imap_esearch.c - ESEARCH (RFC 7377) over several servers: which mailboxes are meant is found in the mailbox list
- * (and where a client's subscriptions are, by LSUB at his INBOX's server), then each server with some of them is asked
- * in turn, under the client's own tag, so that its answers are the client's as they are. What lies on one server only
- * is forwarded as it came.
+ * (and where a client's subscriptions are, by LSUB at his INBOX's server), then each mailbox is searched in a step of
+ * its own, under the client's tag, so that the answers are the client's as they are. What lies on one server only is
+ * forwarded as it came.
  *
- * A server that is lost, or has another master, is asked again as long as the client was told nothing that it answered;
- * so a failover is not noticed. When one refuses, or is lost in the midst of its answer or for too long, the others are
- * not asked any more, and the command ends with NO: what was told stays told. */
+ * A mailbox has at most one result, so a step that is sent again repeats nothing. When a server refuses, or stays
+ * unreachable, the command ends with NO after the results so far. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,10 +18,8 @@
 #include "imap_writer.h"
 #include "mailbox_filter.h"
 
-#define NAMES_BYTES_MAX 900 /* of mailboxes in one command, but for one that is longer: a line has its limit */
-
 struct target {
-	struct bytes name; /* external, in the command's arena; none: the selected mailbox */
+	struct bytes name, internal; /* in the command's arena; none: the selected mailbox */
 	const char *server;
 };
 
@@ -32,8 +29,7 @@ struct esearch {
 	bool is_asking;         /* mailboxes are searched; before: the subscriptions are read */
 	struct target *targets; /* owned */
 	size_t count, cap, at;
-	size_t from;      /* those of the server at hand: FROM up to AT */
-	bool has_told;    /* the client was told something that it answered */
+	bool has_result;  /* the client has the result of the target AT */
 	struct map known; /* internal names */
 	bool is_over;
 	const struct mailbox_filter *filter; /* that is being looked through */
@@ -56,19 +52,19 @@ static void add_target(struct fe_imap *s, struct bytes internal, struct bytes ex
 {
 	struct esearch *j = esearch_of(s);
 
-	if (internal.n > 0 && map_get(&j->known, internal) != NULL)
+	if (map_get(&j->known, internal) != NULL)
 		return;
 	if (j->count >= config_number(fe_imap_frontend(s)->config, "imap_max_search_mailboxes")) {
 		j->is_over = true;
 		return;
 	}
-	if (internal.n > 0)
-		(void)map_put(&j->known, internal, j);
+	(void)map_put(&j->known, internal, j);
 	if (j->count == j->cap) {
 		j->cap = j->cap == 0 ? 16 : 2 * j->cap;
 		j->targets = must_realloc(j->targets, j->cap, sizeof(*j->targets));
 	}
-	j->targets[j->count++] = (struct target){ external, server };
+	j->targets[j->count++] =
+		(struct target){ external, external.n > 0 ? arena_copy(&s->cmd.arena, internal) : BYTES_NONE, server };
 }
 
 static const char *server_of(struct fe_imap *s, struct bytes location)
@@ -117,32 +113,6 @@ static void add_prefix(void *arg, struct bytes prefix)
 		locations_each(fe_imap_locations(s), prefix, add_if_wanted, s);
 }
 
-static void ask_next_server(struct fe_imap *s);
-
-/* All are known: ask the servers, or the one that has them all. */
-static void collected(struct fe_imap *s)
-{
-	struct esearch *j = esearch_of(s);
-	bool is_one = !j->wants_subscriptions; /* which only the INBOX's server knows */
-
-	for (size_t i = 1; i < j->count; i++)
-		is_one = is_one && strcmp(j->targets[i].server, j->targets[0].server) == 0;
-	if (j->is_over) {
-		fe_imap_end(s, "NO", "[LIMIT] too many mailboxes");
-	} else if (j->count == 0) {
-		fe_imap_end(s, "OK", "no such mailboxes");
-	} else if (is_one) {
-		const char *server = j->targets[0].server;
-
-		fe_operation_end(s);
-		fe_imap_forward_to(s, server);
-	} else {
-		j->is_asking = true;
-		j->operation.tag = s->cmd.c.tag;
-		ask_next_server(s);
-	}
-}
-
 static int by_server(const void *a, const void *b)
 {
 	const struct target *x = a, *y = b;
@@ -151,68 +121,99 @@ static int by_server(const void *a, const void *b)
 	return order != 0 ? order : bytes_compare(x->name, y->name);
 }
 
-static void ask_next_server(struct fe_imap *s)
+static void search_next(struct fe_imap *s)
 {
 	struct esearch *j = esearch_of(s);
 
-	if (j->at == 0)
-		qsort(j->targets, j->count, sizeof(*j->targets), by_server);
-	if (j->at == j->count) {
+	j->has_result = false;
+	if (j->at == j->count)
 		fe_imap_end(s, "OK", "done");
-		return;
+	else if (j->targets[j->at].name.n == 0)
+		fe_operation_ask_selected(s);
+	else
+		fe_operation_ask(s, j->targets[j->at].internal, j->targets[j->at].server);
+}
+
+/* A server refuses a filter that names a tree which has just left it, even if the user may search nothing there. */
+static bool are_all_on(struct fe_imap *s, const char *server)
+{
+	const struct esearch *j = esearch_of(s);
+	char other[LOCATIONS_SERVER_MAX];
+
+	for (size_t i = 0; i < j->count; i++) {
+		if (strcmp(j->targets[i].server, server) != 0)
+			return false;
 	}
-	j->has_told = false;
-	j->from = j->at;
-	s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
-	fe_imap_forward_to(s, j->targets[j->at].server);
+	for (size_t i = 0; i < s->cmd.c.filter_count; i++) {
+		for (size_t k = 0; k < s->cmd.c.filters[i].name_count; k++) {
+			if (fe_moved_locate_near(s, s->cmd.c.filters[i].names[k], other) && strcmp(other, server) != 0)
+				return false;
+		}
+	}
+	return true;
+}
+
+static void forward_search(struct fe_imap *s)
+{
+	const struct esearch *j = esearch_of(s);
+	struct bytes *names = arena_array(&s->cmd.arena, j->count, sizeof(*names));
+
+	(void)fe_imap_choose_for(s, j->targets[0].internal, j->targets[0].server);
+	for (size_t i = 0; i < j->count; i++) {
+		names[i] = j->targets[i].internal;
+		s->cmd.is_for_selected = s->cmd.is_for_selected || names[i].n == 0;
+	}
+	fe_imap_choose_with(s, names, j->count);
+	fe_operation_end(s);
+	fe_imap_try(s);
+}
+
+/* All are known: ask the servers, or the one that has them all. Only the INBOX's server knows subscriptions. */
+static void collected(struct fe_imap *s)
+{
+	struct esearch *j = esearch_of(s);
+
+	if (j->is_over) {
+		fe_imap_end(s, "NO", "[LIMIT] too many mailboxes");
+	} else if (j->count == 0) {
+		fe_imap_end(s, "OK", "no such mailboxes");
+	} else if (!j->wants_subscriptions && are_all_on(s, j->targets[0].server)) {
+		forward_search(s);
+	} else {
+		j->is_asking = true;
+		j->operation.tag = s->cmd.c.tag;
+		qsort(j->targets, j->count, sizeof(*j->targets), by_server);
+		search_next(s);
+	}
 }
 
 static void esearch_write(struct fe_imap *s, struct buffer *out)
 {
-	struct esearch *j = esearch_of(s);
-	struct buffer names = { 0 };
-	bool has_selected = false;
+	const struct esearch *j = esearch_of(s);
 
 	if (!j->is_asking) {
 		buffer_add_str(out, FE_TAG " LSUB \"\" *\r\n");
-	} else {
-		for (; j->at < j->count && strcmp(j->targets[j->at].server, s->cmd.server) == 0; j->at++) {
-			const struct target *t = &j->targets[j->at];
-
-			if (names.n > 0 && names.n + t->name.n > NAMES_BYTES_MAX)
-				break;
-			if (t->name.n == 0) {
-				has_selected = true;
-				continue;
-			}
-			if (names.n > 0)
-				buffer_add_u8(&names, ' ');
-			imap_write_astring(&names, t->name, true);
-		}
-		buffer_add(out, s->cmd.c.tag);
-		buffer_add_str(out, has_selected ? " ESEARCH IN (selected" : " ESEARCH IN (");
-		if (names.n > 0) {
-			buffer_add_str(out, has_selected ? " mailboxes (" : "mailboxes (");
-			buffer_add(out, buffer_bytes(&names));
-			buffer_add_u8(out, ')');
-		}
-		buffer_add_str(out, ") ");
-		buffer_add(out, s->cmd.c.rest);
-		buffer_add_str(out, "\r\n");
+		return;
 	}
-	buffer_fini(&names);
+	buffer_add(out, s->cmd.c.tag);
+	if (j->targets[j->at].name.n == 0) {
+		buffer_add_str(out, " ESEARCH IN (selected) ");
+	} else {
+		buffer_add_str(out, " ESEARCH IN (mailboxes (");
+		imap_write_astring(out, j->targets[j->at].name, true);
+		buffer_add_str(out, ")) ");
+	}
+	buffer_add(out, s->cmd.c.rest);
+	buffer_add_str(out, "\r\n");
 }
 
-/* False: it is too late, or the client would be told something twice. */
-static bool ask_again(struct fe_imap *s, const char *why)
+/* Whether RESPONSE is the result of this command, and not an update of an earlier search. */
+static bool is_result(const struct fe_imap *s, struct bytes response)
 {
-	struct esearch *j = esearch_of(s);
+	struct cursor c = cursor_of(response);
 
-	if (j->has_told || fe_imap_is_late(s))
-		return false;
-	j->at = j->from;
-	fe_imap_try_later(s, why);
-	return true;
+	return cursor_take_nocase(&c, BYTES_LIT("* ESEARCH (TAG \"")) && cursor_take_nocase(&c, s->cmd.c.tag) &&
+	       cursor_take(&c, '"');
 }
 
 static bool esearch_untagged(struct fe_imap *s, struct bytes response)
@@ -220,7 +221,6 @@ static bool esearch_untagged(struct fe_imap *s, struct bytes response)
 	struct esearch *j = esearch_of(s);
 	struct buffer internal = { 0 };
 	struct bytes external;
-	struct imap_response r;
 	struct fault why;
 
 	if (!j->is_asking) {
@@ -231,44 +231,31 @@ static bool esearch_untagged(struct fe_imap *s, struct bytes response)
 		buffer_fini(&internal);
 		return true;
 	}
-	/* How far it is may be told once more. */
-	if (!(imap_response_parse(response, &r) && bytes_starts_nocase(r.code, BYTES_LIT("INPROGRESS "))))
-		j->has_told = true;
-	conn_write(s->conn, response);
+	if (!j->has_result || !is_result(s, response))
+		fe_imap_write(s, response);
+	j->has_result = j->has_result || is_result(s, response);
 	return true;
-}
-
-static void esearch_refused(struct fe_imap *s, const struct imap_response *r)
-{
-	struct esearch *j = esearch_of(s);
-	bool is_deposed = bytes_starts(r->code, BYTES_LIT("XNOTMASTER"));
-
-	if (is_deposed && !j->has_told) {
-		imap_link_drop(s->cmd.link);
-		if (ask_again(s, "it is not the master"))
-			return;
-	}
-	if (j->is_asking && !is_deposed)
-		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
-		            arena_str(&s->cmd.arena, r->rest));
-	else
-		fe_imap_end(s, "NO", "[UNAVAILABLE] a server is not there now; not all mailboxes were searched");
-}
-
-static void esearch_tagged(struct fe_imap *s, const struct imap_response *r)
-{
-	if (!bytes_equal_nocase_str(r->word, "OK"))
-		esearch_refused(s, r);
-	else if (esearch_of(s)->is_asking)
-		ask_next_server(s);
-	else
-		collected(s);
 }
 
 static void esearch_lost(struct fe_imap *s, const char *why)
 {
-	if (!ask_again(s, why))
-		fe_imap_end(s, "NO", "[UNAVAILABLE] a server was lost; not all mailboxes were searched");
+	(void)why;
+	fe_imap_end(s, "NO", "[UNAVAILABLE] a server cannot be reached now; not all mailboxes were searched");
+}
+
+static void esearch_tagged(struct fe_imap *s, const struct imap_response *r)
+{
+	struct esearch *j = esearch_of(s);
+
+	if (!bytes_equal_nocase_str(r->word, "OK")) {
+		fe_imap_end(s, j->is_asking && bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
+		            fe_failure_text(s, r));
+	} else if (j->is_asking) {
+		j->at++;
+		search_next(s);
+	} else {
+		collected(s);
+	}
 }
 
 enum fe_step fe_cmd_esearch(struct fe_imap *s)
@@ -299,17 +286,17 @@ enum fe_step fe_cmd_esearch(struct fe_imap *s)
 		return fe_to_selected(s);
 	j = fe_operation_begin(s, &kind);
 	j->wants_subscriptions = wants_subscriptions;
+	if (has_selected)
+		add_target(s, buffer_bytes(&s->selected.name), BYTES_NONE, s->selected.server);
 	for (size_t i = 0; i < c->filter_count; i++) {
 		struct mailbox_filter *f = &c->filters[i];
 
-		if (f->kind == FILTER_SELECTED)
-			add_target(s, BYTES_NONE, BYTES_NONE, s->selected.server);
 		mailbox_filter_resolve(f, &s->names, &s->cmd.arena);
 		j->filter = f;
 		mailbox_filter_each_prefix(f, &s->names, add_prefix, s);
 	}
 	if (wants_subscriptions && fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND)
-		fe_imap_forward_for_inbox(s, place.server);
+		fe_operation_ask_inbox(s, place.server);
 	else
 		collected(s);
 	return FE_WAITS;

@@ -17,7 +17,10 @@ static void retry_now(void *arg)
 
 	timer_free(&s->cmd.retry);
 	fe_moved_follow(s);
-	fe_imap_try(s);
+	if (!s->output.is_cut && fe_moved_is_split(s))
+		fe_imap_reroute(s);
+	else
+		fe_imap_try(s);
 }
 
 void fe_imap_retry(struct fe_imap *s, loop_fn *again)
@@ -96,29 +99,12 @@ void fe_imap_link_ready(struct fe_imap *s, struct imap_link *l)
 		imap_link_enable(l); /* the client hears of something by it */
 		return;
 	}
-	if (s->cmd.operation != NULL)
+	if (s->cmd.is_for_selected && fe_has_selected(s) && s->selected.link != l)
+		fe_imap_try_later(s, "the selected mailbox has moved");
+	else if (s->cmd.operation != NULL)
 		fe_operation_link_ready(s, l);
 	else
 		send_command(s);
-}
-
-void fe_imap_forward_to(struct fe_imap *s, const char *server)
-{
-	(void)fe_imap_choose(s, server);
-	fe_imap_try(s);
-}
-
-void fe_imap_forward_for(struct fe_imap *s, struct bytes internal, const char *server)
-{
-	(void)fe_imap_choose_for(s, internal, server);
-	fe_moved_follow(s);
-	fe_imap_try(s);
-}
-
-void fe_imap_forward_for_inbox(struct fe_imap *s, const char *server)
-{
-	(void)fe_imap_choose_for_inbox(s, server);
-	fe_imap_try(s);
 }
 
 /* The tagged line came. */

@@ -3,9 +3,9 @@
  *
  * What only backends know is asked for, in phases: the subscriptions, where they matter, of the server with the user's
  * INBOX; what his mailboxes are for, of each server that has some; STATUS (RFC 5819) and METADATA (RFC
- * 9590) of each row's server, many mailboxes at a time: such a row waits, as its answers follow it at once. A server
- * that cannot be asked for the first makes the command fail; for the second its mailboxes are for what their names say;
- * for the last they are told without, as the RFCs allow.
+ * 9590) of each row's server, many mailboxes at a time: such a row waits, as its answers follow it at once. Each
+ * waits for a failover or a move. A server that stays unreachable for the first makes the command fail; for the second
+ * its mailboxes are for what their names say; for the last they are told without, as the RFCs allow.
  *
  * The names are gone through some milliseconds at a time, and as the client takes the rows; what is renamed meanwhile
  * may be told by both of its names, or neither. */
@@ -25,22 +25,23 @@
 #include "words.h"
 
 #define STATUS_AT_ONCE 50 /* mailboxes that are asked about at one server */
-#define USES_PATIENCE_MS 2000
+#define MAX_WANTS 1000    /* questions that are collected before the servers are asked */
 #define LIST_TURN_NS 5000000u
 
-/* A mailbox whose STATUS or METADATA is to be asked for. */
+/* One STATUS or GETMETADATA command. Its bytes are in the listing's BATCH. */
 struct status_want {
-	struct bytes name; /* external, in the command's arena */
+	struct bytes name, internal;
 	const char *server;
-	struct bytes row; /* likewise; empty: it was told */
-	bool was_asked;
-	unsigned awaited; /* answers */
+	struct bytes row; /* precedes the answer; empty: it was sent, or belongs to the question before this one */
+	bool is_metadata;
+	bool is_asked, is_done;
 };
 
 /* A server with mailboxes of the user's own. */
 struct use_server {
 	struct use_server *next;
 	const char *name;
+	struct bytes mailbox; /* the first of them, internal: the question follows it if it moves */
 };
 
 struct listing {
@@ -59,8 +60,10 @@ struct listing {
 	bool is_use_unknown;        /* one could not be asked */
 	struct status_want *wants;  /* owned */
 	size_t want_count, want_cap;
-	size_t awaited;  /* answers */
-	size_t answered; /* no want before this one awaits any */
+	size_t first;   /* all before this one are done */
+	size_t current; /* the one whose answer comes next; a retry begins with it */
+	struct arena batch;
+	struct buffer unreachable; /* servers that were given up, each followed by a space */
 };
 
 static struct listing *listing_of(const struct fe_imap *s)
@@ -77,6 +80,8 @@ static void listing_fini(struct fe_operation *op)
 	buffer_fini(&j->out);
 	buffer_fini(&j->from);
 	free(j->wants);
+	arena_fini(&j->batch);
+	buffer_fini(&j->unreachable);
 }
 
 /* The names. */
@@ -130,36 +135,26 @@ static bool has_children(void *arg, struct bytes internal)
 }
 
 /* Its row is what the output has from START on. */
-static void want_status(struct fe_imap *s, struct bytes external, const char *server, size_t start)
+static void want_status(struct listing *j, struct bytes external, struct bytes internal, const char *server,
+                        size_t start, bool is_metadata)
 {
-	struct listing *j = listing_of(s);
-
 	if (j->want_count == j->want_cap) {
 		j->want_cap = j->want_cap == 0 ? 32 : 2 * j->want_cap;
 		j->wants = must_realloc(j->wants, j->want_cap, sizeof(*j->wants));
 	}
-	j->wants[j->want_count++] = (struct status_want){ .name = arena_copy(&s->cmd.arena, external),
-		                                          .server = arena_str(&s->cmd.arena, bytes_of(server)),
-		                                          .row = arena_copy(&s->cmd.arena,
-		                                                            bytes_from(buffer_bytes(&j->out), start)) };
+	j->wants[j->want_count++] = (struct status_want){ .name = arena_copy(&j->batch, external),
+		                                          .internal = arena_copy(&j->batch, internal),
+		                                          .server = arena_str(&j->batch, bytes_of(server)),
+		                                          .row = arena_copy(&j->batch,
+		                                                            bytes_from(buffer_bytes(&j->out), start)),
+		                                          .is_metadata = is_metadata };
 	j->out.n = start;
 }
 
 static void tell_held_row(struct fe_imap *s, struct status_want *w)
 {
-	conn_write(s->conn, w->row);
+	fe_imap_write(s, w->row);
 	w->row.n = 0;
-}
-
-/* The one that the server is answering, with its row told. */
-static struct status_want *begin_answer(struct fe_imap *s)
-{
-	struct listing *j = listing_of(s);
-
-	while (j->answered + 1 < j->want_count && j->wants[j->answered].awaited == 0)
-		j->answered++;
-	tell_held_row(s, &j->wants[j->answered]);
-	return &j->wants[j->answered];
 }
 
 static void tell_row(void *arg, struct bytes row, struct bytes external, struct bytes internal)
@@ -184,9 +179,10 @@ static void tell_row(void *arg, struct bytes row, struct bytes external, struct 
 			buffer_add_str(&j->out, "\r\n");
 		}
 		/* Who may see which is the server's to say. */
-		if ((options & LIST_RETURN_METADATA) != 0 ||
-		    ((options & LIST_RETURN_STATUS) != 0 && access_allows(IMAP_STATUS, ACCESS_NAMED, rights, NULL)))
-			want_status(s, external, place.server, start);
+		if ((options & LIST_RETURN_STATUS) != 0 && access_allows(IMAP_STATUS, ACCESS_NAMED, rights, NULL))
+			want_status(j, external, internal, place.server, start, false);
+		if ((options & LIST_RETURN_METADATA) != 0)
+			want_status(j, external, internal, place.server, start, true);
 	}
 	arena_fini(&a);
 	if (j->out.n > 32 * 1024) {
@@ -204,7 +200,8 @@ static bool tell_name(void *arg, struct bytes name, struct bytes location, struc
 	if (names_is_visible(&s->names, name) &&
 	    access_allows(IMAP_LIST, ACCESS_FOUND, fe_imap_rights(s, name, acl), NULL))
 		lister_name(&j->lister, name);
-	if (++j->looked_at % 64 != 0 || (clock_mono_ns() < j->until_ns && conn_pending(s->conn) < CONN_OUTPUT_HIGH))
+	if (++j->looked_at % 64 != 0 ||
+	    (clock_mono_ns() < j->until_ns && conn_pending(s->conn) < CONN_OUTPUT_HIGH && j->want_count < MAX_WANTS))
 		return true;
 	/* The first key behind it. */
 	buffer_add(&j->from, name);
@@ -241,6 +238,18 @@ static void next_turn(void *arg)
 	tell_rows(s);
 }
 
+static void await_turn(struct fe_imap *s)
+{
+	struct listing *j = listing_of(s);
+
+	j->waits_for_client = conn_pending(s->conn) >= CONN_OUTPUT_HIGH;
+	if (j->waits_for_client)
+		return; /* listing_drained() follows */
+	timer_free(&s->cmd.retry);
+	s->cmd.retry = timer_new(s->base.shard->loop, next_turn, s);
+	timer_start(s->cmd.retry, 0, 0);
+}
+
 /* Some milliseconds of it, and as the client takes it: each turn goes on behind the name that was the last one's last.
  */
 static void tell_rows(struct fe_imap *s)
@@ -262,17 +271,12 @@ static void tell_rows(struct fe_imap *s)
 		lister_finish(&j->lister);
 	conn_write(s->conn, buffer_bytes(&j->out));
 	buffer_clear(&j->out);
-	if (j->from.n == 0) {
+	if (j->from.n == 0 || j->want_count >= MAX_WANTS) {
 		j->phase = ASK_STATUS;
 		ask_status(s);
-		return;
+	} else {
+		await_turn(s);
 	}
-	j->waits_for_client = conn_pending(s->conn) >= CONN_OUTPUT_HIGH;
-	if (j->waits_for_client)
-		return; /* listing_drained() follows */
-	timer_free(&s->cmd.retry);
-	s->cmd.retry = timer_new(s->base.shard->loop, next_turn, s);
-	timer_start(s->cmd.retry, 0, 0);
 }
 
 static void listing_drained(struct fe_imap *s)
@@ -294,20 +298,31 @@ static void answer_rows(struct fe_imap *s)
 
 /* The backends. */
 
-/* Go on with the server of the first mailbox that was not asked for yet. */
+/* Continue with the first open question, then with the remaining rows. */
 static void ask_status(struct fe_imap *s)
 {
-	const struct listing *j = listing_of(s);
+	struct listing *j = listing_of(s);
 
-	for (size_t i = 0; i < j->want_count; i++) {
-		if (j->wants[i].was_asked)
-			continue;
-		fe_imap_forward_to(s, j->wants[i].server);
+	for (; j->first < j->want_count; j->first++) {
+		struct status_want *w = &j->wants[j->first];
+
+		if (!w->is_done && !bytes_has_word(buffer_bytes(&j->unreachable), bytes_of(w->server))) {
+			j->current = j->first;
+			fe_operation_ask(s, w->internal, w->server);
+			return;
+		}
+		tell_held_row(s, w);
+	}
+	if (j->from.n == 0) {
+		fe_imap_end(s, "OK", "done");
 		return;
 	}
-	for (size_t i = 0; i < j->want_count; i++)
-		tell_held_row(s, &j->wants[i]); /* of servers that were lost */
-	fe_imap_end(s, "OK", "done");
+	j->first = j->want_count = 0;
+	s->cmd.place = BYTES_NONE;
+	s->cmd.link = NULL;
+	arena_fini(&j->batch);
+	j->phase = TELL_ROWS;
+	await_turn(s);
 }
 
 static void add_status_items(struct buffer *out, unsigned items)
@@ -339,40 +354,47 @@ static void add_metadata_entries(struct buffer *out, const struct metadata_args 
 	buffer_add_str(out, ")\r\n");
 }
 
-static void ask_about(struct fe_imap *s, struct status_want *w, struct buffer *out)
+static void ask_about(struct fe_imap *s, const struct status_want *w, struct buffer *out)
 {
-	if ((s->cmd.c.list_options & LIST_RETURN_STATUS) != 0) {
-		buffer_add_str(out, FE_TAG " STATUS ");
-		imap_write_astring(out, w->name, true);
-		add_status_items(out, s->cmd.c.status_items);
-		w->awaited++;
-	}
-	if ((s->cmd.c.list_options & LIST_RETURN_METADATA) != 0) {
-		buffer_add_str(out, FE_TAG " GETMETADATA ");
-		imap_write_astring(out, w->name, true);
+	buffer_add_str(out, w->is_metadata ? FE_TAG " GETMETADATA " : FE_TAG " STATUS ");
+	imap_write_astring(out, w->name, true);
+	if (w->is_metadata)
 		add_metadata_entries(out, s->cmd.c.metadata);
-		w->awaited++;
+	else
+		add_status_items(out, s->cmd.c.status_items);
+}
+
+/* The current question, and further ones whose mailboxes are on the same server now. */
+static void write_questions(struct fe_imap *s, struct buffer *out)
+{
+	struct listing *j = listing_of(s);
+	size_t count = 0;
+
+	for (size_t i = j->current; i < j->want_count; i++) {
+		struct status_want *w = &j->wants[i];
+		char server[LOCATIONS_SERVER_MAX];
+
+		w->is_asked = i == j->current ||
+		              (!w->is_done && count < STATUS_AT_ONCE &&
+		               strcmp(w->server, j->wants[j->current].server) == 0 &&
+		               fe_moved_locate(s, w->internal, server) && strcmp(server, s->cmd.server) == 0);
+		if (w->is_asked) {
+			ask_about(s, w, out);
+			count++;
+		}
 	}
 }
 
 static void listing_write(struct fe_imap *s, struct buffer *out)
 {
-	struct listing *j = listing_of(s);
+	const struct listing *j = listing_of(s);
 
 	if (j->phase == ASK_SUBSCRIPTIONS)
 		buffer_add_str(out, FE_TAG " LSUB \"\" *\r\n");
 	else if (j->phase == ASK_USES)
 		buffer_add_str(out, FE_TAG " LIST (SPECIAL-USE) \"\" *\r\n");
-	for (size_t i = 0; j->phase == ASK_STATUS && i < j->want_count && j->awaited < STATUS_AT_ONCE; i++) {
-		struct status_want *w = &j->wants[i];
-
-		if (w->was_asked || strcmp(w->server, s->cmd.server) != 0)
-			continue;
-		w->was_asked = true;
-		ask_about(s, w, out);
-		j->answered = j->awaited == 0 ? i : j->answered;
-		j->awaited += w->awaited;
-	}
+	else
+		write_questions(s, out);
 }
 
 static bool take_lsub(struct fe_imap *s, struct bytes response)
@@ -422,7 +444,8 @@ static bool note_server(void *arg, struct bytes name, struct bytes location, str
 	if (u != NULL)
 		return true;
 	u = arena_alloc(&s->cmd.arena, sizeof(*u));
-	*u = (struct use_server){ listing_of(s)->servers, arena_str(&s->cmd.arena, server) };
+	*u = (struct use_server){ listing_of(s)->servers, arena_str(&s->cmd.arena, server),
+		                  arena_copy(&s->cmd.arena, name) };
 	listing_of(s)->servers = u;
 	return true;
 }
@@ -432,25 +455,16 @@ static void ask_uses(struct fe_imap *s)
 {
 	struct listing *j = listing_of(s);
 	struct use_server *u = j->servers;
-	char address[LOCATIONS_ADDRESS_MAX];
-	uint64_t epoch;
 
 	j->phase = ASK_USES;
 	if (u == NULL) {
 		/* They have said what is used by its name, too. */
 		j->uses.is_whole = !j->is_use_unknown;
-		s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 		answer_rows(s);
 		return;
 	}
 	j->servers = u->next;
-	s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + USES_PATIENCE_MS;
-	if (locations_master(fe_imap_locations(s), u->name, SERVICE_IMAP, address, &epoch)) {
-		fe_imap_forward_to(s, u->name);
-	} else {
-		j->is_use_unknown = true;
-		ask_uses(s);
-	}
+	fe_operation_ask(s, u->mailbox, u->name);
 }
 
 static void begin_uses(struct fe_imap *s)
@@ -483,11 +497,26 @@ static bool listing_untagged(struct fe_imap *s, struct bytes response)
 	case ASK_STATUS:
 		if (!is_of_status(response))
 			return false;
-		(void)begin_answer(s);
-		conn_write(s->conn, response);
+		tell_held_row(s, &listing_of(s)->wants[listing_of(s)->current]);
+		fe_imap_write(s, response);
 		return true;
 	}
 	return false;
+}
+
+static void status_answered(struct fe_imap *s)
+{
+	struct listing *j = listing_of(s);
+
+	tell_held_row(s, &j->wants[j->current]);
+	j->wants[j->current].is_done = true;
+	while (++j->current < j->want_count) {
+		if (j->wants[j->current].is_asked) {
+			s->cmd.place = j->wants[j->current].internal;
+			return;
+		}
+	}
+	ask_status(s);
 }
 
 static void listing_tagged(struct fe_imap *s, const struct imap_response *r)
@@ -499,13 +528,9 @@ static void listing_tagged(struct fe_imap *s, const struct imap_response *r)
 		j->is_use_unknown = j->is_use_unknown || !is_ok;
 		ask_uses(s);
 	} else if (j->phase == ASK_STATUS) {
-		begin_answer(s)->awaited--;
-		if (--j->awaited == 0)
-			ask_status(s);
+		status_answered(s);
 	} else if (is_ok) {
 		begin_uses(s);
-	} else if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
-		fe_imap_link_deposed(s, s->cmd.link);
 	} else {
 		fe_imap_end(s, "NO", "[UNAVAILABLE] the subscriptions cannot be read now");
 	}
@@ -516,6 +541,7 @@ static void listing_lost(struct fe_imap *s, const char *why)
 	struct listing *j = listing_of(s);
 
 	(void)why;
+	buffer_addf(&j->unreachable, "%s ", s->cmd.server);
 	if (j->phase == ASK_USES) {
 		j->is_use_unknown = true;
 		ask_uses(s);
@@ -526,11 +552,7 @@ static void listing_lost(struct fe_imap *s, const char *why)
 		return;
 	}
 	/* Its mailboxes have none of it now. */
-	j->awaited = 0;
-	for (size_t i = 0; i < j->want_count; i++) {
-		j->wants[i].awaited = 0;
-		j->wants[i].was_asked = j->wants[i].was_asked || strcmp(j->wants[i].server, s->cmd.server) == 0;
-	}
+	j->wants[j->current].is_done = true;
 	ask_status(s);
 }
 
@@ -563,7 +585,7 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };
 	lister_init(&j->lister, &s->names, &s->cmd.c, &j->source);
 	if (lister_wants_subscriptions(&j->lister) && inbox == LOCATIONS_FOUND)
-		fe_imap_forward_for_inbox(s, place.server);
+		fe_operation_ask_inbox(s, place.server);
 	else
 		begin_uses(s); /* a user without INBOX has no subscriptions */
 	return FE_WAITS;

@@ -61,7 +61,7 @@ bool fe_imap_may_repeat(const struct fe_imap *s)
 	if (s->cmd.number == 0 || !s->cmd.is_sent)
 		return true;
 	if (s->cmd.operation != NULL)
-		return s->cmd.operation->kind->repeats;
+		return !s->cmd.operation->adds_messages || s->cmd.change != 0;
 	return (s->cmd.c.row->traits & IMAP_T_REPEATABLE) != 0 || s->cmd.change != 0;
 }
 
@@ -96,8 +96,6 @@ void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why)
 	s->cmd.link = NULL;
 	if (s->cmd.is_sent)
 		send_again(s, why);
-	else if (s->cmd.operation != NULL && !s->cmd.operation->kind->repeats)
-		s->cmd.operation->kind->lost(s, why);
 	else
 		fe_imap_try_later(s, why);
 }

@@ -9,7 +9,9 @@
  * NOTIFICATIONOVERFLOW, as the RFC has it, and NOTIFY is as good as NONE everywhere; a client that wants to goes on
  * from a new one, with STATUS.
  *
- * BUGS: a mailbox that comes to be on a server where nothing was asked for, or is subscribed to there, is heard of from
+ * When a watched tree has moved, the servers are determined again and asked in the same way.
+ *
+ * BUGS: a mailbox that is created on a server where nothing was asked for, or is subscribed to there, is heard of from
  * the next NOTIFY on. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,13 +26,14 @@
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
 #include "mailbox_filter.h"
+#include "words.h"
 
 #define NAMES_BYTES_MAX 8000 /* of subscriptions in one command */
 /* What a session has that never used NOTIFY, nearly. */
 #define AS_BEFORE "NOTIFY SET (selected-delayed (MessageNew MessageExpunge FlagChange))\r\n"
 
 struct subscription {
-	struct bytes external; /* in the arena */
+	struct bytes external, internal; /* in the arena */
 	const char *server;
 };
 
@@ -42,6 +45,7 @@ struct fe_notify {
 	bool wants_inbox, wants_subscribed;
 	struct subscription *subscribed; /* owned */
 	size_t subscribed_count, subscribed_cap;
+	struct buffer servers; /* that have something to report, each followed by a space */
 };
 
 struct target {
@@ -54,10 +58,11 @@ struct notify_update {
 	struct fe_operation operation;
 	struct fe_notify *next; /* owned until all have taken it */
 	bool is_asking;
+	bool has_seen_move;     /* the servers are determined again when the command has ended */
 	bool is_overtaken;      /* by an overflow: servers that had taken it were told otherwise */
 	struct target *targets; /* owned */
 	size_t count, at;
-	const struct mailbox_filter *filter;
+	unsigned rounds; /* how often servers were asked again */
 };
 
 static void free_wishes(struct fe_notify **np)
@@ -68,6 +73,7 @@ static void free_wishes(struct fe_notify **np)
 	if (n == NULL)
 		return;
 	free(n->subscribed);
+	buffer_fini(&n->servers);
 	arena_fini(&n->arena);
 	free(n);
 }
@@ -164,7 +170,9 @@ bool fe_notify_is_answer(struct imap_link *l, struct bytes segment)
 	if (l->notify_awaited == 0 || !bytes_starts(segment, BYTES_LIT("FN ")))
 		return false;
 	l->notify_awaited--;
-	if (!imap_response_parse(segment, &r) || !bytes_equal_nocase_str(r.word, "OK"))
+	/* A former master ends the connection next, and its successor is asked. */
+	if (!imap_response_parse(segment, &r) ||
+	    (!bytes_equal_nocase_str(r.word, "OK") && !bytes_starts(r.code, BYTES_LIT("XNOTMASTER"))))
 		fe_notify_overflow(l->session);
 	return true;
 }
@@ -196,6 +204,170 @@ void fe_notify_overflow(struct fe_imap *s)
 	}
 }
 
+/* Which servers are watched. */
+
+struct server_search {
+	struct fe_imap *s;
+	struct fe_notify *n;
+	const struct mailbox_filter *filter;
+};
+
+static void add_server(struct fe_notify *n, struct bytes server)
+{
+	if (server.n > 0 && !bytes_has_word(buffer_bytes(&n->servers), server))
+		buffer_addf(&n->servers, "%.*s ", BYTES_FMT(server));
+}
+
+static bool add_server_of(void *arg, struct bytes name, struct bytes location, struct bytes acl)
+{
+	const struct server_search *f = arg;
+
+	if (mailbox_filter_has(f->filter, &f->s->names, name) &&
+	    access_allows(IMAP_NOTIFY, ACCESS_FOUND, fe_imap_rights(f->s, name, acl), NULL))
+		add_server(f->n, fe_server_of(location));
+	return true;
+}
+
+static void add_prefix(void *arg, struct bytes prefix)
+{
+	struct server_search *f = arg;
+	char server[LOCATIONS_SERVER_MAX];
+
+	if (f->filter->kind != FILTER_MAILBOXES)
+		locations_each(fe_imap_locations(f->s), prefix, add_server_of, f);
+	else if (fe_moved_locate(f->s, prefix, server))
+		add_server(f->n, bytes_of(server));
+}
+
+/* Update N from the mailbox list. True: the INBOX or a subscribed mailbox is on another server than before. */
+static bool find_servers(struct fe_imap *s, struct fe_notify *n)
+{
+	struct server_search f = { s, n, NULL };
+	struct buffer inbox = { 0 };
+	char server[LOCATIONS_SERVER_MAX];
+	bool has_changed = false;
+
+	buffer_clear(&n->servers);
+	for (size_t i = 0; i < n->cmd.group_count; i++) {
+		f.filter = &n->cmd.groups[i].filter;
+		if (n->cmd.groups[i].events != 0)
+			mailbox_filter_each_prefix(f.filter, &s->names, add_prefix, &f);
+	}
+	names_inbox(&s->names, bytes_of(s->user), &inbox);
+	if (fe_moved_locate(s, buffer_bytes(&inbox), server) && strcmp(server, n->inbox_server) != 0) {
+		(void)snprintf(n->inbox_server, sizeof(n->inbox_server), "%s", server);
+		has_changed = true;
+	}
+	buffer_fini(&inbox);
+	if (n->wants_inbox || n->wants_subscribed)
+		add_server(n, bytes_of(n->inbox_server));
+	for (size_t i = 0; i < n->subscribed_count; i++) {
+		struct subscription *u = &n->subscribed[i];
+
+		if (fe_moved_locate(s, u->internal, server) && strcmp(server, u->server) != 0) {
+			u->server = arena_str(&n->arena, bytes_of(server));
+			has_changed = true;
+		}
+		add_server(n, bytes_of(u->server));
+	}
+	return has_changed;
+}
+
+bool fe_notify_watches(const struct fe_imap *s, struct bytes server)
+{
+	return s->notify != NULL && bytes_has_word(buffer_bytes(&s->notify->servers), server);
+}
+
+/* Moves. */
+
+struct overlap {
+	struct bytes root;
+	bool is_found;
+};
+
+static void check_overlap(void *arg, struct bytes name)
+{
+	struct overlap *o = arg;
+
+	o->is_found = o->is_found || bytes_equal(name, o->root) || names_is_below(name, o->root) ||
+	              names_is_below(o->root, name);
+}
+
+static bool is_affected(const struct fe_imap *s, struct bytes root)
+{
+	const struct fe_notify *n = s->notify;
+	struct overlap o = { root, false };
+
+	for (size_t i = 0; i < n->cmd.group_count; i++)
+		mailbox_filter_each_prefix(&n->cmd.groups[i].filter, &s->names, check_overlap, &o);
+	for (size_t i = 0; i < n->subscribed_count; i++)
+		check_overlap(&o, n->subscribed[i].internal);
+	return o.is_found ||
+	       ((n->wants_inbox || n->wants_subscribed) && names_is_inbox(&s->names, root, bytes_of(s->user)));
+}
+
+static struct imap_link *link_to(const struct fe_imap *s, struct bytes server)
+{
+	LIST_EACH(m, &s->links)
+	{
+		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
+
+		if (bytes_equal_str(server, l->server))
+			return l;
+	}
+	return NULL;
+}
+
+/* Ask SERVER again, with the STATUS of all mailboxes: the former server may not have reported its last changes. */
+static void watch_again(struct fe_imap *s, struct bytes server)
+{
+	struct imap_link *l = link_to(s, server);
+	char *name;
+
+	if (l != NULL) {
+		l->is_watching = l->wants_status = true;
+		l->notify_version = s->notify_version - 1;
+		fe_notify_link(l);
+		return;
+	}
+	name = bytes_to_str(server);
+	fe_watch_lost(s, name);
+	free(name);
+}
+
+static void follow_move(struct fe_imap *s, struct bytes root)
+{
+	struct bytes rest, server;
+	bool has_changed;
+
+	if (!fe_notify_is_wanted(s) || (root.n > 0 && !is_affected(s, root)))
+		return;
+	has_changed = find_servers(s, s->notify) || root.n > 0;
+	LIST_EACH(m, &s->links)
+	{
+		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
+
+		l->is_watching = l->is_watching && fe_notify_watches(s, bytes_of(l->server));
+	}
+	rest = buffer_bytes(&s->notify->servers);
+	while (words_next(&rest, &server)) {
+		const struct imap_link *l = link_to(s, server);
+
+		if (has_changed || l == NULL || !l->is_watching)
+			watch_again(s, server);
+	}
+}
+
+void fe_notify_moved(struct fe_session *base, struct bytes root)
+{
+	struct fe_imap *s = LIST_OBJECT(base, struct fe_imap, base);
+
+	if (s->cmd.operation != NULL && s->cmd.operation->kind->fini == notify_fini)
+		update_of(s)->has_seen_move = true;
+	else
+		follow_move(s, root);
+}
+
 /* The command. */
 
 static void add_target(struct fe_imap *s, struct bytes server, bool has_mailboxes)
@@ -213,25 +385,13 @@ static void add_target(struct fe_imap *s, struct bytes server, bool has_mailboxe
 	(void)snprintf(j->targets[j->count++].server, LOCATIONS_SERVER_MAX, "%.*s", BYTES_FMT(server));
 }
 
-static bool add_server_of(void *arg, struct bytes name, struct bytes location, struct bytes acl)
+static void end_update(struct fe_imap *s, const char *status, const char *text)
 {
-	struct fe_imap *s = arg;
+	const bool has_seen_move = update_of(s)->has_seen_move;
 
-	if (mailbox_filter_has(update_of(s)->filter, &s->names, name) &&
-	    access_allows(IMAP_NOTIFY, ACCESS_FOUND, fe_imap_rights(s, name, acl), NULL))
-		add_target(s, fe_server_of(location), true);
-	return true;
-}
-
-static void add_prefix(void *arg, struct bytes prefix)
-{
-	struct fe_imap *s = arg;
-	struct place place;
-
-	if (update_of(s)->filter->kind != FILTER_MAILBOXES)
-		locations_each(fe_imap_locations(s), prefix, add_server_of, s);
-	else if (locations_find(fe_imap_locations(s), prefix, &s->cmd.arena, &place) == LOCATIONS_FOUND)
-		add_target(s, fe_server_of(place.location), true);
+	fe_imap_end(s, status, text);
+	if (has_seen_move)
+		follow_move(s, BYTES_NONE);
 }
 
 /* Some have taken what the others have not: they are told again what holds. */
@@ -252,7 +412,7 @@ static void fail_job(struct fe_imap *s, const char *status, const char *text)
 			fe_notify_link(l);
 		}
 	}
-	fe_imap_end(s, status, text);
+	end_update(s, status, text);
 }
 
 /* The first that has something to tell, has taken it, and is not there any more; COUNT: none. */
@@ -275,10 +435,10 @@ static void tell_next_server(struct fe_imap *s)
 	struct notify_update *j = update_of(s);
 
 	/* Its next master is told, too. */
-	if (j->at == j->count && lost_target(s, j) < j->count && s->cmd.losses++ < FRONTEND_LOSSES_MAX)
+	if (j->at == j->count && lost_target(s, j) < j->count && j->rounds++ < FRONTEND_LOSSES_MAX)
 		j->at = lost_target(s, j);
 	if (j->at < j->count) {
-		fe_imap_forward_to(s, j->targets[j->at].server);
+		fe_operation_ask(s, BYTES_NONE, j->targets[j->at].server);
 		return;
 	}
 	if (lost_target(s, j) < j->count || j->is_overtaken) {
@@ -301,20 +461,27 @@ static void tell_next_server(struct fe_imap *s)
 			l->is_watching = j->targets[i].has_mailboxes;
 		}
 	}
-	fe_imap_end(s, "OK", "done");
+	end_update(s, "OK", "done");
 }
 
 static void begin_asking(struct fe_imap *s)
 {
 	struct notify_update *j = update_of(s);
+	struct bytes rest, server;
 	size_t bytes = 0;
 
-	for (size_t i = 0; i < j->next->subscribed_count; i++)
-		bytes += j->next->subscribed[i].external.n;
+	(void)find_servers(s, j->next);
+	for (size_t i = 0; i < j->next->subscribed_count; i++) {
+		if (strcmp(j->next->subscribed[i].server, j->next->inbox_server) != 0)
+			bytes += j->next->subscribed[i].external.n;
+	}
 	if (bytes > NAMES_BYTES_MAX) {
-		fe_imap_end(s, "NO", "[NOTIFICATIONOVERFLOW] too many subscriptions on other servers than the INBOX's");
+		end_update(s, "NO", "[NOTIFICATIONOVERFLOW] too many subscriptions on other servers than the INBOX's");
 		return;
 	}
+	rest = buffer_bytes(&j->next->servers);
+	while (words_next(&rest, &server))
+		add_target(s, server, true);
 	if (fe_has_selected(s))
 		add_target(s, bytes_of(s->selected.server), false);
 	LIST_EACH(m, &s->links)
@@ -340,20 +507,16 @@ static void take_subscription(struct fe_imap *s, struct bytes external)
 {
 	struct fe_notify *n = update_of(s)->next;
 	struct buffer internal = { 0 };
-	struct place place;
 	struct fault why;
 
-	if (external.n > 0 && names_to_internal(&s->names, external, &internal, &why) &&
-	    locations_find(fe_imap_locations(s), buffer_bytes(&internal), &s->cmd.arena, &place) == LOCATIONS_FOUND &&
-	    strcmp(place.server, n->inbox_server) != 0) {
+	if (external.n > 0 && names_to_internal(&s->names, external, &internal, &why)) {
 		if (n->subscribed_count == n->subscribed_cap) {
 			n->subscribed_cap = n->subscribed_cap == 0 ? 16 : 2 * n->subscribed_cap;
 			n->subscribed = must_realloc(n->subscribed, n->subscribed_cap, sizeof(*n->subscribed));
 		}
 		n->subscribed[n->subscribed_count++] = (struct subscription){
-			arena_copy(&n->arena, external), arena_str(&n->arena, bytes_of(place.server))
+			arena_copy(&n->arena, external), arena_copy(&n->arena, buffer_bytes(&internal)), ""
 		};
-		add_target(s, bytes_of(place.server), true);
 	}
 	buffer_fini(&internal);
 }
@@ -422,7 +585,6 @@ static bool take_wishes(struct fe_imap *s, struct fe_notify *n)
 enum fe_step fe_cmd_notify(struct fe_imap *s)
 {
 	static const struct fe_operation_kind kind = { .size = sizeof(struct notify_update),
-		                                       .repeats = true, /* the last one told holds */
 		                                       .write = notify_write,
 		                                       .untagged = notify_untagged,
 		                                       .tagged = notify_tagged,
@@ -431,7 +593,6 @@ enum fe_step fe_cmd_notify(struct fe_imap *s)
 	struct fe_notify *n;
 	struct notify_update *j;
 	struct place place;
-	bool has_inbox;
 
 	if (!s->cmd.has_synced) /* which servers are asked is for the list to say, with the newest rights */
 		return FE_SYNC;
@@ -439,18 +600,8 @@ enum fe_step fe_cmd_notify(struct fe_imap *s)
 	j->next = n = must_calloc(1, sizeof(*n));
 	if (!take_wishes(s, n))
 		return FE_WAITS; /* it is over */
-	has_inbox = fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND;
-	if (has_inbox)
-		(void)snprintf(n->inbox_server, sizeof(n->inbox_server), "%s", place.server);
-	for (size_t i = 0; i < n->cmd.group_count; i++) {
-		j->filter = &n->cmd.groups[i].filter;
-		if (n->cmd.groups[i].events != 0)
-			mailbox_filter_each_prefix(j->filter, &s->names, add_prefix, s);
-	}
-	if (has_inbox && (n->wants_inbox || n->wants_subscribed))
-		add_target(s, bytes_of(n->inbox_server), true);
-	if (has_inbox && n->wants_subscribed)
-		fe_imap_forward_to(s, n->inbox_server);
+	if (n->wants_subscribed && fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND)
+		fe_operation_ask_inbox(s, place.server);
 	else
 		begin_asking(s);
 	return FE_WAITS;

@@ -5,6 +5,7 @@
 #include "bytes.h"
 
 struct fe_imap;
+struct fe_session;
 struct imap_link;
 
 /* Forget it; no server is told. */
@@ -15,6 +16,10 @@ void fe_notify_link(struct imap_link *l);
 bool fe_notify_is_answer(struct imap_link *l, struct bytes segment);
 /* Whether the client has asked for something, and still gets it. */
 bool fe_notify_is_wanted(const struct fe_imap *s);
+/* Whether SERVER has any of the mailboxes that the client watches, apart from the selected one. */
+bool fe_notify_watches(const struct fe_imap *s, struct bytes server);
+/* The tree ROOT (internal) is served by another server now. An empty ROOT means that any tree may have moved. */
+void fe_notify_moved(struct fe_session *s, struct bytes root);
 /* Something may have got lost, or was too much: tell the client, and notify of nothing any more. */
 void fe_notify_overflow(struct fe_imap *s);
 

@@ -10,6 +10,8 @@
 #include "fe_imap_link.h"
 #include "fe_imap_replies.h"
 
+#define SMALL_RESPONSE (64u << 10) /* is not counted against max_inflight */
+
 void *fe_operation_begin(struct fe_imap *s, const struct fe_operation_kind *kind)
 {
 	struct fe_operation *op = must_calloc(1, kind->size);
@@ -32,6 +34,35 @@ void fe_operation_end(struct fe_imap *s)
 	free(op);
 }
 
+/* The server of the next step has been chosen. */
+static void begin_step(struct fe_imap *s)
+{
+	s->cmd.link = NULL;
+	s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
+	s->cmd.operation->adds_messages = false;
+	fe_moved_follow(s);
+	fe_imap_try(s);
+}
+
+void fe_operation_ask(struct fe_imap *s, struct bytes place, const char *server)
+{
+	(void)fe_imap_choose(s, server);
+	s->cmd.place = place;
+	begin_step(s);
+}
+
+void fe_operation_ask_selected(struct fe_imap *s)
+{
+	(void)fe_to_selected(s);
+	begin_step(s);
+}
+
+void fe_operation_ask_inbox(struct fe_imap *s, const char *server)
+{
+	(void)fe_imap_choose_for_inbox(s, server);
+	begin_step(s);
+}
+
 bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l)
 {
 	return s->cmd.operation != NULL && s->cmd.link == l;
@@ -39,30 +70,34 @@ bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l)
 
 void fe_operation_link_ready(struct fe_imap *s, struct imap_link *l)
 {
+	struct fe_operation *op = s->cmd.operation;
 	struct buffer out = { 0 };
 
 	imap_link_enable(l);
-	if (s->cmd.operation->kind->repeats && !fe_once_tell(s, l, &s->cmd)) {
-		s->cmd.operation->kind->lost(s, "its next master may do it twice");
+	if (!fe_once_tell(s, l, &s->cmd) && op->adds_messages) {
+		op->kind->lost(s, "its next master may do it twice");
 		return;
 	}
-	s->cmd.operation->kind->write(s, &out);
+	op->is_over_limit = false;
+	op->kind->write(s, &out);
 	s->cmd.is_sent = true;
 	imap_link_command(l, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 
 /* A whole response is there. */
-static void take_response(struct fe_imap *s, struct imap_link *l)
+static void take_response(struct fe_imap *s, struct imap_link *l, struct bytes response)
 {
 	const struct fe_operation_kind *kind = s->cmd.operation->kind;
-	struct bytes response = buffer_bytes(&l->collect);
 	struct imap_response r;
 
 	if (l->is_last_segment) {
+		if (s->cmd.operation->is_over_limit)
+			response = BYTES_LIT(FE_TAG " NO " FE_OVER_INFLIGHT "\r\n");
+		s->cmd.operation->is_over_limit = false;
 		if (!imap_response_parse(response, &r))
 			return;
-		if (kind->repeats && bytes_starts(r.code, BYTES_LIT("XNOTMASTER")))
+		if (bytes_starts(r.code, BYTES_LIT("XNOTMASTER")))
 			fe_imap_link_deposed(s, l);
 		else
 			kind->tagged(s, &r);
@@ -76,7 +111,9 @@ static void take_response(struct fe_imap *s, struct imap_link *l)
 
 void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes segment, bool is_first, bool has_literal)
 {
-	struct bytes tag = s->cmd.operation->tag;
+	struct fe_operation *op = s->cmd.operation;
+	struct bytes tag = op->tag;
+	struct buffer response;
 	struct imap_response r;
 	bool is_parsed = is_first && imap_response_parse(segment, &r);
 
@@ -85,14 +122,27 @@ void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 		return;
 	if (is_first) {
 		buffer_clear(&l->collect);
+		op->is_discarding = false;
 		l->is_last_segment = is_parsed && bytes_equal(r.tag, tag.n > 0 ? tag : BYTES_LIT(FE_TAG));
 	}
+	if (op->is_discarding)
+		return;
 	buffer_add(&l->collect, segment);
-	if (!has_literal)
-		take_response(s, l);
+	if (has_literal) {
+		if (l->collect.n + l->literal > SMALL_RESPONSE &&
+		    !imap_input_hold(&s->input, s->cmd.raw.n + op->held + l->collect.n + l->literal))
+			op->is_over_limit = op->is_discarding = true;
+		return;
+	}
+	/* An idle link keeps no buffer. */
+	response = l->collect;
+	l->collect = (struct buffer){ 0 };
+	take_response(s, l, buffer_bytes(&response));
+	buffer_fini(&response);
 }
 
 void fe_operation_literal(struct imap_link *l, struct bytes piece)
 {
-	buffer_add(&l->collect, piece);
+	if (!l->session->cmd.operation->is_discarding)
+		buffer_add(&l->collect, piece);
 }

@@ -1,9 +1,13 @@
 /* fe_imap_operation.h - a client's command that the frontend carries out by commands of its own, one after the other,
  * at one server or several: COPY to another server, REPLACE, URLs, ESEARCH, NOTIFY, LIST. Private to frontend/imap/.
  *
- * An operation owns its state. It begins in the command's handler, chooses a server with fe_imap_forward_to(), writes a
- * command when that is ready, reads the answer, and so on, until it answers the client with fe_imap_end(). A session
- * has one operation at most, which ends with the client's command. */
+ * An operation owns its state. It begins in the command's handler and runs in steps: fe_operation_ask() chooses a
+ * server, WRITE supplies the command when that server is ready, and the answer leads to the next step or to
+ * fe_imap_end(). A session has one operation at most, which ends with the client's command.
+ *
+ * All operations share one retry rule. If a server is lost or answers XNOTMASTER, WRITE is called again for its next
+ * master, or for the server to which the step's mailbox has moved. An operation sees neither event, so it must accept
+ * untagged responses that it has already received. */
 #ifndef ROOST_FRONTEND_IMAP_FE_IMAP_OPERATION_H
 #define ROOST_FRONTEND_IMAP_FE_IMAP_OPERATION_H
 
@@ -12,6 +16,8 @@
 
 /* The tag of an operation's commands, unless it sets another. */
 #define FE_TAG "FE1"
+/* The refusal that TAGGED receives in place of the server's answer if a response did not fit into memory. */
+#define FE_OVER_INFLIGHT "[LIMIT] too many messages at once, try later (limit: max_inflight)"
 
 struct fe_imap;
 struct imap_link;
@@ -20,12 +26,17 @@ struct imap_link;
 struct fe_operation {
 	const struct fe_operation_kind *kind;
 	struct bytes tag; /* of its commands, where the servers' answers are the client's as they are; empty: FE_TAG */
+	bool adds_messages; /* set by WRITE: the step may be sent again only under an id (fe_imap_once.c) */
+	size_t held;        /* bytes of earlier responses that the operation keeps; they count against max_inflight */
+	bool is_over_limit; /* a response to this step did not fit and was discarded */
+	bool is_discarding; /* that response is still arriving */
 };
 
 /* What an operation does. Each function may end the operation, and the session too. */
 struct fe_operation_kind {
-	size_t size;  /* of its state */
-	bool repeats; /* WRITE may be called again when a server is lost, and what was answered comes again */
+	size_t size;          /* of its state */
+	bool outlives_client; /* it continues after the client has left, to leave no change half done (fe_imap_orphan.c)
+	                       */
 	/* The server that was chosen can be asked: append the command, with tag and line end. */
 	void (*write)(struct fe_imap *s, struct buffer *to);
 	/* One untagged response, literals included, lent. False: it is no answer to the command; then it goes to the
@@ -33,7 +44,7 @@ struct fe_operation_kind {
 	bool (*untagged)(struct fe_imap *s, struct bytes response);
 	/* The line that ends the command, lent. */
 	void (*tagged)(struct fe_imap *s, const struct imap_response *r);
-	/* The connection is lost, or none could be had in time. */
+	/* The step was given up: no server answered it in time, or it cannot be sent again. */
 	void (*lost)(struct fe_imap *s, const char *why);
 	/* The client has taken what waited for it. NULL: not wanted. */
 	void (*drained)(struct fe_imap *s);
@@ -46,6 +57,12 @@ struct fe_operation_kind {
 void *fe_operation_begin(struct fe_imap *s, const struct fe_operation_kind *kind);
 /* Free the present operation, if there is one. */
 void fe_operation_end(struct fe_imap *s);
+/* Begin a step at SERVER, or wherever the mailbox PLACE is by now. PLACE is an internal name that stays valid during
+ * the step; if it is empty, the step belongs to SERVER itself. Each step has its own deadline. */
+void fe_operation_ask(struct fe_imap *s, struct bytes place, const char *server);
+/* The same for the selected mailbox, and for the user's INBOX, which is on SERVER. */
+void fe_operation_ask_selected(struct fe_imap *s);
+void fe_operation_ask_inbox(struct fe_imap *s, const char *server);
 /* Whether what comes from L is for the present operation. */
 bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l);
 

@@ -2,8 +2,8 @@
  * appended there, and when that is committed the old one is marked deleted and expunged here.
  *
  * Story: UID FETCH or FETCH (UID) of the message, APPEND there, UID STORE +FLAGS.SILENT (\Deleted) and UID EXPUNGE
- * here. Two servers are not one: when something fails after the APPEND both messages are there and the client is told
- * NO, with APPENDUID. Nothing is lost, and the old message never goes without the new one. */
+ * here. If the old message cannot be marked, the new one is removed again. After a later failure both remain and the
+ * client gets NO with APPENDUID: the old message never goes without the new one. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +12,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
+#include "fe_imap_retract.h"
 #include "imap_writer.h"
 
 enum replace_step { REPLACE_FIND, REPLACE_APPEND, REPLACE_STORE, REPLACE_EXPUNGE };
@@ -19,10 +20,10 @@ enum replace_step { REPLACE_FIND, REPLACE_APPEND, REPLACE_STORE, REPLACE_EXPUNGE
 struct replace {
 	struct fe_operation operation;
 	enum replace_step step;
-	char target[LOCATIONS_SERVER_MAX];
-	struct bytes target_name; /* internal; in the command's arena */
-	uint32_t uid;             /* 0: not known yet */
-	struct bytes code;        /* "APPENDUID 1 2", in the command's arena; empty: the server did not say */
+	struct fe_copies *copies;
+	bool may_be_marked; /* the old message: the new one must stay */
+	uint32_t uid;       /* 0: not known yet */
+	struct bytes code;  /* "APPENDUID 1 2", in the command's arena; empty: the server did not say */
 };
 
 static struct replace *replace_of(const struct fe_imap *s)
@@ -36,9 +37,9 @@ static void begin_replace_step(struct fe_imap *s, enum replace_step step)
 
 	j->step = step;
 	if (step == REPLACE_APPEND)
-		fe_imap_forward_for(s, j->target_name, j->target);
+		fe_operation_ask(s, j->copies->internal, j->copies->server);
 	else
-		fe_imap_forward_for(s, buffer_bytes(&s->selected.name), s->selected.server);
+		fe_operation_ask_selected(s);
 }
 
 static void replace_write(struct fe_imap *s, struct buffer *out)
@@ -56,6 +57,7 @@ static void replace_write(struct fe_imap *s, struct buffer *out)
 		buffer_add_str(out, " (UID)\r\n");
 		break;
 	case REPLACE_APPEND:
+		j->operation.adds_messages = true;
 		buffer_add_str(out, "APPEND ");
 		imap_write_astring(out, s->cmd.c.mailbox, true);
 		buffer_add_u8(out, ' ');
@@ -63,6 +65,7 @@ static void replace_write(struct fe_imap *s, struct buffer *out)
 		buffer_add_str(out, "\r\n");
 		break;
 	case REPLACE_STORE:
+		j->may_be_marked = true;
 		buffer_addf(out, "UID STORE %u +FLAGS.SILENT (\\Deleted)\r\n", j->uid);
 		break;
 	case REPLACE_EXPUNGE:
@@ -77,6 +80,10 @@ static void replace_refused(struct fe_imap *s, const struct imap_response *r)
 	struct replace *j = replace_of(s);
 	const char *text = fe_failure_text(s, r);
 
+	if (j->step == REPLACE_STORE && s->cmd.losses == 0 && j->copies->count > 0) {
+		fe_retract_and_fail(s, j->copies, "NO", text);
+		return;
+	}
 	if (j->step == REPLACE_STORE || j->step == REPLACE_EXPUNGE)
 		text = arena_printf(&s->cmd.arena, "[%.*s] the new message is kept, and so is the old one: %.200s",
 		                    BYTES_FMT(j->code.n > 0 ? j->code : BYTES_LIT("CANNOT")), text);
@@ -101,11 +108,13 @@ static void replace_tagged(struct fe_imap *s, const struct imap_response *r)
 	case REPLACE_APPEND:
 		if (bytes_starts_nocase(r->code, BYTES_LIT("APPENDUID "))) {
 			j->code = arena_copy(&s->cmd.arena, bytes_sub(r->code, 0, 60));
-			fe_imap_say(s, "* OK [%.*s] the replacement is kept", BYTES_FMT(j->code));
+			(void)fe_copies_add(s, j->copies, bytes_from(j->code, bytes_find(j->code, ' ') + 1));
 		}
 		begin_replace_step(s, REPLACE_STORE);
 		return;
 	case REPLACE_STORE:
+		if (j->code.n > 0)
+			fe_imap_say(s, "* OK [%.*s] the replacement is kept", BYTES_FMT(j->code));
 		begin_replace_step(s, REPLACE_EXPUNGE);
 		return;
 	case REPLACE_EXPUNGE:
@@ -127,15 +136,17 @@ static bool replace_untagged(struct fe_imap *s, struct bytes response)
 
 static void replace_lost(struct fe_imap *s, const char *why)
 {
+	const struct replace *j = replace_of(s);
+
 	(void)why;
-	fe_imap_end(s, "NO",
-	            replace_of(s)->step == REPLACE_FIND
-	                    ? "[UNAVAILABLE] a server was lost"
-	                    : "[UNAVAILABLE] a server was lost; the new message may be kept beside the old one");
+	if (j->may_be_marked || j->operation.adds_messages || (j->step == REPLACE_STORE && j->copies->count == 0))
+		fe_imap_end(s, "NO", "[UNAVAILABLE] a server was lost; the new message may be kept beside the old one");
+	else
+		fe_retract_and_fail(s, j->copies, "NO", "[UNAVAILABLE] a server was lost");
 }
 
 static const struct fe_operation_kind replace_kind = { .size = sizeof(struct replace),
-	                                               .repeats = true,
+	                                               .outlives_client = true,
 	                                               .write = replace_write,
 	                                               .untagged = replace_untagged,
 	                                               .tagged = replace_tagged,
@@ -145,7 +156,6 @@ void fe_replace_begin(struct fe_imap *s, struct bytes target, const char *target
 {
 	struct replace *j = fe_operation_begin(s, &replace_kind);
 
-	j->target_name = target;
-	(void)snprintf(j->target, sizeof(j->target), "%s", target_server);
+	j->copies = fe_copies_new(s, s->cmd.c.mailbox, target, target_server);
 	begin_replace_step(s, REPLACE_FIND);
 }

@@ -70,7 +70,5 @@ bool fe_take_uid(struct bytes response, uint32_t *uid_r)
 
 const char *fe_failure_text(struct fe_imap *s, const struct imap_response *r)
 {
-	if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER")))
-		return "[UNAVAILABLE] the server has another master";
 	return arena_str(&s->cmd.arena, bytes_trim(r->rest));
 }

@@ -100,7 +100,9 @@ enum fe_step fe_to_mailbox(struct fe_imap *s)
 enum fe_step fe_to_selected(struct fe_imap *s)
 {
 	fe_moved_follow(s);
-	return fe_imap_choose_for(s, buffer_bytes(&s->selected.name), s->selected.server);
+	(void)fe_imap_choose(s, s->selected.server);
+	s->cmd.is_for_selected = true;
+	return FE_FORWARD;
 }
 
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r)
@@ -309,8 +311,9 @@ enum fe_step fe_to_quota_root(struct fe_imap *s)
 		return fe_imap_choose_for(s, f.internal, f.place.server);
 	if (!s->cmd.has_synced)
 		return FE_SYNC;
-	if (is_mailbox ? find_above(s, &above, knows, server) ||
-	                         (is_admin && locations_any_server(fe_imap_locations(s), f.internal, server))
+	if (is_mailbox && find_above(s, &above, knows, server))
+		return fe_imap_choose_for(s, above, server);
+	if (is_mailbox ? is_admin && locations_any_server(fe_imap_locations(s), f.internal, server)
 	               : (is_admin || names_is_owner(&s->names, f.internal, bytes_of(s->user))) &&
 	                         find_below(s, f.internal, server))
 		return fe_imap_choose(s, server);
@@ -346,8 +349,16 @@ enum fe_step fe_to_target(struct fe_imap *s)
 	if (!find(s, is_replace ? s->cmd.c.mailbox : s->cmd.c.target, &f, &step))
 		return step;
 	/* The selected mailbox's server decides itself, by the ACL of now. */
-	if (f.is_there && strcmp(f.place.server, s->selected.server) == 0)
-		return fe_to_selected(s);
+	if (f.is_there && strcmp(f.place.server, s->selected.server) == 0) {
+		struct bytes *target = arena_alloc(&s->cmd.arena, sizeof(*target));
+
+		*target = f.internal;
+		step = fe_to_selected(s);
+		fe_imap_choose_with(s, target, 1);
+		return step;
+	}
+	if (fe_moved_is_settling(s, f.internal) || fe_moved_is_settling(s, buffer_bytes(&s->selected.name)))
+		return FE_LATER;
 	if (!access_allows(s->cmd.c.verb, ACCESS_TARGET, rights_in(s, &f), &no))
 		return fe_imap_missing(s, refusal(s, no));
 	why_not = s->cmd.c.verb == IMAP_COPY ? NULL : may_not_take(s);
@@ -457,7 +468,7 @@ enum fe_step fe_to_tree(struct fe_imap *s)
 		return fe_imap_choose_for(s, f.internal, f.place.server);
 	split = is_split(s, &f);
 	if (split != NULL)
-		return fe_imap_reply(s, "NO", split);
+		return fe_moved_is_settling(s, f.internal) ? FE_LATER : fe_imap_reply(s, "NO", split);
 	if (!stays(s, f.place.server))
 		return fe_imap_reply(s, "NO",
 		                     "[CANNOT] a mailbox gets another name or another server, not both at once");

@@ -11,6 +11,8 @@ void fe_selected_forget(struct fe_imap *s)
 {
 	free(s->selected.server);
 	buffer_fini(&s->selected.name);
+	buffer_fini(&s->selected.home);
+	buffer_fini(&s->selected.tried);
 	buffer_fini(&s->selected.ticket);
 	buffer_fini(&s->selected.saved);
 	s->selected = (struct fe_selected){ 0 };
@@ -31,6 +33,14 @@ void fe_imap_leave_for(struct fe_imap *s, struct bytes command)
 	fe_imap_say(s, "* OK [CLOSED] the former mailbox is closed");
 }
 
+void fe_selected_opened(struct fe_imap *s, struct imap_link *l)
+{
+	s->selected.link = l;
+	buffer_fini(&s->selected.tried);
+	buffer_clear(&s->selected.home);
+	buffer_add_str(&s->selected.home, l->server);
+}
+
 /* L's server has selected the mailbox that the command at hand names. */
 static void enter(struct fe_imap *s, struct imap_link *l, const struct imap_response *r)
 {
@@ -38,7 +48,7 @@ static void enter(struct fe_imap *s, struct imap_link *l, const struct imap_resp
 
 	free(s->selected.server);
 	s->selected.server = must_strdup(l->server);
-	s->selected.link = l;
+	fe_selected_opened(s, l);
 	s->selected.is_readonly = bytes_starts_nocase(r->code, BYTES_LIT("READ-ONLY"));
 	buffer_clear(&s->selected.name);
 	(void)names_to_internal(&s->names, s->cmd.c.mailbox, &s->selected.name, &why);
@@ -51,7 +61,8 @@ static void follow_name(struct fe_imap *s)
 	struct bytes name = buffer_bytes(&s->selected.name), root;
 	struct fault why;
 
-	if (!fe_has_selected(s) || !names_to_internal(&s->names, s->cmd.c.mailbox, &from, &why))
+	if (!fe_has_selected(s) || s->selected.renamed_in == s->cmd.number ||
+	    !names_to_internal(&s->names, s->cmd.c.mailbox, &from, &why))
 		return;
 	root = buffer_bytes(&from);
 	if (bytes_equal(name, root) || names_is_below(name, root)) {

@@ -33,7 +33,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 		                          .mailbox = buffer_bytes(&s->selected.name) };
 }
 
-static const struct fe_session_class session_class = { notice, imap_link_master_changed, describe };
+static const struct fe_session_class session_class = { notice, imap_link_master_changed, describe, fe_notify_moved };
 
 /* ---- what the client sends (imap_input.h) ---- */
 
@@ -176,10 +176,14 @@ static void greet(struct fe_imap *s)
 
 static void on_closed(struct conn *c, void *arg, const struct fault *why)
 {
-	struct fe_imap *s = arg;
-
 	(void)c;
 	(void)why;
+	if (!fe_orphan_begin(arg))
+		fe_imap_free(arg);
+}
+
+void fe_imap_free(struct fe_imap *s)
+{
 	s->is_dead = true;
 	fe_ahead_free(s);
 	fe_imap_forget(s);

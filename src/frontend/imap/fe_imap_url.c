@@ -22,9 +22,11 @@
 struct url_item {
 	struct bytes url, mechanism;
 	char server[LOCATIONS_SERVER_MAX]; /* empty: not known */
+	struct bytes mailbox;              /* internal, in the command's arena; empty: not known */
+	bool is_relative;                  /* to the selected mailbox */
 	bool is_malformed;
 	struct cat_part *part; /* CATENATE */
-	bool has_bytes;
+	bool has_bytes;        /* the server has answered for it; the answer to a retry is ignored */
 	struct buffer bytes;
 };
 
@@ -33,7 +35,6 @@ struct urls {
 	struct url_item *items; /* in the command's arena, but for their bytes */
 	size_t count, at;
 	struct buffer out;
-	size_t bytes;                      /* of all items */
 	char target[LOCATIONS_SERVER_MAX]; /* CATENATE */
 };
 
@@ -64,21 +65,17 @@ static struct imap_command_limits limits_of(const struct fe_imap *s)
 		                             (size_t)config_number(cfg, "imap_max_depth") };
 }
 
-/* The server of the mailbox NAME as N's user has it; false: there is none that is known. */
-static bool server_of(struct fe_imap *s, const struct names *n, struct bytes name, char server[LOCATIONS_SERVER_MAX])
+/* The internal form of NAME as N's user has it, in the command's arena; empty: it is no name. */
+static struct bytes internal_name(struct fe_imap *s, const struct names *n, struct bytes name)
 {
 	struct buffer internal = { 0 };
-	struct place place;
+	struct bytes kept = BYTES_NONE;
 	struct fault why;
-	bool is_known = names_to_internal(n, name, &internal, &why) &&
-	                locations_find(fe_imap_locations(s), buffer_bytes(&internal), &s->cmd.arena, &place) ==
-	                        LOCATIONS_FOUND &&
-	                place.is_active;
 
-	if (is_known)
-		(void)snprintf(server, LOCATIONS_SERVER_MAX, "%s", place.server);
+	if (names_to_internal(n, name, &internal, &why))
+		kept = arena_copy(&s->cmd.arena, buffer_bytes(&internal));
 	buffer_fini(&internal);
-	return is_known;
+	return kept;
 }
 
 /* The names that the user of a URL has for mailboxes, whatever the capitals of his own are. */
@@ -113,10 +110,16 @@ static void locate_url(struct fe_imap *s, struct url_item *item)
 	if (s->cmd.c.verb == IMAP_URLFETCH && u.user.p != NULL)
 		names = names_of_owner(s, u.user);
 	names.is_utf8 = true;
-	if (u.mailbox.p != NULL)
-		(void)server_of(s, &names, u.mailbox, item->server);
-	else if (fe_has_selected(s) && s->cmd.c.verb != IMAP_URLFETCH)
+	if (u.mailbox.p != NULL) {
+		item->mailbox = internal_name(s, &names, u.mailbox);
+		/* The target would refuse a missing mailbox in a tree that has just left it. */
+		if (!fe_moved_locate(s, item->mailbox, item->server) && is_catenate(s) && s->cmd.has_synced)
+			(void)fe_moved_locate_near(s, item->mailbox, item->server);
+	} else if (fe_has_selected(s) && s->cmd.c.verb != IMAP_URLFETCH) {
+		item->is_relative = true;
+		item->mailbox = arena_copy(&s->cmd.arena, buffer_bytes(&s->selected.name));
 		(void)snprintf(item->server, LOCATIONS_SERVER_MAX, "%s", s->selected.server);
+	}
 }
 
 static void add_item(struct fe_imap *s, struct urls *j, struct bytes url, struct bytes mechanism, struct cat_part *part)
@@ -212,18 +215,24 @@ static bool urls_untagged(struct fe_imap *s, struct bytes response)
 {
 	struct urls *j = urls_of(s);
 	struct imap_response r;
-	bool is_parsed = imap_response_parse(response, &r) && r.is_untagged;
+	struct url_item *item = &j->items[j->at];
+	const bool is_generating = s->cmd.c.verb == IMAP_GENURLAUTH;
 
-	if (is_parsed && s->cmd.c.verb == IMAP_URLFETCH && bytes_equal_nocase_str(r.word, "URLFETCH")) {
-		j->items[j->at].has_bytes = true;
-		conn_write(s->conn, response);
-	} else if (is_parsed && s->cmd.c.verb == IMAP_GENURLAUTH && bytes_equal_nocase_str(r.word, "GENURLAUTH")) {
+	if (!imap_response_parse(response, &r) || !r.is_untagged ||
+	    !bytes_equal_nocase_str(r.word, is_generating ? "GENURLAUTH" : "URLFETCH"))
+		return false;
+	if (item->has_bytes)
+		return true;
+	if (is_catenate(s)) {
+		take_bytes(item, response);
+		return true;
+	}
+	item->has_bytes = true;
+	if (is_generating) {
 		buffer_add_u8(&j->out, ' ');
 		buffer_add(&j->out, bytes_trim(r.rest));
-	} else if (is_parsed && is_catenate(s) && bytes_equal_nocase_str(r.word, "URLFETCH")) {
-		take_bytes(&j->items[j->at], response);
 	} else {
-		return false;
+		fe_imap_write(s, response);
 	}
 	return true;
 }
@@ -231,11 +240,9 @@ static bool urls_untagged(struct fe_imap *s, struct bytes response)
 /* All that lies elsewhere is here: it takes its URLs' places. */
 static void splice(struct fe_imap *s)
 {
-	const struct imap_command_limits limits = limits_of(s);
 	struct urls *j = urls_of(s);
 	struct bytes raw = buffer_bytes(&s->cmd.raw);
 	struct buffer out = { 0 };
-	struct fault why;
 	size_t at = 0;
 
 	for (size_t i = 0; i < j->count; i++) {
@@ -252,12 +259,7 @@ static void splice(struct fe_imap *s)
 	}
 	buffer_add(&out, bytes_from(raw, at));
 	fe_imap_replace_raw(s, &out);
-	fe_operation_end(s);
-	if (imap_command_parse(buffer_bytes(&s->cmd.raw), &limits, &s->cmd.arena, &s->cmd.c, &why) != IMAP_PARSE_OK)
-		fe_imap_end(s, "NO",
-		            "[SERVERBUG] the message cannot be put together"); /* it was a command, and is one still */
-	else
-		fe_imap_run(s, fe_to_message_target);
+	fe_imap_reroute(s);
 }
 
 /* What was fetched for CATENATE counts like what the client sends. False: the client was told. */
@@ -265,15 +267,15 @@ static bool count_bytes(struct fe_imap *s, const struct url_item *item)
 {
 	struct urls *j = urls_of(s);
 
-	j->bytes += item->bytes.n;
+	j->operation.held += item->bytes.n;
 	if (item->bytes.n > fe_imap_frontend(s)->max_message ||
-	    j->bytes + s->cmd.raw.n > s->limits.messages + s->limits.line + s->limits.command) {
+	    j->operation.held + s->cmd.raw.n > s->limits.messages + s->limits.line + s->limits.command) {
 		fe_imap_end(s, "NO", "[TOOBIG] the message would be larger than a message may be");
 		return false;
 	}
-	if (imap_input_hold(&s->input, s->cmd.raw.n + j->bytes))
+	if (imap_input_hold(&s->input, s->cmd.raw.n + j->operation.held))
 		return true;
-	fe_imap_end(s, "NO", "[LIMIT] too many messages at once, try later");
+	fe_imap_end(s, "NO", FE_OVER_INFLIGHT);
 	return false;
 }
 
@@ -284,9 +286,7 @@ static void urls_tagged(struct fe_imap *s, const struct imap_response *r)
 	struct url_item *item = &j->items[j->at];
 	bool is_ok = bytes_equal_nocase_str(r->word, "OK");
 
-	if (!is_ok && s->cmd.c.verb != IMAP_URLFETCH && bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
-		fe_imap_end(s, "NO", "[UNAVAILABLE] a server has another master");
-	} else if (!is_ok && !is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH) {
+	if (!is_ok && (bytes_equal_str(r->code, "LIMIT") || (!is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH))) {
 		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
 		            arena_str(&s->cmd.arena, bytes_trim(r->rest)));
 	} else if (s->cmd.c.verb != IMAP_GENURLAUTH && s->cmd.c.verb != IMAP_RESETKEY && !item->has_bytes) {
@@ -299,11 +299,17 @@ static void urls_tagged(struct fe_imap *s, const struct imap_response *r)
 
 static void urls_lost(struct fe_imap *s, const char *why)
 {
+	struct urls *j = urls_of(s);
+
 	(void)why;
-	if (s->cmd.c.verb == IMAP_URLFETCH)
-		skip_missing(s);
-	else
+	if (s->cmd.c.verb != IMAP_URLFETCH) {
 		fe_imap_end(s, "NO", "[UNAVAILABLE] a server was lost");
+	} else if (!j->items[j->at].has_bytes) {
+		skip_missing(s);
+	} else {
+		j->at++;
+		ask_next(s);
+	}
 }
 
 static const struct fe_operation_kind url_kind = { .size = sizeof(struct urls),
@@ -351,7 +357,10 @@ static void ask_next(struct fe_imap *s)
 			fe_imap_end(s, "NO", "the URL names nothing that you may read");
 		return;
 	}
-	fe_imap_forward_to(s, j->items[j->at].server);
+	if (j->items[j->at].is_relative)
+		fe_operation_ask_selected(s);
+	else
+		fe_operation_ask(s, j->items[j->at].mailbox, j->items[j->at].server);
 }
 
 static bool has_unknown(const struct urls *j)
@@ -377,25 +386,42 @@ static bool is_at_one(const struct fe_imap *s, const struct urls *j)
 	return server[0] != '\0';
 }
 
+/* One server reads all URLs itself. */
+static enum fe_step forward_urls(struct fe_imap *s)
+{
+	const struct urls *j = urls_of(s);
+	struct bytes *names = arena_array(&s->cmd.arena, j->count + 1, sizeof(*names));
+	size_t count = 0;
+	enum fe_step step = FE_FORWARD;
+
+	for (; count < j->count; count++)
+		names[count] = j->items[count].mailbox;
+	if (!is_catenate(s))
+		(void)fe_imap_choose_for(s, names[0], j->items[0].server);
+	fe_operation_end(s);
+	if (is_catenate(s)) {
+		names[count++] = internal_name(s, &s->names, s->cmd.c.mailbox);
+		step = fe_to_message_target(s); /* which says so if the mailbox is not there */
+	}
+	if (step == FE_FORWARD)
+		fe_imap_choose_with(s, names, count);
+	return step;
+}
+
 enum fe_step fe_cmd_urls(struct fe_imap *s)
 {
 	struct urls *j = fe_operation_begin(s, &url_kind);
-	struct names names = s->names;
 	bool is_there = true;
 
 	collect_items(s, j);
 	if (is_catenate(s))
-		is_there = server_of(s, &names, s->cmd.c.mailbox, j->target);
+		is_there = fe_moved_locate(s, internal_name(s, &s->names, s->cmd.c.mailbox), j->target);
 	if (!s->cmd.has_synced && (!is_there || has_unknown(j)))
 		return FE_SYNC;
-	if (is_there && !is_at_one(s, j)) {
-		ask_next(s);
-		return FE_WAITS;
-	}
-	if (!is_catenate(s))
-		(void)fe_imap_choose(s, j->items[0].server);
-	fe_operation_end(s);
-	return is_catenate(s) ? fe_to_message_target(s) : FE_FORWARD; /* which says so if the mailbox is not there */
+	if (!is_there || is_at_one(s, j))
+		return forward_urls(s);
+	ask_next(s);
+	return FE_WAITS;
 }
 
 /* Without a mailbox: at each server that is known. */

@@ -21,6 +21,20 @@ static void wait_more(struct fe_imap *s)
 	timer_start(s->watch.timer, fe_wait_ms(&s->watch.wait, s->watch.deadline_ms, now), 0);
 }
 
+/* A server that the watched mailboxes have left is not waited for. */
+static void forget_unwatched(struct fe_imap *s)
+{
+	struct buffer watched = { 0 };
+	struct bytes rest = buffer_bytes(&s->watch.lost), word;
+
+	while (words_next(&rest, &word)) {
+		if (fe_notify_watches(s, word) && !bytes_has_word(buffer_bytes(&watched), word))
+			buffer_addf(&watched, "%.*s ", BYTES_FMT(word));
+	}
+	buffer_fini(&s->watch.lost);
+	s->watch.lost = watched;
+}
+
 /* Dial the servers that were lost; those that cannot be yet stay in the list. */
 static void look(void *arg)
 {
@@ -30,6 +44,7 @@ static void look(void *arg)
 	bool is_late = loop_now_ms(s->base.shard->loop) >= s->watch.deadline_ms;
 
 	fe_moved_follow(s);
+	forget_unwatched(s);
 	if (fe_has_selected(s) && s->selected.link == NULL &&
 	    !bytes_has_word(buffer_bytes(&s->watch.lost), bytes_of(s->selected.server))) {
 		buffer_add_str(&s->watch.lost, s->selected.server);

@@ -345,7 +345,8 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 
 void fe_managesieve_accept(struct conn *c, void *frontend)
 {
-	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_master_changed, fe_sieve_describe };
+	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_master_changed, fe_sieve_describe,
+		                                       NULL };
 	static const struct managesieve_role hooks = { fe_sieve_logged_in, fe_sieve_command, fe_sieve_closed, false };
 	struct frontend *fe = frontend;
 	const struct line_server server = {

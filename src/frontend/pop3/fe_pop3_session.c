@@ -57,7 +57,7 @@ static void master_changed(struct fe_session *base, const char *server)
 		pop3_link_master_changed(s->link);
 }
 
-static const struct fe_session_class session_class = { notice, master_changed, describe };
+static const struct fe_session_class session_class = { notice, master_changed, describe, NULL };
 
 /* ---- the way to the INBOX ---- */
 

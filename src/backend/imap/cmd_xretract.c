@@ -1,0 +1,85 @@
+/* XRETRACT mailbox set "uidvalidity" "mailboxid": a frontend removes the messages that a failed COPY, MOVE or REPLACE
+ * has added. The user's rights do not matter, since the messages should never have been there. */
+#include <string.h>
+
+#include "answer.h"
+#include "dispatch.h"
+
+static bool has_object_id(const struct session *s, const struct mailbox *m, struct bytes id)
+{
+	struct buffer own = { 0 };
+	bool has;
+
+	session_mailbox_id(s, m, &own);
+	has = bytes_equal(buffer_bytes(&own), id);
+	buffer_fini(&own);
+	return has;
+}
+
+/* The mailbox NAME, or the one with ID if it has been renamed; an empty ID is not known. 0: there is none. */
+static mailbox_id_t find_copies(const struct session *s, struct store_view *v, struct bytes name, uint64_t uidvalidity,
+                                struct bytes id)
+{
+	struct view_names it;
+	struct mailbox m;
+	struct fault why;
+	mailbox_id_t found = 0, next;
+
+	if (store_view_mailbox(v, name, &m, &why) == STORE_OK && m.uidvalidity == uidvalidity &&
+	    (id.n == 0 || has_object_id(s, &m, id)))
+		return m.id;
+	if (id.n == 0)
+		return 0;
+	store_view_names(v, BYTES_NONE, &it);
+	while (found == 0 && view_names_next(&it, &name, &next)) {
+		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, next, &m, &why) == STORE_OK &&
+		    m.uidvalidity == uidvalidity && has_object_id(s, &m, id))
+			found = next;
+	}
+	view_names_end(&it);
+	return found;
+}
+
+static void retracted(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+
+	session_resume(s, answer_result(s, s->cmd, sub));
+}
+
+enum cmd_step cmd_xretract(struct session *s, struct command *cmd)
+{
+	struct seqset *set = &cmd->c.set;
+	struct submission *sub;
+	struct uid_range *uids;
+	struct store_view *v;
+	struct bytes name;
+	uint64_t uidvalidity;
+	mailbox_id_t mailbox;
+	size_t count = 0;
+
+	if (!s->identity.is_proxy)
+		return answer_bad(cmd, "only frontends may");
+	if (cmd->c.word_count != 2 || !bytes_to_u64(cmd->c.words[0], UINT32_MAX, &uidvalidity) || set->has_star ||
+	    set->is_saved)
+		return answer_bad(cmd, "expected UIDs, a UIDVALIDITY and a MAILBOXID");
+	if (!session_name(s, cmd, cmd->c.mailbox, &name) || (v = session_view(s, cmd)) == NULL)
+		return CMD_DONE;
+	mailbox = find_copies(s, v, name, uidvalidity, cmd->c.words[1]);
+	store_view_close(&v);
+	if (mailbox == 0)
+		return answer_store_result(s, cmd, STORE_NO_MAILBOX, true);
+	seqset_resolve(set, UINT32_MAX);
+	sub = submission_new(&s->client);
+	uids = arena_array(&sub->arena, set->count, sizeof(*uids));
+	for (size_t i = 0; i < set->count; i++) {
+		uids[i] = (struct uid_range){ set->ranges[i].first, set->ranges[i].last };
+		count += (size_t)(uids[i].last - uids[i].first) + 1;
+	}
+	sub->intent = (struct intent){
+		.op = INTENT_EXPUNGE,
+		.expunge = { .mailbox = mailbox, .uids = uids, .uid_count = set->count, .most = count }
+	};
+	client_submit(&s->client, sub, retracted);
+	return CMD_WANT_COMMIT;
+}

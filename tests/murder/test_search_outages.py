@@ -88,7 +88,7 @@ def test_a_server_that_is_gone_is_not_left_out_silently(murder):
 
 
 def test_a_server_lost_in_the_midst_of_its_answer(murder):
-    """It has told of one mailbox, and is at the large messages of the next: nothing is told twice, and what is missing is said."""
+    """It has told of one mailbox, and is at the large messages of the next: the next master searches the rest, and no result comes twice."""
     c = murder.imap("mary")
     assert c.create("Large")[0] == "OK" and c.setacl("Large", "fred", "lr")[0] == "OK"
     for i in range(2):
@@ -112,7 +112,7 @@ def test_a_server_lost_in_the_midst_of_its_answer(murder):
         assert line.startswith(b"*"), line
     murder.kill(old)
     lines, done = lines_until(c, b"m")
-    assert done.startswith(b"m NO [UNAVAILABLE]") and b"not all mailboxes were searched" in done and lines == [], (lines, done)
+    assert done.startswith(b"m OK") and searched_in(lines) == [b"Other Users/mary/Large"], (lines, done)
     wait_for(all_three, "all are searched at the new master", 20)
     c.logout()
     murder.revive(old)

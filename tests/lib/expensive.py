@@ -127,7 +127,8 @@ def imap_commands(run, url):
         read('XSESSIONS "LIST"', user="admin"),
         read(f"XFER Many {'s' * 200}", expect="NO"),
         # Only daemons may use the rest.
-        *(read(f"{internal} " + many('"{}"', 5), expect="BAD|NO") for internal in ("XAUTOCREATE", "XCARRY", "XFILE", "XOPERATION", "XPEER", "XRESUME")),
+        *(read(f"{internal} " + many('"{}"', 5), expect="BAD|NO")
+          for internal in ("XAUTOCREATE", "XCARRY", "XFILE", "XOPERATION", "XPEER", "XRESUME", "XRETRACT")),
     ]
 
 

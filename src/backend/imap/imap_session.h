@@ -91,14 +91,13 @@ struct session {
 	struct command *cmd;       /* NULL: none; owned */
 	struct list ahead;         /* APPENDs that have begun behind CMD, oldest first; owned */
 	size_t ahead_count, ahead_bytes;
-	unsigned bad;      /* refused commands in a row */
-	unsigned features; /* enum imap_feature: what the client enabled */
-	bool is_ready;     /* greeted */
-	bool is_leaving;   /* good-bye once the command at hand is done */
-	bool is_running;   /* session_run() is on the stack */
-	bool has_eof;      /* the client sends no more: close once it has its answers */
-	bool is_turn_posted;
-	bool has_yielded; /* the next command waits for the session's turn */
+	unsigned bad;        /* refused commands in a row */
+	unsigned features;   /* enum imap_feature: what the client enabled */
+	bool is_ready;       /* greeted */
+	bool is_leaving;     /* good-bye once the command at hand is done */
+	bool is_running;     /* session_run() is on the stack */
+	bool has_eof;        /* the client sends no more: close once it has its answers */
+	bool has_yielded;    /* the next command waits for the session's turn */
 	bool is_in_response; /* session_write_piece() has sent a part of one */
 	bool collects_news;  /* what is written goes to NEWS: ticket.h */
 	struct buffer news;

@@ -9,6 +9,7 @@
 #include "user_part.h"
 
 struct transfer {
+	size_t omissions; /* user_part.c logs each */
 	struct shard *shard;
 	uint64_t client;
 };
@@ -61,9 +62,9 @@ bool long_name_transfer(struct session *s)
 	if (starts) {
 		struct transfer *t = must_alloc(sizeof(*t));
 
-		*t = (struct transfer){ s->client.shard, s->client.id };
+		*t = (struct transfer){ .shard = s->client.shard, .client = s->client.id };
 		s->client.waiting++;
-		user_part_start(b, buffer_bytes(&from), buffer_bytes(&to), false, transferred, t);
+		user_part_start(b, buffer_bytes(&from), buffer_bytes(&to), false, &t->omissions, transferred, t);
 	}
 	buffer_fini(&long_name);
 	buffer_fini(&from);

@@ -73,7 +73,7 @@ def imap_commands(run, url):
         read("ENABLE " + many("X{}", 9999) + " QRESYNC"),
         read("NOOP", small, times=200),
         read("CHECK", small, times=200),
-        read("IDLE\r\nDONE", small),
+        Command("imap", "IDLE", "DONE", (*small, "IDLE")),
         read("UNSELECT", small),
         read("SELECT Many", is_stable=False, times=20),
         read("EXAMINE Many (CONDSTORE)", is_stable=False, times=20),
@@ -200,7 +200,7 @@ def commands(run, url):
 class Session:
     """A client of any of the protocols. It keeps a digest of the answers, as they may be very large."""
 
-    SUCCESS = {"imap": "OK", "pop3": r"\+OK", "lmtp": "[23]", "sieve": "OK"}
+    SUCCESS = {"imap": r"OK|\+ ", "pop3": r"\+OK", "lmtp": "[23]", "sieve": "OK"}
 
     def __init__(self, frontend, protocol, user):
         self.protocol, self.socket = protocol, socket.create_connection(("127.0.0.1", getattr(frontend, protocol)), 120)
@@ -211,7 +211,7 @@ class Session:
             self.ok({"imap": f"AUTHENTICATE PLAIN {secret}", "pop3": f"AUTH PLAIN {secret}", "sieve": f'AUTHENTICATE "PLAIN" "{secret}"'}[protocol])
 
     def encode(self, text):
-        return (("t " if self.protocol == "imap" else "") + text + "\r\n").encode()
+        return (("t " if self.protocol == "imap" and text != "DONE" else "") + text + "\r\n").encode()
 
     def line(self):
         """The next line; its literals go into the digest only."""
@@ -231,7 +231,7 @@ class Session:
                 while (line := self.stream.readline()) not in (b".\r\n", b""):
                     self.digest.update(line)
             return status.decode()
-        is_last = re.compile({"imap": rb"t ", "lmtp": rb"\d\d\d ", "sieve": rb"OK|NO|BYE"}[self.protocol]).match
+        is_last = re.compile({"imap": rb"t |\+ ", "lmtp": rb"\d\d\d ", "sieve": rb"OK|NO|BYE"}[self.protocol]).match
         while not is_last(line := self.line()):
             self.untagged = line
             if not line.startswith(b"* OK"):  # progress reports

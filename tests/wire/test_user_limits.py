@@ -188,7 +188,8 @@ def test_the_status_has_only_the_code_of_a_reply(m):
 @pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 def test_a_script_waits_for_its_users_groups(tmp_path):
     ldap = Slapd()
-    (tmp_path / "script").write_text('require "fileinto"; fileinto "Shared Folders/team";')
+    (tmp_path / "script").write_text('require ["fileinto", "envelope", "subaddress"];'
+                                     'if envelope :detail "to" "junk" { discard; } else { fileinto "Shared Folders/team"; }')
     m = Murder(users=["bob", "cleo"], limits={
         "auth_mech": "pts", "ldap_uri": f"ldap://127.0.0.1:{ldap.port}/", "ldap_base": "dc=example", "ldap_member_base": "dc=example",
         "ldap_member_method": "filter", "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD,
@@ -200,7 +201,9 @@ def test_a_script_waits_for_its_users_groups(tmp_path):
         wait_for(lambda: deliver(m, "bob") == 250, "the message is accepted")
         assert (count(c, "team"), count(c, "user/bob")) == (1, 0)
         ldap.stop()
-        assert (deliver(m, "cleo"), count(c, "user/cleo")) == (451, 0)
+        with contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as lmtp:
+            replies = lmtp.deliver("far@example.org", ["cleo+junk", "cleo"], b"Message-ID: <both@x>\r\n\r\n")
+        assert ([code for code, _ in replies], count(c, "user/cleo")) == ([451, 451], 0)
     finally:
         m.stop()
         ldap.stop()

@@ -74,7 +74,7 @@ static bool run_for(struct delivered_to *t, bool may_block)
 		(void)fault_set(&t->filter->why, FAULT_CLIENT, "the script has not come to a decision in %d runs",
 		                RUNS_MOST);
 	t->state = outcome == FILTER_DECIDED ? TO_DECIDED : outcome == FILTER_FAILED ? TO_FAILED : TO_RUN;
-	if (t->state != TO_RUN && t->filter->lacks_groups)
+	if (t->state != TO_RUN && t->filter->lacks_groups && t->runs <= RUNS_MOST)
 		t->state = TO_AWAIT_GROUPS;
 	return outcome != FILTER_WANTS_POOL;
 }
@@ -168,6 +168,18 @@ static void groups_polled(void *arg)
 	filtering_step(x);
 }
 
+/* Defers all of the user's addresses: once one is journaled, the others would count as delivered when they come again.
+ */
+static void defer_user(struct filtering *x, struct bytes user)
+{
+	for (size_t i = 0; i < x->count; i++) {
+		if (x->to[i].state != TO_DONE && bytes_equal(x->recipients[i].user, user)) {
+			x->recipients[i].is_deferred = true;
+			x->to[i].state = TO_DONE;
+		}
+	}
+}
+
 /* Runs T's scripts again once its groups are known, or defers T at the deadline. False: filtering_step() follows. */
 static bool await_groups(struct filtering *x, struct delivered_to *t)
 {
@@ -181,8 +193,7 @@ static bool await_groups(struct filtering *x, struct delivered_to *t)
 	if (are_known) {
 		t->state = TO_RUN;
 	} else if (clock_mono_ms() >= x->groups_deadline_ms) {
-		x->recipients[t - x->to].is_deferred = true;
-		t->state = TO_DONE;
+		defer_user(x, t->filter->user);
 	} else {
 		x->groups_timer = timer_new(loop_current(), groups_polled, x);
 		timer_start(x->groups_timer, GROUPS_POLL_MS, 0);

@@ -21,6 +21,7 @@ struct intent_origin *client_origin(const struct client *c, struct arena *a)
 		c->class->describe(c, o);
 	o->id = arena_copy(a, o->id);
 	o->user = arena_copy(a, o->user);
+	o->authcid = arena_copy(a, o->authcid);
 	o->client = arena_copy(a, bytes_of(c->peer[0] != '\0' || c->conn == NULL ? c->peer : conn_peer(c->conn)));
 	if (c->has_operation) {
 		char session[TRACE_ID_SIZE];

@@ -49,12 +49,18 @@ static void submit(struct backend *b, size_t partition, struct member_request *r
 	(void)pthread_rwlock_unlock(&b->member_lock);
 }
 
+static bool is_by_admin(const struct backend *b, const struct intent_origin *o)
+{
+	return (o->user.n > 0 && auth_is_any_admin(b->cfg, o->user)) ||
+	       (o->authcid.n > 0 && auth_is_any_admin(b->cfg, o->authcid));
+}
+
 void backend_submit(struct backend *b, struct member_request *r)
 {
 	const struct intent_origin *origin = r->intent->origin;
 
 	/* Existing data arrives by way of administrators and of the server itself, and must never be refused. */
-	if (origin != NULL && (origin->user.n == 0 || !auth_is_any_admin(b->cfg, origin->user)))
+	if (origin != NULL && !is_by_admin(b, origin))
 		r->intent->limits = b->limits->user;
 	submit(b, b->stores->count == 1 ? 0 : PARTITION_NONE, r, false);
 }

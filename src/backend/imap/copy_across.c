@@ -285,6 +285,8 @@ static enum store_result fill_batch(struct session *s, struct store_view *v, acl
 
 	if (result != STORE_OK)
 		return result;
+	if (s->cmd->c.verb == IMAP_MOVE)
+		in->moved_from = arena_copy(a, from.name);
 	in->messages = b->messages = arena_array(a, most, sizeof(*b->messages));
 	b->bodies = arena_array(a, most, sizeof(*b->bodies));
 	for (size_t i = x->at; i < x->count && b->count < most && b->bytes < x->batch_bytes; i++) {

@@ -337,6 +337,8 @@ static void describe_imap(const struct client *c, struct intent_origin *o)
 
 	if (s->identity.user != NULL)
 		o->user = bytes_of(s->identity.user);
+	if (s->identity.authcid != NULL && !s->identity.is_proxy)
+		o->authcid = bytes_of(s->identity.authcid);
 	if (s->cmd != NULL && s->cmd->c.row != NULL) {
 		o->via = bytes_of(s->cmd->c.row->name);
 		o->began_ns = s->cmd->started_ns;

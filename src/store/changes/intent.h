@@ -240,7 +240,8 @@ struct intent_place {
 	 * then, also when the command is sent again. */
 	struct uid_range *origins;
 	size_t origin_count;
-	bool has_more; /* the command has another batch; kept as answer.has_more */
+	struct bytes moved_from; /* the mailbox that a MOVE takes them from; else empty */
+	bool has_more;           /* the command has another batch; kept as answer.has_more */
 };
 
 /* Set, add or take flags. answer.uids: the messages that changed (a message that had them already gets no new modseq);
@@ -433,7 +434,8 @@ struct intent_answer {
 /* Who wants it, for the log (docs/trace.md). Any text may be empty. */
 struct intent_origin {
 	struct bytes id, user, client, via, sender, msgid, queue, job;
-	uint64_t began_ns; /* clock_mono_ns() */
+	struct bytes authcid; /* who has logged in as USER, unless that was a proxy */
+	uint64_t began_ns;    /* clock_mono_ns() */
 };
 
 struct intent {

@@ -85,6 +85,11 @@ static enum store_result check_place(struct store *s, const struct intent_place 
 			return limit_reached(s, "too many bytes of annotations for one command", NULL, PLACE_HEAD_MAX);
 		limit_add_changes(&growth, &in->messages[i].attributes);
 	}
+	if (in->moved_from.n > 0) { /* only what gets another owner is growth */
+		growth.private = 0;
+		if (index_usage_owner(in->moved_from) == index_usage_owner(in->target))
+			growth.shared = 0;
+	}
 	result = find_mailbox(s, in->target, to);
 	out->no_target = result == STORE_NO_MAILBOX;
 	if (result == STORE_OK)

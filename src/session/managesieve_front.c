@@ -201,7 +201,7 @@ static bool front_await(struct managesieve_front *f, uint64_t size)
 
 	f->awaits_script = size > MANAGESIEVE_LINE_MAX;
 	if (size > MANAGESIEVE_FRAME_MAX) {
-		f->refusal = "NO (QUOTA/MAXSIZE) \"the script is too large\"";
+		f->refusal = "NO (QUOTA/MAXSIZE) \"the script is too large (limit: sieve_maxscriptsize)\"";
 	} else if (f->awaits_script && (no_room = conn_admit_input(f->line.conn)) != NULL) {
 		f->no_room = no_room;
 	} else {

@@ -4,6 +4,7 @@
 #include "ask_directory.h"
 #include "selected.h"
 #include "dispatch.h"
+#include "limit.h"
 #include "mailbox_op.h"
 #include "operation.h"
 #include "user_command.h"
@@ -75,7 +76,8 @@ static enum cmd_step delete_user(struct session *s, struct command *cmd, const s
 	names = tree(cmd, v, internal, &count);
 	store_view_close(&v);
 	if (count > DELETE_MAX)
-		return answer_no(cmd, "LIMIT", "too many mailboxes at once");
+		return limit_answer(s, cmd,
+		                    &(struct limit_hit){ "too many mailboxes for one command", NULL, DELETE_MAX });
 	return delete (s, names, count);
 }
 

@@ -6,6 +6,7 @@
 #include "ask_directory.h"
 #include "create_check.h"
 #include "dispatch.h"
+#include "limit.h"
 #include "mailbox_op.h"
 #include "operation.h"
 #include "placement.h"
@@ -27,7 +28,8 @@ struct renaming {
 	struct rename_pair *pairs;
 	struct bytes *acls;
 	size_t count;
-	bool is_over, has_clash;
+	struct limit_hit limit; /* that is exceeded, if it has a reason */
+	bool has_clash;
 	bool is_withheld; /* the user may not give one of them another owner */
 };
 
@@ -57,9 +59,10 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 	while (view_names_next(&it, &name, &id))
 		cap += bytes_equal(name, from) || names_is_below(name, from);
 	view_names_end(&it);
-	r->is_over = cap > RENAME_MAX;
-	if (r->is_over)
+	if (cap > RENAME_MAX) {
+		r->limit = (struct limit_hit){ "too many mailboxes for one command", NULL, RENAME_MAX };
 		return;
+	}
 	r->pairs = arena_array(&cmd->arena, cap, sizeof(*r->pairs));
 	r->acls = arena_array(&cmd->arena, cap, sizeof(*r->acls));
 	store_view_names(v, from, &it);
@@ -70,7 +73,8 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 			continue;
 		buffer_add(&b, to);
 		buffer_add(&b, bytes_from(name, from.n));
-		r->is_over = r->is_over || b.n > NAMES_MAX;
+		if (b.n > NAMES_MAX)
+			r->limit = (struct limit_hit){ "a new name has too many bytes", NULL, NAMES_MAX };
 		r->pairs[r->count].from = arena_copy(&cmd->arena, name);
 		r->pairs[r->count].to = arena_copy(&cmd->arena, buffer_bytes(&b));
 		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK) {
@@ -99,8 +103,8 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 {
 	struct mailbox_op *op;
 
-	if (r->is_over)
-		return answer_no(cmd, "LIMIT", "too many mailboxes, or too long a name");
+	if (r->limit.reason != NULL)
+		return limit_answer(s, cmd, &r->limit);
 	if (r->count == 0)
 		return answer_no(cmd, "NONEXISTENT", "no such mailbox");
 	if (r->is_withheld)

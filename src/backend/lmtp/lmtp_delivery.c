@@ -264,7 +264,7 @@ void lmtp_body_ended(struct lmtp_session *s)
 		/* It has had its reply. */
 	} else if (s->is_over) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-		reply_all(s, "552 5.3.4 message too large");
+		reply_all(s, "552 5.3.4 the message is larger than maxmessagesize");
 	} else if (s->is_tight) {
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 		reply_all(s, arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));

@@ -39,7 +39,7 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_say(s, "501 5.5.4 XROOST-CLIENT= wants an IP address");
 	} else if (cmd->size > s->client.backend->limits->max_message) {
 		lmtp_name_delivery(s, cmd);
-		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 message too large");
+		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 the message is larger than maxmessagesize");
 		lmtp_reset(s);
 	} else {
 		s->has_mail = true;
@@ -101,7 +101,7 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_say(s, "503 5.5.1 MAIL first");
 	} else if (s->recipient_count >= config_number(b->cfg, "lmtp_max_recipients")) {
 		atomic_fetch_add(&b->counters.limits_hit, 1);
-		lmtp_say(s, "452 4.5.3 too many recipients");
+		lmtp_say(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
 	} else {
 		take_recipient(s, cmd->address, cmd->ignores_quota, true);
 	}

@@ -7,7 +7,7 @@
 #include "sieve_records.h"
 #include "view_scripts.h"
 
-#define GLOBAL_SCRIPTS_MAX 1000
+#define GLOBAL_SCRIPTS_MAX 1000 /* also in the text of its refusal */
 
 _Static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
 
@@ -18,7 +18,6 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 		[STORE_GONE] = "NO (NONEXISTENT) \"there is no such script\"\r\n",
 		[STORE_EXISTS] = "NO (ALREADYEXISTS) \"another script has that name\"\r\n",
 		[STORE_CONFLICT] = "NO (ACTIVE) \"the active script cannot be deleted\"\r\n",
-		[STORE_LIMIT] = "NO (QUOTA/MAXSCRIPTS) \"you may not have more scripts\"\r\n",
 		[STORE_OVER_QUOTA] = "NO (QUOTA) \"your quota has no room for the script\"\r\n",
 		[STORE_NO_SPACE] = "NO (TRYLATER) \"the server's disk is full\"\r\n",
 		[STORE_BAD] =
@@ -29,7 +28,11 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 	if (result == STORE_OVER_QUOTA)
 		atomic_fetch_add(&s->client.backend->counters.over_quota, 1);
-	if (answers[result] != NULL)
+	if (result == STORE_LIMIT)
+		managesieve_answer(&s->front, "NO (QUOTA/MAXSCRIPTS)",
+		                   s->inbox.n > 0 ? "too many scripts (limit: sieve_maxscripts)"
+		                                  : "too many global scripts (limit: 1000)");
+	else if (answers[result] != NULL)
 		managesieve_answer_lines(&s->front, bytes_of(answers[result]));
 	else if (result == STORE_NO_MAILBOX)
 		line_session_end(&s->front.line, "BYE \"you have no INBOX here\"");
@@ -50,7 +53,7 @@ static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
 	if (size <= scripts_config(s->client.backend)->max_script_size && size <= SCRIPT_TEXT_MAX)
 		return true;
 	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large");
+	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large (limit: sieve_maxscriptsize)");
 	return false;
 }
 

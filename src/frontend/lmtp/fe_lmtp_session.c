@@ -247,7 +247,7 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	if (!s->has_mail) {
 		reply(s, "503 5.5.1 MAIL first");
 	} else if (s->rcpt_count >= config_number(fe_of(s)->config, "lmtp_max_recipients")) {
-		reply(s, "452 4.5.3 too many recipients");
+		reply(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
 	} else if (!locations_is_ready(fe_of(s)->locations)) {
 		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox list is not there yet");
 	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, server)) == LOCATIONS_NONE) {

@@ -27,7 +27,7 @@ void groups_close(struct groups **g);
 bool groups_are_known(struct groups *g, struct bytes user);
 /* The same, but false while the source is down and has never answered for USER. */
 bool groups_are_cached(struct groups *g, struct bytes user);
-/* Read `groups_file` again if it has changed. G may be NULL. */
+/* Read `groups_file` again if it has changed or was refused last time. G may be NULL. */
 void groups_refresh(struct groups *g);
 /* For those who look at lists of rights; lent for the life of G. NULL for NULL. */
 const struct acl_groups *groups_for_rights(struct groups *g);

@@ -80,21 +80,27 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 	       a->st_ino == b->st_ino && a->st_size == b->st_size;
 }
 
-static void look_again(struct groups_file *f)
+/* IS_RETRY: read the file even if it has not changed. */
+static void look_again(struct groups_file *f, bool is_retry)
 {
 	uint64_t now = clock_mono_ms();
 	struct map fresh = { 0 };
 	struct fault why;
 	struct stat st;
+	bool is_changed;
 
-	if (now - f->looked_ms < LOOK_AGAIN_MS)
+	if (!is_retry && now - f->looked_ms < LOOK_AGAIN_MS)
 		return;
 	f->looked_ms = now;
-	if (stat(f->path, &st) != 0 || is_same_file(&st, &f->seen))
+	if (stat(f->path, &st) != 0)
+		st = (struct stat){ 0 };
+	is_changed = !is_same_file(&st, &f->seen);
+	if (!is_changed && !is_retry)
 		return;
 	f->seen = st;
 	if (!load(f, &fresh, &why)) {
-		log_event(LOG_ERROR, "groups.file.unreadable", LOG_FAULT(&why));
+		if (is_changed)
+			log_event(LOG_ERROR, "groups.file.unreadable", LOG_FAULT(&why));
 		reload_state_set(RELOAD_GROUPS, f->path);
 		return;
 	}
@@ -134,7 +140,7 @@ void groups_file_close(struct groups_file **fp)
 void groups_file_refresh(struct groups_file *f)
 {
 	(void)pthread_mutex_lock(&f->lock);
-	look_again(f);
+	look_again(f, reload_state_is_refused(RELOAD_GROUPS));
 	(void)pthread_mutex_unlock(&f->lock);
 }
 
@@ -145,7 +151,7 @@ bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes use
 
 	write_key(f->config, group, user, &key);
 	(void)pthread_mutex_lock(&f->lock);
-	look_again(f);
+	look_again(f, false);
 	has = map_get(&f->members, buffer_bytes(&key)) != NULL;
 	(void)pthread_mutex_unlock(&f->lock);
 	buffer_fini(&key);

@@ -51,6 +51,24 @@ def test_a_broken_users_file_is_noticed_without_a_login(m, replacement):
     wait_problems(m.first)
 
 
+def test_a_broken_or_missing_groups_file_is_noticed_without_a_login(m):
+    m.expect_event("groups.file.unreadable")
+    front, groups = m.frontends[0], pathlib.Path(m.dir, "groups")
+
+    def replace(text):
+        pathlib.Path(m.dir, "groups.new").write_text(text)
+        os.rename(m.dir + "/groups.new", groups)
+    replace("staff: fred\n")
+    assert front.stop() == 0
+    front.values["groups_file"] = str(groups)
+    wait_for(front.start().has_started, "the frontend is back")
+    for damage in lambda: replace("no colon on this line\n"), groups.unlink:
+        damage()
+        assert f"groups_file ({groups})" in wait_problems(front, ("reload_refused", front.name))["reload_refused", front.name]
+        replace("staff: fred bob\n")
+        wait_problems(front)
+
+
 def test_mail_is_deferred_until_its_recipient_gets_some(m):
     front = m.frontends[0]
     admin = m.imap("admin", member=front)

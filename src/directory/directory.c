@@ -77,7 +77,10 @@ static void status_json(void *arg, struct buffer *to)
 	}
 	json_key_string(to, "store", bytes_of(config_string(d->config, "directory_store")));
 	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
-	json_key_bool(to, "expects_frontends", !d->is_follower && config_word(d->config, "proxyservers", 0, &word));
+	/* With etcd, Cyrus frontends may follow another mupdate server, which this one cannot see. */
+	json_key_bool(to, "expects_frontends",
+	              !d->is_follower && !dir_store_is_etcd(d->config) &&
+	                      config_word(d->config, "proxyservers", 0, &word));
 	role_facts_json(d->role, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	json_sep(to);

@@ -135,13 +135,15 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 }
 
 /* No frontend of Roost is known. Those of Cyrus follow the mupdate server's list, and a site without any has no
- * `proxyservers`, or users who log in at the backends. */
+ * `proxyservers`, or users who log in at the backends. Earlier versions do not report those logins. */
 static void judge_lack_of_frontends(struct health *h)
 {
 	if (!health_flag(h->mupdate->page, "expects_frontends") || health_number(h->mupdate->page, "followers") > 0)
 		return;
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
-		if (health_number(d->page, "user_logins") > 0)
+		const json_t *logins = json_object_get(d->page, "user_logins");
+
+		if (d->role == HEALTH_MEMBER && d->page != NULL && (logins == NULL || json_integer_value(logins) > 0))
 			return;
 	}
 	health_add(h, (struct health_problem){

@@ -29,6 +29,7 @@
 #define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
 #define TOOK_OVER(ago) "'last_failover':{'from':'a2','to':'a1','why':'silent','ago_s':" #ago "}"
 #define ALONE "'a':{'in_sync':'a1'}"
+#define NO_FRONTEND "'f1':null,'f2':null", SAYS("a2", "'user_logins':0")
 #define NO_DIRECTORY \
 	SAYS("a1", "'directory':'x'"), SAYS("a2", "'directory':'x'"), SAYS("f1", "'directory':false"), \
 		SAYS("f2", "'directory':false")
@@ -111,18 +112,22 @@ static const struct row {
 	  "w mail_deferred murder;",
 	  "for 2 recipients" },
 	{ "no frontend",
-	  { "'f1':null,'f2':null", SAYS("mupdate", "'expects_frontends':true") },
+	  { NO_FRONTEND, SAYS("mupdate", "'expects_frontends':true"), SAYS("a1", "'user_logins':0") },
 	  "c no_frontend murder;",
 	  "" },
 	{ "frontends of Cyrus",
-	  { "'f1':null,'f2':null", SAYS("mupdate", "'expects_frontends':true,'followers':1") },
+	  { NO_FRONTEND, SAYS("mupdate", "'expects_frontends':true,'followers':1"), SAYS("a1", "'user_logins':0") },
 	  "",
 	  "" },
 	{ "direct logins",
-	  { "'f1':null,'f2':null", SAYS("mupdate", "'expects_frontends':true"), SAYS("a1", "'user_logins':1") },
+	  { NO_FRONTEND, SAYS("mupdate", "'expects_frontends':true"), SAYS("a1", "'user_logins':1") },
 	  "",
 	  "" },
-	{ "no proxyservers", { "'f1':null,'f2':null" }, "", "" },
+	{ "a released member may have direct logins",
+	  { NO_FRONTEND, SAYS("mupdate", "'expects_frontends':true") },
+	  "",
+	  "" },
+	{ "no proxyservers", { NO_FRONTEND, SAYS("a1", "'user_logins':0") }, "", "" },
 	{ "too old", { ALONE, NO_A2, SAYS("a2", "'format_level_needed':4") }, "w member_too_old a2;", "level 4" },
 	{ "remote", { ALONE, SAYS("a1", "'remote':'a2'") }, "", "" },
 	{ "released remote", { ALONE, SAYS("a1", "'remote':null"), SAYS("a2", "'remote':null") }, "", "" },

@@ -9,6 +9,7 @@ import signal
 
 import pytest
 
+from receiving import Receiving
 from roost import PASSWORD, Raw, free_port, http, wait_for
 from watched import WatchedMurder, get, problems
 
@@ -194,3 +195,30 @@ def test_commands_do_not_renew_the_deadline(m, role):
         assert user.cmd("NOOP")[1].startswith("OK")
         local_mta.send("NOOP\r\n")
         assert [local_mta.reply()[0] for _ in range(2)] == [220, 250]
+
+
+def test_csync_and_trace_have_a_deadline():
+    cluster = Receiving(["fred"], imap_login_timeout_s=2, trace_login_timeout_s=2)
+    try:
+        cluster.start()
+        cluster.wait_receiving()
+        member, plain = cluster.first, base64.b64encode(f"\0admin\0{PASSWORD}".encode()).decode()
+        with contextlib.ExitStack() as stack:
+            def connect(port, text, awaited):
+                c = stack.enter_context(contextlib.closing(Raw(port)))
+                c.send(text)
+                assert any(line.startswith(awaited) for line in iter(c.line, "")), awaited
+                return c
+            upgrade = "GET /trace HTTP/1.1\r\nHost: x\r\nUpgrade: roost-trace\r\n\r\n"
+            replicator = connect(member.csync, f"AUTHENTICATE PLAIN {plain}\r\n", "OK logged in")
+            tracer = connect(member.admin, upgrade, "Upgrade:")
+            tracer.send(f"AUTH PLAIN {plain}\r\n")
+            assert [tracer.line(), tracer.line()] == ["", "+OK"]
+            silent, talking = connect(member.csync, "", "* OK"), connect(member.admin, upgrade, "Upgrade:")
+            assert b"(trace_login_timeout_s)" in keep_talking({talking: "START\r\n"})[talking].splitlines()[-1]
+            assert "(imap_login_timeout_s)" in silent.line() and silent.line() == ""
+            replicator.send("NOOP\r\n")
+            tracer.send("QUIT\r\n")
+            assert replicator.line().startswith("OK") and tracer.line() == "+OK"
+    finally:
+        cluster.stop()

@@ -51,8 +51,8 @@ static void submit(struct backend *b, size_t partition, struct member_request *r
 
 static bool is_by_admin(const struct backend *b, const struct intent_origin *o)
 {
-	return (o->user.n > 0 && auth_is_any_admin(b->cfg, o->user)) ||
-	       (o->authcid.n > 0 && auth_is_any_admin(b->cfg, o->authcid));
+	return (o->user.n > 0 && auth_is_admin(b->cfg, o->user)) ||
+	       (o->authcid.n > 0 && auth_is_admin(b->cfg, o->authcid));
 }
 
 void backend_submit(struct backend *b, struct member_request *r)

@@ -66,8 +66,7 @@ static bool check_folders(const struct config *cfg, const char *key, struct faul
 		struct fault what;
 
 		if (!names_to_internal(&n, folder, &internal, &what) ||
-		    !names_is_owner(&n, buffer_bytes(&internal), n.user) ||
-		    !names_is_canonical(buffer_bytes(&internal)))
+		    !names_is_owner(&n, buffer_bytes(&internal), n.user))
 			ok = config_fault(cfg, key, why, "\"%.*s\" cannot be the name of a user's folder",
 			                  BYTES_FMT(folder));
 		else if (max > 0 && ++count > max)

@@ -82,6 +82,7 @@ layer_sources = files(
   'imap/session_ahead.c',
   'imap/session_command.c',
   'imap/session_input.c',
+  'imap/session_moved.c',
   'imap/session_receive.c',
   'imap/ticket.c',
   'imap/uid_block.c',

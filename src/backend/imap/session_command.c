@@ -14,7 +14,6 @@
 #include "inprogress.h"
 #include "limit.h"
 #include "log.h"
-#include "move_gate.h"
 #include "notify.h"
 #include "operation.h"
 
@@ -230,33 +229,6 @@ static unsigned state_bit(const struct session *s)
 	                                      : IMAP_ST_AUTHED;
 }
 
-/* Whether the command is about a mailbox that is another server's now: it is answered as by a former master, so a
- * frontend sends it there. */
-static bool has_moved(struct session *s, const struct command *cmd)
-{
-	const struct bytes names[] = { cmd->c.mailbox, cmd->c.target };
-	struct buffer internal = { 0 };
-	struct fault why;
-	bool has = false;
-
-	if (move_gate_is_idle(s->client.backend->move_gate) || cmd->c.verb == IMAP_LIST ||
-	    cmd->c.verb == IMAP_SUBSCRIBE || cmd->c.verb == IMAP_UNSUBSCRIBE)
-		return false;
-	if (cmd->c.verb == IMAP_LSUB) { /* subscriptions move with the INBOX */
-		names_inbox(&s->names, bytes_of(s->identity.user), &internal);
-		has = move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
-		buffer_fini(&internal);
-		return has;
-	}
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && !has; i++) {
-		buffer_clear(&internal);
-		has = names[i].n > 0 && names_to_internal(&s->names, names[i], &internal, &why) &&
-		      move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
-	}
-	buffer_fini(&internal);
-	return has;
-}
-
 enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 {
 	cmd_fn *handler;
@@ -272,7 +244,7 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		return s->identity.is_proxy ? answer_no(cmd, "XNOTMASTER", "not the master any more")
 		                            : answer_no(cmd, "UNAVAILABLE", "not the master any more");
 	}
-	if (s->state != SESSION_NOT_AUTHED && has_moved(s, cmd)) {
+	if (s->state != SESSION_NOT_AUTHED && session_names_moved(s, cmd)) {
 		cmd->is_quiet = true;
 		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
 	}

@@ -32,6 +32,9 @@ void session_free_command(struct session *s);
  * first. */
 void session_leave_for(struct session *s, struct bytes command);
 
+/* session_moved.c. Whether CMD is about a mailbox that is on another server now. */
+bool session_names_moved(struct session *s, const struct command *cmd);
+
 /* session_ahead.c */
 /* Whether input is wanted though a command waits for its commit. */
 bool session_may_read_ahead(const struct session *s);

@@ -1,0 +1,103 @@
+/* session_moved.c - commands that name a mailbox which has moved to another server. They are answered as by a former
+ * master, so that a frontend whose list is behind sends them there and does not pass on an incomplete result. */
+#include "imap_url.h"
+#include "move_gate.h"
+#include "policy.h"
+#include "session_private.h"
+
+static bool has_name_moved(struct session *s, const struct names *n, struct bytes name)
+{
+	struct buffer internal = { 0 };
+	struct fault why;
+	const bool has = name.n > 0 && names_to_internal(n, name, &internal, &why) &&
+	                 move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
+
+	buffer_fini(&internal);
+	return has;
+}
+
+static bool has_inbox_moved(struct session *s)
+{
+	struct buffer internal = { 0 };
+	bool has;
+
+	names_inbox(&s->names, bytes_of(s->identity.user), &internal);
+	has = move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
+	buffer_fini(&internal);
+	return has;
+}
+
+static bool has_filter_moved(struct session *s, const struct mailbox_filter *f)
+{
+	bool has = (f->kind == FILTER_INBOXES || f->kind == FILTER_PERSONAL || f->kind == FILTER_SUBSCRIBED) &&
+	           has_inbox_moved(s);
+
+	for (size_t i = 0; i < f->name_count && !has; i++)
+		has = has_name_moved(s, &s->names, f->names[i]);
+	return has;
+}
+
+static bool has_url_moved(struct session *s, const struct command *cmd, struct bytes text)
+{
+	struct backend *b = s->client.backend;
+	struct names names = s->names;
+	struct buffer owner = { 0 };
+	struct arena a = { 0 };
+	struct imap_url u;
+	struct fault why;
+	bool has = false;
+
+	if (imap_url_parse(text, &b->limits->command, &a, &u, &why)) {
+		/* An authorized URL names the mailbox as its owner does. */
+		if (cmd->c.verb == IMAP_URLFETCH && u.access != URL_ACCESS_NONE && u.user.p != NULL) {
+			names_stored_user(&s->names, u.user, &owner);
+			names = backend_names(b, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
+			names_allow_domain_admin(&names);
+		}
+		names.is_utf8 = true;
+		has = has_name_moved(s, &names, u.mailbox);
+	}
+	buffer_fini(&owner);
+	arena_fini(&a);
+	return has;
+}
+
+static bool has_part_moved(struct session *s, const struct command *cmd, const struct append_message *m)
+{
+	bool has = false;
+
+	for (size_t i = 0; i < m->part_count && !has; i++)
+		has = m->parts[i].is_url && has_url_moved(s, cmd, m->parts[i].bytes);
+	return has;
+}
+
+bool session_names_moved(struct session *s, const struct command *cmd)
+{
+	const struct imap_command *c = &cmd->c;
+	bool has = false;
+
+	if (move_gate_is_idle(s->client.backend->move_gate))
+		return false;
+	switch (c->verb) {
+	case IMAP_SUBSCRIBE:
+	case IMAP_UNSUBSCRIBE:
+		return false;
+	case IMAP_LIST: /* a frontend asks for the special uses of the user's own mailboxes */
+		return s->identity.is_proxy && (c->list_options & LIST_SELECT_SPECIAL_USE) != 0 && has_inbox_moved(s);
+	case IMAP_LSUB: /* subscriptions move with the INBOX */
+		return has_inbox_moved(s);
+	case IMAP_ESEARCH:
+		for (size_t i = 0; i < c->filter_count && !has; i++)
+			has = has_filter_moved(s, &c->filters[i]);
+		return has;
+	case IMAP_GENURLAUTH: /* each URL is followed by a mechanism */
+	case IMAP_URLFETCH:
+		for (size_t i = 0; i < c->word_count && !has; i += c->verb == IMAP_GENURLAUTH ? 2 : 1)
+			has = has_url_moved(s, cmd, c->words[i]);
+		return has;
+	default:
+		for (size_t i = 0; i < c->message_count && !has; i++)
+			has = has_part_moved(s, cmd, &c->messages[i]);
+		return has || has_name_moved(s, &s->names, c->mailbox) || has_name_moved(s, &s->names, c->target);
+	}
+}

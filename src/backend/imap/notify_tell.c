@@ -7,6 +7,7 @@
 #include "selected.h"
 #include "imap_writer.h"
 #include "metadata.h"
+#include "move_gate.h"
 #include "notify_private.h"
 #include "status.h"
 
@@ -237,6 +238,8 @@ static bool tell_name(struct notify_mailbox *b, struct store_view *v, struct buf
 	bool is_wanted = (b->events & NOTIFY_MAILBOX_NAME) != 0, is_gone = (b->pending & PENDING_GONE) != 0;
 	struct bytes name = bytes_of(b->name);
 
+	if (is_gone && move_gate_has_moved(n->session->client.backend, name))
+		return false; /* it still exists, on another server */
 	if (is_gone && is_wanted && (b->pending & PENDING_NEW) == 0) {
 		notify_write_list(n->session, v, bytes_of(b->old_name != NULL ? b->old_name : b->name), NULL, NULL, to);
 		tell_parent(n, v, bytes_of(b->old_name != NULL ? b->old_name : b->name), to);

@@ -53,6 +53,11 @@ void fe_operation_ask(struct fe_imap *s, struct bytes place, const char *server)
 
 void fe_operation_ask_selected(struct fe_imap *s)
 {
+	if (!fe_has_selected(s)) { /* an orphan has lost it during another step */
+		s->cmd.operation->adds_messages = false;
+		s->cmd.operation->kind->lost(s, "the session has ended");
+		return;
+	}
 	(void)fe_to_selected(s);
 	begin_step(s);
 }

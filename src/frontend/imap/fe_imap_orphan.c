@@ -36,6 +36,8 @@ static void restart_step(struct fe_imap *s)
 		s->cmd.operation->kind->lost(s, "the session has ended");
 		return;
 	}
+	if (s->cmd.is_sent) /* it may have taken effect, even if the next attempt is refused */
+		s->cmd.losses++;
 	s->cmd.is_sent = false;
 	fe_moved_follow(s);
 	fe_imap_try(s);

@@ -54,7 +54,8 @@ void deferrals_note(struct bytes recipient, struct bytes reply)
 		struct deferral *d = &deferrals[hash % DEFERRAL_SLOTS];
 
 		d->recipient = hash;
-		d->until_ms = deferring_until_ms = now + DEFERRAL_MS;
+		d->until_ms = now + DEFERRAL_MS;
+		deferring_until_ms = d->until_ms;
 		(void)snprintf(d->reply, sizeof(d->reply), "%.*s", BYTES_FMT(reply));
 	} else {
 		clear_deferral(hash);

@@ -325,6 +325,30 @@ def test_data_under_names_that_were_allowed_before():
         m.stop()
 
 
+def test_seen_state_of_the_short_name_survives_the_transfer():
+    m = Murder(users=["vera@main.test", "vera"], limits={"virtdomains": "off"}).start()
+    try:
+        admin = m.raw().login("admin")
+        for line in "CREATE user/vera", "CREATE News", "SETACL News anyone lrsi", "APPEND News {3+}\r\nx\r\n":
+            ok(admin.cmd(line))
+        short, long = m.raw().login("vera"), m.raw()
+        ok(short.cmd('SELECT "Shared Folders/News"'))
+        ok(short.cmd("STORE 1 +FLAGS (\\Seen)"))
+        long.line()
+        for line in (f"AUTHENTICATE PLAIN {plain('vera@main.test')}", 'SUBSCRIBE "Shared Folders/News"',
+                     'SETMETADATA "Shared Folders/News" (/private/comment "mine")'):
+            ok(long.cmd(line))
+        assert m.first.stop() == 0
+        m.first.values.update(DOMAINS)
+        m.first.start()
+        wait_for(lambda: m.imap("admin"), "the backend serves").logout()
+        vera = m.raw().login("vera")
+        assert ok(vera.cmd('LSUB "" "*"'))[0].endswith('News"')
+        assert "UNSEEN 0" in ok(vera.cmd('STATUS "Shared Folders/News" (UNSEEN)'))[0]
+    finally:
+        m.stop()
+
+
 def test_saslauthd_may_know_either_form():
     m = Murder(limits=DOMAINS)
     saslauthd = Fake(f"{m.dir}/mux")

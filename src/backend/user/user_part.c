@@ -235,7 +235,8 @@ static void add_steps(struct user_part *p)
 			(struct attribute_changes){ .at = plan->notes, .count = plan->note_count };
 	if (plan->place_count > 0 || plan->is_reader)
 		add_step(p, INTENT_USER)->intent.user = (struct intent_user){ p->change.from, p->change.to,
-			                                                      plan->places, plan->place_count };
+			                                                      plan->places, plan->place_count,
+			                                                      user_plan_joins_names(&p->change) };
 }
 
 /* What has the new name; the directory has it, and the old one not, unless a master died in between. */

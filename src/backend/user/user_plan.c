@@ -373,6 +373,11 @@ static void plan_places(struct store_view *v, const struct user_change *c, struc
 	view_everyone_end(&it);
 }
 
+bool user_plan_joins_names(const struct user_change *c)
+{
+	return c->config != NULL && c->to.n > 0 && c->to.n < c->from.n && user_name_same(c->config, c->from, c->to);
+}
+
 bool user_plan_make(struct store *store, const struct user_change *change, struct user_plan *p, struct fault *why)
 {
 	struct store_view *v = store_view_open(store, why);
@@ -383,8 +388,10 @@ bool user_plan_make(struct store *store, const struct user_change *change, struc
 	plan_mailboxes(v, change, p);
 	plan_acls(v, change, p);
 	plan_subscriptions(v, change, p);
-	plan_places(v, change, p);
-	p->is_reader = store_view_is_reader(v, change->from);
+	if (!user_plan_joins_names(change) || !store_view_is_reader(v, change->to)) {
+		plan_places(v, change, p);
+		p->is_reader = store_view_is_reader(v, change->from);
+	}
 	store_view_close(&v);
 	return true;
 }

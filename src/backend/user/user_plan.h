@@ -15,6 +15,9 @@ struct user_change {
 	bool purges;                     /* nothing is kept that could be had back */
 };
 
+/* Whether FROM is TO with the default domain. TO is in use then, and its seen state must not be replaced. */
+bool user_plan_joins_names(const struct user_change *c);
+
 /* All in ARENA. Each list is bounded: a plan that was carried out may leave something, which the next one has. */
 struct user_plan {
 	struct arena arena;

@@ -78,6 +78,7 @@ struct intent_user {
 		uint32_t uid;         /* 0: of the mailbox itself */
 	} * places;
 	size_t count;
+	bool spares_reader; /* nothing is done if TO has seen state, all of which would be replaced */
 };
 
 /* What attributes become, in that order. */

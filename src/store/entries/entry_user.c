@@ -117,6 +117,8 @@ static enum store_result run_user(struct store *s, struct intent *intent, struct
 		return STORE_CONFLICT;
 	if (!check_user(&e))
 		return STORE_BAD;
+	if (in->spares_reader && index_is_reader(s->turn.txn, in->to))
+		return STORE_OK;
 	e.mailboxes = arena_array(a, in->count, sizeof(*e.mailboxes));
 	e.uids = arena_array(a, in->count, sizeof(*e.uids));
 	for (size_t i = 0; i < in->count; i++) {

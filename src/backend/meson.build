@@ -55,6 +55,7 @@ layer_sources = files(
   'imap/column_read.c',
   'imap/context.c',
   'imap/copy_across.c',
+  'imap/crossing.c',
   'imap/create_check.c',
   'imap/dispatch.c',
   'imap/fetch_answer.c',

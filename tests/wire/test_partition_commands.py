@@ -216,16 +216,15 @@ def test_more_messages_than_a_batch_holds(direct):
     assert (status(c, "INBOX"), status(c, "Far")) == (0, 4096)
 
 
-@pytest.mark.parametrize("verb, left, arrived", [("COPY", [0, 1, 2], [9]), ("MOVE", [2], [9, 0, 1])])
-def test_refused_batch_leaves_nothing_twice(direct, verb, left, arrived):
-    c, session = direct.user(), session_id()
+@pytest.mark.parametrize("verb", ["COPY", "MOVE"])
+def test_refused_batch_leaves_nothing_twice(direct, verb):
+    c, session, left, arrived = direct.user(), session_id(), [0, 1, 2], [9]
     said(c, f"APPEND Far ({' '.join(f'k{i}' for i in range(64))}) {literal(mail(9))}")
     fill(c, "INBOX", 2, BATCH)
     said(c, f"APPEND INBOX (toomany) {literal(mail(2))}")
     assert Proxy(direct.port, c.name, "INBOX").once(session, 1, f"UID {verb} 1:3 Far")[1].startswith("NO [LIMIT]")
     assert (numbers(c, "Far"), numbers(c, "INBOX")) == (arrived, left)
-    if verb == "COPY":  # the last batch would fit, but the first two are gone
-        said(c, "STORE 3 FLAGS ()")
+    said(c, "STORE 3 FLAGS ()")  # the last batch would fit, but the first two are gone
     assert Proxy(direct.port, c.name, "INBOX").once(session, 1, f"UID {verb} 1:3 Far")[1].startswith("NO")
     assert (numbers(c, "Far"), numbers(c, "INBOX")) == (arrived, left)
 

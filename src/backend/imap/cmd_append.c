@@ -61,23 +61,13 @@ static enum cmd_step answer_replaced(struct session *s, struct command *cmd, con
 	return answer_ok(cmd, "replaced");
 }
 
-static void original_expunged(struct client *c, struct submission *sub)
+/* copy_done_fn */
+static enum cmd_step replaced_across(struct session *s, struct command *cmd, const struct intent_answer *a)
 {
-	struct session *s = (struct session *)c;
-
-	session_resume(s, sub->request.answer.result == STORE_OK ? answer_replaced(s, s->cmd, s->cmd->state)
-	                                                         : answer_result(s, s->cmd, sub));
-}
-
-/* The replacement is on another partition, as A says. */
-static void expunge_original(struct session *s, struct command *cmd, const struct intent_answer *a)
-{
-	struct intent_answer *kept = cmd->state = arena_zalloc(&cmd->arena, sizeof(*kept));
-
-	kept->uidvalidity = a->uidvalidity;
-	kept->new_uids = arena_alloc(&cmd->arena, sizeof(*kept->new_uids));
-	kept->new_uids[0] = a->new_uids[0];
-	copy_across_expunge(s, a->uids, a->uid_count, original_expunged);
+	if (a->new_uid_count == 0) /* the earlier attempt's record has expired */
+		return answer_store_result(s, cmd, STORE_CONFLICT, true);
+	learner_note_arrival(s, cmd, a);
+	return answer_replaced(s, cmd, a);
 }
 
 static void placed(struct client *c, struct submission *sub)
@@ -94,8 +84,6 @@ static void placed(struct client *c, struct submission *sub)
 		session_resume(s, answer_no(cmd, NULL, "the message to be replaced is gone"));
 	} else if (a->result != STORE_OK) {
 		session_resume(s, answer_result(s, cmd, sub));
-	} else if (a->uid_count > 0 && sub->intent.place.source == 0 && s->state == SESSION_SELECTED) {
-		expunge_original(s, cmd, a);
 	} else if (cmd->c.verb == IMAP_REPLACE) {
 		session_resume(s, answer_replaced(s, cmd, a));
 	} else {
@@ -164,6 +152,8 @@ static enum cmd_step submit(struct session *s, struct command *cmd, struct appen
 	if (ap->count > 1 || ap->replaced != 0) {
 		sub->intent.place.messages = ap->messages;
 		sub->intent.place.count = ap->count;
+		if (sub->intent.place.origin_count > 0)
+			return copy_across_replace(s, cmd, sub, replaced_across);
 		client_submit(&s->client, sub, placed);
 		return CMD_WANT_COMMIT;
 	}
@@ -446,6 +436,8 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	acl_rights_t rights;
 	size_t total = size_in_bytes(cmd);
 
+	if (cmd->is_repeated && cmd->c.verb == IMAP_REPLACE && b->stores->count > 1) /* it may be half done */
+		return copy_across_replace(s, cmd, NULL, replaced_across);
 	if (cmd->is_repeated)
 		return operation_repeat(s, INTENT_PLACE, placed);
 	cmd->state = ap;

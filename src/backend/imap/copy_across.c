@@ -1,26 +1,27 @@
 /* copy_across.c - a batch is put together on the session's loop, and its bytes are read on a pool thread. */
 #include "copy_across.h"
 
-#include <string.h>
-
 #include "answer.h"
 #include "arena_grow.h"
-#include "operation.h"
+#include "crossing.h"
+#include "inprogress.h"
 #include "quota.h"
 #include "selected.h"
 
 #define ACROSS_MESSAGES 4000
 #define ACROSS_BYTES (32u << 20)
 #define ACROSS_BATCHES 250 /* the steps of a command are counted in a byte */
+#define GATE_RETRY_MS 5
 
 /* In the command's arena. */
-struct crossing {
+struct copying {
+	struct crossing *crossing;
+	struct bytes target; /* internal name */
 	uint32_t *uids;
 	size_t count, at; /* those before AT are done with */
 	uint64_t batch_bytes;
-	uint8_t batches; /* that are done */
-	struct intent_answer sum;
-	size_t uid_cap, new_uid_cap;
+	struct submission *replacement; /* of REPLACE, until it is submitted */
+	struct timer *timer;            /* while it waits at the move gate */
 	copy_done_fn *done;
 };
 
@@ -37,142 +38,59 @@ struct crossing_batch {
 
 static enum cmd_step next_batch(struct session *s, struct command *cmd);
 
-static void add_uid_range(struct arena *a, struct uid_range **at, size_t *count, size_t *cap, struct uid_range more)
-{
-	if (*count > 0 && (*at)[*count - 1].last + 1 == more.first) {
-		(*at)[*count - 1].last = more.last;
-		return;
-	}
-	*at = arena_grow(a, *at, *count, cap, sizeof(**at));
-	(*at)[(*count)++] = more;
-}
-
 /* ---- the end ---- */
 
-static void submit_expunge(struct session *s, struct intent_expunge in, submission_fn *answered)
+static enum cmd_step settle(struct session *s, struct command *cmd)
 {
-	struct submission *sub = submission_new(&s->client);
-	struct uid_range *kept = arena_array(&sub->arena, in.uid_count, sizeof(*kept));
+	const struct copying *x = cmd->state;
 
-	in.uids = memcpy(kept, in.uids, in.uid_count * sizeof(*kept));
-	sub->intent = (struct intent){ .op = INTENT_EXPUNGE, .expunge = in };
-	client_submit(&s->client, sub, answered);
+	if (crossing_settle(x->crossing))
+		return CMD_WANT_COMMIT;
+	if (x->crossing->state == CROSSING_DONE)
+		return x->done(s, cmd, &x->crossing->sum);
+	return cmd->has_answer ? CMD_DONE : answer_no(cmd, NULL, "not all could be copied, so nothing was");
 }
 
-void copy_across_expunge(struct session *s, const struct uid_range *uids, size_t count, submission_fn *answered)
-{
-	const struct intent_expunge in = {
-		.mailbox = s->selected->id, .uids = uids, .uid_count = count, .most = s->selected->count
-	};
-
-	s->client.has_operation = false; /* it is done again without harm, and must not be taken for a batch */
-	submit_expunge(s, in, answered);
-}
-
-static void crossing_abandoned(struct client *c, struct submission *sub)
-{
-	struct session *s = (struct session *)c;
-	const enum store_result result = sub->request.answer.result;
-
-	session_resume(s, result == STORE_OK || result == STORE_NO_MAILBOX ? CMD_DONE : answer_result(s, s->cmd, sub));
-}
-
-/* Whether the mailbox that took the earlier batches is still there. */
-static bool has_copies(struct session *s, const struct crossing *x)
-{
-	struct mailbox m;
-	struct fault why;
-	struct store_view *v = backend_view(s->client.backend, &why);
-	bool has = v != NULL && store_view_mailbox_by_id(v, x->sum.mailbox, &m, &why) == STORE_OK &&
-	           !names_is_deleted(m.name, NULL, NULL);
-
-	store_view_close(&v);
-	return has;
-}
-
-/* The command's refusal is set. No message shall stay in both mailboxes. */
+/* The command's refusal is set. */
 static enum cmd_step abandon_crossing(struct session *s, struct command *cmd)
 {
-	const struct crossing *x = cmd->state;
-	const struct intent_expunge copies = { .mailbox = x->sum.mailbox,
-		                               .uids = x->sum.new_uids,
-		                               .uid_count = x->sum.new_uid_count,
-		                               .most = x->sum.message_count };
+	const struct copying *x = cmd->state;
 
-	if (x->batches == 0 || s->state != SESSION_SELECTED)
-		return CMD_DONE;
-	if (cmd->c.verb == IMAP_COPY) {
-		/* In the place of the next batch: the next master must not go on behind copies that are gone. */
-		s->client.operation.step = x->batches;
-		submit_expunge(s, copies, crossing_abandoned);
-	} else if (has_copies(s, x)) {
-		copy_across_expunge(s, x->sum.uids, x->sum.uid_count, crossing_abandoned);
-	} else {
-		return CMD_DONE;
-	}
-	return CMD_WANT_COMMIT;
-}
-
-static void originals_expunged(struct client *c, struct submission *sub)
-{
-	struct session *s = (struct session *)c;
-	const struct crossing *x = s->cmd->state;
-
-	session_resume(s, sub->request.answer.result == STORE_OK ? x->done(s, s->cmd, &x->sum)
-	                                                         : answer_result(s, s->cmd, sub));
+	x->crossing->state = CROSSING_FAILED;
+	return settle(s, cmd);
 }
 
 static enum cmd_step finish_crossing(struct session *s, struct command *cmd)
 {
-	const struct crossing *x = cmd->state;
+	const struct copying *x = cmd->state;
 
-	if (cmd->c.verb != IMAP_MOVE || x->sum.uid_count == 0)
-		return x->done(s, cmd, &x->sum);
-	copy_across_expunge(s, x->sum.uids, x->sum.uid_count, originals_expunged);
-	return CMD_WANT_COMMIT;
+	x->crossing->state = CROSSING_COPIED;
+	return settle(s, cmd);
 }
 
-static enum cmd_step batch_refused(struct session *s, struct command *cmd, const struct submission *sub)
+static enum cmd_step after_change(struct session *s, struct command *cmd, const struct submission *sub)
 {
+	const struct copying *x = cmd->state;
 	const struct intent_answer *a = &sub->request.answer;
+	const enum crossing_state state = x->crossing->state;
 
 	if (a->result == STORE_NOT_MASTER || a->result == STORE_FAILED)
-		return answer_result(s, cmd, sub); /* the next master goes on */
-	if (a->result == STORE_OK && a->new_uid_count == 0)
-		return answer_no(cmd, NULL, "not all could be copied, so nothing was"); /* by an earlier attempt */
-	if (a->no_target || a->result == STORE_OK)
-		(void)answer_no(cmd, "TRYCREATE", "no such mailbox");
-	else
-		(void)answer_result(s, cmd, sub);
-	return abandon_crossing(s, cmd);
+		return answer_result(s, cmd, sub); /* the next master continues */
+	if (state == CROSSING_COPYING || state == CROSSING_COPIED)
+		return next_batch(s, cmd);
+	if (state == CROSSING_ENDED && a->result != STORE_OK && a->result != STORE_NO_MAILBOX)
+		return answer_no(cmd, NULL, "not all could be copied, and the other copies could not be removed");
+	if (state == CROSSING_FAILED && !cmd->has_answer)
+		(void)(a->no_target || a->result == STORE_OK ? answer_no(cmd, "TRYCREATE", "no such mailbox")
+		                                             : answer_result(s, cmd, sub));
+	return settle(s, cmd);
 }
 
-/* The answer says how far it has come: it may be that of an earlier attempt. */
-static void batch_placed(struct client *c, struct submission *sub)
+static void crossing_changed(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
-	struct command *cmd = s->cmd;
-	struct crossing *x = cmd->state;
-	const struct intent_answer *a = &sub->request.answer;
 
-	if (a->result != STORE_OK ||
-	    (x->batches > 0 && (a->new_uid_count == 0 || a->uidvalidity != x->sum.uidvalidity))) {
-		session_resume(s, batch_refused(s, cmd, sub));
-		return;
-	}
-	x->batches++;
-	x->sum.mailbox = a->mailbox;
-	x->sum.uidvalidity = a->uidvalidity;
-	x->sum.message_count += a->message_count;
-	for (size_t i = 0; i < a->uid_count; i++)
-		add_uid_range(&cmd->arena, &x->sum.uids, &x->sum.uid_count, &x->uid_cap, a->uids[i]);
-	for (size_t i = 0; i < a->new_uid_count; i++)
-		add_uid_range(&cmd->arena, &x->sum.new_uids, &x->sum.new_uid_count, &x->new_uid_cap, a->new_uids[i]);
-	/* A command that was complete leaves alone what its set has gained since. */
-	while (x->at < x->count &&
-	       (!a->has_more || a->uid_count == 0 || x->uids[x->at] <= a->uids[a->uid_count - 1].last))
-		x->at++;
-	session_resume(s, next_batch(s, cmd));
+	session_resume(s, after_change(s, s->cmd, sub));
 }
 
 /* ---- the bytes ---- */
@@ -217,7 +135,9 @@ static void batch_read(struct client *c, void *arg)
 	struct session *s = (struct session *)c;
 
 	if (c != NULL && b->result == STORE_OK) {
-		client_submit(c, b->sub, batch_placed);
+		const struct copying *x = s->cmd->state;
+
+		crossing_place(x->crossing, b->sub);
 		return;
 	}
 	if (c != NULL && b->result == STORE_DAMAGED) {
@@ -276,7 +196,7 @@ static struct place_message copy_message(const struct mailbox *from, const struc
 static enum store_result fill_batch(struct session *s, struct store_view *v, acl_rights_t rights,
                                     struct crossing_batch *b)
 {
-	const struct crossing *x = s->cmd->state;
+	const struct copying *x = s->cmd->state;
 	const size_t most = x->count - x->at < ACROSS_MESSAGES ? x->count - x->at : ACROSS_MESSAGES;
 	struct intent_place *in = &b->sub->intent.place;
 	struct arena *a = &b->sub->arena;
@@ -301,8 +221,8 @@ static enum store_result fill_batch(struct session *s, struct store_view *v, acl
 		b->bodies[b->count] = msg.body;
 		b->bytes += msg.size;
 		in->count = ++b->count;
-		add_uid_range(a, &in->origins, &in->origin_count, &b->origin_cap,
-		              (struct uid_range){ msg.uid, msg.uid });
+		crossing_add_range(a, &in->origins, &in->origin_count, &b->origin_cap,
+		                   (struct uid_range){ msg.uid, msg.uid });
 	}
 	return STORE_OK;
 }
@@ -310,7 +230,7 @@ static enum store_result fill_batch(struct session *s, struct store_view *v, acl
 /* Before the first batch: whether all can be expected to be copied. False: answered. */
 static bool may_cross(struct session *s, struct command *cmd, struct store_view *v, struct bytes target)
 {
-	const struct crossing *x = cmd->state;
+	const struct copying *x = cmd->state;
 	uint64_t more[QUOTA_RESOURCES] = { 0 };
 	struct message msg;
 	struct quota quota;
@@ -335,17 +255,16 @@ static bool may_cross(struct session *s, struct command *cmd, struct store_view 
 
 static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, struct store_view *v)
 {
-	const struct crossing *x = cmd->state;
+	const struct copying *x = cmd->state;
 	struct crossing_batch *b;
 	struct submission *sub;
-	struct bytes target;
+	const struct bytes target = x->target;
 	struct mailbox m;
 	acl_rights_t rights;
 	enum cmd_step step;
 
-	if (!session_name(s, cmd, cmd->c.target, &target) ||
-	    !session_mailbox(s, cmd, v, target, ACCESS_TARGET, &m, &rights) ||
-	    (x->at == 0 && !may_cross(s, cmd, v, target)))
+	if (!session_mailbox(s, cmd, v, target, ACCESS_TARGET, &m, &rights) ||
+	    (x->crossing->operation.step == 0 && !may_cross(s, cmd, v, target)))
 		return abandon_crossing(s, cmd);
 	sub = submission_new(&s->client);
 	sub->intent.op = INTENT_PLACE;
@@ -360,7 +279,8 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 		step = abandon_crossing(s, cmd);
 	} else if (b->count == 0) {
 		step = finish_crossing(s, cmd);
-	} else if (x->batches == ACROSS_BATCHES || !conn_charge(s->client.conn, &sub->share, b->bytes)) {
+	} else if (x->crossing->operation.step >= ACROSS_BATCHES ||
+	           !conn_charge(s->client.conn, &sub->share, b->bytes)) {
 		(void)answer_no(cmd, "LIMIT",
 		                sub->share.refusal != NULL ? sub->share.refusal
 		                                           : "too many messages at once, try later");
@@ -374,9 +294,73 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	return step;
 }
 
+static void retry_gate(void *arg)
+{
+	struct session *s = arg;
+	struct copying *x = s->cmd->state;
+
+	timer_free(&x->timer);
+	s->client.waiting--;
+	session_resume(s, next_batch(s, s->cmd));
+}
+
+/* A move of either mailbox in the middle would take half of the command to another server. */
+static enum cmd_step pass_gate(struct session *s, struct command *cmd)
+{
+	struct copying *x = cmd->state;
+	const enum move_gate_state state = crossing_enter(x->crossing);
+
+	if (state == MOVE_GATE_OPEN)
+		return next_batch(s, cmd);
+	if (state == MOVE_GATE_MOVED || s->is_leaving || !backend_may_serve(s->client.backend)) {
+		x->crossing->state = CROSSING_ENDED;
+		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+	}
+	x->timer = timer_new(s->client.shard->loop, retry_gate, s);
+	timer_start(x->timer, GATE_RETRY_MS, 0);
+	s->client.waiting++;
+	return CMD_WANT_COMMIT;
+}
+
+/* Ask for the answer that an earlier attempt got for the next step. */
+static enum cmd_step repeat_step(struct session *s, struct crossing *crossing)
+{
+	struct submission *sub = submission_new(&s->client);
+
+	sub->intent.op = INTENT_PLACE;
+	sub->intent.only_repeats = true;
+	crossing_place(crossing, sub);
+	return CMD_WANT_COMMIT;
+}
+
+static enum cmd_step begin_step(struct session *s, struct command *cmd, struct store_view *v)
+{
+	struct copying *x = cmd->state;
+	const struct intent_answer *sum = &x->crossing->sum;
+
+	/* A move may be over, and its gate open, before a busy loop has notified the session. */
+	if (store_view_is_stale(v, s->selected->id)) {
+		x->crossing->state = CROSSING_ENDED;
+		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+	}
+	if (x->replacement != NULL) {
+		crossing_place(x->crossing, x->replacement);
+		x->replacement = NULL;
+		return CMD_WANT_COMMIT;
+	}
+	while (x->at < x->count && sum->uid_count > 0 && x->uids[x->at] <= sum->uids[sum->uid_count - 1].last)
+		x->at++;
+	/* A command that was complete leaves alone what its set has gained since. */
+	if (x->at == x->count || x->crossing->state == CROSSING_COPIED)
+		return finish_crossing(s, cmd);
+	inprogress_tell(s, cmd, x->at, x->count); /* a failed write also reveals that the client has left */
+	return begin_batch_across(s, cmd, v);
+}
+
 static enum cmd_step next_batch(struct session *s, struct command *cmd)
 {
-	const struct crossing *x = cmd->state;
+	const struct copying *x = cmd->state;
+	struct crossing *crossing = x->crossing;
 	enum operation_state state = OPERATION_NEW;
 	struct store_view *v;
 	struct fault why;
@@ -384,32 +368,66 @@ static enum cmd_step next_batch(struct session *s, struct command *cmd)
 
 	if (s->state != SESSION_SELECTED)
 		return CMD_DONE;
-	/* The mailbox may be another partition's by now. */
-	if (s->is_leaving && s->client.has_operation)
+	if (crossing_is_resent(s))
 		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
 	if ((v = session_view(s, cmd)) == NULL)
-		return CMD_DONE;
-	if (cmd->is_repeated && store_view_operation(v, &s->client.operation, &state, &why) != STORE_OK)
-		step = answer_fault(s, cmd, &why);
-	else if (state == OPERATION_DONE)
-		step = operation_repeat(s, INTENT_PLACE, batch_placed);
-	else
-		step = x->at == x->count ? finish_crossing(s, cmd) : begin_batch_across(s, cmd, v);
+		return abandon_crossing(s, cmd);
+	if (cmd->is_repeated && store_view_operation(v, &crossing->operation, &state, &why) != STORE_OK) {
+		(void)answer_fault(s, cmd, &why);
+		step = abandon_crossing(s, cmd);
+	} else if (state == OPERATION_DONE) {
+		step = repeat_step(s, crossing);
+	} else if (crossing->state == CROSSING_COPIED && cmd->c.verb == IMAP_COPY) {
+		step = settle(s, cmd);
+	} else if (crossing->is_admitted) {
+		step = begin_step(s, cmd, v);
+	} else {
+		store_view_close(&v);
+		step = pass_gate(s, cmd);
+	}
 	store_view_close(&v);
 	return step;
+}
+
+static void copying_fini(void *arg)
+{
+	struct copying *x = arg;
+
+	timer_free(&x->timer);
+	if (x->replacement != NULL)
+		submission_free(x->replacement);
+}
+
+static struct copying *copying_new(struct session *s, struct command *cmd, struct bytes target, copy_done_fn *done)
+{
+	struct copying *x = cmd->state = arena_alloc(&cmd->arena, sizeof(*x));
+
+	*x = (struct copying){ .crossing = crossing_new(s, cmd, target, crossing_changed), .done = done };
+	arena_on_free(&cmd->arena, copying_fini, x);
+	return x;
 }
 
 enum cmd_step copy_across(struct session *s, struct command *cmd, const uint32_t *index, size_t count,
                           copy_done_fn *done)
 {
-	struct crossing *x = cmd->state = arena_alloc(&cmd->arena, sizeof(*x));
-	const uint64_t share = atomic_load(&s->client.backend->inflight.user_max) / 2;
+	const uint64_t share = atomic_load(&s->client.backend->inflight.max) / 4;
+	struct copying *x;
+	struct bytes target;
 
-	*x = (struct crossing){ .uids = arena_array(&cmd->arena, count, sizeof(*x->uids)),
-		                .count = count,
-		                .batch_bytes = share < ACROSS_BYTES ? share : ACROSS_BYTES,
-		                .done = done };
+	if (!session_name(s, cmd, cmd->c.target, &target))
+		return CMD_DONE;
+	x = copying_new(s, cmd, target, done);
+	x->target = target;
+	x->uids = arena_array(&cmd->arena, count, sizeof(*x->uids));
+	x->count = count;
+	x->batch_bytes = share < ACROSS_BYTES ? share : ACROSS_BYTES;
 	for (size_t i = 0; i < count; i++)
 		x->uids[i] = s->selected->uids[index[i]];
+	return next_batch(s, cmd);
+}
+
+enum cmd_step copy_across_replace(struct session *s, struct command *cmd, struct submission *sub, copy_done_fn *done)
+{
+	copying_new(s, cmd, sub != NULL ? sub->intent.place.target : BYTES_NONE, done)->replacement = sub;
 	return next_batch(s, cmd);
 }

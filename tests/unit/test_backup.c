@@ -3,6 +3,7 @@
 
 #include <limits.h>
 
+#include "backup_base.h"
 #include "backup_lib.h"
 #include "crash_lib.h"
 #include "log.h"
@@ -471,6 +472,66 @@ static void histories_that_part_are_not_mixed(void **state)
 	free(output);
 }
 
+static void back_up_rewound(void *dir)
+{
+	back_up_to(dir, "rewound");
+}
+
+/* The entry that a restore of the whole backup in PATH ends with. */
+static lsn_t newest_of_whole(const char *path)
+{
+	uint64_t found = 99;
+	lsn_t lsn = 0, chosen;
+	struct journal j;
+	struct fault why;
+
+	assert_true(store_backup_verify(path, stdout, &found, &why));
+	assert_int_equal(found, 0);
+	assert_true(backup_choose_base(path, &lsn, &chosen, &j, &why));
+	journal_close(&j);
+	return lsn;
+}
+
+static void make_terms(const char *name, const char *epochs)
+{
+	struct store *s = must_open(name);
+
+	for (; *epochs != '\0'; epochs++)
+		term(s, (uint64_t)(*epochs - '0'), true);
+	store_close(&s);
+}
+
+/* The server was restored to entry 1 and has written entry 2; the backup ends with entry 3 of the old history. */
+static void interrupted_change_of_history_leaves_a_whole_backup(void **state)
+{
+	char dir[32], path[128];
+
+	(void)state;
+	make_terms("start", "1");
+	make_terms("long", "123");
+	make_terms("rewound", "14");
+	for (int has_common_base = 0; has_common_base < 2; has_common_base++) {
+		bool has_crashed = true;
+		int calls;
+
+		for (calls = 1; has_crashed; calls++) {
+			lsn_t meanwhile;
+
+			(void)snprintf(dir, sizeof(dir), "change%d.%d", has_common_base, calls);
+			(void)snprintf(path, sizeof(path), "%s/%s", base, dir);
+			if (has_common_base)
+				back_up_to(dir, "start");
+			back_up_to(dir, "long");
+			has_crashed = crashes_at(calls, back_up_rewound, dir);
+			meanwhile = newest_of_whole(path);
+			assert_true(meanwhile == 2 || (has_crashed && meanwhile == 3));
+			back_up_to(dir, "rewound");
+			assert_int_equal(newest_of_whole(path), 2);
+		}
+		assert_true(calls > 10);
+	}
+}
+
 /* A partition that was just restored ends with one; a file system that compresses says that it takes less than its
  * size. */
 static void nothing_is_written_behind_a_sparse_segment(void **state)
@@ -509,6 +570,7 @@ int main(void)
 		cmocka_unit_test(first_term_after_a_restore_renews_every_uidvalidity_on_all_members),
 		cmocka_unit_test(first_term_that_is_broken_off_renews_once),
 		cmocka_unit_test(exact_restore_changes_no_uidvalidity),
+		cmocka_unit_test(interrupted_change_of_history_leaves_a_whole_backup),
 		cmocka_unit_test(histories_that_part_are_not_mixed),
 		cmocka_unit_test(nothing_is_written_behind_a_sparse_segment),
 		cmocka_unit_test(what_is_not_there_is_refused),

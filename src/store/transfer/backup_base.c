@@ -41,17 +41,22 @@ bool backup_check_files(const struct journal *j, lsn_t base, lsn_t lsn, struct f
 	return ok;
 }
 
-/* Whether LAST is as far as the backup in DIR has ever got. */
-static bool check_is_newest(const char *dir, lsn_t last, struct fault *why)
+/* Whether BASE, which ends with LAST, is as new as the manifest requires. A base that is not listed yet may end before
+ * the listed one, if the server was restored to an earlier point. */
+static bool check_is_newest(const char *dir, lsn_t base, lsn_t last, struct fault *why)
 {
 	struct backup_manifest m;
 	bool ok = backup_manifest_read(dir, &m, why);
 
-	if (ok && m.base_count > 0 && last < m.bases[0].last)
+	if (ok && m.base_count > 0 && base < m.bases[0].base)
+		ok = fault_set(why, FAULT_OPERATOR,
+		               "%s/%016llx: the newest base is missing; --lsn restores an older one", dir,
+		               (unsigned long long)m.bases[0].base);
+	else if (ok && last < backup_manifest_last(&m, base))
 		ok = fault_set(
 			why, FAULT_OPERATOR,
 			"%s: the files with entries %llu to %llu are missing; --lsn %llu restores the state before them",
-			dir, (unsigned long long)last + 1, (unsigned long long)m.bases[0].last,
+			dir, (unsigned long long)last + 1, (unsigned long long)backup_manifest_last(&m, base),
 			(unsigned long long)last);
 	backup_manifest_fini(&m);
 	return ok;
@@ -74,7 +79,7 @@ bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journ
 		                 "%s: no base is as old as that; `roost backup --verify` tells what there is", dir);
 	if (!backup_open_base(j, dir, base, why))
 		return false;
-	if (*lsn == 0 && !check_is_newest(dir, j->last, why)) {
+	if (*lsn == 0 && !check_is_newest(dir, base, j->last, why)) {
 		journal_close(j);
 		return false;
 	}

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include "alloc.h"
@@ -100,6 +101,27 @@ static bool parse_manifest(struct bytes file, struct backup_manifest *m)
 	return ok;
 }
 
+static bool has_base(const char *dir, lsn_t base, const char *suffix)
+{
+	char *path = must_printf("%s/%016llx%s", dir, (unsigned long long)base, suffix);
+	bool has = access(path, F_OK) == 0;
+
+	free(path);
+	return has;
+}
+
+/* An interrupted run, or one of an older version, may have set bases aside without updating the manifest. */
+static void drop_parted_bases(const char *dir, struct backup_manifest *m)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < m->base_count; i++) {
+		if (has_base(dir, m->bases[i].base, "") || !has_base(dir, m->bases[i].base, ".parted"))
+			m->bases[kept++] = m->bases[i];
+	}
+	m->base_count = kept;
+}
+
 /* A missing file is no failure: M->exists stays false. */
 static bool read_copy(const char *dir, const char *name, struct backup_manifest *m, struct fault *why)
 {
@@ -113,6 +135,7 @@ static bool read_copy(const char *dir, const char *name, struct backup_manifest 
 	             fault_set(why, FAULT_OPERATOR,
 	                       "%s: damaged, or of a newer version; remove %s and %s to use the backup without them",
 	                       path, copies[0], copies[1]));
+	drop_parted_bases(dir, m);
 	buffer_fini(&text);
 	free(path);
 	return m->exists || no == ENOENT;

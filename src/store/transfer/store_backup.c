@@ -106,17 +106,21 @@ static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
 	return ok;
 }
 
-/* Bases of a history that was left: they would pass for newer ones than what is made now. */
-static bool quarantine_parted(const struct backup *b, FILE *out, struct fault *why)
+/* Set aside the bases of a history that was left, except KEPT: they would pass for newer ones than what is made now.
+ * The newest goes last, so that an interrupted run never leaves an older state as the newest. */
+static bool quarantine_parted(const struct backup *b, lsn_t kept, FILE *out, struct fault *why)
 {
 	lsn_t *bases;
 	size_t count;
 	bool ok = backup_list_bases(b->dir, &bases, &count, why);
 
-	for (size_t i = 0; ok && i < count && bases[i] > b->common; i++) {
-		char *from = must_printf("%s/%016llx", b->dir, (unsigned long long)bases[i]),
-		     *to = must_printf("%s.parted", from);
+	for (size_t i = count; ok && i-- > 0;) {
+		char *from, *to;
 
+		if (bases[i] <= b->common || bases[i] == kept)
+			continue;
+		from = must_printf("%s/%016llx", b->dir, (unsigned long long)bases[i]);
+		to = must_printf("%s.parted", from);
 		for (unsigned n = 2; access(to, F_OK) == 0; n++) {
 			free(to);
 			to = must_printf("%s.parted%u", from, n);
@@ -140,9 +144,9 @@ static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 
 	b->base = must_printf("%s/new", b->dir);
 	ok = store_remove_tree(b->base, 1, why) && file_make_dirs(b->base, 0700, why) && write_base(b, t, why) &&
-	     quarantine_parted(b, out, why) &&
+	     (access(path, F_OK) != 0 || quarantine_parted(b, 0, out, why)) &&
 	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", path)) &&
-	     file_sync_dir(b->dir, why);
+	     file_sync_dir(b->dir, why) && quarantine_parted(b, lsn, out, why);
 	if (ok)
 		(void)fprintf(out, "base %llu: the index, and %llu octets of messages\n", (unsigned long long)lsn,
 		              (unsigned long long)b->bytes);

@@ -1,7 +1,9 @@
 /* backup_source.c - the directory knows which members are in sync. Without it, the members themselves are asked. */
 #include "backup_source.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,17 +39,6 @@ static bool is_partition_in_use(const char *dir)
 	return is;
 }
 
-static bool config_lists(const struct config *c, const char *key, const char *name)
-{
-	struct bytes word;
-
-	for (size_t i = 0; config_word(c, key, i, &word); i++) {
-		if (bytes_equal_str(word, name))
-			return true;
-	}
-	return false;
-}
-
 /* The next member of sync_peers, from *AT on, that is not this one. */
 static bool next_peer(const struct source *s, size_t *at, struct bytes *name_r, struct bytes *address_r)
 {
@@ -62,7 +53,19 @@ static bool next_peer(const struct source *s, size_t *at, struct bytes *name_r, 
 	return false;
 }
 
-static bool accepts_connections(struct bytes address)
+static bool is_remote(const struct source *s, struct bytes name)
+{
+	struct bytes word;
+
+	for (size_t i = 0; config_word(s->config, "sync_remote", i, &word); i++) {
+		if (bytes_equal(word, name))
+			return true;
+	}
+	return false;
+}
+
+/* Only a refused connection proves that no daemon runs at ADDRESS: without an answer it may just be cut off. */
+static bool is_known_stopped(struct bytes address)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
 	const struct timeval timeout = { .tv_sec = ASK_S };
@@ -70,7 +73,7 @@ static bool accepts_connections(struct bytes address)
 	struct addrinfo *all;
 	struct fault ignored;
 	unsigned port = 0;
-	bool accepts = false, is_valid = net_address_split(text, host, &port, &ignored);
+	bool accepts = false, refuses = false, is_valid = net_address_split(text, host, &port, &ignored);
 
 	free(text);
 	(void)snprintf(service, sizeof(service), "%u", port);
@@ -81,28 +84,39 @@ static bool accepts_connections(struct bytes address)
 
 		accepts = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
 		          connect(fd, a->ai_addr, a->ai_addrlen) == 0;
+		refuses |= !accepts && errno == ECONNREFUSED;
 		file_close(&fd);
 	}
 	freeaddrinfo(all);
-	return accepts;
+	return refuses && !accepts;
 }
 
-/* The status with which this member's health port answers PATH; 0: it has none, or does not answer. */
-static long ask_own_daemon(const struct source *s, const char *path)
+/* This member's status page, which the caller releases. NULL: it has no health port, or does not answer. */
+static json_t *read_own_status(const struct source *s)
 {
 	const char *listen = config_string(s->config, "admin_listen");
+	struct buffer text = { 0 };
+	json_t *page = NULL;
 	struct bytes first;
 	char *address;
-	long status;
 
 	if (listen == NULL)
-		return 0;
+		return NULL;
 	first = bytes_sub(bytes_of(listen), 0, strcspn(listen, " \t"));
 	address = listen[0] == '*' ? must_printf("localhost%.*s", BYTES_FMT(bytes_from(first, 1)))
 	                           : bytes_to_str(first);
-	status = http_get(address, path, ASK_S * 1000L, NULL);
+	if (http_get(address, "/status.json", ASK_S * 1000L, &text) == 200)
+		page = json_loadb((const char *)text.p, text.n, 0, NULL);
+	buffer_fini(&text);
 	free(address);
-	return status;
+	return page;
+}
+
+static bool page_lists(const json_t *page, const char *key, const char *word)
+{
+	const char *words = json_string_value(json_object_get(page, key));
+
+	return words != NULL && bytes_has_word(bytes_of(words), bytes_of(word));
 }
 
 static enum backup_state stale(const struct source *s, const char *reason)
@@ -111,19 +125,34 @@ static enum backup_state stale(const struct source *s, const char *reason)
 	return BACKUP_STALE;
 }
 
+/* A replica's own account may be out of date, so it counts as following at best. */
+static enum backup_state state_by_own_account(const struct source *s)
+{
+	json_t *page = read_own_status(s);
+	enum backup_state state = BACKUP_FOLLOWING;
+
+	if (page == NULL)
+		state = stale(s, "cannot be asked for its state at admin_listen");
+	else if (page_lists(page, "role", "master"))
+		state = BACKUP_IN_SYNC;
+	else if (!json_is_true(json_object_get(page, "ready")) || json_object_get(page, "failed") != NULL)
+		state = stale(s, "follows no master");
+	else if (json_is_true(json_object_get(page, "diverged")) ||
+	         (!is_remote(s, bytes_of(s->member)) && !page_lists(page, "in_sync", s->member)))
+		state = stale(s, "is not in sync");
+	json_decref(page);
+	return state;
+}
+
 static enum backup_state state_without_directory(const struct source *s)
 {
 	struct bytes name, address;
 
-	if (s->is_running && ask_own_daemon(s, "/role") == 200)
-		return BACKUP_IN_SYNC;
-	if (s->is_running) {
-		(void)fault_context(s->reason, "member %s is not known to be in sync", s->member);
-		return BACKUP_STALE;
-	}
+	if (s->is_running)
+		return state_by_own_account(s);
 	for (size_t at = 0; next_peer(s, &at, &name, &address);) {
-		if (accepts_connections(address))
-			return stale(s, "is not running, while another member is");
+		if (!is_remote(s, name) && !is_known_stopped(address))
+			return stale(s, "is not running, while another member is running or cannot be reached");
 	}
 	return BACKUP_UNCONFIRMED;
 }
@@ -145,11 +174,6 @@ static enum backup_state state_in_term(const struct source *s, const struct clus
 	/* A master that is up without this partition being in use runs on another copy of the disk. */
 	if (!s->is_running && has_master)
 		return stale(s, "is not running on this partition, while the server is");
-	if (config_lists(s->config, "sync_remote", s->member)) {
-		return s->is_running && ask_own_daemon(s, "/readyz") == 200
-		               ? BACKUP_FOLLOWING
-		               : stale(s, "is a remote member that is not known to follow a master");
-	}
 	if (!bytes_has_word(bytes_of(term->in_sync), bytes_of(s->member))) {
 		(void)fault_set(s->reason, FAULT_OPERATOR, "member %s is not in sync (in sync: %s)", s->member,
 		                term->in_sync);
@@ -170,8 +194,10 @@ static enum backup_state find_state(const struct source *s)
 
 	if (!next_peer(s, &at, &name, &address))
 		return s->is_running ? BACKUP_IN_SYNC : BACKUP_STOPPED;
+	/* The directory does not know how far a remote member is. */
+	if (is_remote(s, bytes_of(s->member)))
+		return s->is_running ? state_by_own_account(s) : stale(s, "is a remote member that is not running");
 	if (cluster_read(s->config, &c, s->reason)) {
-		(void)fault_set(s->reason, FAULT_OPERATOR, "the directory knows no master of %s", s->server);
 		for (size_t i = 0; i < c.server_count; i++) {
 			if (strcasecmp(c.servers[i].name, s->server) == 0 && c.servers[i].in_sync[0] != '\0')
 				term = &c.servers[i];

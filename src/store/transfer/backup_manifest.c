@@ -26,7 +26,7 @@ static const struct {
 } states[] = {
 	[BACKUP_NO_RUN] = { "none", NULL },
 	[BACKUP_IN_SYNC] = { "in-sync", "was in sync" },
-	[BACKUP_FOLLOWING] = { "following", "followed asynchronously and may have lacked the newest mail" },
+	[BACKUP_FOLLOWING] = { "following", "followed its master and may have lacked the newest mail" },
 	[BACKUP_STOPPED] = { "stopped", "was in sync when the server stopped" },
 	[BACKUP_UNCONFIRMED] = { "unconfirmed", "was stopped; whether it was in sync is not known" },
 	[BACKUP_STALE] = { "stale", "was NOT in sync and may have lacked mail" },

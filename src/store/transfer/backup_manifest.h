@@ -13,9 +13,9 @@
 enum backup_state {
 	BACKUP_NO_RUN,      /* no complete run is recorded */
 	BACKUP_IN_SYNC,     /* it was the master or an in-sync replica */
-	BACKUP_FOLLOWING,   /* it followed the master, which did not wait for it */
+	BACKUP_FOLLOWING,   /* it followed the master, which may not have waited for it */
 	BACKUP_STOPPED,     /* the whole server was stopped, and this member was in sync until then */
-	BACKUP_UNCONFIRMED, /* it was stopped, and neither the directory nor another member could be reached */
+	BACKUP_UNCONFIRMED, /* all members were stopped, and the directory could not be asked */
 	BACKUP_STALE,       /* it may have lacked mail that the server had accepted */
 };
 

@@ -146,7 +146,7 @@ static void restore_rest(struct selected *selected, const struct ticket *t, cons
 	selected->hears_annotations = (t->how & 2) != 0;
 	for (size_t i = 0; i < t->gone.count; i++) {
 		for (uint64_t uid = t->gone.ranges[i].first; uid <= t->gone.ranges[i].last; uid++)
-			selected_add_gone(selected, (uint32_t)uid);
+			selected_add_gone(selected, &(uint32_t){ (uint32_t)uid }, 1);
 	}
 	free(selected->recents);
 	selected->recents = must_realloc(NULL, t->recent_count + 1, sizeof(*selected->recents));

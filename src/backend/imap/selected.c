@@ -172,19 +172,25 @@ enum store_result selected_take_new(struct session *s, struct selected *selected
 	return it.result;
 }
 
-void selected_add_gone(struct selected *selected, uint32_t uid)
+void selected_add_gone(struct selected *selected, uint32_t *uids, size_t count)
 {
-	size_t at = uid_position(selected->gone, selected->gone_count, uid);
+	size_t old = selected->gone_count, added = 0;
 
-	if (selected_number(selected, uid) == 0 || (at < selected->gone_count && selected->gone[at] == uid))
-		return;
-	if (selected->gone_count == selected->gone_cap) {
-		selected->gone_cap = selected->gone_cap == 0 ? 8 : 2 * selected->gone_cap;
+	for (size_t i = 0; i < count; i++) {
+		const size_t at = uid_position(selected->gone, old, uids[i]);
+
+		if (selected_number(selected, uids[i]) != 0 && (at == old || selected->gone[at] != uids[i]))
+			uids[added++] = uids[i];
+	}
+	selected->gone_count += added;
+	if (selected->gone_count > selected->gone_cap) {
+		selected->gone_cap = 2 * selected->gone_count;
 		selected->gone = must_realloc(selected->gone, selected->gone_cap, sizeof(*selected->gone));
 	}
-	memmove(selected->gone + at + 1, selected->gone + at, (selected->gone_count - at) * sizeof(*selected->gone));
-	selected->gone[at] = uid;
-	selected->gone_count++;
+	/* Merge from the end, so that each UID moves once. */
+	for (size_t to = selected->gone_count; added > 0;)
+		selected->gone[--to] = old > 0 && selected->gone[old - 1] > uids[added - 1] ? selected->gone[--old]
+		                                                                            : uids[--added];
 }
 
 bool selected_take_rights(struct selected *selected, acl_rights_t rights)

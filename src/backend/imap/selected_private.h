@@ -12,7 +12,8 @@ void selected_set_uids(struct selected *selected, const uint32_t *uids, size_t c
 /* Add the messages above last_uid that M has. Its result is that of reading V. */
 enum store_result selected_take_new(struct session *s, struct selected *selected, struct store_view *v,
                                     const struct mailbox *m);
-/* UID was expunged: note it in box->gone, if it has a number and is not there yet. */
-void selected_add_gone(struct selected *selected, uint32_t uid);
+/* The COUNT ascending UIDS were expunged: add those to box->gone that have a number and are not there yet. UIDS is
+ * overwritten. */
+void selected_add_gone(struct selected *selected, uint32_t *uids, size_t count);
 
 #endif

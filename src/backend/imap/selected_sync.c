@@ -53,6 +53,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 	struct selected *selected = s->selected;
 	struct view_changes it;
 	struct view_change c;
+	struct number_list gone = { 0 };
 	struct message msg;
 	struct fault why;
 	bool with_uid = (cmd != NULL && cmd->c.is_uid) || s->notify != NULL; /* RFC 5465 section 5.1 */
@@ -75,9 +76,10 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 		                                is_in(cmd->told, cmd->told_count, c.uid));
 
 		if (c.is_gone) {
-			if (selected->gone_count == 0)
+			if (selected->gone_count + gone.count == 0)
 				selected->before_gone = c.modseq - 1;
-			selected_add_gone(selected, c.uid);
+			if (number != 0)
+				number_list_add(&gone, c.uid);
 			if (has_contexts && number != 0)
 				contexts_gone(s, number - 1);
 		} else if (number != 0 && (!was_told || has_contexts) &&
@@ -96,6 +98,9 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 		selected->modseq_uid = c.uid;
 	}
 	view_changes_end(&it);
+	number_list_sort(&gone);
+	selected_add_gone(selected, gone.at, gone.count);
+	free(gone.at);
 	if (is_all && it.result == STORE_OK) {
 		selected->modseq = m->highestmodseq;
 		selected->modseq_uid = 0;

@@ -345,6 +345,25 @@ bool locations_is_gone(struct locations *p, const char *server, enum service ser
 	return locations_master(p, server, service, master, &epoch) && (is_silent || strcmp(master, address) != 0);
 }
 
+bool locations_is_replica(struct locations *p, const char *server, enum service service, const char *address)
+{
+	const struct known_server *s;
+	struct map_iter it = { 0 };
+	struct bytes name;
+	void *value;
+	bool is_replica = false;
+
+	(void)pthread_mutex_lock(&p->lock);
+	s = locations_server_of(p, bytes_of(server), false);
+	while (s != NULL && !is_replica && map_next(&s->members, &it, &name, &value)) {
+		const struct where *w = value;
+
+		is_replica = w->is_up && !bytes_equal_str(name, s->master) && strcmp(w->at.at[service], address) == 0;
+	}
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_replica;
+}
+
 /* The present master of S, if the directory has lost it; else NULL. Under the lock. */
 static const struct where *lost_master(struct locations *p, const struct known_server *s)
 {

@@ -115,6 +115,8 @@ bool locations_master(struct locations *p, const char *server, enum service serv
 /* Whether no answer is to be awaited for long from SERVER's member at ADDRESS: another is master now, or it does not
  * answer. */
 bool locations_is_gone(struct locations *p, const char *server, enum service service, const char *address);
+/* Whether SERVER's member at ADDRESS is up and is not the master. */
+bool locations_is_replica(struct locations *p, const char *server, enum service service, const char *address);
 /* Whether the directory has lost SERVER's master; its IMAP address. */
 bool locations_lost_master(struct locations *p, const char *server, char address_r[LOCATIONS_ADDRESS_MAX]);
 /* The master that the directory has lost, at that address for IMAP, answers or not. True: that is new. */

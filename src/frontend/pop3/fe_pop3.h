@@ -62,6 +62,8 @@ struct fe_pop3_relay {
 	unsigned losses;             /* backends since the client got anything */
 	struct master_losses deaths; /* likewise */
 	uint64_t epoch;              /* of the server when it was last dialled */
+	char *lost_address; /* owned; of a backend that was lost during a command, until the next one is found */
+	uint64_t lost_epoch;
 };
 
 struct fe_pop3 {
@@ -102,7 +104,7 @@ void fe_pop3_relay_run(struct fe_pop3 *s);
 /* fe_pop3_link_said(), of a session in FPOP3_RELAY. */
 size_t fe_pop3_relay_answer(struct fe_pop3 *s, struct bytes in);
 /* The backend is lost. */
-void fe_pop3_relay_lost(struct fe_pop3 *s, const char *why);
+void fe_pop3_relay_lost(struct fe_pop3 *s, const char *address, const char *why);
 /* There will be no other one: the client's connection ends. */
 void fe_pop3_relay_given_up(struct fe_pop3 *s, const char *why);
 /* There is one again. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "alloc.h"
 #include "fe_pop3.h"
 #include "log.h"
 
@@ -40,6 +41,8 @@ uint64_t fe_pop3_relay_delay_ms(const struct fe_pop3 *s)
 void fe_pop3_relay_fini(struct fe_pop3 *s)
 {
 	set_homeless(s, false);
+	free(s->relay.lost_address);
+	s->relay.lost_address = NULL;
 	free(s->relay.ticket);
 	s->relay.ticket = NULL;
 	pop3_marks_fini(&s->relay.marks);
@@ -101,12 +104,6 @@ static void find_backend(struct fe_pop3 *s)
 	s->has_synced = false;
 	set_homeless(s, true);
 	fe_pop3_open_in(s, fe_pop3_relay_delay_ms(s));
-}
-
-void fe_pop3_relay_found(struct fe_pop3 *s)
-{
-	set_homeless(s, false);
-	fe_pop3_relay_run(s);
 }
 
 /* False: it cannot go now. */
@@ -238,20 +235,42 @@ static void refuse_resend(struct fe_pop3 *s, const char *why)
 	r->has_answer = false;
 	r->losses = 0;
 	r->deaths = (struct master_losses){ 0 };
+}
+
+/* A backend that crashes answers the command itself. Any other end of its connection comes without notice, so a
+ * hand-over is recognised only now, by the former master being up. */
+static void count_loss(struct fe_pop3 *s)
+{
+	struct fe_pop3_relay *r = &s->relay;
+	const bool has_left = locations_is_replica(fe_pop3_frontend(s)->locations, s->server, SERVICE_POP3,
+	                                           r->lost_address);
+	const char *refusal = master_losses_add(&r->deaths, has_left ? MASTER_LEFT : MASTER_VANISHED, r->lost_epoch);
+
+	free(r->lost_address);
+	r->lost_address = NULL;
+	if (refusal != NULL)
+		refuse_resend(s, refusal);
+}
+
+void fe_pop3_relay_found(struct fe_pop3 *s)
+{
+	set_homeless(s, false);
+	if (s->relay.lost_address != NULL)
+		count_loss(s);
 	fe_pop3_relay_run(s);
 }
 
-/* A backend that crashes answers the command itself. Any other end of its connection comes without notice. */
-void fe_pop3_relay_lost(struct fe_pop3 *s, const char *why)
+void fe_pop3_relay_lost(struct fe_pop3 *s, const char *address, const char *why)
 {
 	struct fe_pop3_relay *r = &s->relay;
-	const char *refusal = r->has_answer ? master_losses_add(&r->deaths, MASTER_VANISHED, r->epoch) : NULL;
 
+	if (r->has_answer) {
+		r->lost_address = must_strdup(address);
+		r->lost_epoch = r->epoch;
+	}
 	r->sent = 0;
 	pop3_answer_again(&r->answer);
-	if (refusal != NULL)
-		refuse_resend(s, refusal);
-	else if (r->has_answer && ++r->losses >= FRONTEND_LOSSES_MAX)
+	if (r->has_answer && ++r->losses >= FRONTEND_LOSSES_MAX)
 		fe_pop3_relay_given_up(s, why);
 	else
 		fe_pop3_relay_run(s);

@@ -207,12 +207,12 @@ void fe_pop3_link_refused(struct fe_pop3 *s, struct bytes text)
 
 void fe_pop3_link_lost(struct fe_pop3 *s, const char *why)
 {
-	bool was_ready = s->link->state == PLINK_READY;
+	const struct pop3_link *l = s->link;
 	unsigned state = s->auth.line.state;
 
 	s->link = NULL;
-	if (state == FPOP3_RELAY && was_ready) {
-		fe_pop3_relay_lost(s, why != NULL ? why : "it closed the connection");
+	if (state == FPOP3_RELAY && l->state == PLINK_READY) {
+		fe_pop3_relay_lost(s, l->address, why != NULL ? why : "it closed the connection");
 		return;
 	}
 	if (state == FPOP3_OPENING || state == FPOP3_RELAY) {

@@ -317,6 +317,7 @@ static bool begin(void *arg, struct fault *why)
 }
 
 #define HANG_LEASES 10 /* as with the journal (flusher.c) */
+#define SPIN_MS 60000  /* of processor time; no legal work keeps a loop from turning for so long */
 
 /* A thread that serves clients waits for a disk that does not answer: for a message, or the index. Its clients have
  * another member take over, if one can. */
@@ -346,7 +347,9 @@ static bool on_loop_spins(void *arg)
 
 static void started(void *arg)
 {
-	static const struct loop_watch_events watch_events = { .hangs = on_loop_hangs, .spins = on_loop_spins };
+	static const struct loop_watch_events watch_events = { .hangs = on_loop_hangs,
+		                                               .spins = on_loop_spins,
+		                                               .spin_ms = SPIN_MS };
 	struct backend *b = arg;
 	const char *key = config_string(b->cfg, "imap_listen") != NULL ? "imap_listen" : "imaps_listen";
 

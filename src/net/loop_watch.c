@@ -67,7 +67,7 @@ static void look(void *arg)
 		} else if (++l->looks % LOOKS == 0) {
 			hangs = true;
 		}
-		if (l->spent_ns >= LOOP_SPIN_S * UINT64_C(1000000000)) {
+		if (l->spent_ns >= w->events->spin_ms * 1000000) {
 			l->spent_ns = 0;
 			if (w->events->spins(w->arg))
 				(void)pthread_kill(thread, SIGABRT);

@@ -7,14 +7,12 @@
 
 struct loop_watch;
 
-/* No legal work keeps a loop from turning for so much processor time. */
-#define LOOP_SPIN_S 60
-
 struct loop_watch_events {
 	/* A loop has neither turned nor used the processor for the watch's patience. Repeated while that lasts. */
 	loop_fn *hangs;
-	/* A loop has worked for LOOP_SPIN_S without turning. True: abort the process on that loop's thread. */
+	/* A loop has used SPIN_MS of processor time without turning. True: abort the process on that loop's thread. */
 	bool (*spins)(void *arg);
+	uint64_t spin_ms;
 };
 
 /* Watch LOOPS, and call EVENTS, which are borrowed, with ARG on HOME. The watch is stopped before the loops end, and

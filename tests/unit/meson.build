@@ -38,6 +38,7 @@ unit_tests = {
   'lmtp': ['base', 'lmtp'],
   'log': ['base'],
   'listener': ['base', 'net'],
+  'loop_watch': ['base', 'net'],
   'login': ['base', 'net', 'auth', 'login'],
   'metric': ['base'],
   'mime': ['base', 'mime'],

@@ -294,8 +294,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	struct listing *l = cmd->state;
 	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 
-	l->v = session_view(s, cmd);
-	if (l->v == NULL)
+	if (session_is_abandoned(s, cmd) || (l->v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	while (l->pass != PASS_OVER && run_pass(l, until))
 		l->pass = next_pass(l);

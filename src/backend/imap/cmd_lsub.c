@@ -77,8 +77,7 @@ static enum cmd_step lsub_step(struct session *s, struct command *cmd)
 	struct bytes internal;
 	bool has_more, is_over = false;
 
-	l->v = session_view(s, cmd);
-	if (l->v == NULL)
+	if (session_is_abandoned(s, cmd) || (l->v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	store_view_subscriptions_from(l->v, bytes_of(s->identity.user), buffer_bytes(&l->from), &it);
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {

@@ -122,6 +122,9 @@ void session_wake(struct session *s);
 void session_tell_modseq(struct session *s);
 /* "* BYE ..." and close; TEXT is ours, may begin with a code in brackets. */
 void session_bye(struct session *s, const char *text);
+/* For the steps of a long command that changes nothing: whether the session is ending, so that the command needs no
+ * answer. This ends the session if its client has left. */
+bool session_is_abandoned(struct session *s, const struct command *cmd);
 /* The client proved who it is (identity is set). */
 void session_logged_in(struct session *s);
 /* The client uses FEATURES from now on; a selected mailbox's HIGHESTMODSEQ is told where CONDSTORE is new. */

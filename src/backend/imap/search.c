@@ -20,8 +20,6 @@
 #define WORK_PER_CLOCK 256
 #define WORK_PER_MESSAGE 3
 #define BYTES_PER_WORK 64
-/* A search that has run for so long checks in each step whether its client is still there. */
-#define LONG_SEARCH_NS 100000000u
 
 /* One message under test. */
 struct candidate {
@@ -413,14 +411,6 @@ static enum search_state walk(struct session *s, struct command *cmd, struct sea
 	return sr->at < sr->end ? SEARCH_GOES_ON : SEARCH_ENDED;
 }
 
-/* Input is not read during a command. A client may end its direction and still wait for answers; a frontend does not.
- */
-static bool has_lost_client(const struct session *s, const struct command *cmd)
-{
-	return clock_mono_ns() - cmd->started_ns > LONG_SEARCH_NS &&
-	       conn_is_hung_up(s->client.conn, (s->features & IMAP_F_RESUME) != 0);
-}
-
 enum search_state search_run(struct session *s, struct command *cmd, struct search *sr)
 {
 	struct candidate c = { .s = s, .selected = sr->selected, .sr = sr, .now = sr->now };
@@ -428,14 +418,14 @@ enum search_state search_run(struct session *s, struct command *cmd, struct sear
 	struct mailbox m;
 	struct fault why;
 
-	if (has_lost_client(s, cmd))
-		session_bye(s, "the connection was closed");
-	if (!sr->has_asked && s->state != SESSION_ENDING) {
+	if (session_is_abandoned(s, cmd))
+		return SEARCH_FAILED;
+	if (!sr->has_asked) {
 		sr->has_asked = true;
 		if (search_prefilter_begin(s, sr))
 			return SEARCH_WAITS;
 	}
-	if (s->state == SESSION_ENDING || (c.v = session_view(s, cmd)) == NULL)
+	if ((c.v = session_view(s, cmd)) == NULL)
 		return SEARCH_FAILED;
 	c.m = &m;
 	if (selected_mailbox(sr->selected, c.v, &m, &why) == STORE_OK) /* else it was deleted: the end tells */

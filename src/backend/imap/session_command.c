@@ -61,6 +61,19 @@ static void post_turn(struct session *s)
 		loop_step_queue(s->client.shard->loop, &s->client.step, s->identity.user, turn_come, s);
 }
 
+/* A command that has run for so long checks in each step whether its client is still there. */
+#define LONG_COMMAND_NS 100000000u
+
+/* Input is not read during a command. A client may end its direction and still wait for answers; a frontend does not.
+ */
+bool session_is_abandoned(struct session *s, const struct command *cmd)
+{
+	if (clock_mono_ns() - cmd->started_ns > LONG_COMMAND_NS &&
+	    conn_is_hung_up(s->client.conn, (s->features & IMAP_F_RESUME) != 0))
+		session_bye(s, "the connection was closed");
+	return s->state == SESSION_ENDING;
+}
+
 bool session_has_time(struct session *s, uint64_t until_ns)
 {
 	if (!s->has_yielded && clock_mono_ns() > until_ns) {

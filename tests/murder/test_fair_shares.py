@@ -1,5 +1,7 @@
-"""One user's long commands do not hold up another user, and a search ends when its client has left."""
+"""One user's long commands do not hold up another user, and they end when their client has left."""
 import os
+import socket
+import struct
 import time
 
 import pytest
@@ -46,6 +48,7 @@ def assert_bob_finishes_first(m, daemon, sessions):
     for c in sessions:
         c.s.setblocking(False)
         assert b"\nslow " not in b"\n" + (c.f.read() or b"")
+        c.s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # so that closing resets the connection
         c.close()
 
 
@@ -73,3 +76,13 @@ def test_lists(cluster, at):
     sessions = start_all(cluster, daemon, f'LIST "" ({patterns})')
     wait_until_busy(daemon.process.pid, "loop-")
     assert_bob_finishes_first(cluster, daemon, sessions)
+    wait_until_idle(daemon.process.pid)
+
+
+@pytest.mark.parametrize("at", ["frontend", "backend"])
+def test_commands_that_wait_for_their_turn_are_answered_after_the_end_of_input(cluster, at):
+    c = cluster.raw((cluster.first if at == "backend" else cluster.frontends[0]).imap).login("fred")
+    c.send("n NAMESPACE\r\n" * 2000)
+    c.s.shutdown(socket.SHUT_WR)
+    assert c.f.read().count(b"\r\nn OK ") == 2000
+    c.close()

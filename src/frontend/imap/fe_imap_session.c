@@ -133,23 +133,35 @@ static bool read_input(struct fe_imap *s)
 	return imap_input_read(&s->input, limits, limits->literal);
 }
 
-/* Pipelined commands that are answered here run for one slice, and then in the user's next turn. */
-static void read_commands(void *arg)
+static void continue_commands(void *arg);
+
+/* Pipelined commands that are answered here run for one slice, and then in the user's next turn. Input pauses
+ * meanwhile, as its end would close the connection. */
+static void read_commands(struct fe_imap *s)
 {
 	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+
+	while (!s->is_leaving && conn_input(s->conn).n > 0 && read_input(s)) {
+		if (conn_input(s->conn).n > 0 && clock_mono_ns() > until) {
+			conn_pause(s->conn, true);
+			loop_step_queue(s->base.shard->loop, &s->step, s->user, continue_commands, s);
+			return;
+		}
+	}
+}
+
+static void continue_commands(void *arg)
+{
 	struct fe_imap *s = arg;
 
-	while (!s->is_leaving && !loop_step_is_queued(&s->step) && conn_input(s->conn).n > 0 && read_input(s)) {
-		if (conn_input(s->conn).n > 0 && clock_mono_ns() > until)
-			loop_step_queue(s->base.shard->loop, &s->step, s->user, read_commands, s);
-	}
+	conn_pause(s->conn, false);
+	read_commands(s);
 }
 
 static void on_input(struct conn *c, void *arg)
 {
-	struct fe_imap *s = arg;
-
-	read_commands(s);
+	(void)c;
+	read_commands(arg);
 }
 
 static void on_drained(struct conn *c, void *arg)

@@ -29,7 +29,7 @@ void inprogress_tell(struct session *s, struct command *cmd, uint64_t done, uint
 		            (unsigned long long)(total < UINT64_MAX / 100 ? done * 100 / total : 0));
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);
-	if (s->client.conn != NULL)
+	if (s->client.conn != NULL && !s->is_in_response)
 		conn_mark_boundary(s->client.conn);
 }
 

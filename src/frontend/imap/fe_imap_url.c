@@ -217,6 +217,8 @@ static bool urls_relays(struct fe_imap *s, struct bytes segment)
 
 	if (s->cmd.c.verb != IMAP_URLFETCH || !bytes_starts_nocase(segment, BYTES_LIT("* URLFETCH ")))
 		return false;
+	if (j->items[j->at].has_bytes && !s->output.is_cut)
+		return false; /* asked again, but the client has it */
 	j->items[j->at].has_bytes = true;
 	return true;
 }
@@ -238,12 +240,8 @@ static bool urls_untagged(struct fe_imap *s, struct bytes response)
 		return true;
 	}
 	item->has_bytes = true;
-	if (is_generating) {
-		buffer_add_u8(&j->out, ' ');
-		buffer_add(&j->out, bytes_trim(r.rest));
-	} else {
-		fe_imap_write(s, response);
-	}
+	buffer_add_u8(&j->out, ' ');
+	buffer_add(&j->out, bytes_trim(r.rest));
 	return true;
 }
 

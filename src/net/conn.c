@@ -26,6 +26,7 @@ static void on_handle_closed(uv_handle_t *h)
 
 	if (--c->handles > 0)
 		return;
+	loop_step_cancel(&c->turn);
 	conn_stage_free(&c->stage);
 	out_drop(&c->plain, c->plain.n);
 	out_drop(&c->wire, c->wire.n);

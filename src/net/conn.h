@@ -112,6 +112,9 @@ void conn_want(struct conn *c, size_t n);
 void conn_pause(struct conn *c, bool is_paused);
 /* Have on_input called again in this or the next turn if input waits, though nothing new arrives. */
 void conn_kick(struct conn *c);
+/* Whether the owner may proceed to the next command in the input. False after UNTIL_NS (clock_mono_ns()): nothing is
+ * read then until USER's next turn (loop_step.h), in which on_input is called. */
+bool conn_has_time(struct conn *c, uint64_t until_ns, const char *user);
 
 /* Queue a copy of B. After conn_close(), conn_abort() or the peer's end it is dropped silently (on_closed comes). */
 void conn_write(struct conn *c, struct bytes b);

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <sys/ioctl.h>
 
+#include "clock.h"
 #include "conn_private.h"
 #include "loop_private.h"
 
@@ -52,10 +53,11 @@ void conn_consume(struct conn *c, size_t n)
 	conn_update_reading(c);
 }
 
-/* By the owner, or because a client does not read its answers. Output that conn_hold() keeps back cannot drain. */
+/* By the owner, until the user's next turn, or because a client does not read its answers. Output that conn_hold()
+ * keeps back cannot drain. */
 static bool is_input_paused(const struct conn *c)
 {
-	return c->is_paused || (c->budget.is_client && c->was_high && !c->is_held);
+	return c->is_paused || loop_step_is_queued(&c->turn) || (c->budget.is_client && c->was_high && !c->is_held);
 }
 
 static bool may_deliver(const struct conn *c)
@@ -275,6 +277,21 @@ void conn_kick(struct conn *c)
 		return;
 	list_push(loop_kicked(c->loop), &c->kicked);
 	loop_wake(c->loop);
+}
+
+static void take_turn(void *arg)
+{
+	struct conn *c = arg;
+
+	if (c->state == CONN_OPEN)
+		conn_deliver(c);
+}
+
+bool conn_has_time(struct conn *c, uint64_t until_ns, const char *user)
+{
+	if (c->state == CONN_OPEN && conn_input(c).n > 0 && clock_mono_ns() > until_ns)
+		loop_step_queue(c->loop, &c->turn, user, take_turn, c);
+	return !loop_step_is_queued(&c->turn);
 }
 
 void conn_pause(struct conn *c, bool is_paused)

@@ -11,6 +11,7 @@
 #include "conn.h"
 #include "inflight.h"
 #include "list.h"
+#include "loop_step.h"
 
 /* A piece of output: either DATA behind it (cap > 0, room for more at its end) or lent memory with its release. */
 struct out_piece {
@@ -109,7 +110,8 @@ struct conn {
 	uint64_t opened_ms, closed_ms;
 	struct conn_life life;
 	struct conn_budget budget;
-	struct fault *why; /* owned; reason for on_closed */
+	struct loop_step turn; /* conn_has_time() */
+	struct fault *why;     /* owned; reason for on_closed */
 	struct conn_count *count;
 	struct tally_entry *tally_entry; /* conn_limits.c; NULL: not counted */
 	struct dial *dial;               /* while DIALING */

@@ -9,6 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clock.h"
+#include "loop_step.h"
+
 void line_session_init(struct line_session *s, const struct line_class *class, const struct line_server *server,
                        struct conn *conn)
 {
@@ -161,6 +164,16 @@ static size_t line_max(const struct line_session *s, struct bytes in)
 	                (s->state == LINE_COMMAND && bytes_starts_nocase(in, BYTES_LIT("AUTH ")));
 
 	return is_login && max < LOGIN_LINE_MAX ? LOGIN_LINE_MAX : max;
+}
+
+uint64_t line_session_slice_end(void)
+{
+	return clock_mono_ns() + LOOP_SLICE_NS;
+}
+
+bool line_session_has_time(struct line_session *s, uint64_t until_ns)
+{
+	return conn_has_time(s->conn, until_ns, s->identity.user);
 }
 
 bool line_session_has_line(const struct line_session *s)

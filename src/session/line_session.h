@@ -85,6 +85,10 @@ void line_session_end(struct line_session *s, const char *text);
 /* Read one line from the connection and do what it says: a step of the login in LINE_SASL, else a command. False: none
  * is complete, the output is full, or it was too long and the session ends. */
 bool line_session_read(struct line_session *s);
+/* Pipelined commands run for one slice, and continue in the user's next turn. Call the first function before a loop
+ * over commands, and the second before each command. If that returns false, on_input is called again later. */
+uint64_t line_session_slice_end(void);
+bool line_session_has_time(struct line_session *s, uint64_t until_ns);
 /* Whether a complete line waits in the input. */
 bool line_session_has_line(const struct line_session *s);
 /* A step of the login has RESULT: answer it. */

@@ -247,12 +247,13 @@ static bool front_may_read(const struct managesieve_front *f)
 static void front_run(struct line_session *line)
 {
 	struct managesieve_front *f = front_of(line);
+	const uint64_t until = line_session_slice_end();
 	bool needs_input = false;
 
 	if (f->is_reading)
 		return;
 	f->is_reading = true;
-	while (!needs_input && front_may_read(f))
+	while (!needs_input && front_may_read(f) && line_session_has_time(line, until))
 		needs_input = !front_read(f);
 	f->is_reading = false;
 	if (f->is_eof && needs_input)

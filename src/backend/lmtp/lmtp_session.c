@@ -104,12 +104,13 @@ static void logged_in(struct line_session *line)
 /* Read on, as far as what has come allows. */
 static void run(struct line_session *line)
 {
+	const uint64_t until = line_session_slice_end();
 	struct lmtp_session *s = lmtp_session_of(line);
 	bool goes_on = true;
 
 	while (goes_on) {
 		if (line->state == LINE_COMMAND || line->state == LINE_SASL) {
-			goes_on = line_session_read(line);
+			goes_on = line_session_has_time(line, until) && line_session_read(line);
 		} else if (line->state == LMTP_BODY) {
 			goes_on = lmtp_take_body(s);
 			if (goes_on)

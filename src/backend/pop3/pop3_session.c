@@ -89,6 +89,7 @@ static bool reads_lines(const struct pop3_session *s)
 
 void pop3_run(struct pop3_session *s)
 {
+	const uint64_t until = line_session_slice_end();
 	struct line_session *line = &s->auth.line;
 	bool goes_on = true;
 
@@ -97,7 +98,7 @@ void pop3_run(struct pop3_session *s)
 			pop3_send_more(s);
 			goes_on = line->state != POP3_SENDING;
 		} else {
-			goes_on = reads_lines(s) && line_session_read(line);
+			goes_on = reads_lines(s) && line_session_has_time(line, until) && line_session_read(line);
 		}
 	}
 	if (s->is_eof && reads_lines(s) && !line_session_has_line(line))

@@ -385,11 +385,12 @@ static bool read_body(struct fe_lmtp *s)
 /* Read on, as far as what has come allows. */
 static void run(struct line_session *line)
 {
+	const uint64_t until = line_session_slice_end();
 	bool goes_on = true;
 
 	while (goes_on) {
 		if (line->state == LINE_COMMAND || line->state == LINE_SASL)
-			goes_on = line_session_read(line);
+			goes_on = line_session_has_time(line, until) && line_session_read(line);
 		else
 			goes_on = line->state == FLMTP_BODY && read_body(session_of(line));
 	}

@@ -134,6 +134,7 @@ static bool forward(struct fe_pop3 *s, const struct pop3_command *cmd, size_t le
 
 void fe_pop3_relay_run(struct fe_pop3 *s)
 {
+	const uint64_t until = line_session_slice_end();
 	struct line_session *line = &s->auth.line;
 	struct pop3_command cmd;
 	bool goes_on = true;
@@ -144,7 +145,7 @@ void fe_pop3_relay_run(struct fe_pop3 *s)
 		if (n > 0)
 			goes_on = forward(s, &cmd, n);
 		else
-			goes_on = s->relay.sent == 0 && line_session_read(line);
+			goes_on = s->relay.sent == 0 && line_session_has_time(line, until) && line_session_read(line);
 	}
 	if (s->is_eof && line->state == FPOP3_RELAY && !line_session_has_line(line))
 		fe_pop3_end(s, NULL);

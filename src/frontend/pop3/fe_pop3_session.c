@@ -276,11 +276,12 @@ static void on_command(struct line_session *line, struct bytes text)
 
 static void on_input(struct conn *c, void *arg)
 {
+	const uint64_t until = line_session_slice_end();
 	struct fe_pop3 *s = arg;
 	struct line_session *line = &s->auth.line;
 
 	while (line->state == LINE_COMMAND || line->state == LINE_SASL) {
-		if (!line_session_read(line))
+		if (!line_session_has_time(line, until) || !line_session_read(line))
 			return;
 	}
 	if (s->auth.line.state == FPOP3_PIPE && conn_input(c).n > 0) {

@@ -26,6 +26,18 @@ void email_id_keep(const struct backend *b, struct buffer *structure, struct byt
 	mime_blob_add_id(structure, hash);
 }
 
+struct bytes email_structure(const struct backend *b, struct bytes body, struct arena *a)
+{
+	struct buffer structure = { 0 };
+	struct bytes kept;
+
+	mime_blob_write(&structure, body, &b->mime_limits);
+	email_id_keep(b, &structure, body);
+	kept = arena_copy(a, buffer_bytes(&structure));
+	buffer_fini(&structure);
+	return kept;
+}
+
 /* "S" and the bytes in the URL's alphabet of base64, of which every character may stand in an id. */
 static void write_strong(const uint8_t *id, char to[EMAIL_ID_MAX])
 {

@@ -1,9 +1,8 @@
 /* APPEND (RFC 3501 section 6.3.11, RFC 4315), of several messages (RFC 3502) or put together from others (RFC 4469),
  * and REPLACE (RFC 8508).
  *
- * The messages are copied, then their structures are made here, on the session's loop, some bytes in a turn. One that
- * is appended is an entry with its delivery; several, or what takes another's place, take effect together
- * (intent_place). */
+ * The messages are copied, then their structures are made, on the pool if they are large. One that is appended is an
+ * entry with its delivery; several, or what takes another's place, take effect together (intent_place). */
 #include <string.h>
 
 #include "annotation.h"
@@ -18,14 +17,13 @@
 #include "imap_flags.h"
 #include "move_gate.h"
 #include "operation.h"
+#include "pool.h"
 #include "url.h"
-
-#define APPEND_TURN (1u << 20) /* bytes whose structure is made in one turn of the loop */
 
 struct appending {
 	struct submission *sub;
 	struct place_message *messages; /* in the submission's arena, as all they point to; the bodies in its buffer */
-	size_t count, at;
+	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
 };
@@ -202,28 +200,77 @@ static bool has_parts(struct command *cmd, const struct place_message *m)
 	return has;
 }
 
-/* Make the structures that are missing, then hand all in. */
-static enum cmd_step go_on(struct session *s, struct command *cmd)
+static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 {
 	struct appending *ap = cmd->state;
-	size_t done = 0;
 
-	cmd->resume = go_on;
-	if (s->state == SESSION_ENDING)
-		return CMD_DONE;
-	for (; ap->at < ap->count && done < APPEND_TURN; ap->at++) {
-		struct place_message *m = &ap->messages[ap->at];
-		struct buffer structure = { 0 };
-
-		mime_blob_write(&structure, m->body, &s->client.backend->mime_limits);
-		email_id_keep(s->client.backend, &structure, m->body);
-		m->structure = arena_copy(&ap->sub->arena, buffer_bytes(&structure));
-		buffer_fini(&structure);
-		done += m->body.n;
-		if (!has_parts(cmd, m))
+	for (size_t i = 0; i < ap->count; i++) {
+		if (!has_parts(cmd, &ap->messages[i]))
 			return answer_bad(cmd, "a message has not the part that an annotation is of");
 	}
-	return ap->at < ap->count ? CMD_WANT_TURN : submit(s, cmd, ap);
+	return submit(s, cmd, ap);
+}
+
+/* In the submission's arena. It owns the submission, since the session may end while a pool thread works on it. */
+struct parse_job {
+	struct submission *sub;
+	struct place_message *next, *end;
+};
+
+static void parse_message(struct submission *sub, struct place_message *m)
+{
+	m->structure = email_structure(sub->shard->backend, m->body, &sub->arena);
+}
+
+/* loop_fn on a pool thread. */
+static void parse_some(void *arg)
+{
+	const uint64_t until = clock_mono_ns() + POOL_SLICE_NS;
+	struct parse_job *job = arg;
+
+	do
+		parse_message(job->sub, job->next++);
+	while (job->next < job->end && clock_mono_ns() < until);
+}
+
+/* client_worked_fn. */
+static void parsed_some(struct client *c, void *arg)
+{
+	struct session *s = (struct session *)c;
+	struct parse_job *job = arg;
+
+	if (c == NULL) {
+		submission_free(job->sub);
+		return;
+	}
+	if (job->next < job->end && s->state != SESSION_ENDING && !s->is_leaving) {
+		client_work(c, parse_some, parsed_some, job);
+		return;
+	}
+	((struct appending *)s->cmd->state)->sub = job->sub;
+	if (s->state == SESSION_ENDING)
+		session_resume(s, CMD_DONE);
+	else if (s->is_leaving) /* the mailbox may have moved, or have another name */
+		session_resume(s, answer_store_result(s, s->cmd, STORE_NOT_MASTER, true));
+	else
+		session_resume(s, check_and_submit(s, s->cmd));
+}
+
+/* Make the structures, then submit all messages. */
+static enum cmd_step parse_messages(struct session *s, struct command *cmd, struct appending *ap)
+{
+	struct parse_job *job;
+
+	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
+		for (size_t i = 0; i < ap->count; i++)
+			parse_message(ap->sub, &ap->messages[i]);
+		return check_and_submit(s, cmd);
+	}
+	job = arena_alloc(&ap->sub->arena, sizeof(*job));
+	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count };
+	ap->sub = NULL;
+	client_work(&s->client, parse_some, parsed_some, job);
+	return CMD_WANT_COMMIT;
 }
 
 static bool is_binary(const struct append_message *m)
@@ -471,5 +518,5 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	if (ap->replaced != 0)
 		set_replaced(ap, s->selected->id, m.id);
 	recent_note(&b->recent, m.id, m.uidnext);
-	return go_on(s, cmd);
+	return parse_messages(s, cmd, ap);
 }

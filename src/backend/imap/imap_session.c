@@ -214,7 +214,7 @@ static void on_imap_eof(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->cmd != NULL && s->cmd->awaited != NULL)
+	if (s->cmd != NULL && (s->cmd->awaited != NULL || s->cmd->c.verb == IMAP_APPEND))
 		s->has_eof = true;
 	else
 		conn_close(c);

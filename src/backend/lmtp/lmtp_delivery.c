@@ -1,4 +1,4 @@
-/* lmtp_delivery.c - DATA: the body is read, parsed here, on the session's loop, and handed to the writer as one intent
+/* lmtp_delivery.c - DATA: the body is read, parsed (on the pool if it is large), and handed to the writer as one intent
  * for all recipients; when that is committed each recipient gets its own answer. */
 #include "lmtp_private.h"
 
@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "clock.h"
+#include "crash.h"
 #include "email_id.h"
 #include "filtered_delivery.h"
 #include "lmtp_duplicate.h"
 #include "lmtp_quota.h"
 #include "lmtp_trace.h"
 #include "log.h"
+#include "pool.h"
 #include "role.h"
 #include "trace_header.h"
 
@@ -205,6 +207,55 @@ static struct bytes owner_of_target(const struct backend *b, struct bytes mailbo
 	return owner;
 }
 
+/* In the submission's arena. It owns the submission, since the session may end while a pool thread works on it. */
+struct unparsed_delivery {
+	struct submission *sub;
+	struct bytes sender;
+};
+
+/* loop_fn on any thread. */
+static void parse_delivery(void *arg)
+{
+	struct submission *sub = ((struct unparsed_delivery *)arg)->sub;
+	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
+
+	sub->intent.append.structure = email_structure(sub->shard->backend, sub->intent.append.body, &sub->arena);
+	crash_leave(outer);
+}
+
+/* loop_fn on the session's loop. */
+static void submit_delivery(void *arg)
+{
+	const struct unparsed_delivery *d = arg;
+	struct lmtp_session *s = map_get_u64(&d->sub->shard->clients, d->sub->client);
+	struct crash_suspect outer;
+
+	if (s == NULL) {
+		submission_free(d->sub); /* the sender has no reply, and tries again */
+		return;
+	}
+	outer = crash_enter(s->client.shard, s->client.id);
+	if (s->filtered != NULL)
+		filtered_delivery_submit(&s->client, d->sub, d->sender, s->filtered, delivered);
+	else
+		client_submit(&s->client, d->sub, delivered);
+	crash_leave(outer);
+}
+
+static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
+{
+	struct unparsed_delivery *d = arena_alloc(&sub->arena, sizeof(*d));
+
+	*d = (struct unparsed_delivery){ sub, arena_copy(&sub->arena, s->from) };
+	if (sub->body.n > EMAIL_PARSED_ON_LOOP) {
+		(void)pool_run(s->client.shard->loop, POOL_DELIVERY, sub->intent.append.targets[0].owner,
+		               parse_delivery, submit_delivery, d);
+		return;
+	}
+	parse_delivery(d);
+	submit_delivery(d);
+}
+
 static void deliver(struct lmtp_session *s)
 {
 	struct client *c = &s->client;
@@ -212,7 +263,6 @@ static void deliver(struct lmtp_session *s)
 	struct submission *sub;
 	struct intent_append *in;
 	int64_t now = clock_wall_s();
-	struct buffer structure = { 0 };
 
 	sub = submission_new(c);
 	sub->intent.origin = lmtp_origin(s, &sub->arena);
@@ -224,10 +274,6 @@ static void deliver(struct lmtp_session *s)
 	s->body = (struct buffer){ 0 };
 	s->share = (struct inflight_share){ 0 };
 	in->body = buffer_bytes(&sub->body);
-	mime_blob_write(&structure, in->body, &b->mime_limits);
-	email_id_keep(b, &structure, in->body);
-	in->structure = arena_copy(&sub->arena, buffer_bytes(&structure));
-	buffer_fini(&structure);
 	in->op_id = s->has_op_id ? arena_copy(&sub->arena, bytes_make(s->op_id, sizeof(s->op_id))) : BYTES_NONE;
 	if (config_switch(b->cfg, "duplicatesuppression"))
 		lmtp_duplicate_name(in, &sub->arena);
@@ -245,10 +291,7 @@ static void deliver(struct lmtp_session *s)
 	}
 	atomic_fetch_add(&b->counters.lmtp_bytes, in->body.n);
 	s->filtered = filtered_recipients(s, &sub->arena);
-	if (s->filtered != NULL)
-		filtered_delivery_submit(c, sub, arena_copy(&sub->arena, s->from), s->filtered, delivered);
-	else
-		client_submit(c, sub, delivered);
+	parse_and_submit(s, sub);
 	lmtp_reset(s);
 	line_session_enter(&s->line, LMTP_COMMITTING);
 	conn_pause(c->conn, true);

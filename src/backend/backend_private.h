@@ -160,6 +160,7 @@ struct backend {
 	struct shard *shards;     /* one per loop */
 	size_t shard_count;
 	struct inflight inflight;
+	atomic_bool has_lasting_damage; /* a client_repair() has failed since the start */
 	struct recent recent;
 	struct column_cache columns;
 	struct scripts *scripts;

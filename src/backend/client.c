@@ -127,6 +127,8 @@ static void repair_back(void *arg)
 	struct client_repair *m = arg;
 	struct client *c = map_get_u64(&m->shard->clients, m->client);
 
+	if (!m->repair.is_repaired)
+		atomic_store(&m->shard->backend->has_lasting_damage, true);
 	if (c != NULL) {
 		c->waiting--;
 		m->told(c, m->repair.is_repaired);

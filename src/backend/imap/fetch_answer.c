@@ -420,9 +420,13 @@ static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 	add_needed(o, is_binary(section) || section->field_count > 0 ? range : section_clamp(section, range));
 }
 
-/* The response is too long to be collected. Nothing of it is sent until the rest is known to be readable. */
-static void begin_verifying(struct fetch_answer *o)
+/* The response is too long to be collected. Reading it twice pays only where damage has proved to be permanent. */
+static void begin_long_response(struct fetch_answer *o)
 {
+	if (!atomic_load(&o->s->client.backend->has_lasting_damage)) {
+		o->phase = FETCH_STREAMING;
+		return;
+	}
 	o->phase = FETCH_VERIFYING;
 	o->verified_items = o->next_item;
 	o->needed = (struct section_range){ 0 };
@@ -531,7 +535,7 @@ enum store_result fetch_answer_continue(struct fetch_answer *o)
 			verify_step(o);
 		else if (o->phase == FETCH_COLLECTING && o->size_max == 0 && o->item_phase != FETCH_MEASURING &&
 		         outgrows_buffer(o, o->section.left))
-			begin_verifying(o);
+			begin_long_response(o);
 		else if (o->item_phase == FETCH_NEXT_ITEM)
 			begin_item(o);
 		else

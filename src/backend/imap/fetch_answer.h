@@ -1,8 +1,9 @@
 /* fetch_answer.h - FETCH responses: to FETCH, and those that no FETCH asked for.
  *
  * A response is written in steps, over as many turns of the loop as it takes. A short one is collected and sent when it
- * is complete. Of a long one, all stored bytes that it needs are verified first, and then it is sent in pieces. So in
- * both cases a damaged message is left out completely. */
+ * is complete, so a damaged message can be left out. A long one is sent in pieces, and damage is repaired between them.
+ * If that fails, the session ends. From then on the backend verifies all stored bytes of a long response before it
+ * sends any, so the client's next attempt gets the other messages. */
 #ifndef ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 #define ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 

@@ -242,7 +242,7 @@ def test_sections_are_the_same_across_pieces(cluster):
 
 
 @backend_only
-def test_a_long_response_with_damage_at_its_end_is_left_out(cluster, subject):
+def test_a_long_response_with_lasting_damage_is_cut_once_and_then_left_out(cluster, subject):
     for event in "imap.command.failed", "driver.entry.damaged", "driver.entry.not_mended":
         cluster.expect_event(event)
     c = subject.imap()
@@ -251,6 +251,10 @@ def test_a_long_response_with_damage_at_its_end_is_left_out(cluster, subject):
         assert append(c, "damaged", text).startswith("OK")
     damage.spoil(cluster.first, b"the spoiled end")
     ok(c.cmd("SELECT damaged"))
+    c.send("f FETCH 1 BODY.PEEK[]\r\n")
+    size, received = int(re.search(r"\{(\d+)\}$", c.line())[1]), c.f.read()
+    assert len(received) < size and message(1500 * KB, 3).startswith(received)
+    c = subject.imap(box="damaged")
     for items, intact in ("BODY.PEEK[]", 1), ("BODY.PEEK[]<0.1200000> BODY.PEEK[HEADER] BINARY.PEEK[]", 3):
         found, done = fetch(c, items, "1:2")
         assert found == [b"Subject: intact\r\n\r\n"] * intact and done.startswith("NO [SERVERBUG]")
@@ -342,3 +346,18 @@ def test_half_received_deliveries_do_not_block_each_other(subject):
     for c in senders[:3]:
         c.send(b".\r\n")
         assert c.reply()[0] == 250
+
+
+@pytest.mark.parametrize("protocol,start,command,answer", [
+    ("pop3", [b"USER fred", b"PASS " + PASSWORD.encode()], b"TOP 1 0\r\n", b"\nSubject: large"),
+    ("lmtp", [b"LHLO test"], b"MAIL FROM:<>\r\nRCPT TO:<bob>\r\nRSET\r\n", b"\n250 2.1.5"),
+], ids=["pop3", "lmtp"])
+def test_commands_that_take_many_turns_are_answered_after_the_end_of_input(subject, protocol, start, command, answer):
+    c = subject.connect(protocol)
+    c.line()
+    for line in start:
+        c.send(line + b"\r\n")
+        c.line()
+    c.send(command * 600)
+    c.s.shutdown(socket.SHUT_WR)
+    assert c.f.read().count(answer) == 600

@@ -290,8 +290,8 @@ static inline void some_life(struct store *s, unsigned seed)
 			(void)run(s,
 			          (struct intent){ .op = INTENT_STORE,
 			                           .store = { id, &r, 1, (enum intent_store_how)(rand() % 3),
-			                                      (uint32_t)rand() % 32, &keyword, 1, false, 0,
-			                                      BYTES_NONE } },
+			                                      (uint32_t)rand() % 32, &keyword, 1, false, 0, BYTES_NONE,
+			                                      0, false } },
 			          &a);
 			break;
 		case 5:

@@ -7,7 +7,7 @@
 
 static void begin_term(struct store *s, epoch_t number)
 {
-	const struct intent in = { .op = INTENT_EPOCH, .epoch = { number, BYTES_LIT("a"), BYTES_LIT("a") } };
+	const struct intent in = { .op = INTENT_EPOCH, .epoch = { number, BYTES_LIT("a"), BYTES_LIT("a"), 0 } };
 	struct arena a = { 0 };
 
 	assert_int_equal(run_in(s, number, in, &a).result, STORE_OK);

@@ -109,9 +109,23 @@ static void on_hello(struct replica *r, size_t peer, const struct replica_event 
 	r->beacon_ms = 0; /* a beacon at once: its lease lets us act */
 }
 
-/* The master has of our journal what M->lsn says. False: so it cannot be followed, or not yet; that was dealt with. */
-static bool may_part(struct replica *r, size_t peer, const struct peer_message *m)
+static void salvage_fork(struct replica *r, size_t peer, uint64_t common)
 {
+	if (!r->is_forked)
+		replica_act(r, ACTION_REPORT)->text =
+			"this member and its master have different histories: the entries that only this member has are salvaged";
+	r->is_forked = true;
+	disconnect(r, peer);
+	replica_act(r, ACTION_SAVE)->lsn = common;
+}
+
+/* The master has of our journal what EV's message says. False: so it cannot be followed, or not yet; that was dealt
+ * with. */
+static bool may_part(struct replica *r, const struct replica_event *ev)
+{
+	const struct peer_message *m = ev->message;
+	size_t peer = ev->peer;
+
 	if (r->is_welcome || m->lsn > r->last) {
 		disconnect(r, peer);
 		return false;
@@ -131,14 +145,20 @@ static bool may_part(struct replica *r, size_t peer, const struct peer_message *
 		disconnect(r, peer);
 		return false;
 	}
+	/* Such a term could commit entries without the master, and a power loss may have erased the record of that. */
+	if (m->lsn < r->last && ev->has_term_without_master) {
+		salvage_fork(r, peer, m->lsn);
+		return false;
+	}
 	return true;
 }
 
-static void on_welcome(struct replica *r, size_t peer, const struct peer_message *m)
+static void on_welcome(struct replica *r, const struct replica_event *ev)
 {
+	const struct peer_message *m = ev->message;
 	const struct peer_message ack = { .type = MESSAGE_ACK, .epoch = m->epoch, .lsn = m->lsn };
 
-	if (!may_part(r, peer, m))
+	if (!may_part(r, ev))
 		return;
 	if (m->lsn < r->last) {
 		replica_act(r, ACTION_TRUNCATE)->lsn = m->lsn;
@@ -149,33 +169,29 @@ static void on_welcome(struct replica *r, size_t peer, const struct peer_message
 		r->durable = r->last;
 	r->is_welcome = true;
 	r->is_stuck = r->is_forked = false;
-	replica_send(r, peer, &ack);
+	replica_send(r, ev->peer, &ack);
 }
 
 static void on_forked(struct replica *r, size_t peer, const struct peer_message *m)
 {
-	if (r->is_welcome || m->lsn >= r->last) {
+	if (r->is_welcome || m->lsn >= r->last)
 		disconnect(r, peer);
-		return;
-	}
-	if (!r->is_forked)
-		replica_act(r, ACTION_REPORT)->text =
-			"this member and its master have different histories: the entries that only this member has are salvaged";
-	r->is_forked = true;
-	disconnect(r, peer);
-	replica_act(r, ACTION_SAVE)->lsn = m->lsn;
+	else
+		salvage_fork(r, peer, m->lsn);
 }
 
 /* The copy takes the place of all that is here, so it has to be of more than both have. */
-static void on_offer(struct replica *r, size_t peer, const struct peer_message *m)
+static void on_offer(struct replica *r, const struct replica_event *ev)
 {
+	const struct peer_message *m = ev->message;
+	size_t peer = ev->peer;
 	struct replica_action *a;
 
 	if (m->copy.lsn <= m->lsn) {
 		disconnect(r, peer);
 		return;
 	}
-	if (!may_part(r, peer, m))
+	if (!may_part(r, ev))
 		return;
 	r->is_stuck = r->is_forked = false;
 	a = replica_act(r, ACTION_TAKE);
@@ -268,9 +284,9 @@ static void from_master(struct replica *r, const struct replica_event *ev)
 	if (m->epoch > r->seen_epoch)
 		r->seen_epoch = m->epoch;
 	if (m->type == MESSAGE_WELCOME) {
-		on_welcome(r, ev->peer, m);
+		on_welcome(r, ev);
 	} else if (m->type == MESSAGE_OFFER) {
-		on_offer(r, ev->peer, m);
+		on_offer(r, ev);
 	} else if (m->type == MESSAGE_FORKED) {
 		on_forked(r, ev->peer, m);
 	} else if (!r->is_welcome) {

@@ -11,6 +11,7 @@
 #include "store_entry.h"
 #include "store_level.h"
 #include "store_private.h"
+#include "words.h"
 
 /* The ids are rows of u64 epoch and u64 id, in ascending order. */
 #define IDS_KEY BYTES_LIT("terms")
@@ -107,6 +108,36 @@ bool store_new_term_id(const struct store *s, uint64_t *id_r)
 			return false;
 	}
 	return true;
+}
+
+static bool has_name(struct bytes names, const char *member)
+{
+	struct bytes name;
+
+	while (words_next(&names, &name)) {
+		if (bytes_equal_str(name, member))
+			return true;
+	}
+	return false;
+}
+
+bool store_has_term_without(struct store *s, lsn_t after, const char *member)
+{
+	bool has = false;
+
+	for (size_t i = 0; !has && i < s->journal.epoch_count; i++) {
+		lsn_t first = s->journal.epochs[i].first;
+		struct arena a = { 0 };
+		struct entry e;
+		struct fault ignored;
+
+		if (first <= after || first > store_durable_lsn(s))
+			continue;
+		has = !store_read_entry(s, first, false, &a, &e, &ignored) ||
+		      (e.type == ENTRY_EPOCH && !has_name(e.in_sync, member));
+		arena_fini(&a);
+	}
+	return has;
 }
 
 lsn_t store_common_lsn(const struct store *a, const struct store *b)

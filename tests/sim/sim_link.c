@@ -218,6 +218,11 @@ static void take_message(struct member *m, struct packet *p)
 		ev.kept.prefers_copy = m->applied > 0 && sim_random(m->sim, 4) == 0;
 	if (m->links[p->from].conn != p->conn)
 		return;
+	if (p->message.type == MESSAGE_WELCOME || p->message.type == MESSAGE_OFFER) {
+		for (uint64_t lsn = p->message.lsn + 1; lsn <= m->disk.safe; lsn++)
+			ev.has_term_without_master |= m->disk.at[lsn].op == 0 &&
+			                              (m->disk.at[lsn].in_sync >> p->from & 1) == 0;
+	}
 	if (m->sim->bug == BUG_COMMON_BY_LSN && p->history != NULL) {
 		p->history->count = 0;
 		for (uint64_t lsn = 1; lsn <= p->message.lsn && lsn <= m->disk.last; lsn++)

@@ -38,6 +38,8 @@ static void ids_differ_and_survive_a_checkpoint(void **state)
 	assert_int_equal(store_term_id(a, 1), 0);
 	assert_true(second != 0 && second != store_term_id(b, 2));
 	assert_int_equal(store_common_lsn(a, b), 2);
+	assert_true(store_has_term_without(a, 2, "b"));
+	assert_false(store_has_term_without(a, 2, "a") || store_has_term_without(a, 3, "b"));
 	checkpoint(a);
 	begin_term(a, 3);
 	third = store_term_id(a, 3);

@@ -379,6 +379,33 @@ static void old_news_stays_old_where_the_journal_is_newer_or_the_new_is_confirme
 	replica_free(&core);
 }
 
+/* After a power loss: the entries of its own term 8 are durable, but not known to be committed. */
+static void a_term_without_the_master_is_salvaged_and_not_truncated(void **state)
+{
+	static const struct peer_message answers[] = {
+		{ .type = MESSAGE_WELCOME, .epoch = 9, .lsn = 10 },
+		{ .type = MESSAGE_OFFER, .epoch = 9, .lsn = 10, .copy = { .lsn = 50 } },
+	};
+	const struct replica_options o = { .count = 2, .names = { "a", "b" }, .self = 1, .lease_ms = LEASE };
+	static const struct history h = { 2, { { 7, 1, 70 }, { 8, 11, 80 } } };
+
+	(void)state;
+	for (size_t i = 0; i < 4; i++) {
+		bool was_alone = i < 2;
+
+		core = replica_new(&o);
+		step((struct replica_event){ .type = EVENT_START, .start = { 12, 12, 10, .history = &h } });
+		config(9, "a", "a");
+		step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
+		step((struct replica_event){
+			.type = EVENT_MESSAGE, .message = &answers[i % 2], .has_term_without_master = was_alone });
+		assert_int_equal(find(ACTION_SAVE) != NULL, was_alone);
+		assert_int_equal(find(ACTION_TRUNCATE) == NULL && find(ACTION_TAKE) == NULL, was_alone);
+		assert_int_equal(replica_has_diverged(core), was_alone);
+		replica_free(&core);
+	}
+}
+
 static void what_may_be_taken_back_is_what_not_all_who_may_take_over_have(void **state)
 {
 	const struct replica_options o = {
@@ -495,6 +522,7 @@ int main(void)
 		cmocka_unit_test(a_journal_that_was_given_up_commits_nothing),
 		cmocka_unit_test(an_epoch_that_the_directory_does_not_confirm_is_forgotten),
 		cmocka_unit_test(old_news_stays_old_where_the_journal_is_newer_or_the_new_is_confirmed),
+		cmocka_unit_test(a_term_without_the_master_is_salvaged_and_not_truncated),
 		cmocka_unit_test(what_may_be_taken_back_is_what_not_all_who_may_take_over_have),
 		cmocka_unit_test(who_may_lack_what_clients_were_told_leaves_numbers_out),
 		cmocka_unit_test(an_asynchronous_master_runs_ahead_as_far_as_others_leave_out),

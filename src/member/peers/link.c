@@ -18,6 +18,7 @@
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
 #include "store_copy.h"
+#include "store_term.h"
 #include "writer.h"
 
 #define AUTH_FRAME_MAX 4096
@@ -141,6 +142,8 @@ static void take_message(struct link *l, struct bytes frame)
 		ev.history = history;
 		if (msg.type == MESSAGE_HELLO)
 			note_kept(w, &ev);
+		else if (msg.type == MESSAGE_WELCOME || msg.type == MESSAGE_OFFER)
+			ev.has_term_without_master = store_has_term_without(p->store, msg.lsn, w->peers[l->peer].name);
 		else if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER)
 			process_end_offer(l, &msg);
 		core_event(w, &ev);

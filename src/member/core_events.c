@@ -145,6 +145,7 @@ void core_publish_role(struct writer *w)
 
 	writer_note_claim(w);
 	atomic_store(&w->able_in, replica_is_able(w->core) ? replica_epoch(w->core) : 0);
+	atomic_store(&w->is_whole_alone, replica_is_whole_alone(w->core));
 	atomic_store(&w->act_until, serves ? replica_act_until(w->core) : 0);
 	atomic_store(&w->is_ready,
 	             serves || (replica_role(w->core) == REPLICA_FOLLOWER && replica_master(w->core) >= 0 &&

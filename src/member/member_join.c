@@ -22,6 +22,7 @@
 
 #define AGAIN_MS 1000
 #define ALONE_MS 10000
+#define OUTDATED_MS 2000
 
 struct join {
 	bool is_joined;
@@ -33,6 +34,8 @@ struct join {
 	bool is_listed_used[PARTITIONS_MAX];
 	bool has_warned;                   /* of an old mupdate server */
 	uint64_t again_ms, waits_since_ms; /* 0: not */
+	bool was_incomplete;               /* when it joined */
+	uint64_t outdated_since_ms;        /* correct_claim(); 0: not */
 	struct journal_claim received; /* the newest configuration from the directory, which no journal may have yet */
 };
 
@@ -218,6 +221,15 @@ static void add_partition_names(const struct local_member *m, struct buffer *to)
 	buffer_fini(&names);
 }
 
+static bool is_incomplete(const struct local_member *m)
+{
+	for (size_t i = 0; i < m->count; i++) {
+		if (!atomic_load(&m->writers[i]->is_whole_alone))
+			return true;
+	}
+	return false;
+}
+
 static void add_options(struct local_member *m, const struct journal_claim *journal, struct buffer *to)
 {
 	const struct writer *w = m->writers[0];
@@ -231,6 +243,9 @@ static void add_options(struct local_member *m, const struct journal_claim *jour
 	buffer_add_u64(&number, journal->epoch);
 	option_words_add(to, "journal", buffer_bytes(&number));
 	buffer_fini(&number);
+	j->was_incomplete = is_incomplete(m);
+	if (j->was_incomplete)
+		option_words_add(to, "incomplete", BYTES_LIT("1"));
 	if (member_may_serve(m))
 		option_words_add(to, "serving", BYTES_LIT("1"));
 	/* Only where it is told of jobs: whoever shares the directory's store sees these words. */
@@ -294,11 +309,31 @@ void member_join(struct local_member *m)
 	buffer_fini(&epoch);
 }
 
+/* An operator's override is judged by what the member reported when it joined. If that has changed, it joins again, but
+ * only after some time without a master, so that no failover is delayed. */
+static void correct_claim(struct local_member *m)
+{
+	struct join *j = m->join;
+	uint64_t now = clock_mono_ms();
+
+	if (!j->is_joined || j->was_incomplete == is_incomplete(m) || atomic_load(&m->writers[0]->is_ready) ||
+	    mupdate_client_level(m->directory) < 2) {
+		j->outdated_since_ms = 0;
+	} else if (j->outdated_since_ms == 0) {
+		j->outdated_since_ms = now;
+	} else if (now >= j->outdated_since_ms + OUTDATED_MS) {
+		j->outdated_since_ms = 0;
+		mupdate_client_reconnect(m->directory,
+		                         "this member joins again to report whether its mail is complete");
+	}
+}
+
 void member_join_tick(struct local_member *m)
 {
 	struct join *j = m->join;
 
 	if (j->again_ms != 0 && clock_mono_ms() >= j->again_ms)
 		member_join(m);
+	correct_claim(m);
 	list_used_partition(m);
 }

@@ -339,6 +339,12 @@ void mupdate_client_again(struct mupdate_client *c, const char *why)
 	client_fail(c, "%s", why);
 }
 
+void mupdate_client_reconnect(struct mupdate_client *c, const char *why)
+{
+	if (c->conn != NULL)
+		client_fail(c, "%s", why);
+}
+
 bool mupdate_client_is_up(const struct mupdate_client *c)
 {
 	return c->state == CLIENT_UP;

@@ -101,6 +101,8 @@ void mupdate_client_stop(struct mupdate_client **c);
 /* Drop the connection and, after the longest pause, begin again: what was heard could not be kept. WHY is logged. What
  * has come already may still be told. */
 void mupdate_client_again(struct mupdate_client *c, const char *why);
+/* The same without the long pause. */
+void mupdate_client_reconnect(struct mupdate_client *c, const char *why);
 bool mupdate_client_is_up(const struct mupdate_client *c);
 /* Which level of the extension the server offers (node_line.h); 0: none. */
 unsigned mupdate_client_level(const struct mupdate_client *c);

@@ -61,6 +61,11 @@ bool replica_is_whole(const struct replica *r)
 	return r->durable >= r->first_complete_lsn && (r->last > 0 || may_be_empty);
 }
 
+bool replica_is_whole_alone(const struct replica *r)
+{
+	return r->durable >= r->first_complete_lsn && (r->last > 0 || r->o.is_new || r->o.begins_again);
+}
+
 bool replica_is_able(const struct replica *r)
 {
 	return replica_is_whole(r) && !r->is_failed;

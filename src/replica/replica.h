@@ -182,6 +182,8 @@ uint64_t replica_replicated(const struct replica *r);
 bool replica_may_act(const struct replica *r, uint64_t now_ms);
 /* Whether it could be master: what it has is complete, and can be written. */
 bool replica_is_able(const struct replica *r);
+/* Whether what it has would be complete in a later term with this member alone. */
+bool replica_is_whole_alone(const struct replica *r);
 /* Until when that holds without further news; 0: not now; UINT64_MAX: alone in the set. */
 uint64_t replica_act_until(const struct replica *r);
 /* Durable on PEER as far as known (self: here). */

@@ -104,6 +104,11 @@ void mupdate_client_add_epochs(const struct mupdate_client *c, struct buffer *op
 	(void)options; /* level 1 has none */
 }
 
+void mupdate_client_reconnect(struct mupdate_client *c, const char *why)
+{
+	mupdate_client_again(c, why);
+}
+
 void mupdate_client_again(struct mupdate_client *c, const char *why)
 {
 	struct packet p = { .kind = PACKET_CLOSED, .conn = c->conn };

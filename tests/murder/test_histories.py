@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from etcd import Etcd
-from partitioned import Server, said, status
+from partitioned import Server, put_disk, said, status
 from roost import PASSWORD, ROOST, free_port, http, kill_together, wait_for
 
 
@@ -213,3 +213,64 @@ def test_a_disk_of_the_other_history_is_salvaged():
         assert "1 files of items" in site.roost("salvage", "take", first.values["partition-default"], config=second.config)
         wait_for(lambda: "driver.salvage.done" in said(second), "the items are merged")
         site.check()
+
+
+def test_ids_survive_compaction_a_snapshot_and_a_restore():
+    """The winner's EPOCH entries are gone each time. With a missing id the loser would salvage too much, or nothing."""
+    with Site(partitions=(), journal_segment_size="64K", journal_checkpoint="64K", journal_keep=0, expunge_delay=0) as site:
+        def churn():
+            with site.imap("fred", member=site.master(), mailbox="INBOX") as c:
+                assert c.append("INBOX", r"(\Deleted)", None, b"Subject: junk\r\n\r\n" + b"x" * 40000)[0] == "OK"
+                assert c.expunge()[0] == "OK"
+            return status(site.master())["journal_first"]
+
+        def compact():
+            site.deliver()
+            lsn = status(site.master())["lsn"]
+            wait_for(lambda: churn() > lsn, "the journal is compacted")
+
+        master, other = site.all_in_sync()
+        other.kill()
+        put_disk(other, "default", None)
+        compact()
+        site.all_in_sync()
+        assert "driver.copy.taken" in said(other)
+        site.copy_directory()
+        loser, winner = site.run_ahead()
+        epoch = status(loser)["epoch"]
+        loser.kill()
+        site.replace_by_copy()
+        winner.start()
+        wait_for(lambda: site.is_master(winner.name) and status(winner)["epoch"] == epoch, "the epoch is granted again")
+        compact()
+        site.roost("backup", site.dir + "/backup", config=winner.config)
+        winner.kill()
+        put_disk(winner, "default", None)
+        site.roost("restore", "--from", site.dir + "/backup", "--exact", config=winner.config)
+        site.roost("replace", "--yes", config=winner.config)
+        winner.start()
+        assert site.master() is winner and (loser, winner) == (master, other)
+        site.check_every_member()
+        assert re.findall(r"store\.suffix\.saved .*epoch=(\d+) .*items=(\d+)", loser.text()) == [(str(epoch), "1")]
+        assert "store.suffix.saved" not in winner.text()
+
+
+def test_an_incomplete_member_is_not_forced():
+    with Site() as site:
+        export = site.export()
+        master, other = site.run_ahead()
+        master.kill()
+        site.replace_by_export(export)
+        # What a member leaves that has installed a snapshot, and ends before it has the entries that complete it.
+        floor = other.values["partition-two"] + "/floor"
+        with open(floor, "w") as f:
+            f.write("1000\n")
+        other.start()
+        wait_for(lambda: "that member is incomplete" in site.roost("promote", "backenda", other.name, "--yes", code=1), "it is refused")
+        assert site.record()["awaits_members"]
+        other.kill()
+        os.unlink(floor)
+        other.start()
+        site.wait_until_refused(other)
+        site.roost("promote", "backenda", other.name, "--yes")
+        site.check_every_member()

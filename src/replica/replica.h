@@ -104,8 +104,8 @@ struct replica_event {
 		uint64_t first;    /* LSN from which on all entries can be streamed; 0 is 1 */
 		bool prefers_copy; /* to who has nothing a copy is given, as it is cheaper */
 	} kept;
-	bool has_term_without_master; /* WELCOME, OFFER: a term begins after the common entry whose in-sync set lacks
-	                                 PEER */
+	/* WELCOME, OFFER: our newest term begins after the common entry, and its in-sync set lacks PEER. */
+	bool has_term_without_master;
 	struct {
 		uint64_t epoch;
 		struct bytes master;  /* empty: none */

@@ -110,34 +110,17 @@ bool store_new_term_id(const struct store *s, uint64_t *id_r)
 	return true;
 }
 
-static bool has_name(struct bytes names, const char *member)
+bool store_has_term_without(const struct store *s, lsn_t after, const char *member)
 {
-	struct bytes name;
+	struct bytes names = s->term.newest.in_sync, name;
 
+	if (!s->term.exists || s->term.newest.lsn <= after)
+		return false;
 	while (words_next(&names, &name)) {
 		if (bytes_equal_str(name, member))
-			return true;
+			return false;
 	}
-	return false;
-}
-
-bool store_has_term_without(struct store *s, lsn_t after, const char *member)
-{
-	bool has = false;
-
-	for (size_t i = 0; !has && i < s->journal.epoch_count; i++) {
-		lsn_t first = s->journal.epochs[i].first;
-		struct arena a = { 0 };
-		struct entry e;
-		struct fault ignored;
-
-		if (first <= after || first > store_durable_lsn(s))
-			continue;
-		has = !store_read_entry(s, first, false, &a, &e, &ignored) ||
-		      (e.type == ENTRY_EPOCH && !has_name(e.in_sync, member));
-		arena_fini(&a);
-	}
-	return has;
+	return true;
 }
 
 lsn_t store_common_lsn(const struct store *a, const struct store *b)

@@ -28,8 +28,8 @@ bool store_new_term_id(const struct store *s, uint64_t *id_r);
 bool store_index_term_id(struct kv_txn *t, const struct entry *e);
 /* The id of the journal's term EPOCH; 0: it has none, or is not among the newest 1000 that have one. */
 uint64_t store_term_id(const struct store *s, epoch_t epoch);
-/* Whether a term begins in the durable entries after AFTER whose in-sync set lacks MEMBER, or cannot be read. */
-bool store_has_term_without(struct store *s, lsn_t after, const char *member);
+/* Whether the newest term begins after entry AFTER, and its in-sync set lacks MEMBER. */
+bool store_has_term_without(const struct store *s, lsn_t after, const char *member);
 /* The last LSN up to which the journals of A and B are the same, by epochs and ids. */
 lsn_t store_common_lsn(const struct store *a, const struct store *b);
 

@@ -219,9 +219,10 @@ static void take_message(struct member *m, struct packet *p)
 	if (m->links[p->from].conn != p->conn)
 		return;
 	if (p->message.type == MESSAGE_WELCOME || p->message.type == MESSAGE_OFFER) {
-		for (uint64_t lsn = p->message.lsn + 1; lsn <= m->disk.safe; lsn++)
-			ev.has_term_without_master |= m->disk.at[lsn].op == 0 &&
-			                              (m->disk.at[lsn].in_sync >> p->from & 1) == 0;
+		for (uint64_t lsn = p->message.lsn + 1; lsn <= m->disk.last; lsn++) {
+			if (m->disk.at[lsn].op == 0)
+				ev.has_term_without_master = (m->disk.at[lsn].in_sync >> p->from & 1) == 0;
+		}
 	}
 	if (m->sim->bug == BUG_COMMON_BY_LSN && p->history != NULL) {
 		p->history->count = 0;

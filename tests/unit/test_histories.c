@@ -3,6 +3,7 @@
 
 #include "history.h"
 #include "record_codec.h"
+#include "store_private.h"
 #include "store_term.h"
 
 static void begin_term(struct store *s, epoch_t number)
@@ -51,6 +52,33 @@ static void ids_differ_and_survive_a_checkpoint(void **state)
 	assert_int_equal(store_term_id(a, 3), third);
 	store_close(&a);
 	store_close(&b);
+}
+
+static void a_truncated_term_is_forgotten(void **state)
+{
+	struct store *master = open_with_ids("master"), *s = must_open("follower");
+	struct store_term term;
+	struct fault why;
+
+	(void)state;
+	for (lsn_t lsn = 1; lsn <= 3; lsn++) {
+		struct buffer raw = { 0 };
+		struct bytes head, body;
+
+		assert_true(journal_find(&master->journal, lsn, &head, &body, &why));
+		buffer_add(&raw, head);
+		assert_int_equal(store_follow_append(s, buffer_bytes(&raw), &why), STORE_FOLLOW_OK);
+		buffer_fini(&raw);
+	}
+	assert_true(store_flush_begin(s));
+	store_flush_run(s);
+	assert_true(store_flush_done(s, &why));
+	assert_int_equal(store_term_id(s, 2), store_term_id(master, 2));
+	assert_int_equal(store_truncate_after(s, 2, &why), STORE_OK);
+	assert_true(store_term(s, &term) && term.epoch == 1);
+	assert_int_equal(store_term_id(s, 2), 0);
+	store_close(&s);
+	store_close(&master);
 }
 
 static void forks_are_distinguished_from_failovers(void **state)
@@ -109,6 +137,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ids_differ_and_survive_a_checkpoint),
+		cmocka_unit_test(a_truncated_term_is_forgotten),
 		cmocka_unit_test(forks_are_distinguished_from_failovers),
 		cmocka_unit_test(a_held_record_waits_for_the_newest),
 	};

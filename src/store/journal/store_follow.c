@@ -165,6 +165,8 @@ enum store_result store_truncate_after(struct store *s, lsn_t lsn, struct fault 
 		return STORE_CONFLICT;
 	}
 	result = journal_truncate_after(&s->journal, lsn, why);
+	if (result == STORE_OK && !store_find_term(s, why))
+		result = STORE_FAILED;
 	if (result == STORE_FAILED)
 		store_fail(s, why);
 	return result;

@@ -11,6 +11,7 @@
 #include "store_entry.h"
 #include "store_level.h"
 #include "store_private.h"
+#include "words.h"
 
 /* The ids are rows of u64 epoch and u64 id, in ascending order. */
 #define IDS_KEY BYTES_LIT("terms")
@@ -104,6 +105,19 @@ bool store_new_term_id(const struct store *s, uint64_t *id_r)
 	*id_r = 0;
 	while (*id_r == 0 && store_level_in_turn(s) >= STORE_LEVEL_TERM_IDS) {
 		if (getrandom(id_r, sizeof(*id_r), 0) != (ssize_t)sizeof(*id_r))
+			return false;
+	}
+	return true;
+}
+
+bool store_has_term_without(const struct store *s, lsn_t after, const char *member)
+{
+	struct bytes names = s->term.newest.in_sync, name;
+
+	if (!s->term.exists || s->term.newest.lsn <= after)
+		return false;
+	while (words_next(&names, &name)) {
+		if (bytes_equal_str(name, member))
 			return false;
 	}
 	return true;

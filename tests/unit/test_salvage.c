@@ -671,21 +671,20 @@ static void limits_of_an_old_master_come_back(void **state)
 
 /* A deletion that only an old master had is an operator's to repeat, also where the mailbox is kept: it may have got
  * new mail since. */
-static void deletion_by_an_old_master_waits_for_an_operator(void **state)
+static void apply_removal(const char *master, const char *follower, bool is_move)
 {
-	struct store *m = must_open("dm"), *f = must_open("df");
+	struct store *m = must_open(master), *f = must_open(follower);
 	const struct bytes name = BYTES_LIT("user.fred.old");
 	struct fault why;
 	lsn_t common;
 	char outcomes[16], *a;
 
-	(void)state;
 	begin(m);
 	assert_int_equal(result_in(m, 1, (struct intent){ .op = INTENT_LEVEL, .level = { STORE_LEVEL_SET_ASIDE } }),
 	                 STORE_OK);
 	copy_entries(m, f);
 	common = store_last_lsn(m);
-	assert_int_equal(result_in(m, 1, (struct intent){ .op = INTENT_SET_ASIDE, .set_aside = { &name, 1, false } }),
+	assert_int_equal(result_in(m, 1, (struct intent){ .op = INTENT_SET_ASIDE, .set_aside = { &name, 1, is_move } }),
 	                 STORE_OK);
 	assert_int_equal(result_in(f, 2, term(2)), STORE_OK);
 	append_in(f, 2, "user.fred.old", "new", "");
@@ -699,9 +698,16 @@ static void deletion_by_an_old_master_waits_for_an_operator(void **state)
 	assert_string_equal(outcomes, "M");
 	a = dump(f);
 	assert_non_null(strstr(a, "mailbox DELETED.user.fred.old."));
+	assert_null(strstr(a, "mailbox DELETED.user.fred.old.0")); /* dated 1970, it would be purged */
 	free(a);
 	store_close(&m);
 	store_close(&f);
+}
+
+static void deletion_by_an_old_master_waits_for_an_operator(void **state)
+{
+	apply_removal("dm", "df", false);
+	apply_removal("moved-m", "moved-f", true);
 }
 
 static void wipe(const char *name)

@@ -246,6 +246,21 @@ static enum store_result do_expunge(struct store *s, const struct intent_salvage
 	return result;
 }
 
+/* The mailbox may have received mail since the other history removed it, so it is kept for `roost undelete`. */
+static enum store_result keep_as_deleted(struct store *s, const struct mailbox *m, struct arena *a,
+                                         struct intent_answer *out)
+{
+	struct intent aside = { .op = INTENT_SET_ASIDE, .set_aside = { &m->name, 1, false } };
+	struct intent_answer ignored = { 0 };
+
+	out->mailbox = m->id;
+	out->salvage = SALVAGE_MERGED;
+	if (names_is_deleted(m->name, NULL, NULL))
+		return STORE_OK;
+	out->gone_name = m->name;
+	return intent_run(s, &aside, a, &ignored);
+}
+
 static enum store_result do_rename(struct store *s, const struct intent_salvage *in, struct arena *a,
                                    struct intent_answer *out)
 {
@@ -266,10 +281,12 @@ static enum store_result do_rename(struct store *s, const struct intent_salvage 
 		return end(out, SALVAGE_CHANGED);
 	if (is_deletion && !in->is_forced)
 		return end(out, SALVAGE_IS_REMOVAL);
+	if (is_deletion) /* as of now: under the name of an old deletion or of a move it would be purged */
+		return keep_as_deleted(s, &m, a, out);
 	result = find_mailbox(s, item->name, &other);
 	if (result != STORE_NO_MAILBOX)
 		return result == STORE_OK ? end(out, SALVAGE_NAME_TAKEN) : result;
-	if (!in->has_name && !is_deletion)
+	if (!in->has_name)
 		return end(out, SALVAGE_NEEDS_NAME);
 	pair.from = m.name;
 	result = intent_run(s, &(struct intent){ .op = INTENT_RENAME, .rename = want }, a, &renamed);
@@ -277,7 +294,7 @@ static enum store_result do_rename(struct store *s, const struct intent_salvage 
 		return end(out, SALVAGE_REFUSED);
 	out->mailbox = m.id;
 	out->gone_name = m.name;
-	out->new_name = is_deletion ? BYTES_NONE : item->name;
+	out->new_name = item->name;
 	out->new_acl = m.acl;
 	out->salvage = SALVAGE_MERGED;
 	return result;
@@ -324,6 +341,8 @@ static enum store_result do_delete(struct store *s, const struct intent_salvage 
 		return result == STORE_OK || result == STORE_NO_MAILBOX ? end(out, SALVAGE_MERGED) : result;
 	if (!in->is_forced)
 		return end(out, SALVAGE_IS_REMOVAL);
+	if (s->expunge_delay > 0 && store_format_level(s) >= STORE_LEVEL_SET_ASIDE)
+		return keep_as_deleted(s, &m, a, out);
 	want.name = out->gone_name = m.name;
 	out->mailbox = m.id;
 	out->salvage = SALVAGE_MERGED;

@@ -72,7 +72,13 @@ class Mixed(Murder):
         return subprocess.Popen([ROOST, "user", *args, "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def move(self, *args, status=0):
-        return ended(self.begin("move", *args), status)
+        for _ in range(TRIES):  # Cyrus now and then fails to connect to the directory: see cyrus_murder.Session
+            failures = self.b.text().count("mupdate_connect failed")
+            process = self.begin("move", *args)
+            if process.wait(30) == status or self.b.text().count("mupdate_connect failed") == failures:
+                break
+            process.communicate()
+        return ended(process, status)
 
     def held_move(self, user, relay, word):
         relay.hold(word)

@@ -5,7 +5,9 @@
 #include "config_private.h"
 #include "words.h"
 
-#define ACCOUNT_KEYS BYTES_LIT("admins autocreate_users lmtp_admins members- proxyservers servers submitservers")
+#define ACCOUNT_KEYS \
+	BYTES_LIT( \
+		"admins autocreate_users lmtp_admins members- proxyservers serverlist servers submitservers sync_remote")
 
 static void add_warning(struct arena *a, struct config_line *l, const char *text)
 {

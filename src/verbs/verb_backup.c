@@ -56,7 +56,7 @@ static bool verify_backup(const char *dir, struct fault *why)
 	return problems == 0 ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "%s: %" PRIu64
-	                 " problems found; move the damaged base away, and `roost backup` makes a new one",
+	                 " problems found; if a base is damaged, move it away, and `roost backup` makes a new one",
 	                 dir, problems);
 }
 

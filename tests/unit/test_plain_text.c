@@ -18,6 +18,7 @@ static void remarks_and_commas_are_not_accounts(void **state)
 		{ "admins: a b", "a b", false },
 		{ "admins: a,b , c,,d,", "a b c d", false },
 		{ "admins: ,", "", false },
+		{ "serverlist: a, b,c", "a b c", false },
 		{ "admins: # a", "", true },
 		{ "proxyservers: a\t#b c", "a", true },
 		{ "lmtp_admins: a,# b", "a", true },

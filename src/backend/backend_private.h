@@ -23,6 +23,7 @@
 #include "names.h"
 #include "net_address.h"
 #include "recent.h"
+#include "upload_pace.h"
 #include "store_identity.h"
 #include "store_view.h"
 #include "wind_down.h"
@@ -161,6 +162,7 @@ struct backend {
 	size_t shard_count;
 	struct inflight inflight;
 	atomic_bool has_lasting_damage; /* a client_repair() has failed since the start */
+	struct upload_pace upload_pace;
 	struct recent recent;
 	struct column_cache columns;
 	struct scripts *scripts;

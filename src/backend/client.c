@@ -102,6 +102,8 @@ struct operation_id client_next_operation(struct client *c)
 
 void client_submit(struct client *c, struct submission *s, submission_fn *answered)
 {
+	upload_pace_note_write(&c->backend->upload_pace, bytes_of(c->class->user != NULL ? c->class->user(c) : NULL),
+	                       loop_now_ms(c->shard->loop));
 	s->intent.operation = client_next_operation(c);
 	if (s->intent.origin == NULL && s->intent.op != INTENT_STORE) /* flags are not traced */
 		s->intent.origin = client_origin(c, &s->arena);

@@ -177,6 +177,7 @@ layer_sources = files(
   'user/user_part.c',
   'user/user_plan.c',
   'user_names.c',
+  'upload_pace.c',
   'watchers.c',
   'wind_down.c',
 )

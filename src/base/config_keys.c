@@ -389,6 +389,8 @@ const struct config_key config_keys[] = {
 	  "Bytes of one part's header that are parsed" },
 
 	/* Limits for IMAP */
+	{ "imap_append_rate", "B", CONFIG_NUMBER, "2M", 0, 1ull << 40, NULL,
+	  "Bytes a second that one user may store in APPENDs over 256K while others are writing, after a burst of `maxmessagesize`; faster clients wait, except administrators; 0: no limit" },
 	{ "imap_max_append", "BF", CONFIG_NUMBER, "128M", 1024, 1u << 29, NULL,
 	  "Bytes of all messages of one APPEND or REPLACE; one message of `maxmessagesize` is always allowed" },
 	{ "imap_max_line", "BF", CONFIG_NUMBER, "64K", 1024, 1u << 24, NULL,

@@ -64,6 +64,7 @@ unit_tests = {
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
   'sieve': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
+  'upload_pace': ['base', 'backend'],
   'uid_list': ['base', 'mime', 'imap', 'kv', 'store', 'backend'],
   'token': ['base', 'auth'],
 }

@@ -17,8 +17,11 @@
 #include "imap_flags.h"
 #include "move_gate.h"
 #include "operation.h"
+#include "policy.h"
 #include "pool.h"
 #include "url.h"
+
+#define PACE_CHECK_MS 100 /* how soon a waiting command notices that its session is leaving */
 
 struct appending {
 	struct submission *sub;
@@ -26,12 +29,15 @@ struct appending {
 	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
+	uint64_t due_ms;     /* by imap_append_rate */
+	struct timer *timer; /* while it waits for that */
 };
 
 static void free_unsent(void *arg)
 {
 	struct appending *ap = arg;
 
+	timer_free(&ap->timer);
 	if (ap->sub != NULL)
 		submission_free(ap->sub);
 }
@@ -246,21 +252,54 @@ static void parsed_some(struct client *c, void *arg)
 		session_resume(s, check_and_submit(s, s->cmd));
 }
 
-/* Make the structures, then submit all messages. */
-static enum cmd_step parse_messages(struct session *s, struct command *cmd, struct appending *ap)
+static enum cmd_step parse_when_due(struct session *s, struct command *cmd);
+
+static void check_pace(void *arg)
 {
+	struct session *s = arg;
+	struct appending *ap = s->cmd->state;
+
+	timer_free(&ap->timer);
+	s->client.waiting--;
+	session_resume(s, parse_when_due(s, s->cmd));
+}
+
+static enum cmd_step parse_when_due(struct session *s, struct command *cmd)
+{
+	const uint64_t now = loop_now_ms(s->client.shard->loop);
+	struct appending *ap = cmd->state;
 	struct parse_job *job;
 
-	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
-		for (size_t i = 0; i < ap->count; i++)
-			parse_message(ap->sub, &ap->messages[i]);
-		return check_and_submit(s, cmd);
+	if (s->state == SESSION_ENDING)
+		return CMD_DONE;
+	if (now < ap->due_ms && !s->is_leaving) {
+		ap->timer = timer_new(s->client.shard->loop, check_pace, s);
+		timer_start(ap->timer, ap->due_ms - now < PACE_CHECK_MS ? ap->due_ms - now : PACE_CHECK_MS, 0);
+		s->client.waiting++;
+		return CMD_WANT_COMMIT;
 	}
 	job = arena_alloc(&ap->sub->arena, sizeof(*job));
 	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count };
 	ap->sub = NULL;
 	client_work(&s->client, parse_some, parsed_some, job);
 	return CMD_WANT_COMMIT;
+}
+
+/* Make the structures, then submit all messages. */
+static enum cmd_step parse_messages(struct session *s, struct command *cmd, struct appending *ap)
+{
+	struct backend *b = s->client.backend;
+
+	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
+		for (size_t i = 0; i < ap->count; i++)
+			parse_message(ap->sub, &ap->messages[i]);
+		return check_and_submit(s, cmd);
+	}
+	if (!s->identity.is_admin && (s->identity.is_proxy || !auth_is_admin(b->cfg, bytes_of(s->identity.authcid))))
+		ap->due_ms = upload_pace_charge(&b->upload_pace, bytes_of(s->identity.user), ap->sub->body.n,
+		                                config_number(b->cfg, "imap_append_rate"), b->limits->max_message,
+		                                loop_now_ms(s->client.shard->loop));
+	return parse_when_due(s, cmd);
 }
 
 static bool is_binary(const struct append_message *m)

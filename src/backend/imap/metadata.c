@@ -1,8 +1,10 @@
 /* metadata.c - the rows are collected by name, which is little; the values are read as the client takes them. */
 #include "metadata.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "arena_grow.h"
 #include "imap_writer.h"
 #include "last_login.h"
 #include "map.h"
@@ -48,7 +50,14 @@ bool metadata_use_change(struct session *s, struct arena *a, struct bytes intern
 	return true;
 }
 
+struct stored_names {
+	struct bytes *at; /* sorted; lent by the view */
+	size_t count;
+};
+
 struct collecting {
+	struct map stored; /* struct stored_names by user */
+	struct map tops;   /* entries that were searched with a depth */
 	struct session *s;
 	struct store_view *v;
 	struct arena *a;
@@ -88,17 +97,51 @@ static bool is_wanted(struct bytes name, struct bytes top, enum metadata_depth d
 	       (depth == METADATA_DEPTH_INFINITY || bytes_find(bytes_from(name, top.n + 1), '/') == name.n - top.n - 1);
 }
 
-static void add_those_of(struct collecting *c, struct bytes user, struct bytes top)
+static int compare_names(const void *a, const void *b)
 {
+	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* The names of USER's entries are read once, however many entries the command asks for. */
+static const struct stored_names *stored_names_of(struct collecting *c, struct bytes user)
+{
+	struct stored_names *names = map_get(&c->stored, user);
 	struct view_attributes it;
 	struct attribute of;
+	size_t cap = 0;
 
+	if (names != NULL)
+		return names;
+	names = arena_zalloc(c->a, sizeof(*names));
+	(void)map_put(&c->stored, user, names);
 	store_view_attributes(c->v, c->rows->mailbox, 0, user, &it);
 	while (view_attributes_next(&it, &of)) {
-		if (is_wanted(of.name, top, c->args->depth))
-			add_row(c, user, of.name, false);
+		names->at = arena_grow(c->a, names->at, names->count, &cap, sizeof(*names->at));
+		names->at[names->count++] = of.name;
 	}
 	view_attributes_end(&it);
+	if (names->count > 0)
+		qsort(names->at, names->count, sizeof(*names->at), compare_names);
+	return names;
+}
+
+static void add_those_of(struct collecting *c, struct bytes user, struct bytes top)
+{
+	const struct stored_names *names = stored_names_of(c, user);
+	size_t low = 0, high = names->count;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (bytes_compare(names->at[middle], top) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < names->count && bytes_starts(names->at[low], top); low++) {
+		if (is_wanted(names->at[low], top, c->args->depth))
+			add_row(c, user, names->at[low], false);
+	}
 }
 
 static void add_below(struct collecting *c, struct bytes top)
@@ -149,9 +192,11 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 			add_row(&c, last_login_user(s, a, internal), name, true);
 		else if (args->depth == METADATA_DEPTH_0)
 			add_row(&c, metadata_user(s, a, internal, name), name, true);
-		else
+		else if (map_put(&c.tops, name, &c) == NULL)
 			add_below(&c, name);
 	}
+	map_fini(&c.stored);
+	map_fini(&c.tops);
 	map_fini(&c.seen);
 }
 

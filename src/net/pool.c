@@ -2,6 +2,7 @@
 #include "pool.h"
 
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -10,6 +11,8 @@
 
 #define MIN_THREADS_PER_USER 2
 #define USERS_TO_FILL 4 /* how many users it takes to occupy every thread */
+
+#define POOL_NICE 5 /* loops and writers, for which many clients wait, come first */
 
 struct pool_job {
 	struct fair_item item;
@@ -53,6 +56,7 @@ static void *pool_main(void *arg)
 {
 	(void)arg;
 	(void)pthread_setname_np(pthread_self(), "user-pool");
+	(void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)getpid()) + POOL_NICE);
 	(void)pthread_mutex_lock(&pool_lock);
 	for (;;) {
 		struct fair_item *item = fair_queue_take(&jobs);

@@ -16,7 +16,6 @@
 #include "user_name.h"
 
 #define KEY_NAME ATTRIBUTE_SECRET "urlauth"
-#define FETCH_TURN_NS 1000000u
 #define KEY_TRIES 3 /* a mailbox that is deleted again and again while a key is made for it */
 
 struct generating {
@@ -396,7 +395,7 @@ static void prepare_url(struct session *s, struct command *cmd, struct store_vie
 
 static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 {
-	uint64_t until = clock_mono_ns() + FETCH_TURN_NS;
+	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
 	struct url_fetch *f = cmd->state;
 	struct store_view *v;
 

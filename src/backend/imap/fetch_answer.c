@@ -14,7 +14,7 @@
 
 #define FETCH_BATCH 16384        /* short answers are handed over together */
 #define FETCH_COLLECT (1u << 20) /* longer responses are streamed */
-#define FETCH_TURN_WORK (1u << 20)
+#define FETCH_TURN_WORK (1u << 18)
 #define FETCH_ITEM_WORK 64
 #define UNSOLICITED_WORK_FACTOR 4 /* an unsolicited response may read this multiple of its size limit */
 #define FETCH_PREVIEW_READ 65536  /* bytes of a message whose preview is not kept */

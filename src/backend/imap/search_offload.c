@@ -73,8 +73,10 @@ static void score_keys(void *arg)
 	until = began + (1 + SCORING_PER_READ) * (clock_mono_ns() - began) + POOL_SLICE_NS;
 	while (j->result == STORE_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
 		struct offloaded_key *k = &j->keys[j->scored++];
+		const uint64_t key_began = clock_mono_ns();
 
 		k->score = score_of(j, k, buffer_bytes(&body), header);
+		loop_worked(clock_mono_ns() - key_began);
 	}
 	buffer_fini(&body);
 }

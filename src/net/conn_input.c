@@ -219,6 +219,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 	c->last_ms = uv_now(loop_uv(c->loop));
 	if (c->state != CONN_OPEN)
 		return; /* thrown away while it closes */
+	if (c->budget.is_client)
+		loop_slice_note_input(c->id);
 	if (c->ssl != NULL) {
 		conn_tls_input(c, bytes_make(buf->base, (size_t)n));
 		return;

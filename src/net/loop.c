@@ -22,7 +22,6 @@
 #include "loop_step.h"
 #include "liveness.h"
 
-#define PAUSE_AFTER_NS 1000000u
 #define PREFERRED_NICE (-10)
 
 struct post {
@@ -210,20 +209,9 @@ void loop_step_cancel(struct loop_step *step)
 		fair_queue_remove(&step->loop->steps, &step->item);
 }
 
-void loop_worked(uint64_t ns)
-{
-	static _Thread_local uint64_t since_pause_ns;
-
-	since_pause_ns += ns;
-	if (since_pause_ns < PAUSE_AFTER_NS)
-		return;
-	since_pause_ns = 0;
-	(void)nanosleep(&(struct timespec){ .tv_nsec = 1 }, NULL);
-}
-
 static void run_steps(struct loop *l)
 {
-	const uint64_t began = clock_mono_ns(), until = began + LOOP_SLICE_NS;
+	const uint64_t began = clock_mono_ns(), until = began + loop_slice_ns();
 	struct fair_item *item;
 
 	while ((item = fair_queue_take(&l->steps)) != NULL) {
@@ -234,7 +222,7 @@ static void run_steps(struct loop *l)
 		if (clock_mono_ns() >= until)
 			break;
 	}
-	loop_worked(clock_mono_ns() - began);
+	loop_slice_spent(clock_mono_ns() - began);
 }
 
 static void on_prepare(uv_prepare_t *prepare)

@@ -6,9 +6,7 @@
 
 #include "fair_queue.h"
 #include "loop.h"
-
-/* How long one step should work. */
-#define LOOP_SLICE_NS 250000u
+#include "loop_slice.h"
 
 /* Embedded in its owner, which cancels it before it is freed. Zero-initialise. */
 struct loop_step {
@@ -24,9 +22,5 @@ void loop_step_queue(struct loop *l, struct loop_step *step, const char *user, l
 bool loop_step_is_queued(const struct loop_step *step);
 /* Harmless if STEP is not queued. */
 void loop_step_cancel(struct loop_step *step);
-
-/* The calling thread has spent NS on long work. After each millisecond of that it sleeps for a moment, because the
- * kernel may otherwise keep a writer that needs the same core waiting for a whole tick. Any thread. */
-void loop_worked(uint64_t ns);
 
 #endif

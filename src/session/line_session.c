@@ -168,7 +168,7 @@ static size_t line_max(const struct line_session *s, struct bytes in)
 
 uint64_t line_session_slice_end(void)
 {
-	return clock_mono_ns() + LOOP_SLICE_NS;
+	return clock_mono_ns() + loop_slice_ns();
 }
 
 bool line_session_has_time(struct line_session *s, uint64_t until_ns)

@@ -265,7 +265,7 @@ static void tell_some(struct session *s, struct command *cmd, struct store_view 
 
 static enum cmd_step tell_metadata(struct session *s, struct command *cmd)
 {
-	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	const uint64_t until = clock_mono_ns() + loop_slice_ns();
 	struct metadata_wants *w = cmd->state;
 	struct buffer out = { 0 };
 	struct store_view *v;
@@ -292,7 +292,7 @@ static enum cmd_step tell_metadata(struct session *s, struct command *cmd)
 static enum cmd_step go_on(struct session *s, struct command *cmd)
 {
 	struct listing *l = cmd->state;
-	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	uint64_t until = clock_mono_ns() + loop_slice_ns();
 
 	if (session_is_abandoned(s, cmd) || (l->v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;

@@ -71,7 +71,7 @@ static void list_subscription(struct listing *l, struct bytes external)
 
 static enum cmd_step lsub_step(struct session *s, struct command *cmd)
 {
-	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	const uint64_t until = clock_mono_ns() + loop_slice_ns();
 	struct listing *l = cmd->state;
 	struct view_subscriptions it;
 	struct bytes internal;

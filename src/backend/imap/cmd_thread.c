@@ -91,7 +91,7 @@ static void add_one(struct session *s, struct command *cmd, size_t i)
 static enum cmd_step add_all(struct session *s, struct command *cmd)
 {
 	struct threading *st = cmd->state;
-	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	uint64_t until = clock_mono_ns() + loop_slice_ns();
 
 	cmd->resume = add_all;
 	if (s->state != SESSION_SELECTED)

@@ -395,7 +395,7 @@ static void prepare_url(struct session *s, struct command *cmd, struct store_vie
 
 static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 {
-	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	uint64_t until = clock_mono_ns() + loop_slice_ns();
 	struct url_fetch *f = cmd->state;
 	struct store_view *v;
 

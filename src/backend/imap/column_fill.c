@@ -206,7 +206,7 @@ static bool make_columns(struct session *s, struct column_fill *f, uint64_t unti
 
 enum fill_state column_fill_run(struct session *s, struct command *cmd, struct column_fill *f)
 {
-	uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	uint64_t until = clock_mono_ns() + loop_slice_ns();
 	struct store_view *v;
 	struct column_source m = { 0 };
 	struct selected_reader reader;

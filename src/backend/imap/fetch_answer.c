@@ -12,9 +12,9 @@
 #include "imap_flags.h"
 #include "imap_writer.h"
 
-#define FETCH_BATCH 16384        /* short answers are handed over together */
-#define FETCH_COLLECT (1u << 20) /* longer responses are streamed */
-#define FETCH_TURN_WORK (1u << 18)
+#define FETCH_BATCH 16384              /* short answers are handed over together */
+#define FETCH_COLLECT (1u << 20)       /* longer responses are streamed */
+#define FETCH_MIN_TURN_WORK (1u << 18) /* beyond it a turn ends with its slice; a byte takes about a nanosecond */
 #define FETCH_ITEM_WORK 64
 #define UNSOLICITED_WORK_FACTOR 4 /* an unsolicited response may read this multiple of its size limit */
 #define FETCH_PREVIEW_READ 65536  /* bytes of a message whose preview is not kept */
@@ -513,7 +513,7 @@ bool fetch_answer_has_to_wait(const struct fetch_answer *o)
 	if (o->size_max != 0)
 		return false;
 	/* A response that is being collected does not wait for the client, since its memory is not counted yet. */
-	return o->work >= FETCH_TURN_WORK ||
+	return (o->work >= FETCH_MIN_TURN_WORK && o->work >= loop_slice_ns()) ||
 	       ((o->phase == FETCH_IDLE || o->phase == FETCH_STREAMING) && session_is_full(o->s));
 }
 

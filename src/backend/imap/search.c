@@ -367,7 +367,7 @@ static enum search_state walk(struct session *s, struct command *cmd, struct sea
 	bool has_msg = true;
 
 	c->msg = &msg;
-	c->until_ns = clock_mono_ns() + LOOP_SLICE_NS;
+	c->until_ns = clock_mono_ns() + loop_slice_ns();
 	store_view_messages(c->v, sr->selected->id, sr->at < sr->end ? sr->selected->uids[sr->at] : 0, &it);
 	for (; sr->at < sr->end && !is_out_of_time(c); sr->at++) {
 		uint32_t uid = sr->selected->uids[sr->at];

@@ -76,7 +76,7 @@ static void score_keys(void *arg)
 		const uint64_t key_began = clock_mono_ns();
 
 		k->score = score_of(j, k, buffer_bytes(&body), header);
-		loop_worked(clock_mono_ns() - key_began);
+		loop_slice_spent(clock_mono_ns() - key_began);
 	}
 	buffer_fini(&body);
 }

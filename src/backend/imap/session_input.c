@@ -99,7 +99,7 @@ static void pace_input(struct session *s)
 
 void session_run(struct session *s)
 {
-	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	const uint64_t until = clock_mono_ns() + loop_slice_ns();
 	bool goes_on = true;
 
 	if (s->is_running)

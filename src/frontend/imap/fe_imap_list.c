@@ -260,7 +260,7 @@ static void tell_rows(struct fe_imap *s)
 	struct buffer own = { 0 }, from = j->from;
 
 	j->from = (struct buffer){ 0 };
-	j->until_ns = clock_mono_ns() + LOOP_SLICE_NS;
+	j->until_ns = clock_mono_ns() + loop_slice_ns();
 	names_inbox(&s->names, bytes_of(s->user), &own);
 	if (lister_wants_names(&j->lister) && !j->has_all_names)
 		locations_each_within(fe_imap_locations(s), j->scope,

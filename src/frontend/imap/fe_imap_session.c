@@ -139,7 +139,7 @@ static void continue_commands(void *arg);
  * meanwhile, as its end would close the connection. */
 static void read_commands(struct fe_imap *s)
 {
-	const uint64_t until = clock_mono_ns() + LOOP_SLICE_NS;
+	const uint64_t until = clock_mono_ns() + loop_slice_ns();
 
 	while (!s->is_leaving && conn_input(s->conn).n > 0 && read_input(s)) {
 		if (conn_input(s->conn).n > 0 && clock_mono_ns() > until) {

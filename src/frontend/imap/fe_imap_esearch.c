@@ -1,5 +1,5 @@
 /* fe_imap_esearch.c - ESEARCH (RFC 7377) over several servers: which mailboxes are meant is found in the mailbox list
- * (and where a client's subscriptions are, by LSUB at his INBOX's server), then each mailbox is searched in a step of
+ * (and where a client's subscriptions are, by LSUB at the INBOX's server), then each mailbox is searched in a step of
  * its own, under the client's tag, so that the answers are the client's as they are. What lies on one server only is
  * forwarded as it came.
  *

@@ -17,6 +17,7 @@
 #include "number_list.h"
 #include "seqset.h"
 
+#define SYNC_TURN_NS 5000000u
 #define SYNC_OUTPUT_MAX (4 * CONN_OUTPUT_HIGH) /* changes of flags are told until so much output waits */
 
 /* RANGES are ascending. */
@@ -58,7 +59,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 	bool with_uid = (cmd != NULL && cmd->c.is_uid) || s->notify != NULL; /* RFC 5465 section 5.1 */
 	unsigned events = notify_selected(s) & NOTIFY_CHANGES;
 	bool is_all = true, has_contexts = contexts_are_there(selected);
-	uint64_t until = has_contexts ? clock_mono_ns() + loop_slice_ns() : 0;
+	uint64_t until = has_contexts ? clock_mono_ns() + SYNC_TURN_NS : 0;
 	size_t at = 0;
 
 	/* Nothing happened but what the command did and told itself: that may be much. */
@@ -278,10 +279,10 @@ static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 		}
 		if (selected->count != before)
 			tell_count(s);
-		if (!notify_fetch_new(s, v, &m, clock_mono_ns() + loop_slice_ns()))
+		if (!notify_fetch_new(s, v, &m, clock_mono_ns() + SYNC_TURN_NS))
 			selected->is_behind = true;
 		if (contexts_are_there(selected)) {
-			if (!contexts_take_new(s, v, &m, clock_mono_ns() + loop_slice_ns()))
+			if (!contexts_take_new(s, v, &m, clock_mono_ns() + SYNC_TURN_NS))
 				selected->is_behind = true;
 			contexts_tell(s);
 		}

@@ -258,6 +258,9 @@ void maintenance_tick(struct member_partition *p)
 	}
 	if (!maintenance_is_busy(p) && !t->is_stopping)
 		begin_next_job(p);
+	/* Urgent compaction may leave only one checkpoint, which still refers to the messages that were removed. */
+	if (t->is_urgent && t->last == MAINTENANCE_COMPACTION && !maintenance_is_busy(p))
+		t->wants_checkpoint = true;
 	if (!is_low && !maintenance_is_busy(p))
 		t->is_urgent = false;
 	/* The retries of a job that keeps failing must not hold up the other ways to free space. */

@@ -76,6 +76,8 @@ def test_mail_is_deferred_until_its_recipient_gets_some(m):
     directory, mta = Mupdate(m, "admin"), Lmtp(f"127.0.0.1:{front.lmtp}")
 
     def deliver(user):
+        mta.say("RSET")  # a refused recipient leaves the transaction open
+        mta.expect(2)
         return mta.deliver("a@example.org", [user], b"Subject: x\r\n\r\n" + b"some text\r\n" * 300)[0]
     wait_for(lambda: deliver("bob")[0] == 452, "bob is over quota")
     assert "deferring" not in json.loads(get(front, "/status.json")[1])

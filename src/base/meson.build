@@ -26,6 +26,7 @@ layer_sources = files(
   'log.c',
   'log_out.c',
   'log_target.c',
+  'mailbox_type.c',
   'map.c',
   'metric.c',
   'metric_page.c',

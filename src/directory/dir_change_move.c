@@ -7,6 +7,7 @@
 #include "dir_change_private.h"
 
 #include "location.h"
+#include "mailbox_type.h"
 
 /* The target tells how far it is. Nobody waits for the answer, and old news change nothing that matters. */
 static enum kv_result tell_state(const struct dir_view *v, void *at, struct change *c, struct job *now)
@@ -119,7 +120,7 @@ static enum kv_result move_row(const struct dir_view *v, void *at, struct change
 	c->is_move = row.state == RECORD_ACTIVE;
 	c->before = (struct record){ row.state, arena_copy(&c->arena, row.location), BYTES_NONE };
 	c->after = (struct record){ row.state, arena_copy(&c->arena, now->move.location),
-		                    arena_copy(&c->arena, row.acl) };
+		                    arena_copy(&c->arena, job_is_foreign(now) ? acl_entries(row.acl) : row.acl) };
 	return v->put_record(at, c->name, &c->after, BYTES_NONE);
 }
 

@@ -263,6 +263,7 @@ void dir_front(struct dir_session *s, const struct mupdate_line *line)
 	if (has_rival(s, line, &claim, f, dir_front))
 		return;
 	registry_set(&s->front, claim.name);
+	s->lacks_types = option_words_find(claim.options, "types").n == 0;
 	set_node(f, s, &claim);
 	dir_tell_node(s->dir, f);
 	dir_presence_tell(s->dir, f);

@@ -112,6 +112,7 @@ struct dir_session {
 	char *server, *member; /* after XJOIN; or of an account that a members- row names */
 	char *front;           /* after XFRONTEND; both also after XSERVE */
 	unsigned level;        /* of the extension, as far as the client has said that it knows it; 0: as 1 */
+	bool lacks_types;      /* a frontend of a version that treats every mailbox as mail */
 	bool has_joined;
 	bool is_telling;          /* has listed what is on record for its server, and writes the difference */
 	bool was_refused;         /* a write, for not being master */

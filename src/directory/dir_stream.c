@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "dir_session.h"
 #include "log.h"
+#include "mailbox_type.h"
 #include "record_store.h"
 
 /* A piece of a list ends with the first of these. */
@@ -28,6 +29,14 @@ void dir_write_record(struct buffer *to, struct bytes tag, struct bytes name, co
 	if (record->state == RECORD_ACTIVE)
 		mupdate_add_string(to, record->acl);
 	buffer_add_str(to, "\r\n");
+}
+
+/* A frontend that does not know types would list a calendar for its owner, but it ignores a reserved name. */
+static void write_record_for(const struct dir_session *s, struct buffer *to, struct bytes name, struct record record)
+{
+	if (s->lacks_types && !mailbox_is_mail(record.acl))
+		record.state = RECORD_RESERVED;
+	dir_write_record(to, bytes_of(s->list.tag), name, &record);
 }
 
 /* RFC 3656 sections 4.6 and 4.9: a prefix of the location. The server's part matches whatever its case. */
@@ -100,7 +109,6 @@ static void post_list(struct dir_session *s)
 
 void dir_list_go_on(struct dir_session *s)
 {
-	struct bytes tag = bytes_of(s->list.tag);
 	bool has_more = true;
 
 	if (s->list.is_posted)
@@ -123,7 +131,7 @@ void dir_list_go_on(struct dir_session *s)
 		record_cursor_open(t, buffer_bytes(&s->list.at), s->list.is_started, &c);
 		for (size_t i = 0; !is_last && (has_more = record_cursor_get(&c, &name, &record)); i++) {
 			if (record.state != RECORD_NONE && is_wanted(s, record.location))
-				dir_write_record(&out, tag, name, &record);
+				write_record_for(s, &out, name, record);
 			is_last = i + 1 == PIECE_RECORDS || out.n >= PIECE_BYTES;
 			if (is_last) {
 				buffer_clear(&s->list.at);
@@ -221,7 +229,7 @@ void dir_broadcast(struct directory *d, const struct change *c)
 
 		buffer_clear(&d->line);
 		if (wants_after)
-			dir_write_record(&d->line, tag, c->name, &c->after);
+			write_record_for(s, &d->line, c->name, c->after);
 		else if (wants_before)
 			write_delete(&d->line, tag, c->name);
 		else

@@ -214,6 +214,34 @@ bool locations_is_complete(const struct locations *p)
 	return atomic_load(&p->is_followed) && !locations_has_awaited(p);
 }
 
+/* Cyrus registers its scripts and calendars without their type, so there the name decides. */
+static enum mailbox_type foreign_type(struct locations *p, struct bytes name, struct bytes location)
+{
+	const enum mailbox_type type = names_type_at_cyrus(name);
+	const struct known_server *s;
+	bool is_ours;
+
+	if (type == MAILBOX_MAIL)
+		return type;
+	(void)pthread_mutex_lock(&p->lock);
+	s = locations_server_of(p, location_of(location).server, false);
+	is_ours = s != NULL && !locations_is_foreign(s);
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_ours ? MAILBOX_MAIL : type;
+}
+
+static struct bytes copy_typed_acl(struct arena *a, enum mailbox_type type, struct bytes acl)
+{
+	struct buffer typed = { 0 };
+
+	if (type == MAILBOX_MAIL)
+		return arena_copy(a, acl);
+	acl_write_typed(&typed, type, acl);
+	acl = arena_copy(a, buffer_bytes(&typed));
+	buffer_fini(&typed);
+	return acl;
+}
+
 enum locations_result locations_find(struct locations *p, struct bytes name, struct arena *a, struct place *place_r)
 {
 	struct bytes value, location, acl;
@@ -230,7 +258,7 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 		struct bytes server = location_of(location).server;
 
 		locations_copy_text(place_r->server, sizeof(place_r->server), server);
-		place_r->acl = arena_copy(a, acl);
+		place_r->acl = copy_typed_acl(a, foreign_type(p, name, location), acl);
 		place_r->location = arena_copy(a, location);
 	}
 	kv_end(&t);
@@ -244,21 +272,6 @@ void locations_each(struct locations *p, struct bytes prefix, locations_each_fn 
 	locations_each_from(p, prefix, prefix, fn, arg);
 }
 
-/* Cyrus registers its folders of scripts and calendars, which IMAP cannot open. Here such a name holds mail. */
-static bool holds_mail(struct locations *p, struct bytes name, struct bytes location)
-{
-	const struct known_server *s;
-	bool is_ours;
-
-	if (!names_is_reserved_by_cyrus(name))
-		return true;
-	(void)pthread_mutex_lock(&p->lock);
-	s = locations_server_of(p, bytes_sub(location, 0, bytes_find(location, '!')), false);
-	is_ours = s != NULL && !locations_is_foreign(s);
-	(void)pthread_mutex_unlock(&p->lock);
-	return is_ours;
-}
-
 bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg)
 {
 	struct bytes location, acl;
@@ -267,7 +280,7 @@ bool locations_visit(struct locations *p, struct bytes name, struct bytes value,
 
 	if (!locations_decode(value, &generation, &active, &location, &acl) || !active)
 		return true;
-	return !holds_mail(p, name, location) || fn(arg, name, location, acl);
+	return foreign_type(p, name, location) != MAILBOX_MAIL || fn(arg, name, location, acl);
 }
 
 void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)

@@ -11,6 +11,7 @@
 #include "kv_copy.h"
 #include "location.h"
 #include "log.h"
+#include "option_words.h"
 #include "words.h"
 
 /* What was told is lost where it cannot be written: the whole list is asked for again. */
@@ -348,6 +349,7 @@ void locations_introduce(struct locations *p)
 	size_t count;
 
 	instance_words(&options);
+	option_words_add(&options, "types", BYTES_LIT("1"));
 	mupdate_client_add_epochs(p->client, &options);
 	self.options = buffer_bytes(&options);
 	verb = node_line_command(&self, mupdate_client_level(p->client), &text, args, &count);

@@ -6,7 +6,7 @@
 
 #define GROUP "group:"
 
-static const char letters[] = "lrswipkxtean";
+static const char letters[] = "lrswipkxtean0123456789";
 
 bool acl_rights_parse(struct bytes text, acl_rights_t *rights_r)
 {
@@ -67,6 +67,7 @@ static acl_rights_t stored_rights(struct bytes text)
 
 bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r)
 {
+	*acl = acl_entries(*acl);
 	while (acl->n > 0) {
 		*identifier_r = take_field(acl);
 		*rights_r = stored_rights(take_field(acl));
@@ -78,6 +79,8 @@ bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *right
 
 static void add_entry(struct buffer *to, struct bytes identifier, acl_rights_t rights)
 {
+	if (rights == 0)
+		return;
 	buffer_add(to, identifier);
 	buffer_add_u8(to, '\t');
 	acl_rights_write(to, rights, false);
@@ -96,6 +99,7 @@ void acl_set_for(struct buffer *to, struct bytes acl, const struct config *confi
 	acl_rights_t has;
 	bool is_done = rights == 0;
 
+	acl_write_typed(to, mailbox_type_of(acl), BYTES_NONE);
 	while (acl_next(&acl, &who, &has)) {
 		if (!is_same(config, who, identifier)) {
 			add_entry(to, who, has);
@@ -165,6 +169,8 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 	acl_rights_t has = 0, lacks = 0, rights;
 	struct bytes who;
 
+	if (!mailbox_is_mail(acl))
+		return 0;
 	while (acl_next(&acl, &who, &rights)) {
 		if (!is_for(user, without_minus(who)))
 			continue;
@@ -173,7 +179,7 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 		else
 			has |= rights;
 	}
-	has &= ~lacks;
+	has &= ~lacks & ACL_ALL;
 	if (is_owner)
 		has |= ACL_OWNER;
 	return has;
@@ -186,8 +192,10 @@ bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool i
 	acl_rights_t rights;
 	struct bytes who;
 
+	if (!mailbox_is_mail(acl))
+		return false;
 	while (acl_next(&acl, &who, &rights)) {
-		if (acl_is_group(who) && (rights & (who.p[0] == '-' ? has : ~has)) != 0)
+		if (acl_is_group(who) && (rights & ACL_ALL & (who.p[0] == '-' ? has : ~has)) != 0)
 			return true;
 	}
 	return false;

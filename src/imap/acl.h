@@ -5,6 +5,7 @@
 #include "buffer.h"
 #include "bytes.h"
 #include "config.h"
+#include "mailbox_type.h"
 
 /* The standard rights as bits, in the order "lrswipkxtea" and Cyrus's own 'n'. */
 enum acl_right {
@@ -21,6 +22,7 @@ enum acl_right {
 	ACL_ADMIN = 1 << 10,         /* a */
 	ACL_ANNOTATE = 1 << 11,      /* n */
 	ACL_ALL = (1 << 12) - 1,
+	ACL_DIGITS = ((1 << 10) - 1) << 12, /* 0 to 9: stored for Cyrus's DAV; they allow nothing here */
 	ACL_OWNER = ACL_LOOKUP | ACL_CREATE | ACL_DELETE_MAILBOX | ACL_ADMIN | ACL_ANNOTATE,
 };
 typedef uint32_t acl_rights_t;
@@ -31,8 +33,8 @@ bool acl_rights_parse(struct bytes letters, acl_rights_t *rights_r);
  * section 2.1.1): read again this may be more. */
 void acl_rights_write(struct buffer *to, acl_rights_t rights, bool with_obsolete);
 
-/* Walk the entries of an ACL. Rights that are unknown to us are ignored; so are c and d beside what they stand for,
- * which Cyrus adds for any part of it. */
+/* Walk the entries of an ACL, without its type prefix. Rights that are unknown to us are ignored; so are c and d beside
+ * what they stand for, which Cyrus adds for any part of it. */
 bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *rights_r);
 /* Who is a member of which group. Any thread; HAS answers at once. */
 struct acl_groups {
@@ -49,7 +51,7 @@ struct acl_user {
 
 /* Whether IDENTIFIER, that of an entry, is a group: "group:staff", "-group:staff". */
 bool acl_is_group(struct bytes identifier);
-/* Append ACL with IDENTIFIER's rights replaced (0 removes the entry). The identifier holds no TAB. */
+/* Append ACL with IDENTIFIER's rights replaced (0 removes the entry); the type stays. The identifier holds no TAB. */
 void acl_set(struct buffer *to, struct bytes acl, struct bytes identifier, acl_rights_t rights);
 /* IDENTIFIER's own entry; 0 where it has none. */
 acl_rights_t acl_get(struct bytes acl, struct bytes identifier);
@@ -60,7 +62,7 @@ void acl_set_for(struct buffer *to, struct bytes acl, const struct config *confi
 acl_rights_t acl_get_for(struct bytes acl, const struct config *config, struct bytes identifier);
 /* What USER may do: the rights of its own entry, of its groups and of anyone, less those of the same names with '-'
  * before them; the owner of a personal mailbox (IS_OWNER) always has ACL_OWNER, as with Cyrus, so that nobody locks
- * himself out. */
+ * himself out. Nobody has rights in a mailbox that is not for mail. */
 acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner);
 /* Whether the groups that USER is in can change these rights. USER's own GROUPS are not asked. */
 bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool is_owner);

@@ -93,9 +93,10 @@ bool names_is_owner(const struct names *n, struct bytes internal, struct bytes u
 bool names_is_inbox(const struct names *n, struct bytes internal, struct bytes user);
 /* Whether INTERNAL is the INBOX of some user, the root of all that he has. */
 bool names_is_user_root(struct bytes internal);
-/* Whether a level of INTERNAL is one where Cyrus keeps scripts, calendars or the like. */
-bool names_is_reserved_by_cyrus(struct bytes internal);
-/* The rights of N's user in INTERNAL, whose list is ACL. Only administrators have any in a deleted mailbox. */
+/* The type that Cyrus, with its default settings, infers from the name of the top folder: "#calendars" and the like. */
+enum mailbox_type names_type_at_cyrus(struct bytes internal);
+/* The rights of N's user in INTERNAL, whose list is ACL. Only administrators have any in a deleted mailbox.
+ * In one that is not for mail they can rename, delete and set rights, but neither list nor open it. */
 acl_rights_t names_rights(const struct names *n, struct bytes internal, struct bytes acl);
 /* The level above INTERNAL, part of it; empty above a user's INBOX and a shared root. */
 struct bytes names_above(struct bytes internal);

@@ -93,21 +93,46 @@ acl_rights_t names_rights(const struct names *n, struct bytes internal, struct b
 	const struct acl_user user = { n->user, n->config, n->source == NULL ? NULL : n->source->groups };
 
 	if (names_administers(n, internal))
-		return ACL_ALL;
+		return mailbox_is_mail(acl) || names_is_deleted(internal, NULL, NULL)
+		               ? ACL_ALL
+		               : ACL_CREATE | ACL_DELETE_MAILBOX | ACL_ADMIN;
 	if (names_is_deleted(internal, NULL, NULL))
 		return 0;
 	return acl_rights_of(acl, &user, names_is_owner(n, internal, n->user));
 }
 
-#define CYRUS_OWN_FOLDERS BYTES_LIT("#sieve #calendars #addressbooks #drive #notifications #jmap #jmapsubmission")
-
-bool names_is_reserved_by_cyrus(struct bytes internal)
+enum mailbox_type names_type_at_cyrus(struct bytes internal)
 {
+	static const struct {
+		const char *level;
+		enum mailbox_type type;
+	} reserved[] = {
+		{ "#addressbooks", MAILBOX_ADDRESSBOOK },
+		{ "#calendars", MAILBOX_CALENDAR },
+		{ "#drive", MAILBOX_COLLECTION },
+		{ "#jmap", MAILBOX_COLLECTION },
+		{ "#jmapnotification", MAILBOX_JMAP_NOTIFICATIONS },
+		{ "#jmappushsubscription", MAILBOX_JMAP_PUSH },
+		{ "#jmapsubmission", MAILBOX_JMAP_SUBMISSIONS },
+		{ "#notifications", MAILBOX_COLLECTION },
+		{ "#sieve", MAILBOX_SIEVE },
+	};
+	struct bytes owner, level;
+	size_t start;
+
 	if (bytes_find(internal, '#') == internal.n)
-		return false;
-	for (struct bytes rest = internal; rest.n > 0; rest = bytes_from(rest, bytes_find(rest, '.') + 1)) {
-		if (bytes_has_word(CYRUS_OWN_FOLDERS, bytes_sub(rest, 0, bytes_find(rest, '.'))))
-			return true;
+		return MAILBOX_MAIL;
+	(void)names_is_deleted(internal, &internal, NULL);
+	owner = names_owner_level(internal, &start);
+	if (owner.n > 0)
+		start += owner.n + 1;
+	else if (bytes_find(internal, '!') < internal.n)
+		start = bytes_find(internal, '!') + 1;
+	level = bytes_from(internal, start);
+	level = bytes_sub(level, 0, bytes_find(level, '.'));
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++) {
+		if (bytes_equal_str(level, reserved[i].level))
+			return reserved[i].type;
 	}
-	return false;
+	return MAILBOX_MAIL;
 }

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	acl = in;
 	while (acl_next(&acl, &who, &one)) {
-		FUZZ_CHECK(who.n > 0 && (one & ~(acl_rights_t)ACL_ALL) == 0);
+		FUZZ_CHECK(who.n > 0 && (one & ~(acl_rights_t)(ACL_ALL | ACL_DIGITS)) == 0);
 		fuzz_touch(who);
 	}
 	(void)acl_effective(in, identifier, true);

@@ -28,6 +28,7 @@ unit_tests = {
   'config': ['base'],
   'plain_text': ['base'],
   'imap_names': ['base', 'imap'],
+  'mailbox_type': ['base', 'imap'],
   'user_names': ['base', 'imap'],
   'imap_threads': ['base', 'imap'],
   'imap_url': ['base', 'imap'],

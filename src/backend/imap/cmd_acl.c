@@ -34,6 +34,8 @@ enum cmd_step cmd_getacl(struct session *s, struct command *cmd)
 	buffer_add_str(&line, "* ACL ");
 	imap_write_mailbox(&line, cmd->c.mailbox, s->names.is_utf8);
 	while (acl_next(&acl, &who, &rights)) {
+		if (rights == 0) /* an imported entry may have no known right */
+			continue;
 		buffer_add_u8(&line, ' ');
 		imap_write_astring(&line, who, false);
 		buffer_add_u8(&line, ' ');

@@ -63,9 +63,10 @@ static bool may_look_up(struct listing *l, struct bytes internal, mailbox_id_t i
 	struct mailbox m;
 	struct fault why;
 
-	return l->s->identity.is_admin || names_is_owner(&l->s->names, internal, bytes_of(l->s->identity.user)) ||
-	       (store_view_mailbox_by_id(l->v, id, &m, &why) == STORE_OK &&
-	        access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(l->s, internal, m.acl), NULL));
+	if (store_view_mailbox_by_id(l->v, id, &m, &why) != STORE_OK)
+		return false;
+	return (mailbox_is_mail(m.acl) && names_is_owner(&l->s->names, internal, bytes_of(l->s->identity.user))) ||
+	       access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(l->s, internal, m.acl), NULL);
 }
 
 static bool exists(void *arg, struct bytes internal)
@@ -219,7 +220,8 @@ static bool take_subscriptions(struct listing *l, uint64_t until)
 
 	store_view_subscriptions_from(l->v, bytes_of(l->s->identity.user), buffer_bytes(&l->from), &it);
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
-		lister_subscription(&l->lister, internal);
+		if (session_is_mail_name(l->v, internal))
+			lister_subscription(&l->lister, internal);
 		is_over = clock_mono_ns() > until;
 	}
 	buffer_clear(&l->from);

@@ -71,6 +71,8 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 
 		if (!bytes_equal(name, from) && !names_is_below(name, from))
 			continue;
+		if (!names_administers(&s->names, name) && !session_is_mail_name(v, name))
+			continue;
 		buffer_add(&b, to);
 		buffer_add(&b, bytes_from(name, from.n));
 		if (b.n > NAMES_MAX)

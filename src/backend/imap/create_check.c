@@ -37,8 +37,11 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 	if (!s->identity.is_admin && !names_is_canonical(new_levels(c, acl != NULL)))
 		return answer_no(cmd, "CANNOT",
 		                 "the name is not modified UTF-7 in its shortest form, or holds a control character");
+	/* RENAME stays possible for administrators, since it restores deleted mailboxes. */
+	if (acl != NULL && !mailbox_is_mail(*acl) && cmd->c.verb != IMAP_RENAME)
+		return answer_no(cmd, "CANNOT", "the mailbox above it is not for mail");
 	if (acl != NULL)
-		return c->allowed(s, cmd, *acl);
+		return c->allowed(s, cmd, acl_entries(*acl));
 	if (!names_check_new_owner(&s->names, c->internal, &why))
 		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
 	if (names_owner(&s->names, c->internal, &owner)) {

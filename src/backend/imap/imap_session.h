@@ -150,6 +150,8 @@ bool session_is_full(const struct session *s);
 
 /* What the user may do with the mailbox INTERNAL that has ACL. */
 acl_rights_t session_rights(struct session *s, struct bytes internal, struct bytes acl);
+/* False if INTERNAL, or else the nearest mailbox above it, is not for mail: a subscription to it is not shown. */
+bool session_is_mail_name(struct store_view *v, struct bytes internal);
 /* The internal form of a client's NAME, in the command's arena. False: the tagged answer is set. */
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r);
 /* The same for the old and the new name of RENAME. */

@@ -208,6 +208,8 @@ void notify_read_subscriptions(struct notify *n, struct store_view *v,
 
 	store_view_subscriptions(v, bytes_of(n->session->identity.user), &it);
 	while (view_subscriptions_next(&it, &name)) {
+		if (!session_is_mail_name(v, name))
+			continue;
 		if (now.n < n->session->client.backend->limits->max_notify_mailboxes)
 			(void)map_put(&now, name, n);
 		else

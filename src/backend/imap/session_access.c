@@ -7,6 +7,18 @@ acl_rights_t session_rights(struct session *s, struct bytes internal, struct byt
 	return names_rights(&s->names, internal, acl);
 }
 
+bool session_is_mail_name(struct store_view *v, struct bytes internal)
+{
+	struct mailbox m;
+	struct fault why;
+
+	for (; internal.n > 0; internal = names_above(internal)) {
+		if (store_view_mailbox(v, internal, &m, &why) == STORE_OK)
+			return mailbox_is_mail(m.acl);
+	}
+	return true;
+}
+
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r)
 {
 	struct buffer to = { 0 };

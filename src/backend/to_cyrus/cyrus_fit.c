@@ -57,7 +57,8 @@ static void fit_attribute(void *arg, const struct attribute *of)
 
 bool cyrus_fits_name(struct bytes name, struct fault *why)
 {
-	bool fits = bytes_is_ascii(name) && name.p[0] != '$' && name.p[0] != '~' && !names_is_reserved_by_cyrus(name);
+	bool fits = bytes_is_ascii(name) && name.p[0] != '$' && name.p[0] != '~' &&
+	            names_type_at_cyrus(name) == MAILBOX_MAIL;
 
 	for (size_t i = 0; i < CYRUS_LACKS_CHARACTERS.n; i++)
 		fits = fits && bytes_find(name, CYRUS_LACKS_CHARACTERS.p[i]) == name.n;

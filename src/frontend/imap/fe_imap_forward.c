@@ -9,6 +9,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
+#include "fe_imap_replies.h"
 #include "log.h"
 
 static void retry_now(void *arg)
@@ -189,6 +190,8 @@ void fe_imap_link_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 		finish(s, l, segment, &r);
 		return;
 	}
+	if (is_first && !has_literal && s->cmd.link == l && s->cmd.c.verb == IMAP_LSUB && fe_is_hidden_lsub(s, segment))
+		return;
 	pass_segment(s, l, segment, &r, is_first, has_literal);
 }
 

@@ -24,6 +24,31 @@ bool fe_take_listed(struct fe_imap *s, struct bytes response, struct bytes what,
 	return true;
 }
 
+static bool is_mail_name(struct fe_imap *s, struct bytes external)
+{
+	struct buffer internal = { 0 };
+	struct arena a = { 0 };
+	struct place place = { .acl = BYTES_NONE };
+	struct fault why;
+	struct bytes name = names_to_internal(&s->names, external, &internal, &why) ? buffer_bytes(&internal)
+	                                                                            : BYTES_NONE;
+	bool is_mail;
+
+	while (name.n > 0 && locations_find(fe_imap_locations(s), name, &a, &place) != LOCATIONS_FOUND)
+		name = names_above(name);
+	is_mail = mailbox_is_mail(place.acl);
+	buffer_fini(&internal);
+	arena_fini(&a);
+	return is_mail;
+}
+
+bool fe_is_hidden_lsub(struct fe_imap *s, struct bytes response)
+{
+	struct bytes attributes, name;
+
+	return fe_take_listed(s, response, BYTES_LIT("* LSUB ("), &attributes, &name) && !is_mail_name(s, name);
+}
+
 bool fe_take_lsub(struct fe_imap *s, struct bytes response, struct bytes *external_r)
 {
 	struct bytes attributes, name;
@@ -31,7 +56,7 @@ bool fe_take_lsub(struct fe_imap *s, struct bytes response, struct bytes *extern
 	*external_r = BYTES_NONE;
 	if (!fe_take_listed(s, response, BYTES_LIT("* LSUB ("), &attributes, &name))
 		return false;
-	if (bytes_search(attributes, BYTES_LIT("\\Noselect")) == attributes.n)
+	if (bytes_search(attributes, BYTES_LIT("\\Noselect")) == attributes.n && is_mail_name(s, name))
 		*external_r = name;
 	return true;
 }

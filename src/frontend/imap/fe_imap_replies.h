@@ -14,6 +14,9 @@ bool fe_take_listed(struct fe_imap *s, struct bytes response, struct bytes what,
                     struct bytes *name_r);
 /* The answer to LSUB. *EXTERNAL_R is empty where the name stands for what is below and is not subscribed to. */
 bool fe_take_lsub(struct fe_imap *s, struct bytes response, struct bytes *external_r);
+/* Whether it is an answer to LSUB for a mailbox that is not for mail, or for a missing one below such a mailbox. The
+ * server of the INBOX does not know the types of other servers' mailboxes. */
+bool fe_is_hidden_lsub(struct fe_imap *s, struct bytes response);
 
 /* "* 3 FETCH (", or "* 7 UIDFETCH (" to a client that has enabled UIDONLY. */
 bool fe_is_fetch(struct bytes response);

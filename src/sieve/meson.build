@@ -17,6 +17,7 @@ layer_sources = files(
   'sieve_questions.c',
   'sieve_redirect.c',
   'sieve_regex.c',
+  'sieve_reject.c',
   'sieve_result.c',
   'sieve_rules.c',
   'sieve_run.c',

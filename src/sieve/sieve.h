@@ -92,6 +92,7 @@ enum sieve_action_kind {
 struct sieve_action {
 	enum sieve_action_kind kind;
 	unsigned line;
+	size_t script; /* its index among those of sieve_run() */
 	/* KEEP, FILE, REDIRECT: what takes the place of the message's header, with its empty line; empty: nothing. That
 	 * of a redirect has the field by which loops are found, and no Return-Path. */
 	struct bytes header;
@@ -104,6 +105,8 @@ struct sieve_action {
 	struct bytes sender;
 	const struct bytes *recipients;
 	size_t recipient_count;
+	/* REJECT: if not empty, the message is accepted, and this mail carries the reason to RECIPIENTS. */
+	struct bytes notice;
 };
 
 struct sieve_memory {
@@ -117,6 +120,7 @@ struct sieve_result {
 	size_t action_count;
 	const struct sieve_memory *memories; /* to be remembered together with the actions; each key once */
 	size_t memory_count;
+	size_t failed_script; /* after an error: the index of the script that has caused it */
 };
 
 enum sieve_outcome {
@@ -126,7 +130,8 @@ enum sieve_outcome {
 };
 
 /* Run COUNT scripts one after the other, each as long as the one before has kept the message. Flags and header are
- * passed on. The result lives in A, and borrows from IN, not from the scripts. */
+ * passed on. Each has the limits for itself. NULL entries are skipped. The result lives in A, and borrows from IN, not
+ * from the scripts. */
 enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
                              struct arena *a, struct sieve_result *result_r, struct fault *why);
 

@@ -34,8 +34,10 @@ static bool is_reject_in_conflict(const struct sieve_state *r)
 static bool check_actions(struct sieve_state *r)
 {
 	const struct sieve_options *o = r->in->options;
-	const size_t *of = r->count_of;
+	size_t of[SIEVE_LOG + 1];
 
+	for (size_t kind = 0; kind <= SIEVE_LOG; kind++)
+		of[kind] = r->count_of[kind] - r->earlier_count_of[kind];
 	if (of[SIEVE_REJECT] > 0 && is_reject_in_conflict(r))
 		return sieve_fail(r, FAULT_CLIENT,
 		                  "reject does not go with keep, fileinto, redirect, vacation or another reject");
@@ -45,7 +47,7 @@ static bool check_actions(struct sieve_state *r)
 	if (of[SIEVE_NOTIFY] > o->max_notifications)
 		return sieve_fail(r, FAULT_LIMIT, "more than %zu notifications (limit: sieve_max_notifications)",
 		                  o->max_notifications);
-	if (r->action_count - of[SIEVE_LOG] - of[SIEVE_KEEP] > o->max_actions)
+	if (r->action_count - r->earlier_actions - of[SIEVE_LOG] - of[SIEVE_KEEP] > o->max_actions)
 		return sieve_fail(r, FAULT_LIMIT, "more than %zu actions (limit: sieve_max_actions)", o->max_actions);
 	return true;
 }
@@ -62,6 +64,7 @@ bool sieve_act(struct sieve_state *r, struct sieve_action action)
 		}
 	}
 	action.line = r->line;
+	action.script = r->script;
 	r->actions = arena_grow(r->arena, r->actions, r->action_count, &r->action_cap, sizeof(action));
 	r->actions[r->action_count++] = action;
 	r->count_of[action.kind]++;
@@ -129,23 +132,41 @@ static bool run_fileinto(struct sieve_state *r, const struct sieve_node *n)
 	return file_into(r, n, sieve_string(r, n->at[0]), action);
 }
 
-static bool run_reject(struct sieve_state *r, const struct sieve_node *n)
+static struct sieve_action rejection_of(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct buffer b = { 0 };
 
 	r->is_keep_cancelled = true;
 	sieve_write_clean(&b, sieve_string(r, n->at[0]), "\r\n");
-	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_REJECT, .text = sieve_settle(r, &b) });
+	return (struct sieve_action){ .kind = SIEVE_REJECT, .text = sieve_settle(r, &b) };
 }
 
-static bool run_log(struct sieve_state *r, const struct sieve_node *n)
+static bool run_reject(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct sieve_action action = rejection_of(r, n);
+
+	sieve_add_notice(r, &action);
+	return sieve_act(r, action);
+}
+
+static bool run_ereject(struct sieve_state *r, const struct sieve_node *n)
+{
+	return sieve_act(r, rejection_of(r, n));
+}
+
+bool sieve_log(struct sieve_state *r, struct bytes text)
 {
 	struct buffer b = { 0 };
 
 	if (r->count_of[SIEVE_LOG] == LOG_LINES_MAX)
 		return true;
-	sieve_write_clean(&b, sieve_cut(sieve_string(r, n->at[0]), LOG_TEXT_MAX), " ");
+	sieve_write_clean(&b, sieve_cut(text, LOG_TEXT_MAX), " ");
 	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_LOG, .text = sieve_settle(r, &b) });
+}
+
+static bool run_log(struct sieve_state *r, const struct sieve_node *n)
+{
+	return sieve_log(r, sieve_string(r, n->at[0]));
 }
 
 const struct sieve_row sieve_action_rows[] = {
@@ -153,7 +174,7 @@ const struct sieve_row sieve_action_rows[] = {
 	{ "discard", SHAPE_COMMAND, 0, "", 0, 0, run_discard },
 	{ "fileinto", SHAPE_COMMAND, EXT(FILEINTO), "s", TAGS_FILING | TAG(COPY), 0, run_fileinto },
 	{ "reject", SHAPE_COMMAND, EXT(REJECT), "s", 0, 0, run_reject },
-	{ "ereject", SHAPE_COMMAND, EXT(EREJECT), "s", 0, 0, run_reject },
+	{ "ereject", SHAPE_COMMAND, EXT(EREJECT), "s", 0, 0, run_ereject },
 	{ "log", SHAPE_COMMAND, EXT(LOG), "s", 0, 0, run_log },
 	{ 0 },
 };

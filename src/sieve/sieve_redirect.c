@@ -3,7 +3,8 @@
 
 #define RECEIVED_MAX 50
 
-static bool check_loop(struct sieve_state *r)
+/* Why the message must not be redirected again; NULL: it may be. */
+static const char *find_loop(struct sieve_state *r)
 {
 	struct sieve_header *h = sieve_header_of(r, 0);
 	struct sieve_field *f = NULL;
@@ -11,14 +12,19 @@ static bool check_loop(struct sieve_state *r)
 
 	while ((f = sieve_field_next(r, h, BYTES_LIT(SIEVE_LOOP_FIELD), f)) != NULL) {
 		if (bytes_equal_nocase(sieve_field_text(r, f), r->in->address))
-			return sieve_fail(r, FAULT_CLIENT,
-			                  "redirect loop: this user has redirected the message before");
+			return "redirect loop: this user has redirected the message before";
 	}
 	while ((f = sieve_field_next(r, h, BYTES_LIT("Received"), f)) != NULL) {
 		if (++hops > RECEIVED_MAX)
-			return sieve_fail(r, FAULT_CLIENT, "redirect loop: more than %d Received fields", RECEIVED_MAX);
+			return "redirect loop: the message has too many Received fields";
 	}
-	return sieve_is_ok(r);
+	return NULL;
+}
+
+/* Takes the place of a redirect. An earlier keep retains its flags. */
+static bool keep_instead(struct sieve_state *r)
+{
+	return r->count_of[SIEVE_KEEP] > 0 || sieve_keep(r, r->flags);
 }
 
 static bool check_added_senders(struct sieve_state *r)
@@ -62,7 +68,7 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 	if (!sieve_is_address(*to))
 		return sieve_fail(r, FAULT_CLIENT, "\"%.*s\" is not a valid address", SIEVE_SHOWN(text));
 	if (bytes_equal_nocase(*to, r->in->address) || bytes_equal_nocase(*to, r->in->recipient))
-		return sieve_fail(r, FAULT_CLIENT, "redirect loop: %.*s is the user's own address", SIEVE_SHOWN(*to));
+		return keep_instead(r);
 	action.recipients = to;
 	action.sender = redirect_sender(r);
 	r->is_keep_cancelled |= !HAS_TAG(n, COPY);
@@ -72,9 +78,12 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct bytes target = sieve_string(r, n->at[0]), header;
+	const char *loop = find_loop(r);
 	struct buffer b = { 0 };
 
-	if (!check_loop(r) || !check_added_senders(r))
+	if (loop != NULL)
+		return sieve_log(r, bytes_of(loop)) && (HAS_TAG(n, COPY) || keep_instead(r));
+	if (!check_added_senders(r))
 		return false;
 	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);
 	sieve_header_write(r, &b, "Return-Path");

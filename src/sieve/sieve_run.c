@@ -68,17 +68,30 @@ static bool take_keep_back(struct sieve_state *r)
 	return !r->is_keep_cancelled;
 }
 
+static void begin_script(struct sieve_state *r, size_t index)
+{
+	r->script = index;
+	r->steps = r->in->options->max_steps;
+	r->memory = RUN_MEMORY + RUN_MEMORY_PER_BYTE * r->in->message.n;
+	r->flow = FLOW_ON;
+	r->earlier_actions = r->action_count;
+	memcpy(r->earlier_count_of, r->count_of, sizeof(r->count_of));
+	r->is_keep_cancelled = r->has_vacation = false;
+}
+
 enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
                              struct arena *a, struct sieve_result *result_r, struct fault *why)
 {
 	struct sieve_state r = { .in = in, .arena = a, .why = why, .steps = in->options->max_steps, .line = 1 };
 
 	r.size = in->message.n;
-	r.memory = RUN_MEMORY + RUN_MEMORY_PER_BYTE * in->message.n;
-	for (size_t i = 0; i < count && sieve_is_ok(&r) && take_keep_back(&r); i++) {
-		r.flow = FLOW_ON;
-		r.earlier_actions = r.action_count;
-		r.is_keep_cancelled = r.has_vacation = false;
+	r.memory = RUN_MEMORY;
+	for (size_t i = 0; i < count && sieve_is_ok(&r); i++) {
+		if (scripts[i] == NULL)
+			continue;
+		if (!take_keep_back(&r))
+			break;
+		begin_script(&r, i);
 		sieve_run_script(&r, scripts[i], BYTES_NONE);
 		map_fini(&r.globals);
 		map_fini(&r.included);
@@ -87,8 +100,8 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 		sieve_keep(&r, r.flags);
 	map_fini(&r.notified);
 	map_fini(&r.lists);
-	*result_r = (struct sieve_result){ 0 };
+	*result_r = (struct sieve_result){ .failed_script = r.script };
 	if (sieve_is_ok(&r))
-		*result_r = (struct sieve_result){ r.actions, r.action_count, r.memories, r.memory_count };
+		*result_r = (struct sieve_result){ r.actions, r.action_count, r.memories, r.memory_count, 0 };
 	return r.outcome;
 }

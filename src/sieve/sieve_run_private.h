@@ -74,7 +74,8 @@ struct sieve_state {
 	struct sieve_action *actions;
 	size_t action_count, action_cap;
 	size_t earlier_actions; /* how many are of the scripts before the present one */
-	size_t count_of[SIEVE_LOG + 1];
+	size_t count_of[SIEVE_LOG + 1], earlier_count_of[SIEVE_LOG + 1];
+	size_t script; /* the index of the present one */
 	struct sieve_memory *memories;
 	size_t memory_count, memory_cap;
 };
@@ -166,6 +167,7 @@ struct bytes sieve_flags_of(struct sieve_state *r, const struct sieve_node *n, s
 /* sieve_actions.c: ACTION borrows nothing from a script. */
 bool sieve_act(struct sieve_state *r, struct sieve_action action);
 bool sieve_keep(struct sieve_state *r, struct bytes flags);
+bool sieve_log(struct sieve_state *r, struct bytes text);
 /* Add the reply or notification, and the copy that N's :fcc asks for. */
 bool sieve_act_with_copy(struct sieve_state *r, const struct sieve_node *n, struct sieve_action action);
 
@@ -190,6 +192,9 @@ bool sieve_may_send_from(struct sieve_state *r, struct bytes address);
 /* Append the Content fields, the empty line and the body: of plain TEXT, or of a MIME ENTITY. */
 void sieve_write_text(struct buffer *to, struct bytes text);
 void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes entity);
+
+/* sieve_reject.c: give REJECTION a notice if an LMTP reply cannot carry its reason. */
+void sieve_add_notice(struct sieve_state *r, struct sieve_action *rejection);
 
 /* sieve_result.c: append TEXT in quotes, in one line. */
 void sieve_write_quoted(struct buffer *to, struct bytes text);

@@ -134,7 +134,8 @@ static const struct {
 	{ "if envelope 'via' '' { }", "refused: envelope part" },
 	{ "redirect 'a@x, b@x';", "refused: valid address" },
 	{ "set 'a' 'x@y\nz'; redirect '${a}';", "error: valid address" },
-	{ "redirect 'Bob@b.test';", "error: own address" },
+	{ "redirect 'Bob@b.test'; redirect 'x@y';", "keep;redirect 'x@y'" },
+	{ "keep :flags 'f'; redirect :copy 'bob+work@b.test';", "keep :flags 'f'" },
 	{ "redirect 'a@x'; redirect 'b@x'; redirect 'c@x';", "error: more than 2 redirects" },
 	{ "foreverypart { set 'a' '${a}x'; fileinto '${a}'; }", "error: more than 4 actions" },
 	/* encoded-character */

@@ -133,17 +133,19 @@ static void an_action_has_the_header_of_its_moment(void **state)
 	                    "B: x C: y\r\nA: 2\r\n x\r\nD: =?UTF-8?B?w6Q=?=\r\n\r\n");
 }
 
-static void a_redirect_that_comes_back_is_an_error(void **state)
+static void a_redirect_that_comes_back_is_left_out(void **state)
 {
 	expect("redirect 'x@y';", "redirect 'x@y'");
 	w.in.message = w.result.actions[0].header;
 	assert_null(mime_field(w.in.message, "Return-Path").p);
 	assert_true(bytes_equal(w.result.actions[0].sender, w.in.sender));
-	expect("deleteheader 'X-Roost-Redirected-By'; redirect 'z@y';", "error: redirect loop");
+	expect("deleteheader 'X-Roost-Redirected-By'; redirect 'z@y'; fileinto 'A';",
+	       "log 'redirect loop: this user has redirected the message before';keep;fileinto 'A'");
 	w.in.address = BYTES_LIT("x@y");
 	expect("redirect 'z@y';", "redirect 'z@y'");
 	add_fields(TEXT("%sA: b", repeated("Received: by x\r\n", 49)));
-	expect("redirect 'z@y';", "error: 50 Received");
+	expect("redirect :copy 'z@y'; fileinto 'A';",
+	       "log 'redirect loop: the message has too many Received fields';fileinto 'A'");
 }
 
 static void vacation_answers_only_people_who_wrote_to_the_user(void **state)
@@ -315,7 +317,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(commands_act_as_their_rfcs_say, begin, end),
 		cmocka_unit_test_setup_teardown(scores_come_from_the_first_field, begin, end),
 		cmocka_unit_test_setup_teardown(an_action_has_the_header_of_its_moment, begin, end),
-		cmocka_unit_test_setup_teardown(a_redirect_that_comes_back_is_an_error, begin, end),
+		cmocka_unit_test_setup_teardown(a_redirect_that_comes_back_is_left_out, begin, end),
 		cmocka_unit_test_setup_teardown(vacation_answers_only_people_who_wrote_to_the_user, begin, end),
 		cmocka_unit_test_setup_teardown(vacation_answers_once_in_its_period, begin, end),
 		cmocka_unit_test_setup_teardown(composed_mail_is_valid, begin, end),

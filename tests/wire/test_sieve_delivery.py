@@ -81,7 +81,7 @@ def test_several_folders_get_their_flags(world):
 
 @pytest.mark.parametrize("script, reason", [
     ('fileinto "A"; fileinto "Missing"; redirect "never@example.org";', "Missing"), ('fileinto "A"; include "missing";', "missing"),
-    ('fileinto ".outbox";', "outbox"), ('fileinto :create "Shared Folders/mine";', "mine"), ('fileinto "A"; redirect "SELF@example.com";', "line 3"),
+    ('fileinto ".outbox";', "outbox"), ('fileinto :create "Shared Folders/mine";', "mine"), ('fileinto "A"; set "to" "SELF"; redirect "${to}@";', "line 3"),
     ('fileinto "A"; fileinto "Full";', "quota")])
 def test_a_script_that_fails_does_nothing_but_keep(world, script, reason):
     u = User(world, None, "A", "Full")

@@ -1,5 +1,6 @@
 /* filter.c - a run, and the answers to what scripts ask. */
 #include <assert.h>
+#include <string.h>
 #include <sys/random.h>
 #include <time.h>
 
@@ -178,20 +179,49 @@ static bool find_own_mailboxes(struct filter *f)
 	return true;
 }
 
+static bool find_filter_scripts(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
+{
+	const bool has_own = scripts_for_delivery(f->backend, f->view, f->inbox, &f->scratch, scripts_r, &f->why);
+
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+		if (f->failures[i] != NULL)
+			scripts_r[i] = NULL;
+		f->has_run[i] = scripts_r[i] != NULL;
+	}
+	if (has_own || f->failures[SCRIPT_OWN] != NULL)
+		return true;
+	f->failed_script = SCRIPT_OWN;
+	return false;
+}
+
 static bool run_scripts(struct filter *f)
 {
 	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
 	enum sieve_outcome outcome;
-	size_t count;
 
-	if (!find_own_mailboxes(f) ||
-	    !scripts_for_delivery(f->backend, f->view, f->inbox, &f->scratch, scripts, &count, &f->why))
+	if (!find_own_mailboxes(f) || !find_filter_scripts(f, scripts))
 		return false;
 	complete_input(f);
-	outcome = sieve_run(scripts, count, &f->input, &f->scratch, &f->result, &f->why);
+	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
+	if (outcome != SIEVE_DONE)
+		f->failed_script = f->result.failed_script;
 	f->wants_pool = f->wants_pool || (outcome == SIEVE_OUT_OF_STEPS && !f->may_block);
 	/* What was decided on a guess must not make mailboxes. */
 	return outcome == SIEVE_DONE && !f->wants_pool && filter_wanted(f) == NULL && filter_plan(f);
+}
+
+/* Without sieve_before nothing runs: the other scripts may count on it to hold back spam. */
+bool filter_leave_out(struct filter *f, size_t script)
+{
+	if (script == SCRIPT_UNKNOWN)
+		script = f->has_run[SCRIPT_OWN]      ? SCRIPT_OWN
+		         : f->has_run[SCRIPT_AFTER]  ? SCRIPT_AFTER
+		         : f->has_run[SCRIPT_BEFORE] ? SCRIPT_BEFORE
+		                                     : SCRIPT_OWN;
+	f->failures[script] = arena_str(f->kept, bytes_of(f->why.what));
+	f->has_run[script] = false;
+	return script != SCRIPT_BEFORE &&
+	       (f->has_run[SCRIPT_BEFORE] || f->has_run[SCRIPT_OWN] || f->has_run[SCRIPT_AFTER]);
 }
 
 enum filter_outcome filter_run(struct filter *f, bool may_block)
@@ -202,8 +232,9 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->decision = (struct append_decision){ .is_rejected = false };
 	f->marked = f->keeps_in;
 	f->header = f->rejection = f->refused_sender = BYTES_NONE;
-	f->sent_count = 0;
-	f->lacks_groups = false;
+	memset(f->sent_counts, 0, sizeof(f->sent_counts));
+	f->failed_script = SCRIPT_UNKNOWN;
+	f->lacks_groups = f->has_notice = false;
 	f->may_block = may_block;
 	f->wants_pool = false;
 	f->searched = f->logged_count = 0;
@@ -214,6 +245,7 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	arena_fini(&f->scratch);
 	if (!filter_may_search(f)) {
 		f->wants_pool = !may_block;
+		f->failed_script = SCRIPT_UNKNOWN;
 		is_decided = fault_set(&f->why, FAULT_LIMIT, "the script searches too many mailboxes");
 	}
 	if (f->wants_pool)

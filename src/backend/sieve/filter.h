@@ -7,7 +7,10 @@
 #define ROOST_BACKEND_SIEVE_FILTER_H
 
 #include "backend_private.h"
-#include "sieve.h"
+#include "scripts.h"
+
+#define FILTER_FAILED_KEYWORD "$SieveFailed"
+#define SCRIPT_UNKNOWN SCRIPTS_AT_DELIVERY
 
 /* A mailbox that is not on this server. */
 struct absent_mailbox {
@@ -37,18 +40,23 @@ struct filter {
 
 	struct absent_mailbox *absent;
 	size_t absent_count;
+	const char *failures[SCRIPTS_AT_DELIVERY]; /* why a script is left out; NULL: it is not */
 
 	/* Of the last run, in ARENA, which the owner frees in the end. */
 	struct arena arena;
 	struct bytes *logged;
 	size_t logged_count;
 	struct append_decision decision;
-	struct bytes marked;         /* the mailbox of the decision's target */
-	struct bytes header;         /* with which the message is journaled; empty: its own */
-	struct bytes rejection;      /* the reason */
-	struct bytes refused_sender; /* an address that the scripts were not allowed to send from */
-	uint32_t sent_count;         /* recipients of the mail that the decision sends */
-	bool lacks_groups;           /* the outcome does not count: the user's groups are still being looked up */
+	struct bytes marked;                       /* the mailbox of the decision's target */
+	struct bytes header;                       /* with which the message is journaled; empty: its own */
+	struct bytes rejection;                    /* the reason */
+	bool has_notice;                           /* a mail carries that reason, so the MTA is not refused */
+	struct bytes refused_sender;               /* an address that the scripts were not allowed to send from */
+	uint32_t sent_counts[SCRIPTS_AT_DELIVERY]; /* recipients of the mail that each script sends */
+	size_t *filed_by; /* the script behind each filing of the decision, or SCRIPT_UNKNOWN */
+	bool has_run[SCRIPTS_AT_DELIVERY];
+	size_t failed_script; /* of FILTER_FAILED; may be SCRIPT_UNKNOWN */
+	bool lacks_groups;    /* the outcome does not count: the user's groups are still being looked up */
 	struct fault why;
 
 	/* While it runs. */
@@ -70,6 +78,9 @@ enum filter_outcome {
 };
 /* MAY_BLOCK: this is a pool thread. */
 enum filter_outcome filter_run(struct filter *f, bool may_block);
+/* SCRIPT has failed for the reason in f->why, and later runs leave it out. For SCRIPT_UNKNOWN the user's is suspected
+ * first. False: no script is left that may run. */
+bool filter_leave_out(struct filter *f, size_t script);
 /* The next one whose state has to be changed before another run; NULL: none. */
 struct absent_mailbox *filter_wanted(const struct filter *f);
 

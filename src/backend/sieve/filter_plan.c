@@ -17,6 +17,7 @@ static void add_filing(struct filter *f, const struct sieve_action *action, cons
 	*t = (struct append_target){ .mailbox = arena_copy(&f->arena, m->name),
 		                     .internaldate = f->input.now,
 		                     .quota = f->quota };
+	f->filed_by[f->decision.filing_count - 1] = action->kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action->script;
 	if (!names_same_owner(m->name, f->decision.inbox))
 		t->reader = f->user;
 	outbox_file_flags(t, arena_copy(&f->arena, action->flags), m->rights, &f->arena);
@@ -37,7 +38,7 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 		                                     .recipients = action->recipients,
 		                                     .recipient_count = action->recipient_count,
 		                                     .flags = action->flags };
-	p->filter->sent_count += (uint32_t)action->recipient_count;
+	p->filter->sent_counts[action->script] += (uint32_t)action->recipient_count;
 	p->filter->decision.may_return |= kind != OUTBOX_REPLY;
 	return &p->jobs[p->job_count++];
 }
@@ -87,6 +88,30 @@ static bool plan_filing(struct planning *p, const struct sieve_action *action)
 	return true;
 }
 
+static void plan_rejection(struct planning *p, const struct sieve_action *action)
+{
+	struct filter *f = p->filter;
+
+	f->decision.is_rejected = true;
+	f->rejection = arena_copy(&f->arena, action->text);
+	f->has_notice = action->notice.n > 0;
+	if (f->has_notice)
+		add_outbox_job(p, OUTBOX_REPLY, action)->text = action->notice;
+}
+
+/* What is stored in place of a failed script's decision gets the keyword. It comes first, so that it finds room. */
+static struct bytes flags_after_failure(struct filter *f, const struct sieve_action *action)
+{
+	const bool is_in_place = action->kind == SIEVE_KEEP
+	                                 ? f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL
+	                                 : action->kind == SIEVE_FILE && action->text.n == 0 &&
+	                                           action->script == SCRIPT_AFTER && f->failures[SCRIPT_OWN] != NULL;
+
+	return is_in_place
+	               ? bytes_of(arena_printf(&f->scratch, FILTER_FAILED_KEYWORD " %.*s", BYTES_FMT(action->flags)))
+	               : action->flags;
+}
+
 static bool plan_action(struct planning *p, const struct sieve_action *action)
 {
 	switch (action->kind) {
@@ -101,8 +126,7 @@ static bool plan_action(struct planning *p, const struct sieve_action *action)
 		(void)add_outbox_job(p, OUTBOX_REPLY, action);
 		break;
 	case SIEVE_REJECT:
-		p->filter->decision.is_rejected = true;
-		p->filter->rejection = arena_copy(&p->filter->arena, action->text);
+		plan_rejection(p, action);
 		break;
 	case SIEVE_LOG:
 		p->filter->logged[p->filter->logged_count++] = arena_copy(&p->filter->arena, action->text);
@@ -129,6 +153,7 @@ static void plan_outbox(const struct planning *p)
 			                           .is_set = true };
 	}
 	buffer_fini(&value);
+	f->filed_by[f->decision.filing_count] = SCRIPT_UNKNOWN;
 	f->decision.filings[f->decision.filing_count++] =
 		(struct append_target){ .mailbox = BYTES_LIT(OUTBOX_NAME),
 		                        .internaldate = f->input.now,
@@ -160,10 +185,18 @@ bool filter_plan(struct filter *f)
 	bool ok = true;
 
 	f->decision.filings = arena_array(&f->arena, count, sizeof(*f->decision.filings));
+	f->filed_by = arena_array(&f->arena, count, sizeof(*f->filed_by));
 	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
-	for (size_t i = 0; i < count; i++)
-		ok = plan_action(&p, &f->result.actions[i]) && ok;
+	for (size_t i = 0; i < count; i++) {
+		struct sieve_action action = f->result.actions[i];
+
+		action.flags = flags_after_failure(f, &action);
+		if (plan_action(&p, &action))
+			continue;
+		ok = false;
+		f->failed_script = action.kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action.script;
+	}
 	if (p.job_count > 0)
 		plan_outbox(&p);
 	if (!f->decision.is_rejected)

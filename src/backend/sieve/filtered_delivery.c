@@ -32,7 +32,8 @@ struct delivered_to {
 		TO_DONE,
 	} state;
 	unsigned runs;
-	uint32_t counted; /* recipients that count against sieve_max_sent_per_hour for the decision, since */
+	uint32_t counted[SCRIPTS_AT_DELIVERY]; /* recipients that count against sieve_max_sent_per_hour for the
+	                                          decision, since */
 	uint64_t counted_ms;
 	struct filter *filter;      /* NULL: no script runs */
 	struct append_target *sent; /* in the intent that is under way; else NULL */
@@ -63,6 +64,13 @@ static void filtering_step(void *filtering);
 
 /* ---- running ---- */
 
+/* The other scripts run again without the one that has failed. */
+static void fail_script(struct delivered_to *t, size_t script)
+{
+	t->state = filter_leave_out(t->filter, script) ? TO_RUN : TO_FAILED;
+	t->runs = 0;
+}
+
 /* False: it has to be done on the pool. */
 static bool run_for(struct delivered_to *t, bool may_block)
 {
@@ -76,6 +84,8 @@ static bool run_for(struct delivered_to *t, bool may_block)
 	t->state = outcome == FILTER_DECIDED ? TO_DECIDED : outcome == FILTER_FAILED ? TO_FAILED : TO_RUN;
 	if (t->state != TO_RUN && t->filter->lacks_groups && t->runs <= RUNS_MOST)
 		t->state = TO_AWAIT_GROUPS;
+	if (t->state == TO_FAILED)
+		fail_script(t, t->runs <= RUNS_MOST ? t->filter->failed_script : SCRIPT_UNKNOWN);
 	return outcome != FILTER_WANTS_POOL;
 }
 
@@ -233,18 +243,35 @@ static bool decide_for_all(struct filtering *x)
 
 /* ---- the hourly limit ---- */
 
-/* A decision that would exceed the limit fails, so that the message is kept. */
-static void count_sent_mail(struct filtering *x, struct delivered_to *t)
+/* The operator's scripts have counts of their own, which a user's script cannot use up. No user's name has a tab. */
+static struct bytes sender_account(struct filtering *x, const struct filter *f, size_t script)
+{
+	return script == SCRIPT_OWN ? f->user
+	                            : bytes_of(arena_printf(&x->sub->arena, "%.*s\t%zu", BYTES_FMT(f->user), script));
+}
+
+static void refund_sent_mail(struct filtering *x, struct delivered_to *t)
+{
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+		if (t->counted[i] > 0)
+			send_limit_refund(outbox_send_limit(x->backend->outbox), sender_account(x, t->filter, i),
+			                  t->counted[i], t->counted_ms);
+		t->counted[i] = 0;
+	}
+}
+
+static void count_mail_of_script(struct filtering *x, struct delivered_to *t, size_t script)
 {
 	struct filter *f = t->filter;
 	uint64_t max;
 
-	if (t->state != TO_DECIDED || f->sent_count == 0 || t->counted > 0 ||
+	if (t->state != TO_DECIDED || f->sent_counts[script] == 0 || t->counted[script] > 0 ||
 	    (max = config_number(x->backend->cfg, "sieve_max_sent_per_hour")) == 0)
 		return;
 	t->counted_ms = clock_mono_ms();
-	if (send_limit_take(outbox_send_limit(x->backend->outbox), f->user, f->sent_count, max, t->counted_ms)) {
-		t->counted = f->sent_count;
+	if (send_limit_take(outbox_send_limit(x->backend->outbox), sender_account(x, f, script), f->sent_counts[script],
+	                    max, t->counted_ms)) {
+		t->counted[script] = f->sent_counts[script];
 		return;
 	}
 	atomic_fetch_add(&x->backend->counters.limits_hit, 1);
@@ -252,14 +279,21 @@ static void count_sent_mail(struct filtering *x, struct delivered_to *t)
 	                limit_hit_text(&(struct limit_hit){ "the user's scripts have sent too much mail",
 	                                                    "sieve_max_sent_per_hour", max },
 	                               &x->sub->arena));
-	t->state = TO_FAILED;
+	refund_sent_mail(x, t);
+	fail_script(t, script);
 }
 
-static void refund_sent_mail(struct filtering *x, struct delivered_to *t)
+/* A script that would exceed the limit fails. False: the others have to run again. */
+static bool count_sent_mail(struct filtering *x)
 {
-	if (t->counted > 0)
-		send_limit_refund(outbox_send_limit(x->backend->outbox), t->filter->user, t->counted, t->counted_ms);
-	t->counted = 0;
+	bool are_decided = true;
+
+	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
+		for (size_t script = 0; script < SCRIPTS_AT_DELIVERY; script++)
+			count_mail_of_script(x, t, script);
+		are_decided = are_decided && t->state != TO_RUN;
+	}
+	return are_decided;
 }
 
 /* ---- the writer ---- */
@@ -290,18 +324,68 @@ static void trace_jobs(const struct filtering *x, const struct attribute_changes
 	}
 }
 
+/* The MTA is answered with 250, so no other line records this refusal. */
+static void trace_notice(const struct filtering *x, const struct append_target *target)
+{
+	const struct intent_origin *o = x->sub->intent.origin;
+
+	trace_tell(&(struct trace_line){
+		.kind = TRACE_REFUSED,
+		.text = { [TRACE_ID] = o->id,
+	                  [TRACE_MSGID] = o->msgid,
+	                  [TRACE_FROM] = o->sender,
+	                  [TRACE_TO] = target->recipient,
+	                  [TRACE_QUEUE] = o->queue,
+	                  [TRACE_CLIENT] = o->client,
+	                  [TRACE_VIA] = o->via,
+	                  [TRACE_WHY] = BYTES_LIT("a script rejects the message; the sender gets the reason by mail") },
+		.number[TRACE_SIZE] = x->sub->body.n,
+	});
+}
+
+/* The copy that has got the keyword: the last one that is stored. NULL: there is none yet. */
+static const struct append_target *last_stored(const struct delivered_to *t)
+{
+	const struct append_decision *d = &t->filter->decision;
+
+	if (t->state != TO_DECIDED)
+		return t->sent;
+	for (size_t i = d->filing_count; i > 0; i--) {
+		if (d->filings[i - 1].attributes.count == 0)
+			return &d->filings[i - 1];
+	}
+	return NULL;
+}
+
+/* False: no script has failed. */
+static bool log_failures(const struct delivered_to *t)
+{
+	static const char *const names[SCRIPTS_AT_DELIVERY] = { "sieve_before", "own", "sieve_after" };
+	const struct append_target *stored = last_stored(t);
+	const struct filter *f = t->filter;
+	bool has_failed = false;
+
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+		if (f->failures[i] == NULL)
+			continue;
+		has_failed = true;
+		log_event(LOG_WARNING, "sieve.script.failed", LOG_BYTES("user", f->user), LOG_STR("script", names[i]),
+		          LOG_BYTES("mbox", stored != NULL ? stored->mailbox : BYTES_NONE),
+		          LOG_U64("uid", stored != NULL ? stored->uid : 0),
+		          LOG_BYTES("why", trace_censor(bytes_of(f->failures[i]))));
+	}
+	return has_failed;
+}
+
 static void log_filtered(const struct filtering *x, const struct delivered_to *t)
 {
 	const struct filter *f = t->filter;
 
-	atomic_fetch_add(t->state == TO_DECIDED ? &x->backend->counters.sieve_decided
-	                                        : &x->backend->counters.sieve_failed,
-	                 1);
-	if (t->state != TO_DECIDED) {
-		log_event(LOG_WARNING, "sieve.script.failed", LOG_BYTES("user", f->user), LOG_BYTES("mbox", f->marked),
-		          LOG_U64("uid", t->sent->uid), LOG_BYTES("why", trace_censor(bytes_of(f->why.what))));
+	atomic_fetch_add(log_failures(t) ? &x->backend->counters.sieve_failed : &x->backend->counters.sieve_decided, 1);
+	if (t->state != TO_DECIDED)
 		return;
-	}
+	if (f->has_notice)
+		trace_notice(x, t->sent);
 	for (size_t i = 0; i < f->decision.filing_count; i++)
 		trace_jobs(x, &f->decision.filings[i].attributes);
 	if (f->refused_sender.n > 0)
@@ -316,13 +400,16 @@ static void note_refused_decision(struct delivered_to *t, enum store_result resu
 {
 	const struct append_decision *d = &t->filter->decision;
 	struct bytes mailbox = t->filter->marked;
+	size_t script = SCRIPT_UNKNOWN;
 
 	for (size_t i = 0; i < d->filing_count; i++) {
-		if (d->filings[i].result != STORE_OK)
+		if (d->filings[i].result != STORE_OK) {
 			mailbox = d->filings[i].mailbox;
+			script = t->filter->filed_by[i];
+		}
 	}
 	(void)fault_set(&t->filter->why, FAULT_CLIENT, "%.*s: %s", BYTES_FMT(mailbox), store_result_name(result));
-	t->state = TO_FAILED;
+	fail_script(t, script);
 }
 
 static void note_delivered_to(struct filtering *x, size_t i, enum store_result result)
@@ -344,7 +431,8 @@ static void note_delivered_to(struct filtering *x, size_t i, enum store_result r
 		target->was_done = t->sent->was_done;
 		if (t->filter != NULL && result == STORE_OK && !target->was_done) {
 			log_filtered(x, t);
-			x->recipients[i].is_rejected = t->state == TO_DECIDED && t->filter->decision.is_rejected;
+			x->recipients[i].is_rejected = t->state == TO_DECIDED && t->filter->decision.is_rejected &&
+			                               !t->filter->has_notice;
 			x->recipients[i].reason = t->filter->rejection;
 		}
 		t->state = TO_DONE;
@@ -402,7 +490,8 @@ static void replace_header(struct filtering *x, struct bytes header)
 
 static void journal_group(struct filtering *x, struct bytes header)
 {
-	static const struct bytes failed = { (const uint8_t *)"$SieveFailed", sizeof("$SieveFailed") - 1 };
+	static const struct bytes failed = { (const uint8_t *)FILTER_FAILED_KEYWORD,
+		                             sizeof(FILTER_FAILED_KEYWORD) - 1 };
 	struct intent_append *in = &x->intent.append;
 
 	x->intent = x->sub->intent;
@@ -437,10 +526,10 @@ static void filtering_step(void *filtering)
 		submission_free(x->sub); /* the sender has no answer, and comes again */
 		return;
 	}
-	if (!decide_for_all(x))
-		return;
-	for (size_t i = 0; i < x->count; i++)
-		count_sent_mail(x, &x->to[i]);
+	do {
+		if (!decide_for_all(x))
+			return;
+	} while (!count_sent_mail(x));
 	for (const struct delivered_to *t = x->to; t < x->to + x->count; t++) {
 		if (is_ready_for_journal(x, t)) {
 			journal_group(x, header_for(t));

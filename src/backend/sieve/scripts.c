@@ -157,26 +157,19 @@ bool scripts_apply(struct backend *b, struct store_view *v, mailbox_id_t inbox)
 }
 
 bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct arena *a,
-                          const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], size_t *count_r, struct fault *why)
+                          const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], struct fault *why)
 {
 	const struct script_settings *t = atomic_load(&b->scripts->settings);
-	const struct sieve_script *own = t->preset;
 	struct bytes name;
 	enum store_result result = scripts_active(v, inbox, &name, why);
 
-	*count_r = 0;
-	if (result != STORE_OK && result != STORE_NO_MAILBOX)
-		return false;
-	if (result == STORE_OK && (own = scripts_find(b, v, inbox, name, a, why)) == NULL) {
-		if (why->kind == FAULT_NONE)
-			(void)fault_set(why, FAULT_CLIENT, "the active script \"%.*s\" is missing", BYTES_FMT(name));
-		return false;
-	}
-	if (t->before != NULL)
-		scripts_r[(*count_r)++] = t->before;
-	if (own != NULL)
-		scripts_r[(*count_r)++] = own;
-	if (t->after != NULL)
-		scripts_r[(*count_r)++] = t->after;
-	return true;
+	scripts_r[SCRIPT_BEFORE] = t->before;
+	scripts_r[SCRIPT_OWN] = result == STORE_NO_MAILBOX ? t->preset : NULL;
+	scripts_r[SCRIPT_AFTER] = t->after;
+	if (result != STORE_OK)
+		return result == STORE_NO_MAILBOX;
+	scripts_r[SCRIPT_OWN] = scripts_find(b, v, inbox, name, a, why);
+	if (scripts_r[SCRIPT_OWN] == NULL && why->kind == FAULT_NONE)
+		(void)fault_set(why, FAULT_CLIENT, "the active script \"%.*s\" is missing", BYTES_FMT(name));
+	return scripts_r[SCRIPT_OWN] != NULL;
 }

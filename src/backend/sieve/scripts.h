@@ -7,14 +7,14 @@
 #include "sieve_config.h"
 
 /* The operator's first one, the user's own or the default, the operator's last one. */
-#define SCRIPTS_AT_DELIVERY 3
+enum delivery_script { SCRIPT_BEFORE, SCRIPT_OWN, SCRIPT_AFTER, SCRIPTS_AT_DELIVERY };
 
 /* Whether any script runs for the user with that INBOX. Costs one look at the index. */
 bool scripts_apply(struct backend *b, struct store_view *v, mailbox_id_t inbox);
-/* Those that do, in their order; they live as long as A. False with WHY: one cannot be read or compiled. */
+/* Those that do, NULL for the others; they live as long as A. False with WHY: the user's own cannot be read or
+ * compiled, and only the operator's are set. */
 bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct arena *a,
-                          const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], size_t *count_r,
-                          struct fault *why);
+                          const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], struct fault *why);
 /* That user's script NAME; INBOX 0: a global one. NULL: there is none, or, if WHY has a kind, it cannot be had. */
 const struct sieve_script *scripts_find(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
                                         struct arena *a, struct fault *why);

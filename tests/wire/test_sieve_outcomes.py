@@ -1,0 +1,136 @@
+"""Scripts that fail beside the operator's, redirects that loop, repeat or are refused, and the reason of a reject."""
+import contextlib
+import email
+import email.policy
+import itertools
+import re
+
+import pytest
+
+import mta
+from local import Lmtp
+from managesieve import install
+from roost import Murder, wait_for
+
+REQUIRE = 'require ["fileinto", "copy", "imap4flags", "reject", "ereject", "include", "editheader", "envelope", "subaddress"];'
+SITE = {"before": 'if exists "X-Archive" { redirect :copy "archive@example.net"; }',
+        "after": 'if exists "X-Spam" { fileinto "Junk"; }'}
+USERS = [f"u{i}" for i in range(30)]
+numbers = itertools.count()
+
+
+@pytest.fixture(name="m", scope="module")
+def start(tmp_path_factory):
+    smtp, folder = mta.Smtp(), tmp_path_factory.mktemp("site")
+    for name, script in SITE.items():
+        (folder / name).write_text(REQUIRE + script)
+    m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True, limits={
+        "smtp_backend": "host", "smtp_host": smtp.address, "sieve_max_redirects": 3, "sieve_max_sent_per_hour": 8,
+        **{f"sieve_{name}": folder / name for name in SITE}}).start()
+    m.front, m.smtp, m.unused = m.add_frontend(), smtp, iter(USERS)
+    m.root = m.raw(m.front.imap).login("admin")
+    yield m
+    m.stop()
+    smtp.close()
+
+
+def admin(m, command):
+    lines, end = m.root.cmd(command)
+    assert end.startswith("OK"), (command, end)
+    return " ".join(lines)
+
+
+def new_user(m, script, *folders):
+    name = next(m.unused)
+    admin(m, f"CREATE user/{name} backenda")
+    for folder in folders:
+        admin(m, f"CREATE user/{name}/{folder}")
+    if script:
+        install(m.front.sieve, name, REQUIRE + script)
+    return name
+
+
+def deliver(m, *to, header="", body="text", mark=None, sender="ann@example.org"):
+    """The replies, and the mark by which the message is found."""
+    mark = mark or f"mark-{next(numbers)}-"
+    text = f"{header}From: ann@example.org\r\nSubject: {mark}\r\nMessage-ID: <{mark}@example.org>\r\n\r\n{body}\r\n"
+    with contextlib.closing(Lmtp(f"127.0.0.1:{m.front.lmtp}")) as c:
+        return c.deliver(sender, [f"{name}@example.com" for name in to], text.encode()), mark
+
+
+def accepted(m, *to, **how):
+    replies, mark = deliver(m, *to, **how)
+    assert [code for code, _ in replies] == [250] * len(to), replies
+    return mark
+
+
+def recipients(m, mark, count):
+    def read():
+        return sorted(mail.recipients[0].split("@")[0] for mail in m.smtp.mails() if mark.encode() in mail.text)
+
+    wait_for(lambda: len(read()) >= count, f"{count} mails are sent")
+    return read()
+
+
+def flags(m, user, mailbox="INBOX"):
+    """Of each message."""
+    with contextlib.closing(m.raw(m.front.imap).login(user)) as c:
+        assert c.cmd(f'EXAMINE "{mailbox}"')[1].startswith("OK")
+        text = " ".join(c.cmd("UID FETCH 1:* (FLAGS)")[0])
+    return [found.replace("\\Recent", "").strip() for found in re.findall(r"FLAGS \((.*?)\)", text)]
+
+
+@pytest.mark.parametrize("script", ['fileinto "Gone";', 'include "gone";', 'fileinto "Full";', "".join(f'redirect "{i}@example.net";' for i in range(4))],
+                         ids=["folder", "error", "quota", "limit"])
+def test_the_operators_scripts_survive_the_users(m, script):
+    name = new_user(m, 'fileinto :copy "A";' + script, "A", "Junk", "Full")
+    admin(m, f"SETACL user/{name}/Full admin lri")
+    admin(m, f"APPEND user/{name}/Full {{4+}}\r\na: b")
+    admin(m, f"SETQUOTA user/{name}/Full (MESSAGE 0)")
+    assert recipients(m, accepted(m, name, header="X-Archive: 1\r\nX-Spam: 1\r\n"), 1) == ["archive"]
+    assert recipients(m, accepted(m, name, header="X-Archive: 1\r\n"), 1) == ["archive"]
+    assert [flags(m, name, box) for box in ("INBOX", "Junk", "A")] == [["$SieveFailed"], ["$SieveFailed"], []]
+    wait_for(lambda: re.search(f"sieve.script.failed .*user={name} script=own mbox=user.{name}.Junk uid=1 ", m.first.text()), "it is logged")
+
+
+def test_the_operators_scripts_survive_one_that_does_not_compile(m):
+    name = new_user(m, None, "Junk")
+    with contextlib.closing(m.raw().login("admin")) as c:
+        assert c.cmd(f'XADDSCRIPT user/{name} "old" "snooze;" ACTIVE')[1].startswith("OK")
+    assert recipients(m, accepted(m, name, header="X-Archive: 1\r\nX-Spam: 1\r\n"), 1) == ["archive"]
+    assert flags(m, name, "Junk") == ["$SieveFailed"]
+
+
+def test_a_failure_of_the_last_script_leaves_the_others(m):
+    name = new_user(m, 'fileinto :copy "A"; addflag "mine";', "A")
+    assert recipients(m, accepted(m, name, header="X-Archive: 1\r\nX-Spam: 1\r\n"), 1) == ["archive"]
+    assert (set(flags(m, name)[0].split()), flags(m, name, "A")) == ({"$SieveFailed", "mine"}, [""])
+
+
+def test_a_user_cannot_use_up_the_operators_limits(m):
+    name = new_user(m, "".join(f'redirect "{to}@example.net";' for to in "xyz"))
+    for expected in ["archive", *"xyz"], ["archive", *"xyz"], ["archive"]:
+        assert recipients(m, accepted(m, name, header="X-Archive: 1\r\n"), len(expected)) == expected
+    assert flags(m, name) == ["$SieveFailed"]
+
+
+def test_a_redirect_that_would_loop_leaves_the_other_actions(m):
+    name = new_user(m, None, "A")
+    install(m.front.sieve, name, REQUIRE + f'redirect "far@example.net"; redirect "{name}@example.com"; fileinto "A";')
+    assert recipients(m, accepted(m, name), 1) == ["far"]
+    accepted(m, name, header=f"X-Roost-Redirected-By: {name}@example.com\r\n")
+    assert flags(m, name) == flags(m, name, "A") == ["", ""]
+
+
+@pytest.mark.parametrize("reason", ["Здесь больше никого нет.", "A long story.\r\n" * 30 + "The end."], ids=["russian", "long"])
+def test_a_reason_that_no_reply_can_carry_is_mailed(m, reason):
+    name = new_user(m, f'if exists "X-E" {{ ereject "{reason}"; }} else {{ reject "{reason}"; }}')
+    for how in {"sender": ""}, {"header": "Auto-Submitted: auto-generated\r\n"}, {"header": "X-E: 1\r\n"}:
+        assert deliver(m, name, **how)[0][0][0] == 550
+    mark = accepted(m, name)
+    [mail] = wait_for(lambda: [mail for mail in m.smtp.mails() if name.encode() + b"@" in mail.text], "the notice is sent")
+    notice = email.message_from_bytes(mail.text, policy=email.policy.strict)
+    text, report = notice.get_payload()
+    assert (mail.sender, mail.recipients, notice["From"]) == ("<>", ["ann@example.org"], f"{name}@example.com")
+    assert reason in text.get_content() and report.get_payload(0)["Original-Message-ID"] == f"<{mark}@example.org>"
+    assert not flags(m, name)

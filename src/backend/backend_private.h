@@ -30,6 +30,7 @@
 
 struct backend;
 struct client;
+struct event_queue;
 struct indexer;
 struct lists;
 struct move_gate;
@@ -37,6 +38,7 @@ struct move_source;
 struct outbox;
 struct renewal;
 struct role;
+struct script_watch;
 struct scripts;
 struct server_addresses;
 struct submission;
@@ -96,6 +98,9 @@ struct client_class {
 	bool writes_whole_replies; /* so it need not call conn_mark_boundary() */
 };
 
+/* What a frontend's command means for IMAP events (XCAUSE). */
+enum command_cause { CAUSE_AS_USUAL, CAUSE_COPY, CAUSE_NONE };
+
 /* The part that IMAP, LMTP and POP3 sessions have in common; embedded at their start. */
 struct client {
 	const struct client_class *class;
@@ -110,7 +115,8 @@ struct client {
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
-	char peer[NET_ADDRESS_MAX]; /* the client behind a frontend; "": not told */
+	enum command_cause cause, next_cause; /* of the current command, and of the next one */
+	char peer[NET_ADDRESS_MAX];           /* the client behind a frontend; "": not told */
 };
 
 struct backend_counters {
@@ -166,6 +172,8 @@ struct backend {
 	struct recent recent;
 	struct column_cache columns;
 	struct scripts *scripts;
+	struct script_watch *script_watch;
+	struct event_queue *event_queue;
 	struct user_jobs *user_jobs;
 	struct lists *lists;
 	struct outbox *outbox;

@@ -460,6 +460,7 @@ bool imap_parse_args(struct imap_parser *p)
 		return parse_operation(p);
 	case IMAP_CANCELUPDATE:
 	case IMAP_XCARRY:
+	case IMAP_XCAUSE:
 	case IMAP_XFILE:
 	case IMAP_XPEER:
 	case IMAP_XRESUME:

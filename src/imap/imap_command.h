@@ -71,6 +71,7 @@ enum imap_verb {
 	IMAP_XAUTOCREATE, /* a frontend's: have the user's INBOX made here, if he has none (docs/reference/formats.md)
 	                   */
 	IMAP_XOPERATION,  /* a frontend's: the next command has this id, and is done once (the same page) */
+	IMAP_XCAUSE,      /* a frontend's: the IMAP event that the next command causes (likewise) */
 	IMAP_XPEER,       /* a frontend's: the address of its client (likewise) */
 	IMAP_XSESSIONS,   /* an administrator's: who is connected to this frontend; end a user's sessions (likewise) */
 	IMAP_XRESUME,     /* a frontend's: put a client's session back by a ticket (likewise) */

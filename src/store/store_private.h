@@ -40,6 +40,7 @@ struct store_turn {
 	/* The intent at hand, until one of its entries carries its id and ANSWER; NULL: none has to. */
 	const struct intent *operation;
 	const struct intent_answer *answer;
+	const struct intent_event *event; /* of the current intent; NULL: it causes none */
 
 	/* ops_limit.c: of the current intent, including those that it consists of. */
 	struct user_limits limits;

@@ -2,6 +2,7 @@
 #include "view_scripts.h"
 
 #include "sieve_records.h"
+#include "store_view_private.h"
 
 void store_view_scripts(struct store_view *v, mailbox_id_t inbox, struct view_scripts *it_r)
 {
@@ -17,10 +18,9 @@ bool view_scripts_next(struct view_scripts *it)
 {
 	struct attribute of;
 
-	do {
-		if (!view_attributes_next(&it->attributes, &of))
-			return false;
-	} while (of.name.p[0] != SCRIPT_MARK);
+	/* All other names sort after those of scripts. */
+	if (!view_attributes_next(&it->attributes, &of) || of.name.p[0] != SCRIPT_MARK)
+		return false;
 	it->name = bytes_from(of.name, 1);
 	it->text = bytes_from(of.value, SCRIPT_DIGEST_SIZE);
 	it->is_active = bytes_equal(it->name, it->active);
@@ -31,4 +31,23 @@ enum store_result view_scripts_end(struct view_scripts *it)
 {
 	view_attributes_end(&it->attributes);
 	return it->attributes.result;
+}
+
+mailbox_id_t store_view_next_with_attributes(struct store_view *v, mailbox_id_t after)
+{
+	for (; v != NULL; v = v->next) {
+		const mailbox_id_t from = v->number == partition_of(after) ? untagged(after) + 1 : 1;
+		uint8_t start[8];
+		struct bytes key, value;
+		struct kv_cursor *c;
+
+		if (v->number < partition_of(after))
+			continue;
+		c = kv_seek(v->txn, T_ATTRIBUTE, bytes_make(start, key_u64(start, from)), &key, &value);
+		if (c != NULL) {
+			kv_cursor_end(&c);
+			return tagged(v->number, key_read_u64(key, 0));
+		}
+	}
+	return 0;
 }

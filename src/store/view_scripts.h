@@ -17,4 +17,8 @@ bool view_scripts_next(struct view_scripts *it);
 /* OK, or FAILED: some may have been left out. */
 enum store_result view_scripts_end(struct view_scripts *it);
 
+/* The first mailbox after AFTER (0: begin) that has any attribute, on all of V's partitions; 0: there is none. This
+ * finds every mailbox with scripts or events, and skips the others without reading them. */
+mailbox_id_t store_view_next_with_attributes(struct store_view *v, mailbox_id_t after);
+
 #endif

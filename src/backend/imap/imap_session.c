@@ -132,7 +132,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 	} else {
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
 		if (s->identity.is_proxy)
-			buffer_add_str(to, " XRESUME XPEER XRETRACT");
+			buffer_add_str(to, " XCAUSE XRESUME XPEER XRETRACT");
 		if (session_may_replicate(s))
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)

@@ -30,6 +30,10 @@ bool operation_note(struct session *s, const struct command *cmd)
 		client_set_peer(&s->client, cmd->c.words[0]);
 		return true;
 	}
+	if (cmd->c.verb == IMAP_XCAUSE) {
+		s->client.next_cause = bytes_equal_nocase_str(cmd->c.words[0], "COPY") ? CAUSE_COPY : CAUSE_NONE;
+		return true;
+	}
 	if (cmd->c.verb != IMAP_XOPERATION)
 		return false;
 	memcpy(s->next_operation.session, o->session, sizeof(o->session));
@@ -78,6 +82,8 @@ static struct operation_id noted_id(const struct session *s, const struct comman
 static void use_id(struct session *s, const struct operation_id *id)
 {
 	s->next_operation.number = 0;
+	s->client.cause = s->client.next_cause;
+	s->client.next_cause = CAUSE_AS_USUAL;
 	s->client.has_operation = id->number != 0;
 	if (s->client.has_operation)
 		s->client.operation = *id;

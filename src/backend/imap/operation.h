@@ -9,7 +9,8 @@
 #include "imap_session.h"
 #include "mailbox_op.h"
 
-/* Whether CMD is an XOPERATION or XPEER of a frontend: it is noted for what follows, and has no answer at all. */
+/* Whether CMD is an XOPERATION, XCAUSE or XPEER of a frontend: it is noted for what follows, and has no answer at all.
+ */
 bool operation_note(struct session *s, const struct command *cmd);
 /* CMD, which came as TEXT, is about to be run: its intents have the id that was noted, if one was. False: it must not
  * be run; the tagged answer is set. */

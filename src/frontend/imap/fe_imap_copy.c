@@ -160,6 +160,7 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		break;
 	case COPY_APPEND:
 		j->operation.adds_messages = true;
+		j->operation.cause = "COPY";
 		buffer_add_str(out, "APPEND ");
 		imap_write_astring(out, s->cmd.c.target, true);
 		buffer_addf(out, " (%.*s) %.*s ", BYTES_FMT(buffer_bytes(&j->flags)),
@@ -170,6 +171,7 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		break;
 	case COPY_STORE:
 		j->marked = j->step_end;
+		j->operation.cause = "NONE";
 		buffer_add_str(out, "UID STORE ");
 		add_uids(out, j->uids + j->removed, j->step_end - j->removed);
 		buffer_add_str(out, " +FLAGS.SILENT (\\Deleted)");

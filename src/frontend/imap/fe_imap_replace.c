@@ -66,6 +66,7 @@ static void replace_write(struct fe_imap *s, struct buffer *out)
 		break;
 	case REPLACE_STORE:
 		j->may_be_marked = true;
+		j->operation.cause = "NONE";
 		buffer_addf(out, "UID STORE %u +FLAGS.SILENT (\\Deleted)\r\n", j->uid);
 		break;
 	case REPLACE_EXPUNGE:

@@ -9,6 +9,8 @@ uint64_t intent_cost(const struct intent *in)
 	const struct intent_row *row = rows[in->op];
 	uint64_t cost = 1024 + (row->cost != NULL ? row->cost(in) : 0);
 
+	if (in->event.cause != EVENT_NONE)
+		cost += cost < ATTRIBUTE_VALUE_MAX / 3 ? 3 * cost : ATTRIBUTE_VALUE_MAX;
 	/* Sets may name many UIDs that are not there. */
 	return cost > (1u << 30) ? 1u << 30 : cost;
 }

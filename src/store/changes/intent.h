@@ -439,8 +439,15 @@ struct intent_origin {
 	uint64_t began_ns;    /* clock_mono_ns() */
 };
 
+/* The messages that an APPEND, PLACE, COPY, MOVE or STORE adds or changes wait for a script (imap_event.h). */
+struct intent_event {
+	enum event_cause cause; /* EVENT_NONE: they do not */
+	struct bytes user;
+};
+
 struct intent {
 	enum intent_op op;
+	struct intent_event event;
 	const struct intent_origin *origin; /* NULL: the server itself */
 	struct user_limits limits;
 	bool ignores_quota; /* of INTENT_RENAME */

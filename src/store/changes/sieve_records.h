@@ -13,9 +13,17 @@
 /* The attributes of SCRIPTS_USER. */
 #define SCRIPT_ACTIVE "active" /* -> the name of the active script */
 #define SCRIPT_MARK ':'        /* and a script's name -> its record: the SHA-256 of its text, then the text */
+#define SCRIPT_EVENT "event:"  /* and a modseq in 16 hexadecimal digits -> an event (imap_event.h); of any mailbox */
+#define SCRIPT_PROGRESS "progress" /* -> u64 modseq, u32 UID: the last message of an event that has been handled */
 #define SCRIPT_DIGEST_SIZE 32
 #define SCRIPT_NAME_MAX 399
 #define SCRIPT_TEXT_MAX (ATTRIBUTE_VALUE_MAX - SCRIPT_DIGEST_SIZE)
+
+/* IMAP events are journaled from this format level on. The numbers of their causes are stored. */
+#define STORE_LEVEL_EVENTS 6
+enum event_cause { EVENT_NONE, EVENT_APPEND, EVENT_COPY, EVENT_FLAG };
+/* The metadata entry of a mailbox or of the server that names the script for IMAP events. */
+#define METADATA_EVENT_SCRIPT "/shared/imapsieve/script"
 
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */

@@ -170,6 +170,7 @@ struct entry {
 	size_t decision_count;
 
 	struct entry_operation operation; /* of what sessions ask for: ENTRY_PART_OPERATION in the row */
+	struct bytes event;               /* APPEND COPY PLACE FLAGS SEEN: as in imap_event.h; empty: none */
 
 	mailbox_id_t mailbox; /* CREATE DELETE ACL KEYWORDS FLAGS EXPUNGE SEEN; COPY PLACE: the target; ATTRIBUTE: 0:
 	                         the server */
@@ -224,7 +225,7 @@ uint32_t entry_message_size(const struct entry *e);
 struct entry_header {
 	uint32_t head_size, body_size;
 	enum entry_type type;
-	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed;
+	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed, has_event;
 	lsn_t lsn;
 	epoch_t epoch;
 	lsn_t committed;

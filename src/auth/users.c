@@ -15,6 +15,7 @@
 #include "log.h"
 #include "reload_state.h"
 #include "map.h"
+#include "typed_text.h"
 #include "user_name.h"
 #include "users_private.h"
 
@@ -140,16 +141,17 @@ static struct user *find(const struct users *u, struct bytes name)
 static bool load(struct users *u, struct map *to, struct fault *why)
 {
 	struct buffer text = { 0 };
-	bool ok = file_read_all(u->path, USERS_FILE_MAX, &text, NULL, why);
-	struct bytes rest = buffer_bytes(&text);
+	struct typed_text lines;
+	struct bytes entry;
+	bool ok = file_read_all(u->path, USERS_FILE_MAX, &text, NULL, why) &&
+	          (typed_text_open(&lines, buffer_bytes(&text), u->path, why) || typed_text_fault(&lines, why));
 
-	for (unsigned number = 1; ok && rest.n > 0; number++) {
-		size_t n = bytes_find(rest, '\n');
+	while (ok && typed_text_line(&lines, &entry)) {
 		struct users_line line;
 
-		ok = users_line_parse(bytes_sub(rest, 0, n), &line, why);
+		ok = users_line_parse(entry, &line, why);
 		if (!ok) {
-			(void)fault_context(why, "%s: line %u", u->path, number);
+			(void)typed_text_fault(&lines, why);
 		} else if (line.name.n > 0) {
 			struct user *user = must_calloc(1, sizeof(*user));
 
@@ -158,7 +160,6 @@ static bool load(struct users *u, struct map *to, struct fault *why)
 				note_first(u, &line.key);
 			free(map_put(to, line.name, user));
 		}
-		rest = bytes_from(rest, n + 1);
 	}
 	buffer_fini(&text);
 	if (!ok)

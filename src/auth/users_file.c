@@ -12,6 +12,7 @@
 #include "alloc.h"
 #include "base64.h"
 #include "file.h"
+#include "typed_text.h"
 #include "user_name.h"
 #include "users_private.h"
 
@@ -82,9 +83,10 @@ bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault
 
 	*line_r = (struct users_line){ 0 };
 	line = bytes_trim(line);
-	if (line.n == 0 || line.p[0] == '#')
+	if (typed_is_comment(line))
 		return true;
-	line_r->name = take_field(&line, ':');
+	line_r->name = typed_trim(take_field(&line, ':'));
+	line = typed_before_remark(line);
 	if (line_r->name.n == 0 || line_r->name.n > USERS_NAME_MAX || !bytes_starts(line, scheme))
 		return fault_set(why, FAULT_OPERATOR, "is not NAME:SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY");
 	line = bytes_from(line, scheme.n);
@@ -119,7 +121,8 @@ static bool check_name(struct bytes name, struct fault *why)
 	if (name.n == 0 || name.n > USERS_NAME_MAX)
 		return fault_set(why, FAULT_CLIENT, "a user's name has 1 to %d octets", USERS_NAME_MAX);
 	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] <= ' ' || name.p[i] == 0x7f || name.p[i] == ':' || name.p[i] == '#')
+		if (name.p[i] <= ' ' || name.p[i] == 0x7f || name.p[i] == ':' || name.p[i] == '#' ||
+		    typed_blank(bytes_from(name, i)) > 0)
 			return fault_set(why, FAULT_CLIENT, "a user's name has no blanks, controls, ':' or '#'");
 	}
 	return true;
@@ -131,18 +134,18 @@ static bool copy_others(const char *path, struct bytes name, struct buffer *b, b
 	struct buffer text = { 0 };
 	int err;
 	bool ok = file_read_all(path, USERS_FILE_MAX, &text, &err, why);
-	struct bytes rest = buffer_bytes(&text);
+	struct typed_text lines;
+	struct bytes line;
 
 	*found_r = false;
-	if (!ok && err == ENOENT)
-		ok = true;
-	for (unsigned number = 1; ok && rest.n > 0; number++) {
-		struct bytes line = take_field(&rest, '\n');
+	ok = (ok || err == ENOENT) &&
+	     (typed_text_open(&lines, buffer_bytes(&text), path, why) || typed_text_fault(&lines, why));
+	while (ok && typed_text_line(&lines, &line)) {
 		struct users_line parsed;
 
 		ok = users_line_parse(line, &parsed, why);
 		if (!ok) {
-			(void)fault_context(why, "%s: line %u", path, number);
+			(void)typed_text_fault(&lines, why);
 		} else if (parsed.name.n > 0 && bytes_equal(parsed.name, name)) {
 			*found_r = true;
 		} else {

@@ -17,7 +17,8 @@
 enum config_type {
 	CONFIG_STRING, /* the rest of the line, trimmed */
 	CONFIG_WORDS,  /* words separated by white space */
-	CONFIG_NUMBER, /* decimal within MIN..MAX, with an optional K, M or G (powers of 1024) behind it */
+	CONFIG_NUMBER, /* decimal within MIN..MAX, with an optional K, M or G (powers of 1024) behind it; sizes and
+	                  times may have exact units instead (quantity.h) */
 	CONFIG_SWITCH, /* yes/no, true/false, on/off, 1/0, t/f */
 	CONFIG_CHOICE, /* one of the words in CHOICES */
 };
@@ -28,7 +29,8 @@ struct config_key {
 	enum config_type type;
 	const char *preset; /* default, as it would be written; NULL: none (empty) */
 	uint64_t min, max;
-	const char *choices; /* separated by spaces */
+	const char *choices; /* separated by spaces; of a number its unit: B, B/s, KiB, or s unless NAME ends in _s or
+	                        _ms */
 	const char *help;    /* one sentence, for docs/reference/configuration.md */
 };
 

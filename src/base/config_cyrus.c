@@ -1,65 +1,25 @@
 /* config_cyrus.c - one line of Cyrus's in Roost's terms. A line that is valid for Roost is never translated. */
-#include <fnmatch.h>
 #include <string.h>
 
 #include "config_private.h"
+#include "quantity.h"
+#include "typed_text.h"
 #include "words.h"
-
-/* "1h30m"; a bare number counts BARE seconds. */
-static bool read_duration(struct bytes text, uint64_t bare, uint64_t *seconds_r)
-{
-	static const uint64_t factors[] = { 1, 60, 3600, 86400 };
-	uint64_t n;
-
-	*seconds_r = 0;
-	if (bytes_to_u64(text, UINT32_MAX, &n)) {
-		*seconds_r = n * bare;
-		return true;
-	}
-	do {
-		size_t digits = 0, unit;
-
-		while (digits < text.n && ascii_is_digit(text.p[digits]))
-			digits++;
-		unit = digits < text.n ? bytes_find(BYTES_LIT("smhd"), text.p[digits]) : 4;
-		if (unit == 4 || !bytes_to_u64(bytes_sub(text, 0, digits), UINT32_MAX, &n) || *seconds_r > UINT32_MAX)
-			return false;
-		*seconds_r += n * factors[unit];
-		text = bytes_from(text, digits + 1);
-	} while (text.n > 0);
-	return true;
-}
-
-/* "10MiB", in units of BARE bytes, as a bare number is. */
-static bool read_size(const char *text, uint64_t bare, uint64_t *size_r)
-{
-	static const char *const units[] = { "B", "K KB KiB", "M MB MiB", "G GB GiB" };
-	size_t digits = strspn(text, "0123456789");
-	struct bytes unit = bytes_trim(bytes_of(text + digits));
-
-	if (!bytes_to_u64(bytes_make(text, digits), UINT64_MAX >> 30, size_r))
-		return false;
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-		if (words_have(bytes_of(units[i]), unit)) {
-			*size_r = ((*size_r << (10 * i)) + bare - 1) / bare; /* never down to 0, which is no limit */
-			return true;
-		}
-	}
-	return unit.n == 0;
-}
 
 /* NULL: VALUE is no such quantity. */
 static const char *in_our_unit(struct arena *a, const char *value, enum cyrus_unit unit)
 {
+	const bool is_size = unit == CYRUS_BYTES || unit == CYRUS_KIB;
+	const uint64_t bare = unit == CYRUS_BYTES ? 1 : unit == CYRUS_KIB ? 1024 : unit == CYRUS_MINUTES ? 60000 : 1000;
+	const uint64_t ours = is_size ? bare : unit == CYRUS_SECONDS_AS_MS ? 1 : 1000;
 	uint64_t n;
 
 	if (unit == CYRUS_SAME)
 		return value;
-	if (unit == CYRUS_BYTES || unit == CYRUS_KIB
-	            ? !read_size(value, unit == CYRUS_KIB ? 1024 : 1, &n)
-	            : !read_duration(bytes_of(value), unit == CYRUS_MINUTES ? 60 : 1, &n))
+	if (!quantity_parse_cyrus(bytes_of(value), is_size ? QUANTITY_BYTES : QUANTITY_MS, bare, &n))
 		return NULL;
-	return arena_printf(a, "%llu", (unsigned long long)n * (unit == CYRUS_SECONDS_AS_MS ? 1000 : 1));
+	/* Never round down to 0, which means no limit. */
+	return arena_printf(a, "%llu", (unsigned long long)(n / ours + (n % ours > 0)));
 }
 
 static const struct cyrus_synonym *synonym_of(const char *name)
@@ -122,27 +82,14 @@ static void take_synonym(struct arena *a, struct config_line *l, const struct cy
 	}
 }
 
-/* Whether TEXT fits one of PATTERNS, which "|" separates. */
-static bool fits_pattern(struct bytes patterns, const char *text)
-{
-	while (patterns.n > 0) {
-		char one[64] = "";
-		size_t n = bytes_find(patterns, '|');
-
-		memcpy(one, patterns.p, n < sizeof(one) ? n : sizeof(one) - 1);
-		if (fnmatch(one, text, FNM_CASEFOLD) == 0)
-			return true;
-		patterns = bytes_from(patterns, n + 1);
-	}
-	return false;
-}
-
 static void judge_by_group(struct config_line *l, const struct cyrus_group *g, struct bytes harmless)
 {
 	bool is_on;
-	const char *value = !config_parse_switch(bytes_of(l->value), &is_on) ? l->value : is_on ? "1" : "0";
+	const char *value = !config_parse_switch(typed_before_remark(bytes_of(l->value)), &is_on) ? l->value
+	                    : is_on                                                               ? "1"
+	                                                                                          : "0";
 
-	if (g->fate != CYRUS_IGNORED && (value[0] == '\0' || fits_pattern(harmless, value))) {
+	if (g->fate != CYRUS_IGNORED && (value[0] == '\0' || config_name_fits(harmless, value))) {
 		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
 		return;
 	}
@@ -159,7 +106,7 @@ static bool judge_by_groups(struct config_line *l)
 			size_t mark = bytes_find(word, '=');
 			bool may_fit = word.p[0] == '*' || word.p[0] == ascii_lower((uint8_t)l->name[0]);
 
-			if (may_fit && fits_pattern(bytes_sub(word, 0, mark), l->name)) {
+			if (may_fit && config_name_fits(bytes_sub(word, 0, mark), l->name)) {
 				judge_by_group(l, g, mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0"));
 				return true;
 			}
@@ -174,6 +121,12 @@ bool config_cyrus_translate(struct arena *a, struct config_line *l)
 	const struct cyrus_synonym *s = synonym_of(l->name);
 	struct fault why;
 
+	if (key != NULL || s != NULL)
+		config_line_clean(a, l, key != NULL ? key : config_key_of(bytes_of(s->ours)));
+	if (l->verdict == CONFIG_REFUSED)
+		return true;
+	if (key != NULL)
+		config_line_convert_unit(a, l, key);
 	if (key != NULL && config_check_value(key, bytes_of(l->value), &why))
 		return true;
 	if (s != NULL)

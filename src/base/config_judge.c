@@ -37,16 +37,6 @@ static const char *value_set(struct judging *j, const char *name)
 	return l != NULL ? l->value : NULL;
 }
 
-/* False: the key is unknown, and L is unchanged. */
-static bool interpret(struct judging *j, struct config_line *l)
-{
-	if (!config_cyrus_translate(j->a, l))
-		return false;
-	if (config_line_is_setting(l))
-		config_list_normalize(j->a, l);
-	return true;
-}
-
 static bool has_all_words(struct bytes list, struct bytes wanted)
 {
 	struct bytes word;
@@ -118,7 +108,7 @@ static bool judge_for_service(struct judging *j, struct config_line *l)
 	                         BYTES_LIT("imap pop lmtp sieve managesieve timsieved mupdate sync csync ptloader"))))
 		return false;
 	l->name = mark + 1;
-	if (!interpret(j, l))
+	if (!config_cyrus_translate(j->a, l))
 		return false;
 	if (is_absent)
 		config_line_judge(l, CONFIG_IGNORED, "Roost has no such service");
@@ -204,8 +194,8 @@ static void judge_autocreate(struct judging *j)
 		more->value = "yes";
 		l->next = more;
 	} else if (strchr(l->text, '-') == NULL) {
-		l->reason = "it only limits new INBOXes here: set autocreate to say whether a login creates one";
-		l->is_doubtful = true;
+		config_line_warn(j->a, l,
+		                 "it only limits new INBOXes here: set autocreate to say whether a login creates one");
 	}
 }
 
@@ -232,7 +222,7 @@ void config_lines_judge(struct config_lines *all)
 	bool is_of_cyrus = false;
 
 	for (struct config_line *l = all->first; l != NULL; l = l->next) {
-		if (l->verdict == CONFIG_TAKEN && interpret(&j, l) && config_line_is_setting(l))
+		if (l->verdict == CONFIG_TAKEN && config_cyrus_translate(j.a, l) && config_line_is_setting(l))
 			enter_setting(&j, l, "keep one of them");
 	}
 	for (struct config_line *l = all->first; l != NULL; l = l->next) {

@@ -5,6 +5,7 @@
 #include "config_private.h"
 #include "file.h"
 #include "log.h"
+#include "typed_text.h"
 
 #define INCLUDED_FILES_MAX 64
 
@@ -22,6 +23,12 @@ void config_line_judge(struct config_line *l, enum config_verdict verdict, const
 	l->is_doubtful = false;
 }
 
+void config_line_warn(struct arena *a, struct config_line *l, const char *text)
+{
+	l->reason = l->is_doubtful ? arena_printf(a, "%s; %s", l->reason, text) : text;
+	l->is_doubtful = true;
+}
+
 bool config_line_is_setting(const struct config_line *l)
 {
 	return l->verdict == CONFIG_TAKEN || l->verdict == CONFIG_TRANSLATED;
@@ -36,12 +43,6 @@ static struct config_line *append_line(struct config_lines *to, const char *path
 	return to->last = l;
 }
 
-static bool is_comment_line(struct bytes line)
-{
-	line = bytes_trim(line);
-	return line.n == 0 || line.p[0] == '#';
-}
-
 static bool could_be_key(struct bytes name)
 {
 	return name.n > 0 && bytes_find(name, ' ') == name.n && bytes_find(name, '\t') == name.n &&
@@ -49,39 +50,40 @@ static bool could_be_key(struct bytes name)
 }
 
 /* A password may end in a backslash, so a line that can stand alone never continues another. */
-static bool stands_alone(struct bytes rest)
+static bool stands_alone(struct typed_text ahead)
 {
-	struct bytes line = bytes_trim(bytes_sub(rest, 0, bytes_find(rest, '\n')));
-	size_t colon = bytes_find(line, ':');
-	struct bytes name = bytes_trim(bytes_sub(line, 0, colon));
+	struct bytes line, name;
+	size_t colon;
 
-	return is_comment_line(line) ||
+	(void)typed_text_line(&ahead, &line);
+	line = typed_trim(line);
+	colon = bytes_find(line, ':');
+	name = typed_trim(bytes_sub(line, 0, colon));
+	return typed_is_comment(line) ||
 	       (colon < line.n && (config_key_of(name) != NULL ||
 	                           (could_be_key(name) && (colon + 1 == line.n || line.p[colon + 1] <= ' '))));
 }
 
-/* Move a line with its continuations from *REST to TO. Returns how many lines that were. */
-static unsigned join_line(struct bytes *rest, struct buffer *to)
+/* Move a line with its continuations from TEXT to TO. False at the end of the text. */
+static bool join_line(struct typed_text *text, struct buffer *to)
 {
-	for (unsigned count = 1;; count++) {
-		struct bytes part = bytes_sub(*rest, 0, bytes_find(*rest, '\n'));
+	struct bytes part;
 
-		*rest = bytes_from(*rest, part.n + 1);
-		if (bytes_ends(part, BYTES_LIT("\r")))
-			part.n--;
+	while (typed_text_line(text, &part)) {
 		buffer_add(to, part);
-		if (!bytes_ends(part, BYTES_LIT("\\")) || is_comment_line(part) || stands_alone(*rest))
-			return count;
+		if (!bytes_ends(part, BYTES_LIT("\\")) || typed_is_comment(part) || stands_alone(*text))
+			return true;
 		to->n--;
 	}
+	return false;
 }
 
 static void split_setting(struct arena *a, struct config_line *l, struct bytes line)
 {
 	size_t colon = bytes_find(line, ':');
-	struct bytes name = bytes_trim(bytes_sub(line, 0, colon));
+	struct bytes name = typed_trim(bytes_sub(line, 0, colon));
 
-	if (is_comment_line(line))
+	if (typed_is_comment(line))
 		return;
 	if (bytes_find(line, '\0') < line.n) {
 		config_line_judge(l, CONFIG_REFUSED, "holds a NUL octet");
@@ -120,11 +122,14 @@ static void split_text(struct splitting *s, struct bytes text, const char *path)
 static void include_file(struct splitting *s, struct config_line *l)
 {
 	struct arena *a = &s->to->arena;
-	const char *slash = l->value[0] == '/' ? NULL : strrchr(l->path, '/');
-	const char *path = arena_printf(a, "%.*s%s", slash != NULL ? (int)(slash + 1 - l->path) : 0, l->path, l->value);
+	struct bytes name = typed_before_remark(bytes_of(l->value));
 	struct buffer text = { 0 };
 	struct fault why;
+	const char *slash, *path;
 
+	(void)typed_unquote(name, &name);
+	slash = bytes_starts(name, BYTES_LIT("/")) ? NULL : strrchr(l->path, '/');
+	path = arena_printf(a, "%.*s%.*s", slash != NULL ? (int)(slash + 1 - l->path) : 0, l->path, BYTES_FMT(name));
 	l->verdict = CONFIG_COMMENT;
 	if (may_include(s, path, &why) && file_read_all(path, CONFIG_MAX_SIZE, &text, NULL, &why))
 		split_text(s, buffer_bytes(&text), path);
@@ -133,29 +138,20 @@ static void include_file(struct splitting *s, struct config_line *l)
 	buffer_fini(&text);
 }
 
-/* By its byte order mark, or by the NUL beside its first line end. */
-static bool is_utf16_text(struct bytes text)
-{
-	return bytes_starts(text, BYTES_LIT("\xff\xfe")) || bytes_starts(text, BYTES_LIT("\xfe\xff")) ||
-	       (bytes_find(text, '\0') < 2 && bytes_search(text, BYTES_LIT("\0\n\0")) < text.n);
-}
-
-static void split_text(struct splitting *s, struct bytes text, const char *path)
+static void split_text(struct splitting *s, struct bytes content, const char *path)
 {
 	struct buffer line = { 0 };
+	struct typed_text text;
+	struct fault why;
 
-	if (is_utf16_text(text)) {
+	if (!typed_text_open(&text, content, path, &why)) {
 		config_line_judge(append_line(s->to, path, 1, BYTES_LIT("")), CONFIG_REFUSED,
-		                  "the file is in UTF-16: save it as UTF-8, or use iconv -f UTF-16 -t UTF-8");
+		                  arena_str(&s->to->arena, bytes_of(why.what)));
 		return;
 	}
-	if (bytes_starts(text, BYTES_LIT("\xef\xbb\xbf")))
-		text = bytes_from(text, 3);
-	for (unsigned number = 1; text.n > 0; buffer_clear(&line)) {
-		unsigned count = join_line(&text, &line);
+	for (unsigned number = 1; join_line(&text, &line); number = text.line + 1, buffer_clear(&line)) {
 		struct config_line *l = append_line(s->to, path, number, buffer_bytes(&line));
 
-		number += count;
 		split_setting(&s->to->arena, l, buffer_bytes(&line));
 		if (bytes_equal_nocase_str(bytes_of(l->name), "@include"))
 			include_file(s, l);

@@ -10,12 +10,16 @@
 void config_lines_split(struct config_lines *to, struct bytes text, const char *path, bool is_file);
 /* REASON lives as long as L. */
 void config_line_judge(struct config_line *l, enum config_verdict verdict, const char *reason);
+/* Add TEXT, which lives as long as L, to the warnings about L. */
+void config_line_warn(struct arena *a, struct config_line *l, const char *text);
 bool config_line_is_setting(const struct config_line *l);
 
 /* config_value.c. Roost's key NAME, or NULL. */
 const struct config_key *config_key_of(struct bytes name);
 /* The key, Roost's or Cyrus's, that the fewest edits make of NAME, and how many they are. */
 struct bytes config_nearest_key(struct bytes name, size_t *edits_r);
+/* Whether TEXT fits one of PATTERNS, which have the wildcards * and ? and are separated by "|". */
+bool config_name_fits(struct bytes patterns, const char *text);
 bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r);
 bool config_parse_switch(struct bytes text, bool *v_r);
 bool config_check_value(const struct config_key *key, struct bytes value, struct fault *why);
@@ -23,9 +27,15 @@ bool config_check_value(const struct config_key *key, struct bytes value, struct
 /* config_judge.c. Give each line its verdict. Those that stay settings have valid values and different keys. */
 void config_lines_judge(struct config_lines *all);
 
-/* config_lists.c. If the setting L is a list, remove a remark from it, with a warning, and commas between accounts. */
-void config_list_normalize(struct arena *a, struct config_line *l);
-/* Warn about accounts with a domain in the line ADMINS. The two values are NULL if they are not set. */
+/* config_typed.c. Remove the remark, quotes and commas that a value of KEY may have, or refuse L. */
+void config_line_clean(struct arena *a, struct config_line *l, const struct config_key *key);
+/* Replace a valid size or time with exact units by the number that KEY takes. Warn of a factor that looks like a unit.
+ */
+void config_line_convert_unit(struct arena *a, struct config_line *l, const struct config_key *key);
+/* Explain which numbers KEY takes instead of VALUE. Returns false. */
+bool config_number_fault(const struct config_key *key, struct bytes value, struct fault *why);
+
+/* config_lists.c. Warn about accounts with a domain in the line ADMINS. The two values are NULL if they are not set. */
 void config_list_explain_admins(struct arena *a, struct config_line *admins, const char *virtdomains,
                                 const char *defaultdomain, bool is_mupdate);
 

@@ -1,5 +1,6 @@
 /* config_value.c - finds keys and checks values. The nearest key for a misspelt one has the least edit distance. */
 #include <assert.h>
+#include <fnmatch.h>
 #include <pthread.h>
 #include <string.h>
 
@@ -108,6 +109,20 @@ struct bytes config_nearest_key(struct bytes name, size_t *edits_r)
 	return best;
 }
 
+bool config_name_fits(struct bytes patterns, const char *text)
+{
+	while (patterns.n > 0) {
+		char one[64] = "";
+		size_t n = bytes_find(patterns, '|');
+
+		memcpy(one, patterns.p, n < sizeof(one) ? n : sizeof(one) - 1);
+		if (fnmatch(one, text, FNM_CASEFOLD) == 0)
+			return true;
+		patterns = bytes_from(patterns, n + 1);
+	}
+	return false;
+}
+
 bool config_parse_number(struct bytes text, const struct config_key *key, uint64_t *v_r)
 {
 	uint64_t unit = 1;
@@ -161,10 +176,7 @@ bool config_check_value(const struct config_key *key, struct bytes value, struct
 	case CONFIG_WORDS:
 		return true;
 	case CONFIG_NUMBER:
-		if (config_parse_number(value, key, &number))
-			return true;
-		return fault_set(why, FAULT_OPERATOR, "wants a number from %llu to %llu, not \"%.*s\"",
-		                 (unsigned long long)key->min, (unsigned long long)key->max, BYTES_FMT(value));
+		return config_parse_number(value, key, &number) || config_number_fault(key, value, why);
 	case CONFIG_SWITCH:
 		return config_parse_switch(value, &is_on) ||
 		       fault_set(why, FAULT_OPERATOR, "wants yes or no, not \"%.*s\"", BYTES_FMT(value));

@@ -9,6 +9,7 @@
 #include "groups_private.h"
 #include "log.h"
 #include "reload_state.h"
+#include "typed_table.h"
 #include "user_name.h"
 #include "words.h"
 
@@ -31,43 +32,85 @@ static void write_key(const struct config *c, struct bytes group, struct bytes u
 	user_name_canonical(c, user_name_short(c, user), to);
 }
 
-static bool read_line(const struct groups_file *f, struct bytes line, struct map *to)
+static bool add_members(const struct groups_file *f, struct bytes group, struct bytes list, struct map *to,
+                        struct fault *why)
 {
-	/* Both a group's name and a remark may contain ':'. */
-	const size_t first = bytes_find(line, ':');
-	const size_t end = bytes_rfind(bytes_sub(line, 0, first + words_before_remark(bytes_from(line, first)).n), ':');
-	struct bytes group = bytes_trim(bytes_sub(line, 0, end)), rest, user;
 	struct buffer key = { 0 }, members = { 0 };
+	struct bytes rest, user;
+	bool has_remark, ok;
 
-	if (end == line.n || group.n == 0 || bytes_find(group, '\t') < group.n)
-		return false;
-	(void)words_of_accounts(bytes_from(line, end + 1), &members);
+	group = typed_trim(group);
+	(void)typed_unquote(group, &group);
+	if (group.n == 0 || bytes_find(group, '\t') < group.n || bytes_find(group, '\0') < group.n)
+		return fault_set(why, FAULT_OPERATOR, "expected \"GROUP: USER USER ...\"");
+	ok = typed_list(list, TYPED_NAMES, &members, &has_remark, why);
 	rest = buffer_bytes(&members);
-	while (words_next(&rest, &user)) {
+	while (ok && words_next(&rest, &user)) {
 		buffer_clear(&key);
 		write_key(f->config, group, user, &key);
 		(void)map_put(to, buffer_bytes(&key), to);
 	}
 	buffer_fini(&key);
 	buffer_fini(&members);
-	return true;
+	return ok;
+}
+
+/* NAME, without the password and number that /etc/group has behind it. */
+static struct bytes without_system_fields(struct bytes name)
+{
+	const size_t first = bytes_find(name, ':'), last = bytes_rfind(name, ':');
+	const struct bytes password = bytes_sub(name, first + 1, last - first - 1);
+	uint64_t number;
+
+	if (first == last || bytes_find(password, ':') < password.n ||
+	    !bytes_to_u64(bytes_from(name, last + 1), UINT32_MAX, &number))
+		return name;
+	/* A group may be called course:math:101. */
+	if (password.n > 0 && !bytes_equal_str(password, "x") && bytes_find(BYTES_LIT("*!$"), password.p[0]) == 3)
+		return name;
+	return bytes_sub(name, 0, first);
+}
+
+static bool read_line(const struct groups_file *f, struct bytes line, struct map *to, struct fault *why)
+{
+	/* Both a group's name and a remark may contain ':'. */
+	const struct bytes behind = bytes_from(line, bytes_find(line, ':'));
+	const size_t end = bytes_rfind(bytes_sub(line, 0, line.n - behind.n + typed_before_remark(behind).n), ':');
+
+	return add_members(f, behind.n > 0 ? without_system_fields(bytes_sub(line, 0, end)) : BYTES_NONE,
+	                   bytes_from(line, end + 1), to, why);
+}
+
+static bool read_row(const struct groups_file *f, const struct typed_table *table, struct bytes line, struct map *to,
+                     struct fault *why)
+{
+	struct arena a = { 0 };
+	struct bytes cells[2];
+	bool ok = typed_table_row(table, &a, line, cells, why) &&
+	          (cells[0].n + cells[1].n == 0 || add_members(f, cells[0], cells[1], to, why));
+
+	arena_fini(&a);
+	return ok;
+}
+
+static bool read_groups(const struct groups_file *f, struct bytes content, struct map *to, struct fault *why)
+{
+	static const char *const titles[] = { "group groupname", "member members user users username", NULL };
+	struct typed_text text;
+	struct typed_table table;
+	struct bytes line;
+	bool ok = typed_text_open(&text, content, f->path, why) && typed_table_begin(&table, &text, titles, why);
+
+	while (ok && typed_text_entry(&text, &line))
+		ok = table.has_header ? read_row(f, &table, line, to, why) : read_line(f, line, to, why);
+	return ok || typed_text_fault(&text, why);
 }
 
 static bool load(const struct groups_file *f, struct map *to, struct fault *why)
 {
 	struct buffer text = { 0 };
-	bool ok = file_read_all(f->path, FILE_MAX, &text, NULL, why);
-	struct bytes rest = buffer_bytes(&text);
+	bool ok = file_read_all(f->path, FILE_MAX, &text, NULL, why) && read_groups(f, buffer_bytes(&text), to, why);
 
-	for (unsigned number = 1; ok && rest.n > 0; number++) {
-		size_t n = bytes_find(rest, '\n');
-		struct bytes line = bytes_trim(bytes_sub(rest, 0, n));
-
-		if (line.n > 0 && line.p[0] != '#' && !read_line(f, line, to))
-			ok = fault_set(why, FAULT_OPERATOR, "%s: line %u: expected \"GROUP: USER USER ...\"", f->path,
-			               number);
-		rest = bytes_from(rest, n + 1);
-	}
 	buffer_fini(&text);
 	if (!ok)
 		map_fini(to);

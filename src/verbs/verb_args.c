@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "installed.h"
 #include "log.h"
+#include "quantity.h"
 #include "verbs.h"
 
 int verb_failed(const char *verb, const struct fault *why)
@@ -43,16 +44,9 @@ static enum installed_need need_of_verb(const struct verb_args *a, unsigned take
 static bool read_rate(const char *text, uint64_t *rate_r)
 {
 	struct bytes b = bytes_of(text);
-	unsigned shift = 0;
 
-	if (b.n > 0 && bytes_find(BYTES_LIT("KMG"), b.p[b.n - 1]) < 3) {
-		shift = 10 * (unsigned)(bytes_find(BYTES_LIT("KMG"), b.p[b.n - 1]) + 1);
-		b.n--;
-	}
-	if (!bytes_to_u64(b, UINT64_MAX >> 31, rate_r))
-		return false;
-	*rate_r <<= shift;
-	return true;
+	b.n -= bytes_ends(b, BYTES_LIT("/s")) ? 2 : 0;
+	return quantity_parse_cyrus(b, QUANTITY_BYTES, 1, rate_r);
 }
 
 /* Of undelete: the option at *I with its value. */

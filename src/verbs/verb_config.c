@@ -64,18 +64,21 @@ static void print_line_notice(const struct config_line *l)
 	(void)printf("%s: line %u: %s\n", l->path, l->number, text.what);
 }
 
-static void print_converted_line(const struct config_line *line)
+/* BEFORE: the text of the previous line, which may be this one's warning from an earlier conversion. */
+static void print_converted_line(const struct config_line *line, const char *before)
 {
 	struct fault room;
 	const struct config_line l = with_spool_refused(line, &room);
 
-	if (l.reason != NULL)
+	if (l.reason != NULL && !bytes_ends(bytes_of(before), bytes_of(l.reason)))
 		(void)printf("# %s: %s\n",
 		             l.verdict == CONFIG_REFUSED ? "REFUSED"
 		             : l.is_doubtful             ? "warning"
 		                                         : "ignored",
 		             l.reason);
-	if (l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED)
+	if (l.verdict == CONFIG_TAKEN && strchr(l.value, '#') != NULL && strcmp(l.name, l.written_name) == 0)
+		(void)printf("%s\n", l.text); /* it may need its quotes */
+	else if (l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED)
 		(void)printf("%s: %s\n", l.name, l.value);
 	else
 		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);
@@ -92,12 +95,18 @@ static int show_config_file(const char *path, const struct config_role *role, bo
 {
 	struct fault why;
 	struct config *c = config_examine(path, &why);
+	const char *before = "";
 	size_t problems;
 
 	if (c == NULL)
 		return verb_failed("config", &why);
-	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next)
-		(converts ? print_converted_line : print_line_notice)(l);
+	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
+		if (converts)
+			print_converted_line(l, before);
+		else
+			print_line_notice(l);
+		before = l->text;
+	}
 	if (fflush(stdout) != 0 || ferror(stdout)) {
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
 		config_free(&c);

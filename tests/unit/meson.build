@@ -65,6 +65,7 @@ unit_tests = {
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
   'sieve': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
+  'typed_files': ['base'],
   'upload_pace': ['base', 'backend'],
   'uid_list': ['base', 'mime', 'imap', 'kv', 'store', 'backend'],
   'token': ['base', 'auth'],

@@ -1,0 +1,30 @@
+/* typed_table.h - a typed file that is a table from a spreadsheet: cells separated by commas or semicolons, with the
+ * quotes of RFC 4180, or by tabs, without quotes. A header row may name the columns in any order. A cell cannot hold a
+ * line end. Cells are not trimmed, and no fault quotes one, because it may be a password. */
+#ifndef ROOST_BASE_TYPED_TABLE_H
+#define ROOST_BASE_TYPED_TABLE_H
+
+#include "arena.h"
+#include "typed_text.h"
+
+#define TYPED_COLUMNS_MAX 8
+
+struct typed_table {
+	uint8_t separator; /* that of the first row; 0: it has none */
+	bool has_header;
+	size_t columns;                      /* that the caller knows */
+	size_t width;                        /* that the file has */
+	size_t column_at[TYPED_COLUMNS_MAX]; /* the caller's column for each of the file's */
+};
+
+/* Examine the first entry of TEXT, and skip it if it is a header. TITLES has, for each column, the titles that it may
+ * have, separated by blanks, without the spaces, '_' and '-' that a file may put in them; it ends with NULL. A row is a
+ * header if it has the titles of two columns. False with WHY: a header has a further column that is unknown or
+ * repeated. */
+bool typed_table_begin(struct typed_table *t, struct typed_text *text, const char *const *titles, struct fault *why);
+/* Split LINE into CELLS_R, in the order of the titles; missing cells are empty. They are lent from LINE or A. False
+ * with WHY: a quote is not closed, or there are too many cells. */
+bool typed_table_row(const struct typed_table *t, struct arena *a, struct bytes line, struct bytes *cells_r,
+                     struct fault *why);
+
+#endif

@@ -1,60 +1,51 @@
-/* import_accounts.c - who is imported, and files with secrets. Faults quote only a line's first field, as a password
- * may have slipped into the second. */
+/* import_accounts.c - who is imported, and files with secrets. A fault about a line quotes none of its fields, because
+ * a password may have slipped into any of them. */
 #include <string.h>
 
 #include "import_private.h"
 
 #include "arena_grow.h"
 #include "file.h"
+#include "typed_table.h"
 #include "user_name.h"
 
 #define ACCOUNTS_FILE_MAX (256u << 20)
 #define SECRET_FILE_MAX (64u << 10)
 
-static bool read_text_file(struct arena *a, const char *path, size_t limit, struct bytes *text_r, struct fault *why)
+enum { COLUMN_OLD, COLUMN_NEW, COLUMN_PASSWORD, COLUMNS };
+
+static bool read_text_file(struct arena *a, const char *path, size_t limit, struct typed_text *text_r,
+                           struct fault *why)
 {
 	struct buffer b = { 0 };
 	bool ok = file_read_all(path, limit, &b, NULL, why);
+	const struct bytes content = arena_copy(a, buffer_bytes(&b));
 
-	*text_r = arena_copy(a, buffer_bytes(&b));
 	if (b.n > 0)
 		explicit_bzero(b.p, b.n);
 	buffer_fini(&b);
-	if (bytes_starts(*text_r, BYTES_LIT("\xef\xbb\xbf")))
-		*text_r = bytes_from(*text_r, 3);
-	return ok && (bytes_find(*text_r, '\0') == text_r->n ||
-	              fault_set(why, FAULT_CLIENT, "%s holds NUL bytes: save it as UTF-8", path));
-}
-
-static struct bytes take_until(struct bytes *text, uint8_t end)
-{
-	struct bytes part = bytes_sub(*text, 0, bytes_find(*text, end));
-
-	*text = bytes_from(*text, part.n + 1);
-	while (end == ' ' && bytes_starts(*text, BYTES_LIT(" ")))
-		*text = bytes_from(*text, 1);
-	part.n -= bytes_ends(part, BYTES_LIT("\r"));
-	return part;
+	return ok && (typed_text_open(text_r, content, path, why) || fault_context(why, "%s", path)) &&
+	       (bytes_find(content, '\0') == content.n ||
+	        fault_set(why, FAULT_CLIENT, "%s holds NUL bytes: save it as UTF-8", path));
 }
 
 const char *import_secret(struct arena *a, const char *path, struct fault *why)
 {
-	struct bytes text, line;
+	struct typed_text text;
+	struct bytes line;
 
 	if (!read_text_file(a, path, SECRET_FILE_MAX, &text, why))
 		return NULL;
-	line = take_until(&text, '\n');
-	if (line.n > 0)
+	if (typed_text_line(&text, &line) && line.n > 0)
 		return arena_str(a, line);
 	(void)fault_set(why, FAULT_CLIENT, "the first line of %s is empty", path);
 	return NULL;
 }
 
-bool import_accounts_add(struct import_job *j, struct bytes line, struct fault *why)
+static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS], struct fault *why)
 {
-	uint8_t between = bytes_find(line, '\t') < line.n ? '\t' : ' ';
-	struct bytes old = bytes_trim(take_until(&line, between));
-	struct bytes name = bytes_trim(take_until(&line, between));
+	const struct bytes old = typed_trim(cells[COLUMN_OLD]), name = typed_trim(cells[COLUMN_NEW]);
+	const struct bytes password = cells[COLUMN_PASSWORD];
 	const struct names names = names_of(j->args.config, BYTES_NONE, false);
 	struct buffer canonical = { 0 };
 	char *new_name;
@@ -65,25 +56,117 @@ bool import_accounts_add(struct import_job *j, struct bytes line, struct fault *
 	}
 	if (old.n == 0)
 		return fault_set(why, FAULT_CLIENT, "the name at the source is empty");
-	if (line.n == 0 && j->password == NULL && j->token_file == NULL)
+	if (password.n == 0 && j->password == NULL && j->token_file == NULL)
 		return fault_set(
 			why, FAULT_CLIENT,
-			"%.*s has no password: use --password-file, --token-file, or a third field in the file of --users",
-			BYTES_FMT(old));
+			"the user has no password: use --password-file, --token-file, or a third field in the file of --users");
 	user_name_canonical(j->args.config, name.n > 0 ? name : old, &canonical);
 	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
 	if (!names_check_new_user(&names, bytes_of(new_name), why))
-		return fault_set(why, FAULT_CLIENT, "%.*s needs a new name that a user of Roost can have",
-		                 BYTES_FMT(old));
+		return fault_set(why, FAULT_CLIENT, "the user needs a new name that a user of Roost can have");
+	/* A name that occurs twice is no misplaced password. */
 	if (map_put(&j->new_names, old, new_name) != NULL)
 		return fault_set(why, FAULT_CLIENT, "%.*s is named twice", BYTES_FMT(old));
 	j->accounts = arena_grow(&j->arena, j->accounts, j->account_count, &j->account_cap, sizeof(*j->accounts));
-	j->accounts[j->account_count++] = (struct import_account){ .old_name = arena_str(&j->arena, old),
-		                                                   .new_name = new_name,
-		                                                   .password = line.n > 0 ? arena_str(&j->arena, line)
-		                                                                          : NULL };
+	j->accounts[j->account_count++] =
+		(struct import_account){ .old_name = arena_str(&j->arena, old),
+		                         .new_name = new_name,
+		                         .password = password.n > 0 ? arena_str(&j->arena, password) : NULL };
 	return true;
+}
+
+bool import_accounts_add(struct import_job *j, struct bytes name, struct fault *why)
+{
+	const struct bytes cells[COLUMNS] = { [COLUMN_OLD] = name };
+
+	return add_account(j, cells, why) || fault_context(why, "%.*s", BYTES_FMT(name));
+}
+
+static bool has_separator(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (strchr(",;:|\t", text.p[i]) != NULL)
+			return true;
+	}
+	return false;
+}
+
+/* Split "OLD NEW PASSWORD" at tabs or, if it has none, at blanks. The password is all the rest. */
+static bool split_plain_line(struct bytes line, struct bytes cells[COLUMNS], struct fault *why)
+{
+	const bool has_tabs = bytes_find(line, '\t') < line.n;
+
+	for (size_t i = 0; i < COLUMN_PASSWORD; i++) {
+		if (has_tabs)
+			cells[i] = bytes_sub(line, 0, bytes_find(line, '\t'));
+		else
+			(void)typed_next_word(&line, &cells[i]);
+		line = bytes_from(line, has_tabs ? cells[i].n + 1 : 0);
+		if (i == COLUMN_NEW && bytes_starts(typed_trim(cells[i]), BYTES_LIT("#")))
+			cells[i] = line = BYTES_NONE;
+		(void)typed_unquote(typed_trim(cells[i]), &cells[i]);
+	}
+	if (!has_tabs)
+		line = bytes_from(line, typed_blank(line));
+	while (!has_tabs && bytes_starts(line, BYTES_LIT(" ")))
+		line = bytes_from(line, 1);
+	cells[COLUMN_PASSWORD] = line;
+	if (has_separator(cells[cells[COLUMN_NEW].n > 0 ? COLUMN_NEW : COLUMN_OLD]))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"a name contains ',', ';', ':' or '|': separate the fields of all lines in the same way, by tabs, blanks, commas or semicolons");
+	return true;
+}
+
+static bool split_table_row(struct import_job *j, const struct typed_table *table, struct bytes line,
+                            struct bytes cells[COLUMNS], struct fault *why)
+{
+	if (!typed_table_row(table, &j->arena, line, cells, why))
+		return false;
+	if (typed_blank(cells[COLUMN_PASSWORD]) > 0 &&
+	    (typed_blank(cells[COLUMN_OLD]) > 0 || typed_blank(cells[COLUMN_NEW]) > 0))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the blank before the password may be part of it: remove the blanks after the separators");
+	if (cells[COLUMN_OLD].n == line.n &&
+	    (has_separator(line) || bytes_find(typed_trim(line), ' ') < typed_trim(line).n))
+		return fault_set(why, FAULT_CLIENT, "the fields are not separated as in the first line");
+	return true;
+}
+
+/* Without a header row, a comma may also be part of the password in a line with blanks. */
+static bool is_table(const struct typed_table *table, struct typed_text text)
+{
+	struct bytes line, word;
+
+	if (table->has_header || table->separator == 0 || table->separator == '\t')
+		return table->has_header;
+	(void)typed_text_entry(&text, &line);
+	line = bytes_sub(line, 0, bytes_find(line, table->separator));
+	return typed_unquote(typed_trim(line), &word) || !typed_next_word(&line, &word) || typed_trim(line).n == 0;
+}
+
+static bool read_accounts(struct import_job *j, struct typed_text *text, struct fault *why)
+{
+	static const char *const titles[] = {
+		[COLUMN_OLD] = "old oldname olduser source user username login account email",
+		[COLUMN_NEW] = "new newname newuser target",
+		[COLUMN_PASSWORD] = "password passwd pass",
+		[COLUMNS] = NULL,
+	};
+	struct typed_table table;
+	struct bytes line, cells[COLUMNS];
+	bool ok = typed_table_begin(&table, text, titles, why);
+	const bool has_cells = is_table(&table, *text);
+
+	while (ok && typed_text_entry(text, &line)) {
+		ok = has_cells ? split_table_row(j, &table, line, cells, why) : split_plain_line(line, cells, why);
+		/* A spreadsheet writes an empty row as separators alone. */
+		if (ok && cells[COLUMN_OLD].n + cells[COLUMN_NEW].n + cells[COLUMN_PASSWORD].n > 0)
+			ok = add_account(j, cells, why);
+	}
+	return ok || fault_context(why, "%s:%u", text->path, text->line);
 }
 
 static bool check_new_names(struct import_job *j, struct fault *why)
@@ -105,15 +188,10 @@ static bool check_new_names(struct import_job *j, struct fault *why)
 
 bool import_accounts_read(struct import_job *j, struct fault *why)
 {
-	struct bytes text = BYTES_NONE;
+	struct typed_text text;
 
-	if (j->users_file != NULL && !read_text_file(&j->arena, j->users_file, ACCOUNTS_FILE_MAX, &text, why))
+	if (j->users_file != NULL &&
+	    !(read_text_file(&j->arena, j->users_file, ACCOUNTS_FILE_MAX, &text, why) && read_accounts(j, &text, why)))
 		return false;
-	for (size_t number = 1; text.n > 0; number++) {
-		struct bytes line = take_until(&text, '\n'), trimmed = bytes_trim(line);
-
-		if (trimmed.n > 0 && trimmed.p[0] != '#' && !import_accounts_add(j, line, why))
-			return fault_context(why, "%s:%zu", j->users_file, number);
-	}
 	return check_new_names(j, why);
 }

@@ -40,7 +40,7 @@ dep_microhttpd = dependency('libmicrohttpd')
 dep_jansson = dependency('jansson')
 dep_curl = dependency('libcurl', version: '>=7.85') # CURLOPT_PROTOCOLS_STR; and safe to begin on any thread
 dep_sqlite = dependency('sqlite3')
-dep_pcre2 = dependency('libpcre2-8')
+dep_pcre2 = dependency('libpcre2-32')
 dep_ldap = dependency('ldap', required: false) # for groups; without it the configuration may not ask for them
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 

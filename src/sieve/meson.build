@@ -26,5 +26,5 @@ layer_sources = files(
   'sieve_values.c',
   'sieve_variables.c',
 )
-layer_deps = [dep_pcre2, dep_xxhash]
+layer_deps = [dep_pcre2, dep_utf8proc, dep_xxhash]
 layer_sources += files('sieve_config.c')

@@ -101,6 +101,8 @@ struct sieve_action {
 	struct sieve_mailbox mailbox; /* FILE: by its id, else by its use, else by its name */
 	bool creates;                 /* FILE */
 	struct bytes flags;           /* KEEP, FILE: valid ones, each once, separated by blanks */
+	/* KEEP, FILE: if several actions mean one mailbox, the flags of the highest count (RFC 5232 section 3). */
+	size_t flags_order;
 	/* REDIRECT, REPLY, NOTIFY: the envelope. Addresses are valid, without brackets and control characters. */
 	struct bytes sender;
 	const struct bytes *recipients;

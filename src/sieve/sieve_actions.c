@@ -56,9 +56,13 @@ bool sieve_act(struct sieve_state *r, struct sieve_action action)
 {
 	if (!sieve_spend(r, r->action_count * (2 + action.mailbox.name.n / 64)))
 		return false;
+	/* The implicit keep, which follows all scripts, does not remove the flags of an explicit action. */
+	if (r->frame != NULL || action.flags.n > 0)
+		action.flags_order = ++r->flags_order;
 	for (size_t i = 0; i < r->action_count; i++) {
 		if (is_same_action(&r->actions[i], &action)) {
 			r->actions[i].flags = action.flags; /* the last ones win: RFC 5232 section 3 */
+			r->actions[i].flags_order = action.flags_order;
 			r->actions[i].creates |= action.creates;
 			return true;
 		}

@@ -54,7 +54,7 @@ static const struct {
 	[TAG_INDEX] = { "index", 'n', EXT(INDEX) },
 	[TAG_LAST] = { "last", 0, EXT(INDEX) },
 	[TAG_IMPORTANCE] = { "importance", 'i', 0 },
-	[TAG_OPTIONS] = { "options", 'O', 0 },
+	[TAG_OPTIONS] = { "options", 'S', 0 },
 	[TAG_MESSAGE] = { "message", 's', 0 },
 	[TAG_PERSONAL] = { "personal", 0, 0 },
 	[TAG_GLOBAL] = { "global", 0, 0 },
@@ -198,7 +198,9 @@ static bool bind_tag(struct sieve_parser *p, struct sieve_node *n, struct sieve_
 	}
 	if (!add_tag(p, n, tag))
 		return false;
-	type = tag == TAG_OPTIONS && row == &sieve_old_notify_row ? 'S' : tag_rows[tag].type;
+	if (tag == TAG_PRIORITY)
+		n->priority = ascii_lower(name.p[0]);
+	type = tag_rows[tag].type;
 	if (type == 0)
 		return true;
 	if (!bind_value(p, tag_rows[tag].name, value, type))
@@ -252,6 +254,21 @@ static bool is_old_notify(const struct sieve_parser *p, struct bytes name, const
 	return a == NULL;
 }
 
+/* The priority of denotify may follow its key. */
+static struct sieve_argument *with_last_tag_first(struct sieve_argument *first)
+{
+	struct sieve_argument **link = &first, *last;
+
+	while (*link != NULL && (*link)->next != NULL)
+		link = &(*link)->next;
+	last = *link;
+	if (last == first || last->kind != ARGUMENT_TAG)
+		return first;
+	*link = NULL;
+	last->next = first;
+	return last;
+}
+
 bool sieve_bind(struct sieve_parser *p, struct sieve_node *n, struct bytes name, bool is_test,
                 struct sieve_argument *arguments)
 {
@@ -259,6 +276,8 @@ bool sieve_bind(struct sieve_parser *p, struct sieve_node *n, struct bytes name,
 	if (n->row == NULL)
 		return SIEVE_REFUSE(p, "unknown %s \"%.*s\"", is_test ? "test" : "command", SIEVE_SHOWN(name));
 	n->needs = n->row->needs;
+	if (bytes_equal_nocase_str(name, "denotify"))
+		arguments = with_last_tag_first(arguments);
 	while (arguments != NULL && arguments->kind == ARGUMENT_TAG) {
 		if (!bind_tag(p, n, &arguments))
 			return false;

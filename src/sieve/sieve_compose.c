@@ -1,4 +1,6 @@
 /* sieve_compose.c - writes fields and bodies. Whatever a script or a message supplies, the result is valid mail. */
+#include <string.h>
+
 #include "base64.h"
 #include "sieve_run_private.h"
 
@@ -8,6 +10,7 @@
 #define DISPLAY_NAME_MAX 200
 #define SUBJECT_MAX 900
 #define SENDER_CHECK_STEPS 5000
+#define PARAMETER_BYTES 18 /* in one section of a parameter (RFC 2231) */
 
 void sieve_write_escape(struct buffer *to, uint8_t mark, uint8_t c)
 {
@@ -49,8 +52,8 @@ static bool has_long_line(struct bytes text)
 	return false;
 }
 
-/* RFC 2047; a blank stands before each. */
-static void write_encoded_words(struct buffer *to, struct bytes text)
+/* RFC 2047; a blank stands before each, and LINE_END between them. */
+static void write_encoded_words(struct buffer *to, struct bytes text, const char *line_end)
 {
 	while (text.n > 0) {
 		struct bytes piece = sieve_cut(text, WORD_BYTES);
@@ -58,7 +61,7 @@ static void write_encoded_words(struct buffer *to, struct bytes text)
 		text = bytes_from(text, piece.n);
 		buffer_add_str(to, " =?UTF-8?B?");
 		base64_encode(to, piece);
-		buffer_add_str(to, text.n > 0 ? "?=\r\n" : "?=");
+		buffer_addf(to, "?=%s", text.n > 0 ? line_end : "");
 	}
 }
 
@@ -79,21 +82,171 @@ static void write_folded(struct buffer *to, struct bytes text, size_t column)
 	}
 }
 
+/* Take the text before the first of DELIMITERS that is outside quotes. *PLAIN, unless NULL, gets it unquoted. */
+static struct bytes take_phrase(struct bytes *text, const char *delimiters, struct buffer *plain)
+{
+	struct bytes phrase = { text->p, 0 };
+
+	for (bool is_quoted = false; phrase.n < text->n; phrase.n++) {
+		const uint8_t c = text->p[phrase.n];
+
+		if (!is_quoted && strchr(delimiters, c) != NULL)
+			break;
+		is_quoted ^= c == '"';
+		phrase.n += is_quoted && c == '\\' && phrase.n + 1 < text->n;
+		if (plain != NULL && c != '"')
+			buffer_add_u8(plain, text->p[phrase.n]);
+	}
+	*text = bytes_from(*text, phrase.n);
+	return phrase;
+}
+
+static void write_comment(struct buffer *to, struct bytes *text)
+{
+	struct cursor c = cursor_of(*text);
+	struct bytes comment = mime_take_comment(&c);
+
+	*text = cursor_rest(&c);
+	buffer_add_u8(to, '(');
+	if (bytes_is_ascii(comment))
+		buffer_add(to, comment);
+	else
+		write_encoded_words(to, comment, "");
+	buffer_add_u8(to, ')');
+}
+
+/* Take a display name, the name of a group or a bare address. A comma within a name that lacks its quotes, as in a
+ * decoded field, does not end it. */
+static void write_phrase(struct buffer *to, struct bytes *text)
+{
+	struct buffer plain = { 0 };
+	struct bytes phrase = take_phrase(text, "<(,:;", &plain);
+	bool has_at_sign = bytes_find(phrase, '@') < phrase.n;
+
+	while (!has_at_sign && bytes_starts(*text, BYTES_LIT(",")) && bytes_trim(phrase).n > 0) {
+		struct bytes ahead = bytes_from(*text, 1), more = take_phrase(&ahead, "<(,:;", NULL);
+
+		if (bytes_find(more, '@') < more.n)
+			break;
+		buffer_add_u8(&plain, ',');
+		*text = bytes_from(*text, 1);
+		phrase.n += 1 + take_phrase(text, "<(,:;", &plain).n;
+	}
+	if (bytes_is_ascii(phrase) || (has_at_sign && !bytes_starts(*text, BYTES_LIT("<")))) {
+		buffer_add(to, phrase);
+	} else {
+		to->n -= to->n > 0 && to->p[to->n - 1] == ' ';
+		write_encoded_words(to, bytes_trim(buffer_bytes(&plain)), "");
+		buffer_add_u8(to, ' ');
+	}
+	buffer_fini(&plain);
+}
+
+/* Only names and comments may become encoded words (RFC 2047 section 5). Addresses stay as they are (RFC 6532). */
+static void write_addresses(struct buffer *to, struct bytes text)
+{
+	while (text.n > 0) {
+		const uint8_t c = text.p[0];
+
+		if (c == '(') {
+			write_comment(to, &text);
+		} else if (strchr("<,:;", c) == NULL) {
+			write_phrase(to, &text);
+		} else {
+			struct bytes piece = bytes_sub(text, 0, c == '<' ? bytes_find(text, '>') + 1 : 1);
+
+			buffer_add(to, piece);
+			text = bytes_from(text, piece.n);
+			if (c == ',' && !bytes_starts(text, BYTES_LIT(" ")))
+				buffer_add_u8(to, ' ');
+		}
+	}
+}
+
+/* RFC 2231. */
+static void write_encoded_parameter(struct buffer *to, struct bytes name, struct bytes value)
+{
+	const bool has_sections = value.n > PARAMETER_BYTES;
+
+	for (size_t section = 0; section == 0 || value.n > 0; section++) {
+		struct bytes piece = sieve_cut(value, PARAMETER_BYTES);
+
+		value = bytes_from(value, piece.n);
+		buffer_addf(to, "; %.*s*", BYTES_FMT(name));
+		if (has_sections)
+			buffer_addf(to, "%zu*", section);
+		buffer_add_str(to, section == 0 ? "=utf-8''" : "=");
+		for (size_t i = 0; i < piece.n; i++) {
+			if (ascii_is_alnum(piece.p[i]) || piece.p[i] == '.' || piece.p[i] == '-')
+				buffer_add_u8(to, piece.p[i]);
+			else
+				sieve_write_escape(to, '%', piece.p[i]);
+		}
+	}
+}
+
+static void write_parameters(struct buffer *to, struct bytes text)
+{
+	buffer_add(to, take_phrase(&text, ";", NULL));
+	while (text.n > 0) {
+		struct buffer plain = { 0 };
+		struct bytes rest = bytes_from(text, 1), parameter = bytes_trim(take_phrase(&rest, ";", &plain));
+		const struct bytes all = buffer_bytes(&plain);
+		const size_t equals = bytes_find(all, '=');
+
+		if (equals < LINE_WANTED && equals < all.n && (!bytes_is_ascii(all) || all.n > LINE_LIMIT / 2))
+			write_encoded_parameter(to, bytes_trim(bytes_sub(all, 0, equals)),
+			                        bytes_trim(bytes_from(all, equals + 1)));
+		else if (parameter.n > 0)
+			buffer_addf(to, "; %.*s", BYTES_FMT(parameter));
+		text = rest;
+		buffer_fini(&plain);
+	}
+}
+
+/* Fields such as X-Original-From are recognized by their last word. */
+static bool has_addresses(struct bytes name)
+{
+	const size_t hyphen = bytes_rfind(name, '-');
+
+	return words_have(BYTES_LIT("From Sender To Cc Bcc Author Return-Path Message-ID References"), name) ||
+	       bytes_starts_nocase(name, BYTES_LIT("List-")) ||
+	       (hyphen < name.n && words_have(BYTES_LIT("From Sender To Cc Bcc"), bytes_from(name, hyphen + 1)));
+}
+
+/* Replace what follows START by VALUE. False: a line is too long. */
+static bool rewrite_folded(struct buffer *to, size_t start, struct bytes name, struct bytes value)
+{
+	to->n = start;
+	buffer_addf(to, "%.*s: ", BYTES_FMT(name));
+	write_folded(to, bytes_trim(value), name.n + 2);
+	return !has_long_line(bytes_from(buffer_bytes(to), start));
+}
+
 void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value)
 {
-	struct buffer clean = { 0 };
-	size_t start = to->n;
+	struct buffer clean = { 0 }, encoded = { 0 };
+	const size_t start = to->n;
+	bool is_written;
 
 	sieve_write_clean(&clean, value, " ");
 	value = bytes_trim(buffer_bytes(&clean));
-	buffer_add(to, name);
-	buffer_add_str(to, ": ");
-	write_folded(to, value, name.n + 2);
-	if (!bytes_is_ascii(value) || has_long_line(bytes_from(buffer_bytes(to), start))) {
-		to->n = start + name.n + 1;
-		write_encoded_words(to, value);
+	is_written = bytes_is_ascii(value) && rewrite_folded(to, start, name, value);
+	if (!is_written && has_addresses(name)) {
+		write_addresses(&encoded, value);
+		is_written = rewrite_folded(to, start, name, buffer_bytes(&encoded));
+	} else if (!is_written && words_have(BYTES_LIT("Content-Type Content-Disposition"), name)) {
+		write_parameters(&encoded, value);
+		is_written = bytes_is_ascii(buffer_bytes(&encoded)) &&
+		             rewrite_folded(to, start, name, buffer_bytes(&encoded));
+	}
+	if (!is_written) {
+		to->n = start;
+		buffer_addf(to, "%.*s:", BYTES_FMT(name));
+		write_encoded_words(to, value, "\r\n");
 	}
 	buffer_add_str(to, "\r\n");
+	buffer_fini(&encoded);
 	buffer_fini(&clean);
 }
 
@@ -115,23 +268,21 @@ static void write_display_name(struct buffer *to, struct bytes name, struct byte
 	if (name.n > 0 && bytes_is_ascii(name) && bytes_find(name, '"') == name.n && bytes_find(name, '\\') == name.n)
 		buffer_addf(to, " \"%.*s\"", BYTES_FMT(name));
 	else
-		write_encoded_words(to, name);
+		write_encoded_words(to, name, "\r\n");
 	buffer_fini(&clean);
 	buffer_fini(&decoded);
 	arena_fini(&scratch);
 }
 
-static void write_from(struct buffer *to, struct bytes from)
+static void write_from(struct buffer *to, struct sieve_named_address from)
 {
-	struct bytes address = sieve_bare_address(from);
-
 	buffer_add_str(to, "From:");
-	if (address.n == from.n) {
-		buffer_addf(to, " %.*s\r\n", BYTES_FMT(address));
+	if (from.name.n == 0) {
+		buffer_addf(to, " %.*s\r\n", BYTES_FMT(from.address));
 		return;
 	}
-	write_display_name(to, bytes_trim(bytes_sub(from, 0, from.n - address.n - 2)), address);
-	buffer_addf(to, " <%.*s>\r\n", BYTES_FMT(address));
+	write_display_name(to, from.name, from.address);
+	buffer_addf(to, " <%.*s>\r\n", BYTES_FMT(from.address));
 }
 
 bool sieve_may_send_from(struct sieve_state *r, struct bytes address)
@@ -144,18 +295,20 @@ bool sieve_may_send_from(struct sieve_state *r, struct bytes address)
 
 void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes from, struct bytes subject)
 {
-	from = bytes_trim(from.n > 0 ? from : r->in->address);
-	if (!sieve_is_address(sieve_bare_address(from))) {
-		sieve_fail(r, FAULT_CLIENT, "mail cannot be sent from \"%.*s\"", SIEVE_SHOWN(from));
+	struct sieve_named_address author = sieve_address_read(from.n > 0 ? from : r->in->address, r->arena);
+
+	if (!sieve_is_address(author.address)) {
+		sieve_fail(r, FAULT_CLIENT, "mail cannot be sent from \"%.*s\"", SIEVE_SHOWN(author.address));
 		return;
 	}
-	if (!sieve_may_send_from(r, sieve_bare_address(from)))
-		from = r->in->address;
-	buffer_addf(to, "Message-ID: <sieve-%zu-%.*s>\r\nDate: ", r->count_of[SIEVE_REPLY] + r->count_of[SIEVE_NOTIFY],
+	if (!sieve_may_send_from(r, author.address))
+		author = (struct sieve_named_address){ .address = r->in->address };
+	buffer_addf(to, "Message-ID: <sieve-%zu-%.*s>\r\nDate: ",
+	            r->count_of[SIEVE_REPLY] + r->count_of[SIEVE_NOTIFY] + r->count_of[SIEVE_REJECT],
 	            BYTES_FMT(r->in->unique));
 	sieve_date_write(to, r->in->now, r->in->zone);
 	buffer_add_str(to, "\r\n");
-	write_from(to, from);
+	write_from(to, author);
 	sieve_write_field(to, BYTES_LIT("Subject"), sieve_cut(subject, SUBJECT_MAX));
 	buffer_add_str(to, "MIME-Version: 1.0\r\n");
 }
@@ -171,11 +324,16 @@ static void write_quoted_printable(struct buffer *to, struct bytes line)
 			buffer_add_str(to, "=\r\n");
 			start = to->n;
 		}
-		if (c > 126 || c == '=' || (c <= ' ' && i + 1 == line.n))
+		if (c > 126 || c == '=' || (c < ' ' && c != '\t') || (c <= ' ' && i + 1 == line.n))
 			sieve_write_escape(to, '=', c);
 		else
 			buffer_add_u8(to, c);
 	}
+}
+
+static bool is_7bit(struct bytes text)
+{
+	return bytes_is_ascii(text) && !has_long_line(text);
 }
 
 static void write_body(struct buffer *to, struct bytes text, void (*write_line)(struct buffer *, struct bytes))
@@ -194,35 +352,123 @@ void sieve_write_text(struct buffer *to, struct bytes text)
 
 	sieve_write_clean(&clean, text, "\r\n");
 	text = buffer_bytes(&clean);
-	is_plain = bytes_is_ascii(text) && !has_long_line(text);
+	is_plain = is_7bit(text);
 	buffer_add_str(to, "Content-Type: text/plain; charset=utf-8\r\n");
 	buffer_addf(to, "Content-Transfer-Encoding: %s\r\n", is_plain ? "7bit" : "quoted-printable");
 	write_body(to, text, is_plain ? buffer_add : write_quoted_printable);
 	buffer_fini(&clean);
 }
 
-/* Only Content fields are taken: others could name recipients, or undo Auto-Submitted. */
-void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes entity)
+/* Append the fields of PART, without its Content-Transfer-Encoding if it IS_RECODED. Of the outermost part only Content
+ * fields are taken: others could name recipients, or undo Auto-Submitted. */
+static void write_part_header(struct buffer *to, struct bytes entity, const struct mime_part *part, bool is_recoded)
 {
-	struct buffer clean = { 0 };
-	struct bytes header, body, name, value;
-	size_t start = to->n;
+	struct bytes header = bytes_sub(entity, part->header_off, part->header_len), name, value;
+	struct arena scratch = { 0 };
+	bool lacks_charset = is_recoded && bytes_equal_nocase_str(part->type, "text");
+	bool has_type = false;
 
-	write_without_controls(&clean, entity, "\r\n");
-	entity = buffer_bytes(&clean);
-	header = mime_header_of(entity);
-	body = bytes_from(entity, header.n);
+	while (mime_next_field(&header, &name, &value)) {
+		const bool is_type = bytes_equal_nocase_str(name, "Content-Type");
+
+		if (!sieve_is_field_name(name) ||
+		    (part->parent == NULL && !bytes_starts_nocase(name, BYTES_LIT("Content-"))) ||
+		    (is_recoded && bytes_equal_nocase_str(name, "Content-Transfer-Encoding")))
+			continue;
+		value = mime_unfold(value, &scratch);
+		if (is_type && lacks_charset && bytes_search_lower(value, BYTES_LIT("charset")) == value.n) {
+			value.n -= bytes_ends(value, BYTES_LIT(";"));
+			value = bytes_of(arena_printf(&scratch, "%.*s; charset=utf-8", BYTES_FMT(value)));
+		}
+		has_type |= is_type;
+		sieve_write_field(to, name, value);
+	}
+	if (lacks_charset && !has_type)
+		buffer_add_str(to, "Content-Type: text/plain; charset=utf-8\r\n");
+	arena_fini(&scratch);
+}
+
+static void write_base64(struct buffer *to, struct bytes content)
+{
+	const size_t line_bytes = LINE_WANTED / 4 * 3;
+
+	buffer_add_str(to, "Content-Transfer-Encoding: base64\r\n");
+	for (; content.n > 0; content = bytes_from(content, line_bytes)) {
+		buffer_add_str(to, "\r\n");
+		base64_encode(to, bytes_sub(content, 0, line_bytes));
+	}
+	buffer_add_str(to, "\r\n");
+}
+
+static void write_recoded(struct buffer *to, const struct mime_part *part, struct bytes body)
+{
+	struct buffer decoded = { 0 };
+
+	if (mime_decode_transfer(part->encoding, body, &decoded))
+		body = buffer_bytes(&decoded);
+	if (bytes_equal_nocase_str(part->type, "text") && !bytes_equal_nocase_str(part->encoding, "base64")) {
+		buffer_add_str(to, "Content-Transfer-Encoding: quoted-printable\r\n");
+		write_body(to, body, write_quoted_printable);
+		/* The line end before a boundary belongs to the boundary. */
+		to->n -= body.n > 0 && !bytes_ends(body, BYTES_LIT("\n")) ? 2 : 0;
+	} else {
+		write_base64(to, body);
+	}
+	buffer_fini(&decoded);
+}
+
+static void write_part(struct buffer *to, struct bytes entity, const struct mime_part *part)
+{
+	const struct bytes body = bytes_sub(entity, part->body_off, part->body_len);
+	const bool is_recoded = part->children == NULL && !is_7bit(body);
+	size_t done = part->body_off;
+
+	write_part_header(to, entity, part, is_recoded);
+	if (is_recoded) {
+		write_recoded(to, part, body);
+		return;
+	}
+	buffer_add_str(to, "\r\n");
+	for (const struct mime_part *child = part->children; child != NULL; child = child->next) {
+		buffer_add(to, bytes_sub(entity, done, child->header_off - done));
+		write_part(to, entity, child);
+		done = child->body_off + child->body_len;
+	}
+	buffer_add(to, bytes_from(body, done - part->body_off));
+}
+
+static bool has_content_field(struct bytes entity)
+{
+	struct bytes header = mime_header_of(entity), name, value;
+
 	while (mime_next_field(&header, &name, &value)) {
 		if (sieve_is_field_name(name) && bytes_starts_nocase(name, BYTES_LIT("Content-")))
-			buffer_addf(to, "%.*s:%.*s\r\n", BYTES_FMT(name), BYTES_FMT(value));
+			return true;
 	}
-	if (to->n == start)
+	return false;
+}
+
+void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes entity)
+{
+	static const struct mime_limits limits = { .parts = 1000, .depth = 10, .header = SIZE_MAX };
+	struct buffer clean = { 0 };
+	struct arena scratch = { 0 };
+	const size_t start = to->n;
+
+	if (!sieve_spend(r, 2 * entity.n))
+		return;
+	write_without_controls(&clean, entity, "\r\n");
+	entity = buffer_bytes(&clean);
+	if (has_content_field(entity)) {
+		write_part(to, entity, mime_parse(entity, &limits, &scratch));
+		if (!bytes_ends(buffer_bytes(to), BYTES_LIT("\r\n")))
+			buffer_add_str(to, "\r\n");
+	}
+	/* A long line outside all parts has no encoding. */
+	if (to->n == start || has_long_line(bytes_from(buffer_bytes(to), start))) {
+		to->n = start;
 		sieve_write_text(to, bytes_trim(entity));
-	else if (!bytes_is_ascii(bytes_from(buffer_bytes(to), start)))
-		sieve_fail(r, FAULT_CLIENT, "the header of the :mime text is not ASCII");
-	else if (has_long_line(entity))
-		sieve_fail(r, FAULT_CLIENT, "the :mime text has a line of more than %d bytes", LINE_LIMIT);
-	else
-		write_body(to, body, buffer_add);
+	}
+	arena_fini(&scratch);
 	buffer_fini(&clean);
 }

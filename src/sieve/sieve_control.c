@@ -36,6 +36,8 @@ void sieve_run_script(struct sieve_state *r, const struct sieve_script *s, struc
 	frame.depth = r->frame == NULL ? 0 : r->frame->depth + 1;
 	r->frame = &frame;
 	sieve_run_block(r, s->commands);
+	if (frame.outer == NULL)
+		sieve_add_old_notices(r);
 	r->frame = frame.outer;
 	map_fini(&frame.variables);
 	if (r->flow == FLOW_RETURN)

@@ -40,7 +40,6 @@ static bool run_deleteheader(struct sieve_state *r, const struct sieve_node *n)
 	/* Loops are found by these. */
 	if (chosen == NULL || words_have(BYTES_LIT("Received Auto-Submitted " SIEVE_LOOP_FIELD), name))
 		return true;
-	m.sets_captures = false;
 	for (size_t i = 0; i < h->count && sieve_spend(r, name.n / 16); i++) {
 		struct sieve_field *f = &h->fields[i];
 

@@ -44,6 +44,7 @@ static const char *const extension_names[] = {
 	[EXT_OCTET] = "comparator-i;octet",
 	[EXT_CASEMAP] = "comparator-i;ascii-casemap",
 	[EXT_NUMERIC] = "comparator-i;ascii-numeric",
+	[EXT_UNICODE] = "comparator-i;unicode-casemap",
 };
 
 /* Words of Cyrus's `sieve_extensions` that mean something else than in `require`. What is not served enables nothing,
@@ -60,6 +61,8 @@ static const struct {
 	{ "vnd.cyrus.jmapquery", 0 },
 	{ "x-cyrus-jmapquery", 0 },
 	{ "vnd.cyrus.imip", 0 },
+	{ "processcalendar", 0 },
+	{ "vnd.cyrus.implicit_keep_target", 0 },
 	{ "snooze", 0 },
 	{ "vnd.cyrus.snooze", 0 },
 	{ "x-cyrus-snooze", 0 },
@@ -86,7 +89,8 @@ bool sieve_extensions_read(struct bytes words, sieve_extensions_t *set_r, struct
 {
 	struct bytes word;
 
-	*set_r = EXT(ENCODED) | EXT(OCTET) | EXT(CASEMAP) | EXT(NUMERIC); /* Cyrus's key has no words for them */
+	/* Cyrus's key has no words for these. */
+	*set_r = EXT(ENCODED) | EXT(OCTET) | EXT(CASEMAP) | EXT(NUMERIC) | EXT(UNICODE);
 	while (words_next(&words, &word)) {
 		sieve_extensions_t set = sieve_extension_find(word, SIEVE_ALL_EXTENSIONS);
 		size_t i = 0;

@@ -1,8 +1,11 @@
-/* sieve_match.c - match types and comparators (RFC 5228 section 2.7, RFC 4790 section 9, RFC 5231, RFC 6134). */
+/* sieve_match.c - match types and comparators (RFC 5228 section 2.7, RFC 4790 section 9, RFC 5051, RFC 5231,
+ * RFC 6134). */
 #include <stdio.h>
 #include <string.h>
+#include <utf8proc.h>
 
 #include "sieve_run_private.h"
+#include "utf8.h"
 
 #define SHORT_VALUE 128 /* up to here a plain loop searches fastest */
 
@@ -78,6 +81,76 @@ static bool has_substring(struct sieve_state *r, struct bytes value, struct byte
 	return has;
 }
 
+/* Take a character off TEXT and append its form for i;unicode-casemap. A byte that is not valid UTF-8 is Latin-1. */
+static void map_character(struct buffer *to, struct bytes *text)
+{
+	const size_t n = utf8_valid(*text);
+	const uint8_t latin1[] = { (uint8_t)(0xc0 | text->p[0] >> 6), (uint8_t)(0x80 | (text->p[0] & 0x3f)) };
+
+	mime_casemap(n > 0 ? bytes_sub(*text, 0, n) : bytes_make(latin1, sizeof(latin1)), to);
+	*text = bytes_from(*text, n > 0 ? n : 1);
+}
+
+/* With HAS_WILDCARDS, a character that only becomes one by the mapping, such as the full-width star, is escaped. */
+static struct bytes map_text(struct sieve_state *r, struct buffer *to, struct bytes text, bool has_wildcards)
+{
+	buffer_clear(to);
+	while (text.n > 0 && sieve_spend(r, text.p[0] < 0x80 ? 0 : 6)) {
+		const size_t start = to->n;
+		size_t ascii = 0;
+
+		while (ascii < text.n && text.p[ascii] < 0x80)
+			ascii++;
+		if (ascii > 0) {
+			sieve_spend(r, ascii / 4);
+			mime_casemap(bytes_sub(text, 0, ascii), to);
+			text = bytes_from(text, ascii);
+			continue;
+		}
+		map_character(to, &text);
+		for (size_t i = start; has_wildcards && i < to->n; i++) {
+			if (to->p[i] == '*' || to->p[i] == '?' || to->p[i] == '\\') {
+				buffer_add_u8(to, 0);
+				memmove(to->p + i + 1, to->p + i, to->n - i - 1);
+				to->p[i++] = '\\';
+			}
+		}
+	}
+	return to->n > 0 ? buffer_bytes(to) : BYTES_LIT("");
+}
+
+/* The position in ORIGINAL of the first character that is mapped to OFFSET or beyond. */
+static size_t original_offset(struct sieve_state *r, struct bytes original, size_t offset)
+{
+	struct buffer mapped = { 0 };
+	struct bytes rest = original;
+
+	while (rest.n > 0 && mapped.n < offset && sieve_spend(r, 6))
+		map_character(&mapped, &rest);
+	buffer_fini(&mapped);
+	return original.n - rest.n;
+}
+
+/* The length of what "?" matches at OFFSET: a byte (RFC 5228 section 2.7.1), or a mapped character with its accents. */
+static size_t character_size(struct sieve_state *r, uint8_t comparator, struct bytes value, size_t offset)
+{
+	struct bytes rest = bytes_from(value, offset);
+	int32_t before = -1;
+
+	if (comparator != EXT_UNICODE)
+		return 1;
+	while (rest.n > 0 && sieve_spend(r, 1)) {
+		const size_t n = utf8_length(rest);
+		const int32_t c = (int32_t)utf8_value(rest, n);
+
+		if (before >= 0 && utf8proc_grapheme_break(before, c))
+			break;
+		before = c;
+		rest = bytes_from(rest, n);
+	}
+	return value.n - rest.n - offset;
+}
+
 /* How far value and pattern are matched, and how many wildcards that took. */
 struct wildcard_place {
 	size_t value, key, count;
@@ -89,20 +162,23 @@ static void capture(struct bytes *captures, size_t number, struct bytes value, s
 		captures[number] = (struct bytes){ value.p + start, end - start };
 }
 
-/* Match the next item of KEY, which is no star, with one byte. */
-static bool match_byte(struct wildcard_place *at, struct bytes value, struct bytes key, bool ignores_case,
-                       struct bytes *captures)
+/* Match the next item of KEY, which is no star, with one character. */
+static bool match_item(struct sieve_state *r, uint8_t comparator, struct wildcard_place *at, struct bytes value,
+                       struct bytes key, struct bytes *captures)
 {
+	const bool ignores_case = comparator == EXT_CASEMAP;
+	const size_t start = at->value;
 	uint8_t c;
 
 	if (at->key == key.n)
 		return false;
 	c = key.p[at->key++];
-	at->value++;
 	if (c == '?') {
-		capture(captures, ++at->count, value, at->value - 1, at->value);
-		return true;
+		at->value += character_size(r, comparator, value, start);
+		capture(captures, ++at->count, value, start, at->value);
+		return sieve_is_ok(r);
 	}
+	at->value++;
 	if (c == '\\' && at->key < key.n)
 		c = key.p[at->key++];
 	return folded(c, ignores_case) == folded(value.p[at->value - 1], ignores_case);
@@ -110,7 +186,7 @@ static bool match_byte(struct wildcard_place *at, struct bytes value, struct byt
 
 /* Only the last star is ever made longer. So each takes as little as it can (RFC 5229 section 3.2), and the work is at
  * most the product of the lengths. */
-static bool match_wildcards(struct sieve_state *r, struct bytes value, struct bytes key, bool ignores_case,
+static bool match_wildcards(struct sieve_state *r, uint8_t comparator, struct bytes value, struct bytes key,
                             struct bytes *captures)
 {
 	struct wildcard_place at = { 0 }, star = { 0 };
@@ -125,10 +201,11 @@ static bool match_wildcards(struct sieve_state *r, struct bytes value, struct by
 			star_start = at.value;
 		} else if (at.value == value.n) {
 			return at.key == key.n;
-		} else if (!match_byte(&at, value, key, ignores_case, captures)) {
+		} else if (!match_item(r, comparator, &at, value, key, captures)) {
 			if (star.count == 0)
 				return false;
-			star.value = star.key == key.n ? value.n : star.value + 1;
+			star.value = star.key == key.n ? value.n
+			                               : star.value + character_size(r, comparator, value, star.value);
 			at = star;
 			capture(captures, star.count, value, star_start, star.value);
 		}
@@ -150,39 +227,67 @@ static bool is_member(struct sieve_state *r, struct bytes value, struct bytes li
 	return false;
 }
 
-static bool match_capturing(struct sieve_match *m, struct bytes value, size_t key)
-{
-	struct bytes captures[SIEVE_CAPTURES] = { 0 };
-	bool is_match;
-
-	if (HAS_TAG(m->node, REGEX))
-		is_match = sieve_regex_match(m->run, m->regexes[key], value, captures);
-	else if (HAS_TAG(m->node, LIST))
-		is_match = is_member(m->run, value, m->keys.at[key], captures);
-	else
-		is_match = match_wildcards(m->run, value, m->keys.at[key], m->node->comparator == EXT_CASEMAP,
-		                           captures);
-	if (is_match && m->sets_captures)
-		memcpy(m->run->frame->captures, captures, sizeof(captures));
-	return is_match;
-}
-
-static void match_keys(struct sieve_match *m, struct bytes value)
+/* VALUE and KEY are in the form of the comparator. */
+static bool match_key(struct sieve_match *m, struct bytes value, struct bytes key, size_t number,
+                      struct bytes *captures)
 {
 	const struct sieve_node *n = m->node;
+	const bool reads_value = (n->tags & (TAG(CONTAINS) | TAG(LIST))) != 0 || n->comparator == EXT_NUMERIC;
 
-	for (size_t i = 0; i < m->keys.count && !m->is_found; i++) {
-		struct bytes key = m->keys.at[i];
+	if (!sieve_spend(m->run, ((reads_value ? value.n : 0) + key.n) / 8))
+		return false;
+	if (HAS_TAG(n, CONTAINS))
+		return has_substring(m->run, value, key, n->comparator == EXT_CASEMAP);
+	if (HAS_TAG(n, MATCHES))
+		return match_wildcards(m->run, n->comparator, value, key, captures);
+	if (HAS_TAG(n, REGEX))
+		return sieve_regex_match(m->run, m->regexes[number], value, n->sets_captures ? captures : NULL);
+	if (HAS_TAG(n, LIST))
+		return is_member(m->run, value, key, captures);
+	return is_in_relation(n, value, key);
+}
 
-		if (!sieve_spend(m->run, (value.n + key.n) / 8))
-			return;
-		if (HAS_TAG(n, CONTAINS))
-			m->is_found = has_substring(m->run, value, key, n->comparator == EXT_CASEMAP);
-		else if ((n->tags & (TAG(MATCHES) | TAG(REGEX) | TAG(LIST))) != 0)
-			m->is_found = match_capturing(m, value, i);
-		else
-			m->is_found = is_in_relation(n, value, key);
+/* Match variables hold the text as it was, not its MAPPED form (RFC 5229 section 3.2). */
+static void restore_captures(struct sieve_state *r, struct bytes *captures, struct bytes original, struct bytes mapped)
+{
+	for (size_t i = 0; i < SIEVE_CAPTURES; i++) {
+		size_t offset, start;
+
+		if (captures[i].n == 0) {
+			captures[i] = BYTES_NONE;
+			continue;
+		}
+		offset = (size_t)(captures[i].p - mapped.p);
+		start = original_offset(r, original, offset);
+		captures[i] = bytes_sub(original, start, original_offset(r, original, offset + captures[i].n) - start);
 	}
+}
+
+static void match_keys(struct sieve_match *m, struct bytes original)
+{
+	struct sieve_state *r = m->run;
+	const struct sieve_node *n = m->node;
+	const bool is_mapped = n->comparator == EXT_UNICODE && !HAS_TAG(n, REGEX);
+	const bool sets_captures = n->sets_captures && (n->tags & (TAG(MATCHES) | TAG(REGEX) | TAG(LIST))) != 0;
+	struct buffer mapped_value = { 0 }, mapped_key = { 0 };
+	const struct bytes value = is_mapped ? map_text(r, &mapped_value, original, false) : original;
+	struct bytes *variables = r->frame->captures, captures[SIEVE_CAPTURES];
+
+	for (size_t i = 0; i < m->keys.count && !m->is_found && sieve_is_ok(r); i++) {
+		struct bytes key = is_mapped ? map_text(r, &mapped_key, m->keys.at[i], HAS_TAG(n, MATCHES))
+		                             : m->keys.at[i];
+
+		if (sets_captures)
+			memset(captures, 0, sizeof(captures));
+		m->is_found = match_key(m, value, key, i, captures);
+		if (m->is_found && sets_captures) {
+			if (is_mapped)
+				restore_captures(r, captures, original, value);
+			memcpy(variables, captures, sizeof(captures));
+		}
+	}
+	buffer_fini(&mapped_value);
+	buffer_fini(&mapped_key);
 }
 
 static void compile_keys(struct sieve_match *m)
@@ -192,19 +297,22 @@ static void compile_keys(struct sieve_match *m)
 	size_t size;
 
 	m->regexes = arena_array(r->arena, m->keys.count, sizeof(*m->regexes));
-	for (size_t i = 0; i < m->keys.count && sieve_spend(r, 100 + 10 * m->keys.at[i].n); i++) {
-		m->regexes[i] = sieve_regex_compile(m->keys.at[i], m->node->comparator == EXT_CASEMAP, r->arena, &size,
-		                                    &why);
+	for (size_t i = 0; i < m->keys.count; i++) {
+		const struct bytes key = m->keys.at[i];
+
+		if (!sieve_spend(r, 100 + 10 * key.n + sieve_regex_range_size(key) / 2))
+			return;
+		m->regexes[i] = sieve_regex_compile(m->node, key, r->arena, &size, &why);
 		if (m->regexes[i] == NULL)
 			sieve_fail(r, why.kind, "%s", why.what);
-		else if (sieve_spend(r, size))
+		else if (sieve_spend(r, size / 4))
 			sieve_reserve(r, size);
 	}
 }
 
 struct sieve_match sieve_match_begin(struct sieve_state *r, const struct sieve_node *n)
 {
-	struct sieve_match m = { r, n, sieve_strings(r, n->keys), n->regexes, .sets_captures = true };
+	struct sieve_match m = { .run = r, .node = n, .keys = sieve_strings(r, n->keys), .regexes = n->regexes };
 
 	if (HAS_TAG(n, REGEX) && m.regexes == NULL)
 		compile_keys(&m);

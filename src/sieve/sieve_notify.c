@@ -2,13 +2,20 @@
  * it. */
 #include "sieve_run_private.h"
 
-#define MAILTO_RECIPIENTS_MAX 8
+#define MAILTO_RECIPIENTS_MAX 100
 
 struct mailto {
 	struct bytes recipients[MAILTO_RECIPIENTS_MAX];
 	bool is_cc[MAILTO_RECIPIENTS_MAX];
 	size_t count;
 	struct bytes subject, body; /* p NULL: not given */
+};
+
+/* A command notify of the draft. It takes effect when the script ends, since denotify may cancel it until then. */
+struct sieve_old_notice {
+	const struct sieve_node *node;
+	struct bytes to, message, id;
+	struct sieve_old_notice *next;
 };
 
 static struct bytes take_until(struct bytes *text, uint8_t separator)
@@ -54,7 +61,7 @@ static bool is_uri_text(struct bytes uri)
 	uint8_t byte;
 
 	for (size_t i = 0; i < uri.n; i++) {
-		if (uri.p[i] <= ' ' || (uri.p[i] == '%' && !bytes_read_hex(bytes_sub(uri, i + 1, 2), &byte, 1)))
+		if (uri.p[i] < ' ' || (uri.p[i] == '%' && !bytes_read_hex(bytes_sub(uri, i + 1, 2), &byte, 1)))
 			return false;
 	}
 	return true;
@@ -159,6 +166,9 @@ static bool run_notify(struct sieve_state *r, const struct sieve_node *n)
 	struct bytes uri = sieve_string(r, n->at[0]), message = sieve_tag_string(r, n, TAG_MESSAGE);
 	struct mailto *m;
 
+	/* These methods are those of Cyrus's notifyd, without which a script continues there, too. */
+	if (bytes_starts_nocase(uri, BYTES_LIT("https://cyrusimap.org/notifiers/")))
+		return false;
 	if (!bytes_starts_nocase(uri, BYTES_LIT("mailto:")))
 		return sieve_fail(r, FAULT_CLIENT, "cannot notify \"%.*s\": the only method is mailto",
 		                  SIEVE_SHOWN(uri));
@@ -205,23 +215,80 @@ static struct bytes fill_placeholders(struct sieve_state *r, struct bytes text)
 	return sieve_settle(r, &b);
 }
 
+static struct bytes old_recipient(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct bytes option = sieve_tag_string(r, n, TAG_OPTIONS);
+
+	if (bytes_equal_str(option, "$env-from$"))
+		return r->in->sender;
+	return sieve_reserve(r, option.n) ? sieve_address_read(option, r->arena).address : BYTES_LIT("");
+}
+
 /* Other methods are for a site's notifyd. Cyrus goes on without one, so the rest of such a script has to work. */
 static bool run_old_notify(struct sieve_state *r, const struct sieve_node *n)
 {
-	struct bytes method = sieve_tag_string(r, n, TAG_METHOD),
-		     to = sieve_bare_address(sieve_tag_string(r, n, TAG_OPTIONS));
-	struct bytes message = HAS_TAG(n, MESSAGE) ? sieve_tag_string(r, n, TAG_MESSAGE)
-	                                           : BYTES_LIT("$from$: $subject$");
-	struct mailto *m;
+	const struct bytes method = sieve_tag_string(r, n, TAG_METHOD), to = old_recipient(r, n);
+	struct sieve_old_notice *notice;
 
 	if ((method.n > 0 && !words_have(BYTES_LIT("mailto default"), method)) || !sieve_is_address(to) ||
-	    !is_notice_due(r, to, message))
+	    !sieve_reserve(r, sizeof(*notice)))
 		return false;
-	m = arena_zalloc(r->arena, sizeof(*m));
-	m->recipients[m->count++] = sieve_copy(r, to);
-	m->subject = BYTES_LIT("You have a new message");
-	m->body = fill_placeholders(r, message);
-	return add_notice(r, n, m);
+	notice = arena_alloc(r->arena, sizeof(*notice));
+	*notice = (struct sieve_old_notice){
+		.node = n,
+		.to = to,
+		.message = HAS_TAG(n, MESSAGE) ? sieve_tag_string(r, n, TAG_MESSAGE) : BYTES_LIT("$from$: $subject$"),
+		.id = sieve_tag_string(r, n, TAG_ID),
+		.next = r->old_notices,
+	};
+	r->old_notices = notice;
+	return true;
+}
+
+static bool is_cancelled(struct sieve_match *m, const struct sieve_old_notice *notice)
+{
+	const uint8_t priority = HAS_TAG(notice->node, PRIORITY) ? notice->node->priority : 'n';
+
+	if (HAS_TAG(m->node, PRIORITY) && m->node->priority != priority)
+		return false;
+	m->is_found = false;
+	return m->node->keys == NULL || (HAS_TAG(notice->node, ID) && sieve_match_offer(m, notice->id));
+}
+
+static bool run_denotify(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct sieve_match m = sieve_match_begin(r, n);
+
+	for (struct sieve_old_notice **link = &r->old_notices; *link != NULL && sieve_spend(r, 0);) {
+		if (is_cancelled(&m, *link))
+			*link = (*link)->next;
+		else
+			link = &(*link)->next;
+	}
+	return true;
+}
+
+void sieve_add_old_notices(struct sieve_state *r)
+{
+	struct sieve_old_notice *oldest = NULL, *each;
+
+	while ((each = r->old_notices) != NULL) {
+		r->old_notices = each->next;
+		each->next = oldest;
+		oldest = each;
+	}
+	for (each = oldest; each != NULL && sieve_is_ok(r); each = each->next) {
+		struct mailto *m;
+
+		r->line = each->node->line;
+		if (!is_notice_due(r, each->to, each->message))
+			continue;
+		m = arena_zalloc(r->arena, sizeof(*m));
+		m->recipients[m->count++] = each->to;
+		m->subject = BYTES_LIT("You have a new message");
+		m->body = fill_placeholders(r, each->message);
+		add_notice(r, each->node, m);
+	}
 }
 
 const struct sieve_row sieve_old_notify_row = {
@@ -256,6 +323,8 @@ static bool run_method_capability(struct sieve_state *r, const struct sieve_node
 const struct sieve_row sieve_notify_rows[] = {
 	{ "notify", SHAPE_COMMAND, EXT(ENOTIFY), "m",
 	  TAG(FROM) | TAG(IMPORTANCE) | TAG(OPTIONS) | TAG(MESSAGE) | TAG(FCC) | TAGS_FILING, 0, run_notify },
+	{ "denotify", SHAPE_COMMAND, EXT(OLD_NOTIFY), "?k", (TAGS_MATCH & ~TAG(COUNT)) | TAG(PRIORITY), 0,
+	  run_denotify },
 	{ "valid_notify_method", SHAPE_TEST, EXT(ENOTIFY), "S", 0, 0, run_valid_method },
 	{ "notify_method_capability", SHAPE_TEST, EXT(ENOTIFY), "ssK", TAGS_MATCH, 0, run_method_capability },
 	{ 0 },

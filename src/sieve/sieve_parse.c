@@ -5,10 +5,11 @@
 #include "alloc.h"
 #include "sieve_script_private.h"
 
-#define NESTING_MAX 64 /* of blocks and tests together */
+#define NESTING_MAX 500 /* of blocks and tests together */
 /* A short expression can compile to a long one, so all of them get room in proportion to the script. */
-#define REGEX_ROOM (256 * 1024)
-#define REGEX_ROOM_PER_BYTE 32
+#define REGEX_ROOM (1024 * 1024)
+#define REGEX_ROOM_PER_BYTE 64
+#define REGEX_RANGE_ROOM (8 * 1000 * 1000)
 
 void *sieve_script_alloc(struct sieve_parser *p, size_t size)
 {
@@ -210,7 +211,7 @@ struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed
 {
 	struct sieve_script *s = must_calloc(1, sizeof(*s));
 	struct fault fault = { 0 };
-	struct sieve_parser p = { .line = 1, .script = s, .why = &fault };
+	struct sieve_parser p = { .line = 1, .script = s, .why = &fault, .range_room = REGEX_RANGE_ROOM };
 
 	p.regex_room = REGEX_ROOM + REGEX_ROOM_PER_BYTE * text.n;
 	s->size = sizeof(*s);

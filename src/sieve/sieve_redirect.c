@@ -64,7 +64,7 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 	struct sieve_action action = { .kind = SIEVE_REDIRECT, .header = header, .recipient_count = 1 };
 	struct bytes *to = arena_alloc(r->arena, sizeof(*to));
 
-	*to = sieve_copy(r, sieve_bare_address(text));
+	*to = sieve_reserve(r, text.n) ? sieve_address_read(text, r->arena).address : BYTES_LIT("");
 	if (!sieve_is_address(*to))
 		return sieve_fail(r, FAULT_CLIENT, "\"%.*s\" is not a valid address", SIEVE_SHOWN(text));
 	if (bytes_equal_nocase(*to, r->in->address) || bytes_equal_nocase(*to, r->in->recipient))

@@ -39,6 +39,9 @@ static bool rule_comparator(struct sieve_parser *p, struct sieve_node *n)
 		n->comparator = EXT_CASEMAP;
 	} else if (bytes_equal_nocase_str(name, "i;octet")) {
 		n->comparator = EXT_OCTET;
+	} else if (bytes_equal_nocase_str(name, "i;unicode-casemap")) {
+		n->comparator = EXT_UNICODE;
+		n->needs |= EXT(UNICODE);
 	} else if (bytes_equal_nocase_str(name, "i;ascii-numeric")) {
 		n->comparator = EXT_NUMERIC;
 		n->needs |= EXT(NUMERIC);
@@ -71,10 +74,13 @@ static bool rule_regexes(struct sieve_parser *p, struct sieve_node *n)
 		return true;
 	n->regexes = sieve_script_alloc(p, n->keys->strings.count * sizeof(*n->regexes));
 	for (size_t i = 0; i < n->keys->strings.count; i++) {
+		const uint64_t ranges = sieve_regex_range_size(n->keys->strings.at[i]);
 		size_t size;
 
-		n->regexes[i] = sieve_regex_compile(n->keys->strings.at[i], n->comparator == EXT_CASEMAP,
-		                                    &p->script->arena, &size, p->why);
+		if (ranges > p->range_room)
+			return SIEVE_REFUSE(p, "the ranges in the regular expressions span too many characters");
+		p->range_room -= ranges;
+		n->regexes[i] = sieve_regex_compile(n, n->keys->strings.at[i], &p->script->arena, &size, p->why);
 		if (n->regexes[i] == NULL)
 			return false;
 		if (size > p->regex_room)
@@ -114,6 +120,8 @@ bool sieve_apply_rules(struct sieve_parser *p, struct sieve_node *n)
 {
 	sieve_extensions_t missing;
 
+	n->sets_captures = (p->script->required & EXT(VARIABLES)) != 0 && !is_named(n, "body") &&
+	                   !is_named(n, "deleteheader") && !is_named(n, "denotify");
 	if (!rule_tags(p, n) ||
 	    (n->keys != NULL && !(rule_comparator(p, n) && rule_relation(p, n) && rule_regexes(p, n))))
 		return false;

@@ -62,6 +62,7 @@ struct sieve_state {
 	struct map included, notified; /* sets */
 	struct map lists;              /* name -> struct bytes */
 	struct sieve_regex_memory *regex_memory;
+	struct sieve_old_notice *old_notices; /* of the draft "notify", the newest first */
 
 	struct sieve_header header;
 	bool is_edited;
@@ -75,7 +76,8 @@ struct sieve_state {
 	size_t action_count, action_cap;
 	size_t earlier_actions; /* how many are of the scripts before the present one */
 	size_t count_of[SIEVE_LOG + 1], earlier_count_of[SIEVE_LOG + 1];
-	size_t script; /* the index of the present one */
+	size_t flags_order; /* the last one that an action was given */
+	size_t script;      /* the index of the present one */
 	struct sieve_memory *memories;
 	size_t memory_count, memory_cap;
 };
@@ -125,7 +127,7 @@ struct sieve_match {
 	struct sieve_list keys;
 	const struct sieve_regex **regexes;
 	size_t count;
-	bool sets_captures, is_found;
+	bool is_found;
 };
 struct sieve_match sieve_match_begin(struct sieve_state *r, const struct sieve_node *n);
 /* True: no further value is needed. */
@@ -135,7 +137,7 @@ bool sieve_match_end(struct sieve_match *m);
 /* All three for one VALUE, which :count counts unless it is empty. */
 bool sieve_match_one(struct sieve_state *r, const struct sieve_node *n, struct bytes value);
 
-/* sieve_regex.c */
+/* sieve_regex.c: CAPTURES may be NULL. */
 bool sieve_regex_match(struct sieve_state *r, const struct sieve_regex *x, struct bytes value,
                        struct bytes captures[SIEVE_CAPTURES]);
 
@@ -192,6 +194,9 @@ bool sieve_may_send_from(struct sieve_state *r, struct bytes address);
 /* Append the Content fields, the empty line and the body: of plain TEXT, or of a MIME ENTITY. */
 void sieve_write_text(struct buffer *to, struct bytes text);
 void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes entity);
+
+/* sieve_notify.c: at the end of a script, add the notifications of the draft that denotify has not cancelled. */
+void sieve_add_old_notices(struct sieve_state *r);
 
 /* sieve_reject.c: give REJECTION a notice if an LMTP reply cannot carry its reason. */
 void sieve_add_notice(struct sieve_state *r, struct sieve_action *rejection);

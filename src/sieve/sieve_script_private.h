@@ -51,6 +51,7 @@ enum sieve_extension {
 	EXT_OCTET,
 	EXT_CASEMAP,
 	EXT_NUMERIC,
+	EXT_UNICODE,
 };
 #define EXT(name) (UINT64_C(1) << EXT_##name)
 
@@ -145,7 +146,7 @@ struct sieve_state;
  * n  number          s  any string      k  key            c  string without variables
  * v  variable        a  address         f  a, or empty    h  name of a field
  * e  envelope part   d  date part       z  zone           m  notification method
- * i  importance      u  special use     p  script's name  o  notification option */
+ * i  importance      u  special use     p  script's name */
 struct sieve_argument {
 	enum { ARGUMENT_TAG, ARGUMENT_NUMBER, ARGUMENT_STRING, ARGUMENT_LIST } kind;
 	enum sieve_tag tag; /* whose value it is, if of any */
@@ -163,7 +164,9 @@ struct sieve_node {
 	sieve_extensions_t needs;
 	uint64_t tags;
 	unsigned line;
-	uint8_t comparator;                 /* EXT_OCTET, EXT_CASEMAP or EXT_NUMERIC */
+	uint8_t comparator;                 /* EXT_OCTET, EXT_CASEMAP, EXT_NUMERIC or EXT_UNICODE */
+	uint8_t priority;                   /* of TAG_PRIORITY: the first letter of its name */
+	bool sets_captures;                 /* a match changes variables that the script can read */
 	uint8_t relation;                   /* bits 0 to 2: it holds if the value is less, equal, greater */
 	struct sieve_argument *tagged;      /* the values of tags */
 	struct sieve_argument *at[3];       /* the positional arguments; NULL: left out */
@@ -210,7 +213,8 @@ struct sieve_parser {
 	struct cursor in;
 	unsigned line, depth;
 	bool is_past_require;
-	size_t regex_room; /* bytes that compiled expressions may still take */
+	size_t regex_room;   /* bytes that compiled expressions may still take */
+	uint64_t range_room; /* characters that their ranges may still span */
 	const struct sieve_node *loop;
 	struct sieve_script *script;
 	struct buffer text; /* of the string that is being read */
@@ -253,8 +257,13 @@ bool sieve_is_printable(struct bytes text);
 bool sieve_is_field_name(struct bytes text);
 /* "local@domain", fit for an envelope. */
 bool sieve_is_address(struct bytes text);
-/* What stands in the angle brackets at the end of TEXT, or else all of it. */
-struct bytes sieve_bare_address(struct bytes text);
+/* One address as in a From field (RFC 5322 section 3.4). ADDRESS has no comments or optional spaces, and may be
+ * invalid. NAME is the display name with its quotes, or else a comment. It is borrowed from TEXT; ADDRESS lives in A.
+ */
+struct sieve_named_address {
+	struct bytes name, address;
+};
+struct sieve_named_address sieve_address_read(struct bytes text, struct arena *a);
 /* At most MOST bytes, and no part of a character. */
 struct bytes sieve_cut(struct bytes text, size_t most);
 /* Take "before${name}" off TEXT. False: there is no further reference to a variable. */
@@ -270,8 +279,10 @@ void sieve_date_write(struct buffer *to, int64_t seconds, int zone);
 extern const struct sieve_row sieve_old_notify_row;
 bool sieve_is_method(struct bytes uri);
 
-/* sieve_regex.c: it lives in A, and takes *SIZE_R bytes. NULL with WHY. */
-const struct sieve_regex *sieve_regex_compile(struct bytes pattern, bool ignores_case, struct arena *a, size_t *size_r,
-                                              struct fault *why);
+/* sieve_regex.c: PATTERN as a key of N. It lives in A, and takes *SIZE_R bytes. NULL with WHY. */
+const struct sieve_regex *sieve_regex_compile(const struct sieve_node *n, struct bytes pattern, struct arena *a,
+                                              size_t *size_r, struct fault *why);
+/* An upper bound of the characters in the ranges of PATTERN. Compiling takes a few nanoseconds for each. */
+uint64_t sieve_regex_range_size(struct bytes pattern);
 
 #endif

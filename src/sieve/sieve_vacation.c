@@ -63,8 +63,8 @@ static bool is_same_user(struct sieve_state *r, struct bytes a, struct bytes b)
 
 static bool is_own_address(struct sieve_state *r, struct bytes address, struct sieve_list aliases)
 {
-	for (size_t i = 0; i < aliases.count && sieve_spend(r, aliases.at[i].n / 8); i++) {
-		if (is_same_user(r, address, sieve_bare_address(aliases.at[i])))
+	for (size_t i = 0; i < aliases.count && sieve_is_ok(r); i++) {
+		if (is_same_user(r, address, aliases.at[i]))
 			return true;
 	}
 	return is_same_user(r, address, r->in->address) || is_same_user(r, address, r->in->recipient);
@@ -84,10 +84,21 @@ static struct bytes own_recipient(struct sieve_state *r, struct sieve_field *f, 
 	return BYTES_NONE;
 }
 
+static struct sieve_list aliases_of(struct sieve_state *r, const struct sieve_node *n)
+{
+	struct sieve_list given = sieve_strings(r, sieve_tagged(n, TAG_ADDRESSES));
+	struct bytes *all = arena_array(r->arena, given.count, sizeof(*all));
+	size_t i = 0;
+
+	for (; i < given.count && sieve_spend(r, given.at[i].n) && sieve_reserve(r, given.at[i].n); i++)
+		all[i] = sieve_address_read(given.at[i], r->arena).address;
+	return (struct sieve_list){ all, i };
+}
+
 /* The address under which the sender wrote to the user. Empty: there is to be no reply (sections 4.5 and 4.6). */
 static struct bytes answering_address(struct sieve_state *r, const struct sieve_node *n)
 {
-	struct sieve_list aliases = sieve_strings(r, sieve_tagged(n, TAG_ADDRESSES));
+	struct sieve_list aliases = aliases_of(r, n);
 	struct sieve_header *h = sieve_header_of(r, 0);
 	struct bytes sender = r->in->sender, own = BYTES_NONE;
 

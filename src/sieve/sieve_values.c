@@ -78,12 +78,71 @@ bool sieve_is_address(struct bytes text)
 	       is_domain(bytes_from(text, at + 1));
 }
 
-struct bytes sieve_bare_address(struct bytes text)
+/* Move past a quoted string, a comment or one byte, and return it. */
+static struct bytes take_piece(struct cursor *c)
 {
-	struct bytes all = bytes_trim(text);
-	size_t open = bytes_rfind(all, '<');
+	const uint8_t *start = c->p;
 
-	return open < all.n && all.p[all.n - 1] == '>' ? bytes_sub(all, open + 1, all.n - open - 2) : all;
+	if (*c->p == '(') {
+		(void)mime_take_comment(c);
+	} else if (*c->p++ == '"') {
+		while (!cursor_at_end(c) && *c->p != '"')
+			c->p += *c->p == '\\' && c->p + 1 < c->end ? 2 : 1;
+		(void)cursor_take(c, '"');
+	}
+	return bytes_make(start, (size_t)(c->p - start));
+}
+
+/* Spaces and comments may stand around dots and the at sign. Elsewhere a space remains, which no address has. */
+static struct bytes without_comments(struct bytes text, struct arena *a)
+{
+	struct cursor c = cursor_of(text);
+	uint8_t *to = arena_alloc(a, text.n + 1);
+	size_t n = 0;
+
+	for (;;) {
+		const uint8_t *start = c.p;
+		struct bytes piece;
+
+		mime_skip_cfws(&c);
+		if (cursor_at_end(&c))
+			return bytes_make(to, n);
+		if (c.p > start && n > 0 && *c.p != '.' && *c.p != '@' && to[n - 1] != '.' && to[n - 1] != '@')
+			to[n++] = ' ';
+		piece = take_piece(&c);
+		memcpy(to + n, piece.p, piece.n);
+		n += piece.n;
+	}
+}
+
+struct sieve_named_address sieve_address_read(struct bytes text, struct arena *a)
+{
+	struct bytes all = bytes_trim(text), comment = BYTES_NONE;
+	size_t end = 0, open;
+
+	for (struct cursor c = cursor_of(all); !cursor_at_end(&c);) {
+		struct bytes piece = take_piece(&c);
+
+		if (piece.p[0] != '(' || !bytes_ends(piece, BYTES_LIT(")")))
+			end = bytes_trim(piece).n > 0 ? (size_t)(c.p - all.p) : end;
+		else if (comment.n == 0)
+			comment = bytes_sub(piece, 1, piece.n - 2);
+	}
+	all.n = end;
+	open = bytes_rfind(all, '<');
+	if (open == all.n || all.p[all.n - 1] != '>')
+		return (struct sieve_named_address){ comment, without_comments(all, a) };
+	return (struct sieve_named_address){ open > 0 ? bytes_trim(bytes_sub(all, 0, open)) : comment,
+		                             without_comments(bytes_sub(all, open + 1, all.n - open - 2), a) };
+}
+
+static bool has_valid_address(struct bytes text)
+{
+	struct arena scratch = { 0 };
+	bool is_valid = sieve_is_address(sieve_address_read(text, &scratch).address);
+
+	arena_fini(&scratch);
+	return is_valid;
 }
 
 struct bytes sieve_cut(struct bytes text, size_t most)
@@ -131,7 +190,7 @@ static const char *lacking_type(char type, struct bytes v)
 		return sieve_is_identifier(v) || bytes_starts_nocase(v, BYTES_LIT("global.")) ? NULL : "variable name";
 	case 'a':
 	case 'f':
-		return (type == 'f' && v.n == 0) || sieve_is_address(sieve_bare_address(v)) ? NULL : "address";
+		return (type == 'f' && v.n == 0) || has_valid_address(v) ? NULL : "address";
 	case 'h':
 		return sieve_is_field_name(v) ? NULL : "field name";
 	case 'e':
@@ -147,11 +206,6 @@ static const char *lacking_type(char type, struct bytes v)
 		               : "mailto URI";
 	case 'i':
 		return words_have(BYTES_LIT("1 2 3"), v) ? NULL : "importance";
-	case 'o':
-		return span_of(v, ".-_", false) > 0 &&
-		                       bytes_starts(bytes_from(v, span_of(v, ".-_", false)), BYTES_LIT("="))
-		               ? NULL
-		               : "option";
 	case 'u':
 		return consists_of(bytes_from(v, 1), "-_.", false) && v.p[0] == '\\' ? NULL : "special use";
 	case 'p':

@@ -64,6 +64,7 @@ unit_tests = {
   'services': ['base'],
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
   'sieve': ['base', 'mime', 'sieve'],
+  'sieve_language': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
   'typed_files': ['base'],
   'upload_pace': ['base', 'backend'],

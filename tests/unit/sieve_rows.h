@@ -160,7 +160,7 @@ static const struct {
 	/* regex, date, index */
 	{ "if string :regex '' '(' { }", "refused: bad regular expression" },
 	{ "if string :regex '' '(${a}' { }", "error: bad regular expression" },
-	{ "if string :regex '' '(a)\\\\1' { }", "refused: back references" },
+	{ "if string :regex 'baa' '(a)\\\\1' { discard; }", "discard" },
 	{ "if currentdate 'week' '' { }", "refused: date part" },
 	{ "if currentdate :zone 'CET' 'day' '' { }", "refused: time zone" },
 	{ "if header :last 'a' '' { }", "refused: needs :index" },
@@ -227,7 +227,7 @@ static const struct {
 	{ "vacation 'a'; vacation 'b';", "error: another vacation" },
 	{ "vacation :create 'a';", "refused: needs :fcc" },
 	{ "vacation :from 'me' 'a';", "refused: valid address" },
-	{ "vacation :mime 'Content-Type: ä\n\na';", "error: not ASCII" },
+	{ "vacation :mime 'Content-Type: ä\n\na';", "vacation 'ann@a.test';keep" },
 	{ "!require 'vacation'; vacation :seconds 1 'a';", "refused: 'vacation-seconds'" },
 	{ "notify 'mailto:a@x?cc=b@x,a@x&bcc=c@x';", "notify 'a@x' 'b@x';keep" },
 	{ "foreverypart { notify 'mailto:a@x'; } discard;", "notify 'a@x';discard" },

@@ -77,13 +77,14 @@ static const struct search_row {
 	{ "YOUNGER", SEARCH_YOUNGER, ARG_INTERVAL, 0, false, NULL },
 };
 
-/* OR takes two keys, so a list of alternatives is as deep as it is long, and twice that with brackets. These levels
- * have a limit of their own, which the stack of each thread has room for. */
-#define OR_DEPTH_MAX 2000
+/* OR takes two keys, so a list of alternatives is as deep as it is long, and twice that with brackets. Programs that
+ * build queries chain NOT likewise. These levels have a limit of their own, which the stack of each thread has room
+ * for. */
+#define CHAIN_DEPTH_MAX 2000
 
 struct search_state {
 	struct imap_parser *p;
-	size_t depth, or_depth, keys;
+	size_t depth, chain_depth, keys;
 };
 
 static bool take_key(struct search_state *s, struct search_key **key_r);
@@ -269,11 +270,18 @@ static bool take_plain_key(struct search_state *s, struct search_key **key_r)
 	return true;
 }
 
+/* Whether the key that REST begins with is OR or NOT, in brackets or not. */
+static bool is_chain_link(struct bytes rest)
+{
+	if (bytes_starts(rest, BYTES_LIT("(")))
+		rest = bytes_from(rest, 1);
+	return bytes_starts_nocase(rest, BYTES_LIT("OR ")) || bytes_starts_nocase(rest, BYTES_LIT("NOT "));
+}
+
 static bool take_key(struct search_state *s, struct search_key **key_r)
 {
-	struct bytes rest = cursor_rest(&s->p->c);
-	bool ok, is_or = bytes_starts_nocase(rest, BYTES_LIT("OR ")) || bytes_starts_nocase(rest, BYTES_LIT("(OR "));
-	size_t *depth = is_or ? &s->or_depth : &s->depth, most = is_or ? OR_DEPTH_MAX : s->p->limits->depth;
+	bool ok, is_chain = is_chain_link(cursor_rest(&s->p->c));
+	size_t *depth = is_chain ? &s->chain_depth : &s->depth, most = is_chain ? CHAIN_DEPTH_MAX : s->p->limits->depth;
 
 	*key_r = NULL;
 	if (++s->keys > s->p->limits->list)

@@ -131,7 +131,7 @@ def test_limits(backend):
     ok(c.cmd("NOOP"))
     ok(c.cmd("SELECT INBOX"))
     no(c.cmd("SEARCH " + "(" * 50 + "ALL" + ")" * 50)[1], "deep")
-    no(c.cmd("SEARCH " + "NOT " * 50 + "ALL")[1], "deep")
+    no(c.cmd("SEARCH " + "FUZZY " * 50 + "ALL")[1], "deep")
     ok(c.cmd("NOOP"))
     no(c.cmd("FETCH " + ",".join(str(i) for i in range(1, 400, 2)) + " FLAGS")[1])
     no(c.cmd("FETCH 1 (" + "FLAGS " * 200 + "FLAGS)")[1])

@@ -51,6 +51,8 @@ static const struct rule rules[] = {
 	/* RFC 5464 section 3.3 */
 	{ IMAP_GETMETADATA, ACCESS_NAMED, L, ANNOTATES, "you may not see its entries" },
 	{ IMAP_SETMETADATA, ACCESS_NAMED, L, ANNOTATES, "you may not see its entries" },
+	{ IMAP_GETANNOTATION, ACCESS_NAMED, L, ANNOTATES, "you may not see its entries" },
+	{ IMAP_SETANNOTATION, ACCESS_NAMED, L, ANNOTATES, "you may not see its entries" },
 	/* RFC 4467 section 7: a URL is good for what its user may read; his own key is anybody's to change who knows
 	   the mailbox. */
 	{ IMAP_GENURLAUTH, ACCESS_NAMED, R, 0, "you may not read it" },

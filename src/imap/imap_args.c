@@ -521,6 +521,10 @@ bool imap_parse_args(struct imap_parser *p)
 		return parse_set(p) && space(p) && imap_parse_fetch(p);
 	case IMAP_GETMETADATA:
 		return imap_parse_getmetadata(p);
+	case IMAP_GETANNOTATION:
+		return imap_parse_getannotation(p);
+	case IMAP_SETANNOTATION:
+		return imap_parse_setannotation(p);
 	case IMAP_ID:
 		return parse_id(p);
 	case IMAP_LIST:

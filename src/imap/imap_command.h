@@ -29,7 +29,8 @@ enum imap_verb {
 	IMAP_GENURLAUTH,  /* RFC 4467 */
 	IMAP_RECONSTRUCT, /* Cyrus's: refused with advice */
 	IMAP_GETACL,
-	IMAP_GETQUOTA, /* RFC 9208 */
+	IMAP_GETANNOTATION, /* ANNOTATEMORE, the draft that became METADATA */
+	IMAP_GETQUOTA,      /* RFC 9208 */
 	IMAP_GETQUOTAROOT,
 	IMAP_GETMETADATA,
 	IMAP_ID,
@@ -50,6 +51,7 @@ enum imap_verb {
 	IMAP_SEARCH,
 	IMAP_SELECT,
 	IMAP_SETACL,
+	IMAP_SETANNOTATION,
 	IMAP_SETMETADATA,
 	IMAP_SETQUOTA,
 	IMAP_SORT,
@@ -309,19 +311,24 @@ struct qresync_args {
 	struct seqset match_seq, match_uid; /* as many ranges' members in both, ascending */
 };
 
-/* GETMETADATA, SETMETADATA (RFC 5464), LIST RETURN (METADATA ...) (RFC 9590). */
+/* GETMETADATA, SETMETADATA (RFC 5464), LIST RETURN (METADATA ...) (RFC 9590). GETANNOTATION and SETANNOTATION are
+ * translated to this form: the attribute value.priv of "/comment" is the entry "/private/comment". */
 enum metadata_depth { METADATA_DEPTH_0, METADATA_DEPTH_1, METADATA_DEPTH_INFINITY };
 #define METADATA_ENTRIES_MAX 1000 /* named in one command */
+#define METADATA_WILDCARDS_MAX 32 /* entries with wildcards in one command */
 struct metadata_args {
 	bool has_maxsize;
 	uint64_t maxsize;
-	bool is_of_cyradm; /* all entries were asked for by cyradm's wildcard */
+	unsigned attributes;        /* GETANNOTATION: enum annotation_attribute */
+	struct bytes before, after; /* the command's text between its name and the mailbox, and after the mailbox */
+	struct bytes *wildcards;    /* entries with wildcards, in lower case; they are not among ENTRIES */
+	size_t wildcard_count;
 	enum metadata_depth depth;
 	struct metadata_entry {
 		struct bytes name;  /* in lower case; well formed: RFC 5464 section 3.2 */
 		struct bytes value; /* SETMETADATA; p is NULL: NIL */
 	} * entries;
-	size_t count; /* 1.. */
+	size_t count;
 };
 
 enum store_how { STORE_HOW_REPLACE, STORE_HOW_ADD, STORE_HOW_TAKE };
@@ -381,7 +388,8 @@ enum list_option {
 /* SETQUOTA: a resource as it was written, and its limit. */
 struct quota_setting {
 	struct bytes resource;
-	uint64_t limit; /* 63 bits */
+	uint64_t limit;    /* 63 bits */
+	bool is_unlimited; /* Cyrus's -1 */
 };
 #define QUOTA_SETTINGS_MAX 16
 

@@ -145,7 +145,9 @@ static enum imap_frame refused_value(const struct imap_framer *f, struct bytes i
 {
 	struct bytes line = bytes_sub(in, 0, bytes_find(in, '\n')), rest = bytes_from(line, bytes_find(line, ' ') + 1);
 
-	if (bytes_starts_nocase(rest, BYTES_LIT("SETMETADATA ")) && (f->segment > 0 || bytes_find(rest, '(') < rest.n))
+	if ((bytes_starts_nocase(rest, BYTES_LIT("SETMETADATA ")) ||
+	     bytes_starts_nocase(rest, BYTES_LIT("SETANNOTATION "))) &&
+	    (f->segment > 0 || bytes_find(rest, '(') < rest.n))
 		return FRAME_METADATA_TOO_BIG;
 	if (bytes_starts_nocase(rest, BYTES_LIT("STORE ")) || bytes_starts_nocase(rest, BYTES_LIT("UID STORE ")))
 		return FRAME_ANNOTATION_TOO_BIG;

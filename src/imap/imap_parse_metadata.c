@@ -1,9 +1,15 @@
 /* imap_parse_metadata.c - GETMETADATA and SETMETADATA (RFC 5464), and what LIST can return of them (RFC 9590).
  *
  * Options of GETMETADATA are read before the mailbox, as the RFC's grammar has them, and behind it, as its examples do;
- * entries without parentheses may be several, as in an example of it. */
+ * entries without parentheses may be several, as in an example of it. As in Cyrus, the mailbox may be a pattern, and so
+ * may the entries of GETMETADATA.
+ *
+ * GETANNOTATION and SETANNOTATION (draft-daboo-imap-annotatemore-08) name the same entries, with the scope in an
+ * attribute. */
 #include "arena_grow.h"
 #include "imap_parse_private.h"
+#include "list_pattern.h"
+#include "metadata_pattern.h"
 
 #define COMPONENTS_MIN 2
 #define COMPONENTS_MIN_VENDOR 4
@@ -41,11 +47,11 @@ static bool check_entry(struct imap_parser *p, struct bytes name, bool is_top)
 	size_t n = components(name);
 
 	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] == '*' || name.p[i] == '%')
-			return bad_entry(p, "has a wildcard");
 		if (name.p[i] < ' ' || name.p[i] >= 0x7f)
 			return bad_entry(p, "is not printable ASCII");
 	}
+	if (metadata_has_wildcard(name))
+		return bad_entry(p, "has a wildcard");
 	if (n == 0 || name.p[0] != '/')
 		return bad_entry(p, "is not /one/or/more components");
 	if (!is_below(name, BYTES_LIT("/private")) && !is_below(name, BYTES_LIT("/shared")))
@@ -56,18 +62,48 @@ static bool check_entry(struct imap_parser *p, struct bytes name, bool is_top)
 	return true;
 }
 
-static bool add_entry(struct imap_parser *p, size_t *cap, struct bytes name, struct bytes value)
+static bool add_wildcard(struct imap_parser *p, struct bytes pattern)
 {
 	struct metadata_args *m = p->cmd->metadata;
-	uint8_t *lower = arena_alloc(p->a, name.n + 1);
+
+	if (!bytes_starts(pattern, BYTES_LIT("/private")) && !bytes_starts(pattern, BYTES_LIT("/shared")))
+		return bad_entry(p, "begins with /private or /shared");
+	if (pattern.n > LIST_PATTERN_MAX)
+		return fault_set(p->why, FAULT_LIMIT, "an entry with wildcards has more than %d bytes",
+		                 LIST_PATTERN_MAX);
+	if (m->wildcard_count == METADATA_WILDCARDS_MAX)
+		return fault_set(p->why, FAULT_LIMIT, "more than %d entries with wildcards", METADATA_WILDCARDS_MAX);
+	if (m->wildcards == NULL)
+		m->wildcards = arena_array(p->a, METADATA_WILDCARDS_MAX, sizeof(*m->wildcards));
+	m->wildcards[m->wildcard_count++] = pattern;
+	return true;
+}
+
+/* Add the entry whose name is SCOPE followed by REST. */
+static bool add_scoped_entry(struct imap_parser *p, size_t *cap, struct bytes scope, struct bytes rest,
+                             struct bytes value)
+{
+	const enum imap_verb verb = p->cmd->verb;
+	struct metadata_args *m = p->cmd->metadata;
+	uint8_t *lower = arena_alloc(p->a, scope.n + rest.n + 1);
+	const struct bytes name = bytes_make(lower, scope.n + rest.n);
 
 	for (size_t i = 0; i < name.n; i++)
-		lower[i] = ascii_lower(name.p[i]);
+		lower[i] = ascii_lower(i < scope.n ? scope.p[i] : rest.p[i - scope.n]);
+	if ((verb == IMAP_GETMETADATA || verb == IMAP_GETANNOTATION) && metadata_has_wildcard(name))
+		return add_wildcard(p, name);
+	if (scope.n > 0 && !bytes_starts(rest, BYTES_LIT("/")))
+		return bad_entry(p, "begins with a slash");
 	if (m->count == METADATA_ENTRIES_MAX)
 		return fault_set(p->why, FAULT_LIMIT, "more than %d entries", METADATA_ENTRIES_MAX);
 	m->entries = arena_grow(p->a, m->entries, m->count, cap, sizeof(*m->entries));
-	m->entries[m->count++] = (struct metadata_entry){ bytes_make(lower, name.n), value };
-	return check_entry(p, m->entries[m->count - 1].name, m->depth != METADATA_DEPTH_0);
+	m->entries[m->count++] = (struct metadata_entry){ name, value };
+	return check_entry(p, name, m->depth != METADATA_DEPTH_0 || verb == IMAP_GETANNOTATION);
+}
+
+static bool add_entry(struct imap_parser *p, size_t *cap, struct bytes name, struct bytes value)
+{
+	return add_scoped_entry(p, cap, BYTES_NONE, name, value);
 }
 
 /* entry / "(" entry *(SP entry) ")" */
@@ -144,28 +180,28 @@ static bool are_options(const struct imap_parser *p)
 	return cursor_left(&p->c) > 1 && p->c.p[0] == '(' && ascii_is_alpha(p->c.p[1]);
 }
 
-/* RFC 5464 forbids wildcards, so only the two spellings that cyradm sends are taken. Empty: it is neither. */
-static struct bytes take_cyradm_wildcard(struct imap_parser *p)
+/* Read the mailbox and the space after it. The arguments began at START. */
+static bool take_mailbox(struct imap_parser *p, const uint8_t *start)
 {
-	if (cursor_take_nocase(&p->c, BYTES_LIT("(\"/shared/*\")")))
-		return BYTES_LIT("/shared");
-	return cursor_take_nocase(&p->c, BYTES_LIT("(\"/private/*\")")) ? BYTES_LIT("/private") : BYTES_NONE;
+	p->cmd->metadata->before = bytes_make(start, (size_t)(p->c.p - start));
+	if (!imap_take_list_mailbox(&p->c, p->a, &p->cmd->mailbox, p->why))
+		return false;
+	p->cmd->metadata->after = cursor_rest(&p->c);
+	return imap_take_space(&p->c, p->why);
 }
 
-static bool take_wanted_entries(struct imap_parser *p)
+/* The beginning of the arguments of a command without options. */
+static bool begin_with_mailbox(struct imap_parser *p)
 {
-	struct bytes top = take_cyradm_wildcard(p);
-	size_t cap = 0;
+	const uint8_t *start = p->c.p;
 
-	if (top.n == 0)
-		return take_entries(p);
-	p->cmd->metadata->is_of_cyradm = true;
-	p->cmd->metadata->depth = METADATA_DEPTH_INFINITY;
-	return add_entry(p, &cap, top, BYTES_NONE);
+	p->cmd->metadata = arena_zalloc(p->a, sizeof(*p->cmd->metadata));
+	return imap_take_space(&p->c, p->why) && take_mailbox(p, start);
 }
 
 bool imap_parse_getmetadata(struct imap_parser *p)
 {
+	const uint8_t *start = p->c.p;
 	bool is_before;
 
 	p->cmd->metadata = arena_zalloc(p->a, sizeof(*p->cmd->metadata));
@@ -174,11 +210,11 @@ bool imap_parse_getmetadata(struct imap_parser *p)
 	is_before = cursor_peek(&p->c) == '(';
 	if (is_before && (!take_options(p) || !imap_take_space(&p->c, p->why)))
 		return false;
-	if (!imap_take_astring(&p->c, p->a, &p->cmd->mailbox, p->why) || !imap_take_space(&p->c, p->why))
+	if (!take_mailbox(p, start))
 		return false;
 	if (!is_before && are_options(p) && (!take_options(p) || !imap_take_space(&p->c, p->why)))
 		return false;
-	return take_wanted_entries(p);
+	return take_entries(p);
 }
 
 bool imap_take_nstring8(struct imap_parser *p, struct bytes *value_r)
@@ -202,9 +238,7 @@ bool imap_parse_setmetadata(struct imap_parser *p)
 	struct bytes name, value;
 	size_t cap = 0;
 
-	p->cmd->metadata = arena_zalloc(p->a, sizeof(*p->cmd->metadata));
-	if (!imap_take_space(&p->c, p->why) || !imap_take_astring(&p->c, p->a, &p->cmd->mailbox, p->why) ||
-	    !imap_take_space(&p->c, p->why))
+	if (!begin_with_mailbox(p))
 		return false;
 	if (!cursor_take(&p->c, '('))
 		return imap_expected(&p->c, "a list of entries and values", p->why);
@@ -214,4 +248,105 @@ bool imap_parse_setmetadata(struct imap_parser *p)
 			return false;
 	} while (cursor_take(&p->c, ' '));
 	return cursor_take(&p->c, ')') || imap_expected(&p->c, "the end of the entries and values", p->why);
+}
+
+/* One pattern, or several in parentheses. */
+static bool take_patterns(struct imap_parser *p, struct bytes_list *list)
+{
+	const bool in_list = cursor_take(&p->c, '(');
+	struct bytes pattern;
+
+	do {
+		if (!imap_take_list_mailbox(&p->c, p->a, &pattern, p->why) || !bytes_list_add(p, list, pattern))
+			return false;
+	} while (in_list && cursor_take(&p->c, ' '));
+	return !in_list || cursor_take(&p->c, ')') || imap_expected(&p->c, "the end of the list", p->why);
+}
+
+/* The attributes that PATTERN selects. Others of the draft, such as content-type, have no values here or in Cyrus. */
+static unsigned attributes_matching(struct bytes pattern)
+{
+	static const struct {
+		const char *name;
+		unsigned bits;
+	} attributes[] = {
+		{ "value", ANNOTATION_VALUE_PRIV | ANNOTATION_VALUE_SHARED },
+		{ "value.priv", ANNOTATION_VALUE_PRIV },
+		{ "value.shared", ANNOTATION_VALUE_SHARED },
+		{ "size", ANNOTATION_SIZE_PRIV | ANNOTATION_SIZE_SHARED },
+		{ "size.priv", ANNOTATION_SIZE_PRIV },
+		{ "size.shared", ANNOTATION_SIZE_SHARED },
+	};
+	unsigned bits = 0;
+
+	for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
+		if (bytes_equal_nocase_str(pattern, attributes[i].name) ||
+		    list_match(pattern, bytes_of(attributes[i].name), '.'))
+			bits |= attributes[i].bits;
+	}
+	return bits;
+}
+
+bool imap_parse_getannotation(struct imap_parser *p)
+{
+	struct bytes_list entries = { 0 }, attributes = { 0 };
+	unsigned bits = 0;
+	size_t cap = 0;
+
+	if (!begin_with_mailbox(p) || !take_patterns(p, &entries) || !imap_take_space(&p->c, p->why) ||
+	    !take_patterns(p, &attributes))
+		return false;
+	if (attributes.count > METADATA_WILDCARDS_MAX)
+		return fault_set(p->why, FAULT_LIMIT, "more than %d attributes", METADATA_WILDCARDS_MAX);
+	for (size_t i = 0; i < attributes.count; i++)
+		bits |= attributes_matching(attributes.at[i]);
+	p->cmd->metadata->attributes = bits;
+	for (size_t i = 0; i < entries.count; i++) {
+		if ((bits & (ANNOTATION_VALUE_PRIV | ANNOTATION_SIZE_PRIV)) != 0 &&
+		    !add_scoped_entry(p, &cap, BYTES_LIT("/private"), entries.at[i], BYTES_NONE))
+			return false;
+		if ((bits & (ANNOTATION_VALUE_SHARED | ANNOTATION_SIZE_SHARED)) != 0 &&
+		    !add_scoped_entry(p, &cap, BYTES_LIT("/shared"), entries.at[i], BYTES_NONE))
+			return false;
+	}
+	return true;
+}
+
+/* entry SP "(" attribute SP value *(SP attribute SP value) ")" */
+static bool take_entry_values(struct imap_parser *p, size_t *cap)
+{
+	struct bytes entry, attribute, value;
+
+	if (!imap_take_astring(&p->c, p->a, &entry, p->why) || !imap_take_space(&p->c, p->why))
+		return false;
+	if (!cursor_take(&p->c, '('))
+		return imap_expected(&p->c, "a list of attributes and values", p->why);
+	do {
+		bool is_shared;
+
+		if (!imap_take_astring(&p->c, p->a, &attribute, p->why) || !imap_take_space(&p->c, p->why) ||
+		    !imap_take_nstring8(p, &value))
+			return false;
+		is_shared = bytes_equal_nocase_str(attribute, "value.shared");
+		if (!is_shared && !bytes_equal_nocase_str(attribute, "value.priv"))
+			return fault_set(p->why, FAULT_CLIENT, "only value.priv and value.shared can be set");
+		if (!add_scoped_entry(p, cap, bytes_of(is_shared ? "/shared" : "/private"), entry, value))
+			return false;
+	} while (cursor_take(&p->c, ' '));
+	return cursor_take(&p->c, ')') || imap_expected(&p->c, "the end of the attributes and values", p->why);
+}
+
+bool imap_parse_setannotation(struct imap_parser *p)
+{
+	size_t cap = 0;
+	bool in_list;
+
+	if (!begin_with_mailbox(p))
+		return false;
+	in_list = cursor_take(&p->c, '(');
+	do {
+		if (!take_entry_values(p, &cap))
+			return false;
+	} while (cursor_take(&p->c, ' '));
+	return !in_list || cursor_take(&p->c, ')') || imap_expected(&p->c, "the end of the entries", p->why);
 }

@@ -51,6 +51,8 @@ bool imap_take_annotation_criterion(struct imap_parser *p, struct sort_criterion
 bool imap_take_nstring8(struct imap_parser *p, struct bytes *value_r);
 bool imap_parse_getmetadata(struct imap_parser *p);
 bool imap_parse_setmetadata(struct imap_parser *p);
+bool imap_parse_getannotation(struct imap_parser *p);
+bool imap_parse_setannotation(struct imap_parser *p);
 /* The entries of LIST RETURN (METADATA ...): to cmd->metadata. */
 bool imap_take_metadata_entries(struct imap_parser *p);
 bool imap_parse_args(struct imap_parser *p);

@@ -20,6 +20,16 @@ static bool has_another_limit(struct imap_parser *p)
 	return has_blank && cursor_peek(&p->c) != ')';
 }
 
+/* Cyrus accepts -1 for no limit. */
+static bool take_limit(struct imap_parser *p, struct quota_setting *q)
+{
+	q->is_unlimited = cursor_take(&p->c, '-');
+	if (!imap_take_number(&p->c, INT64_MAX, &q->limit, p->why))
+		return false;
+	return !q->is_unlimited || q->limit == 1 ||
+	       fault_set(p->why, FAULT_CLIENT, "the only negative limit is -1, which means no limit");
+}
+
 bool imap_parse_setquota(struct imap_parser *p)
 {
 	struct imap_command *cmd = p->cmd;
@@ -32,7 +42,7 @@ bool imap_parse_setquota(struct imap_parser *p)
 	cmd->settings = arena_array(p->a, QUOTA_SETTINGS_MAX, sizeof(*cmd->settings));
 	do {
 		if (!imap_take_atom(&p->c, &q.resource, p->why) || !imap_take_space(&p->c, p->why) ||
-		    !imap_take_number(&p->c, INT64_MAX, &q.limit, p->why))
+		    !take_limit(p, &q))
 			return false;
 		if (is_named(cmd, q.resource))
 			return fault_set(p->why, FAULT_CLIENT, "two limits of one resource");

@@ -50,6 +50,7 @@ def test_cyradm(site, daemon):
         (f"sq {u} STORAGE 7", ""), (f"lq {u}", "STORAGE 0/7"), (f"lqr {u}/S", "STORAGE 0/7"), (f"sq {u} STORAGE 10 MESSAGE 5 MAILBOX 9", ""),
         (f"mboxcfg {u} comment 'for all'", ""), (f"setmd --private {u} comment mine", ""), (f"mboxcfg {u} sharedseen true", ""),
         (f"info {u}", "comment: mine.*comment: for all.*partition: two.*server: backenda.*sharedseen: true.*size: 0.*uniqueid: M.*two__backenda"),
+        (f"mboxcfg {u}/* comment below", ""), (f"info {u}*", f"{u}.:.*for all.*{u}/S.:.*below"),
         (f"mboxcfg {u} expire 3", ""), (f"mboxcfg {u} expire none", ""), (f"setmd {u} squat true", ""),
         (f"setmd {u} /shared/vendor/cmu/cyrus-imapd/size 1", "read-only"),
         (f"setinfo comment {u}", ""), ("info", f"comment: {u}"), ("setinfo admin x", "metadata_admin"), ("setinfo shutdown x", ""),

@@ -104,7 +104,7 @@ def test_a_nearer_root_governs_what_is_below_it(at):
 
 @pytest.mark.parametrize("command", [
     "GETQUOTA", "GETQUOTA a b", "GETQUOTAROOT", "SETQUOTA user/fred", "SETQUOTA user/fred STORAGE 1", "SETQUOTA user/fred (STORAGE)",
-    "SETQUOTA user/fred (STORAGE x)", "SETQUOTA user/fred (STORAGE -1)", "SETQUOTA user/fred (STORAGE 9223372036854775808)",
+    "SETQUOTA user/fred (STORAGE x)", "SETQUOTA user/fred (STORAGE -2)", "SETQUOTA user/fred (STORAGE 9223372036854775808)",
     "SETQUOTA user/fred (STORAGE 1", "SETQUOTA user/fred (STORAGE 1 STORAGE 2)", "SETQUOTA user/fred ( STORAGE 1)",
     "SETQUOTA user/fred (STORAGE 1 MESSAGE)", "SETQUOTA user/fred (" + " ".join(f"R{i} 1" for i in range(17)) + ")", "SETQUOTA (STORAGE 1)"])
 def test_malformed(at, command):

@@ -99,6 +99,8 @@ FORMS = [
     'GENURLAUTH "imap://USER@localhost/URL/;UID=1;URLAUTH=anonymous" INTERNAL', "RESETKEY BOX", "RESETKEY BOX UNKNOWN",
     'URLFETCH "imap://USER@localhost/URL/;UID=1;URLAUTH=anonymous:internal:' + "0" * 64 + '"',
     "GETQUOTA BOX", "GETQUOTAROOT BOX", "SETQUOTA BOX (STORAGE 1)", "GETMETADATA BOX /shared/comment", 'SETMETADATA BOX (/private/comment "x")',
+    'GETANNOTATION BOX "*" "*"', 'SETANNOTATION BOX "/comment" ("value.priv" "x")', "GETMETADATA PATTERN /shared/comment",
+    'SETMETADATA PATTERN (/private/comment "x")',
     'LIST "" BOX', 'LIST "" BOX RETURN (CHILDREN MYRIGHTS STATUS (MESSAGES))', "SUBSCRIBE BOX", 'LSUB "" BOX', 'LIST (SUBSCRIBED) "" BOX',
     "UNSUBSCRIBE BOX", "NOTIFY SET STATUS (subtree BOX (MessageNew MessageExpunge))", "NOTIFY SET STATUS (mailboxes BOX (MessageNew MessageExpunge))",
     "RENAME BOX Mine", "RENAME BOX BOX", "RENAME BOX BOX backenda", "RENAME BOX BOX backendb", "RENAME BOX Mine default", "RENAME BOX Mine second",
@@ -117,6 +119,7 @@ def answers(c, user, name):
         ok(c.cmd("SELECT INBOX"))
         text = form.replace("BOX", f'"{name}"').replace(f'IN"{name}"', "INBOX").replace("CHILD ", f'"{local}/x{at}{domain}" ')
         text = re.sub("CHILD$", f'"{local}/x{at}{domain}"', text).replace("/URL/", f"/{name.replace(' ', '%20').replace('@', '%40')}/")
+        text = text.replace("PATTERN", f'"{local}%{at}{domain}"')
         lines, end = c.cmd(text.replace("USER", user.replace("@", "%40")))
         result[form] = re.sub(r"\bx\d+\b", "TAG", "\n".join([*lines, end]).replace(local.split("/")[-1], "NAME"))
         if form.startswith("NOTIFY"):

@@ -153,8 +153,12 @@ static bool take_settings(const struct imap_command *c, struct quota_limits *l)
 	for (size_t i = 0; i < c->setting_count; i++) {
 		unsigned r = 0;
 
+		if (c->settings[i].is_unlimited) /* like a resource that is not named */
+			continue;
 		while (r < QUOTA_RESOURCES && !bytes_equal_nocase_str(c->settings[i].resource, names[r]))
 			r++;
+		if (bytes_equal_nocase_str(c->settings[i].resource, "X-NUM-FOLDERS")) /* Cyrus's older name */
+			r = QUOTA_MAILBOX;
 		if (r == QUOTA_RESOURCES)
 			return false;
 		l->is_limited[r] = true;

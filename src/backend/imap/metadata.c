@@ -7,6 +7,7 @@
 #include "arena_grow.h"
 #include "imap_writer.h"
 #include "last_login.h"
+#include "list_pattern.h"
 #include "map.h"
 #include "metadata_cyrus.h"
 #include "special_use.h"
@@ -150,15 +151,61 @@ static void add_below(struct collecting *c, struct bytes top)
 	struct bytes user = is_private(top) ? bytes_of(c->s->identity.user) : BYTES_NONE;
 	struct bytes owner = metadata_user(c->s, c->a, c->internal, use);
 
-	/* Programs that copy all entries ask with DEPTH, and could not set these. */
-	for (size_t i = 0; c->args->is_of_cyradm && !is_private(top) && metadata_cyrus_name(i) != NULL; i++)
-		add_row(c, BYTES_NONE, bytes_of(metadata_cyrus_name(i)), false);
 	add_those_of(c, user, top);
 	if (is_private(top) && !bytes_equal(owner, user) && is_wanted(use, top, c->args->depth))
 		add_those_of(c, owner, use);
 	if (c->rows->mailbox == 0 && config_string(c->s->client.backend->cfg, "metadata_admin") != NULL &&
 	    is_wanted(admin, top, c->args->depth))
 		add_row(c, BYTES_NONE, admin, false);
+}
+
+static void add_if_matching(struct collecting *c, struct bytes user, struct bytes name)
+{
+	struct list_matches m;
+
+	list_match_all(BYTES_NONE, c->args->wildcards, c->args->wildcard_count, name, '/', &m);
+	if (list_matches_has(&m, name.n))
+		add_row(c, user, name, false);
+}
+
+static void add_matching_of(struct collecting *c, struct bytes user)
+{
+	const struct stored_names *names = stored_names_of(c, user);
+
+	for (size_t i = 0; i < names->count; i++) {
+		if (bytes_starts(names->at[i], bytes_of(user.n > 0 ? "/private/" : "/shared/")))
+			add_if_matching(c, user, names->at[i]);
+	}
+}
+
+/* Wildcards find computed entries, too. DEPTH does not: programs that copy all entries use it, and could not set them.
+ */
+static void add_matching(struct collecting *c)
+{
+	const struct bytes use = BYTES_LIT(METADATA_SPECIAL_USE);
+
+	add_if_matching(c, metadata_user(c->s, c->a, c->internal, use), use);
+	add_matching_of(c, bytes_of(c->s->identity.user));
+	for (size_t i = 0; metadata_cyrus_name(i) != NULL; i++)
+		add_if_matching(c, BYTES_NONE, bytes_of(metadata_cyrus_name(i)));
+	add_matching_of(c, BYTES_NONE);
+	if (c->rows->mailbox == 0)
+		add_if_matching(c, BYTES_NONE, BYTES_LIT(METADATA_ADMIN));
+}
+
+/* The name of an entry in GETANNOTATION. */
+static struct bytes without_scope(struct bytes name)
+{
+	return bytes_from(name, strlen(is_private(name) ? "/private" : "/shared"));
+}
+
+/* The private and the shared value of an annotation become neighbours, in this order. */
+static int compare_annotations(const void *a, const void *b)
+{
+	const struct bytes x = ((const struct metadata_row *)a)->of.name, y = ((const struct metadata_row *)b)->of.name;
+	const int order = bytes_compare(without_scope(x), without_scope(y));
+
+	return order != 0 ? order : bytes_compare(x, y);
 }
 
 /* Whose login METADATA_LAST_LOGIN of INTERNAL is about; empty: nobody's, or the user may not know. */
@@ -182,7 +229,8 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 
 	*rows_r = (struct metadata_rows){ .mailbox = mailbox,
 		                          .external = arena_copy(a, external),
-		                          .is_one_by_one = args->is_of_cyradm,
+		                          .is_one_by_one = args->wildcard_count > 0,
+		                          .attributes = args->attributes,
 		                          .has_maxsize = args->has_maxsize,
 		                          .maxsize = args->maxsize };
 	for (size_t i = 0; i < args->count; i++) {
@@ -195,6 +243,10 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 		else if (map_put(&c.tops, name, &c) == NULL)
 			add_below(&c, name);
 	}
+	if (args->wildcard_count > 0)
+		add_matching(&c);
+	if (args->attributes != 0 && rows_r->count > 0)
+		qsort(rows_r->at, rows_r->count, sizeof(*rows_r->at), compare_annotations);
 	map_fini(&c.stored);
 	map_fini(&c.tops);
 	map_fini(&c.seen);
@@ -219,12 +271,57 @@ static struct bytes value_of(struct session *s, struct store_view *v, const stru
 	return value.n == 0 ? BYTES_LIT("") : value;
 }
 
+/* Append the attributes of ROW that were asked for, each with a space before it. */
+static void write_attributes(struct session *s, struct store_view *v, const struct metadata_rows *rows,
+                             const struct metadata_row *row, struct buffer *to)
+{
+	const bool is_own = is_private(row->of.name);
+	const char *scope = is_own ? "priv" : "shared";
+	struct buffer room = { 0 };
+	const struct bytes value = value_of(s, v, rows, &row->of, &room);
+
+	if (value.p != NULL || row->is_named) {
+		if ((rows->attributes & (is_own ? ANNOTATION_VALUE_PRIV : ANNOTATION_VALUE_SHARED)) != 0) {
+			buffer_addf(to, " \"value.%s\" ", scope);
+			imap_write_nstring8(to, value);
+		}
+		if ((rows->attributes & (is_own ? ANNOTATION_SIZE_PRIV : ANNOTATION_SIZE_SHARED)) != 0)
+			buffer_addf(to, " \"size.%s\" \"%zu\"", scope, value.n);
+	}
+	buffer_fini(&room);
+}
+
+/* Append the ANNOTATION response of the next entry. Everything is quoted, because old tools parse it with regular
+ * expressions. */
+static void write_annotation(struct session *s, struct store_view *v, struct metadata_rows *rows, struct buffer *to)
+{
+	const struct bytes entry = without_scope(rows->at[rows->next].of.name);
+	struct buffer attributes = { 0 };
+
+	while (rows->next < rows->count && bytes_equal(without_scope(rows->at[rows->next].of.name), entry))
+		write_attributes(s, v, rows, &rows->at[rows->next++], &attributes);
+	if (attributes.n > 0) {
+		buffer_add_str(to, "* ANNOTATION ");
+		imap_write_string(to, rows->external, false);
+		buffer_add_u8(to, ' ');
+		imap_write_string(to, entry, false);
+		buffer_add_str(to, " (");
+		buffer_add(to, bytes_from(buffer_bytes(&attributes), 1));
+		buffer_add_str(to, ")\r\n");
+	}
+	buffer_fini(&attributes);
+}
+
 bool metadata_write(struct session *s, struct store_view *v, struct metadata_rows *rows, struct buffer *to)
 {
 	struct buffer room = { 0 };
 	size_t start = to->n;
 	const char *before = " (";
 
+	if (rows->attributes != 0 && rows->next < rows->count) {
+		write_annotation(s, v, rows, to);
+		return rows->next == rows->count;
+	}
 	while (rows->next < rows->count && to->n - start < (rows->is_one_by_one ? 1 : RESPONSE_BYTES)) {
 		const struct metadata_row *row = &rows->at[rows->next++];
 		struct bytes value = value_of(s, v, rows, &row->of, &room);

@@ -17,7 +17,9 @@
 struct metadata_rows {
 	mailbox_id_t mailbox; /* 0: the server */
 	struct bytes external;
-	bool is_one_by_one; /* one entry in each response: cyradm misreads more if one is a literal */
+	bool is_one_by_one;  /* one entry in each response: cyradm misreads more if one is a literal */
+	unsigned attributes; /* not 0: the responses are those of GETANNOTATION, with these (enum annotation_attribute)
+	                      */
 	bool has_maxsize;
 	uint64_t maxsize;
 	struct metadata_row {

@@ -107,6 +107,11 @@ struct bytes fe_server_of(struct bytes location);
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r);
 /* The user's rights in the mailbox INTERNAL, whose ACL is ACL. */
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl);
+/* Whether only a backend can evaluate ACL, because this frontend is configured without groups. */
+bool fe_imap_has_unknown_groups(const struct fe_imap *s, struct bytes acl);
+
+/* fe_imap_metadata.c: the handler of metadata commands whose mailbox contains a wildcard. */
+fe_handler fe_cmd_metadata_pattern;
 
 /* fe_imap_selected.c */
 static inline bool fe_has_selected(const struct fe_imap *s)

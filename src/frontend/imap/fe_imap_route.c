@@ -9,6 +9,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 #include "imap_writer.h"
+#include "metadata_pattern.h"
 
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl)
 {
@@ -32,8 +33,7 @@ struct found {
 	struct place place;    /* if it is there */
 };
 
-/* Whether only a backend can evaluate ACL, because this frontend is configured without groups. */
-static bool has_unknown_groups(const struct fe_imap *s, struct bytes acl)
+bool fe_imap_has_unknown_groups(const struct fe_imap *s, struct bytes acl)
 {
 	return s->names.source->groups == NULL && bytes_search(acl, BYTES_LIT("group:")) < acl.n;
 }
@@ -41,7 +41,7 @@ static bool has_unknown_groups(const struct fe_imap *s, struct bytes acl)
 /* Whether the command must be answered as if the mailbox were missing. */
 static bool is_hidden(const struct fe_imap *s, struct bytes internal, struct bytes acl)
 {
-	return access_hides(s->cmd.c.verb, fe_imap_rights(s, internal, acl)) && !has_unknown_groups(s, acl);
+	return access_hides(s->cmd.c.verb, fe_imap_rights(s, internal, acl)) && !fe_imap_has_unknown_groups(s, acl);
 }
 
 /* Find the mailbox that the client calls EXTERNAL; a hidden one is not there. False: *STEP_R is what the handler
@@ -136,6 +136,8 @@ enum fe_step fe_to_metadata(struct fe_imap *s)
 	const char *home = config_string(fe_imap_frontend(s)->config, "metadata_server");
 	char server[LOCATIONS_SERVER_MAX];
 
+	if (metadata_has_wildcard(s->cmd.c.mailbox))
+		return fe_imap_refresh_then(s, fe_cmd_metadata_pattern);
 	if (s->cmd.c.mailbox.n > 0)
 		return fe_to_mailbox(s);
 	if (home != NULL)
@@ -239,7 +241,7 @@ static bool may_create(struct fe_imap *s, struct bytes internal)
 	return find_above(s, &internal, 0, server) &&
 	       locations_find(fe_imap_locations(s), internal, &s->cmd.arena, &place) == LOCATIONS_FOUND &&
 	       (access_allows(IMAP_CREATE, ACCESS_PARENT, fe_imap_rights(s, internal, place.acl), NULL) ||
-	        has_unknown_groups(s, place.acl));
+	        fe_imap_has_unknown_groups(s, place.acl));
 }
 
 /* CREATE: where asked, else with its nearest parent, else anywhere. */

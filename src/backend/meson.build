@@ -152,6 +152,7 @@ layer_sources = files(
   'sieve/filter.c',
   'sieve/filter_mailbox.c',
   'sieve/filter_plan.c',
+  'sieve/filter_redirect.c',
   'sieve/filter_sender.c',
   'sieve/filtered_delivery.c',
   'to_cyrus/adopt_imported.c',

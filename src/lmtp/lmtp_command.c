@@ -107,6 +107,26 @@ static enum lmtp_parse parse_mail_parameter(struct bytes word, struct lmtp_comma
 	return LMTP_PARSE_BAD_PARAMETER;
 }
 
+static enum lmtp_parse parse_rcpt_parameter(struct bytes word, struct arena *a, struct lmtp_command *cmd,
+                                            struct fault *why)
+{
+	if (bytes_equal_nocase(word, BYTES_LIT("IGNOREQUOTA"))) {
+		cmd->ignores_quota = true;
+		return LMTP_PARSE_OK;
+	}
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FOLDER="))) {
+		const struct bytes hex = bytes_from(word, 14);
+		uint8_t *name = arena_alloc(a, hex.n / 2);
+
+		if (hex.n == 0 || !bytes_read_hex(hex, name, hex.n / 2))
+			return syntax(why, "XROOST-FOLDER= wants hex digits");
+		cmd->folder = bytes_make(name, hex.n / 2);
+		return LMTP_PARSE_OK;
+	}
+	(void)fault_set(why, FAULT_CLIENT, "parameter not known: %.*s", BYTES_FMT(bytes_sub(word, 0, 64)));
+	return LMTP_PARSE_BAD_PARAMETER;
+}
+
 /* Whether the address could be passed on: quotes around a domain, for one, are not of an address. */
 static bool is_writable(struct bytes address)
 {
@@ -136,16 +156,9 @@ static enum lmtp_parse parse_path_command(struct bytes rest, struct bytes keywor
 	rest = cursor_rest(&c);
 	while (rest.n > 0) {
 		struct bytes word = take_word(&rest);
-		enum lmtp_parse result = LMTP_PARSE_BAD_PARAMETER;
+		const enum lmtp_parse result = cmd->verb == LMTP_MAIL ? parse_mail_parameter(word, cmd, why)
+		                                                      : parse_rcpt_parameter(word, a, cmd, why);
 
-		if (cmd->verb == LMTP_MAIL)
-			result = parse_mail_parameter(word, cmd, why);
-		else if (bytes_equal_nocase(word, BYTES_LIT("IGNOREQUOTA"))) {
-			cmd->ignores_quota = true;
-			result = LMTP_PARSE_OK;
-		} else
-			(void)fault_set(why, FAULT_CLIENT, "parameter not known: %.*s",
-			                BYTES_FMT(bytes_sub(word, 0, 64)));
 		if (result != LMTP_PARSE_OK)
 			return result;
 	}

@@ -40,6 +40,8 @@ struct lmtp_command {
 	bool is_utf8;
 	/* RCPT: IGNOREQUOTA. */
 	bool ignores_quota;
+	/* RCPT: XROOST-FOLDER=, decoded. In the arena. */
+	struct bytes folder;
 	/* MAIL: XROOST-CLIENT=, not checked. Borrowed from the line. */
 	struct bytes client;
 	/* MAIL: XROOST-OP=. */

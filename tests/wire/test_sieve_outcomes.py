@@ -1,4 +1,5 @@
-"""Scripts that fail beside the operator's, redirects that loop, repeat or are refused, and the reason of a reject."""
+"""Scripts that fail beside the operator's, redirects that loop, repeat or are refused, and the reason of a reject, and the scripts of folders."""
+import concurrent.futures
 import contextlib
 import email
 import email.policy
@@ -10,6 +11,7 @@ import pytest
 import mta
 from local import Lmtp
 from managesieve import install
+from partitioned import status
 from roost import Murder, wait_for
 
 REQUIRE = 'require ["fileinto", "copy", "imap4flags", "reject", "ereject", "include", "editheader", "envelope", "subaddress"];'
@@ -38,6 +40,11 @@ def admin(m, command):
     lines, end = m.root.cmd(command)
     assert end.startswith("OK"), (command, end)
     return " ".join(lines)
+
+
+def fill(m, mailbox):
+    admin(m, f"APPEND {mailbox} {{4+}}\r\na: b")
+    admin(m, f"SETQUOTA {mailbox} (MESSAGE 0)")
 
 
 def new_user(m, script, *folders):
@@ -84,9 +91,7 @@ def flags(m, user, mailbox="INBOX"):
                          ids=["folder", "error", "quota", "limit"])
 def test_the_operators_scripts_survive_the_users(m, script):
     name = new_user(m, 'fileinto :copy "A";' + script, "A", "Junk", "Full")
-    admin(m, f"SETACL user/{name}/Full admin lri")
-    admin(m, f"APPEND user/{name}/Full {{4+}}\r\na: b")
-    admin(m, f"SETQUOTA user/{name}/Full (MESSAGE 0)")
+    fill(m, f"user/{name}/Full")
     assert recipients(m, accepted(m, name, header="X-Archive: 1\r\nX-Spam: 1\r\n"), 1) == ["archive"]
     assert recipients(m, accepted(m, name, header="X-Archive: 1\r\n"), 1) == ["archive"]
     assert [flags(m, name, box) for box in ("INBOX", "Junk", "A")] == [["$SieveFailed"], ["$SieveFailed"], []]
@@ -134,3 +139,61 @@ def test_a_reason_that_no_reply_can_carry_is_mailed(m, reason):
     assert (mail.sender, mail.recipients, notice["From"]) == ("<>", ["ann@example.org"], f"{name}@example.com")
     assert reason in text.get_content() and report.get_payload(0)["Original-Message-ID"] == f"<{mark}@example.org>"
     assert not flags(m, name)
+
+
+def wait_failed(m, user, count):
+    wait_for(lambda: len(re.findall(f"outbox.job.failed .*user={user} ", m.first.text())) == count, "the jobs fail")
+    wait_for(lambda: status(m.first)["outbox_jobs"] == 0, "they are over")
+
+
+@pytest.mark.parametrize("script, expected", [('fileinto "inbox";', ""), ('fileinto "A"; addheader "X-Mine" "1"; keep;', ""), ("", "$SieveFailed")],
+                         ids=["kept", "kept-later", "not-kept"])
+def test_jobs_that_fail_leave_one_message_in_the_inbox(m, script, expected):
+    name = new_user(m, 'redirect "never1@example.net"; redirect "never2@example.net"; fileinto "Full";' + script, "A", "Full backendb")
+    fill(m, f"user/{name}/Full")
+    accepted(m, name)
+    wait_failed(m, name, 3)
+    assert flags(m, name) == [expected]
+
+
+def test_only_identical_content_is_not_redirected_again(m):
+    name = new_user(m, 'redirect "home@example.net"; if envelope :detail "to" "a" { fileinto "A"; }', "A")
+    large = "a line\r\n" * 40000
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda i: accepted(m, name, mark="twice", body=large, header=f"Received: by mx{i}\r\nDelivered-To: {i}@x\r\n"), range(4)))
+    assert recipients(m, "twice", 1) == ["home"]
+    admin(m, f"XFER user/{name} backendb")
+    accepted(m, name, mark="twice", body=large)
+    accepted(m, name, mark="twice", body=large + "more")
+    accepted(m, name, mark="twice", body=large, header="Reply-To: eve@example.org\r\n")
+    wait_for(lambda: sum(len(re.findall(f"redirect.suppressed .*user={name} ", d.text())) for d in m.members.values()) == 4, "the others are logged")
+    assert recipients(m, "twice", 3) == ["home"] * 3
+    assert recipients(m, accepted(m, name, name + "+a"), 1) == ["home"]
+    assert (flags(m, name), flags(m, name, "A")) == ([], [""])
+
+
+def test_a_folder_address_is_filtered_wherever_the_folder_is(m):
+    name = new_user(m, 'if exists "X-Fail" { fileinto "Gone"; } elsif exists "X-Drop" { discard; } addflag "seen-by-script";', "Far backendb")
+    admin(m, f"SETACL user/{name}/Far anyone p")
+    accepted(m, name + "+Far", header="X-Drop: 1\r\n")
+    accepted(m, name + "+Far", name)
+    assert wait_for(lambda: flags(m, name, "Far"), "it is filed") == flags(m, name) == ["seen-by-script"]
+    accepted(m, name + "+Far", header="X-Fail: 1\r\n")
+    wait_for(lambda: flags(m, name, "Far") == ["seen-by-script", "$SieveFailed"], "it is kept")
+
+
+def test_a_shared_folder_runs_the_script_that_it_names(m):
+    reader = new_user(m, None)
+    for box in "desk", "desk/spam":
+        for command in f"CREATE {box} backenda", f"SETACL {box} anyone p", f"SETACL {box} {reader} lrw":
+            admin(m, command)
+    admin(m, 'SETMETADATA desk (/shared/vendor/cmu/cyrus-imapd/sieve "for-desk")')
+    accepted(m, "+desk")
+    install(m.front.sieve, "admin", REQUIRE + """if exists "X-Spam" { fileinto "desk/spam"; fileinto "Shared Folders/desk/spam"; }
+        elsif exists "X-Away" { redirect "never@example.net"; } elsif exists "X-Pry" { fileinto "user/%s"; }
+        else { redirect :copy "duty@example.net"; fileinto :flags "new" "INBOX"; }""" % reader, "for-desk")
+    assert recipients(m, accepted(m, "+desk", header="X-Archive: 1\r\n"), 1) == ["duty"]
+    for field in "Spam", "Pry", "Away":
+        accepted(m, "+desk", header=f"X-{field}: 1\r\n")
+    wait_for(lambda: flags(m, reader, "Shared Folders/desk") == ["$SieveFailed", "new", "$SieveFailed", "$SieveFailed"], "the refused one returns")
+    assert (flags(m, reader, "Shared Folders/desk/spam"), flags(m, reader)) == ([""], [])

@@ -159,7 +159,7 @@ def test_returned_mail_is_stored_and_fills_the_quota(m):
     name, c = new_user(m, 'redirect "never1@example.net"; redirect "never2@example.net";')
     ok(m.root.cmd(f"SETQUOTA user/{name} (STORAGE 2)"))
     assert deliver(m, name, size=4000) == 250
-    wait_for(lambda: count(c) == 2, "both copies return")
+    wait_for(lambda: count(c) == 1, "the message returns")
     assert deliver(m, name) == 452
     assert "nobody of that name" not in m.first.text() and "smtp_host: 550" in m.first.text()
 

@@ -190,6 +190,7 @@ static struct filtered_recipient *filtered_recipients(const struct lmtp_session 
 		if (all == NULL)
 			all = arena_array(a, s->recipient_count, sizeof(*all));
 		all[i].user = arena_copy(a, s->recipients[i].filtering_user);
+		all[i].folder = arena_copy(a, s->recipients[i].folder);
 		all[i].address = arena_copy(a, s->recipients[i].address);
 	}
 	return all;

@@ -66,8 +66,9 @@ static void add_recipient(struct lmtp_session *s, struct lmtp_recipient r)
 /* The recipient's INBOX was made, or could not be. */
 static void created(struct client *c, struct mailbox_op *op);
 
-/* MAY_CREATE: who has no INBOX may have one made. */
-static void take_recipient(struct lmtp_session *s, struct bytes address, bool ignores_quota, bool may_create)
+/* MAY_CREATE: who has no INBOX may have one made. FOLDER: of XROOST-FOLDER=. */
+static void take_recipient(struct lmtp_session *s, struct bytes address, struct bytes folder, bool ignores_quota,
+                           bool may_create)
 {
 	struct lmtp_recipient r = { .ignores_quota = ignores_quota,
 		                    .may_be_again = s->has_op_id ||
@@ -81,6 +82,13 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, bool ig
 		line_session_enter(&s->line, LMTP_CREATING);
 		conn_pause(s->client.conn, true);
 		return;
+	}
+	if (folder.n > 0 && r.mailbox.n > 0 && names_is_below(folder, r.mailbox)) {
+		if (r.filtering_user.n == 0) {
+			lmtp_say(s, "450 4.3.2 [XUNFILTERED] no script runs, deliver to the folder's server");
+			return;
+		}
+		r.folder = arena_copy(&s->arena, folder);
 	}
 	if (text[0] == '2') {
 		r.address = arena_copy(&s->arena, address);
@@ -103,7 +111,9 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		atomic_fetch_add(&b->counters.limits_hit, 1);
 		lmtp_say(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
 	} else {
-		take_recipient(s, cmd->address, cmd->ignores_quota, true);
+		take_recipient(s, cmd->address,
+		               line->identity.is_proxy && cmd->folder.n <= NAMES_MAX ? cmd->folder : BYTES_NONE,
+		               cmd->ignores_quota, true);
 	}
 }
 
@@ -119,7 +129,7 @@ static void created(struct client *c, struct mailbox_op *op)
 		lmtp_say_notice(s);
 		return;
 	}
-	take_recipient(s, s->waiting, s->waiting_ignores_quota, false);
+	take_recipient(s, s->waiting, BYTES_NONE, s->waiting_ignores_quota, false);
 	conn_pause(c->conn, false);
 	conn_kick(c->conn);
 }

@@ -1,18 +1,20 @@
 /* lmtp_recipient.c - one recipient: routed, looked at for quota, and given an INBOX where one is to be made. */
 #include "lmtp_recipient.h"
 
+#include "filter.h"
 #include "lmtp_quota.h"
 #include "lmtp_route.h"
 #include "log.h"
+#include "outbox_job.h"
 #include "scripts.h"
 #include "store_view.h"
 
-/* Scripts are those of the mailbox's owner, where his INBOX is here. */
+/* Scripts are those of the mailbox's owner, where his INBOX is here. A shared folder may name one of its own. */
 static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
                          struct lmtp_recipient *r)
 {
 	struct buffer user = { 0 };
-	struct bytes root = r->mailbox;
+	struct bytes root = r->mailbox, script;
 	mailbox_id_t inbox = r->id;
 	struct names names;
 	struct mailbox m;
@@ -20,6 +22,11 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 
 	while (names_above(root).n > 0)
 		root = names_above(root);
+	if (!names_is_user_root(root)) {
+		if (filter_folder_script(b, v, r->id, &script))
+			r->filtering_user = bytes_of(arena_printf(a, FOLDER_USER "%.*s", BYTES_FMT(r->mailbox)));
+		return;
+	}
 	if (root.n < r->mailbox.n)
 		inbox = store_view_mailbox(v, root, &m, &why) == STORE_OK ? m.id : 0;
 	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE || !scripts_apply(b, v, inbox))

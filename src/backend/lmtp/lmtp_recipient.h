@@ -9,6 +9,7 @@ struct lmtp_recipient {
 	struct bytes mailbox;        /* in the transaction's arena */
 	struct bytes address;        /* there, too */
 	struct bytes filtering_user; /* there, too; empty: no script runs for him */
+	struct bytes folder;         /* there, too: the address's folder on another server; empty: none */
 	mailbox_id_t id;
 	uint32_t uidnext;
 	bool ignores_quota;

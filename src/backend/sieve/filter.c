@@ -7,10 +7,13 @@
 #include "filter_private.h"
 #include "lists.h"
 #include "ops_memory.h"
+#include "outbox_file.h"
 #include "scripts.h"
 #include "version.h"
 
 #define STEPS_ON_A_LOOP 50000 /* half a millisecond */
+#define FOLDER_SCRIPT_ENTRY "/shared/vendor/cmu/cyrus-imapd/sieve"
+#define FOLDER_SCRIPT_LEVEL 6 /* older members cannot return the mail of a folder's failed job */
 
 struct bytes filter_hex(struct arena *a, struct bytes bytes)
 {
@@ -75,16 +78,21 @@ static const struct sieve_script *host_script(void *arg, struct bytes name, bool
 	return scripts_find(f->backend, f->view, is_global ? 0 : f->inbox, name, &f->scratch, why);
 }
 
-static bool host_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
+bool filter_remembers(struct filter *f, struct bytes key)
 {
-	struct filter *f = arg;
-	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER),
-		                      .name = filter_hex(&f->scratch, bytes_make(key, SIEVE_KEY_SIZE)) };
+	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER), .name = key };
 	struct bytes value;
 	struct fault why;
 
 	return store_view_attribute(f->view, f->inbox, &of, &value, &why) == STORE_OK &&
 	       memory_holds(value, f->input.now);
+}
+
+static bool host_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
+{
+	struct filter *f = arg;
+
+	return filter_remembers(f, filter_hex(&f->scratch, bytes_make(key, SIEVE_KEY_SIZE)));
 }
 
 static bool host_list(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
@@ -130,18 +138,20 @@ static const struct sieve_host backend_host = {
 	.forbids_sender = filter_forbids_sender,
 };
 
-/* A user without a domain has that of the envelope, else the default one, else the server's name. */
+/* A user without a domain has that of the envelope, else the default one, else the server's name. A folder's address is
+ * the recipient. */
 static struct bytes address_of_user(struct filter *f)
 {
+	const struct bytes user = folder_of_user(f->user).n > 0 ? f->input.recipient : f->user;
 	struct bytes domain = bytes_from(f->input.recipient, bytes_rfind(f->input.recipient, '@') + 1);
 
-	if (bytes_find(f->user, '@') < f->user.n)
-		return f->user;
+	if (bytes_find(user, '@') < user.n)
+		return user;
 	if (domain.n == 0)
 		domain = bytes_of(config_string(f->backend->cfg, "defaultdomain"));
 	if (domain.n == 0)
 		domain = bytes_of(f->backend->server);
-	return bytes_of(arena_printf(&f->arena, "%.*s@%.*s", BYTES_FMT(f->user), BYTES_FMT(domain)));
+	return bytes_of(arena_printf(&f->arena, "%.*s@%.*s", BYTES_FMT(user), BYTES_FMT(domain)));
 }
 
 static void complete_input(struct filter *f)
@@ -167,21 +177,49 @@ static bool find_own_mailboxes(struct filter *f)
 	struct buffer name = { 0 };
 	struct mailbox inbox;
 
-	names_inbox(&f->names, f->user, &name);
+	buffer_add(&name, folder_of_user(f->user));
+	if (name.n == 0)
+		names_inbox(&f->names, f->user, &name);
 	f->decision.inbox = arena_copy(&f->arena, buffer_bytes(&name));
 	buffer_fini(&name);
 	if (store_view_mailbox(f->view, f->decision.inbox, &inbox, &f->why) != STORE_OK)
 		return fault_set(&f->why, FAULT_TRANSIENT, "the INBOX cannot be found");
 	f->inbox = inbox.id;
 	f->uidvalidity = inbox.uidvalidity;
-	if (f->backend->stores->count > 1 && store_view_partition(f->view, f->keeps_in) != partition_of(inbox.id))
+	if (!bytes_equal(f->keeps_in, f->decision.inbox) &&
+	    store_view_partition(f->view, f->keeps_in) != partition_of(inbox.id))
 		f->marked = f->decision.inbox;
 	return true;
 }
 
+bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r)
+{
+	const struct attribute of = { .name = BYTES_LIT(FOLDER_SCRIPT_ENTRY) };
+	struct fault why;
+
+	return store_set_level(b->stores) >= FOLDER_SCRIPT_LEVEL &&
+	       store_view_attribute(v, folder, &of, name_r, &why) == STORE_OK && name_r->n > 0;
+}
+
+/* As scripts_for_delivery(). The operator's files are for users only. */
+static bool find_folder_script(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
+{
+	struct bytes name;
+
+	scripts_r[SCRIPT_BEFORE] = scripts_r[SCRIPT_OWN] = scripts_r[SCRIPT_AFTER] = NULL;
+	if (!filter_folder_script(f->backend, f->view, f->inbox, &name))
+		return true;
+	scripts_r[SCRIPT_OWN] = scripts_find(f->backend, f->view, 0, name, &f->scratch, &f->why);
+	if (scripts_r[SCRIPT_OWN] == NULL && f->why.kind == FAULT_NONE)
+		(void)fault_set(&f->why, FAULT_OPERATOR, "the global script \"%.*s\" is missing", BYTES_FMT(name));
+	return scripts_r[SCRIPT_OWN] != NULL;
+}
+
 static bool find_filter_scripts(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
 {
-	const bool has_own = scripts_for_delivery(f->backend, f->view, f->inbox, &f->scratch, scripts_r, &f->why);
+	const bool has_own = folder_of_user(f->user).n > 0 ? find_folder_script(f, scripts_r)
+	                                                   : scripts_for_delivery(f->backend, f->view, f->inbox,
+	                                                                          &f->scratch, scripts_r, &f->why);
 
 	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
 		if (f->failures[i] != NULL)
@@ -237,8 +275,8 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->lacks_groups = f->has_notice = false;
 	f->may_block = may_block;
 	f->wants_pool = false;
-	f->searched = f->logged_count = 0;
-	f->names = backend_names(f->backend, f->user, false);
+	f->searched = f->logged_count = f->suppressed_count = 0;
+	f->names = outbox_file_names(f->backend, f->user);
 	f->view = backend_view(f->backend, &f->why);
 	is_decided = f->view != NULL && run_scripts(f);
 	store_view_close(&f->view);

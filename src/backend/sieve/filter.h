@@ -29,12 +29,19 @@ struct absent_mailbox {
 	const char *refusal; /* the limit that has prevented its creation; NULL: none */
 };
 
+/* What the filters of one delivery have in common. Zero it. */
+struct filter_delivery {
+	struct bytes id;          /* random; empty: not needed yet */
+	struct bytes body_digest; /* empty: not needed yet */
+};
+
 /* Zero it, and set the first group. */
 struct filter {
 	struct backend *backend;
-	struct arena *kept; /* for what outlives a run */
-	struct bytes user;
-	struct bytes keeps_in; /* the internal name of the mailbox that `keep` means */
+	struct arena *kept;               /* for what outlives a run */
+	struct filter_delivery *delivery; /* lives as long as KEPT; NULL: this is no delivery */
+	struct bytes user;                /* may be a FOLDER_USER (outbox_job.h) */
+	struct bytes keeps_in;            /* the internal name of the mailbox that `keep` means */
 	enum quota_check quota;
 	struct sieve_input input; /* message, envelope and time */
 
@@ -46,6 +53,8 @@ struct filter {
 	struct arena arena;
 	struct bytes *logged;
 	size_t logged_count;
+	struct bytes *suppressed; /* addresses that have had this message already */
+	size_t suppressed_count;
 	struct append_decision decision;
 	struct bytes marked;                       /* the mailbox of the decision's target */
 	struct bytes header;                       /* with which the message is journaled; empty: its own */
@@ -81,6 +90,8 @@ enum filter_outcome filter_run(struct filter *f, bool may_block);
 /* SCRIPT has failed for the reason in f->why, and later runs leave it out. For SCRIPT_UNKNOWN the user's is suspected
  * first. False: no script is left that may run. */
 bool filter_leave_out(struct filter *f, size_t script);
+/* The name of the global script that the shared FOLDER runs, lent by V. False: it has none. */
+bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r);
 /* The next one whose state has to be changed before another run; NULL: none. */
 struct absent_mailbox *filter_wanted(const struct filter *f);
 

@@ -52,7 +52,8 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 	m_r->name = arena_copy(&f->scratch, internal);
 	if (!outbox_file_knows_rights(f->backend, &f->names, internal, *acl_r))
 		f->lacks_groups = true;
-	m_r->rights = names_rights(&f->names, internal, *acl_r);
+	m_r->rights = bytes_equal(internal, folder_of_user(f->user)) ? ACL_ALL
+	                                                             : names_rights(&f->names, internal, *acl_r);
 	return true;
 }
 
@@ -83,6 +84,15 @@ static struct bytes internal_name_of(struct filter *f, struct bytes name, bool i
 	struct fault why;
 
 	names.is_utf8 = is_utf8;
+	/* A shared folder is its own INBOX and has no other personal mailbox: such names are read as an
+	 * administrator's. */
+	if (folder_of_user(f->user).n > 0) {
+		if (bytes_equal_nocase_str(name, "INBOX"))
+			return f->decision.inbox;
+		names.is_admin = !names_to_internal(&names, name, &to, &why) ||
+		                 names_is_owner(&names, buffer_bytes(&to), names.user);
+		buffer_clear(&to);
+	}
 	name = names_to_internal(&names, name, &to, &why) ? arena_copy(&f->scratch, buffer_bytes(&to)) : BYTES_NONE;
 	buffer_fini(&to);
 	return name;
@@ -195,7 +205,7 @@ bool filter_find_target(struct filter *f, const struct sieve_action *action, str
 	if (filter_find(f, &(struct sieve_mailbox){ .id = m->id }, m_r) || find_by_use(f, m, m_r) ||
 	    filter_find(f, &(struct sieve_mailbox){ .name = m->name }, m_r))
 		return true;
-	if (m_r->name.n == 0 && filter_may_search(f) &&
+	if (m_r->name.n == 0 && filter_may_search(f) && folder_of_user(f->user).n == 0 &&
 	    (action->creates || config_switch(f->backend->cfg, "anysievefolder")))
 		want_created(f, m);
 	return false;

@@ -8,6 +8,7 @@ struct planning {
 	struct filter *filter;
 	struct outbox_job *jobs;
 	size_t job_count;
+	struct append_memory *memories; /* of the decision */
 };
 
 static void add_filing(struct filter *f, const struct sieve_action *action, const struct filter_mailbox *m)
@@ -19,7 +20,7 @@ static void add_filing(struct filter *f, const struct sieve_action *action, cons
 		                     .quota = f->quota };
 	f->filed_by[f->decision.filing_count - 1] = action->kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action->script;
 	if (!names_same_owner(m->name, f->decision.inbox))
-		t->reader = f->user;
+		t->reader = f->names.user;
 	outbox_file_flags(t, arena_copy(&f->arena, action->flags), m->rights, &f->arena);
 	if (f->decision.filing_count == 1)
 		f->header = arena_copy(&f->arena, action->header);
@@ -39,7 +40,6 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 		                                     .recipient_count = action->recipient_count,
 		                                     .flags = action->flags };
 	p->filter->sent_counts[action->script] += (uint32_t)action->recipient_count;
-	p->filter->decision.may_return |= kind != OUTBOX_REPLY;
 	return &p->jobs[p->job_count++];
 }
 
@@ -74,9 +74,13 @@ static bool refuse_filing(struct filter *f, const struct sieve_action *action)
 static bool plan_filing(struct planning *p, const struct sieve_action *action)
 {
 	struct filter *f = p->filter;
-	struct filter_mailbox m;
+	struct filter_mailbox m = { .name = f->keeps_in };
 
-	if (action->kind == SIEVE_KEEP ? !filter_find_internal(f, f->keeps_in, &m) : !filter_find_target(f, action, &m))
+	if (action->kind != SIEVE_KEEP && !filter_find_target(f, action, &m))
+		return refuse_filing(f, action);
+	/* The outbox finds the folder of an address on another server, even if the directory is away now. */
+	if (action->kind == SIEVE_KEEP && store_view_partition(f->view, m.name) != PARTITION_NONE &&
+	    !filter_find_internal(f, f->keeps_in, &m))
 		return refuse_filing(f, action);
 	if (action->text.n == 0 && is_filed_already(p, m.name))
 		return true;
@@ -86,6 +90,21 @@ static bool plan_filing(struct planning *p, const struct sieve_action *action)
 	else
 		add_outbox_job(p, OUTBOX_FILE, action)->mailbox = m.name;
 	return true;
+}
+
+static void plan_redirect(struct planning *p, const struct sieve_action *action)
+{
+	struct filter *f = p->filter;
+	struct append_memory m;
+
+	if (filter_redirect_memory(f, action, &m)) {
+		if (filter_remembers(f, m.key)) {
+			f->suppressed[f->suppressed_count++] = arena_copy(&f->arena, action->recipients[0]);
+			return;
+		}
+		p->memories[f->decision.memory_count++] = m;
+	}
+	(void)add_outbox_job(p, OUTBOX_REDIRECT, action);
 }
 
 static void plan_rejection(struct planning *p, const struct sieve_action *action)
@@ -119,7 +138,7 @@ static bool plan_action(struct planning *p, const struct sieve_action *action)
 	case SIEVE_FILE:
 		return plan_filing(p, action);
 	case SIEVE_REDIRECT:
-		(void)add_outbox_job(p, OUTBOX_REDIRECT, action);
+		plan_redirect(p, action);
 		break;
 	case SIEVE_REPLY:
 	case SIEVE_NOTIFY:
@@ -135,12 +154,42 @@ static bool plan_action(struct planning *p, const struct sieve_action *action)
 	return true;
 }
 
+static bool returns_message(const struct outbox_job *job)
+{
+	return job->kind != OUTBOX_REPLY && job->text.n == 0;
+}
+
+/* However many jobs fail, the INBOX gets the message once. */
+static void plan_fallbacks(const struct planning *p)
+{
+	struct filter *f = p->filter;
+	const bool is_kept = is_filed_already(p, f->decision.inbox);
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->job_count; i++)
+		count += returns_message(&p->jobs[i]);
+	for (struct outbox_job *job = p->jobs; job < p->jobs + p->job_count; job++) {
+		if (!returns_message(job) || bytes_equal(job->mailbox, f->decision.inbox)) {
+			f->decision.may_return |= job->kind != OUTBOX_REPLY;
+		} else if (is_kept) {
+			job->fallback = BYTES_LIT(OUTBOX_KEPT);
+		} else {
+			f->decision.may_return = true;
+			if (count > 1 && f->delivery != NULL && f->delivery->id.n == 0)
+				f->delivery->id = filter_random_id(f->kept);
+			if (count > 1 && f->delivery != NULL)
+				job->fallback = f->delivery->id;
+		}
+	}
+}
+
 static void plan_outbox(const struct planning *p)
 {
 	struct filter *f = p->filter;
 	struct attribute_change *at = arena_array(&f->arena, p->job_count, sizeof(*at));
 	struct buffer value = { 0 };
 
+	plan_fallbacks(p);
 	for (size_t i = 0; i < p->job_count; i++) {
 		struct outbox_job *job = &p->jobs[i];
 
@@ -161,11 +210,8 @@ static void plan_outbox(const struct planning *p)
 		                        .attributes = { .at = at, .count = p->job_count } };
 }
 
-static void plan_memories(struct filter *f)
+static void plan_memories(struct filter *f, struct append_memory *at)
 {
-	struct append_memory *at = arena_array(&f->arena, f->result.memory_count, sizeof(*at));
-
-	f->decision.memories = at;
 	for (size_t i = 0; i < f->result.memory_count; i++) {
 		const struct sieve_memory *m = &f->result.memories[i];
 
@@ -185,6 +231,8 @@ bool filter_plan(struct filter *f)
 	bool ok = true;
 
 	f->decision.filings = arena_array(&f->arena, count, sizeof(*f->decision.filings));
+	f->decision.memories = p.memories = arena_array(&f->arena, count + f->result.memory_count, sizeof(*p.memories));
+	f->suppressed = arena_array(&f->arena, count, sizeof(*f->suppressed));
 	f->filed_by = arena_array(&f->arena, count, sizeof(*f->filed_by));
 	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
@@ -200,6 +248,6 @@ bool filter_plan(struct filter *f)
 	if (p.job_count > 0)
 		plan_outbox(&p);
 	if (!f->decision.is_rejected)
-		plan_memories(f);
+		plan_memories(f, p.memories);
 	return ok;
 }

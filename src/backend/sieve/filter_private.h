@@ -26,6 +26,11 @@ bool filter_forbids_sender(void *filter, struct bytes address);
 /* False: searches by id or special use were cut short, so the run does not count. */
 bool filter_may_search(const struct filter *f);
 
+/* Whether the memory KEY, in hexadecimal, holds now. */
+bool filter_remembers(struct filter *f, struct bytes key);
+/* The memory by which a repetition of the redirect ACTION is found. False: there is none, or f->wants_pool is set. */
+bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r);
+
 /* Make f->decision of f->result. False with f->why. */
 bool filter_plan(struct filter *f);
 /* BYTES in hexadecimal digits; 32 random ones. */

@@ -46,6 +46,7 @@ struct filtering {
 	struct filtered_recipient *recipients;
 	struct delivered_to *to;
 	size_t count;
+	struct filter_delivery delivery;
 	struct delivered_to *pooled; /* the first recipient of the job on the pool */
 
 	struct absent_mailbox *asked;
@@ -391,6 +392,9 @@ static void log_filtered(const struct filtering *x, const struct delivered_to *t
 	if (f->refused_sender.n > 0)
 		log_event(LOG_INFO, "sieve.sender.replaced", LOG_BYTES("user", f->user),
 		          LOG_BYTES("from", trace_censor(f->refused_sender)));
+	for (size_t i = 0; i < f->suppressed_count; i++)
+		log_event(LOG_INFO, "sieve.redirect.suppressed", LOG_BYTES("user", f->user),
+		          LOG_BYTES("to", trace_censor(f->suppressed[i])));
 	for (size_t i = 0; i < f->logged_count; i++)
 		log_event(LOG_INFO, "sieve.script.logged", LOG_BYTES("user", f->user),
 		          LOG_BYTES("text", trace_censor(f->logged[i])));
@@ -506,7 +510,7 @@ static void journal_group(struct filtering *x, struct bytes header)
 			continue;
 		t->sent = &in->targets[in->target_count++];
 		*t->sent = x->sub->intent.append.targets[i];
-		if (t->filter != NULL)
+		if (t->filter != NULL && x->recipients[i].folder.n == 0)
 			t->sent->mailbox = t->filter->marked;
 		t->sent->decision = t->state == TO_DECIDED ? &t->filter->decision : NULL;
 		t->sent->keywords = &failed;
@@ -564,8 +568,10 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 		f = x->to[i].filter = arena_alloc(&sub->arena, sizeof(*f));
 		*f = (struct filter){ .backend = c->backend,
 			              .kept = &sub->arena,
+			              .delivery = &x->delivery,
 			              .user = recipients[i].user,
-			              .keeps_in = in->targets[i].mailbox,
+			              .keeps_in = recipients[i].folder.n > 0 ? recipients[i].folder
+			                                                     : in->targets[i].mailbox,
 			              .quota = in->targets[i].quota,
 			              .input = { .message = in->body,
 			                         .sender = sender,

@@ -9,10 +9,15 @@
 #include "move_gate.h"
 #include "words.h"
 
+struct names outbox_file_names(const struct backend *b, struct bytes user)
+{
+	return backend_names(b, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user, false);
+}
+
 static struct bytes mailbox_to_file_in(const struct backend *b, const struct bytes *words, struct arena *a)
 {
 	const struct names names = backend_names(b, words[XFILE_USER], false);
-	struct bytes name = words[XFILE_MAILBOX];
+	struct bytes name = words[XFILE_MAILBOX].n > 0 ? words[XFILE_MAILBOX] : folder_of_user(words[XFILE_USER]);
 	struct buffer inbox = { 0 };
 
 	if (name.n > 0)
@@ -53,7 +58,8 @@ bool outbox_file_knows_rights(const struct backend *b, const struct names *names
 {
 	const struct acl_user user = { names->user, names->config, NULL };
 	struct buffer login = { 0 };
-	const bool knows = !acl_depends_on_groups(acl, &user, names_is_owner(names, mailbox, names->user)) ||
+	const bool knows = bytes_equal_str(names->user, "anyone") ||
+	                   !acl_depends_on_groups(acl, &user, names_is_owner(names, mailbox, names->user)) ||
 	                   login_service_knows_groups(b->login_service, names_decode_user(names->user, &login));
 
 	buffer_fini(&login);
@@ -63,8 +69,8 @@ bool outbox_file_knows_rights(const struct backend *b, const struct names *names
 static enum attempt admit_filing(struct backend *b, const struct bytes *words, const struct mailbox *m,
                                  struct append_target *t, struct arena *a, struct fault *why)
 {
-	const struct bytes user = words[XFILE_USER];
-	const struct names names = backend_names(b, user, false);
+	const struct names names = outbox_file_names(b, words[XFILE_USER]);
+	const struct bytes user = names.user;
 	acl_rights_t rights = ACL_ALL;
 
 	t->quota = QUOTA_CHECK_NONE;
@@ -108,8 +114,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 	uint64_t date;
 
 	if (!bytes_to_u64(words[XFILE_DATE], UINT32_MAX, &date) || words[XFILE_ID].n == 0 ||
-	    words[XFILE_MESSAGE].n == 0 || words[XFILE_USER].n == 0 || words[XFILE_USER].n > MAILBOX_NAME_MAX ||
-	    words[XFILE_MAILBOX].n > MAILBOX_NAME_MAX)
+	    words[XFILE_MESSAGE].n == 0 || words[XFILE_USER].n == 0 ||
+	    words[XFILE_USER].n > sizeof(FOLDER_USER) + MAILBOX_NAME_MAX || words[XFILE_MAILBOX].n > MAILBOX_NAME_MAX)
 		return outbox_file_result(STORE_BAD, why);
 	t->internaldate = (int64_t)date;
 	t->mailbox = mailbox_to_file_in(b, words, a);

@@ -3,6 +3,7 @@
 
 #include "cursor.h"
 
+/* The fallback takes a field that the job's kind does not use, so that older members can still read the job. */
 void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 {
 	buffer_add_u8(to, (uint8_t)job->kind);
@@ -11,9 +12,9 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 	buffer_add_bytes32(to, job->user);
 	buffer_add_bytes32(to, job->header);
 	buffer_add_bytes32(to, job->text);
-	buffer_add_bytes32(to, job->sender);
+	buffer_add_bytes32(to, job->kind == OUTBOX_FILE ? job->fallback : job->sender);
 	buffer_add_bytes32(to, job->mailbox);
-	buffer_add_bytes32(to, job->flags);
+	buffer_add_bytes32(to, job->kind == OUTBOX_REDIRECT ? job->fallback : job->flags);
 	buffer_add_u32le(to, (uint32_t)job->recipient_count);
 	for (size_t i = 0; i < job->recipient_count; i++)
 		buffer_add_bytes32(to, job->recipients[i]);
@@ -34,6 +35,11 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 	    !cursor_u32le(&c, &count) || count > cursor_left(&c) / sizeof(count))
 		return false;
 	job_r->kind = (enum outbox_kind)kind;
+	job_r->fallback = kind == OUTBOX_FILE ? job_r->sender : kind == OUTBOX_REDIRECT ? job_r->flags : BYTES_NONE;
+	if (kind == OUTBOX_FILE)
+		job_r->sender = BYTES_NONE;
+	if (kind == OUTBOX_REDIRECT)
+		job_r->flags = BYTES_NONE;
 	job_r->recipients = recipients = arena_array(a, count, sizeof(*recipients));
 	job_r->recipient_count = count;
 	for (size_t i = 0; i < count; i++) {
@@ -49,4 +55,9 @@ struct bytes outbox_job_user(struct bytes value)
 	struct bytes user;
 
 	return cursor_bytes32(&c, value.n, &user) ? user : BYTES_NONE;
+}
+
+struct bytes folder_of_user(struct bytes user)
+{
+	return bytes_starts(user, BYTES_LIT(FOLDER_USER)) ? bytes_from(user, sizeof(FOLDER_USER) - 1) : BYTES_NONE;
 }

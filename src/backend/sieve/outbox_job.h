@@ -14,6 +14,10 @@ enum outbox_kind {
 	OUTBOX_LEARN_HAM = 5,
 };
 
+#define OUTBOX_KEPT "kept"
+/* Followed by an internal name: the user as whom a shared folder's script runs, and whose INBOX is that folder. */
+#define FOLDER_USER "-folder:"
+
 /* Its attribute's name is its id: 32 hexadecimal digits that no other job has. */
 struct outbox_job {
 	enum outbox_kind kind;
@@ -28,6 +32,9 @@ struct outbox_job {
 	size_t recipient_count;
 	struct bytes mailbox; /* an internal name */
 	struct bytes flags;   /* separated by blanks */
+	/* REDIRECT, FILE: the id under which the message goes into the INBOX if the job fails, so that several jobs
+	 * bring it there once. Empty: the job's own id. OUTBOX_KEPT: it is there already. */
+	struct bytes fallback;
 };
 
 void outbox_job_write(struct buffer *to, const struct outbox_job *job);
@@ -35,5 +42,7 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job);
 bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job_r);
 /* Only the user of the job in VALUE, borrowed from it. Empty: malformed. */
 struct bytes outbox_job_user(struct bytes value);
+/* The shared folder that USER stands for, part of USER. Empty: it is a real user. */
+struct bytes folder_of_user(struct bytes user);
 
 #endif

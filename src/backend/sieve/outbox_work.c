@@ -2,7 +2,8 @@
  *
  *  - a job that is over is removed, with the last one its message;
  *  - a reply is emptied before the MTA can accept it, and written again if the MTA certainly has not;
- *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both. */
+ *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both;
+ *    unless the delivery has put the message there. */
 #include "clock.h"
 #include "imap_flags.h"
 #include "log.h"
@@ -148,6 +149,8 @@ static bool follow_job_user(struct job_work *w)
 	    m.uidvalidity == w->job.uidvalidity) {
 		if (names_is_user_root(m.name) && names_owner(&names, m.name, &user))
 			w->job.user = arena_copy(&w->arena, buffer_bytes(&user));
+		else if (folder_of_user(w->job.user).n > 0 && !names_is_deleted(m.name, NULL, NULL))
+			w->job.user = bytes_of(arena_printf(&w->arena, FOLDER_USER "%.*s", BYTES_FMT(m.name)));
 		lives = !names_is_deleted(m.name, NULL, NULL) || names_is_stale(m.name, &m.name);
 	}
 	buffer_fini(&user);
@@ -158,8 +161,9 @@ static bool follow_job_user(struct job_work *w)
 static enum attempt attempt_filing(struct job_work *w)
 {
 	const struct bytes date = bytes_of(arena_printf(&w->arena, "%lld", (long long)w->message.internaldate));
-	const struct bytes words[XFILE_WORDS] = { bytes_of(w->at->id), w->job.user, w->job.mailbox,
-		                                  w->job.flags,        date,        buffer_bytes(&w->text) };
+	const struct bytes id = w->job.mailbox.n == 0 && w->job.fallback.n > 0 ? w->job.fallback : bytes_of(w->at->id);
+	const struct bytes words[XFILE_WORDS] = { id,           w->job.user, w->job.mailbox,
+		                                  w->job.flags, date,        buffer_bytes(&w->text) };
 
 	return outbox_file(w->outbox, words, &w->arena, &w->why);
 }
@@ -248,7 +252,8 @@ static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
 		                        .uidvalidity = w->job.uidvalidity,
 		                        .header = w->job.header,
 		                        .text = w->job.text,
-		                        .flags = flags };
+		                        .flags = flags,
+		                        .fallback = w->job.fallback };
 	struct buffer value = { 0 };
 
 	outbox_job_write(&value, &job);
@@ -301,6 +306,8 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
 	trace_job(w, TRACE_UNSENT);
+	if (bytes_equal_str(w->job.fallback, OUTBOX_KEPT))
+		return true;
 	return turn_job_to_inbox(w, BYTES_LIT("$SieveFailed")) && settle_inbox_job(w, attempt_job(w));
 }
 

@@ -33,6 +33,10 @@ void fe_message_unref(struct fe_message *m);
 struct fe_recipient {
 	char *address; /* between < and > */
 	char server[LOCATIONS_SERVER_MAX];
+	/* The address's folder, if SERVER is asked in its place because it has the owner's scripts; owned; else NULL.
+	 */
+	char *folder;
+	bool is_unfiltered; /* that server runs none, so the folder's server gets the message */
 	bool ignores_quota, is_answered;
 	char reply[256]; /* final: without its line end */
 };
@@ -45,9 +49,9 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 /* Forget about it: nobody waits any more. The backend may still take it. */
 void fe_delivery_cancel(struct fe_delivery *d);
 
-/* fe_lmtp_route.c: the server for mail to ADDRESS; SERVER_R is set with LOCATIONS_FOUND only. LOCATIONS_FAILED: the
- * mailbox is being made or moved, or the list cannot be read. */
-enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, char server_r[LOCATIONS_SERVER_MAX]);
+/* fe_lmtp_route.c: the server for mail to ADDRESS; R's server and folder are set with LOCATIONS_FOUND only.
+ * LOCATIONS_FAILED: the mailbox is being made or moved, or the list cannot be read. */
+enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, struct fe_recipient *r);
 
 /* The mailbox of R may have moved: have R's server be the one where it is by now. */
 void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r);
@@ -66,6 +70,7 @@ void lmtp_link_write(struct lmtp_link *l, struct bytes b);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
 bool lmtp_link_has_client(const struct lmtp_link *l);
 bool lmtp_link_has_data_at_once(const struct lmtp_link *l);
+bool lmtp_link_has_folder(const struct lmtp_link *l);
 bool lmtp_link_has_op(const struct lmtp_link *l);
 bool lmtp_link_has_utf8(const struct lmtp_link *l);
 /* Give it back for others (IS_CLEAN) or end it; no event comes after. */

@@ -33,7 +33,8 @@ struct fe_delivery {
 	uint64_t epoch; /* of this flight's server */
 	uint64_t began_ns;
 	bool is_cancelled, is_over, is_waiting;
-	size_t *sent; /* which recipients this flight asked for, in order */
+	bool is_rerouted; /* by bypass_scripts(): the next flight is no retry */
+	size_t *sent;     /* which recipients this flight asked for, in order */
 	size_t sent_count;
 	size_t *accepted; /* of those, which the backend will answer after the message */
 	size_t accepted_count;
@@ -159,6 +160,11 @@ static void again(struct fe_delivery *d, const char *why)
 			fe_lmtp_follow(d->shard->fe, d->recipients[i]);
 	}
 	choose_server(d);
+	if (d->is_rerouted) {
+		d->is_rerouted = false;
+		timer_start(d->timer, 0, 0);
+		return;
+	}
 	if (loop_now_ms(d->shard->loop) < d->deadline_ms && !d->is_cancelled &&
 	    !locations_is_down(d->shard->fe->locations, d->server)) {
 		(void)atomic_fetch_add(&d->shard->fe->resent, 1);
@@ -183,6 +189,26 @@ static void send_message(struct fe_delivery *d)
 	lmtp_link_write_message(d->link, d->message);
 }
 
+/* The next flight takes R to the server of its folder. */
+static void bypass_scripts(struct fe_delivery *d, struct fe_recipient *r)
+{
+	d->is_rerouted = d->is_rerouted || !r->is_unfiltered;
+	r->is_unfiltered = true;
+}
+
+static void write_rcpt(struct buffer *to, const struct fe_recipient *r)
+{
+	buffer_add_str(to, "RCPT TO:<");
+	(void)lmtp_address_write(to, bytes_of(r->address));
+	buffer_add_str(to, r->ignores_quota ? "> IGNOREQUOTA" : ">");
+	if (r->folder != NULL) {
+		buffer_add_str(to, " XROOST-FOLDER=");
+		for (const char *c = r->folder; *c != '\0'; c++)
+			buffer_addf(to, "%02x", (unsigned char)*c);
+	}
+	buffer_add_str(to, "\r\n");
+}
+
 static void on_ready(void *arg)
 {
 	struct fe_delivery *d = arg;
@@ -202,12 +228,23 @@ static void on_ready(void *arg)
 	d->is_sent = true;
 	d->has_data = false;
 	for (size_t i = 0; i < d->count; i++) {
-		if (d->recipients[i]->is_answered || strcmp(d->recipients[i]->server, d->server) != 0)
+		struct fe_recipient *r = d->recipients[i];
+
+		if (r->is_answered || strcmp(r->server, d->server) != 0)
 			continue;
-		buffer_add_str(&out, "RCPT TO:<");
-		(void)lmtp_address_write(&out, bytes_of(d->recipients[i]->address));
-		buffer_add_str(&out, d->recipients[i]->ignores_quota ? "> IGNOREQUOTA\r\n" : ">\r\n");
+		if (r->folder != NULL && !lmtp_link_has_folder(d->link)) {
+			bypass_scripts(d, r);
+			continue;
+		}
+		write_rcpt(&out, r);
 		d->sent[d->sent_count++] = i;
+	}
+	if (d->sent_count == 0) {
+		buffer_fini(&out);
+		lmtp_link_release(d->link, true);
+		d->link = NULL;
+		again(d, "the folder is on another server");
+		return;
 	}
 	buffer_add_str(&out, is_at_once ? "XROOST-DATA\r\n" : "DATA\r\n");
 	lmtp_link_write(d->link, buffer_bytes(&out));
@@ -262,6 +299,9 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 
 		if (r->code == 250)
 			d->accepted[d->accepted_count++] = d->sent[n - 1];
+		else if (rc->folder != NULL && r->code == 450 &&
+		         bytes_search(r->text, BYTES_LIT("[XUNFILTERED]")) < r->text.n)
+			bypass_scripts(d, rc);
 		else if (!rc->is_answered && !is_not_master(r) && r->code != 503)
 			take_final(d, rc, r);
 	} else if (n == d->sent_count + 1) {

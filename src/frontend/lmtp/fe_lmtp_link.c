@@ -27,7 +27,7 @@ struct lmtp_link {
 	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	enum link_state state;
 	enum master_end end; /* what its 421 has announced */
-	bool is_dead, has_op, has_client, has_data_at_once, has_utf8, offers_tls, is_idle;
+	bool is_dead, has_op, has_folder, has_client, has_data_at_once, has_utf8, offers_tls, is_idle;
 	struct buffer mechanisms;
 	struct sasl_client *sasl;
 	struct timer *again; /* one that was idle is about to be ready */
@@ -119,6 +119,8 @@ static void lhlo_line(struct lmtp_link *l, const struct lmtp_reply *r)
 		buffer_add_u8(&l->mechanisms, ' ');
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-OP")) {
 		l->has_op = true;
+	} else if (bytes_equal_nocase_str(r->text, "XROOST-FOLDER")) {
+		l->has_folder = true;
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-CLIENT")) {
 		l->has_client = true;
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-DATA")) {
@@ -135,7 +137,7 @@ static void say_lhlo(struct lmtp_link *l)
 	char line[300];
 
 	buffer_clear(&l->mechanisms);
-	l->offers_tls = l->has_op = l->has_client = l->has_data_at_once = l->has_utf8 = false;
+	l->offers_tls = l->has_op = l->has_folder = l->has_client = l->has_data_at_once = l->has_utf8 = false;
 	l->state = LINK_LHLO;
 	(void)snprintf(line, sizeof(line), "LHLO %.200s\r\n", l->shard->fe->name);
 	say(l, line);
@@ -362,6 +364,11 @@ bool lmtp_link_has_client(const struct lmtp_link *l)
 bool lmtp_link_has_data_at_once(const struct lmtp_link *l)
 {
 	return l->has_data_at_once;
+}
+
+bool lmtp_link_has_folder(const struct lmtp_link *l)
+{
+	return l->has_folder;
 }
 
 bool lmtp_link_has_op(const struct lmtp_link *l)

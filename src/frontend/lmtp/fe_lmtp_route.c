@@ -1,5 +1,7 @@
 /* fe_lmtp_route.c - which server a recipient's mail goes to. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "acl.h"
 #include "fe_lmtp.h"
@@ -24,10 +26,28 @@ static bool may_have_inbox(struct frontend *fe, struct bytes user)
 	       (user_name_is_listed(cfg, "autocreate_users", user) || users_lookup(fe->users, user, &ignored));
 }
 
+/* The scripts are on the server of USER's INBOX. If that is not PLACE, the place of the folder NAME, it takes its
+ * place, and FOLDER gets NAME. */
+static void prefer_server_of_scripts(struct frontend *fe, struct arena *a, struct bytes user, struct bytes name,
+                                     struct place *place, struct buffer *folder)
+{
+	const struct names n = names_of(fe->config, BYTES_NONE, true);
+	struct buffer inbox = { 0 };
+	struct place home;
+
+	names_inbox(&n, user, &inbox);
+	if (locations_find(fe->locations, buffer_bytes(&inbox), a, &home) == LOCATIONS_FOUND &&
+	    strcmp(home.server, place->server) != 0) {
+		*place = home;
+		buffer_add(folder, name);
+	}
+	buffer_fini(&inbox);
+}
+
 /* The server of the folder if anyone may post there, else that of the user's INBOX; the backend finds the mailbox
- * again. */
+ * again. FOLDER is for prefer_server_of_scripts(); NULL: no script runs. */
 static enum locations_result find_server(struct frontend *fe, struct arena *a, struct bytes address, bool in_lower_case,
-                                         struct buffer *user, struct place *place)
+                                         struct buffer *user, struct place *place, struct buffer *folder)
 {
 	const struct names n = names_of(fe->config, BYTES_NONE, true);
 	struct buffer name = { 0 };
@@ -40,6 +60,8 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 	if (result == LOCATIONS_FOUND &&
 	    (!place->is_active || (acl_effective(place->acl, BYTES_LIT("anyone"), false) & ACL_POST) == 0))
 		result = LOCATIONS_NONE;
+	if (result == LOCATIONS_FOUND && user->n > 0 && folder != NULL)
+		prefer_server_of_scripts(fe, a, buffer_bytes(user), buffer_bytes(&name), place, folder);
 	if ((result == LOCATIONS_NONE || result == LOCATIONS_UNKNOWN) && user->n > 0) {
 		buffer_clear(&name);
 		names_inbox(&n, buffer_bytes(user), &name);
@@ -58,40 +80,52 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 	return result;
 }
 
-static enum locations_result find_place(struct frontend *fe, struct arena *a, struct bytes address, struct place *place)
+static enum locations_result find_place(struct frontend *fe, struct arena *a, struct bytes address, struct place *place,
+                                        struct buffer *folder)
 {
 	struct buffer user = { 0 };
-	enum locations_result result = find_server(fe, a, address, false, &user, place);
+	enum locations_result result = find_server(fe, a, address, false, &user, place, folder);
 
 	if ((result == LOCATIONS_NONE || result == LOCATIONS_UNKNOWN) &&
 	    config_switch(fe->config, "lmtp_downcase_rcpt"))
-		result = find_server(fe, a, address, true, &user, place);
+		result = find_server(fe, a, address, true, &user, place, folder);
 	buffer_fini(&user);
 	return result;
+}
+
+static void set_route(struct fe_recipient *r, const struct place *place, const struct buffer *folder)
+{
+	(void)snprintf(r->server, sizeof(r->server), "%s", place->server);
+	free(r->folder);
+	r->folder = folder->n > 0 ? bytes_to_str(buffer_bytes(folder)) : NULL;
 }
 
 void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r)
 {
 	struct arena a = { 0 };
+	struct buffer folder = { 0 };
 	struct place place;
 
-	if (find_place(fe, &a, bytes_of(r->address), &place) == LOCATIONS_FOUND && place.is_active &&
-	    place.location.n > 0)
-		(void)snprintf(r->server, sizeof(r->server), "%s", place.server);
+	if (find_place(fe, &a, bytes_of(r->address), &place, r->is_unfiltered ? NULL : &folder) == LOCATIONS_FOUND &&
+	    place.is_active && place.location.n > 0)
+		set_route(r, &place, &folder);
+	buffer_fini(&folder);
 	arena_fini(&a);
 }
 
-enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, char server_r[LOCATIONS_SERVER_MAX])
+enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, struct fe_recipient *r)
 {
 	struct arena a = { 0 };
+	struct buffer folder = { 0 };
 	struct place place;
-	enum locations_result result = find_place(fe, &a, address, &place);
+	enum locations_result result = find_place(fe, &a, address, &place, &folder);
 
 	/* One that is only reserved is being made, or moved. */
 	if (result == LOCATIONS_FOUND && !place.is_active)
 		result = LOCATIONS_FAILED;
 	if (result == LOCATIONS_FOUND)
-		(void)snprintf(server_r, LOCATIONS_SERVER_MAX, "%s", place.server);
+		set_route(r, &place, &folder);
+	buffer_fini(&folder);
 	arena_fini(&a);
 	return result;
 }

@@ -74,8 +74,10 @@ static void reply_final(struct fe_lmtp *s, const char *text)
 
 static void reset(struct fe_lmtp *s)
 {
-	for (size_t i = 0; i < s->rcpt_count; i++)
+	for (size_t i = 0; i < s->rcpt_count; i++) {
 		free(s->rcpts[i].address);
+		free(s->rcpts[i].folder);
+	}
 	free(s->rcpts);
 	s->rcpts = NULL;
 	s->rcpt_count = s->rcpt_cap = 0;
@@ -240,8 +242,7 @@ static void end_of_data(struct fe_lmtp *s)
 static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct fe_lmtp *s = session_of(line);
-	char server[LOCATIONS_SERVER_MAX];
-	struct fe_recipient *r;
+	struct fe_recipient r = { .ignores_quota = cmd->ignores_quota };
 	enum locations_result result;
 
 	if (!s->has_mail) {
@@ -250,7 +251,7 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		reply(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
 	} else if (!locations_is_ready(fe_of(s)->locations)) {
 		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox list is not there yet");
-	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, server)) == LOCATIONS_NONE) {
+	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, &r)) == LOCATIONS_NONE) {
 		give_verdict(s, cmd->address, "", "550 5.1.1 no such mailbox");
 	} else if (result == LOCATIONS_UNKNOWN) {
 		give_verdict(s, cmd->address, "", "451 4.3.0 that mailbox is not known now, try again later");
@@ -261,10 +262,8 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 			s->rcpt_cap = s->rcpt_cap == 0 ? 4 : s->rcpt_cap * 2;
 			s->rcpts = must_realloc(s->rcpts, s->rcpt_cap, sizeof(*s->rcpts));
 		}
-		r = &s->rcpts[s->rcpt_count++];
-		*r = (struct fe_recipient){ .address = bytes_to_str(cmd->address),
-			                    .ignores_quota = cmd->ignores_quota };
-		memcpy(r->server, server, sizeof(r->server));
+		r.address = bytes_to_str(cmd->address);
+		s->rcpts[s->rcpt_count++] = r;
 		reply(s, "250 2.1.5 ok");
 	}
 }

@@ -169,8 +169,9 @@ struct append_decision {
 	size_t filing_count;
 	const struct append_memory {
 		struct bytes key;
-		int64_t until; /* seconds since 1970 UTC */
-		bool is_new;   /* the scripts have counted on its not being remembered */
+		int64_t until;   /* seconds since 1970 UTC */
+		bool is_new;     /* the scripts have counted on its not being remembered */
+		bool may_repeat; /* no conflict with another decision of the same intent */
 	} * memories;
 	size_t memory_count;
 };

@@ -61,8 +61,8 @@ enum store_result memories_decide(struct store *s, const struct append_decision 
 
 		if (r == KV_FAILED)
 			return STORE_FAILED;
-		if (m->is_new &&
-		    ((r == KV_OK && memory_holds(value, e->time)) || is_being_remembered(e, d->inbox, m->key)))
+		if (m->is_new && ((r == KV_OK && memory_holds(value, e->time)) ||
+		                  (!m->may_repeat && is_being_remembered(e, d->inbox, m->key))))
 			return STORE_CONFLICT;
 		forget_behind(s->turn.txn, m->key, e, a, d);
 	}

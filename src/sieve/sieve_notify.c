@@ -121,7 +121,7 @@ static struct bytes default_notice(struct sieve_state *r)
 	return sieve_settle(r, &b);
 }
 
-static struct bytes compose_notice(struct sieve_state *r, const struct sieve_node *n, const struct mailto *m)
+static struct bytes compose_notification(struct sieve_state *r, const struct sieve_node *n, const struct mailto *m)
 {
 	struct bytes importance = sieve_tag_string(r, n, TAG_IMPORTANCE);
 	struct buffer b = { 0 };
@@ -157,7 +157,7 @@ static bool add_notice(struct sieve_state *r, const struct sieve_node *n, const 
 		notice.sender = r->in->address;
 	notice.recipients = m->recipients;
 	notice.recipient_count = m->count;
-	notice.text = compose_notice(r, n, m);
+	notice.text = compose_notification(r, n, m);
 	return sieve_act_with_copy(r, n, notice);
 }
 

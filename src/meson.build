@@ -27,7 +27,7 @@ layer_uses = {
   'groups': ['base', 'imap'],
   'login': ['base', 'imap', 'net', 'auth', 'groups'],
   'session': ['base', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
-  'store': ['base', 'mime', 'imap', 'kv', 'grants'],
+  'store': ['base', 'mime', 'imap', 'csync', 'kv', 'grants'],
   'peer': ['base', 'imap', 'mupdate', 'net', 'auth'],
   'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'login', 'session', 'peer', 'admin'],
   'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],

@@ -167,7 +167,7 @@ static bool adopt_name(struct receiver *r, struct bytes text)
 		return false;
 	if ((!c.is_adopted || c.is_untold) && !(take_root_over(r, name_root(name)) && copy_find(r, name, &c)))
 		return false;
-	if (name_is_of_scripts(name) || names_is_deleted(name, NULL, NULL))
+	if (copy_is_of_scripts(r, &c) || names_is_deleted(name, NULL, NULL))
 		return clear_listing(r, name);
 	if (c.is_live)
 		return c.is_adopted || receiver_tell(r, MEMBER_ACTIVATE, &c);

@@ -15,17 +15,21 @@ static void say_mailbox_head(struct receiver *r, struct bytes name, const struct
 	head_say(r, "MAILBOX", text);
 }
 
+/* An earlier version may have stored the mailbox of scripts as mail. If it is not reported, the scripts are sent again.
+ */
 static void say_copy(struct receiver *r, const struct copy *c)
 {
-	if (!c->is_spoiled)
+	enum mailbox_type type;
+
+	(void)mailbox_type_from_cyrus(csync_get_text(c->head, "MBOXTYPE"), &type);
+	if (!c->is_spoiled && type != MAILBOX_SIEVE)
 		say_mailbox_head(r, c->name, c->head);
 }
 
 static void say_script_mailbox(struct receiver *r, const struct copy *inbox)
 {
 	if (!inbox->is_spoiled)
-		say_mailbox_head(r, bytes_of(arena_printf(&r->arena, "%.*s.#sieve", BYTES_FMT(inbox->name))),
-		                 head_of(r, inbox->id, COPY_SIEVE_HEAD));
+		say_mailbox_head(r, script_mailbox_name(r, inbox), head_of(r, inbox->id, COPY_SIEVE_HEAD));
 }
 
 bool receive_get_meta(struct receiver *r, const struct csync_value *arg)
@@ -83,10 +87,11 @@ bool receive_get_mailboxes(struct receiver *r, const struct csync_value *arg)
 
 	for (const struct csync_value *v = arg->first; v != NULL && r->code == NULL && copy_open(r, v->text, &c);
 	     v = v->next) {
-		if (!name_is_of_scripts(c.name))
-			say_copy(r, &c);
-		else if (!names_is_deleted(c.name, NULL, NULL) && copy_find(r, name_root(c.name), &c))
-			say_script_mailbox(r, &c);
+		struct copy inbox;
+
+		say_copy(r, &c);
+		if (copy_find(r, name_root(c.name), &inbox) && bytes_equal(c.name, script_mailbox_name(r, &inbox)))
+			say_script_mailbox(r, &inbox);
 	}
 	return r->code == NULL;
 }

@@ -12,6 +12,7 @@ struct push {
 	struct receiver *r;
 	const struct csync_value *head;
 	struct copy copy;
+	enum mailbox_type type;
 	struct intent_import batch;
 	uint32_t last_uid;
 	size_t added, with_nul, with_odd_keywords;
@@ -70,6 +71,17 @@ static bool is_pushed_acl(struct bytes acl)
 	return acl.n <= MAILBOX_ACL_MAX;
 }
 
+static bool read_push_type(struct push *p)
+{
+	const struct bytes letters = csync_get_text(p->head, "MBOXTYPE");
+
+	if (!mailbox_type_from_cyrus(letters, &p->type) ||
+	    (p->type != MAILBOX_MAIL && names_is_user_root(p->copy.name)))
+		return receiver_refuse(p->r, NO_BAD, "%.*s: its MBOXTYPE is unknown, or not that of an INBOX: %.*s",
+		                       BYTES_FMT(p->copy.name), BYTES_FMT(letters));
+	return true;
+}
+
 static bool read_push_head(struct push *p)
 {
 	uint64_t validity, last, modseq;
@@ -86,7 +98,7 @@ static bool read_push_head(struct push *p)
 	p->batch.uidvalidity = (uint32_t)validity;
 	p->batch.highestmodseq = modseq > 0 ? modseq : 1;
 	p->last_uid = (uint32_t)last;
-	return receive_unique_id(p->r, p->head, &p->batch.object_id);
+	return read_push_type(p) && receive_unique_id(p->r, p->head, &p->batch.object_id);
 }
 
 /* A user stays on one partition, where his quota counts. */
@@ -139,13 +151,13 @@ static bool claim_unique_id(struct push *p)
 	return receive_note_id(p->r, p->batch.object_id, p->copy.name);
 }
 
-static bool add_push_metadata(struct receiver *r, const struct csync_value *head, bool is_set, struct change_list *to)
+static bool add_push_metadata(struct push *p, const struct csync_value *head, bool is_set, struct change_list *to)
 {
 	if (head_has_letter(head, "OPTIONS", 'S'))
 		change_add(to, BYTES_NONE, BYTES_LIT("/shared/vendor/cmu/cyrus-imapd/sharedseen"),
 		           bytes_of(is_set ? "true" : ""));
 	for (const struct csync_value *v = csync_at(csync_get(head, "ANNOTATIONS"), 0); v != NULL; v = v->next) {
-		if (!receive_metadata(r, v, is_set, to))
+		if (!receive_metadata(p->r, v, p->type, is_set, to))
 			return false;
 	}
 	return true;
@@ -155,13 +167,22 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 {
 	const char *uidl = head_has_letter(p->head, "OPTIONS", 'P') ? config_string(p->r->backend->cfg, "uidl_format")
 	                                                            : "uidonly";
+	/* See struct type_repair. */
+	const bool has_own_mail = p->copy.is_live && mailbox_is_mail(p->copy.acl) &&
+	                          p->copy.uidnext > p->copy.last_uid + 1;
+	struct buffer acl = { 0 };
 
 	/* Rights that were changed here stay until the source changes its own. */
 	if (p->copy.is_live && p->copy.head != NULL && bytes_equal(csync_get_text(p->copy.head, "ACL"), p->batch.acl))
 		p->batch.acl = p->copy.acl;
+	if (has_own_mail && p->type != MAILBOX_MAIL)
+		acl_set(&acl, p->batch.acl, BYTES_LIT("anyone"), 0);
+	else
+		acl_write_typed(&acl, p->type, p->batch.acl);
+	p->batch.acl = receiver_keep(p->r, &acl);
 	if (names_is_user_root(p->copy.name))
 		change_note(to, IMPORT_UIDL, bytes_of(uidl));
-	return add_push_metadata(p->r, p->copy.head, false, to) && add_push_metadata(p->r, p->head, true, to);
+	return add_push_metadata(p, p->copy.head, false, to) && add_push_metadata(p, p->head, true, to);
 }
 
 static bool fill_batch(struct push *p, struct arena *a)
@@ -211,7 +232,7 @@ static bool push_batch(struct push *p, const struct change_list *settings)
 
 static void log_push(const struct push *p)
 {
-	const struct bytes name = p->copy.name, type = csync_get_text(p->head, "MBOXTYPE");
+	const struct bytes name = p->copy.name;
 	struct arena *a = &p->r->arena;
 
 	log_event(LOG_INFO, "csync.mailbox.received", LOG_BYTES("mbox", name), LOG_U64("messages", p->added));
@@ -221,8 +242,6 @@ static void log_push(const struct push *p)
 		(void)receiver_warn(name,
 		                    arena_printf(a, "%zu messages have keywords that are kept in " IMPORT_KEYWORDS,
 		                                 p->with_odd_keywords));
-	if (p->copy.head == NULL && type.n > 0 && !bytes_equal_str(type, "e"))
-		(void)receiver_warn(name, "it is no mail folder at the source, and becomes one");
 	if (p->copy.head == NULL && head_number(p->head, "POP3_SHOW_AFTER") > 0)
 		(void)receiver_warn(name, "pop3showafter is not kept: POP3 shows all messages");
 }
@@ -237,7 +256,9 @@ static bool end_mailbox_push(struct push *p)
 	    !receive_readers(r, &now, (uint32_t)head_number(p->copy.head, "LAST_UID")))
 		return false;
 	if (now.is_live && !names_is_deleted(now.name, NULL, NULL) &&
-	    !bytes_equal(now.acl, csync_get_text(p->copy.head, "ACL")) && !receiver_tell(r, MEMBER_ACTIVATE, &now))
+	    (!bytes_equal(now.acl, p->copy.acl) ||
+	     !bytes_equal(acl_entries(now.acl), csync_get_text(p->copy.head, "ACL"))) &&
+	    !receiver_tell(r, MEMBER_ACTIVATE, &now))
 		return false;
 	log_push(p);
 	change_note(&notes, COPY_HEAD, head_text(r, p->head, NULL, BYTES_NONE));
@@ -255,7 +276,7 @@ bool receive_mailbox(struct receiver *r, const struct csync_value *arg)
 		return true;
 	if (!copy_open(r, name, &p.copy) || !receive_name(r, name, &name) || !read_push_head(&p))
 		return false;
-	if (name_is_of_scripts(name))
+	if (p.type == MAILBOX_SIEVE)
 		return receive_script_mailbox(r, name, arg);
 	if (!place_push(&p) || !make_way(&p) || !head_follows(r, name, arg, p.copy.head, &p.batch.is_complete_list) ||
 	    !claim_unique_id(&p) || !plan_push_settings(&p, &settings))

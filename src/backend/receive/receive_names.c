@@ -47,12 +47,6 @@ struct bytes name_root(struct bytes name)
 	return name;
 }
 
-bool name_is_of_scripts(struct bytes name)
-{
-	(void)names_is_deleted(name, &name, NULL);
-	return bytes_equal_str(bytes_from(name, name_root(name).n), ".#sieve");
-}
-
 /* An administrator would mean a domain by an '@' in a folder's name, but its owner can give it. */
 static struct bytes name_without_at(struct receiver *r, struct bytes name)
 {

@@ -60,13 +60,12 @@ static bool add_annotation(struct receiver *r, const struct csync_value *map, st
 	return true;
 }
 
-bool receive_metadata(struct receiver *r, const struct csync_value *map, bool is_set, struct change_list *to)
+bool receive_metadata(struct receiver *r, const struct csync_value *map, enum mailbox_type type, bool is_set,
+                      struct change_list *to)
 {
 	struct buffer name = { 0 };
 
-	buffer_add_str(&name, csync_get_text(map, "USERID").n > 0 ? "/private" : "/shared");
-	buffer_add(&name, csync_get_text(map, "ENTRY"));
-	bytes_lower(name.p, buffer_bytes(&name));
+	imported_entry_name(type, csync_get_text(map, "USERID"), csync_get_text(map, "ENTRY"), &name);
 	return add_annotation(r, map, receiver_keep(r, &name), is_set, to);
 }
 

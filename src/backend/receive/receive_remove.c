@@ -78,7 +78,8 @@ bool receive_rename(struct receiver *r, const struct csync_value *arg)
 	if (!receive_name(r, given, &to) || !hold_root(r, name_root(to)) ||
 	    !copy_open(r, csync_get_text(arg, "OLDMBOXNAME"), &c))
 		return false;
-	if (name_is_of_scripts(c.name))
+	/* When a user is renamed, the INBOX may already have its new name. */
+	if (copy_is_of_scripts(r, &c) || (c.id == 0 && copy_is_of_scripts(r, &(struct copy){ .name = to })))
 		return receive_unmailbox(r, csync_get(arg, "OLDMBOXNAME"));
 	if (!copy_check_pushed(r, &c))
 		return false;
@@ -115,7 +116,7 @@ bool receive_unmailbox(struct receiver *r, const struct csync_value *arg)
 
 	if (!copy_open(r, arg->kind == CSYNC_MAP ? csync_get_text(arg, "MBOXNAME") : arg->text, &c))
 		return false;
-	if (!name_is_of_scripts(c.name))
+	if (!copy_is_of_scripts(r, &c))
 		return remove_copy(r, &c);
 	change_note(&notes, COPY_SIEVE_HEAD, BYTES_NONE);
 	return copy_find(r, name_root(c.name), &c) && (c.id == 0 || copy_set(r, &c, &notes));

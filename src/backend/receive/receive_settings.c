@@ -127,7 +127,8 @@ static bool set_pushed_annotation(struct receiver *r, const struct csync_value *
 	struct change_list changes = { .arena = &r->arena };
 	struct copy c;
 
-	if (!copy_open(r, csync_get_text(map, "MBOXNAME"), &c) || !receive_metadata(r, map, is_set, &changes))
+	if (!copy_open(r, csync_get_text(map, "MBOXNAME"), &c) ||
+	    !receive_metadata(r, map, mailbox_type_of(c.acl), is_set, &changes))
 		return false;
 	if (c.name.n == 0)
 		return copy_set(r, NULL, &changes);

@@ -1,6 +1,6 @@
-/* receive_sieve.c - Sieve scripts come as files, or as the messages of a mailbox "#sieve", which is not kept. Each that
- * was sent has an attribute of IMPORT_USER with its key, which holds its UID there, or 0. Other scripts are left alone.
- */
+/* receive_sieve.c - Sieve scripts come as files, or as the messages of a mailbox of their own type, which is not kept.
+ * Each that was sent has an attribute of IMPORT_USER with its key, which holds its UID there, or 0. Other scripts are
+ * left alone. */
 #include "receiver_private.h"
 
 #include "imap_flags.h"
@@ -166,6 +166,23 @@ void receive_say_scripts(struct receiver *r, const struct copy *inbox)
 
 /* ---- as a mailbox ---- */
 
+struct bytes script_mailbox_name(struct receiver *r, const struct copy *inbox)
+{
+	const struct bytes sent = csync_get_text(head_of(r, inbox->id, COPY_SIEVE_HEAD), "MBOXNAME");
+	const struct bytes below = sent.n > 0 ? bytes_from(sent, name_root(sent).n) : BYTES_LIT(".#sieve");
+
+	return bytes_of(arena_printf(&r->arena, "%.*s%.*s", BYTES_FMT(inbox->name), BYTES_FMT(below)));
+}
+
+bool copy_is_of_scripts(struct receiver *r, const struct copy *c)
+{
+	struct bytes name = c->name;
+	struct copy inbox;
+
+	(void)names_is_deleted(name, &name, NULL);
+	return c->id == 0 && copy_find(r, name_root(name), &inbox) && bytes_equal(name, script_mailbox_name(r, &inbox));
+}
+
 struct script_push {
 	struct receiver *r;
 	struct copy inbox;
@@ -252,6 +269,8 @@ bool receive_script_mailbox(struct receiver *r, struct bytes name, const struct 
 
 	if (names_is_deleted(name, NULL, NULL))
 		return true;
+	if (!names_is_user_root(name_root(name)))
+		return receiver_refuse(r, NO_BAD, "%.*s: a mailbox of scripts must belong to a user", BYTES_FMT(name));
 	if (!copy_find(r, name_root(name), &p.inbox) || !copy_check_pushed(r, &p.inbox))
 		return false;
 	old = head_of(r, p.inbox.id, COPY_SIEVE_HEAD);

@@ -11,6 +11,7 @@
 #include "csync_read.h"
 #include "csync_write.h"
 #include "import.h"
+#include "imported_type.h"
 #include "receiver.h"
 #include "spool.h"
 
@@ -24,7 +25,7 @@
 #define NO_FAILED "IMAP_IOERROR"
 
 /* Attributes of IMPORT_USER: what the last complete push has said of a mailbox; of its user's mailbox of scripts. */
-#define COPY_HEAD "head"
+#define COPY_HEAD IMPORT_HEAD
 #define COPY_SIEVE_HEAD "sieve-head"
 
 struct receiver {
@@ -120,7 +121,6 @@ struct bytes name_of_standby(struct receiver *r, struct bytes name);
 struct bytes name_root(struct bytes name);
 /* Empty if TEXT is no name. Unless HAS_DOMAIN, an '@' belongs to a folder's name: Cyrus writes both alike. */
 struct bytes name_from_external(struct receiver *r, struct bytes text, bool has_domain);
-bool name_is_of_scripts(struct bytes name);
 bool receive_name(struct receiver *r, struct bytes text, struct bytes *name_r);
 bool receive_user(struct receiver *r, struct bytes user, struct bytes *inbox_r);
 bool receive_unique_id(struct receiver *r, const struct csync_value *map, struct bytes *id_r);
@@ -172,8 +172,9 @@ receive_fn receive_get_user, receive_get_meta, receive_get_mailboxes, receive_ge
 /* receive_record.c */
 /* The record at hand, with its message if that was sent; all lives in A. */
 bool receive_record(struct receiver *r, struct arena *a, struct import_message *p_r);
-/* Add an annotation of a mailbox or the server; unless IS_SET its removal. */
-bool receive_metadata(struct receiver *r, const struct csync_value *map, bool is_set, struct change_list *to);
+/* Add an annotation of a mailbox of TYPE, or of the server; unless IS_SET its removal. */
+bool receive_metadata(struct receiver *r, const struct csync_value *map, enum mailbox_type type, bool is_set,
+                      struct change_list *to);
 
 /* receive_mailbox.c */
 receive_fn receive_message, receive_reserve, receive_mailbox;
@@ -202,6 +203,10 @@ void receive_say_seen(struct receiver *r, struct bytes user);
 
 /* receive_sieve.c */
 receive_fn receive_sieve, receive_unsieve, receive_activate, receive_unactivate;
+/* The name of the mailbox in which the sender keeps the scripts of INBOX: as it was last sent, or else the default. */
+struct bytes script_mailbox_name(struct receiver *r, const struct copy *inbox);
+/* Whether C, the result of copy_find(), is missing because it is such a mailbox, possibly a deleted one. */
+bool copy_is_of_scripts(struct receiver *r, const struct copy *c);
 bool receive_script_mailbox(struct receiver *r, struct bytes name, const struct csync_value *head);
 void receive_say_scripts(struct receiver *r, const struct copy *inbox);
 

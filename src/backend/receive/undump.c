@@ -98,6 +98,26 @@ static bool is_any_dump_waiting(const struct receiver *r)
 	return false;
 }
 
+/* Before version 3.6 a dump does not include the type. */
+static bool find_dump_type(struct receiver *r, struct dump *d)
+{
+	const struct spooled *first = NULL;
+	struct bytes start = BYTES_NONE;
+	struct fault why;
+
+	if (d->header.type.n > 0 || names_type_at_cyrus(d->name) == MAILBOX_MAIL)
+		return mailbox_type_from_cyrus(d->header.type, &d->type) || dump_refuse(r, d, "its type is unknown");
+	for (size_t i = 0; first == NULL && i < d->index.count; i++) {
+		const char *file = arena_printf(&d->arena, "%u.", d->index.records[i].uid);
+
+		first = spool_find(&r->spool, bytes_of(map_get(&d->files, bytes_of(file))));
+	}
+	if (first != NULL && !spool_read(&r->spool, first, &d->arena, &start, &why))
+		return receiver_refuse(r, NO_FAILED, "%s", why.what);
+	d->type = imported_type_guess(d->name, start);
+	return true;
+}
+
 /* Scripts are stored in the INBOX, and an old index needs the seen file that comes with it. */
 static bool store_dump_or_wait(struct receiver *r, struct dump *d)
 {
@@ -106,7 +126,7 @@ static bool store_dump_or_wait(struct receiver *r, struct dump *d)
 	if (names_is_user_root(d->name))
 		return dump_store_user(r, d);
 	d->is_waiting = inbox != NULL && names_is_user_root(inbox->name) && !inbox->has_come &&
-	                (name_is_of_scripts(d->name) || d->index.version < CYRUS_HAS_SEEN);
+	                (d->type == MAILBOX_SIEVE || d->index.version < CYRUS_HAS_SEEN);
 	return d->is_waiting || dump_store(r, d, NULL);
 }
 
@@ -120,7 +140,7 @@ bool receive_undump(struct receiver *r, const struct csync_value *arg)
 	if (d->has_come)
 		return dump_refuse(r, d, "it was sent twice");
 	d->has_come = true;
-	ok = dump_read(r, d) && place_dump(r, d) && store_dump_or_wait(r, d);
+	ok = dump_read(r, d) && find_dump_type(r, d) && place_dump(r, d) && store_dump_or_wait(r, d);
 	if (!d->is_waiting)
 		dump_drop_files(d);
 	if (!is_any_dump_waiting(r))

@@ -11,6 +11,7 @@
 struct dump {
 	struct bytes name, partition; /* in r->dump_arena, as this struct */
 	struct buffer acl;            /* what SETACL has said */
+	enum mailbox_type type;       /* once it has come */
 	bool has_come;
 	bool is_waiting; /* for the INBOX, which comes last */
 	bool is_written; /* the standby copy of that name is this XFER's */

@@ -81,7 +81,7 @@ static const struct csync_value *dump_head(struct receiver *r, struct dump *d)
 	                                   (x->options & CYRUS_OPTION_SHARED_SEEN) != 0 ? "S" : "");
 
 	dump_put_text(a, map, "MBOXNAME", name_for_cyrus(r, d->name));
-	dump_put_text(a, map, "MBOXTYPE", bytes_sub(d->header.type, 0, 1));
+	dump_put_text(a, map, "MBOXTYPE", mailbox_type_for_cyrus(d->type));
 	dump_put_text(a, map, "UNIQUEID", d->header.unique_id);
 	dump_put_text(a, map, "PARTITION", d->partition);
 	dump_put_text(a, map, "ACL", d->header.acl);
@@ -156,15 +156,18 @@ static void warn_of_dump(struct receiver *r, const struct dump *d)
 
 bool dump_store_acl(struct receiver *r, const struct dump *d)
 {
-	struct intent_import in = { .acl = arena_copy(&r->arena, buffer_bytes(&d->acl)), .highestmodseq = 1 };
+	struct intent_import in = { .highestmodseq = 1 };
+	struct buffer acl = { 0 };
 	struct copy c;
 
-	if (d->is_waiting || name_is_of_scripts(d->name))
+	if (d->is_waiting || d->type == MAILBOX_SIEVE)
 		return true;
 	if (!copy_find(r, d->name, &c))
 		return false;
 	if (!d->is_written || c.is_live || c.head == NULL)
 		return dump_refuse(r, d, "its dump has not been stored");
+	acl_write_typed(&acl, d->type, buffer_bytes(&d->acl));
+	in.acl = receiver_keep(r, &acl);
 	in.object_id = c.object_id;
 	in.uidvalidity = c.uidvalidity;
 	in.after = in.last_uid = c.last_uid;

@@ -43,10 +43,22 @@ static bool has_dumped_source(struct dump *inbox, struct bytes bytecode)
 	       NULL;
 }
 
+static bool has_script_dump(struct receiver *r, const struct dump *inbox)
+{
+	struct map_iter it = { 0 };
+	struct bytes name;
+	void *d;
+
+	while (map_next(&r->dumps, &it, &name, &d)) {
+		if (((struct dump *)d)->type == MAILBOX_SIEVE && bytes_equal(name_root(name), inbox->name))
+			return true;
+	}
+	return false;
+}
+
 /* Where Cyrus has a mailbox of scripts, that has their texts and says which is active. */
 static bool store_dumped_scripts(struct receiver *r, struct dump *inbox)
 {
-	const struct bytes mailbox = bytes_of(arena_printf(&r->arena, "%.*s.#sieve", BYTES_FMT(inbox->name)));
 	const struct csync_value *active = NULL;
 	struct map_iter it = { 0 };
 	struct bytes name, text;
@@ -59,7 +71,7 @@ static bool store_dumped_scripts(struct receiver *r, struct dump *inbox)
 		if (!bytes_starts(name, BYTES_LIT("SIEVE")))
 			continue;
 		if (bytes_ends(file, BYTES_LIT(".bc")) && !has_dumped_source(inbox, file)) {
-			if (map_get(&r->dumps, mailbox) != NULL)
+			if (has_script_dump(r, inbox))
 				continue;
 			return dump_refuse(r, inbox,
 			                   arena_printf(&r->arena, "the script %.*s came without its text",

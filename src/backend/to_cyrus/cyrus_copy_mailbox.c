@@ -190,7 +190,9 @@ static void apply_local_mailbox(struct cyrus_copy *c, struct copied_mailbox *k, 
 	csync_put_text(&c->w, "UNIQUEID", k->unique_id);
 	csync_put_text(&c->w, "MBOXNAME", k->name);
 	csync_put_text(&c->w, "PARTITION", c->partition);
-	csync_put_text(&c->w, "ACL", k->acl);
+	if (!mailbox_is_mail(k->acl))
+		csync_put_text(&c->w, "MBOXTYPE", mailbox_type_for_cyrus(mailbox_type_of(k->acl)));
+	csync_put_text(&c->w, "ACL", acl_entries(k->acl));
 	csync_put_number(&c->w, "UIDVALIDITY", k->uidvalidity);
 	csync_put_number(&c->w, "LAST_UID", k->last_uid);
 	csync_put_number(&c->w, "RECENTUID", k->last_uid);
@@ -276,7 +278,7 @@ bool cyrus_send_mailboxes(struct cyrus_copy *c)
 	if (store_view_mailbox_by_id(c->view, k->id, &m, &c->why) != STORE_OK) {
 		c->at++; /* the next pass removes it */
 	} else if (!k->is_created) {
-		if (cyrus_fits_name(k->name, &c->why))
+		if (cyrus_fits_name(k->name, mailbox_type_of(k->acl), &c->why))
 			create_at_cyrus(c, k, &m);
 	} else if (k->state == COPIED_RECORDS) {
 		send_some_changes(c, k, &m);

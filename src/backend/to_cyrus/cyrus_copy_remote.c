@@ -5,6 +5,7 @@
 
 struct remote_mailbox {
 	struct bytes unique_id;
+	enum mailbox_type type;
 	uint64_t last_uid, uidvalidity, modseq, appended;
 };
 
@@ -13,8 +14,9 @@ static void note_remote_mailbox(struct cyrus_copy *c, const struct csync_value *
 	const struct bytes type = csync_get_text(map, "MBOXTYPE");
 	struct remote_mailbox *r = arena_zalloc(&c->heard, sizeof(*r));
 
-	/* Calendars, and mere levels of names, are not ours to touch. */
-	if (type.n > 0 && !bytes_equal_str(type, "e"))
+	/* Cyrus maintains the mailbox of scripts, levels without a mailbox, and tombstones itself. */
+	if (!mailbox_type_from_cyrus(type, &r->type) || r->type == MAILBOX_SIEVE || bytes_find(type, 'i') < type.n ||
+	    bytes_find(type, 'd') < type.n)
 		return;
 	r->unique_id = arena_copy(&c->heard, csync_get_text(map, "UNIQUEID"));
 	if (!csync_get_number(map, "LAST_UID", UINT32_MAX, &r->last_uid) ||
@@ -110,6 +112,14 @@ static bool is_deleted_at_cyrus(struct bytes name)
 	return bytes_starts(bytes_from(name, domain < name.n ? domain + 1 : 0), BYTES_LIT("DELETED."));
 }
 
+static bool has_own_mailbox(const struct cyrus_copy *c, struct bytes name)
+{
+	struct mailbox m;
+	struct fault why;
+
+	return store_view_mailbox(c->view, name, &m, &why) == STORE_OK;
+}
+
 /* IDS: the mailboxes here by their unique ids. */
 static void remove_if_copy(struct cyrus_copy *c, const struct map *ids, struct bytes name,
                            const struct remote_mailbox *r)
@@ -118,7 +128,8 @@ static void remove_if_copy(struct cyrus_copy *c, const struct map *ids, struct b
 	const bool is_copy = r->last_uid == 0 || r->appended == CYRUS_UNTOUCHED ||
 	                     (k != NULL && r->last_uid < k->uidnext);
 
-	if (k == NULL && !cyrus_in_tree(c, name))
+	/* Cyrus's HTTP server creates calendars automatically. Only those that are in the way matter. */
+	if (k == NULL && (!cyrus_in_tree(c, name) || (r->type != MAILBOX_MAIL && !has_own_mailbox(c, name))))
 		return;
 	if (is_copy && (cyrus_in_tree(c, name) || is_deleted_at_cyrus(name)))
 		cyrus_remove_mailbox(c, name);
@@ -162,7 +173,8 @@ bool cyrus_compare(struct cyrus_copy *c)
 
 		if (r == NULL || store_view_mailbox_by_id(c->view, k->id, &m, &c->why) != STORE_OK ||
 		    m.exists != k->exists || r->last_uid + 1 != m.uidnext || r->uidvalidity != m.uidvalidity ||
-		    r->modseq < m.highestmodseq || !bytes_equal(r->unique_id, k->unique_id))
+		    r->modseq < m.highestmodseq || !bytes_equal(r->unique_id, k->unique_id) ||
+		    r->type != mailbox_type_of(k->acl))
 			(void)fault_set(&c->why, FAULT_TRANSIENT, "Cyrus's copy of %.*s differs", BYTES_FMT(k->name));
 	}
 	return true;

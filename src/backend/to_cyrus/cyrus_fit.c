@@ -55,10 +55,10 @@ static void fit_attribute(void *arg, const struct attribute *of)
 	f->empty_values += bytes_starts(of->name, BYTES_LIT("/")) && of->value.n == 0;
 }
 
-bool cyrus_fits_name(struct bytes name, struct fault *why)
+bool cyrus_fits_name(struct bytes name, enum mailbox_type type, struct fault *why)
 {
 	bool fits = bytes_is_ascii(name) && name.p[0] != '$' && name.p[0] != '~' &&
-	            names_type_at_cyrus(name) == MAILBOX_MAIL;
+	            (type != MAILBOX_MAIL || names_type_at_cyrus(name) == MAILBOX_MAIL);
 
 	for (size_t i = 0; i < CYRUS_LACKS_CHARACTERS.n; i++)
 		fits = fits && bytes_find(name, CYRUS_LACKS_CHARACTERS.p[i]) == name.n;
@@ -84,14 +84,15 @@ static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 	struct fault why;
 	struct quota q;
 
-	if (!cyrus_fits_name(m->name, &why))
+	if (!cyrus_fits_name(m->name, mailbox_type_of(m->acl), &why))
 		f->fn(f->arg, true, why.what);
 	if (store_view_quota(f->view, m->name, &q, &why) == STORE_OK) {
 		for (size_t i = 0; i < QUOTA_RESOURCES; i++)
 			f->high_limits += q.limits.limit[i] > UINT32_MAX;
 	}
 	f->kept += store_view_count_kept(f->view, m->id);
-	f->open_to_many += m->unseen < m->exists && is_open_to_many(m->acl) && !store_view_shares_seen(f->view, m->id);
+	f->open_to_many += m->unseen < m->exists && mailbox_is_mail(m->acl) && is_open_to_many(m->acl) &&
+	                   !store_view_shares_seen(f->view, m->id);
 	store_view_each_attribute(f->view, m->id, 0, fit_attribute, f);
 	for (store_view_messages(f->view, m->id, 1, &it); view_messages_next(&it, &msg);) {
 		f->odd_dates += cyrus_time(msg.internaldate) != msg.internaldate;

@@ -10,7 +10,7 @@ typedef void cyrus_misfit_fn(void *arg, bool refuses, const char *text);
 bool cyrus_fit_check(const struct backend *b, struct bytes root, cyrus_misfit_fn *fn, void *arg, struct fault *why);
 
 /* False with WHY (FAULT_CLIENT). */
-bool cyrus_fits_name(struct bytes internal, struct fault *why);
+bool cyrus_fits_name(struct bytes internal, enum mailbox_type type, struct fault *why);
 bool cyrus_fits_script(struct bytes name, struct bytes text, struct fault *why);
 /* The nearest time that Cyrus keeps. */
 uint32_t cyrus_time(int64_t seconds);

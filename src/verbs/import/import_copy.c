@@ -1,6 +1,6 @@
-/* import_copy.c - fetch messages and store them, a batch at a time. The source's sizes are never asked for, as Exchange
- * estimates them: a batch is stored as soon as enough bytes have arrived. What a FETCH of many has not brought is asked
- * for one by one, over a new connection if the source has ended the old one. */
+/* import_copy.c - store the messages that the source fetches, a batch at a time. A batch is stored as soon as enough
+ * bytes have arrived. UIDs can only be kept in ascending order, so no message is stored ahead of one that may still
+ * come. */
 #include <stdlib.h>
 
 #include <openssl/sha.h>
@@ -9,20 +9,9 @@
 
 #include "base64.h"
 #include "clock.h"
-#include "imap_date.h"
 
 #define BATCH_BYTES (8u << 20)
-#define SILENCES_MAX 3
 #define CONTENT_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
-
-struct copy_batch {
-	struct import_pass *pass;
-	struct arena arena; /* of the bodies */
-	struct import_body bodies[IMPORT_AT_A_TIME];
-	size_t count, bytes;
-	bool has_failed; /* at the backend */
-	bool was_listed; /* the last command had a FETCH response */
-};
 
 static const char *content_id(struct arena *a, struct bytes text)
 {
@@ -75,6 +64,12 @@ static void report_message(struct import_pass *p, const struct source_message *m
 	import_problem(p->user, p->folder);
 }
 
+void import_batch_reject(struct import_batch *b, struct source_message *m)
+{
+	m->is_fetched = true;
+	report_message(b->pass, m);
+}
+
 /* Append B unless it was pushed, and count it. */
 static bool settle_body(struct import_pass *p, const struct import_body *b)
 {
@@ -98,7 +93,38 @@ static bool settle_body(struct import_pass *p, const struct import_body *b)
 	return true;
 }
 
-static void store_batch(struct copy_batch *c)
+/* A push cannot carry a date before 1970. Such a message is appended when its UID is the next one. */
+static bool store_bodies(struct import_pass *p, const struct import_body *bodies, size_t count)
+{
+	bool ok = count == 0 || p->folder->is_here || import_target_create(p);
+
+	for (size_t at = 0, end; ok && at < count;) {
+		for (end = at; end < count && bodies[end].date >= 0;)
+			end++;
+		if (end > at)
+			ok = import_push_messages(p, bodies + at, end - at);
+		else
+			ok = import_push_counters(p, bodies[end++].message->uid);
+		while (ok && at < end)
+			ok = settle_body(p, &bodies[at++]);
+	}
+	return ok;
+}
+
+/* The bodies are sorted. Those that are dropped have to be fetched again. */
+static void drop_early_bodies(struct import_batch *c)
+{
+	size_t gap = 0;
+
+	while (gap < c->wanted_count && c->wanted[gap]->is_fetched)
+		gap++;
+	while (gap < c->wanted_count && c->count > 0 && c->bodies[c->count - 1].message->uid > c->wanted[gap]->uid) {
+		c->bodies[--c->count].message->is_fetched = false;
+		c->is_blocked = true;
+	}
+}
+
+static void store_batch(struct import_batch *c)
 {
 	struct import_pass *p = c->pass;
 	struct import_body missing[IMPORT_AT_A_TIME];
@@ -106,22 +132,20 @@ static void store_batch(struct copy_batch *c)
 	bool ok = !c->has_failed;
 
 	qsort(c->bodies, c->count, sizeof(c->bodies[0]), compare_bodies);
+	drop_early_bodies(c);
 	for (const struct import_body *b = c->bodies; b < c->bodies + c->count; b++) {
 		bool is_filed = p->folder->kind > IMPORT_FOLDER && map_get(&p->user->filed, bytes_of(b->id)) != NULL;
 
 		if (!adopt_spare(p, b) && !is_filed)
 			missing[count++] = *b;
 	}
-	if (ok && count > 0)
-		ok = (p->folder->is_here || import_target_create(p)) && import_push_messages(p, missing, count);
-	for (size_t i = 0; ok && i < count; i++)
-		ok = settle_body(p, &missing[i]);
+	ok = ok && store_bodies(p, missing, count);
 	c->has_failed = !import_ledger_add(p, c->bodies, c->count) || !ok;
 	c->count = c->bytes = 0;
 	arena_fini(&c->arena);
 }
 
-static struct bytes copy_without_nul(struct copy_batch *c, uint32_t uid, struct bytes text)
+static struct bytes copy_without_nul(struct import_batch *c, uint32_t uid, struct bytes text)
 {
 	uint8_t *copy;
 
@@ -134,26 +158,18 @@ static struct bytes copy_without_nul(struct copy_batch *c, uint32_t uid, struct 
 	return bytes_make(copy, text.n);
 }
 
-static void take_fetched_body(void *arg, uint64_t number, const struct csync_value *word)
+void import_batch_add(struct import_batch *c, struct source_message *m, struct bytes text, const int64_t *date)
 {
-	struct copy_batch *c = arg;
 	struct import_pass *p = c->pass;
-	const struct csync_value *text = import_item(word->next, "BODY[]");
-	struct source_message *m = map_get_u64(&p->messages, import_number(import_item(word->next, "UID"), UINT32_MAX));
-	struct import_body b = { .message = m };
+	struct import_body b = { .message = m, .date = date != NULL ? *date : clock_wall_s() };
 
-	(void)number;
-	c->was_listed |= import_is(word, "FETCH");
-	if (c->has_failed || m == NULL || m->is_fetched || m->flags == NULL || m->old_flags != NULL)
+	import_limit_rate(p->user, text.n);
+	if (c->has_failed || c->is_blocked)
 		return;
-	if (text == NULL || text->kind != CSYNC_TEXT || text->text.n == 0)
-		return;
-	if (!imap_datetime_parse(csync_text(import_item(word->next, "INTERNALDATE")), &b.date)) {
+	if (date == NULL)
 		import_note(p->user, p->folder, "UID %u: has no valid date of arrival, and gets today's", m->uid);
-		b.date = clock_wall_s();
-	}
 	m->is_fetched = true;
-	b.text = copy_without_nul(c, m->uid, text->text);
+	b.text = copy_without_nul(c, m->uid, text);
 	b.id = content_id(&c->arena, b.text);
 	b.guid = import_digest(&c->arena, "SHA1", b.text);
 	c->bodies[c->count++] = b;
@@ -162,80 +178,21 @@ static void take_fetched_body(void *arg, uint64_t number, const struct csync_val
 		store_batch(c);
 }
 
-static bool reopen_source(struct import_pass *p)
-{
-	struct import_user *u = p->user;
-	struct import_status now;
-
-	if (u->source.asker != NULL)
-		return true;
-	if (u->silences >= SILENCES_MAX)
-		return fault_set(&u->why, FAULT_TRANSIENT, "the source has stopped answering");
-	return import_login(u) && import_examine(&u->source, p->folder->source, &now, &u->why) &&
-	       (now.validity == p->source.validity ||
-	        fault_set(&u->why, FAULT_TRANSIENT, "its UIDVALIDITY has changed during the import"));
-}
-
-static bool fetch_bodies(struct copy_batch *c, struct source_message **messages, size_t count, struct fault *why)
-{
-	struct import_user *u = c->pass->user;
-	uint64_t start_ms = clock_mono_ms();
-	bool ok;
-
-	import_link_begin(&u->source, "UID FETCH");
-	for (size_t i = 0; i < count; i++)
-		buffer_addf(&u->source.command, "%c%u", i == 0 ? ' ' : ',', messages[i]->uid);
-	buffer_add_str(&u->source.command, " (UID INTERNALDATE BODY.PEEK[])");
-	ok = import_link_run(&u->source, take_fetched_body, c, why);
-	if (u->source.asker != NULL)
-		u->silences = 0;
-	else if (clock_mono_ms() - start_ms >= (uint64_t)u->job->imap.patience_ms)
-		u->silences++;
-	return ok;
-}
-
-static bool is_expunged_at_source(struct copy_batch *c, uint32_t uid)
-{
-	struct import_link *l = &c->pass->user->source;
-	struct fault ignored;
-
-	c->was_listed = false;
-	import_link_begin(l, "UID FETCH %u (UID FLAGS)", uid);
-	return import_link_run(l, take_fetched_body, c, &ignored) && !c->was_listed;
-}
-
-static void fetch_alone(struct copy_batch *c, struct source_message *m)
-{
-	struct import_user *u = c->pass->user;
-	struct fault why;
-
-	if (fetch_bodies(c, &m, 1, &why))
-		(void)fault_set(&why, FAULT_CLIENT, "%s",
-		                u->source.has_skipped ? "it is larger than maxmessagesize"
-		                                      : "the source gives no content");
-	if (m->is_fetched || c->has_failed || is_expunged_at_source(c, m->uid))
-		return;
-	u->why = why;
-	report_message(c->pass, m);
-}
-
 bool import_copy(struct import_pass *p, struct source_message **messages, size_t count)
 {
-	struct copy_batch c = { .pass = p };
-	struct fault ignored;
+	struct import_batch c = { .pass = p };
 	bool ok = true;
 
 	for (size_t at = 0; ok && at < count; at += IMPORT_AT_A_TIME) {
-		size_t n = count - at < IMPORT_AT_A_TIME ? count - at : IMPORT_AT_A_TIME;
+		struct fault why;
 
-		ok = reopen_source(p);
-		if (ok)
-			(void)fetch_bodies(&c, messages + at, n, &ignored);
-		for (size_t i = at; ok && !c.has_failed && i < at + n; i++) {
-			if (!messages[i]->is_fetched && (ok = reopen_source(p)))
-				fetch_alone(&c, messages[i]);
-		}
+		c.wanted = messages + at;
+		c.wanted_count = count - at < IMPORT_AT_A_TIME ? count - at : IMPORT_AT_A_TIME;
+		ok = p->user->job->source->fetch(&c);
+		why = p->user->why;
 		store_batch(&c);
+		if (!ok && !c.has_failed)
+			p->user->why = why;
 		ok = ok && !c.has_failed;
 	}
 	return ok;

@@ -64,6 +64,15 @@ static bool read_folder_attributes(const struct import_user *u, const struct csy
 	return true;
 }
 
+void import_folders_add(struct import_user *u, struct import_folder f)
+{
+	if (f.kind != IMPORT_INBOX && map_get(&u->job->skipped, bytes_of(f.shown)) != NULL)
+		f.kind = IMPORT_SKIPPED;
+	u->has_views |= f.kind == IMPORT_ALL_VIEW || f.kind == IMPORT_OTHER_VIEW;
+	u->folders = arena_grow(&u->arena, u->folders, u->folder_count, &u->folder_cap, sizeof(f));
+	u->folders[u->folder_count++] = f;
+}
+
 static void add_source_folder(struct folder_listing *l, struct import_folder f, struct bytes name, size_t prefix)
 {
 	struct import_user *u = l->user;
@@ -74,11 +83,7 @@ static void add_source_folder(struct folder_listing *l, struct import_folder f, 
 	f.levels = f.source + prefix;
 	f.shown = arena_str(&u->arena, buffer_bytes(&shown));
 	buffer_fini(&shown);
-	if (f.kind != IMPORT_INBOX && map_get(&u->job->skipped, bytes_of(f.shown)) != NULL)
-		f.kind = IMPORT_SKIPPED;
-	u->has_views |= f.kind == IMPORT_ALL_VIEW || f.kind == IMPORT_OTHER_VIEW;
-	u->folders = arena_grow(&u->arena, u->folders, u->folder_count, &u->folder_cap, sizeof(f));
-	u->folders[u->folder_count++] = f;
+	import_folders_add(u, f);
 	(void)map_put(&l->places, name, (void *)(uintptr_t)u->folder_count);
 }
 
@@ -108,7 +113,7 @@ static bool ask_for_folders(struct folder_listing *l, const char *command, impor
 	struct import_user *u = l->user;
 
 	import_link_begin(&u->source, "%s", command);
-	return import_link_run(&u->source, take, l, &u->why) || fault_context(&u->why, "%s", command);
+	return import_ask(u, take, l, &u->why) || fault_context(&u->why, "%s", command);
 }
 
 bool import_folders_list(struct import_user *u)

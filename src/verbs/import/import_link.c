@@ -164,6 +164,30 @@ static bool send_command_part(struct import_link *l, struct bytes *rest, uint64_
 	return imap_asker_write(l->asker, part, why);
 }
 
+static bool mentions(struct bytes text, const char *lower_case)
+{
+	return bytes_search_lower(text, bytes_of(lower_case)) < text.n;
+}
+
+/* Microsoft 365 sends "Request is throttled. Suggested Backoff Time: N milliseconds", Gmail a response code. The import
+ * stores nothing at the source, so OVERQUOTA can only mean a limit on downloads. */
+static void note_pause(struct import_link *l, const struct imap_response *r)
+{
+	const struct bytes label = BYTES_LIT("backoff time:");
+	struct bytes behind = bytes_from(r->rest, bytes_search_lower(r->rest, label) + label.n), number;
+
+	if (!l->is_source || !words_have(BYTES_LIT("NO BAD BYE"), r->word))
+		return;
+	if (words_next(&behind, &number))
+		(void)bytes_to_u64(number, INT64_MAX, &l->pause_ms);
+	if (l->pause_ms > 0 || words_have(BYTES_LIT("THROTTLED OVERQUOTA"), r->code) ||
+	    mentions(r->rest, "request is throttled") || mentions(r->rest, "bandwidth limits"))
+		l->pause = IMPORT_THROTTLED;
+	else if (l->pause == IMPORT_NO_PAUSE &&
+	         (words_have(BYTES_LIT("UNAVAILABLE INUSE"), r->code) || mentions(r->rest, "server unavailable")))
+		l->pause = IMPORT_UNAVAILABLE;
+}
+
 void import_link_begin(struct import_link *l, const char *fmt, ...)
 {
 	va_list ap;
@@ -192,10 +216,13 @@ bool import_link_run(struct import_link *l, import_answer_fn *answered, void *ar
 	if (l->asker == NULL)
 		return fault_set(why, FAULT_TRANSIENT, "the connection to %s is lost", who);
 	l->has_skipped = false;
+	l->pause = IMPORT_NO_PAUSE;
+	l->pause_ms = 0;
 	buffer_add_str(&l->command, "\r\n");
 	rest = buffer_bytes(&l->command);
 	ok = send_command_part(l, &rest, &literal, why);
 	while (ok && read_link_response(l, &r, why)) {
+		note_pause(l, &r);
 		if (r.is_continuation)
 			ok = send_command_part(l, &rest, &literal, why);
 		else if (bytes_equal_nocase_str(r.word, "BYE"))

@@ -6,12 +6,21 @@
 #include "csync_value.h"
 #include "imap_ask.h"
 
+/* What the server's refusals during the last command mean for the next one. */
+enum import_pause {
+	IMPORT_NO_PAUSE,
+	IMPORT_UNAVAILABLE, /* a temporary failure, which may concern one message or folder only */
+	IMPORT_THROTTLED,
+};
+
 struct import_link {
 	struct imap_asker
 		*asker;       /* owned; NULL once the connection is lost, so a failure that leaves it is a refusal */
 	uint64_t literal_max; /* a larger literal is skipped, and read as NIL */
 	bool is_source;       /* literals of commands wait for the server's "+" */
 	bool has_skipped;     /* a literal, in the last command */
+	enum import_pause pause;
+	uint64_t pause_ms; /* that the server has named, or 0 */
 	unsigned tag;
 	struct buffer command; /* being written */
 	struct buffer line;    /* the current response; after a command its tagged one */

@@ -108,17 +108,18 @@ static bool send_source_login(struct import_user *u, const struct import_login *
 	return ok || import_login_refused(u, login);
 }
 
-bool import_login(struct import_user *u)
+static bool try_login(struct import_user *u)
 {
 	struct import_login login;
 	bool ok;
 
-	if (u->source.asker != NULL)
-		return true;
 	u->has_qresync = false;
 	ok = import_login_prepare(u, &login) && (u->source.asker = imap_asker_dial(&u->job->imap, &u->why)) != NULL &&
 	     ask_source_features(u, "CAPABILITY") && send_source_login(u, &login) &&
 	     ask_source_features(u, "CAPABILITY");
+	/* A source that has just asked for a pause may also refuse connections for a while. */
+	if (u->source.asker == NULL && u->waited_ms > 0 && u->source.pause == IMPORT_NO_PAUSE)
+		u->source.pause = IMPORT_UNAVAILABLE;
 	arena_fini(&login.arena);
 	if (!ok)
 		import_link_close(&u->source);
@@ -127,4 +128,15 @@ bool import_login(struct import_user *u)
 	else if (import_offers(u, "CONDSTORE") && import_offers(u, "ENABLE"))
 		(void)ask_source_features(u, "ENABLE CONDSTORE");
 	return u->source.asker != NULL;
+}
+
+bool import_login(struct import_user *u)
+{
+	if (u->has_given_up)
+		return fault_set(&u->why, FAULT_LIMIT, "the source has asked for a longer pause than --max-wait");
+	while (u->source.asker == NULL && !try_login(u)) {
+		if (!import_back_off(u, &u->why))
+			return false;
+	}
+	return true;
 }

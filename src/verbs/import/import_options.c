@@ -5,16 +5,21 @@
 #include "import_private.h"
 
 #include "net_address.h"
+#include "quantity.h"
 #include "verbs.h"
+
+#define MAX_WAIT_DEFAULT "1h"
+#define MAX_WAIT_LIMIT_MS (7 * 86400000)
 
 #define IMPORT_USAGE \
 	"imap[s]://HOST[:PORT] [USER...] [--users FILE] [-C FILE | --murder DIR]\n" \
 	"  [--master NAME [--master-separator TEXT]] [--password-file FILE | --token-file FILE]\n" \
 	"  [--ca-file FILE | --no-verify | --no-tls] [--timeout SECONDS] [--at-once N]\n" \
+	"  [--rate BYTES] [--max-wait TIME]\n" \
 	"  [--server NAME] [--state DIR] [--skip FOLDER]... [--keep] [--pop3 pop3[s]://HOST[:PORT]]"
 
 struct import_words {
-	const char *timeout, *pop3;
+	const char *timeout, *max_wait, *pop3;
 	char **common; /* what is left for verb_args_read() */
 	int common_count;
 	const char **users;
@@ -35,6 +40,7 @@ static bool take_import_value(struct import_job *j, struct import_words *w, cons
 		{ "--state", &j->state },
 		{ "--ca-file", &j->imap.ca_file },
 		{ "--timeout", &w->timeout },
+		{ "--max-wait", &w->max_wait },
 		{ "--pop3", &w->pop3 },
 	};
 
@@ -109,6 +115,10 @@ static bool check_import_options(struct import_job *j, const struct import_words
 
 	if (w->timeout != NULL && (!bytes_to_u64(bytes_of(w->timeout), 86400, &seconds) || seconds == 0))
 		return fault_set(why, FAULT_CLIENT, "--timeout takes 1 to 86400 seconds");
+	if (!quantity_parse_cyrus(bytes_of(w->max_wait != NULL ? w->max_wait : MAX_WAIT_DEFAULT), QUANTITY_MS, 1000,
+	                          &j->max_wait_ms) ||
+	    j->max_wait_ms > MAX_WAIT_LIMIT_MS)
+		return fault_set(why, FAULT_CLIENT, "--max-wait takes a time of up to 7 days, such as 90s or 2h");
 	if (j->token_file != NULL && (j->master != NULL || j->password_file != NULL))
 		return fault_set(why, FAULT_CLIENT, "--token-file excludes --master and --password-file");
 	if (j->master != NULL && j->password_file == NULL)
@@ -121,6 +131,8 @@ static bool check_import_options(struct import_job *j, const struct import_words
 		return fault_set(why, FAULT_CLIENT, "HOME is not set: name a directory with --state");
 	if (j->state == NULL)
 		j->state = arena_printf(&j->arena, "%s/.roost-import", home);
+	pace_init(&j->pace, j->args.rate);
+	j->source = &import_from_imap;
 	j->imap.patience_ms = (long)seconds * 1000;
 	j->pop3 = j->imap;
 	return read_source_url(&j->arena, j->args.words[0], "imap", (unsigned[]){ 143, 993 }, &j->imap, why) &&
@@ -136,8 +148,8 @@ int import_options_read(struct import_job *j, int argc, char **argv)
 	bool ok;
 
 	sort_import_words(j, &w, argc, argv);
-	status = verb_args_read(&j->args, w.common_count, w.common, VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE, 1, 1,
-	                        IMPORT_USAGE);
+	status = verb_args_read(&j->args, w.common_count, w.common,
+	                        VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE | VERB_RATE, 1, 1, IMPORT_USAGE);
 	if (status != 0)
 		return status;
 	if (!check_import_options(j, &w, &why)) {

@@ -141,8 +141,7 @@ static bool open_both_sides(struct import_pass *p)
 {
 	struct import_user *u = p->user;
 
-	if (!import_examine(&u->source, p->folder->source, &p->source, &u->why) || !import_ledger_load(p) ||
-	    !import_target_examine(p))
+	if (!import_ledger_load(p) || !u->job->source->examine(p) || !import_target_examine(p))
 		return false;
 	if (p->folder->kind == IMPORT_INBOX && p->old_validity != 0 && p->target.validity != p->old_target_validity) {
 		/* The user was deleted here, so the import starts over. */
@@ -157,7 +156,7 @@ static bool open_both_sides(struct import_pass *p)
 	if (p->old_target_validity == 0 && p->folder->kind <= IMPORT_FOLDER && p->target.next_uid <= 1 &&
 	    !import_target_create(p))
 		return false;
-	return import_target_list(p) && import_scan(p);
+	return import_target_list(p) && u->job->source->scan(p);
 }
 
 static bool copy_new_messages(struct import_pass *p)
@@ -251,7 +250,7 @@ bool import_pass_run(struct import_user *u, struct import_folder *f)
 {
 	struct import_pass p = { .user = u, .folder = f };
 	uint64_t problems = u->counts[IMPORT_PROBLEMS], renumbered = u->counts[IMPORT_RENUMBERED];
-	bool ok = open_both_sides(&p) && copy_new_messages(&p) && import_push_counters(&p) &&
+	bool ok = open_both_sides(&p) && copy_new_messages(&p) && import_push_counters(&p, p.source.next_uid) &&
 	          apply_source_changes(&p) && note_filed(&p);
 
 	if (ok) {
@@ -294,10 +293,9 @@ bool import_pass_retire(struct import_user *u, struct import_folder *f)
 	bool ok = import_ledger_load(&p) && import_target_examine(&p);
 
 	if (ok && f->is_here) {
-		/* To the scan, the source's folder is empty. */
+		import_mark_gone(&p);
 		if (!u->job->keeps && !u->is_reset)
-			ok = import_target_list(&p) && import_scan(&p) && apply_source_changes(&p) &&
-			     delete_if_empty(&p);
+			ok = import_target_list(&p) && apply_source_changes(&p) && delete_if_empty(&p);
 		import_note(u, f, "is gone at the source, and %s here", f->is_here ? "stays" : "is deleted");
 	}
 	if (ok)

@@ -1,13 +1,15 @@
 /* import_private.h - the parts of `roost import` (docs/import.md).
  *
- * A thread imports one user at a time, folder by folder, over three connections: to the source, to the backend as the
- * user, and to the backend as an administrator. Each folder has a ledger: what the source had at the last run, and
- * under which UID that is here. Only what has changed at the source since then is applied, so changes made here stay.
+ * A thread imports one user at a time, folder by folder, from a source (struct import_source) and over two connections
+ * to the backend: as the user, and as an administrator. Each folder has a ledger: what the source had at the last run,
+ * and under which UID that is here. Only what has changed at the source since then is applied, so changes made here
+ * stay.
  *
  * Functions that return bool and take no fault leave the reason in the user's WHY. */
 #ifndef ROOST_VERBS_IMPORT_PRIVATE_H
 #define ROOST_VERBS_IMPORT_PRIVATE_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "import_link.h"
@@ -16,6 +18,7 @@
 #include "cursor.h"
 #include "map.h"
 #include "names.h"
+#include "pace.h"
 #include "services.h"
 #include "verb_args.h"
 
@@ -41,10 +44,14 @@ struct import_account {
 struct import_job {
 	struct arena arena;
 	struct verb_args args;
+	const struct import_source *source;
 	struct imap_dial imap, pop3;
 	const char *master, *master_separator, *password_file, *token_file, *users_file, *server, *state;
 	const char *password;
 	bool keeps;
+	uint64_t max_wait_ms;
+	pthread_mutex_t pace_lock;
+	struct pace pace;
 	struct map skipped; /* folder names */
 	struct import_account *accounts;
 	size_t account_count, account_cap;
@@ -75,7 +82,12 @@ struct import_user {
 	const char *name, *inbox, *state;
 	bool is_reset; /* the source's INBOX is not that of the last run */
 	bool has_views, has_qresync, has_subscriptions;
-	unsigned silences; /* fetches in a row that have timed out */
+	unsigned silences;    /* fetches in a row that have timed out */
+	const char *examined; /* the folder that is open at an IMAP source, or NULL */
+	uint32_t examined_validity;
+	uint64_t waited_ms; /* for the source, since it last made progress */
+	uint64_t noop_ms;   /* when the backend's connections were last kept alive */
+	bool has_given_up;  /* the source has asked for too long a pause */
 	struct services at;
 	struct names names;
 	struct import_link source, own, admin;
@@ -99,8 +111,8 @@ struct source_message {
 	const char *old_flags; /* as last applied; NULL: not in the ledger */
 	const char *flags;     /* NULL: the source has it no more */
 	uint64_t gmail_id;
-	bool is_ours; /* the import has brought it, and may remove it */
-	bool is_fetched;
+	bool is_ours;    /* the import has brought it, and may remove it */
+	bool is_fetched; /* or given up for this run */
 };
 
 /* A message here that the ledger does not account for. */
@@ -134,6 +146,40 @@ struct import_body {
 	int64_t date;
 	const char *id, *guid; /* its EMAILID; its SHA-1 */
 };
+
+/* Messages on their way to the backend. */
+struct import_batch {
+	struct import_pass *pass;
+	struct source_message **wanted; /* ascending */
+	size_t wanted_count;
+	struct arena arena; /* of the bodies */
+	struct import_body bodies[IMPORT_AT_A_TIME];
+	size_t count, bytes;
+	bool has_failed; /* at the backend */
+	bool is_blocked; /* it filled up while an earlier message was missing; the source clears this when it asks again
+	                  */
+};
+
+/* A kind of source. */
+struct import_source {
+	/* Find what would fail for every user. */
+	bool (*check)(struct import_job *j, struct fault *why);
+	/* The text that identifies the user's source in the state. */
+	const char *(*origin)(struct import_user *u);
+	/* Connect, unless that is done. */
+	bool (*open)(struct import_user *u);
+	/* Call import_folders_add() for each folder, INBOX first. */
+	bool (*list)(struct import_user *u);
+	/* Set P's source status. The ledger is loaded. */
+	bool (*examine)(struct import_pass *p);
+	/* Bring the flags of P's messages up to date, and add the new ones. The target is examined. */
+	bool (*scan)(struct import_pass *p);
+	/* Pass each wanted message to import_batch_add() or import_batch_reject(). False ends the folder. */
+	bool (*fetch)(struct import_batch *b);
+	void (*close)(struct import_user *u);
+};
+
+extern const struct import_source import_from_imap;
 
 /* import_options.c. Returns 0, or the exit status after printing why. */
 int import_options_read(struct import_job *j, int argc, char **argv);
@@ -169,7 +215,17 @@ bool import_login_refused(struct import_user *u, const struct import_login *logi
 bool import_login(struct import_user *u);
 bool import_offers(const struct import_user *u, const char *capability);
 
+/* import_imap.c. Run the command that was begun on the source's link, and repeat it after a back-off. */
+bool import_ask(struct import_user *u, import_answer_fn *answered, void *arg, struct fault *why);
+
+/* import_pause.c. After a command to the source has failed with WHY: if the source has asked for a pause, close the
+ * connection, wait and return true. If the pause is too long, the user is given up, and WHY explains that. */
+bool import_back_off(struct import_user *u, struct fault *why);
+/* Count BYTES against the job's rate limit, and wait as long as it requires. */
+void import_limit_rate(struct import_user *u, uint64_t bytes);
+
 /* import_folders.c: list the source's folders. import_names.c: give them their names here. */
+void import_folders_add(struct import_user *u, struct import_folder f);
 bool import_folders_list(struct import_user *u);
 bool import_names_assign(struct import_user *u);
 const char *import_names_external(struct import_user *u, const char *internal, bool is_admin);
@@ -188,6 +244,9 @@ bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, 
 bool import_examine(struct import_link *l, const char *name, struct import_status *status_r, struct fault *why);
 const char *import_flags(struct import_pass *p, struct bytes words);
 struct source_message *import_message_of(struct import_pass *p, uint32_t uid);
+/* Mark all of P's messages as gone from the source; undo that for those that were not listed since. */
+void import_mark_gone(struct import_pass *p);
+void import_keep_unlisted(struct import_pass *p);
 bool import_scan(struct import_pass *p);
 
 /* import_target.c: the backend, by IMAP. */
@@ -205,13 +264,17 @@ bool import_target_append(struct import_pass *p, const struct import_body *body)
 
 /* import_push.c: the backend, by replication. A conflict is no failure: the caller looks at what has come
  * of it. Create the folder with the source's UIDVALIDITY, or give it that; add BODIES, which ascend, under their UIDs;
- * raise UIDNEXT and HIGHESTMODSEQ to the source's. */
+ * raise UIDNEXT to NEXT_UID, and HIGHESTMODSEQ to the source's. */
 bool import_push_folder(struct import_pass *p);
 bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count);
-bool import_push_counters(struct import_pass *p);
+bool import_push_counters(struct import_pass *p, uint32_t next_uid);
 
 /* import_copy.c. MESSAGES ascend. One that cannot be copied is a problem, and no failure. */
 bool import_copy(struct import_pass *p, struct source_message **messages, size_t count);
+/* TEXT is copied. DATE is NULL if the source has no valid date of arrival. */
+void import_batch_add(struct import_batch *b, struct source_message *m, struct bytes text, const int64_t *date);
+/* Report M as a problem, with the user's WHY. */
+void import_batch_reject(struct import_batch *b, struct source_message *m);
 
 /* import_pass.c: bring a folder up to date; take back one that the source has no more. */
 bool import_pass_run(struct import_user *u, struct import_folder *f);

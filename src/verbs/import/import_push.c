@@ -96,7 +96,7 @@ static void put_pushed_record(struct folder_push *f, const struct import_body *b
 	while (words_next(&flags, &flag))
 		csync_put_flag(&f->w, flag);
 	csync_close(&f->w);
-	csync_put_number(&f->w, "INTERNALDATE", b->date < 0 ? 0 : (uint64_t)b->date);
+	csync_put_number(&f->w, "INTERNALDATE", (uint64_t)b->date);
 	csync_put_number(&f->w, "SIZE", b->text.n);
 	csync_put_text(&f->w, "GUID", bytes_of(b->guid));
 	csync_close(&f->w);
@@ -263,10 +263,10 @@ bool import_push_messages(struct import_pass *p, const struct import_body *bodie
 	return finish_push(&f, ok) && (f.count == 0 || confirm_push(&f));
 }
 
-bool import_push_counters(struct import_pass *p)
+bool import_push_counters(struct import_pass *p, uint32_t next_uid)
 {
 	struct folder_push f = { .pass = p };
-	uint64_t last = p->source.next_uid > 0 ? p->source.next_uid - 1 : 0;
+	uint64_t last = next_uid > 0 ? next_uid - 1 : 0;
 	bool ok;
 
 	if (p->appends || p->source.validity != p->target.validity ||

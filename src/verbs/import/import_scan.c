@@ -148,6 +148,15 @@ static size_t drop_vanished(struct import_pass *p, struct bytes uids)
 	return left;
 }
 
+void import_mark_gone(struct import_pass *p)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+
+	for (void *m; map_next(&p->messages, &it, &key, &m);)
+		((struct source_message *)m)->flags = NULL;
+}
+
 static bool list_source_messages(struct import_pass *p, uint64_t since, size_t *count_r)
 {
 	struct import_user *u = p->user;
@@ -160,15 +169,15 @@ static bool list_source_messages(struct import_pass *p, uint64_t since, size_t *
 		buffer_addf(&u->source.command, " (CHANGEDSINCE %" PRIu64 "%s)", since,
 		            u->has_qresync ? " VANISHED" : "");
 	else
-		(void)drop_vanished(p, BYTES_LIT("1:*"));
+		import_mark_gone(p);
 	if (p->source.exists > 0 && (since == 0 || since < p->source.modseq))
-		ok = import_link_run(&u->source, take_scanned, &s, &u->why);
+		ok = import_ask(u, take_scanned, &s, &u->why);
 	*count_r = drop_vanished(p, bytes_from(buffer_bytes(&s.vanished), 1));
 	buffer_fini(&s.vanished);
 	return ok;
 }
 
-static void keep_unlisted(struct import_pass *p)
+void import_keep_unlisted(struct import_pass *p)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
@@ -200,7 +209,7 @@ bool import_scan(struct import_pass *p)
 		               p->source.exists);
 	if (!ok) {
 		import_problem(u, p->folder);
-		keep_unlisted(p);
+		import_keep_unlisted(p);
 	}
 	return true;
 }

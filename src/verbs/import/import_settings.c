@@ -104,7 +104,7 @@ static bool ask_for_setting(struct import_wishes *w, const char *verb, const str
 
 	import_link_begin(&u->source, "%s", verb);
 	import_link_add(&u->source, bytes_of(f->source));
-	if (!import_link_run(&u->source, take, w, &u->why)) {
+	if (!import_ask(u, take, w, &u->why)) {
 		import_note(u, f, "%s: %s", verb, u->why.what);
 		w->is_complete = false;
 	}
@@ -210,6 +210,7 @@ bool import_settings(struct import_user *u)
 	bool ok = u->is_reset ? import_table_save(u, "settings", &w.applied)
 	                      : import_table_load(u, "settings", &w.applied);
 
+	u->examined = NULL;
 	for (const struct import_folder *f = u->folders; ok && f < u->folders + u->folder_count; f++) {
 		if (f->is_here)
 			ok = wish_for_folder(&w, f);

@@ -48,7 +48,7 @@ bool import_state_lock(struct import_user *u)
 	const struct import_job *j = u->job;
 	struct arena *a = &u->arena;
 	const char *target = arena_printf(a, "%s\n%s", name_of_murder(u), u->account->new_name);
-	const char *source = arena_printf(a, "%s\n%s", j->imap.address, u->account->old_name);
+	const char *source = j->source->origin(u);
 	const char *dir = arena_printf(a, "%s/%.32s", j->state, import_digest(a, "SHA256", bytes_of(target)));
 	int *fd = arena_alloc(a, sizeof(*fd));
 

@@ -19,11 +19,11 @@ static bool import_folders_of_kind(struct import_user *u, enum import_kind kind)
 	for (struct import_folder *f = u->folders; f < u->folders + u->folder_count; f++) {
 		if (f->kind != kind)
 			continue;
-		if (!import_login(u))
+		if (!u->job->source->open(u))
 			return false;
 		if (import_pass_run(u, f))
 			continue;
-		if (has_lost_backend(u) || u->silences > 0 || !u->folders[0].is_here)
+		if (has_lost_backend(u) || u->silences > 0 || u->has_given_up || !u->folders[0].is_here)
 			return fault_context(&u->why, "%s", f->shown);
 		import_problem(u, f);
 	}
@@ -65,7 +65,7 @@ static bool import_into_backend(struct import_user *u)
 	u->folders[0].target = "INBOX";
 	return import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
 	       import_folders_of_kind(u, IMPORT_FOLDER) && import_folders_of_kind(u, IMPORT_ALL_VIEW) &&
-	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && import_login(u) && retire_folders(u) &&
+	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && u->job->source->open(u) && retire_folders(u) &&
 	       import_settings(u);
 }
 
@@ -92,11 +92,9 @@ bool import_user_run(struct import_job *j, const struct import_account *account)
 
 	u.source.literal_max = u.own.literal_max = u.admin.literal_max = (uint64_t)config_number(j->args.config,
 	                                                                                         "maxmessagesize");
-	if (!import_state_lock(&u) || !import_login(&u) || !import_folders_list(&u) || !import_with_retries(&u))
+	if (!import_state_lock(&u) || !j->source->open(&u) || !j->source->list(&u) || !import_with_retries(&u))
 		import_problem(&u, NULL);
-	import_link_begin(&u.source, "LOGOUT");
-	(void)import_link_run(&u.source, NULL, NULL, &u.why);
-	import_link_close(&u.source);
+	j->source->close(&u);
 	import_report_user(&u);
 	buffer_fini(&u.capabilities);
 	arena_fini(&u.arena);

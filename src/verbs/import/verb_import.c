@@ -26,9 +26,8 @@ static void *import_users(void *arg)
 }
 
 /* A fault that all users would meet is told once. */
-static bool check_both_ends(const struct import_job *j, struct fault *why)
+static bool check_both_ends(struct import_job *j, struct fault *why)
 {
-	struct imap_asker *source;
 	struct cluster c = { 0 };
 	bool ok = cluster_read(j->args.config, &c, why), has_server = j->server == NULL;
 
@@ -39,10 +38,7 @@ static bool check_both_ends(const struct import_job *j, struct fault *why)
 		return false;
 	if (!has_server)
 		return fault_set(why, FAULT_CLIENT, "the murder has no server %s", j->server);
-	source = imap_asker_dial(&j->imap, why);
-	ok = source != NULL;
-	imap_asker_free(&source);
-	return ok;
+	return j->source->check(j, why);
 }
 
 static bool run_importers(struct import_job *j, struct fault *why)
@@ -70,7 +66,7 @@ static bool run_importers(struct import_job *j, struct fault *why)
 
 int verb_import(int argc, char **argv)
 {
-	struct import_job j = { .arena.is_secret = true };
+	struct import_job j = { .arena.is_secret = true, .pace_lock = PTHREAD_MUTEX_INITIALIZER };
 	struct fault why;
 	int status = import_options_read(&j, argc, argv);
 

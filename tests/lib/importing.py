@@ -1,0 +1,63 @@
+"""Run `roost import` into a cluster of one backend, and look at the result."""
+import imaplib
+import itertools
+import re
+import subprocess
+
+import pytest
+
+from roost import PASSWORD, ROOST, Murder
+
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    m = Murder(limits={"maxmessagesize": "10M"}).start()
+    with open(m.dir + "/cli.conf", "w") as f:
+        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    yield m
+    m.stop()
+
+
+class Importer:
+    """A new user, and the state of the imports."""
+
+    def __init__(self, cluster, path):
+        self.cluster, self.state, self.user = cluster, path / "state", f"u{next(NUMBERS)}"
+
+    def argv(self, command, *words):
+        state = ["--state", self.state] if command == "import" else []
+        return list(map(str, [ROOST, command, *words, *state, "--murder", self.cluster.dir]))
+
+    def run(self, *words, status=0, command="import", **more):
+        r = subprocess.run(self.argv(command, *words), capture_output=True, text=True, errors="replace", timeout=120, **more)
+        assert r.returncode == status, r.stdout + r.stderr
+        return r.stdout + r.stderr
+
+    def client(self, user=None):
+        c = imaplib.IMAP4("127.0.0.1", self.cluster.first.imap, timeout=60)
+        c.authenticate("PLAIN", lambda _: f"{user or self.user}\0admin\0{PASSWORD}")
+        return c
+
+    def messages(self, folder="INBOX", user=None):
+        """(flags, date, text) by UID."""
+        with self.client(user) as c:
+            assert c.select(f'"{folder}"', readonly=True)[0] == "OK", folder
+            parts = [p for p in c.uid("FETCH", "1:*", "(FLAGS INTERNALDATE BODY.PEEK[])")[1] if isinstance(p, tuple)]
+        return {int(re.search(rb"UID (\d+)", head)[1]): (b" ".join(sorted(set(imaplib.ParseFlags(head)) - {rb"\Recent"})).decode(),
+                                                         re.search(rb'INTERNALDATE "(.*?)"', head)[1].decode().strip(), text)
+                for head, text in parts}
+
+    def bodies(self, folder="INBOX", user=None):
+        return {uid: text for uid, (_, _, text) in self.messages(folder, user).items()}
+
+    def flags(self, folder="INBOX"):
+        """The subject and the flags, by UID."""
+        return {uid: f"{re.search(rb'Subject: (.*)', text)[1].decode().strip()} {flags}".strip()
+                for uid, (flags, _, text) in self.messages(folder).items()}
+
+    def folders(self, command="list", user=None):
+        with self.client(user) as c:
+            lines = [line.decode() for line in getattr(c, command)()[1] if line]
+        return {line.split('"/" ')[1].strip('"') for line in lines if "noselect" not in line.lower() and "nonexistent" not in line.lower()}

@@ -300,7 +300,7 @@ static void compile_keys(struct sieve_match *m)
 	for (size_t i = 0; i < m->keys.count; i++) {
 		const struct bytes key = m->keys.at[i];
 
-		if (!sieve_spend(r, 100 + 10 * key.n + sieve_regex_range_size(key) / 2))
+		if (!sieve_spend(r, 100 + 10 * key.n + sieve_regex_range_size(key)))
 			return;
 		m->regexes[i] = sieve_regex_compile(m->node, key, r->arena, &size, &why);
 		if (m->regexes[i] == NULL)

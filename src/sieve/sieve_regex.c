@@ -381,7 +381,7 @@ static size_t longest_capture(const pcre2_callout_block *block)
 /* Steps for reading LENGTH characters with an item. A long class of characters is searched for each of them. */
 static uint64_t scan_steps(size_t length, size_t item_length)
 {
-	return (uint64_t)length * (1 + item_length / 16) / 8;
+	return (uint64_t)length * (1 + item_length) / 16;
 }
 
 static int count_item(pcre2_callout_block *block, void *arg)

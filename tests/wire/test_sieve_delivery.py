@@ -74,7 +74,7 @@ class User:
 
 
 def test_several_folders_get_their_flags(world):
-    u = User(world, r'fileinto :flags "\\Seen" "A"; fileinto :flags "\\Flagged" "Bä"; fileinto "B&AOQ-"; keep; fileinto "inbox";', "A", "B&AOQ-")
+    u = User(world, r'fileinto :flags "\\Seen" "A"; fileinto "Bä"; fileinto :flags "\\Flagged" "B&AOQ-"; keep; fileinto "inbox";', "A", "B&AOQ-")
     u.gets()
     assert (u.flags("A"), u.flags("B&AOQ-"), u.flags()) == ([r"\Seen"], [r"\Flagged"], [""])
 

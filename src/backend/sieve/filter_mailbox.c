@@ -98,12 +98,21 @@ static struct bytes internal_name_of(struct filter *f, struct bytes name, bool i
 	return name;
 }
 
-/* Scripts that were written for Cyrus have names in modified UTF-7. */
+static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted, struct bytes only,
+                           struct filter_mailbox *m_r);
+
+/* Scripts that were written for Cyrus have names in modified UTF-7, and special uses in place of names. */
 bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r)
 {
 	const struct bytes internal = internal_name_of(f, name, true);
 	const struct bytes old = bytes_find(name, '&') < name.n ? internal_name_of(f, name, false) : BYTES_NONE;
 
+	if (bytes_starts(name, BYTES_LIT("\\")) && store_view_partition(f->view, internal) == PARTITION_NONE) {
+		if (bytes_equal_nocase_str(name, "\\Inbox"))
+			return filter_find_internal(f, f->decision.inbox, m_r);
+		if (find_among_own(f, &(struct sieve_mailbox){ .special_use = name }, BYTES_NONE, m_r))
+			return true;
+	}
 	if (old.n > 0 && store_view_partition(f->view, internal) == PARTITION_NONE && filter_find_internal(f, old, m_r))
 		return true;
 	return internal.n > 0 && filter_find_internal(f, internal, m_r);

@@ -4,14 +4,25 @@
 #include "outbox_file.h"
 #include "outbox_job.h"
 
+/* A mailbox that gets the message, by a filing or else by a job. */
+struct placement {
+	struct bytes mailbox;
+	size_t flags_order;
+	struct append_target *filing;
+	struct outbox_job *job;
+	struct placement *next;
+};
+
 struct planning {
 	struct filter *filter;
+	struct placement *placements;
 	struct outbox_job *jobs;
 	size_t job_count;
 	struct append_memory *memories; /* of the decision */
 };
 
-static void add_filing(struct filter *f, const struct sieve_action *action, const struct filter_mailbox *m)
+static struct append_target *add_filing(struct filter *f, const struct sieve_action *action,
+                                        const struct filter_mailbox *m)
 {
 	struct append_target *t = &f->decision.filings[f->decision.filing_count++];
 
@@ -21,10 +32,10 @@ static void add_filing(struct filter *f, const struct sieve_action *action, cons
 	f->filed_by[f->decision.filing_count - 1] = action->kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action->script;
 	if (!names_same_owner(m->name, f->decision.inbox))
 		t->reader = f->names.user;
-	outbox_file_flags(t, arena_copy(&f->arena, action->flags), m->rights, &f->arena);
 	if (f->decision.filing_count == 1)
 		f->header = arena_copy(&f->arena, action->header);
 	recent_note(&f->backend->recent, m->id, m->uidnext);
+	return t;
 }
 
 static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind kind, const struct sieve_action *action)
@@ -43,20 +54,50 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 	return &p->jobs[p->job_count++];
 }
 
-/* Two names may mean one mailbox, which gets the message once (RFC 5228 section 2.10.3). */
-static bool is_filed_already(const struct planning *p, struct bytes name)
+static struct placement *find_placement(const struct planning *p, struct bytes mailbox)
 {
-	const struct append_decision *d = &p->filter->decision;
+	struct placement *place = p->placements;
 
-	for (size_t i = 0; i < d->filing_count; i++) {
-		if (bytes_equal(d->filings[i].mailbox, name))
-			return true;
+	while (place != NULL && !bytes_equal(place->mailbox, mailbox))
+		place = place->next;
+	return place;
+}
+
+/* Two names may mean one mailbox, which gets the message once (RFC 5228 section 2.10.3). */
+static struct placement *place_message(struct planning *p, const struct sieve_action *action,
+                                       const struct filter_mailbox *m)
+{
+	struct filter *f = p->filter;
+	struct placement *place = find_placement(p, m->name);
+
+	if (place != NULL)
+		return place;
+	place = arena_alloc(&f->scratch, sizeof(*place));
+	*place = (struct placement){ .mailbox = m->name, .next = p->placements };
+	if (m->id != 0 && partition_of(m->id) == partition_of(f->inbox) &&
+	    (f->decision.filing_count == 0 || bytes_equal(action->header, f->header))) {
+		place->filing = add_filing(f, action, m);
+	} else {
+		place->job = add_outbox_job(p, OUTBOX_FILE, action);
+		place->job->mailbox = m->name;
 	}
-	for (size_t i = 0; i < p->job_count; i++) {
-		if (p->jobs[i].text.n == 0 && bytes_equal(p->jobs[i].mailbox, name))
-			return true;
+	return p->placements = place;
+}
+
+/* The flags of the last action replace those of earlier ones (RFC 5232 section 3). */
+static void set_placed_flags(struct filter *f, struct placement *place, const struct sieve_action *action,
+                             acl_rights_t rights)
+{
+	if (action->flags_order < place->flags_order)
+		return;
+	place->flags_order = action->flags_order;
+	if (place->job != NULL) {
+		place->job->flags = action->flags;
+		return;
 	}
-	return false;
+	place->filing->flags = 0;
+	place->filing->keyword_count = 0;
+	outbox_file_flags(place->filing, arena_copy(&f->arena, action->flags), rights, &f->arena);
 }
 
 static bool refuse_filing(struct filter *f, const struct sieve_action *action)
@@ -82,13 +123,10 @@ static bool plan_filing(struct planning *p, const struct sieve_action *action)
 	if (action->kind == SIEVE_KEEP && store_view_partition(f->view, m.name) != PARTITION_NONE &&
 	    !filter_find_internal(f, f->keeps_in, &m))
 		return refuse_filing(f, action);
-	if (action->text.n == 0 && is_filed_already(p, m.name))
-		return true;
-	if (m.id != 0 && partition_of(m.id) == partition_of(f->inbox) && action->text.n == 0 &&
-	    (f->decision.filing_count == 0 || bytes_equal(action->header, f->header)))
-		add_filing(f, action, &m);
-	else
+	if (action->text.n > 0)
 		add_outbox_job(p, OUTBOX_FILE, action)->mailbox = m.name;
+	else
+		set_placed_flags(f, place_message(p, action, &m), action, m.rights);
 	return true;
 }
 
@@ -163,7 +201,7 @@ static bool returns_message(const struct outbox_job *job)
 static void plan_fallbacks(const struct planning *p)
 {
 	struct filter *f = p->filter;
-	const bool is_kept = is_filed_already(p, f->decision.inbox);
+	const bool is_kept = find_placement(p, f->decision.inbox) != NULL;
 	size_t count = 0;
 
 	for (size_t i = 0; i < p->job_count; i++)

@@ -52,6 +52,9 @@ const char *sasl_server_mechanism(const struct sasl_server *s);
  * challenge and takes an empty response before it says OK. */
 enum sasl_result sasl_server_step(struct sasl_server *s, bool has_response, struct bytes response, struct buffer *out,
                                   struct fault *why);
+/* Append the authentication id that RESPONSE, the client's first one, would give; nothing if it gives none. S is
+ * unchanged. */
+void sasl_server_peek_authcid(const struct sasl_server *s, struct bytes response, struct buffer *to);
 /* After SASL_OK: who authenticated, and as whom it wants to act (the same where it did not say). Before, or after
  * SASL_FAIL: who it says it is as far as is known, else empty. Lent until the free. */
 struct bytes sasl_server_authcid(const struct sasl_server *s);

@@ -179,6 +179,19 @@ enum sasl_result sasl_server_step(struct sasl_server *s, bool has_response, stru
 	return s->mechanism->step(s, has_response, response, out, why);
 }
 
+void sasl_server_peek_authcid(const struct sasl_server *s, struct bytes response, struct buffer *to)
+{
+	struct sasl_server *trial = sasl_server_new(&s->o, bytes_of(s->mechanism->name));
+	struct buffer out = { 0 };
+	struct fault why;
+
+	trial->o.asks_passwords = true;
+	if (sasl_server_step(trial, true, response, &out, &why) != SASL_FAIL)
+		buffer_add(to, sasl_server_authcid(trial));
+	buffer_fini(&out);
+	sasl_server_free(&trial);
+}
+
 void sasl_server_question(const struct sasl_server *s, struct sasl_question *q_r)
 {
 	*q_r = (struct sasl_question){ s->asked, bytes_of(s->authcid), s->secret };

@@ -4,7 +4,8 @@
  * The file is in memory. The others may take long to answer, so a thread of their own asks them, one user after the
  * other, and the answers are remembered: whoever asks here is answered at once, by what is known. What is older than
  * `ptscache_timeout` is asked for again in the background while it is used. Where nobody can be asked, what was known
- * last goes on to count, and the log says so.
+ * last goes on to count, and the log says so. A user whose groups are unknown gets no rights from any group, and is
+ * subject to the denials of all.
  *
  * Capitals in names count as in user_name.h. All functions but open and close: any thread. */
 #ifndef ROOST_GROUPS_GROUPS_H
@@ -18,6 +19,8 @@ struct groups;
 
 /* Whether groups can be had by CONFIG. */
 bool groups_check(const struct config *config, struct fault *why);
+/* Whether the keys of the source are well formed and its files are readable. Makes no connection. */
+bool groups_check_source(const struct config *config, struct fault *why);
 /* NULL with WHY: the file cannot be read, no thread can be started. *NONE_R: NULL since the configuration has none. */
 struct groups *groups_open(const struct config *config, bool *none_r, struct fault *why);
 /* Sets *G to NULL; NULL is allowed. Does not wait for who does not answer. */
@@ -25,19 +28,38 @@ void groups_close(struct groups **g);
 
 /* Whether USER's groups are known, or nobody can say now. Else they are asked for: ask here again. */
 bool groups_are_known(struct groups *g, struct bytes user);
-/* The same, but false while the source is down and has never answered for USER. */
+/* The same, but false while USER's groups cannot be looked up and none are cached. */
 bool groups_are_cached(struct groups *g, struct bytes user);
 /* Read `groups_file` again if it has changed or was refused last time. G may be NULL. */
 void groups_refresh(struct groups *g);
 /* For those who look at lists of rights; lent for the life of G. NULL for NULL. */
 const struct acl_groups *groups_for_rights(struct groups *g);
 
+enum groups_name {
+	GROUPS_NAME_FOUND,
+	GROUPS_NAME_NONE,        /* no entry, or one without the attribute */
+	GROUPS_NAME_AMBIGUOUS,   /* several entries or values */
+	GROUPS_NAME_PENDING,     /* call again later */
+	GROUPS_NAME_UNAVAILABLE, /* WHY is set */
+};
+/* Whether `ldap_user_attribute` is set. G may be NULL. */
+bool groups_have_canonical_names(const struct groups *g);
+/* If so: set NAME_R to that attribute of LOGIN's entry. Answers older than `ptscache_timeout` are not used. */
+enum groups_name groups_canonical_name(struct groups *g, struct bytes login, struct buffer *name_r, struct fault *why);
+
+/* The values of one search in LDAP. */
+#define GROUPS_MAX_RESULT_BYTES (4u << 20)
+
 /* A search in LDAP; BASE and FILTER may name the user as `ldap_filter` does. */
 struct groups_search {
 	const char *base, *attribute, *filter;
 };
-/* Append the values that it finds to VALUES, each with a TAB behind it. It has a connection of its own, and blocks for
- * at most `ldap_timeout` a step. False with WHY: there is no answer. */
+/* As groups_check_source(), for WHAT, which is configured in KEY. */
+bool groups_search_check(const struct config *config, const char *key, const struct groups_search *what,
+                         struct fault *why);
+/* Append the values that it finds to VALUES, each with a TAB behind it. A user need not have a base of their own. It
+ * has a connection of its own, and blocks for at most `ldap_timeout` a step. False with WHY, whose kind is
+ * FAULT_TRANSIENT only if no server has answered. */
 bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
                    struct buffer *values, struct fault *why);
 

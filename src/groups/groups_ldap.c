@@ -1,256 +1,341 @@
-/* groups_ldap.c - groups in LDAP, by Cyrus's keys: the user's entry is looked for below `ldap_base`; either it names
- * his groups (`ldap_member_method: attribute`), or the groups name him (`filter`). One connection, which stays open. It
- * is libldap that waits, on this thread, and no longer than `ldap_timeout`. */
-#include <ldap.h>
+/* groups_ldap.c - groups, canonical names and lists in LDAP, by Cyrus's keys. The user's entry is searched below
+ * `ldap_base`. Either it names the user's groups (`ldap_member_method: attribute`), or the groups name the user
+ * (`filter`). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "groups_private.h"
+#include "ldap_client.h"
+#include "ldap_pattern.h"
 #include "log.h"
+#include "user_name.h"
 
-struct directory {
+/* The searches for one user. */
+struct user_lookup {
+	struct ldap_client *client;
 	const struct config *config;
-	LDAP *ld; /* NULL: not connected */
+	struct ldap_found found;
+	struct arena arena;
+	struct fault *why;
 };
 
-static void *open_directory(const struct config *config)
+static struct user_lookup begin_lookup(struct ldap_client *client, struct fault *why)
 {
-	struct directory *d = must_calloc(1, sizeof(*d));
-
-	d->config = config;
-	return d;
+	return (struct user_lookup){ .client = client, .config = client->config, .why = why };
 }
 
-static void disconnect(struct directory *d)
+static void end_lookup(struct user_lookup *u)
 {
-	if (d->ld != NULL)
-		(void)ldap_unbind_ext(d->ld, NULL, NULL);
-	d->ld = NULL;
+	ldap_found_fini(&u->found);
+	arena_fini(&u->arena);
 }
 
-static void close_directory(void *own)
+static int scope_of(const struct config *c, const char *key)
 {
-	disconnect(own);
-	free(own);
+	const char *scope = config_string(c, key);
+
+	return strcmp(scope, "one") == 0    ? LDAP_SCOPE_ONELEVEL
+	       : strcmp(scope, "base") == 0 ? LDAP_SCOPE_BASE
+	                                    : LDAP_SCOPE_SUBTREE;
 }
 
-static struct timeval timeout_of(const struct directory *d)
+/* The base and the filter of Q are patterns. */
+static bool search_for(struct user_lookup *u, struct ldap_query q, struct bytes user, const char *dn)
 {
-	return (struct timeval){ .tv_sec = (time_t)config_number(d->config, "ldap_timeout") };
+	q.base = ldap_pattern_base(&u->arena, q.base, user, dn);
+	q.filter = ldap_pattern_filter(&u->arena, q.filter, user, dn);
+	return ldap_client_search(u->client, &q, &u->found, u->why);
 }
 
-static bool set_options(const struct directory *d)
+/* After a failed search: whether only the part of BASE that depends on the user is missing. U has found nothing then.
+ */
+static bool lacks_only_own_base(struct user_lookup *u, const char *base)
 {
-	const char *ca = config_string(d->config, "ldap_ca_file");
-	const struct timeval timeout = timeout_of(d);
-	const int version = LDAP_VERSION3, is_client = 0;
+	const struct ldap_query q = { ldap_pattern_fixed_suffix(base), LDAP_SCOPE_BASE, "(objectClass=*)",
+		                      LDAP_NO_ATTRS };
 
-	return ldap_set_option(d->ld, LDAP_OPT_PROTOCOL_VERSION, &version) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(d->ld, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(d->ld, LDAP_OPT_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(d->ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS &&
-	       (ca == NULL || (ldap_set_option(d->ld, LDAP_OPT_X_TLS_CACERTFILE, ca) == LDAP_OPT_SUCCESS &&
-	                       ldap_set_option(d->ld, LDAP_OPT_X_TLS_NEWCTX, &is_client) == LDAP_OPT_SUCCESS));
+	if (!u->found.lacks_base || q.base == base ||
+	    (q.base[0] != '\0' && !ldap_client_search(u->client, &q, &u->found, u->why)))
+		return false;
+	ldap_found_fini(&u->found);
+	return true;
 }
 
-/* LDAP_SUCCESS, or why not. */
-static int connect_to(struct directory *d)
+/* Search USER's entry by FILTER. A user of the default domain may be stored with or without it. */
+static bool find_entry(struct user_lookup *u, const char *filter, struct bytes user, const char *attribute)
 {
-	const char *dn = config_string(d->config, "ldap_bind_dn"),
-		   *password = config_string(d->config, "ldap_password");
-	struct berval secret = { 0 };
-	int rc = ldap_initialize(&d->ld, config_string(d->config, "ldap_uri"));
+	const struct ldap_query q = { config_string(u->config, "ldap_base"), scope_of(u->config, "ldap_scope"), filter,
+		                      attribute };
+	struct buffer other = { 0 };
+	bool ok = search_for(u, q, user, NULL);
 
-	if (rc == LDAP_SUCCESS && !set_options(d))
-		rc = LDAP_LOCAL_ERROR;
-	if (rc == LDAP_SUCCESS && config_switch(d->config, "ldap_start_tls"))
-		rc = ldap_start_tls_s(d->ld, NULL, NULL);
-	if (rc == LDAP_SUCCESS && dn != NULL) {
-		secret.bv_val = must_strdup(password == NULL ? "" : password);
-		secret.bv_len = strlen(secret.bv_val);
-		rc = ldap_sasl_bind_s(d->ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
-		explicit_bzero(secret.bv_val, secret.bv_len);
-		free(secret.bv_val);
+	if (u->found.dn == NULL && (ok || u->found.lacks_base) && user_name_other_form(u->config, user, &other)) {
+		const bool has_base = ok;
+
+		ok = search_for(u, q, buffer_bytes(&other), NULL) || (has_base && u->found.lacks_base);
 	}
-	if (rc != LDAP_SUCCESS)
-		disconnect(d);
-	return rc;
+	buffer_fini(&other);
+	return ok || (u->why->kind != FAULT_TRANSIENT && fault_context(u->why, "ldap_base"));
 }
 
-/* A value in a filter (RFC 4515 section 3) or in an entry's name (RFC 4514 section 2.4). */
-static void add_escaped(struct buffer *to, struct bytes value)
+static bool find_by_canonical_name(struct user_lookup *u, struct bytes user, const char *attribute)
 {
-	for (size_t i = 0; i < value.n; i++) {
-		uint8_t c = value.p[i];
-
-		if (c == '\0' || strchr("*()\\,+\"<>;=# ", c) != NULL)
-			buffer_addf(to, "\\%02x", c);
-		else
-			buffer_add_u8(to, c);
-	}
+	return find_entry(u, arena_printf(&u->arena, "(%s=%%u)", config_string(u->config, "ldap_user_attribute")), user,
+	                  attribute);
 }
 
-/* In PATTERN %u is USER, %U and %d what stands before and behind his '@', %D the name of his entry. */
-static char *filled_in(const char *pattern, struct bytes user, const char *dn)
-{
-	size_t at = bytes_rfind(user, '@');
-	struct buffer to = { 0 };
-	char *filter;
+/* ---- groups ---- */
 
-	for (const char *p = pattern == NULL ? "" : pattern; *p != '\0'; p++) {
-		if (*p != '%' || p[1] == '\0') {
-			buffer_add_u8(&to, (uint8_t)*p);
-			continue;
-		}
-		p++;
-		if (*p == 'u')
-			add_escaped(&to, user);
-		else if (*p == 'U')
-			add_escaped(&to, bytes_sub(user, 0, at));
-		else if (*p == 'd')
-			add_escaped(&to, bytes_from(user, at + 1));
-		else if (*p == 'D')
-			add_escaped(&to, bytes_of(dn));
-		else
-			buffer_add_u8(&to, (uint8_t)*p);
-	}
-	filter = bytes_to_str(buffer_bytes(&to));
-	buffer_fini(&to);
-	return filter;
-}
-
-static void add_name(struct buffer *names, struct bytes name)
+/* Append "staff" for "cn=staff,ou=groups,dc=example". */
+static void add_first_value(struct buffer *names, struct bytes text)
 {
-	if (name.n == 0 || bytes_find(name, '\t') < name.n)
-		return;
-	buffer_add(names, name);
-	buffer_add_u8(names, '\t');
-}
-
-/* Of a group's name such as "cn=staff,ou=groups,dc=example" the first value. */
-static void add_first_value(struct buffer *names, const struct berval *value)
-{
+	char *copy = bytes_to_str(text);
 	LDAPDN dn = NULL;
 
-	if (ldap_bv2dn((struct berval *)value, &dn, LDAP_DN_FORMAT_LDAPV3) != LDAP_SUCCESS || dn == NULL)
-		return;
-	if (dn[0] != NULL && dn[0][0] != NULL)
-		add_name(names, bytes_make(dn[0][0]->la_value.bv_val, dn[0][0]->la_value.bv_len));
+	if (ldap_str2dn(copy, &dn, LDAP_DN_FORMAT_LDAPV3) == LDAP_SUCCESS && dn != NULL && dn[0] != NULL &&
+	    dn[0][0] != NULL) {
+		const struct bytes name = bytes_make(dn[0][0]->la_value.bv_val, dn[0][0]->la_value.bv_len);
+
+		if (name.n > 0 && bytes_find(name, '\t') == name.n) {
+			buffer_add(names, name);
+			buffer_add_u8(names, '\t');
+		}
+	}
 	ldap_dnfree(dn);
+	free(copy);
 }
 
-static void add_values(struct directory *d, LDAPMessage *entry, const char *attribute, bool are_entries,
-                       struct buffer *names)
+static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struct buffer *names)
 {
-	struct berval **values = ldap_get_values_len(d->ld, entry, attribute);
+	const char *attribute = config_string(u->config, "ldap_member_attribute");
+	const struct ldap_query q = { config_string(u->config, "ldap_member_base"),
+		                      scope_of(u->config, "ldap_member_scope"),
+		                      config_string(u->config, "ldap_member_filter"),
+		                      attribute == NULL ? "cn" : attribute };
+	const char *dn = arena_str(&u->arena, bytes_of(u->found.dn));
+	struct buffer other = { 0 };
+	bool ok = search_for(u, q, user, dn);
 
-	for (size_t i = 0; values != NULL && values[i] != NULL; i++) {
-		if (are_entries)
-			add_first_value(names, values[i]);
-		else
-			add_name(names, bytes_make(values[i]->bv_val, values[i]->bv_len));
+	if (!ok && u->found.lacks_base && user_name_other_form(u->config, user, &other))
+		ok = search_for(u, q, buffer_bytes(&other), dn);
+	buffer_fini(&other);
+	if (!ok)
+		return u->why->kind != FAULT_TRANSIENT && fault_context(u->why, "ldap_member_base");
+	buffer_add(names, buffer_bytes(&u->found.values));
+	return true;
+}
+
+static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *names)
+{
+	const bool by_filter = strcmp(config_string(u->config, "ldap_member_method"), "filter") == 0;
+	const char *attribute = by_filter ? LDAP_NO_ATTRS : config_string(u->config, "ldap_member_attribute");
+	const char *filter = config_string(u->config, "ldap_filter");
+
+	if (attribute == NULL)
+		attribute = "memberOf";
+	/* ldap_filter is written for login names, and need not match the canonical one. */
+	if (config_string(u->config, "ldap_user_attribute") != NULL && !find_by_canonical_name(u, user, attribute))
+		return false;
+	if (u->found.dn == NULL && !find_entry(u, filter, user, attribute))
+		return false;
+	if (u->found.has_several) {
+		log_event(LOG_WARNING, "groups.user.ambiguous", LOG_BYTES("user", user),
+		          LOG_STR("filter", ldap_pattern_filter(&u->arena, filter, user, NULL)));
+		return fault_set(u->why, FAULT_OPERATOR, "ldap_filter finds more than one entry for a user");
 	}
-	ldap_value_free_len(values);
-}
+	if (u->found.dn != NULL && by_filter)
+		return add_groups_by_filter(u, user, names);
+	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
+		const size_t n = bytes_find(rest, '\t');
 
-static int search(struct directory *d, const char *base, const char *filter, const char *attribute, LDAPMessage **found)
-{
-	struct timeval timeout = timeout_of(d);
-	char *attributes[] = { (char *)(uintptr_t)attribute, NULL };
-
-	return ldap_search_ext_s(d->ld, base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL, NULL, &timeout,
-	                         LDAP_NO_LIMIT, found);
-}
-
-static int add_found(struct directory *d, const char *base, const char *filter, const char *attribute,
-                     struct buffer *values)
-{
-	LDAPMessage *found = NULL;
-	int rc = search(d, base, filter, attribute, &found);
-
-	for (LDAPMessage *e = rc == LDAP_SUCCESS ? ldap_first_entry(d->ld, found) : NULL; e != NULL;
-	     e = ldap_next_entry(d->ld, e))
-		add_values(d, e, attribute, false, values);
-	(void)ldap_msgfree(found);
-	return rc;
-}
-
-/* The groups that name the user, whose entry is DN. */
-static int add_groups_with(struct directory *d, struct bytes user, const char *dn, struct buffer *names)
-{
-	const char *attribute = config_string(d->config, "ldap_member_attribute");
-	const char *named = attribute == NULL ? "cn" : attribute;
-	char *filter = filled_in(config_string(d->config, "ldap_member_filter"), user, dn);
-	int rc = add_found(d, config_string(d->config, "ldap_member_base"), filter, named, names);
-
-	free(filter);
-	return rc;
-}
-
-static int find_groups(struct directory *d, struct bytes user, struct buffer *names)
-{
-	bool by_filter = bytes_equal_str(bytes_of(config_string(d->config, "ldap_member_method")), "filter");
-	const char *attribute = config_string(d->config, "ldap_member_attribute");
-	const char *named = attribute == NULL ? "memberOf" : attribute;
-	char *filter = filled_in(config_string(d->config, "ldap_filter"), user, NULL), *dn;
-	LDAPMessage *found = NULL, *entry;
-	int rc = search(d, config_string(d->config, "ldap_base"), filter, by_filter ? LDAP_NO_ATTRS : named, &found);
-
-	entry = rc == LDAP_SUCCESS ? ldap_first_entry(d->ld, found) : NULL;
-	if (entry != NULL && ldap_count_entries(d->ld, found) > 1) {
-		log_event(LOG_WARNING, "groups.user.ambiguous", LOG_BYTES("user", user), LOG_STR("filter", filter));
-		entry = NULL; /* which of them is he? He is in no group. */
+		add_first_value(names, bytes_sub(rest, 0, n));
+		rest = bytes_from(rest, n + 1);
 	}
-	if (entry != NULL && by_filter) {
-		dn = ldap_get_dn(d->ld, entry);
-		rc = add_groups_with(d, user, dn, names);
-		ldap_memfree(dn);
-	} else if (entry != NULL) {
-		add_values(d, entry, named, true, names);
-	}
-	(void)ldap_msgfree(found);
-	free(filter);
-	return rc == LDAP_NO_SUCH_OBJECT ? LDAP_SUCCESS : rc;
+	return true;
 }
 
-static bool find(void *own, struct bytes user, struct buffer *names, struct fault *why)
+static bool find_groups(void *client, struct bytes user, struct buffer *names, struct fault *why)
 {
-	struct directory *d = own;
-	bool is_old = d->ld != NULL;
-	int rc = is_old ? LDAP_SUCCESS : connect_to(d);
+	struct user_lookup u = begin_lookup(client, why);
+	const bool ok = add_groups(&u, user, names);
 
-	if (rc == LDAP_SUCCESS)
-		rc = find_groups(d, user, names);
-	/* The server may have closed a connection that was idle. */
-	if (is_old && rc == LDAP_SERVER_DOWN) {
-		disconnect(d);
-		buffer_clear(names);
-		rc = connect_to(d);
-		if (rc == LDAP_SUCCESS)
-			rc = find_groups(d, user, names);
-	}
-	if (rc == LDAP_SUCCESS)
-		return true;
-	disconnect(d);
-	return fault_set(why, FAULT_TRANSIENT, "%s: the groups of %.*s: %s", config_string(d->config, "ldap_uri"),
-	                 BYTES_FMT(user), ldap_err2string(rc));
+	end_lookup(&u);
+	return ok;
 }
 
-const struct groups_source groups_ldap = { "LDAP", open_directory, find, close_directory };
+/* ---- canonical names ---- */
+
+static bool add_canonical_name(struct user_lookup *u, struct bytes login, struct buffer *to)
+{
+	const char *filter = config_string(u->config, "ldap_filter");
+	struct bytes name;
+	bool is_ambiguous;
+
+	/* Anybody can type a domain that does not exist. */
+	if (!find_entry(u, filter, login, config_string(u->config, "ldap_user_attribute")))
+		return lacks_only_own_base(u, config_string(u->config, "ldap_base"));
+	name = arena_copy(&u->arena, buffer_bytes(&u->found.values));
+	name.n -= name.n > 0;
+	is_ambiguous = u->found.has_several || bytes_find(name, '\t') < name.n;
+	/* One user's alias must not hide another user's canonical name. */
+	if (!is_ambiguous && name.n > 0 && !user_name_same(u->config, name, login)) {
+		const char *dn = arena_str(&u->arena, bytes_of(u->found.dn));
+
+		if (!find_by_canonical_name(u, login, LDAP_NO_ATTRS))
+			return false;
+		is_ambiguous = u->found.has_several || (u->found.dn != NULL && strcmp(u->found.dn, dn) != 0);
+	}
+	if (is_ambiguous)
+		log_event(LOG_WARNING, "groups.user.ambiguous", LOG_BYTES("user", login),
+		          LOG_STR("filter", ldap_pattern_filter(&u->arena, filter, login, NULL)));
+	if (is_ambiguous || name.n > 0)
+		buffer_add(to, is_ambiguous ? BYTES_LIT(GROUPS_AMBIGUOUS) : name);
+	return true;
+}
+
+static bool find_canonical_name(void *client, struct bytes login, struct buffer *to, struct fault *why)
+{
+	struct user_lookup u = begin_lookup(client, why);
+	const bool ok = add_canonical_name(&u, login, to);
+
+	end_lookup(&u);
+	return ok;
+}
+
+/* ---- connections and lists ---- */
+
+static void *open_client(const struct config *config)
+{
+	struct ldap_client *c = must_calloc(1, sizeof(*c));
+
+	c->config = config;
+	return c;
+}
+
+static void close_client(void *client)
+{
+	ldap_client_close(client);
+	free(client);
+}
+
+static bool client_is_up(void *client)
+{
+	return ldap_client_is_up(client);
+}
 
 bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
                    struct buffer *values, struct fault *why)
 {
-	struct directory d = { .config = config };
-	char *base = filled_in(what->base, user, NULL), *filter = filled_in(what->filter, user, NULL);
-	int rc = connect_to(&d);
+	const struct ldap_query q = { what->base, LDAP_SCOPE_SUBTREE, what->filter, what->attribute };
+	struct ldap_client client = { .config = config };
+	struct user_lookup u = begin_lookup(&client, why);
+	const bool ok = search_for(&u, q, user, NULL) || lacks_only_own_base(&u, what->base);
 
-	if (rc == LDAP_SUCCESS)
-		rc = add_found(&d, base, filter, what->attribute, values);
-	disconnect(&d);
-	free(base);
-	free(filter);
-	return rc == LDAP_SUCCESS || rc == LDAP_NO_SUCH_OBJECT ||
-	       fault_set(why, FAULT_TRANSIENT, "%s: %s", config_string(config, "ldap_uri"), ldap_err2string(rc));
+	if (ok)
+		buffer_add(values, buffer_bytes(&u.found.values));
+	end_lookup(&u);
+	ldap_client_close(&client);
+	return ok;
 }
+
+/* ---- the configuration ---- */
+
+#define SAMPLE_USER BYTES_LIT("user@i.h.g.f.e.d.c.b.a")
+#define SAMPLE_DN "uid=user"
+
+static bool check_base(struct arena *a, const char *pattern, bool has_dn, struct fault *why)
+{
+	LDAPDN dn = NULL;
+	const int rc = ldap_str2dn(ldap_pattern_base(a, pattern, SAMPLE_USER, SAMPLE_DN), &dn, LDAP_DN_FORMAT_LDAP);
+
+	ldap_dnfree(dn);
+	return ldap_pattern_check(pattern, has_dn, why) &&
+	       (rc == LDAP_SUCCESS || fault_set(why, FAULT_OPERATOR, "expected a DN such as ou=people,dc=example"));
+}
+
+/* libldap parses a filter without a connection only to put it into a control. */
+static bool check_filter(struct arena *a, const char *pattern, bool has_dn, struct fault *why)
+{
+	char *filter = arena_str(a, bytes_of(ldap_pattern_filter(a, pattern, SAMPLE_USER, SAMPLE_DN)));
+	struct berval encoded = { 0 };
+	LDAP *ld = NULL;
+	int rc = ldap_initialize(&ld, NULL);
+
+	if (rc == LDAP_SUCCESS) {
+		rc = ldap_create_assertion_control_value(ld, filter, &encoded);
+		ber_memfree(encoded.bv_val);
+		(void)ldap_unbind_ext(ld, NULL, NULL);
+	}
+	return ldap_pattern_check(pattern, has_dn, why) &&
+	       (rc == LDAP_SUCCESS || fault_set(why, FAULT_OPERATOR, "expected a filter such as (uid=%%u)"));
+}
+
+static bool check_attribute(struct arena *a, const char *name, bool has_dn, struct fault *why)
+{
+	bool ok = name[0] != '\0';
+
+	(void)a, (void)has_dn;
+	for (const char *p = name; *p != '\0'; p++)
+		ok = ok && (ascii_is_alnum((uint8_t)*p) || strchr("-_.;:", *p) != NULL);
+	return ok || fault_set(why, FAULT_OPERATOR, "expected the name of one attribute");
+}
+
+static bool check_ldap_keys(const struct config *c, struct fault *why)
+{
+	static const struct {
+		const char *key;
+		bool (*check)(struct arena *a, const char *value, bool has_dn, struct fault *why);
+		bool has_dn;
+	} rows[] = {
+		{ "ldap_base", check_base, false },
+		{ "ldap_filter", check_filter, false },
+		{ "ldap_member_base", check_base, true },
+		{ "ldap_member_filter", check_filter, true },
+		{ "ldap_member_attribute", check_attribute, false },
+		{ "ldap_user_attribute", check_attribute, false },
+	};
+	struct arena a = { 0 };
+	struct fault cause;
+	bool ok = ldap_client_check(c, why);
+
+	for (size_t i = 0; ok && i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const char *value = config_string(c, rows[i].key);
+
+		if (value != NULL && !rows[i].check(&a, value, rows[i].has_dn, &cause))
+			ok = config_fault(c, rows[i].key, why, "%s", cause.what);
+	}
+	arena_fini(&a);
+	return ok;
+}
+
+bool groups_search_check(const struct config *c, const char *key, const struct groups_search *what, struct fault *why)
+{
+	struct arena a = { 0 };
+	struct fault cause;
+	const bool ok = check_base(&a, what->base, false, &cause) &&
+	                check_attribute(&a, what->attribute, false, &cause) &&
+	                check_filter(&a, what->filter, false, &cause);
+
+	arena_fini(&a);
+	return ok ? ldap_client_check(c, why) : config_fault(c, key, why, "%s", cause.what);
+}
+
+static const struct groups_source canonical_names = {
+	.name = "LDAP (logins)",
+	.open = open_client,
+	.find = find_canonical_name,
+	.close = close_client,
+	.is_up = client_is_up,
+	.is_for_logins = true,
+};
+
+const struct groups_source groups_ldap = {
+	.name = "LDAP",
+	.open = open_client,
+	.find = find_groups,
+	.close = close_client,
+	.is_up = client_is_up,
+	.check = check_ldap_keys,
+	.names = &canonical_names,
+};

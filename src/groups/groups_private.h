@@ -3,16 +3,22 @@
 #define ROOST_GROUPS_GROUPS_PRIVATE_H
 
 #include "groups.h"
+#include "groups_problems.h"
 
 /* Somebody who is asked about one user at a time, always on the same thread; he may take long. */
 struct groups_source {
 	const char *name; /* for the log */
 	void *(*open)(const struct config *config);
 	/* Append the names of USER's groups to NAMES, each with a TAB behind it; somebody unknown has none. False with
-	 * WHY: there is no answer. */
+	 * WHY: there is no answer; FAULT_OPERATOR if that will last until something is changed. */
 	bool (*find)(void *own, struct bytes user, struct buffer *names, struct fault *why);
 	void (*close)(void *own);
+	bool (*is_up)(void *own);          /* NULL: every failure is one user's */
+	config_check_fn *check;            /* may be NULL */
+	const struct groups_source *names; /* of canonical login names; may be NULL */
+	bool is_for_logins;                /* find() appends one name without a TAB, nothing, or GROUPS_AMBIGUOUS */
 };
+#define GROUPS_AMBIGUOUS "\t"
 
 extern const struct groups_source groups_system;
 #ifdef HAVE_LDAP

@@ -87,4 +87,6 @@ static bool find(void *own, struct bytes user, struct buffer *names, struct faul
 	return ok;
 }
 
-const struct groups_source groups_system = { "the system", open_system, find, close_system };
+const struct groups_source groups_system = {
+	.name = "the system", .open = open_system, .find = find, .close = close_system
+};

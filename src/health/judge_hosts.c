@@ -115,6 +115,21 @@ static void judge_reloads(struct health *h, struct health_daemon *d)
 		             "show the error. Correct it, then reload the daemon (SIGHUP).");
 }
 
+static void judge_lookups(struct health *h, struct health_daemon *d)
+{
+	const json_t *failed = json_object_get(d->page, "failed_lookups");
+	const bool refuses_logins = health_flag(failed, "refuses_logins");
+
+	if (health_number(failed, "count") > 0)
+		health_blame(h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
+		             health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
+		                        health_string(failed, "source"), health_string(failed, "why")),
+		             refuses_logins
+		                     ? "Users who are not cached cannot log in. Check the servers in ldap_uri."
+		                     : "Users may lack their groups' rights or their Sieve lists. The daemon's log "
+		                       "has the details, in events that begin with \"groups.\".");
+}
+
 static void judge_ports(struct health *h, struct health_daemon *d)
 {
 	json_t *full = json_object_get(d->page, "full"), *value;
@@ -137,6 +152,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 
 	judge_ports(h, d);
 	judge_reloads(h, d);
+	judge_lookups(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)
 		health_blame(

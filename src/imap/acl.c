@@ -144,8 +144,15 @@ bool acl_is_group(struct bytes identifier)
 	return bytes_starts(without_minus(identifier), BYTES_LIT(GROUP));
 }
 
+static bool is_in_group(const struct acl_groups *groups, struct bytes group, struct bytes login, bool is_denial)
+{
+	if (groups == NULL)
+		return false;
+	return (is_denial && groups->may_have != NULL ? groups->may_have : groups->has)(groups->arg, group, login);
+}
+
 /* Whether the entry of WHO, without its '-', is for USER. Either name may be encoded. */
-static bool is_for(const struct acl_user *user, struct bytes who)
+static bool is_for(const struct acl_user *user, struct bytes who, bool is_denial)
 {
 	struct buffer a = { 0 }, b = { 0 };
 	struct bytes login;
@@ -155,8 +162,7 @@ static bool is_for(const struct acl_user *user, struct bytes who)
 		return true;
 	login = names_decode_user(user->name, &a);
 	if (acl_is_group(who))
-		is = user->groups != NULL &&
-		     user->groups->has(user->groups->arg, bytes_from(who, sizeof(GROUP) - 1), login);
+		is = is_in_group(user->groups, bytes_from(who, sizeof(GROUP) - 1), login, is_denial);
 	else
 		is = is_same(user->config, names_decode_user(who, &b), login);
 	buffer_fini(&a);
@@ -172,7 +178,7 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 	if (!mailbox_is_mail(acl))
 		return 0;
 	while (acl_next(&acl, &who, &rights)) {
-		if (!is_for(user, without_minus(who)))
+		if (!is_for(user, without_minus(who), bytes_starts(who, BYTES_LIT("-"))))
 			continue;
 		if (who.p[0] == '-')
 			lacks |= rights;

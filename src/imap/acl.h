@@ -39,6 +39,8 @@ bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *right
 /* Who is a member of which group. Any thread; HAS answers at once. */
 struct acl_groups {
 	bool (*has)(void *arg, struct bytes group, struct bytes user);
+	/* For denials: also true while USER's groups are unknown. NULL: they are always known. */
+	bool (*may_have)(void *arg, struct bytes group, struct bytes user);
 	void *arg;
 };
 

@@ -1,9 +1,10 @@
 /* login.c - one client's exchange: held, stepped, asked about, answered.
  *
- * Phases: IDLE; HELD until the gate lets the attempt in; EXCHANGE while the client has to answer; CHECKING while
- * somebody is asked; LOOKING_UP while the groups of somebody who is in are asked for; PENALTY while the refusal is held
- * back. What can go wrong: the client goes at any moment (login_fini()); nobody can be asked (UNAVAILABLE, which is no
- * failure of the client's); too many attempts of one address wait (UNAVAILABLE, and the connection ends). */
+ * Phases: IDLE; HELD until the gate lets the attempt in and its name is canonical; EXCHANGE while the client has to
+ * answer; CHECKING while somebody is asked; LOOKING_UP while names or groups are looked up for a client that has proved
+ * itself; PENALTY while the refusal is held back. What can go wrong: the client goes at any moment (login_fini());
+ * nobody can be asked (UNAVAILABLE, which is no failure of the client's); too many attempts of one address wait
+ * (UNAVAILABLE, and the connection ends). */
 #include "login.h"
 
 #include <openssl/evp.h>
@@ -14,6 +15,7 @@
 #include "base64.h"
 #include "clock.h"
 #include "log.h"
+#include "login_canonical.h"
 #include "login_limits.h"
 #include "login_private.h"
 #include "names.h"
@@ -68,6 +70,7 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
 static void end_attempt(struct login *l)
 {
 	login_check_drop(l);
+	login_canonical_free(l);
 	timer_free(&l->timer);
 	sasl_server_free(&l->sasl);
 	wipe(&l->response);
@@ -182,6 +185,8 @@ static struct bytes said_name(const struct login *l)
 {
 	struct bytes name = sasl_server_authcid(l->sasl);
 
+	if (name.n == 0)
+		name = login_canonical_given(l);
 	return name.n > 0 ? name : sasl_server_authzid(l->sasl);
 }
 
@@ -291,10 +296,11 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 static void spell(void *arg, struct bytes name, struct buffer *to)
 {
 	const struct login *l = arg;
-	struct names n = names_of(l->service->config, name, false);
+	const struct bytes canonical = login_canonical_of(l, name);
+	struct names n = names_of(l->service->config, canonical, false);
 
 	n.source = l->service->mailboxes;
-	names_spell_user(&n, name, to);
+	names_spell_user(&n, canonical, to);
 }
 
 /* The name under which AUTHZID has his mailboxes; the caller frees it. */
@@ -398,20 +404,59 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	return let_in(l);
 }
 
+static void accept_again(void *arg);
+
+static enum login_result accept_canonical(struct login *l, struct buffer *authcid, struct buffer *authzid)
+{
+	struct buffer by = { 0 }, as = { 0 };
+	struct fault why = { 0 };
+	enum login_result result;
+
+	switch (login_canonical_after_proof(l, authcid, authzid, &why)) {
+	case CANONICAL_WAITS:
+		wait_for(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
+		return LOGIN_WAITS;
+	case CANONICAL_UNAVAILABLE:
+		return unavailable(l, &why);
+	case CANONICAL_REFUSED:
+		return refuse(l, REASON_AUTHORIZATION, &why);
+	case CANONICAL_DONE:
+		break;
+	}
+	spell(l, buffer_bytes(authcid), &by);
+	spell(l, buffer_bytes(authzid), &as);
+	result = accept_as(l, buffer_bytes(&by), buffer_bytes(&as));
+	buffer_fini(&by);
+	buffer_fini(&as);
+	return result;
+}
+
 /* The exchange is over and right. */
 static enum login_result accept(struct login *l)
 {
 	struct bytes authzid = sasl_server_authzid(l->sasl);
-	struct buffer as = { 0 };
+	struct buffer by = { 0 }, as = { 0 };
 	enum login_result result;
 
+	buffer_add(&by, sasl_server_authcid(l->sasl));
 	if (is_token_mechanism(l))
 		spell(l, oauth_user_of(l->service->oauth, authzid), &as);
-	else
+	/* LDAP gets any other name complete: it may know the address, but not its local part. */
+	if (!is_token_mechanism(l) ||
+	    (login_canonical_applies(l) && !user_name_same(l->service->config, buffer_bytes(&as), buffer_bytes(&by)))) {
+		buffer_clear(&as);
 		buffer_add(&as, authzid);
-	result = accept_as(l, sasl_server_authcid(l->sasl), buffer_bytes(&as));
+	}
+	result = login_canonical_applies(l) ? accept_canonical(l, &by, &as)
+	                                    : accept_as(l, buffer_bytes(&by), buffer_bytes(&as));
+	buffer_fini(&by);
 	buffer_fini(&as);
 	return result;
+}
+
+static void accept_again(void *arg)
+{
+	tell(arg, accept(arg));
 }
 
 /* ---- its steps ---- */
@@ -514,7 +559,7 @@ static enum login_result handle(struct login *l, enum sasl_result result, struct
 	return LOGIN_CONTINUE;
 }
 
-static enum login_result step(struct login *l, bool has_response, struct bytes response)
+static enum login_result step_mechanism(struct login *l, bool has_response, struct bytes response)
 {
 	struct buffer out = { 0 };
 	struct fault why = { 0 };
@@ -523,6 +568,26 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 
 	buffer_fini(&out);
 	return answer;
+}
+
+static void hold_over(void *arg);
+
+/* The name is made canonical first, so that the credentials that are checked are those of the account that it opens. */
+static enum login_result step(struct login *l, bool has_response, struct bytes response)
+{
+	struct fault why = { 0 };
+
+	switch (has_response ? login_canonical_before_step(l, response, &why) : CANONICAL_DONE) {
+	case CANONICAL_WAITS:
+		l->has_response = true;
+		buffer_add(&l->response, response);
+		wait_for(l, LOGIN_HELD, hold_over, login_canonical_poll_ms(l));
+		return LOGIN_WAITS;
+	case CANONICAL_UNAVAILABLE:
+		return unavailable(l, &why);
+	default:
+		return step_mechanism(l, has_response, response);
+	}
 }
 
 static void hold_over(void *arg)

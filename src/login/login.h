@@ -85,8 +85,9 @@ struct login {
 	struct buffer response;                                 /* while HELD; wiped */
 	bool has_response;
 	struct timer *timer;
-	uint64_t groups_until_ms;  /* while LOOKING_UP the user's groups, who is in otherwise */
-	struct login_check *check; /* while CHECKING; the service's, which is told if we go */
+	uint64_t groups_until_ms;          /* while LOOKING_UP the user's groups, who is in otherwise */
+	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
+	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
 	struct throttle_address address;
 	bool is_inside;    /* the gate counts us */
 	uint64_t what;     /* stands for what is tried */

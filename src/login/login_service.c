@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "conn_limits.h"
+#include "groups_problems.h"
 #include "json.h"
 #include "log.h"
 #include "login_private.h"
@@ -277,6 +278,11 @@ bool login_service_check(const struct config *c, struct fault *why)
 	return ok;
 }
 
+bool login_service_check_groups(const struct config *c, struct fault *why)
+{
+	return groups_check_source(c, why);
+}
+
 static void take_config(struct login_service *s)
 {
 	const struct config *c = s->config;
@@ -371,6 +377,11 @@ void login_service_refresh(struct login_service *s)
 uint64_t login_service_user_logins(const struct login_service *s)
 {
 	return s->user_logins;
+}
+
+void login_service_lookups_json(struct buffer *to)
+{
+	groups_problems_json(to);
 }
 
 void login_service_metrics(struct login_service *s, struct buffer *to)

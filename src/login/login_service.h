@@ -16,6 +16,8 @@ struct names_source;
 
 /* Whether logins can go by CONFIG. */
 bool login_service_check(const struct config *config, struct fault *why);
+/* The same for what only daemons that serve people use: the keys and files of the source of groups. */
+bool login_service_check_groups(const struct config *config, struct fault *why);
 /* FOR_PEOPLE: tokens and saslauthd are of use here; else daemons log in, whom the users_file knows. CONFIG and USERS
  * are lent. NULL with WHY: a key's value is wrong, a file cannot be read. */
 struct login_service *login_service_open(const struct config *config, struct users *users, bool for_people,
@@ -37,6 +39,8 @@ void login_service_reload(struct login_service *s);
 void login_service_refresh(struct login_service *s);
 /* How often users have logged in with their own credentials. Any thread. */
 uint64_t login_service_user_logins(const struct login_service *s);
+/* Append failing lookups of groups and names to a JSON object. Any thread. */
+void login_service_lookups_json(struct buffer *to);
 /* Append metrics. Any thread. */
 void login_service_metrics(struct login_service *s, struct buffer *to);
 

@@ -1,5 +1,6 @@
 layer_sources = files(
   'login.c',
+  'login_canonical.c',
   'login_http.c',
   'login_limits.c',
   'login_oauth.c',

@@ -119,6 +119,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	if (!r->class->serves_people)
 		return;
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
+	login_service_lookups_json(to);
 	deferrals_json(to);
 	traffic_json(&r->traffic, to);
 }

@@ -8,19 +8,24 @@
 #include "clock.h"
 #include "file.h"
 #include "groups.h"
+#include "groups_problems.h"
+#include "log.h"
+#include "typed_text.h"
 #include "words.h"
 
-#define LIST_BYTES_MAX (4u << 20)
+#define LIST_BYTES_MAX GROUPS_MAX_RESULT_BYTES
 #define LISTS_CACHE_BYTES (32u << 20)
 #define LISTS_LDAP_REST_MS 30000 /* after a search has hung: deliveries must not each wait for the timeout */
 #define LISTS_URN BYTES_LIT("urn:ietf:params:sieve:")
 #define LISTS_LDAP BYTES_LIT("ldap:")
-#define LISTS_BOM BYTES_LIT("\xef\xbb\xbf")
+#define LISTS_SOURCE "LDAP (Sieve lists)"
 
 struct cached_list {
 	struct list by_age;
 	struct buffer key, members;
-	uint64_t made_ms;
+	bool is_known; /* MEMBERS are a result, perhaps an old one */
+	uint64_t made_ms, retry_ms;
+	unsigned failures; /* in a row, while LDAP was up */
 };
 
 struct lists {
@@ -29,6 +34,7 @@ struct lists {
 	struct list by_age;
 	size_t bytes;
 	uint64_t rests_until_ms;
+	bool is_down;
 };
 
 /* RFC 6134 section 2.5: a colon in front stands for the URN. */
@@ -74,29 +80,47 @@ bool lists_check(const struct config *c, struct fault *why)
 	bool ok = true;
 
 	for (size_t i = 0; ok && configured_list(c, i, &label, &name, &source); i++) {
-		if (!bytes_starts(source, BYTES_LIT("/")) && !read_list_search(source, &a, &search))
-			ok = config_fault(c, arena_printf(&a, "sieve_list-%s", label), why,
+		const char *key = arena_printf(&a, "sieve_list-%s", label);
+
+		if (read_list_search(source, &a, &search))
+			ok = groups_search_check(c, key, &search, why);
+		else if (!bytes_starts(source, BYTES_LIT("/")))
+			ok = config_fault(c, key, why,
 			                  "expected a list's name, then /PATH or ldap:BASE?ATTRIBUTE?(FILTER)");
 	}
 	arena_fini(&a);
 	return ok;
 }
 
-/* TEXT's pieces between SEPARATORs, but for comments, each ended by '\n'. */
-static void add_list_members(struct buffer *to, struct bytes text, uint8_t separator)
+static void add_list_member(struct buffer *to, struct bytes member)
 {
-	if (bytes_starts(text, LISTS_BOM))
-		text = bytes_from(text, LISTS_BOM.n);
-	while (text.n > 0) {
-		const size_t n = bytes_find(text, separator);
-		const struct bytes member = bytes_trim(bytes_sub(text, 0, n));
-
-		if (member.n > 0 && member.p[0] != '#' && bytes_find(member, '\n') == member.n) {
-			buffer_add(to, member);
-			buffer_add_u8(to, '\n');
-		}
-		text = bytes_from(text, n + 1);
+	member = typed_trim(member);
+	if (member.n > 0 && bytes_find(member, '\n') == member.n) {
+		buffer_add(to, member);
+		buffer_add_u8(to, '\n');
 	}
+}
+
+static void add_ldap_members(struct buffer *to, struct bytes values)
+{
+	while (values.n > 0) {
+		const size_t n = bytes_find(values, '\t');
+
+		add_list_member(to, bytes_sub(values, 0, n));
+		values = bytes_from(values, n + 1);
+	}
+}
+
+static bool add_file_members(struct buffer *to, struct bytes content, const char *path, struct fault *why)
+{
+	struct typed_text text;
+	struct bytes line;
+
+	if (!typed_text_open(&text, content, path, why))
+		return fault_context(why, "%s", path);
+	while (typed_text_entry(&text, &line))
+		add_list_member(to, line);
+	return true;
 }
 
 /* False: USER's name would lead into another directory. */
@@ -126,12 +150,13 @@ static bool write_list_path(struct buffer *to, struct bytes pattern, struct byte
 static bool read_list_file(struct bytes pattern, struct bytes user, struct buffer *members, struct fault *why)
 {
 	struct buffer path = { 0 }, text = { 0 };
+	bool ok = true;
 	int error;
-	const bool ok = !write_list_path(&path, pattern, user) ||
-	                file_read_all((const char *)path.p, LIST_BYTES_MAX, &text, &error, why) ||
-	                (error == ENOENT && bytes_find(pattern, '%') < pattern.n);
 
-	add_list_members(members, buffer_bytes(&text), '\n');
+	if (write_list_path(&path, pattern, user))
+		ok = file_read_all((const char *)path.p, LIST_BYTES_MAX, &text, &error, why)
+		             ? add_file_members(members, buffer_bytes(&text), (const char *)path.p, why)
+		             : error == ENOENT && bytes_find(pattern, '%') < pattern.n;
 	buffer_fini(&path);
 	buffer_fini(&text);
 	return ok;
@@ -153,7 +178,7 @@ static void shrink_lists(struct lists *l, size_t bytes)
 		uncache_list(l, LIST_OBJECT(list_shift(&l->by_age), struct cached_list, by_age));
 }
 
-static void cache_list(struct lists *l, struct bytes key, struct bytes values)
+static struct cached_list *cache_list(struct lists *l, struct bytes key, struct bytes values)
 {
 	struct cached_list *c = map_get(&l->cached, key);
 
@@ -163,10 +188,39 @@ static void cache_list(struct lists *l, struct bytes key, struct bytes values)
 	c = must_calloc(1, sizeof(*c));
 	c->made_ms = clock_mono_ms();
 	buffer_add(&c->key, key);
-	add_list_members(&c->members, values, '\t');
+	add_ldap_members(&c->members, values);
 	(void)map_put(&l->cached, key, c);
 	list_push(&l->by_age, &c->by_age);
 	l->bytes += sizeof(*c) + 2 * c->key.cap + c->members.cap;
+	return c;
+}
+
+/* The error is this search's alone. Without a delay, each delivery would repeat it. */
+static void note_list_failure(struct lists *l, struct bytes key, struct bytes user, struct fault *why)
+{
+	struct cached_list *c = map_get(&l->cached, key);
+
+	if (c == NULL)
+		c = cache_list(l, key, BYTES_NONE);
+	(void)fault_context(why, "%.*s", BYTES_FMT(bytes_sub(key, 0, bytes_find(key, '?'))));
+	if (c->failures++ == 0)
+		log_event(LOG_WARNING, "groups.lookup.failed", LOG_STR("source", LISTS_SOURCE), LOG_BYTES("user", user),
+		          LOG_FAULT(why));
+	c->retry_ms = clock_mono_ms() + groups_retry_delay_ms(c->failures);
+	groups_problem_set(LISTS_SOURCE, key, why, false);
+}
+
+static void note_ldap_state(struct lists *l, bool is_down, const struct fault *why)
+{
+	if (is_down && !l->is_down)
+		log_event(LOG_WARNING, "groups.source.failed", LOG_STR("source", LISTS_SOURCE), LOG_FAULT(why));
+	else if (!is_down && l->is_down)
+		log_event(LOG_INFO, "groups.source.back", LOG_STR("source", LISTS_SOURCE));
+	if (is_down)
+		groups_problem_set(LISTS_SOURCE, BYTES_NONE, why, false);
+	else
+		groups_problem_clear(LISTS_SOURCE, BYTES_NONE);
+	l->is_down = is_down;
 }
 
 /* Under the lock, which is released while LDAP is asked. */
@@ -184,12 +238,15 @@ static void refresh_list(struct backend *b, const struct groups_search *search, 
 	(void)pthread_mutex_unlock(&b->lists->lock);
 	ok = groups_search(b->cfg, search, user, &values, why);
 	(void)pthread_mutex_lock(&b->lists->lock);
-	if (values.n > LIST_BYTES_MAX)
-		(void)fault_set(why, FAULT_LIMIT, "the list is larger than %u bytes", LIST_BYTES_MAX);
-	else if (ok)
-		cache_list(b->lists, key, buffer_bytes(&values));
-	else if (clock_mono_ms() - began_ms > 500)
+	note_ldap_state(b->lists, !ok && why->kind == FAULT_TRANSIENT, why);
+	if (ok) {
+		cache_list(b->lists, key, buffer_bytes(&values))->is_known = true;
+		groups_problem_clear(LISTS_SOURCE, key);
+	} else if (why->kind != FAULT_TRANSIENT) {
+		note_list_failure(b->lists, key, user, why);
+	} else if (clock_mono_ms() - began_ms > 500) {
 		b->lists->rests_until_ms = clock_mono_ms() + LISTS_LDAP_REST_MS;
+	}
 	buffer_fini(&values);
 }
 
@@ -199,6 +256,7 @@ static bool read_list(struct backend *b, struct bytes source, struct bytes user,
 	const struct cached_list *c;
 	struct groups_search search;
 	struct bytes key = source;
+	bool is_known;
 
 	if (!read_list_search(source, a, &search))
 		return read_list_file(source, user, members, why);
@@ -206,13 +264,17 @@ static bool read_list(struct backend *b, struct bytes source, struct bytes user,
 		key = bytes_of(arena_printf(a, "%.*s\n%.*s", BYTES_FMT(source), BYTES_FMT(user)));
 	(void)pthread_mutex_lock(&b->lists->lock);
 	c = map_get(&b->lists->cached, key);
-	if (c == NULL || clock_mono_ms() - c->made_ms >= config_number(b->cfg, "sieve_list_cache_s") * 1000)
+	if (c != NULL && clock_mono_ms() < c->retry_ms)
+		(void)fault_set(why, FAULT_TRANSIENT, "its last search in LDAP has failed");
+	else if (c == NULL || !c->is_known ||
+	         clock_mono_ms() - c->made_ms >= config_number(b->cfg, "sieve_list_cache_s") * 1000)
 		refresh_list(b, &search, user, key, why);
 	c = map_get(&b->lists->cached, key);
-	if (c != NULL)
+	is_known = c != NULL && c->is_known;
+	if (is_known)
 		buffer_add(members, buffer_bytes(&c->members));
 	(void)pthread_mutex_unlock(&b->lists->lock);
-	return c != NULL;
+	return is_known;
 }
 
 bool lists_members(struct backend *b, struct bytes user, struct bytes name, struct arena *a, struct bytes *members_r,

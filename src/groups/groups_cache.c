@@ -1,0 +1,335 @@
+/* groups_cache.c - the cache and its thread. Users without an answer are looked up before renewals and retries.
+ *
+ * When a lookup gets no answer, the source is probed. If the probe fails too, the source is down: lookups pause until a
+ * probe succeeds. Any other failure belongs to one user, who is retried with a growing delay. */
+#include "groups_cache.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "list.h"
+#include "log.h"
+#include "map.h"
+
+#define PROBE_MS 2000
+#define SCAN_MS 1000 /* how often failed entries are checked for a due retry */
+#define END_MS 500
+#define UNKNOWN_LOGIN_MS 10000 /* a new account must work soon, even if it was tried too early */
+/* Above this number, entries that have been idle for IDLE_MS are dropped. Logins that nobody has verified yet are
+ * dropped however recent they are. */
+#define MAX_ENTRIES 20000
+#define IDLE_MS 3600000
+
+struct cache_entry {
+	struct list in_queue, by_use, in_failed;
+	char *user;
+	struct buffer answer;
+	bool is_known;
+	uint64_t expires_ms, used_ms, retry_ms;
+	unsigned failures; /* in a row */
+	char *error;       /* owned; NULL without failures */
+};
+
+struct groups_cache {
+	const struct config *config;
+	const struct groups_source *source;
+	pthread_t thread;
+	uint64_t timeout_ms;
+
+	pthread_mutex_t lock; /* guards all below */
+	pthread_cond_t changed;
+	struct map entries; /* by user */
+	struct list urgent, background, by_use, failed;
+	struct cache_entry *current; /* the thread is looking it up */
+	uint64_t scan_ms;
+	struct fault outage;
+	bool is_down, is_stopping, has_ended;
+};
+
+static void enqueue(struct groups_cache *c, struct cache_entry *e, bool is_urgent)
+{
+	if (e == c->current || !list_is_empty(&e->in_queue))
+		return;
+	list_push(is_urgent ? &c->urgent : &c->background, &e->in_queue);
+	(void)pthread_cond_broadcast(&c->changed);
+}
+
+static void clear_failures(struct groups_cache *c, struct cache_entry *e)
+{
+	if (e->failures > 0)
+		groups_problem_clear(c->source->name, bytes_of(e->user));
+	list_remove(&e->in_failed);
+	free(e->error);
+	e->error = NULL;
+	e->failures = 0;
+	e->retry_ms = 0;
+}
+
+static void drop_entry(struct groups_cache *c, struct cache_entry *e)
+{
+	clear_failures(c, e);
+	list_remove(&e->in_queue);
+	list_remove(&e->by_use);
+	(void)map_take(&c->entries, bytes_of(e->user));
+	buffer_fini(&e->answer);
+	free(e->user);
+	free(e);
+}
+
+static void make_room(struct groups_cache *c, uint64_t now)
+{
+	LIST_EACH(link, &c->by_use)
+	{
+		struct cache_entry *e = LIST_OBJECT(link, struct cache_entry, by_use);
+
+		if (c->entries.n < MAX_ENTRIES || (!c->source->is_for_logins && now - e->used_ms < IDLE_MS))
+			return;
+		if (e != c->current)
+			drop_entry(c, e);
+	}
+}
+
+static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, uint64_t now)
+{
+	char *name = NULL;
+	struct cache_entry *e = map_get(&c->entries, user);
+
+	if (e == NULL) {
+		/* Entries are dropped by their name as a string, which ends at a NUL. */
+		name = bytes_to_str(user);
+		e = map_get(&c->entries, bytes_of(name));
+	}
+	if (e == NULL) {
+		make_room(c, now);
+		e = must_calloc(1, sizeof(*e));
+		e->user = must_strdup(name);
+		list_init(&e->in_queue);
+		list_init(&e->by_use);
+		list_init(&e->in_failed);
+		(void)map_put(&c->entries, bytes_of(name), e);
+	}
+	free(name);
+	e->used_ms = now;
+	list_remove(&e->by_use);
+	list_push(&c->by_use, &e->by_use);
+	return e;
+}
+
+enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, groups_cache_fn *use, void *arg,
+                                  struct fault *why)
+{
+	enum cache_state state = CACHE_PENDING;
+	struct cache_entry *e;
+	uint64_t now;
+
+	(void)pthread_mutex_lock(&c->lock);
+	now = clock_mono_ms();
+	e = use_entry(c, user, now);
+	if (e->is_known && (now < e->expires_ms || !c->source->is_for_logins)) {
+		state = CACHE_KNOWN;
+		if (use != NULL)
+			use(arg, buffer_bytes(&e->answer));
+	} else if (c->is_down || e->failures > 0) {
+		state = CACHE_FAILED;
+		(void)fault_set(why, FAULT_TRANSIENT, "%s", c->is_down ? c->outage.what : e->error);
+	}
+	if (now >= e->expires_ms && now >= e->retry_ms)
+		enqueue(c, e, state != CACHE_KNOWN && e->failures == 0);
+	(void)pthread_mutex_unlock(&c->lock);
+	return state;
+}
+
+/* ---- the thread; each function is called with the lock held ---- */
+
+static void note_answer(struct groups_cache *c, struct cache_entry *e, struct bytes answer)
+{
+	const bool is_unknown_login = c->source->is_for_logins && answer.n == 0;
+
+	clear_failures(c, e);
+	buffer_fini(&e->answer);
+	buffer_add(&e->answer, answer);
+	e->is_known = true;
+	e->expires_ms = clock_mono_ms() +
+	                (is_unknown_login && c->timeout_ms > UNKNOWN_LOGIN_MS ? UNKNOWN_LOGIN_MS : c->timeout_ms);
+}
+
+static void note_failure(struct groups_cache *c, struct cache_entry *e, const struct fault *why)
+{
+	if (e->failures++ == 0) {
+		log_event(LOG_WARNING, "groups.lookup.failed", LOG_STR("source", c->source->name),
+		          LOG_STR("user", e->user), LOG_FAULT(why));
+		list_push(&c->failed, &e->in_failed);
+	}
+	groups_problem_set(c->source->name, bytes_of(e->user), why, false);
+	free(e->error);
+	e->error = must_strdup(why->what);
+	e->retry_ms = clock_mono_ms() + groups_retry_delay_ms(e->failures);
+	/* Such an error lasts, and an old answer would hide a new membership for as long. */
+	if (why->kind == FAULT_OPERATOR)
+		e->is_known = false;
+}
+
+static bool probe_source(struct groups_cache *c, void *own)
+{
+	bool is_up;
+
+	(void)pthread_mutex_unlock(&c->lock);
+	is_up = c->source->is_up(own);
+	(void)pthread_mutex_lock(&c->lock);
+	return is_up;
+}
+
+/* After a lookup without an answer. False: the source is up. True: it was down, and is back or no longer needed. */
+static bool sit_out_outage(struct groups_cache *c, void *own, const struct fault *why)
+{
+	c->outage = *why;
+	c->is_down = true;
+	if (c->is_stopping || probe_source(c, own)) {
+		c->is_down = false;
+		return c->is_stopping;
+	}
+	log_event(LOG_WARNING, "groups.source.failed", LOG_STR("source", c->source->name), LOG_FAULT(why));
+	do {
+		const struct timespec until = clock_deadline(PROBE_MS);
+
+		groups_problem_set(c->source->name, BYTES_NONE, why, c->source->is_for_logins);
+		while (!c->is_stopping && pthread_cond_timedwait(&c->changed, &c->lock, &until) == 0)
+			;
+	} while (!c->is_stopping && !probe_source(c, own));
+	c->is_down = false;
+	groups_problem_clear(c->source->name, BYTES_NONE);
+	if (!c->is_stopping)
+		log_event(LOG_INFO, "groups.source.back", LOG_STR("source", c->source->name));
+	return true;
+}
+
+static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
+{
+	struct buffer answer = { 0 };
+	struct fault why;
+	bool ok, was_down;
+
+	c->current = e;
+	(void)pthread_mutex_unlock(&c->lock);
+	ok = c->source->find(own, bytes_of(e->user), &answer, &why);
+	(void)pthread_mutex_lock(&c->lock);
+	was_down = !ok && why.kind == FAULT_TRANSIENT && c->source->is_up != NULL && sit_out_outage(c, own, &why);
+	c->current = NULL;
+	if (was_down)
+		enqueue(c, e, !e->is_known);
+	else if (ok)
+		note_answer(c, e, buffer_bytes(&answer));
+	else if (!c->is_stopping)
+		note_failure(c, e, &why);
+	buffer_fini(&answer);
+}
+
+/* Retries do not wait for the user, so that the status shows when an error is repaired. */
+static void queue_retries(struct groups_cache *c)
+{
+	const uint64_t now = clock_mono_ms();
+
+	if (now < c->scan_ms)
+		return;
+	c->scan_ms = now + SCAN_MS;
+	LIST_EACH(link, &c->failed)
+	{
+		struct cache_entry *e = LIST_OBJECT(link, struct cache_entry, in_failed);
+
+		if (now - e->used_ms >= IDLE_MS)
+			clear_failures(c, e);
+		else if (now >= e->retry_ms)
+			enqueue(c, e, false);
+	}
+}
+
+static void *run_cache(void *arg)
+{
+	struct groups_cache *c = arg;
+	void *own = c->source->open(c->config);
+
+	(void)pthread_mutex_lock(&c->lock);
+	while (!c->is_stopping) {
+		const struct timespec until = clock_deadline(SCAN_MS);
+		struct list *next;
+
+		queue_retries(c);
+		next = list_shift(list_is_empty(&c->urgent) ? &c->background : &c->urgent);
+		if (next != NULL)
+			look_up(c, own, LIST_OBJECT(next, struct cache_entry, in_queue));
+		else if (list_is_empty(&c->failed))
+			(void)pthread_cond_wait(&c->changed, &c->lock);
+		else
+			(void)pthread_cond_timedwait(&c->changed, &c->lock, &until);
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	c->source->close(own);
+	(void)pthread_mutex_lock(&c->lock);
+	c->has_ended = true;
+	(void)pthread_cond_broadcast(&c->changed);
+	(void)pthread_mutex_unlock(&c->lock);
+	return NULL;
+}
+
+/* ---- life ---- */
+
+static void free_cache(struct groups_cache *c)
+{
+	LIST_EACH(link, &c->by_use)
+	drop_entry(c, LIST_OBJECT(link, struct cache_entry, by_use));
+	map_fini(&c->entries);
+	(void)pthread_cond_destroy(&c->changed);
+	(void)pthread_mutex_destroy(&c->lock);
+	free(c);
+}
+
+struct groups_cache *groups_cache_open(const struct config *config, const struct groups_source *source,
+                                       struct fault *why)
+{
+	struct groups_cache *c = must_calloc(1, sizeof(*c));
+	pthread_condattr_t attr;
+	int rc;
+
+	c->config = config;
+	c->source = source;
+	c->timeout_ms = config_number(config, "ptscache_timeout") * 1000;
+	list_init(&c->urgent);
+	list_init(&c->background);
+	list_init(&c->by_use);
+	list_init(&c->failed);
+	(void)pthread_mutex_init(&c->lock, NULL);
+	(void)pthread_condattr_init(&attr);
+	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&c->changed, &attr);
+	(void)pthread_condattr_destroy(&attr);
+	rc = pthread_create(&c->thread, NULL, run_cache, c);
+	if (rc == 0)
+		return c;
+	free_cache(c);
+	(void)fault_errno(why, FAULT_OPERATOR, rc, "cannot start the thread that asks for groups");
+	return NULL;
+}
+
+/* A thread that still waits for its source is left behind, with all that it uses. */
+void groups_cache_close(struct groups_cache **cp)
+{
+	const struct timespec until = clock_deadline(END_MS);
+	struct groups_cache *c = *cp;
+	bool has_ended;
+
+	if (c == NULL)
+		return;
+	*cp = NULL;
+	(void)pthread_mutex_lock(&c->lock);
+	c->is_stopping = true;
+	(void)pthread_cond_broadcast(&c->changed);
+	while (!c->has_ended && pthread_cond_timedwait(&c->changed, &c->lock, &until) == 0)
+		;
+	has_ended = c->has_ended;
+	(void)pthread_mutex_unlock(&c->lock);
+	(void)(has_ended ? pthread_join(c->thread, NULL) : pthread_detach(c->thread));
+	if (has_ended)
+		free_cache(c);
+}

@@ -1,0 +1,30 @@
+/* groups_cache.h - the answers of a slow source, by user. A thread of its own asks the source, so callers never wait.
+ *
+ * An answer is renewed when it is used after `ptscache_timeout`. Meanwhile, and while the source is down, it stays in
+ * use, unless the source is for logins. All functions but open and close: any thread. */
+#ifndef ROOST_GROUPS_GROUPS_CACHE_H
+#define ROOST_GROUPS_GROUPS_CACHE_H
+
+#include "groups_private.h"
+
+struct groups_cache;
+
+enum cache_state {
+	CACHE_KNOWN,
+	CACHE_PENDING, /* the source is being asked: call again later */
+	CACHE_FAILED,  /* the source is down, or the lookup of this user has failed */
+};
+
+/* ANSWER is lent for the call, which holds the cache's lock. */
+typedef void groups_cache_fn(void *arg, struct bytes answer);
+
+/* NULL with WHY: no thread can be started. */
+struct groups_cache *groups_cache_open(const struct config *config, const struct groups_source *source,
+                                       struct fault *why);
+/* Sets *C to NULL; NULL is allowed. Does not wait for a source that hangs. */
+void groups_cache_close(struct groups_cache **c);
+/* With CACHE_KNOWN, USE has been called; with CACHE_FAILED, WHY is set. Both may be NULL. */
+enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, groups_cache_fn *use, void *arg,
+                                  struct fault *why);
+
+#endif

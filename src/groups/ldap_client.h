@@ -1,0 +1,43 @@
+/* ldap_client.h - complete searches in the directory that the `ldap_` keys describe: with failover, paging (RFC 2696),
+ * Active Directory's ranged attributes, and referrals. It blocks, and belongs to one thread. */
+#ifndef ROOST_GROUPS_LDAP_CLIENT_H
+#define ROOST_GROUPS_LDAP_CLIENT_H
+
+#include "ldap_link.h"
+
+/* Starts as { .config = CONFIG }. The connection stays open between searches. */
+struct ldap_client {
+	const struct config *config;
+	struct ldap_link link;
+	size_t server; /* index in `ldap_uri` */
+};
+
+struct ldap_query {
+	const char *base;
+	int scope;
+	const char *filter, *attribute;
+};
+
+/* Starts as { 0 }. */
+struct ldap_found {
+	char *dn;             /* owned; of the first entry; NULL: there is none */
+	bool has_several;     /* entries */
+	bool lacks_base;      /* the search has failed because its base does not exist */
+	struct buffer values; /* each followed by a TAB; those that contain one are left out */
+};
+
+/* Replace FOUND with the result of QUERY. False with WHY, whose kind is
+ * FAULT_TRANSIENT: no server has answered;
+ * FAULT_LIMIT: this search took too long, or a server that it was referred to is down;
+ * FAULT_OPERATOR: it has no complete result, and will have none until something is changed. */
+bool ldap_client_search(struct ldap_client *c, const struct ldap_query *query, struct ldap_found *found,
+                        struct fault *why);
+/* Whether any server answers. */
+bool ldap_client_is_up(struct ldap_client *c);
+void ldap_client_close(struct ldap_client *c);
+void ldap_found_fini(struct ldap_found *found);
+
+/* Whether the URLs and the files for TLS can be used. Makes no connection. */
+bool ldap_client_check(const struct config *config, struct fault *why);
+
+#endif

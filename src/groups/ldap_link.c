@@ -1,0 +1,249 @@
+/* ldap_link.c - libldap's own timeouts cover neither the TLS handshake nor an answer that stops halfway. So each
+ * connection gets an I/O layer between the socket and TLS, which fails every read and write after the deadline. */
+#include "ldap_link.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "file.h"
+
+#define MAX_ANSWER_BYTES (32u << 20)
+
+static const struct tls_setting {
+	const char *key; /* NULL: only libldap's configuration has it */
+	int option;
+} tls_settings[] = {
+	{ "ldap_ca_file", LDAP_OPT_X_TLS_CACERTFILE },   { "ldap_ca_dir", LDAP_OPT_X_TLS_CACERTDIR },
+	{ "ldap_client_cert", LDAP_OPT_X_TLS_CERTFILE }, { "ldap_client_key", LDAP_OPT_X_TLS_KEYFILE },
+	{ NULL, LDAP_OPT_X_TLS_CIPHER_SUITE },           { NULL, LDAP_OPT_X_TLS_CRLFILE },
+};
+#define TLS_SETTINGS (sizeof(tls_settings) / sizeof(tls_settings[0]))
+
+/* False with errno: the socket is not ready by the deadline. */
+static bool await_socket(Sockbuf_IO_Desc *layer, short events)
+{
+	const struct ldap_link *l = layer->sbiod_pvt;
+	struct pollfd p = { .fd = -1, .events = events };
+
+	(void)ber_sockbuf_ctrl(layer->sbiod_sb, LBER_SB_OPT_GET_FD, &p.fd);
+	for (uint64_t now = clock_mono_ms(); now < l->deadline_ms; now = clock_mono_ms()) {
+		const int ready = poll(&p, 1, (int)(l->deadline_ms - now));
+
+		if (ready > 0 || (ready < 0 && errno != EINTR))
+			return ready > 0;
+	}
+	errno = ETIMEDOUT;
+	return false;
+}
+
+static int layer_setup(Sockbuf_IO_Desc *layer, void *link)
+{
+	layer->sbiod_pvt = link;
+	return 0;
+}
+
+static int layer_control(Sockbuf_IO_Desc *layer, int option, void *arg)
+{
+	return layer->sbiod_next == NULL ? 0 : LBER_SBIOD_CTRL_NEXT(layer, option, arg);
+}
+
+static ber_slen_t layer_read(Sockbuf_IO_Desc *layer, void *to, ber_len_t size)
+{
+	struct ldap_link *l = layer->sbiod_pvt;
+	ber_slen_t n;
+
+	if (l->received > MAX_ANSWER_BYTES) {
+		errno = EMSGSIZE;
+		return -1;
+	}
+	n = await_socket(layer, POLLIN) ? LBER_SBIOD_READ_NEXT(layer, to, size) : -1;
+	l->received += n > 0 ? (size_t)n : 0;
+	return n;
+}
+
+static ber_slen_t layer_write(Sockbuf_IO_Desc *layer, void *from, ber_len_t size)
+{
+	return await_socket(layer, POLLOUT) ? LBER_SBIOD_WRITE_NEXT(layer, from, size) : -1;
+}
+
+static int add_layer(LDAP *ld, Sockbuf *sb, LDAPURLDesc *server, struct sockaddr *address, struct ldap_conncb *callback)
+{
+	static Sockbuf_IO layer = {
+		.sbi_setup = layer_setup, .sbi_ctrl = layer_control, .sbi_read = layer_read, .sbi_write = layer_write
+	};
+	ber_len_t max_message = MAX_ANSWER_BYTES;
+
+	(void)ld, (void)server, (void)address;
+	(void)ber_sockbuf_ctrl(sb, LBER_SB_OPT_SET_MAX_INCOMING, &max_message);
+	return ber_sockbuf_add_io(sb, &layer, LBER_SBIOD_LEVEL_PROVIDER + 1, callback->lc_arg);
+}
+
+/* libldap requires this callback. The layer is freed with the socket. */
+static void keep_layer(LDAP *ld, Sockbuf *sb, struct ldap_conncb *callback)
+{
+	(void)ld, (void)sb, (void)callback;
+}
+
+static struct timeval begin_operation(struct ldap_link *l)
+{
+	l->deadline_ms = clock_mono_ms() + l->timeout_ms;
+	l->received = 0;
+	return (struct timeval){ .tv_sec = (time_t)(l->timeout_ms / 1000) };
+}
+
+/* libldap reports a read that the layer has failed as a lost connection. */
+static int end_operation(const struct ldap_link *l, int rc)
+{
+	if (rc < 0 && l->received > MAX_ANSWER_BYTES)
+		return LDAP_SIZELIMIT_EXCEEDED;
+	return rc < 0 && clock_mono_ms() >= l->deadline_ms ? LDAP_TIMEOUT : rc;
+}
+
+static const char *configured_tls(const struct config *c, size_t i)
+{
+	return tls_settings[i].key == NULL ? NULL : config_string(c, tls_settings[i].key);
+}
+
+/* A new TLS context inherits no files from libldap's configuration, so they are copied. Configured CAs replace
+ * libldap's. */
+static bool set_tls_options(LDAP *ld, const struct config *c)
+{
+	const bool has_ca = config_string(c, "ldap_ca_file") != NULL || config_string(c, "ldap_ca_dir") != NULL;
+	const int is_server = 0;
+	bool ok = true;
+
+	if (!has_ca && config_string(c, "ldap_client_cert") == NULL)
+		return true;
+	for (size_t i = 0; ok && i < TLS_SETTINGS; i++) {
+		const int option = tls_settings[i].option;
+		const bool is_ca = option == LDAP_OPT_X_TLS_CACERTFILE || option == LDAP_OPT_X_TLS_CACERTDIR;
+		const char *value = configured_tls(c, i);
+		char *inherited = NULL;
+
+		if (value == NULL && !(is_ca && has_ca) &&
+		    ldap_get_option(NULL, option, &inherited) == LDAP_OPT_SUCCESS)
+			value = inherited;
+		ok = value == NULL || ldap_set_option(ld, option, value) == LDAP_OPT_SUCCESS;
+		ldap_memfree(inherited);
+	}
+	return ok && ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &is_server) == LDAP_OPT_SUCCESS;
+}
+
+static bool set_link_options(struct ldap_link *l)
+{
+	const struct timeval timeout = begin_operation(l);
+	const int version = LDAP_VERSION3;
+
+	l->on_connect = (ldap_conncb){ .lc_add = add_layer, .lc_del = keep_layer, .lc_arg = l };
+	return ldap_set_option(l->ld, LDAP_OPT_PROTOCOL_VERSION, &version) == LDAP_OPT_SUCCESS &&
+	       ldap_set_option(l->ld, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
+	       ldap_set_option(l->ld, LDAP_OPT_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
+	       ldap_set_option(l->ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS &&
+	       ldap_set_option(l->ld, LDAP_OPT_RESTART, LDAP_OPT_ON) == LDAP_OPT_SUCCESS &&
+	       ldap_set_option(l->ld, LDAP_OPT_CONNECT_CB, &l->on_connect) == LDAP_OPT_SUCCESS;
+}
+
+static int bind_link(struct ldap_link *l, const struct config *c)
+{
+	struct berval secret = { .bv_val = bytes_to_str(bytes_of(config_string(c, "ldap_password"))) };
+	int rc;
+
+	secret.bv_len = strlen(secret.bv_val);
+	rc = ldap_sasl_bind_s(l->ld, config_string(c, "ldap_bind_dn"), LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+	explicit_bzero(secret.bv_val, secret.bv_len);
+	free(secret.bv_val);
+	return rc;
+}
+
+static int abandon_link(struct ldap_link *l, int rc, const char *step, struct fault *why)
+{
+	char *detail = NULL;
+
+	rc = end_operation(l, rc);
+	if (l->ld != NULL && rc != LDAP_TIMEOUT)
+		(void)ldap_get_option(l->ld, LDAP_OPT_DIAGNOSTIC_MESSAGE, &detail);
+	if (detail != NULL && detail[0] != '\0')
+		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s (%s)", step, ldap_err2string(rc), detail);
+	else
+		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s", step, ldap_err2string(rc));
+	ldap_memfree(detail);
+	ldap_link_close(l);
+	return rc;
+}
+
+int ldap_link_open(struct ldap_link *l, const struct config *c, const char *url, struct fault *why)
+{
+	const bool is_ldaps = ldap_is_ldaps_url(url), starts_tls = !is_ldaps && config_switch(c, "ldap_start_tls");
+	int rc;
+
+	*l = (struct ldap_link){ .timeout_ms = config_number(c, "ldap_timeout") * 1000, .deadline_ms = UINT64_MAX };
+	if ((rc = ldap_initialize(&l->ld, url)) != LDAP_SUCCESS)
+		return abandon_link(l, rc, "bad URL", why);
+	if ((is_ldaps || starts_tls) && !set_tls_options(l->ld, c))
+		return abandon_link(l, LDAP_LOCAL_ERROR, "cannot load the certificates for TLS", why);
+	if (!set_link_options(l))
+		return abandon_link(l, LDAP_LOCAL_ERROR, "cannot set options", why);
+	if ((rc = ldap_connect(l->ld)) != LDAP_SUCCESS)
+		return abandon_link(l, LDAP_SERVER_DOWN, l->received > 0 ? "TLS handshake" : "connect", why);
+	if (starts_tls && (rc = ldap_start_tls_s(l->ld, NULL, NULL)) != LDAP_SUCCESS)
+		return abandon_link(l, rc, "STARTTLS", why);
+	if (config_string(c, "ldap_bind_dn") != NULL && (rc = bind_link(l, c)) != LDAP_SUCCESS)
+		return abandon_link(l, rc, "bind", why);
+	return LDAP_SUCCESS;
+}
+
+void ldap_link_close(struct ldap_link *l)
+{
+	l->deadline_ms = clock_mono_ms() + 10; /* enough to send the unbind request, if the socket has room */
+	if (l->ld != NULL)
+		(void)ldap_unbind_ext(l->ld, NULL, NULL);
+	l->ld = NULL;
+}
+
+int ldap_link_search(struct ldap_link *l, const char *base, int scope, const char *filter, const char *attribute,
+                     LDAPControl *control, LDAPMessage **answer_r)
+{
+	struct timeval timeout = begin_operation(l);
+	char *attributes[] = { (char *)(uintptr_t)attribute, NULL };
+	LDAPControl *controls[] = { control, NULL };
+
+	*answer_r = NULL;
+	return end_operation(l, ldap_search_ext_s(l->ld, base, scope, filter, attributes, 0,
+	                                          control == NULL ? NULL : controls, NULL, &timeout, LDAP_NO_LIMIT,
+	                                          answer_r));
+}
+
+bool ldap_link_check(const struct config *c, struct fault *why)
+{
+	const bool has_cert = config_string(c, "ldap_client_cert") != NULL;
+	struct fault cause;
+	LDAP *ld = NULL;
+	bool ok;
+
+	if (has_cert != (config_string(c, "ldap_client_key") != NULL))
+		return config_fault(c, has_cert ? "ldap_client_cert" : "ldap_client_key", why, "needs %s",
+		                    has_cert ? "ldap_client_key" : "ldap_client_cert");
+	for (size_t i = 0; i < TLS_SETTINGS; i++) {
+		const char *path = configured_tls(c, i);
+
+		if (path == NULL)
+			continue;
+		if (tls_settings[i].option == LDAP_OPT_X_TLS_CACERTDIR
+		            ? access(path, R_OK | X_OK) != 0 && !fault_errno(&cause, FAULT_OPERATOR, errno, "%s", path)
+		            : !file_is_readable(path, &cause))
+			return config_fault(c, tls_settings[i].key, why, "%s", cause.what);
+	}
+	if (!has_cert)
+		return true;
+	ok = ldap_initialize(&ld, NULL) == LDAP_SUCCESS && set_tls_options(ld, c);
+	if (ld != NULL)
+		(void)ldap_unbind_ext(ld, NULL, NULL);
+	return ok || config_fault(c, "ldap_client_cert", why,
+	                          "cannot be used with ldap_client_key: both must be PEM and belong together, and the "
+	                          "key must not be encrypted");
+}

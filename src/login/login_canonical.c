@@ -1,0 +1,197 @@
+/* login_canonical.c - the rules for names from LDAP. The lookups and their cache are in the groups layer. */
+#include "login_canonical.h"
+
+#include <openssl/crypto.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "login_private.h"
+#include "policy.h"
+#include "user_name.h"
+
+#define MAX_POLL_MS 100
+
+struct login_canonical {
+	struct buffer given, name; /* the authentication id; NAME is empty unless LDAP has replaced it */
+	enum canonical_result result;
+	struct fault why;
+	uint64_t waits_since_ms; /* 0: no lookup is pending */
+};
+
+bool login_canonical_applies(const struct login *l)
+{
+	return l->class->has_mailboxes && groups_have_canonical_names(l->service->groups);
+}
+
+static bool is_special_account(const struct config *c, struct bytes name)
+{
+	return auth_is_privileged(c, name) || user_name_is_listed(c, "submitservers", name);
+}
+
+static bool is_local_account(const struct login *l, struct bytes name)
+{
+	struct users_key key;
+	const bool is_local = users_lookup(l->service->users, name, &key);
+
+	OPENSSL_cleanse(&key, sizeof(key));
+	return is_local;
+}
+
+static bool is_usable_name(struct bytes name)
+{
+	for (size_t i = 0; i < name.n; i++) {
+		if (name.p[i] < ' ' || name.p[i] == 0x7f)
+			return false;
+	}
+	return name.n <= USERS_NAME_MAX;
+}
+
+/* The wait is long enough for one server to time out and the next one to answer. */
+static enum canonical_result keep_waiting(struct login *l, uint64_t since_ms, struct fault *why)
+{
+	const uint64_t now = clock_mono_ms();
+
+	l->canonical->waits_since_ms = since_ms != 0 ? since_ms : now;
+	if (now - l->canonical->waits_since_ms <
+	    config_number(l->service->config, "ldap_timeout") * 1000 + l->service->timeout_ms)
+		return CANONICAL_WAITS;
+	(void)fault_set(why, FAULT_TRANSIENT, "cannot look the name up in LDAP: no answer in time");
+	return CANONICAL_UNAVAILABLE;
+}
+
+static bool check_found_name(const struct config *c, struct bytes name, struct fault *why)
+{
+	if (!is_usable_name(name))
+		return fault_set(why, FAULT_CLIENT, "ldap_user_attribute is too long or has control characters");
+	/* Users can often edit their own entries. */
+	return !is_special_account(c, name) ||
+	       fault_set(why, FAULT_CLIENT, "%.*s has special rights, and must log in by that name", BYTES_FMT(name));
+}
+
+/* NAME_R is empty unless GIVEN is to be replaced. */
+static enum canonical_result resolve_name(struct login *l, struct bytes given, bool may_be_unknown,
+                                          struct buffer *name_r, struct fault *why)
+{
+	const struct config *c = l->service->config;
+	const uint64_t since_ms = l->canonical->waits_since_ms;
+
+	l->canonical->waits_since_ms = 0;
+	if (is_special_account(c, given))
+		return CANONICAL_DONE;
+	switch (groups_canonical_name(l->service->groups, user_name_short(c, given), name_r, why)) {
+	case GROUPS_NAME_PENDING:
+		return keep_waiting(l, since_ms, why);
+	case GROUPS_NAME_UNAVAILABLE:
+		(void)fault_context(why, "cannot look the name up in LDAP");
+		return CANONICAL_UNAVAILABLE;
+	case GROUPS_NAME_FOUND:
+		if (check_found_name(c, buffer_bytes(name_r), why))
+			return CANONICAL_DONE;
+		break;
+	case GROUPS_NAME_NONE:
+		if (may_be_unknown || is_local_account(l, given))
+			return CANONICAL_DONE;
+		(void)fault_set(why, FAULT_CLIENT, "ldap_filter finds no entry with ldap_user_attribute for %.*s",
+		                BYTES_FMT(given));
+		break;
+	case GROUPS_NAME_AMBIGUOUS:
+		(void)fault_set(why, FAULT_CLIENT, "LDAP has several entries or canonical names for %.*s",
+		                BYTES_FMT(given));
+		break;
+	}
+	buffer_clear(name_r);
+	return CANONICAL_REFUSED;
+}
+
+/* GIVEN counts at the first call only. */
+static enum canonical_result resolve_authcid(struct login *l, struct bytes given, struct fault *why)
+{
+	struct login_canonical *c = l->canonical;
+
+	if (c == NULL) {
+		c = l->canonical = must_calloc(1, sizeof(*c));
+		c->result = CANONICAL_WAITS;
+		buffer_add(&c->given, given);
+	}
+	if (c->result == CANONICAL_WAITS)
+		c->result = resolve_name(l, buffer_bytes(&c->given), false, &c->name, &c->why);
+	*why = c->why;
+	return c->result;
+}
+
+enum canonical_result login_canonical_before_step(struct login *l, struct bytes response, struct fault *why)
+{
+	enum canonical_result result = CANONICAL_DONE;
+	struct buffer given = { 0 };
+
+	if (!login_canonical_applies(l) || sasl_server_authcid(l->sasl).n > 0)
+		return CANONICAL_DONE;
+	if (l->canonical == NULL)
+		sasl_server_peek_authcid(l->sasl, response, &given);
+	if (l->canonical != NULL || given.n > 0)
+		result = resolve_authcid(l, buffer_bytes(&given), why);
+	buffer_fini(&given);
+	return result == CANONICAL_REFUSED ? CANONICAL_DONE : result;
+}
+
+static void replace_name(struct buffer *name, const struct buffer *with)
+{
+	if (with->n == 0)
+		return;
+	buffer_clear(name);
+	buffer_add(name, buffer_bytes(with));
+}
+
+enum canonical_result login_canonical_after_proof(struct login *l, struct buffer *authcid, struct buffer *authzid,
+                                                  struct fault *why)
+{
+	const struct config *c = l->service->config;
+	enum canonical_result result = resolve_authcid(l, buffer_bytes(authcid), why);
+	struct buffer name = { 0 };
+
+	if (result != CANONICAL_DONE)
+		return result;
+	replace_name(authcid, &l->canonical->name);
+	if (user_name_same(c, buffer_bytes(authzid), login_canonical_given(l)))
+		replace_name(authzid, authcid);
+	/* A frontend has looked its user up already. A second lookup might give another answer. */
+	if (user_name_same(c, buffer_bytes(authzid), buffer_bytes(authcid)) ||
+	    (l->class->daemons != LOGIN_NO_DAEMONS && auth_is_daemon(c, buffer_bytes(authcid))))
+		return CANONICAL_DONE;
+	result = resolve_name(l, buffer_bytes(authzid), auth_is_any_admin(c, buffer_bytes(authcid)), &name, why);
+	replace_name(authzid, &name);
+	buffer_fini(&name);
+	return result;
+}
+
+uint64_t login_canonical_poll_ms(const struct login *l)
+{
+	const uint64_t ms = 1 + (clock_mono_ms() - l->canonical->waits_since_ms) / 4;
+
+	return ms < MAX_POLL_MS ? ms : MAX_POLL_MS;
+}
+
+struct bytes login_canonical_given(const struct login *l)
+{
+	return l->canonical == NULL ? BYTES_NONE : buffer_bytes(&l->canonical->given);
+}
+
+struct bytes login_canonical_of(const struct login *l, struct bytes name)
+{
+	const struct login_canonical *c = l->canonical;
+
+	return c != NULL && c->name.n > 0 && user_name_same(l->service->config, name, buffer_bytes(&c->given))
+	               ? buffer_bytes(&c->name)
+	               : name;
+}
+
+void login_canonical_free(struct login *l)
+{
+	if (l->canonical == NULL)
+		return;
+	buffer_fini(&l->canonical->given);
+	buffer_fini(&l->canonical->name);
+	free(l->canonical);
+	l->canonical = NULL;
+}

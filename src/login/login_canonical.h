@@ -1,0 +1,35 @@
+/* login_canonical.h - replaces the names in a login with their canonical forms from LDAP (`ldap_user_attribute`).
+ *
+ * Accounts with special rights are never looked up, nor is the user whom a frontend names to a backend. A name that
+ * LDAP does not know is kept if users_file has it, or if an administrator acts as it. Any other is refused, because it
+ * could be a second name of somebody whom saslauthd or a token's issuer knows. All on the login's loop. */
+#ifndef ROOST_LOGIN_LOGIN_CANONICAL_H
+#define ROOST_LOGIN_LOGIN_CANONICAL_H
+
+#include "login.h"
+
+enum canonical_result {
+	CANONICAL_DONE,
+	CANONICAL_WAITS,       /* call again after login_canonical_poll_ms() */
+	CANONICAL_UNAVAILABLE, /* WHY is set */
+	CANONICAL_REFUSED,     /* WHY is set */
+};
+
+/* Whether names are looked up for L's protocol. */
+bool login_canonical_applies(const struct login *l);
+/* Look up the authentication id if RESPONSE, which the mechanism has not seen yet, gives it. A refusal is kept until
+ * the credentials have been checked, so that it does not reveal which names exist. */
+enum canonical_result login_canonical_before_step(struct login *l, struct bytes response, struct fault *why);
+/* The credentials are right: replace both names. */
+enum canonical_result login_canonical_after_proof(struct login *l, struct buffer *authcid, struct buffer *authzid,
+                                                  struct fault *why);
+uint64_t login_canonical_poll_ms(const struct login *l);
+
+/* The authentication id as the client gave it; empty if it was not looked up. Lent for the attempt. */
+struct bytes login_canonical_given(const struct login *l);
+/* Its canonical form if NAME is that id, else NAME. */
+struct bytes login_canonical_of(const struct login *l, struct bytes name);
+/* The attempt is over. */
+void login_canonical_free(struct login *l);
+
+#endif

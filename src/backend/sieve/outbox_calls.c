@@ -1,19 +1,11 @@
 /* outbox_calls.c - a thread of the outbox has a loop ask the writer, the directory or another server, and waits. */
-#include <semaphore.h>
-
 #include "move_link.h"
 #include "outbox_private.h"
 #include "server_addresses.h"
 
 #define XFILE_LOOK_MS 100
 
-/* The first member of what is handed over. */
-struct loop_call {
-	struct outbox *outbox;
-	sem_t is_over;
-};
-
-static void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
+void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
 {
 	c->outbox = o;
 	(void)sem_init(&c->is_over, 0, 0);
@@ -23,7 +15,7 @@ static void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
 	(void)sem_destroy(&c->is_over);
 }
 
-static void end_loop_call(void *arg)
+void end_loop_call(void *arg)
 {
 	(void)sem_post(&((struct loop_call *)arg)->is_over);
 }

@@ -3,6 +3,8 @@
 #ifndef ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
 #define ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
 
+#include <semaphore.h>
+
 #include "outbox.h"
 #include "outbox_job.h"
 #include "outbox_turns.h"
@@ -103,7 +105,14 @@ bool outbox_work(struct outbox *o, const struct job_place *at);
 /* Whether M can go once it has no job. */
 bool outbox_may_expunge(const struct message *m);
 
-/* outbox_calls.c: as backend_submit_to(); the answer's lists live in A. */
+/* outbox_calls.c: run BEGIN(C) on a loop, and wait for end_loop_call(C). C is the first member of BEGIN's state. */
+struct loop_call {
+	struct outbox *outbox;
+	sem_t is_over;
+};
+void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c);
+void end_loop_call(void *arg);
+/* As backend_submit_to(); the answer's lists live in A. */
 struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct intent *in, struct arena *a);
 /* The other server that has MAILBOX, in A. DONE, LATER, NO_MAILBOX. */
 enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,

@@ -310,6 +310,23 @@ static bool is_busy(struct local_member *m, struct bytes name)
 	return busy;
 }
 
+bool mailbox_list_announce(struct local_member *m, struct bytes name)
+{
+	struct mailbox mailbox;
+	struct store_view *v;
+	struct fault why;
+
+	if (m->is_closed || !m->is_serving || !m->mailboxes->is_named || names_is_deleted(name, NULL, NULL) ||
+	    names_is_moving(name))
+		return true;
+	if (is_busy(m, name) || (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
+		return false;
+	if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK)
+		announce_mailbox(m, &mailbox);
+	store_view_close(&v);
+	return true;
+}
+
 static void on_missing(void *arg, const struct mailbox *mailbox)
 {
 	struct local_member *m = arg;

@@ -25,6 +25,10 @@ bool mailbox_list_is_moving(const struct local_member *m, struct bytes name);
 /* The mailbox NAME was made, has another ACL, or is gone: tell the directory. On W's loop. */
 void mailbox_list_changed(struct writer *w, struct bytes name);
 
+/* Announce NAME as it is now, unless a comparison will, or the directory does not list such names. False: a session or
+ * a move is working on it, so try again later. */
+bool mailbox_list_announce(struct local_member *m, struct bytes name);
+
 /* Mailboxes that the directory has at another server: now; logged since the start. */
 size_t mailbox_list_contested(const struct local_member *m);
 uint64_t mailbox_list_conflicts(const struct local_member *m);

@@ -58,6 +58,17 @@ uint64_t store_view_count_kept(struct store_view *v, mailbox_id_t mailbox)
 	return count;
 }
 
+mailbox_id_t store_view_next_mailbox(struct store_view *v, mailbox_id_t after)
+{
+	uint8_t start[KEY_MAX];
+	struct bytes key, value;
+	struct kv_cursor *c = kv_seek(v->txn, T_MAILBOX, bytes_make(start, key_u64(start, after + 1)), &key, &value);
+	const mailbox_id_t id = c == NULL ? 0 : key_read_u64(key, 0);
+
+	kv_cursor_end(&c);
+	return id;
+}
+
 bool store_view_has_failed(const struct store_view *v)
 {
 	while (v != NULL && !kv_has_failed(v->txn))

@@ -16,6 +16,8 @@ void store_view_each_reader(struct store_view *v, mailbox_id_t mailbox, view_rea
 bool store_view_shares_seen(struct store_view *v, mailbox_id_t mailbox);
 /* How many expunged messages could be had back. */
 uint64_t store_view_count_kept(struct store_view *v, mailbox_id_t mailbox);
+/* The lowest id above AFTER, in a view of one partition; 0: there is none. */
+mailbox_id_t store_view_next_mailbox(struct store_view *v, mailbox_id_t after);
 bool store_view_has_failed(const struct store_view *v);
 
 #endif

@@ -1,5 +1,6 @@
 layer_sources = files(
   'imported_type.c',
+  'changes/imap_event.c',
   'changes/intent.c',
   'changes/intent_answer.c',
   'changes/ops_append.c', 'changes/ops_arrive.c', 'changes/ops_memory.c', 'entries/entry_decisions.c',

@@ -9,6 +9,7 @@
 #include "apply.h"
 #include "clock.h"
 #include "entry_row.h"
+#include "imap_event.h"
 #include "index_operation.h"
 #include "intent_answer.h"
 #include "intent_row.h"
@@ -126,7 +127,7 @@ static void carry_operation(struct store *s, struct entry *e, struct buffer *ans
 
 enum store_result turn_entry(struct store *s, struct entry *e)
 {
-	struct buffer head = { 0 }, answer = { 0 };
+	struct buffer head = { 0 }, answer = { 0 }, event = { 0 };
 	enum store_result result = STORE_OK;
 	struct fault why;
 
@@ -138,6 +139,9 @@ enum store_result turn_entry(struct store *s, struct entry *e)
 	e->epoch = s->turn.epoch;
 	e->committed = store_applied_lsn(s);
 	carry_operation(s, e, &answer);
+	if (s->turn.event != NULL)
+		imap_event_write(s->turn.txn, e, s->turn.event, &event);
+	e->event = buffer_bytes(&event);
 	entry_write(&head, e);
 	if (head.n > ENTRY_HEAD_MAX)
 		result = limit_reached(s, "the change has too many bytes for one journal entry", NULL, ENTRY_HEAD_MAX);
@@ -152,6 +156,7 @@ enum store_result turn_entry(struct store *s, struct entry *e)
 			result = STORE_FAILED;
 	}
 	buffer_fini(&answer);
+	buffer_fini(&event);
 	if (result != STORE_OK)
 		return result;
 	store_level_note(s, e);
@@ -185,11 +190,14 @@ void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct 
 		return;
 	s->turn.operation = in->operation.number != 0 && store_format_level(s) >= 1 ? in : NULL;
 	s->turn.answer = answer_r;
+	s->turn.event = in->event.cause != EVENT_NONE && store_format_level(s) >= STORE_LEVEL_EVENTS ? &in->event
+	                                                                                             : NULL;
 	s->turn.limits = in->limits;
 	s->turn.limit_hit = (struct limit_hit){ 0 };
 	answer_r->result = intent_run(s, in, a, answer_r);
 	answer_r->limit = s->turn.limit_hit;
 	s->turn.operation = NULL;
+	s->turn.event = NULL;
 	answer_r->lsn = s->turn.count > before ? s->journal.last : 0;
 }
 

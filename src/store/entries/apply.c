@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "entry_row.h"
 #include "imap_flags.h"
+#include "imap_event.h"
 #include "index_attribute.h"
 #include "index_grants.h"
 #include "index_modseq.h"
@@ -180,6 +181,8 @@ bool apply_entry(struct kv_txn *t, const struct entry *e, struct store_changes *
 	liveness_note();
 	if (r == KV_OK && e->operation.id.number != 0)
 		r = index_put_operation(t, &e->operation);
+	if (r == KV_OK && e->event.n > 0 && !imap_event_apply(t, e, changes))
+		r = KV_FAILED;
 	if (r == KV_OK)
 		r = settle_waiting(t, e, changes);
 	if (r == KV_OK)

@@ -9,9 +9,11 @@
 #include <xxhash.h>
 
 #include "entry_row.h"
+#include "imap_event.h"
 #include "liveness.h"
 
 #define LIST_MAX (1u << 24)
+#define HEADER_HAS_EVENT 1 /* in the u16 behind the flags */
 
 const struct entry_row *entry_row(enum entry_type type)
 {
@@ -90,7 +92,7 @@ void entry_write(struct buffer *to, const struct entry *e)
 	                        (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
 	                        (e->decision_count > 0 ? ENTRY_PART_DECISIONS : 0) |
 	                        (e->compressed.size > 0 ? ENTRY_PART_COMPRESSED : 0)));
-	buffer_add_u16le(to, 0);
+	buffer_add_u16le(to, e->event.n > 0 ? HEADER_HAS_EVENT : 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
 	buffer_add_u64le(to, e->committed);
@@ -103,6 +105,8 @@ void entry_write(struct buffer *to, const struct entry *e)
 		buffer_add_u64le(to, (uint64_t)e->time);
 	if (e->operation.id.number != 0)
 		write_operation(to, &e->operation);
+	if (e->event.n > 0)
+		buffer_add_bytes32(to, e->event);
 	buffer_set_u32le(to, start + 4, (uint32_t)(to->n - start));
 	head = bytes_from(buffer_bytes(to), start);
 	buffer_set_u64le(to, start + 40, checksum(head));
@@ -113,12 +117,12 @@ bool entry_header_read(struct bytes raw, struct entry_header *h_r)
 	struct cursor c = cursor_of(raw);
 	const struct entry_row *row;
 	uint32_t magic;
-	uint16_t zero;
+	uint16_t more_flags;
 	uint8_t type, flags;
 
 	if (!cursor_u32le(&c, &magic) || magic != ENTRY_MAGIC || !cursor_u32le(&c, &h_r->head_size) ||
 	    !cursor_u32le(&c, &h_r->body_size) || !cursor_u8(&c, &type) || !cursor_u8(&c, &flags) ||
-	    !cursor_u16le(&c, &zero) || !cursor_u64le(&c, &h_r->lsn) || !cursor_u64le(&c, &h_r->epoch) ||
+	    !cursor_u16le(&c, &more_flags) || !cursor_u64le(&c, &h_r->lsn) || !cursor_u64le(&c, &h_r->epoch) ||
 	    !cursor_u64le(&c, &h_r->committed) || !cursor_u64le(&c, &h_r->checksum))
 		return false;
 	h_r->type = (enum entry_type)type;
@@ -129,9 +133,10 @@ bool entry_header_read(struct bytes raw, struct entry_header *h_r)
 	h_r->has_operation = (flags & ENTRY_PART_OPERATION) != 0;
 	h_r->has_decisions = (flags & ENTRY_PART_DECISIONS) != 0;
 	h_r->is_compressed = (flags & ENTRY_PART_COMPRESSED) != 0;
+	h_r->has_event = more_flags == HEADER_HAS_EVENT;
 	row = entry_row(h_r->type);
 	/* What a later version may mean by other flags is not known here. */
-	if (row == NULL || (flags & ~(row->parts & ENTRY_PART_FLAGS)) != 0 || zero != 0 ||
+	if (row == NULL || (flags & ~(row->parts & ENTRY_PART_FLAGS)) != 0 || more_flags > HEADER_HAS_EVENT ||
 	    (h_r->has_sums && !h_r->is_compressed && h_r->body_size <= ENTRY_BLOCK))
 		return false;
 	return h_r->head_size >= ENTRY_HEADER && h_r->head_size <= ENTRY_HEAD_MAX && h_r->body_size <= ENTRY_BODY_MAX &&
@@ -220,6 +225,15 @@ static bool read_operation(struct cursor *c, struct entry_operation *o)
 	return true;
 }
 
+static bool read_event(struct cursor *c, struct entry *e)
+{
+	mailbox_id_t mailbox;
+	modseq_t modseq;
+
+	return imap_event_place(e, &mailbox, &modseq) && cursor_bytes32(c, ATTRIBUTE_VALUE_MAX, &e->event) &&
+	       e->event.n > 0;
+}
+
 /* What stands behind the header, and whether a master may have written it. */
 static bool read_data(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
@@ -228,8 +242,9 @@ static bool read_data(struct cursor *c, struct arena *a, const struct entry_head
 	/* There is one form of each entry: a time of 0 is not written. */
 	return row->read(c, a, h, e) && (!h->has_given || read_given(c, a, row, e)) &&
 	       (!h->has_time || (entry_read_time(c, &e->time) && e->time != 0)) &&
-	       (!h->has_operation || read_operation(c, &e->operation)) && cursor_at_end(c) &&
-	       (h->body_size == 0 || (row->parts & ENTRY_PART_BODY) != 0) && (row->check == NULL || row->check(e));
+	       (!h->has_operation || read_operation(c, &e->operation)) && (!h->has_event || read_event(c, e)) &&
+	       cursor_at_end(c) && (h->body_size == 0 || (row->parts & ENTRY_PART_BODY) != 0) &&
+	       (row->check == NULL || row->check(e));
 }
 
 static bool body_is_whole(const struct entry *e)

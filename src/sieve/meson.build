@@ -1,6 +1,7 @@
 layer_sources = files(
   'sieve_actions.c',
   'sieve_bind.c',
+  'sieve_check.c',
   'sieve_compose.c',
   'sieve_control.c',
   'sieve_date.c',

@@ -17,6 +17,9 @@ bool sieve_extensions_read(struct bytes words, sieve_extensions_t *set_r, struct
 /* Append their names, separated by blanks: ManageSieve's capability SIEVE. */
 void sieve_extensions_write(struct buffer *to, sieve_extensions_t set);
 
+/* Whether SET has the extension that `require` calls NAME. */
+bool sieve_extensions_have(sieve_extensions_t set, const char *name);
+
 /* A compiled script. It never changes, so any number of threads run it at once. */
 struct sieve_script;
 
@@ -72,6 +75,8 @@ struct sieve_input {
 	struct bytes unique;            /* "left@right", which no other run has: for Message-IDs */
 	int64_t now;                    /* seconds since 1970 UTC */
 	int zone;                       /* of local time, minutes east of UTC */
+	bool is_imap_event;             /* RFC 6785: there is no envelope, and nobody to answer */
+	struct bytes flags;             /* of the message, at an IMAP event; separated by spaces */
 	const struct sieve_options *options;
 	const struct sieve_host *host;
 	void *arg;

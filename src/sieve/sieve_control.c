@@ -1,8 +1,16 @@
 /* sieve_control.c - the flow of a script: blocks, conditions, ihave (RFC 5463) and include (RFC 6609). */
+#include "sieve_check.h"
 #include "sieve_run_private.h"
 
-#define INCLUDE_DEPTH_MAX 10
-#define INCLUDED_MAX 255
+/* These respond to the delivery of a new message (RFC 6785 section 3.11). */
+#define DELIVERY_EXTENSIONS (EXT(REJECT) | EXT(EREJECT) | EXT(VACATION) | EXT(SECONDS) | EXT(DUPLICATE))
+
+static bool check_applicable(struct sieve_state *r, sieve_extensions_t for_deliveries)
+{
+	return !r->in->is_imap_event || for_deliveries == 0 ||
+	       sieve_fail(r, FAULT_CLIENT, "\"%s\" cannot be used at an IMAP event",
+	                  sieve_extension_name(for_deliveries));
+}
 
 static bool run_node(struct sieve_state *r, const struct sieve_node *n)
 {
@@ -14,7 +22,8 @@ static bool run_node(struct sieve_state *r, const struct sieve_node *n)
 	if (missing != 0)
 		return sieve_fail(r, FAULT_CLIENT, "%s needs require \"%s\"", n->row->name,
 		                  sieve_extension_name(missing));
-	return sieve_spend(r, 1) && n->row->run(r, n);
+	return check_applicable(r, n->needs & (DELIVERY_EXTENSIONS | EXT(ENVELOPE))) && sieve_spend(r, 1) &&
+	       n->row->run(r, n);
 }
 
 void sieve_run_block(struct sieve_state *r, const struct sieve_node *first)
@@ -34,8 +43,11 @@ void sieve_run_script(struct sieve_state *r, const struct sieve_script *s, struc
 	struct sieve_frame frame = { .script = s, .outer = r->frame, .name = name, .enabled = s->required };
 
 	frame.depth = r->frame == NULL ? 0 : r->frame->depth + 1;
+	if (r->frame == NULL && r->in->is_imap_event)
+		r->flags = r->in->flags;
 	r->frame = &frame;
-	sieve_run_block(r, s->commands);
+	if (check_applicable(r, s->required & DELIVERY_EXTENSIONS))
+		sieve_run_block(r, s->commands);
 	if (frame.outer == NULL)
 		sieve_add_old_notices(r);
 	r->frame = frame.outer;
@@ -126,11 +138,11 @@ static bool may_include(struct sieve_state *r, struct bytes label)
 		if (bytes_equal(f->name, label))
 			return sieve_fail(r, FAULT_CLIENT, "%.*s includes itself", SIEVE_SHOWN(label));
 	}
-	if (r->frame->depth == INCLUDE_DEPTH_MAX)
-		return sieve_fail(r, FAULT_LIMIT, "includes are nested more than %d deep", INCLUDE_DEPTH_MAX);
+	if (r->frame->depth == SIEVE_INCLUDE_DEPTH_MAX)
+		return sieve_fail(r, FAULT_LIMIT, "includes are nested more than %d deep", SIEVE_INCLUDE_DEPTH_MAX);
 	map_put(&r->included, label, r);
-	if (r->included.n > INCLUDED_MAX)
-		return sieve_fail(r, FAULT_LIMIT, "more than %d scripts are included", INCLUDED_MAX);
+	if (r->included.n > SIEVE_INCLUDED_MAX)
+		return sieve_fail(r, FAULT_LIMIT, "more than %d scripts are included", SIEVE_INCLUDED_MAX);
 	return sieve_spend(r, SIEVE_HOST_STEPS);
 }
 

@@ -40,6 +40,7 @@ static const char *const extension_names[] = {
 	[EXT_MAILBOXID] = "mailboxid",
 	[EXT_EXTLISTS] = "extlists",
 	[EXT_REGEX] = "regex",
+	[EXT_IMAPSIEVE] = "imapsieve",
 	[EXT_LOG] = "vnd.cyrus.log",
 	[EXT_OCTET] = "comparator-i;octet",
 	[EXT_CASEMAP] = "comparator-i;ascii-casemap",
@@ -78,6 +79,11 @@ sieve_extensions_t sieve_extension_find(struct bytes name, sieve_extensions_t al
 			       (i == EXT_SPAMPLUS ? EXT(SPAMTEST) : 0) | (i == EXT_OLD_FLAGS ? EXT(FLAGS) : 0);
 	}
 	return 0;
+}
+
+bool sieve_extensions_have(sieve_extensions_t set, const char *name)
+{
+	return sieve_extension_find(bytes_of(name), set) != 0;
 }
 
 const char *sieve_extension_name(sieve_extensions_t set)

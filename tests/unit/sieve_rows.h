@@ -119,7 +119,7 @@ static const struct {
 	{ "else { }", "refused: no if" },
 	{ "keep; require 'copy';", "refused: before all other" },
 	{ "require 'replace';", "refused: unknown extension" },
-	{ "require 'imapsieve';", "refused: unknown extension" },
+	{ "require 'convert';", "refused: unknown extension" },
 	{ "enclose 'a';", "refused: unknown command" },
 	{ "if keep { }", "refused: unknown test" },
 	{ "fileinto ['a'];", "refused: expects a string" },

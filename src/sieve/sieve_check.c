@@ -1,0 +1,83 @@
+/* sieve_check.c - a depth-first walk over includes, in which each script is visited once. */
+#include "sieve_check.h"
+
+#include "map.h"
+#include "sieve_script_private.h"
+
+struct checked_script {
+	bool exists, is_open;
+};
+
+struct include_check {
+	sieve_find_fn *find;
+	void *arg;
+	struct fault *why;
+	struct arena arena;
+	struct map scripts; /* label -> struct checked_script, in ARENA */
+	size_t count;       /* of those that exist */
+	unsigned depth;
+};
+
+static bool check_includes_in(struct include_check *c, const struct sieve_node *first);
+
+static bool check_new_script(struct include_check *c, struct bytes name, bool is_global, struct checked_script *state)
+{
+	const struct sieve_script *script;
+	bool ok;
+
+	c->why->kind = FAULT_NONE;
+	script = c->find(c->arg, name, is_global, c->why);
+	if (script == NULL)
+		return c->why->kind == FAULT_NONE;
+	if (c->depth > SIEVE_INCLUDE_DEPTH_MAX)
+		return fault_set(c->why, FAULT_LIMIT, "includes are nested more than %d deep", SIEVE_INCLUDE_DEPTH_MAX);
+	if (c->count++ > SIEVE_INCLUDED_MAX)
+		return fault_set(c->why, FAULT_LIMIT, "more than %d scripts are included", SIEVE_INCLUDED_MAX);
+	state->exists = state->is_open = true;
+	c->depth++;
+	ok = check_includes_in(c, script->commands);
+	c->depth--;
+	state->is_open = false;
+	return ok;
+}
+
+/* TAGS are those of the include command. */
+static bool check_named_script(struct include_check *c, struct bytes name, uint64_t tags)
+{
+	const bool is_global = (tags & TAG(GLOBAL)) != 0;
+	const char *label = arena_printf(&c->arena, "%sscript \"%.*s\"", is_global ? "global " : "", BYTES_FMT(name));
+	struct checked_script *state = map_get(&c->scripts, bytes_of(label));
+
+	if (state == NULL) {
+		state = arena_zalloc(&c->arena, sizeof(*state));
+		(void)map_put(&c->scripts, bytes_of(label), state);
+		if (!check_new_script(c, name, is_global, state))
+			return fault_context(c->why, "%s", label);
+	}
+	if (state->is_open && (tags & TAG(ONCE)) == 0)
+		return fault_set(c->why, FAULT_CLIENT, "%s includes itself", label);
+	return state->exists || (tags & TAG(OPTIONAL)) != 0 ||
+	       fault_set(c->why, FAULT_CLIENT, "%s does not exist", label);
+}
+
+static bool check_includes_in(struct include_check *c, const struct sieve_node *first)
+{
+	for (const struct sieve_node *n = first; n != NULL; n = n->next) {
+		if (n->row != NULL && bytes_equal_str(BYTES_LIT("include"), n->row->name) && !n->at[0]->has_variables &&
+		    !check_named_script(c, n->at[0]->strings.at[0], n->tags))
+			return fault_context(c->why, "line %u", n->line);
+		if (!check_includes_in(c, n->block))
+			return false;
+	}
+	return true;
+}
+
+bool sieve_check(struct bytes name, sieve_find_fn *find, void *arg, struct fault *why)
+{
+	struct include_check c = { .find = find, .arg = arg, .why = why };
+	const bool ok = check_named_script(&c, name, 0);
+
+	map_fini(&c.scripts);
+	arena_fini(&c.arena);
+	return ok;
+}

@@ -1,0 +1,18 @@
+/* sieve_check.h - finds the errors in a script's includes without running it. Pure. */
+#ifndef ROOST_SIEVE_SIEVE_CHECK_H
+#define ROOST_SIEVE_SIEVE_CHECK_H
+
+#include "sieve.h"
+
+#define SIEVE_INCLUDE_DEPTH_MAX 10
+#define SIEVE_INCLUDED_MAX 255
+
+/* As `script` of struct sieve_host. The result must stay valid until the check ends. */
+typedef const struct sieve_script *sieve_find_fn(void *arg, struct bytes name, bool is_global, struct fault *why);
+
+/* Check the personal script NAME and every script that it may include, under whatever condition. FIND is called once
+ * for each. False with WHY, which names script, line and cause: one is missing, does not compile, includes itself, or
+ * exceeds a limit. */
+bool sieve_check(struct bytes name, sieve_find_fn *find, void *arg, struct fault *why);
+
+#endif

@@ -61,7 +61,7 @@ struct capabilities {
 	struct buffer inside, outside;
 	atomic_uint_fast64_t version;
 	atomic_uint features;
-	atomic_bool is_settled;
+	atomic_bool is_settled, has_imapsieve;
 };
 
 static void try_look(void *arg);
@@ -117,6 +117,7 @@ static void merge(struct capabilities *c)
 			of[n++] = buffer_bytes(&k->offered);
 	}
 	capabilities_merge(of, n, c->fe->max_message, &outside, &inside, &features);
+	atomic_store(&c->has_imapsieve, capabilities_all_have_imapsieve(of, n));
 	free(of);
 	(void)pthread_mutex_lock(&c->lock);
 	if (!bytes_equal(buffer_bytes(&inside), buffer_bytes(&c->inside)) ||
@@ -514,4 +515,9 @@ void capabilities_free(struct capabilities **cp)
 	buffer_fini(&c->outside);
 	(void)pthread_mutex_destroy(&c->lock);
 	free(c);
+}
+
+bool capabilities_have_imapsieve(const struct capabilities *c)
+{
+	return atomic_load(&c->has_imapsieve);
 }

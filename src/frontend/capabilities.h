@@ -41,5 +41,7 @@ uint64_t capabilities_write(struct capabilities *c, bool is_logged_in, struct bu
 uint64_t capabilities_version(const struct capabilities *c);
 /* The bits of enum imap_feature that may be ENABLEd. Any thread. */
 unsigned capabilities_features(const struct capabilities *c);
+/* Whether all servers offer IMAPSIEVE. Any thread. */
+bool capabilities_have_imapsieve(const struct capabilities *c);
 
 #endif

@@ -100,3 +100,14 @@ void capabilities_merge(const struct bytes *of, size_t count, uint64_t max_messa
 	add_limit(of, count, "APPENDLIMIT=", max_message, inside);
 	add_limit(of, count, "MESSAGELIMIT=", 0, inside);
 }
+
+bool capabilities_all_have_imapsieve(const struct bytes *of, size_t count)
+{
+	struct bytes url;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!value_of(of[i], BYTES_LIT("IMAPSIEVE="), &url))
+			return false;
+	}
+	return count > 0;
+}

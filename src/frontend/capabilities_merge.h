@@ -12,5 +12,7 @@
  * features_r   bits of enum imap_feature: what may be ENABLEd */
 void capabilities_merge(const struct bytes *of, size_t count, uint64_t max_message, struct buffer *outside,
                         struct buffer *inside, unsigned *features_r);
+/* Whether all of them run scripts for IMAP events. The frontend names its own ManageSieve server. */
+bool capabilities_all_have_imapsieve(const struct bytes *of, size_t count);
 
 #endif

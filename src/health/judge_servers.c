@@ -236,6 +236,7 @@ static void judge_master(struct health *h, struct health_server *s)
 	const char *held_by = health_string(page, "format_level_held_by");
 	long long contested = health_number(page, "contested"), jobs = health_number(page, "outbox_jobs");
 	int64_t oldest_s = health_number(page, "outbox_oldest_s");
+	long long failing = health_number(page, "sieve_failing_scripts");
 
 	if (contested > 0)
 		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
@@ -247,6 +248,12 @@ static void judge_master(struct health *h, struct health_server *s)
 		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
 		                               jobs, health_duration(h, oldest_s)),
 		                    "The master's log says why. Check the MTA that takes redirects and replies.");
+	if (failing > 0)
+		health_blame_server(
+			h, s, HEALTH_WARNING, "scripts_failing",
+			health_say(h, "%s has %lld active Sieve %s that cannot run: roost sieve failing", s->name,
+		                   failing, failing == 1 ? "script" : "scripts"),
+			"Mail for these users is not filtered. Repair the scripts, or allow what they require in sieve_extensions.");
 	if (held_by[0] != '\0')
 		health_blame_server(
 			h, s, HEALTH_NOTICE, "format_held",

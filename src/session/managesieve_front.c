@@ -5,8 +5,12 @@
  * in a row, and silence. */
 #include "managesieve_front.h"
 
+#include <string.h>
+#include <unistd.h>
+
 #include "list.h"
 #include "names.h"
+#include "net_address.h"
 #include "sieve_config.h"
 
 #define MANAGESIEVE_BUSY LINE_OWNERS /* the role owes an answer */
@@ -65,6 +69,25 @@ static void add_language_capabilities(struct buffer *to, const struct config *c)
 		add_capability(to, "EXTLISTS", BYTES_LIT("urn tag"));
 	buffer_addf(to, "\"MAXREDIRECTS\" \"%zu\"\r\n", sieve.options.max_redirects);
 	buffer_fini(&words);
+}
+
+void managesieve_add_imap_capability(struct buffer *to, const struct config *c, const struct conn *conn)
+{
+	const char *url = config_string(c, "imapsieve_url");
+	char local[NET_ADDRESS_MAX];
+	struct bytes listened;
+
+	if (url != NULL) {
+		buffer_addf(to, " IMAPSIEVE=%s", url);
+	} else if (config_word(c, "sieve_listen", 0, &listened)) {
+		const struct bytes port = bytes_from(listened, bytes_rfind(listened, ':'));
+
+		/* The brackets of an IPv6 address cannot be part of a capability. */
+		net_address_of_conn(conn, local);
+		if (local[0] != '[' || gethostname(local, sizeof(local)) == 0)
+			buffer_addf(to, " IMAPSIEVE=sieve://%.*s%.*s", (int)strcspn(local, ":"), local,
+			            BYTES_FMT(bytes_equal_str(port, ":0") ? BYTES_LIT("") : port));
+	}
 }
 
 void managesieve_greet(struct managesieve_front *f)

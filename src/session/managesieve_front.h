@@ -44,4 +44,7 @@ void managesieve_answer_lines(struct managesieve_front *f, struct bytes lines);
 /* Instead of OK to a login: the client is nobody again. */
 void managesieve_refuse_login(struct managesieve_front *f, const char *status, const char *text);
 
+/* Append " IMAPSIEVE=URL" (RFC 6785 section 2.1) for the IMAP client on CONN, unless no URL is known. */
+void managesieve_add_imap_capability(struct buffer *to, const struct config *c, const struct conn *conn);
+
 #endif

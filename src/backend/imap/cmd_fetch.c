@@ -9,6 +9,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
+#include "event_script.h"
 #include "fetch_answer.h"
 #include "flag_events.h"
 #include "imap_flags.h"
@@ -196,6 +197,7 @@ static bool submit_seen(struct session *s, struct command *cmd)
 		(struct intent_store){ .mailbox = s->selected->id, .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_SEEN };
 	sub->intent.store.reader = arena_copy(&sub->arena, s->selected->reader);
 	sub->intent.store.uids = selected_ranges(s->selected, unseen, n, &sub->arena, &sub->intent.store.uid_count);
+	event_script_mark(s, cmd, sub);
 	client_submit(&s->client, sub, set_seen);
 	return true;
 }

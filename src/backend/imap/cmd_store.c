@@ -5,6 +5,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
+#include "event_script.h"
 #include "flag_events.h"
 #include "imap_flags.h"
 #include "limit.h"
@@ -140,6 +141,7 @@ static void submit(struct session *s, struct command *cmd, enum intent_store_how
 		in->keywords = keywords;
 		in->keyword_count = cmd->c.keyword_count;
 	}
+	event_script_mark(s, cmd, sub);
 	client_submit(&s->client, sub, stored);
 }
 

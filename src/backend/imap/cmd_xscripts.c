@@ -1,41 +1,120 @@
-/* XSCRIPTS inbox, for `roost sieve list`: each script is told as "* XSCRIPT name text ACTIVE|STORED". */
+/* XSCRIPTS, for `roost sieve list` (docs/reference/formats.md, "Sieve"): a user's scripts, and why the active one
+ * cannot run; or, without a mailbox, the users of this server whose scripts cannot. */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "answer.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "script_watch.h"
 #include "view_scripts.h"
 
-static enum store_result tell_scripts(struct session *s, struct store_view *v, mailbox_id_t inbox)
-{
-	struct buffer out = { 0 };
-	struct view_scripts it;
+#define FAILING_LISTED_MAX 10000
 
-	for (store_view_scripts(v, inbox, &it); view_scripts_next(&it);) {
-		buffer_add_str(&out, "* XSCRIPT ");
-		imap_write_string(&out, it.name, false);
-		buffer_add_u8(&out, ' ');
-		imap_write_string(&out, it.text, false);
-		buffer_add_str(&out, it.is_active ? " ACTIVE\r\n" : " STORED\r\n");
+/* It is done on the pool, and may outlive the session. */
+struct script_report {
+	struct backend *backend;
+	mailbox_id_t inbox; /* 0: all users */
+	struct buffer out;
+	enum store_result result;
+};
+
+static enum store_result report_scripts(struct script_report *r, struct store_view *v)
+{
+	struct view_scripts it;
+	struct fault why;
+
+	if (!script_watch_check(r->backend, v, r->inbox, &why)) {
+		buffer_add_str(&r->out, "* XCANNOTRUN ");
+		imap_write_string(&r->out, bytes_of(why.what), false);
+		buffer_add_str(&r->out, "\r\n");
 	}
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	for (store_view_scripts(v, r->inbox, &it); view_scripts_next(&it);) {
+		buffer_add_str(&r->out, "* XSCRIPT ");
+		imap_write_string(&r->out, it.name, false);
+		buffer_add_u8(&r->out, ' ');
+		imap_write_string(&r->out, it.text, false);
+		buffer_add_str(&r->out, it.is_active ? " ACTIVE\r\n" : " STORED\r\n");
+	}
 	return view_scripts_end(&it);
+}
+
+static enum store_result report_failing_users(struct script_report *r, struct store_view *v)
+{
+	struct script_watch *w = r->backend->script_watch;
+	const struct names names = backend_names(r->backend, BYTES_NONE, false);
+	mailbox_id_t *inboxes = must_calloc(FAILING_LISTED_MAX, sizeof(*inboxes));
+	const bool is_scanning = script_watch_is_scanning(w);
+	const size_t count = script_watch_list(w, inboxes, FAILING_LISTED_MAX);
+	struct buffer user = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		struct mailbox m;
+		struct fault why;
+
+		buffer_clear(&user);
+		if (store_view_mailbox_by_id(v, inboxes[i], &m, &why) != STORE_OK ||
+		    !names_owner(&names, m.name, &user))
+			continue;
+		buffer_add_str(&r->out, "* XFAILING ");
+		imap_write_string(&r->out, buffer_bytes(&user), false);
+		buffer_add_str(&r->out, "\r\n");
+	}
+	if (is_scanning)
+		buffer_add_str(&r->out, "* XINCOMPLETE \"it is still checking its scripts\"\r\n");
+	else if (count == FAILING_LISTED_MAX)
+		buffer_addf(&r->out, "* XINCOMPLETE \"it lists at most %d users\"\r\n", FAILING_LISTED_MAX);
+	buffer_fini(&user);
+	free(inboxes);
+	return STORE_OK;
+}
+
+static void make_script_report(void *arg)
+{
+	struct script_report *r = arg;
+	struct fault why;
+	struct store_view *v = backend_view(r->backend, &why);
+
+	if (v != NULL)
+		r->result = r->inbox != 0 ? report_scripts(r, v) : report_failing_users(r, v);
+	store_view_close(&v);
+}
+
+static void send_script_report(struct client *c, void *arg)
+{
+	struct session *s = (struct session *)c;
+	struct script_report *r = arg;
+
+	if (c != NULL && s->state != SESSION_ENDING)
+		session_write(s, buffer_bytes(&r->out));
+	if (c != NULL)
+		session_resume(s, answer_store_result(s, s->cmd, r->result, true));
+	buffer_fini(&r->out);
+	free(r);
 }
 
 enum cmd_step cmd_xscripts(struct session *s, struct command *cmd)
 {
-	struct store_view *v;
-	struct bytes inbox;
-	struct mailbox m;
-	struct fault why;
-	enum store_result result;
+	struct mailbox m = { .id = 0 };
+	struct script_report *r;
 
 	if (!s->identity.is_admin)
 		return answer_no(cmd, "NOPERM", "only administrators may do that");
-	if (!session_name(s, cmd, cmd->c.mailbox, &inbox) || (v = session_view(s, cmd)) == NULL)
-		return CMD_DONE;
-	result = store_view_mailbox(v, inbox, &m, &why);
-	if (result == STORE_OK)
-		result = tell_scripts(s, v, m.id);
-	store_view_close(&v);
-	return answer_store_result(s, cmd, result, true);
+	if (cmd->c.mailbox.n > 0) {
+		enum store_result result;
+		struct store_view *v;
+		struct bytes inbox;
+		struct fault why;
+
+		if (!session_name(s, cmd, cmd->c.mailbox, &inbox) || (v = session_view(s, cmd)) == NULL)
+			return CMD_DONE;
+		result = store_view_mailbox(v, inbox, &m, &why);
+		store_view_close(&v);
+		if (result != STORE_OK)
+			return answer_store_result(s, cmd, result, true);
+	}
+	r = must_alloc(sizeof(*r));
+	*r = (struct script_report){ .backend = s->client.backend, .inbox = m.id, .result = STORE_FAILED };
+	client_work(&s->client, make_script_report, send_script_report, r);
+	return CMD_WANT_COMMIT;
 }

@@ -4,6 +4,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "filter_event.h"
 #include "filter_private.h"
 #include "lists.h"
 #include "ops_memory.h"
@@ -119,6 +120,8 @@ static bool host_environment(void *arg, struct bytes name, struct bytes *value_r
 		{ "version", bytes_of(roost_version) },
 	};
 
+	if (filter_event_environment(arg, name, value_r))
+		return true;
 	for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
 		if (bytes_equal_nocase_str(name, items[i].name)) {
 			*value_r = items[i].value;
@@ -168,6 +171,8 @@ static void complete_input(struct filter *f)
 	f->input.host = &backend_host;
 	f->input.arg = f;
 	f->input.address = address_of_user(f);
+	if (f->event != NULL) /* RFC 6785 section 3.4 */
+		f->input.sender = f->input.address;
 	f->input.unique = bytes_of(arena_printf(&f->arena, "%.*s@%s", BYTES_FMT(id), f->backend->server));
 	f->input.zone = localtime_r(&now, &local) == NULL ? 0 : (int)(local.tm_gmtoff / 60);
 }
@@ -237,12 +242,15 @@ static bool run_scripts(struct filter *f)
 	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
 	enum sieve_outcome outcome;
 
-	if (!find_own_mailboxes(f) || !find_filter_scripts(f, scripts))
+	if (!find_own_mailboxes(f) ||
+	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
 		return false;
 	complete_input(f);
 	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
 	if (outcome != SIEVE_DONE)
 		f->failed_script = f->result.failed_script;
+	else if (f->event != NULL)
+		filter_event_take_keep(f);
 	f->wants_pool = f->wants_pool || (outcome == SIEVE_OUT_OF_STEPS && !f->may_block);
 	/* What was decided on a guess must not make mailboxes. */
 	return outcome == SIEVE_DONE && !f->wants_pool && filter_wanted(f) == NULL && filter_plan(f);

@@ -40,6 +40,7 @@ struct filter {
 	struct backend *backend;
 	struct arena *kept;               /* for what outlives a run */
 	struct filter_delivery *delivery; /* lives as long as KEPT; NULL: this is no delivery */
+	struct filter_event *event;       /* NULL: this is no IMAP event (filter_event.h) */
 	struct bytes user;                /* may be a FOLDER_USER (outbox_job.h) */
 	struct bytes keeps_in;            /* the internal name of the mailbox that `keep` means */
 	enum quota_check quota;

@@ -7,6 +7,7 @@
 #include "fe_imap_notify.h"
 #include "log.h"
 #include "policy.h"
+#include "managesieve_front.h"
 #include "words.h"
 
 /* Backends that are dialled later learn nothing of the login: they may follow on one that was lost. */
@@ -16,6 +17,8 @@ void fe_auth_write_capability(struct fe_imap *s, struct buffer *out)
 {
 	buffer_add_str(out, "CAPABILITY IMAP4rev1");
 	s->auth.told_version = capabilities_write(fe_imap_frontend(s)->capabilities, s->user != NULL, out);
+	if (s->user != NULL && capabilities_have_imapsieve(fe_imap_frontend(s)->capabilities))
+		managesieve_add_imap_capability(out, fe_imap_frontend(s)->config, s->conn);
 	if (s->user == NULL) {
 		struct buffer words = { 0 };
 		struct bytes rest, word;

@@ -1,0 +1,187 @@
+/* event_filter.c - as at a delivery, the script runs again until the mailboxes that it names are found or created. */
+#include "event_filter.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "email_id.h"
+#include "mailbox_op.h"
+#include "metadata.h"
+#include "outbox_private.h"
+#include "send_limit.h"
+
+#define EVENT_RUNS_MAX 16
+#define FULL_DISK_PAUSE_MS 1000
+
+enum store_result event_commit(struct backend *b, struct intent *in, struct arena *a)
+{
+	for (;;) {
+		const enum store_result result = outbox_commit(b->outbox, PARTITION_NONE, in, a).result;
+
+		if (result != STORE_NO_SPACE || b->outbox->is_stopping)
+			return result;
+		outbox_sleep(b->outbox, b->outbox->wakes, FULL_DISK_PAUSE_MS);
+	}
+}
+
+/* ---- mailboxes that are not here ---- */
+
+struct absent_call {
+	struct loop_call call;
+	struct filter *filter;
+	struct absent_mailbox *absent;
+	struct member_directory_request request;
+	const struct mailbox_op *creation;
+	bool is_unavailable;
+};
+
+static void absent_call_found(void *arg)
+{
+	struct absent_call *c = arg;
+	struct member_directory_request *r = &c->request;
+
+	c->is_unavailable = r->outcome != MUPDATE_OUTCOME_OK;
+	c->absent->state = r->is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
+	c->absent->acl = arena_copy(c->filter->kept, buffer_bytes(&r->found_acl));
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
+	end_loop_call(c);
+}
+
+static void absent_call_created(void *arg)
+{
+	struct absent_call *c = arg;
+	const struct mailbox_op *op = c->creation;
+
+	c->is_unavailable = op->is_unreachable || op->is_deposed || op->result == STORE_NOT_MASTER ||
+	                    op->result == STORE_NO_SPACE;
+	if (op->result == STORE_LIMIT)
+		c->absent->refusal = limit_hit_text(&op->request.answer.limit, c->filter->kept);
+	end_loop_call(c);
+}
+
+static void create_for_event(struct absent_call *c)
+{
+	static const struct client_class no_class;
+	const struct filter *f = c->filter;
+	struct absent_mailbox *a = c->absent;
+	struct client absent = { .class = &no_class, .backend = f->backend, .shard = &f->backend->shards[0] };
+	struct attribute_change use = { f->user, BYTES_LIT(METADATA_SPECIAL_USE), BYTES_NONE, true, f->decision.inbox };
+	struct mailbox_op *op = mailbox_op_new(&absent, NULL);
+	struct buffer uses = { 0 };
+
+	a->state = ABSENT_CREATED;
+	special_use_write(&uses, a->uses);
+	use.value = buffer_bytes(&uses);
+	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
+	                       true, f->user);
+	buffer_fini(&uses);
+	c->creation = op;
+	arena_on_free(&op->arena, absent_call_created, c);
+	mailbox_op_start(op);
+}
+
+static void begin_absent_call(void *arg)
+{
+	struct absent_call *c = arg;
+
+	if (c->absent->state == ABSENT_TO_CREATE) {
+		create_for_event(c);
+		return;
+	}
+	c->request = (struct member_directory_request){
+		.verb = MEMBER_FIND, .name = c->absent->name, .done = absent_call_found, .arg = c
+	};
+	backend_call_directory(c->filter->backend, &c->request);
+}
+
+static enum event_outcome decide_event(struct filter *f)
+{
+	for (unsigned runs = 0; runs < EVENT_RUNS_MAX; runs++) {
+		const enum filter_outcome outcome = filter_run(f, true);
+		struct absent_call c = { .filter = f };
+
+		if (outcome != FILTER_WANTS_MAILBOX)
+			return f->lacks_groups ? EVENT_RETRY : outcome == FILTER_DECIDED ? EVENT_DECIDED : EVENT_FAILED;
+		while ((c.absent = filter_wanted(f)) != NULL) {
+			call_on_loop(f->backend->outbox, begin_absent_call, &c.call);
+			if (c.is_unavailable)
+				return EVENT_RETRY;
+		}
+	}
+	(void)fault_set(&f->why, FAULT_CLIENT, "the script has not come to a decision in %d runs", EVENT_RUNS_MAX);
+	return EVENT_FAILED;
+}
+
+/* ---- the decision ---- */
+
+static struct bytes message_to_file(struct filter *f)
+{
+	const struct bytes rest = bytes_from(f->input.message, mime_header_of(f->input.message).n);
+	uint8_t *edited;
+
+	if (f->header.n == 0)
+		return f->input.message;
+	edited = arena_alloc(f->kept, f->header.n + rest.n);
+	memcpy(edited, f->header.p, f->header.n);
+	memcpy(edited + f->header.n, rest.p, rest.n);
+	return bytes_make(edited, f->header.n + rest.n);
+}
+
+static enum store_result journal_event_decision(struct filter *f, struct append_target *t, struct bytes id)
+{
+	const struct intent_origin origin = { .user = f->user, .via = BYTES_LIT("sieve"), .began_ns = clock_mono_ns() };
+	const struct bytes body = message_to_file(f);
+	struct intent in = { .op = INTENT_APPEND,
+		             .origin = &origin,
+		             .append = { .targets = t,
+		                         .target_count = 1,
+		                         .op_id = id,
+		                         .body = body,
+		                         .structure = email_structure(f->backend, body, f->kept) } };
+
+	return append_target_result(t, event_commit(f->backend, &in, f->kept));
+}
+
+static enum event_outcome outcome_of_refusal(struct filter *f, enum store_result result)
+{
+	struct bytes mailbox = f->marked;
+
+	if (result == STORE_NOT_MASTER || result == STORE_FAILED || result == STORE_NO_SPACE ||
+	    result == STORE_CONFLICT)
+		return EVENT_RETRY;
+	for (size_t i = 0; i < f->decision.filing_count; i++) {
+		if (f->decision.filings[i].result != STORE_OK)
+			mailbox = f->decision.filings[i].mailbox;
+	}
+	(void)fault_set(&f->why, FAULT_CLIENT, "%.*s: %s", BYTES_FMT(mailbox), store_result_name(result));
+	return EVENT_FAILED;
+}
+
+enum event_outcome event_filter(struct filter *f, struct bytes id, int64_t internaldate)
+{
+	const enum event_outcome outcome = decide_event(f);
+	const uint64_t max = config_number(f->backend->cfg, "sieve_max_sent_per_hour"), now = clock_mono_ms();
+	const uint32_t sent = max == 0 ? 0 : f->sent_counts[SCRIPT_OWN];
+	struct send_limit *limit = outbox_send_limit(f->backend->outbox);
+	struct append_target t = { .mailbox = f->marked, .quota = f->quota, .decision = &f->decision };
+	enum store_result result;
+
+	if (outcome != EVENT_DECIDED || f->decision.filing_count == 0)
+		return outcome;
+	if (sent > 0 && !send_limit_take(limit, f->user, sent, max, now)) {
+		atomic_fetch_add(&f->backend->counters.limits_hit, 1);
+		(void)fault_set(&f->why, FAULT_LIMIT, "%s",
+		                limit_hit_text(&(struct limit_hit){ "the user's scripts have sent too much mail",
+		                                                    "sieve_max_sent_per_hour", max },
+		                               f->kept));
+		return EVENT_FAILED;
+	}
+	for (size_t i = 0; i < f->decision.filing_count; i++)
+		f->decision.filings[i].internaldate = internaldate;
+	result = journal_event_decision(f, &t, id);
+	if (sent > 0 && (result != STORE_OK || t.was_done))
+		send_limit_refund(limit, f->user, sent, now);
+	return result == STORE_OK ? EVENT_DECIDED : outcome_of_refusal(f, result);
+}

@@ -1,0 +1,318 @@
+/* script_watch.c - scripts are compiled without the cache, so that a scan does not evict those that deliveries use. */
+#include "script_watch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "event_queue.h"
+#include "imap_event.h"
+#include "scripts.h"
+#include "sieve_check.h"
+#include "view_scripts.h"
+
+#define WATCH_IDLE_MS 500
+#define SCAN_STEP_MS 10  /* in one view */
+#define SCAN_PAUSE_MS 20 /* between steps: a scan takes a third of a core */
+
+/* If any of it changes, all scripts are read again. */
+struct scan_basis {
+	uint64_t epochs, global_scripts;
+	sieve_extensions_t extensions;
+};
+
+struct script_watch {
+	struct backend *backend;
+	pthread_t thread;
+	atomic_bool is_stopping, is_scanning, has_server_changed;
+
+	/* The thread's own. */
+	bool is_master;
+	struct scan_basis basis;
+	mailbox_id_t scanned; /* the scan continues after this one */
+
+	pthread_mutex_t lock; /* guards all below */
+	pthread_cond_t woken;
+	struct map changed, failing; /* sets of mailboxes */
+};
+
+/* ---- one user ---- */
+
+struct script_source {
+	struct backend *backend;
+	struct store_view *view;
+	mailbox_id_t inbox;
+	struct arena arena;
+};
+
+static void free_checked_script(void *arg)
+{
+	struct sieve_script *script = arg;
+
+	sieve_script_free(&script);
+}
+
+static const struct sieve_script *compile_stored_script(void *arg, struct bytes name, bool is_global, struct fault *why)
+{
+	struct script_source *s = arg;
+	struct sieve_script *script;
+	struct bytes record;
+	const enum store_result result = scripts_record(s->view, is_global ? 0 : s->inbox, name, &record, why);
+
+	if (result == STORE_NO_MAILBOX)
+		why->kind = FAULT_NONE;
+	if (result != STORE_OK)
+		return NULL;
+	script = sieve_compile(bytes_from(record, SCRIPT_DIGEST_SIZE), scripts_config(s->backend)->extensions, why);
+	arena_on_free(&s->arena, free_checked_script, script);
+	return script;
+}
+
+bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct fault *why)
+{
+	struct script_source source = { .backend = b, .view = v, .inbox = inbox };
+	struct bytes name;
+	const enum store_result result = scripts_active(v, inbox, &name, why);
+	const bool ok = result == STORE_NO_MAILBOX ||
+	                (result == STORE_OK && sieve_check(name, compile_stored_script, &source, why));
+
+	arena_fini(&source.arena);
+	return ok;
+}
+
+static void examine_mailbox(struct script_watch *w, struct store_view *v, mailbox_id_t id)
+{
+	struct mailbox m;
+	struct fault why;
+	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
+	                       !names_is_deleted(m.name, NULL, NULL);
+	const bool fails = is_served && names_is_user_root(m.name) && !script_watch_check(w->backend, v, id, &why);
+
+	if (is_served && store_view_has_events(v, id))
+		event_queue_add(w->backend->event_queue, id, m.name);
+	(void)pthread_mutex_lock(&w->lock);
+	if (fails)
+		(void)map_put(&w->failing, bytes_make(&id, sizeof(id)), w);
+	else
+		(void)map_take(&w->failing, bytes_make(&id, sizeof(id)));
+	(void)pthread_mutex_unlock(&w->lock);
+}
+
+/* ---- the thread ---- */
+
+static mailbox_id_t mailbox_of_key(struct bytes key)
+{
+	mailbox_id_t id;
+
+	memcpy(&id, key.p, sizeof(id));
+	return id;
+}
+
+static void examine_changed_mailboxes(struct script_watch *w)
+{
+	struct map_iter it = { 0 };
+	struct map changed;
+	struct bytes key;
+	struct fault why;
+	void *value;
+
+	(void)pthread_mutex_lock(&w->lock);
+	changed = w->changed;
+	w->changed = (struct map){ 0 };
+	(void)pthread_mutex_unlock(&w->lock);
+	while (w->is_master && !w->is_stopping && map_next(&changed, &it, &key, &value)) {
+		struct store_view *v = backend_view(w->backend, &why);
+
+		if (v != NULL)
+			examine_mailbox(w, v, mailbox_of_key(key));
+		store_view_close(&v);
+	}
+	map_fini(&changed);
+}
+
+static uint64_t hash_of_global_scripts(struct store_view *v)
+{
+	struct view_scripts it;
+	uint64_t hash = 0;
+
+	for (store_view_scripts(v, 0, &it); view_scripts_next(&it);)
+		hash = (hash * 31 + map_hash(it.name)) * 31 + map_hash(it.text);
+	(void)view_scripts_end(&it);
+	return hash;
+}
+
+/* False: the index cannot be read. */
+static bool read_scan_basis(struct script_watch *w, struct scan_basis *basis_r)
+{
+	const struct store_set *stores = w->backend->stores;
+	struct fault why;
+
+	*basis_r = (struct scan_basis){ .global_scripts = w->basis.global_scripts,
+		                        .extensions = scripts_config(w->backend)->extensions };
+	for (size_t i = 0; i < stores->count; i++) {
+		const bool hashes = i == 0 && (atomic_exchange(&w->has_server_changed, false) || !w->is_master);
+		struct store_view *v = store_view_open(stores->stores[i], &why);
+
+		if (v == NULL)
+			return false;
+		basis_r->epochs += store_view_epoch(v);
+		if (hashes)
+			basis_r->global_scripts = hash_of_global_scripts(v);
+		store_view_close(&v);
+	}
+	return true;
+}
+
+/* The count of an earlier scan remains until the new one corrects it, unless this member was a replica in between. */
+static void begin_scan_if_needed(struct script_watch *w)
+{
+	const bool was_master = w->is_master;
+	struct scan_basis basis;
+
+	w->is_master = backend_may_serve(w->backend) && read_scan_basis(w, &basis);
+	if (!w->is_master) {
+		w->is_scanning = true;
+		(void)pthread_mutex_lock(&w->lock);
+		map_fini(&w->failing);
+		(void)pthread_mutex_unlock(&w->lock);
+	} else if (!was_master || memcmp(&basis, &w->basis, sizeof(basis)) != 0) {
+		w->basis = basis;
+		w->scanned = 0;
+		w->is_scanning = true;
+	}
+}
+
+static void continue_scan(struct script_watch *w)
+{
+	const uint64_t until = clock_mono_ms() + SCAN_STEP_MS;
+	struct fault why;
+	struct store_view *v = backend_view(w->backend, &why);
+
+	while (v != NULL && w->is_scanning && clock_mono_ms() < until) {
+		w->scanned = store_view_next_with_attributes(v, w->scanned);
+		if (w->scanned != 0)
+			examine_mailbox(w, v, w->scanned);
+		else
+			w->is_scanning = false;
+	}
+	store_view_close(&v);
+}
+
+static void *watch_scripts(void *arg)
+{
+	struct script_watch *w = arg;
+	uint64_t next_step_ms = 0;
+
+	(void)pthread_setname_np(pthread_self(), "script-watch");
+	while (!w->is_stopping) {
+		struct timespec until;
+
+		begin_scan_if_needed(w);
+		examine_changed_mailboxes(w);
+		if (w->is_master && w->is_scanning && clock_mono_ms() >= next_step_ms) {
+			continue_scan(w);
+			next_step_ms = clock_mono_ms() + SCAN_PAUSE_MS;
+		}
+		until = clock_deadline(w->is_master && w->is_scanning ? SCAN_PAUSE_MS : WATCH_IDLE_MS);
+		(void)pthread_mutex_lock(&w->lock);
+		if (w->changed.n == 0 && !w->is_stopping)
+			(void)pthread_cond_timedwait(&w->woken, &w->lock, &until);
+		(void)pthread_mutex_unlock(&w->lock);
+	}
+	return NULL;
+}
+
+struct script_watch *script_watch_new(struct backend *b, struct fault *why)
+{
+	struct script_watch *w = must_calloc(1, sizeof(*w));
+	pthread_condattr_t monotonic;
+	int error;
+
+	w->backend = b;
+	w->is_scanning = true;
+	(void)pthread_mutex_init(&w->lock, NULL);
+	(void)pthread_condattr_init(&monotonic);
+	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&w->woken, &monotonic);
+	(void)pthread_condattr_destroy(&monotonic);
+	error = pthread_create(&w->thread, NULL, watch_scripts, w);
+	if (error != 0) {
+		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot start the thread that checks Sieve scripts");
+		script_watch_free(&w);
+	}
+	return w;
+}
+
+void script_watch_join(struct script_watch *w)
+{
+	if (w == NULL)
+		return;
+	(void)pthread_mutex_lock(&w->lock);
+	w->is_stopping = true;
+	(void)pthread_cond_signal(&w->woken);
+	(void)pthread_mutex_unlock(&w->lock);
+	(void)pthread_join(w->thread, NULL);
+}
+
+void script_watch_free(struct script_watch **w)
+{
+	if (*w == NULL)
+		return;
+	map_fini(&(*w)->changed);
+	map_fini(&(*w)->failing);
+	(void)pthread_cond_destroy(&(*w)->woken);
+	(void)pthread_mutex_destroy(&(*w)->lock);
+	free(*w);
+	*w = NULL;
+}
+
+/* ---- for other threads ---- */
+
+void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
+{
+	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
+	                          STORE_CHANGE_ATTRIBUTES;
+
+	for (const struct store_change *c = changes->of; c != NULL && c < changes->of + changes->n; c++) {
+		if (c->mailbox == STORE_CHANGE_OF_SERVER) {
+			w->has_server_changed = true;
+		} else if ((c->what & relevant) != 0) {
+			const mailbox_id_t id = tagged(partition, c->mailbox);
+
+			(void)pthread_mutex_lock(&w->lock);
+			(void)map_put(&w->changed, bytes_make(&id, sizeof(id)), w);
+			(void)pthread_cond_signal(&w->woken);
+			(void)pthread_mutex_unlock(&w->lock);
+		}
+	}
+}
+
+uint64_t script_watch_count(struct script_watch *w)
+{
+	uint64_t count;
+
+	(void)pthread_mutex_lock(&w->lock);
+	count = w->failing.n;
+	(void)pthread_mutex_unlock(&w->lock);
+	return count;
+}
+
+size_t script_watch_list(struct script_watch *w, mailbox_id_t *to, size_t max)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	size_t count = 0;
+	void *value;
+
+	(void)pthread_mutex_lock(&w->lock);
+	while (count < max && map_next(&w->failing, &it, &key, &value))
+		to[count++] = mailbox_of_key(key);
+	(void)pthread_mutex_unlock(&w->lock);
+	return count;
+}
+
+bool script_watch_is_scanning(struct script_watch *w)
+{
+	return w->is_scanning;
+}

@@ -135,6 +135,16 @@ uint64_t sieve_regex_range_size(struct bytes pattern)
 	return size;
 }
 
+/* Whether TEXT, which follows "(?", only sets the options for case and lines, or begins a group with them. */
+static bool is_plain_group(struct bytes text)
+{
+	size_t n = 0;
+
+	while (n < text.n && is_one_of(text.p[n], "ims-"))
+		n++;
+	return n < text.n && is_one_of(text.p[n], ":)");
+}
+
 /* In doubt the result is too high, which only forgoes a shortcut or applies a lower limit. */
 static enum regex_syntax syntax_of(struct bytes pattern)
 {
@@ -149,8 +159,8 @@ static enum regex_syntax syntax_of(struct bytes pattern)
 				return SYNTAX_REFERENCES;
 			syntax = is_one_of(next, "Qc") ? SYNTAX_CONTEXT : syntax;
 			i += syntax == SYNTAX_SIMPLE;
-		} else if (c == '(' && next == '?' && third != ':' && !bytes_starts(rest, BYTES_LIT("i)"))) {
-			if (!is_one_of(third, "=!>ims") && !bytes_starts(rest, BYTES_LIT("<=")) &&
+		} else if (c == '(' && next == '?' && !is_plain_group(rest)) {
+			if (!is_one_of(third, "=!>") && !bytes_starts(rest, BYTES_LIT("<=")) &&
 			    !bytes_starts(rest, BYTES_LIT("<!")))
 				return SYNTAX_REFERENCES;
 			syntax = SYNTAX_CONTEXT;
@@ -278,7 +288,7 @@ static uint32_t compile_options(const struct sieve_node *n, struct bytes pattern
 	if (remembers)
 		options |= PCRE2_NO_AUTO_CAPTURE;
 	/* This option inverts the repeats, so it would harm those that are written as lazy. */
-	if (remembers && !has_text(pattern, ".*?") && !has_text(pattern, ".+?"))
+	if (remembers && !has_text(pattern, ".*?") && !has_text(pattern, ".+?") && !has_text(pattern, "]*?"))
 		options |= PCRE2_UNGREEDY;
 	return options;
 }

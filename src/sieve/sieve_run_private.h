@@ -10,7 +10,7 @@
 #include "words.h"
 
 #define SIEVE_CAPTURES 10
-#define SIEVE_VALUE_MAX 65536 /* bytes of a variable */
+#define SIEVE_VALUE_MAX 65536 /* bytes of a variable, unless a constant is longer */
 #define SIEVE_HOST_STEPS 200  /* of a question to the host */
 #define SIEVE_LOOP_FIELD "X-Roost-Redirected-By"
 
@@ -58,6 +58,7 @@ struct sieve_state {
 	enum { FLOW_ON, FLOW_BREAK, FLOW_RETURN, FLOW_STOP } flow;
 	const struct sieve_node *ended_loop; /* of FLOW_BREAK */
 	struct sieve_frame *frame;
+	size_t longest_constant;       /* that was given to set */
 	struct map globals;            /* as a frame's variables */
 	struct map included, notified; /* sets */
 	struct map lists;              /* name -> struct bytes */

@@ -37,10 +37,15 @@ struct bytes *sieve_variable(struct sieve_state *r, struct bytes name)
 	return variable_in(r, &r->frame->variables, name, NULL);
 }
 
-/* The values that are put in have SIEVE_VALUE_MAX bytes together. */
+static size_t max_value_size(const struct sieve_state *r)
+{
+	return r->longest_constant > SIEVE_VALUE_MAX ? r->longest_constant : SIEVE_VALUE_MAX;
+}
+
+/* The values that are put in have max_value_size() bytes together. */
 static struct bytes expand(struct sieve_state *r, struct bytes text)
 {
-	size_t room = SIEVE_VALUE_MAX;
+	size_t room = max_value_size(r);
 	struct buffer b = { 0 };
 	struct bytes before, name;
 
@@ -129,13 +134,15 @@ static struct bytes modify(struct sieve_state *r, const struct sieve_node *n, st
 bool sieve_assign(struct sieve_state *r, const struct sieve_node *n, struct bytes value)
 {
 	if ((n->tags & TAGS_MODIFIER) != 0)
-		value = modify(r, n, sieve_cut(value, SIEVE_VALUE_MAX));
-	*sieve_variable(r, n->at[0]->strings.at[0]) = sieve_cut(value, SIEVE_VALUE_MAX);
+		value = modify(r, n, sieve_cut(value, max_value_size(r)));
+	*sieve_variable(r, n->at[0]->strings.at[0]) = sieve_cut(value, max_value_size(r));
 	return true;
 }
 
 static bool run_set(struct sieve_state *r, const struct sieve_node *n)
 {
+	if (n->at[1]->strings.at[0].n > r->longest_constant)
+		r->longest_constant = n->at[1]->strings.at[0].n;
 	return sieve_assign(r, n, sieve_string(r, n->at[1]));
 }
 

@@ -130,9 +130,10 @@ static void match_variables_hold_the_original_characters(void **state)
 static void everyday_expressions_take_linear_time(void **state)
 {
 	static const char *const patterns[] = {
-		"invoice.*due [0-9]+",          "invoice.+sent.+overdue",    "(invoice|bill).*?(paid|void)",
-		"(.|\\\\n)*unsubscribe",        "we[^#]*sent[\\\\s\\\\S]*#", "(\\\\w+\\\\s*)+!",
-		"([0-9]{1,3}[.]){3}x|the.*zoo",
+		"invoice.*due [0-9]+",    "(?ms)invoice(?-i:.*)void",
+		"invoice.+sent.+overdue", "(invoice|bill).*?(paid|void)",
+		"(.|\\\\n)*unsubscribe",  "we[^#]*sent[\\\\s\\\\S]*#",
+		"(\\\\w+\\\\s*)+!",       "([0-9]{1,3}[.]){3}x|the.*zoo",
 	};
 	const char *text = repeated("We have sent the invoice to Zürich.\r\n", 1000);
 
@@ -212,6 +213,9 @@ static void limits_leave_room_for_a_large_script(void **state)
 	for (int i = 0; i < 5000; i++)
 		buffer_addf(&list, "(news|info)@shop%d\\\\.test|", i);
 	expect_test(TEXT("address :regex `from` `^(%.*sann@a[.]test)$`", BYTES_FMT(buffer_bytes(&list))), true);
+	assert_string_equal(run(TEXT(VARIABLES "set `all` `%.*slast`; if string :matches `${all}` `*last` { discard; }",
+	                             BYTES_FMT(buffer_bytes(&list)))),
+	                    "discard");
 	buffer_clear(&list);
 	for (int i = 0; i < 40; i++)
 		buffer_addf(&list, "u%d@x,", i);

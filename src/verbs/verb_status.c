@@ -251,7 +251,21 @@ static void print_progress(const json_t *s, const json_t *m, const char *partiti
 	}
 }
 
-static void print_server(const json_t *s)
+/* WIDTH, or the length of the longest name in LIST if that is more. */
+static int name_width(const json_t *list, int width)
+{
+	size_t i;
+	json_t *one;
+
+	json_array_foreach(list, i, one)
+	{
+		if ((int)strlen(json_text(one, "name")) > width)
+			width = (int)strlen(json_text(one, "name"));
+	}
+	return width;
+}
+
+static void print_server(const json_t *s, int server_width, int member_width)
 {
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
@@ -261,11 +275,11 @@ static void print_server(const json_t *s)
 		char lag[24];
 
 		lag_text(members, json_text(m, "name"), lag, sizeof(lag));
-		(void)printf("%-12.12s %5" JSON_INTEGER_FORMAT " %-13.13s %-7s %-7s %7s %10" JSON_INTEGER_FORMAT
-		             " %9" JSON_INTEGER_FORMAT " %.21s\n",
-		             json_text(s, "name"), json_number(s, "epoch"), json_text(m, "name"), json_text(m, "role"),
-		             state_text(m), lag, member_sum(m, NULL, "applied"), member_sum(m, NULL, "mailboxes"),
-		             json_text(m, "imap"));
+		(void)printf("%-*s %5" JSON_INTEGER_FORMAT " %-*s %-7s %-7s %7s %10" JSON_INTEGER_FORMAT
+		             " %9" JSON_INTEGER_FORMAT " %s\n",
+		             server_width, json_text(s, "name"), json_number(s, "epoch"), member_width,
+		             json_text(m, "name"), json_text(m, "role"), state_text(m), lag,
+		             member_sum(m, NULL, "applied"), member_sum(m, NULL, "mailboxes"), json_text(m, "imap"));
 		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
 	}
 }
@@ -292,25 +306,28 @@ static void print_all(const json_t *all)
 {
 	json_t *servers = json_object_get(all, "servers"), *fronts = json_object_get(all, "frontends");
 	json_t *directory = json_object_get(all, "directory"), *at;
+	const int server_width = name_width(servers, 12), front_width = name_width(fronts, 15);
+	int member_width = 13;
 	size_t i;
 
+	json_array_foreach(servers, i, at) member_width = name_width(json_object_get(at, "members"), member_width);
 	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
 	             json_number(directory, "port"));
-	(void)printf("%-12s %5s %-13s %-7s %-7s %7s %10s %9s %s\n", "SERVER", "EPOCH", "MEMBER", "ROLE", "STATE", "LAG",
-	             "LSN", "MAILBOXES", "IMAP");
-	json_array_foreach(servers, i, at) print_server(at);
+	(void)printf("%-*s %5s %-*s %-7s %-7s %7s %10s %9s %s\n", server_width, "SERVER", "EPOCH", member_width,
+	             "MEMBER", "ROLE", "STATE", "LAG", "LSN", "MAILBOXES", "IMAP");
+	json_array_foreach(servers, i, at) print_server(at, server_width, member_width);
 	json_array_foreach(servers, i, at) print_notes(at);
-	(void)printf("\n%-15s %-5s %8s %9s %9s  %s\n", "FRONTEND", "STATE", "SESSIONS", "DELIVERED", "MAILBOXES",
-	             "IMAP, LMTP");
+	(void)printf("\n%-*s %-5s %8s %9s %9s  %s\n", front_width, "FRONTEND", "STATE", "SESSIONS", "DELIVERED",
+	             "MAILBOXES", "IMAP, LMTP");
 	json_array_foreach(fronts, i, at)
 	{
 		json_t *own = json_object_get(at, "status");
 
-		(void)printf("%-15.15s %-5s %8" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT
-		             "  %.21s, %.21s\n",
-		             json_text(at, "name"), is_set(at, "up") ? "up" : "down", json_number(own, "imap_sessions"),
-		             json_number(own, "accepted"), json_number(own, "mailboxes"), json_text(at, "imap"),
-		             json_text(at, "lmtp"));
+		(void)printf("%-*s %-5s %8" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT
+		             "  %s, %s\n",
+		             front_width, json_text(at, "name"), is_set(at, "up") ? "up" : "down",
+		             json_number(own, "imap_sessions"), json_number(own, "accepted"),
+		             json_number(own, "mailboxes"), json_text(at, "imap"), json_text(at, "lmtp"));
 	}
 }
 

@@ -70,6 +70,11 @@ def test_completion(root, typed, offered):
     assert run("bash", "-ec", script, root / "usr/share/bash-completion/completions/roost", *typed.split()).stdout == offered + "\n"
 
 
+def test_units_let_the_journal_keep_every_delivery(root):
+    units = [path.read_text() for path in root.rglob("roost-*.service")]
+    assert len(units) >= 3 and all(re.search(r"^LogRateLimitBurst=[1-9]\d{6,}$", unit, re.M) for unit in units if "Type=notify" in unit)
+
+
 def test_uninstall_leaves_only_what_is_the_operators(tmp_path):
     install_files("install", tmp_path, "/opt/mail")
     assert "ExecStart=/opt/mail/bin/roost " in (tmp_path / "opt/mail/lib/systemd/system/roost-frontend.service").read_text()

@@ -36,10 +36,10 @@ static bool import(const struct config *config, struct fault *why)
 }
 
 static const struct config_role roles[] = {
-	{ "backend", backend_examine, true },
-	{ "frontend", frontend_examine, false },
-	{ "mupdate", directory_examine, false },
-	{ NULL, NULL, false },
+	{ "mupdate", directory_examine, directory_examine_host, "users_file mupdate_listen", false },
+	{ "backend", backend_examine, backend_examine_host, "users_file mupdate_server member servername", true },
+	{ "frontend", frontend_examine, frontend_examine_host, "users_file mupdate_server member", false },
+	{ NULL, NULL, NULL, NULL, false },
 };
 
 static int run_config(int argc, char **argv)

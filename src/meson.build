@@ -29,7 +29,7 @@ layer_uses = {
   'session': ['base', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
   'store': ['base', 'mime', 'imap', 'csync', 'kv', 'grants'],
   'peer': ['base', 'imap', 'mupdate', 'net', 'auth'],
-  'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'login', 'session', 'peer', 'admin'],
+  'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin'],
   'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
   'member': ['base', 'mime', 'trace', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'indexer': ['base', 'mime', 'fulltext', 'store'],
@@ -37,6 +37,10 @@ layer_uses = {
   'frontend': ['base', 'trace', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
   'verbs': ['base', 'trace', 'health', 'admin', 'mime', 'imap', 'sieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
 }
+
+if meson.get_compiler('c').sizeof('size_t') < 8
+  error('roost maps its journal and index into memory, and needs a 64-bit system')
+endif
 
 layer_dirs_of = {}
 layer_lib_of = {}

@@ -459,6 +459,7 @@ static const struct role_class backend_class = {
 	.serves_people = true,
 	.admin = { .role = role, .is_ready = is_ready, .status_json = status_json, .metrics = metrics },
 	.checks = backend_checks,
+	.check_host = own_partitions_check,
 	.open = open_disk,
 	.begin = begin,
 	.started = started,
@@ -477,6 +478,11 @@ int backend_witness(int argc, char **argv)
 void backend_examine(const struct config *config, struct fault_list *to)
 {
 	role_examine(&backend_class, config, to);
+}
+
+void backend_examine_host(const struct config *config, struct fault_list *to)
+{
+	role_examine_host(&backend_class, config, to);
 }
 
 bool backend_run(const struct config *config, struct fault *why)

@@ -12,6 +12,8 @@
 bool backend_run(const struct config *config, struct fault *why);
 /* Append all that keeps it from running with CONFIG. Opens no port and writes nothing. */
 void backend_examine(const struct config *config, struct fault_list *to);
+/* The same for the files, directories and addresses of this host, once that has found nothing. */
+void backend_examine_host(const struct config *config, struct fault_list *to);
 
 /* What a backend starts to see it end (witness.h). */
 int backend_witness(int argc, char **argv);

@@ -122,6 +122,41 @@ bool file_overwrites_in_place(int fd)
 	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
 }
 
+const char *file_system_flaw(uint32_t type)
+{
+	/* NFS, CIFS, SMB2, Ceph, AFS and 9P; ZFS and Btrfs. Older kernel headers lack some of the names. */
+	static const uint32_t remote[] = { 0x6969, 0xff534d42, 0xfe534d42, 0x00c36400, 0x5346414f, 0x01021997 };
+	static const uint32_t copying[] = { 0x2fc12fc1, 0x9123683e };
+
+	for (size_t i = 0; i < sizeof(remote) / sizeof(remote[0]); i++) {
+		if (type == remote[i])
+			return "is on a network file system, where the index can be damaged: use a local disk with ext4 or XFS";
+	}
+	for (size_t i = 0; i < sizeof(copying) / sizeof(copying[0]); i++) {
+		if (type == copying[i])
+			return "is on ZFS or Btrfs, where space cannot be reserved: never let it fill up, or use ext4 or XFS";
+	}
+	return NULL;
+}
+
+bool file_can_make_dir(const char *dir, struct fault *why)
+{
+	char *path = must_strdup(dir), *slash;
+	struct stat st;
+	int err;
+
+	while ((err = stat(path, &st) == 0 ? 0 : errno) == ENOENT && (slash = strrchr(path, '/')) != NULL &&
+	       path[1] != '\0')
+		slash[slash == path] = '\0';
+	/* What is left of a relative path is created in the working directory. */
+	if (err == 0 && !S_ISDIR(st.st_mode))
+		err = ENOTDIR;
+	else if (err == 0 || err == ENOENT)
+		err = faccessat(AT_FDCWD, err == 0 ? path : ".", W_OK | X_OK, AT_EACCESS) == 0 ? 0 : errno;
+	free(path);
+	return err == 0 || fault_errno(why, FAULT_OPERATOR, err, "%s: cannot write there", dir);
+}
+
 bool file_datasync(int fd, const char *path, struct fault *why)
 {
 	if (fdatasync(fd) != 0)

@@ -34,6 +34,10 @@ bool file_sync_dir(const char *dir, struct fault *why);
 bool file_replace(const char *path, struct bytes content, mode_t mode, struct fault *why);
 /* Append the whole file to B; over LIMIT bytes is a fault. *errno_r (NULL allowed) tells ENOENT apart; 0 if other. */
 bool file_read_all(const char *path, size_t limit, struct buffer *b, int *errno_r, struct fault *why);
+/* Whether this process could write in DIR, or create it. Changes nothing. */
+bool file_can_make_dir(const char *dir, struct fault *why);
+/* Why a file system of this TYPE, as statfs() gives it, does not suit a store; NULL: it does. A constant text. */
+const char *file_system_flaw(uint32_t type);
 /* Create DIR (and its parents) with MODE where missing; their names are durable then. */
 bool file_make_dirs(const char *dir, mode_t mode, struct fault *why);
 

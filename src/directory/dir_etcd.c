@@ -175,8 +175,8 @@ static bool check_endpoints(const struct config *c, struct fault *why)
 		    !config_switch(c, "allowplaintext"))
 			return config_fault(
 				c, "etcd_endpoints", why,
-				"%.*s would send the password in the clear: use https://, or set allowplaintext: yes",
-				BYTES_FMT(url));
+				"endpoint %zu would send the password in the clear: use https://, or set allowplaintext: yes",
+				i + 1);
 	}
 	return true;
 }
@@ -215,6 +215,15 @@ struct etcd *dir_etcd_client(const struct config *c, struct fault *why)
 		client = open_client(c, &endpoints, why);
 	buffer_fini(&endpoints);
 	return client;
+}
+
+bool dir_etcd_check(const struct config *c, struct fault *why)
+{
+	struct etcd *client = dir_etcd_client(c, why);
+	const bool ok = client != NULL;
+
+	etcd_close(&client);
+	return ok;
 }
 
 static bool open_all(struct dir_etcd *e, struct fault *why)

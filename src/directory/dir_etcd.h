@@ -59,6 +59,8 @@ void dir_etcd_give_up(struct dir_etcd *e);
 void dir_etcd_stop(struct dir_etcd **e);
 /* A client by the configuration's etcd_ keys, for whoever else works on the records. NULL with WHY. */
 struct etcd *dir_etcd_client(const struct config *c, struct fault *why);
+/* Whether those keys are valid. Connects to nobody. */
+bool dir_etcd_check(const struct config *c, struct fault *why);
 
 /* Say (VALUE), or take back what this server said (NULL), under KEY. Any thread. */
 void dir_etcd_say(struct dir_etcd *e, struct bytes key, const struct bytes *value);

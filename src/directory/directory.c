@@ -132,7 +132,7 @@ static bool check_config(const struct config *c, struct fault *why)
 		                    "is for masters; with mupdate_server this one follows another");
 	if (dir_store_is_etcd(c) && !config_is_set(c, "etcd_endpoints"))
 		return config_fault(c, "etcd_endpoints", why, "is missing; directory_store: etcd needs it");
-	return dir_members_check(c, why);
+	return (!dir_store_is_etcd(c) || dir_etcd_check(c, why)) && dir_members_check(c, why);
 }
 
 static void on_followed(void *arg)
@@ -347,6 +347,11 @@ static const struct role_class directory_class = {
 void directory_examine(const struct config *config, struct fault_list *to)
 {
 	role_examine(&directory_class, config, to);
+}
+
+void directory_examine_host(const struct config *config, struct fault_list *to)
+{
+	role_examine_host(&directory_class, config, to);
 }
 
 bool directory_run(const struct config *config, struct fault *why)

@@ -28,8 +28,8 @@ static bool take_endpoints(struct etcd *e, struct bytes words, struct fault *why
 		words = bytes_trim(bytes_from(words, n));
 		if (!bytes_starts(url, BYTES_LIT("http://")) && !bytes_starts(url, BYTES_LIT("https://")))
 			return fault_set(why, FAULT_OPERATOR,
-			                 "\"%.*s\" is no URL of an etcd: it begins with http:// or https://",
-			                 BYTES_FMT(url));
+			                 "endpoint %zu is no URL of an etcd: it begins with http:// or https://",
+			                 e->endpoint_count + 1);
 		if (e->endpoint_count == ETCD_ENDPOINTS_MAX)
 			return fault_set(why, FAULT_OPERATOR, "more than %d endpoints", ETCD_ENDPOINTS_MAX);
 		while (url.n > 0 && url.p[url.n - 1] == '/')

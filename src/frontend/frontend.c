@@ -439,6 +439,11 @@ void frontend_examine(const struct config *config, struct fault_list *to)
 	role_examine(&frontend_class, config, to);
 }
 
+void frontend_examine_host(const struct config *config, struct fault_list *to)
+{
+	role_examine_host(&frontend_class, config, to);
+}
+
 bool frontend_run(const struct config *config, struct fault *why)
 {
 	struct frontend *fe = must_calloc(1, sizeof(*fe));

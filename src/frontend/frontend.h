@@ -10,5 +10,7 @@
 bool frontend_run(const struct config *config, struct fault *why);
 /* Append all that keeps it from running with CONFIG. Opens no port and writes nothing. */
 void frontend_examine(const struct config *config, struct fault_list *to);
+/* The same for the files, directories and addresses of this host, once that has found nothing. */
+void frontend_examine_host(const struct config *config, struct fault_list *to);
 
 #endif

@@ -71,12 +71,24 @@ static struct bytes without_system_fields(struct bytes name)
 	return bytes_sub(name, 0, first);
 }
 
+/* Whether NAME, which ends at the line's last colon, may be "GROUP: USER (REMARK" instead. */
+static bool may_end_in_remark(struct bytes name)
+{
+	const struct bytes rest = bytes_from(name, bytes_find(name, ':'));
+	const struct bytes opened = bytes_from(rest, bytes_rfind(rest, '('));
+
+	return (opened.n > 0 && bytes_find(opened, ')') == opened.n) || bytes_find(rest, ';') < rest.n ||
+	       bytes_search(rest, BYTES_LIT(" //")) < rest.n;
+}
+
 static bool read_line(const struct groups_file *f, struct bytes line, struct map *to, struct fault *why)
 {
 	/* Both a group's name and a remark may contain ':'. */
 	const struct bytes behind = bytes_from(line, bytes_find(line, ':'));
 	const size_t end = bytes_rfind(bytes_sub(line, 0, line.n - behind.n + typed_before_remark(behind).n), ':');
 
+	if (may_end_in_remark(bytes_sub(line, 0, end)))
+		return fault_set(why, FAULT_OPERATOR, "a remark that contains ':' must begin with \" #\"");
 	return add_members(f, behind.n > 0 ? without_system_fields(bytes_sub(line, 0, end)) : BYTES_NONE,
 	                   bytes_from(line, end + 1), to, why);
 }

@@ -3,8 +3,11 @@
 #include "own_partitions.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
+#include "file.h"
 #include "log.h"
 #include "partition_list.h"
 #include "writers.h"
@@ -162,6 +165,37 @@ static bool compare_with_list(struct own_partitions *p, size_t number, struct pa
 	return store_identity_change(&p->at[0].identity, why);
 }
 
+/* Fill P with the partitions that C names, without opening them, and read the LIST that they have to fit. */
+static bool find_partitions(struct own_partitions *p, const struct config *c, bool is_named_r[PARTITIONS_MAX],
+                            struct partition_list *list_r, struct fault *why)
+{
+	struct store_set *set = &p->set;
+
+	set->config = c;
+	for (size_t i = 0; i < PARTITIONS_MAX && config_family(c, "partition-", i, &set->names[i], &p->at[i].dir);
+	     i++) {
+		if (!check_partition_name(p->at[i].dir, set->names[i], i, &is_named_r[i], why))
+			return false;
+		set->count++;
+	}
+	return partition_list_read(p->at[0].dir, list_r, why) && check_none_is_missing(p, list_r, why);
+}
+
+bool own_partitions_check(const struct config *c, struct fault *why)
+{
+	struct own_partitions *p = must_calloc(1, sizeof(*p));
+	struct partition_list list;
+	bool is_named[PARTITIONS_MAX];
+	bool ok = find_partitions(p, c, is_named, &list, why);
+
+	for (size_t i = 0; ok && i < p->set.count; i++)
+		ok = file_can_make_dir(p->at[i].dir, why) &&
+		     store_identity_check(p->at[i].dir, config_string(c, "servername"), config_string(c, "member"),
+		                          why);
+	free(p);
+	return ok;
+}
+
 bool own_partitions_open(struct own_partitions *p, const struct config *c, const struct store_options *options,
                          struct fault *why)
 {
@@ -170,14 +204,7 @@ bool own_partitions_open(struct own_partitions *p, const struct config *c, const
 	struct partition_list list;
 	bool is_named[PARTITIONS_MAX] = { false };
 
-	set->config = c;
-	for (size_t i = 0; i < PARTITIONS_MAX && config_family(c, "partition-", i, &set->names[i], &p->at[i].dir);
-	     i++) {
-		if (!check_partition_name(p->at[i].dir, set->names[i], i, &is_named[i], why))
-			return false;
-		set->count++;
-	}
-	if (!partition_list_read(p->at[0].dir, &list, why) || !check_none_is_missing(p, &list, why))
+	if (!find_partitions(p, c, is_named, &list, why))
 		return false;
 	for (size_t i = 0; i < set->count; i++) {
 		of.dir = p->at[i].dir;

@@ -24,6 +24,8 @@ struct own_partitions {
  */
 bool own_partitions_open(struct own_partitions *p, const struct config *c, const struct store_options *options,
                          struct fault *why);
+/* False with WHY: opening them would fail, as far as that shows without opening a store. Changes nothing. */
+bool own_partitions_check(const struct config *c, struct fault *why);
 void own_partitions_close(struct own_partitions *p);
 /* The member has joined, with FIRST as its identity: these partitions are its own from now on. Blocks. */
 bool own_partitions_settle(const struct own_partitions *p, const struct store_identity *first, struct fault *why);

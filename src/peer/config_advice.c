@@ -3,7 +3,10 @@
 
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 
+#include "alloc.h"
+#include "file.h"
 #include "log.h"
 #include "net_address.h"
 #include "policy.h"
@@ -124,9 +127,35 @@ static void advise_on_mechanisms(const struct config *c)
 	buffer_fini(&offered);
 }
 
+static void advise_on_disk(const struct config *c, const char *key)
+{
+	struct statfs fs;
+	const char *flaw = has(c, key) && statfs(config_string(c, key), &fs) == 0
+	                           ? file_system_flaw((uint32_t)fs.f_type)
+	                           : NULL;
+
+	if (flaw != NULL)
+		advise(c, key, flaw);
+}
+
+static void advise_on_disks(const struct config *c, enum advice_role role)
+{
+	const char *name, *dir;
+
+	if (role != ADVICE_BACKEND)
+		advise_on_disk(c, "configdirectory");
+	for (size_t i = 0; role == ADVICE_BACKEND && config_family(c, "partition-", i, &name, &dir); i++) {
+		char *key = must_printf("partition-%s", name);
+
+		advise_on_disk(c, key);
+		free(key);
+	}
+}
+
 void config_advise(const struct config *c, enum advice_role role)
 {
 	advise_on_rights(c);
+	advise_on_disks(c, role);
 	advise_on_mechanisms(c);
 	switch (role) {
 	case ADVICE_MUPDATE:

@@ -72,6 +72,8 @@ struct role_class {
 
 	/* What the role wants of its configuration beyond what all do, ended by NULL. Needed keys may be missing. */
 	config_check_fn *const *checks;
+	/* What it alone needs of this host; changes nothing. NULL: nothing. */
+	config_check_fn *check_host;
 	/* Open what is on disk. There are users, logins and TLS contexts. */
 	bool (*open)(void *arg, struct role *r, struct fault *why);
 	/* Begin to work. All addresses are bound, the loops run, and nobody is accepted yet. */
@@ -142,6 +144,9 @@ struct role {
 
 /* Append all that keeps the role from running with C. Opens no port and writes nothing. */
 void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to);
+/* The same for the files, directories and addresses of this host, once role_examine() has found nothing. The daemon
+ * may be running, so ports are not tried and stores are not opened. May wait for DNS. */
+void role_examine_host(const struct role_class *class, const struct config *c, struct fault_list *to);
 
 /* Run the role on this thread until SIGTERM or SIGINT. CONFIG lives until this returns. False with WHY where it could
  * not start (nothing is left open), or CLOSE tells of a failure; true after any other end. */

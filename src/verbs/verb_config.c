@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "config_files.h"
@@ -11,6 +12,7 @@
 #include "installed.h"
 #include "verb_args.h"
 #include "verbs.h"
+#include "words.h"
 
 /* L, refused if it names a spool of Cyrus. The reason is lent of ROOM then. */
 static struct config_line with_spool_refused(const struct config_line *l, struct fault *room)
@@ -91,11 +93,32 @@ const struct config_role *verb_config_role(const struct config_role *roles, cons
 	return roles->name != NULL ? roles : NULL;
 }
 
-static int show_config_file(const char *path, const struct config_role *role, bool converts, bool is_installed)
+/* The first of ROLES whose keys C sets; NULL: none. */
+static const struct config_role *role_of_config(const struct config_role *roles, const struct config *c)
+{
+	for (; roles->name != NULL; roles++) {
+		struct bytes rest = bytes_of(roles->keys), word;
+		bool has_all = true;
+
+		while (has_all && words_next(&rest, &word)) {
+			char *key = bytes_to_str(word);
+
+			has_all = config_is_set(c, key);
+			free(key);
+		}
+		if (has_all)
+			return roles;
+	}
+	return NULL;
+}
+
+/* ROLE: NULL if the operator has named none. */
+static int show_config_file(const char *path, const struct config_role *roles, const struct config_role *role,
+                            bool converts, bool is_installed)
 {
 	struct fault why;
 	struct config *c = config_examine(path, &why);
-	const char *before = "";
+	const char *before = "", *unchecked = "";
 	size_t problems;
 
 	if (c == NULL)
@@ -112,12 +135,17 @@ static int show_config_file(const char *path, const struct config_role *role, bo
 		config_free(&c);
 		return verb_failed("config", &why);
 	}
+	if (role == NULL && !is_installed && !converts)
+		role = role_of_config(roles, c);
 	problems = verb_config_tell_problems("config", c, role);
-	if (problems == 0 && is_installed && role != NULL)
-		problems = config_files_tell_problems(c);
+	if (role == NULL)
+		unchecked = is_installed ? "" : "; --role also checks what a daemon needs";
+	else if (problems == 0 && !is_installed && config_files_are_elsewhere(c))
+		unchecked = "; files and addresses are not checked, because this host does not have its users_file yet";
+	else if (problems == 0 && !converts)
+		problems = config_files_tell_problems(c, role, is_installed);
 	if (!converts)
-		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s",
-		             role == NULL && !is_installed ? "; --role also checks what a daemon needs" : "");
+		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s", unchecked);
 	config_free(&c);
 	return problems > 0;
 }
@@ -139,7 +167,7 @@ static int check_installed(const struct config_role *roles, const struct config_
 		if (only != NULL && role != only)
 			continue;
 		has_any = true;
-		status |= show_config_file(f->path, role, false, true);
+		status |= show_config_file(f->path, roles, role, false, true);
 	}
 	arena_fini(&a);
 	if (has_any)
@@ -166,7 +194,7 @@ int verb_config(int argc, char **argv, const struct config_role *roles)
 		}
 	}
 	if (ok && path != NULL)
-		return show_config_file(path, role, converts, false);
+		return show_config_file(path, roles, role, converts, false);
 	if (ok && !converts)
 		return check_installed(roles, role);
 	(void)fprintf(stderr, "usage: roost config check [FILE] | convert FILE   [--role backend|frontend|mupdate]\n");

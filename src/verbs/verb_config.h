@@ -8,6 +8,8 @@
 struct config_role {
 	const char *name;
 	void (*examine)(const struct config *c, struct fault_list *to);
+	void (*examine_host)(const struct config *c, struct fault_list *to);
+	const char *keys; /* a file that sets these is meant for this role */
 	bool has_partitions;
 };
 

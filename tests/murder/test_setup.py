@@ -154,8 +154,9 @@ def test_the_daemons_user_can_read_what_root_installs(site, tmp_path):
     (etc / "passwd").write_text("")
 
     def as_root(*args):
-        """With ETC in the place of /etc."""
-        command = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc && umask 077 && exec "$@"', etc, ROOST, *args]
+        """With ETC in the place of /etc, and a /var/lib in which the daemon may write."""
+        mounts = 'mount -t tmpfs none /var/lib && mount --bind "$0" /etc'
+        command = ["unshare", "-m", "sh", "-c", mounts + ' && umask 077 && exec "$@"', etc, ROOST, *args]
         with own_network():
             return subprocess.run(command, env={"PATH": os.environ["PATH"]}, input="x\n", capture_output=True, text=True, timeout=60).stderr
     assert "has no user roost" in as_root("setup", "install", site / "hosts/f1.test")

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <linux/magic.h>
 
 #include "config_lines.h"
+#include "file.h"
 #include "typed_table.h"
 
 #define COUNT(rows) (sizeof(rows) / sizeof((rows)[0]))
@@ -186,6 +188,15 @@ static void tables_keep_their_cells(void **state)
 	}
 }
 
+static void unsuitable_file_systems_are_named(void **state)
+{
+	(void)state;
+	assert_non_null(strstr(file_system_flaw(NFS_SUPER_MAGIC), "network"));
+	assert_non_null(strstr(file_system_flaw(BTRFS_SUPER_MAGIC), "reserved"));
+	assert_null(file_system_flaw(EXT4_SUPER_MAGIC));
+	assert_null(file_system_flaw(XFS_SUPER_MAGIC));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -194,6 +205,7 @@ int main(void)
 		cmocka_unit_test(ambiguous_values_are_refused_with_their_line),
 		cmocka_unit_test(sizes_and_times_know_their_unit),
 		cmocka_unit_test(tables_keep_their_cells),
+		cmocka_unit_test(unsuitable_file_systems_are_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

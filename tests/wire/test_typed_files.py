@@ -1,0 +1,133 @@
+"""Files as operators type and save them, and what `roost config check` finds before a daemon starts."""
+import pathlib
+import subprocess
+
+import pytest
+
+from hosts import roost
+from imap_source import Source
+from roost import PASSWORD, ROOST, Daemon, Murder, free_port, scram_line, wait_for
+
+# Each differs from the one before it, so that the previous groups cannot pass for it.
+GROUPS = {
+    "\ufeffteam:*:7:fred,carol\rother:x:8:bob\r": {"fred"},
+    "team:math:101: fred\nteam:\u00a0'carol',\u00a0bob (not fred)\n": {"bob"},
+    'Member;Group Name\r\n"carol, fred";team\r\n;\r\nbob;team\r\n': {"fred", "bob"},
+}
+
+
+@pytest.fixture(scope="module")
+def site():
+    m = Murder()
+    m.groups = pathlib.Path(m.dir, "groups")
+    m.groups.touch()
+    m.first.values["groups_file"] = m.groups
+    accounts = pathlib.Path(m.users)
+    accounts.write_bytes(("\ufeff" + scram_line("carol", " x#y ").strip() + "  # new\r" + accounts.read_text().replace("\n", "\r\n")).encode())
+    m.start()
+    m.tool = Daemon(m.dir, "admin", "admin", {"mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port,
+                                              "mupdate_authname": "admin", "mupdate_password": PASSWORD})
+    m.tool.write()
+    yield m
+    m.stop()
+
+
+def test_accounts_survive_an_editor_and_a_change(site):
+    site.imap("carol", " x#y ").logout()
+    roost("user", "passwd", "carol", "-C", site.first.config, input="other\n")
+    assert pathlib.Path(site.users).read_text().count("carol") == 1
+    site.imap("fred").logout()
+
+
+def test_groups_are_read_as_meant(site):
+    admin = site.imap("admin")
+    admin.create("plans")
+    admin.deleteacl("plans", "anyone")
+    admin.setacl("plans", "group:team", "lr")
+
+    def readers():
+        found = set()
+        for user in "fred", "bob":
+            with site.imap(user) as c:
+                if c.list('""', "*plans")[1] != [None]:
+                    found.add(user)
+        return found
+
+    for text, meant in GROUPS.items():
+        new = site.groups.with_suffix(".new")
+        new.write_bytes(text.encode())
+        new.rename(site.groups)
+        wait_for(lambda meant=meant: readers() == meant, f"the readers are {meant}")
+
+
+@pytest.mark.parametrize("text, login", [
+    ("a1,n1, x#1 \r\n,,\r\n", '"a1" " x#1 "'),
+    ('\ufeffPassword;User\r"x;""2""";a2\r', r'"a2" "x;\"2\""'),
+    ("a3\u00a0n3\u00a0'x,3' # 4\n", '"a3" "\'x,3\' # 4"'),
+    ('old\tnew\tpassword\na 4\tn4\t"x4" \n', r'"a 4" "\"x4\" "'),
+])
+def test_passwords_of_an_import_arrive_unchanged(site, tmp_path, text, login):
+    source = Source()
+    try:
+        (tmp_path / "list").write_bytes(text.encode())
+        roost("import", source.url, "--no-tls", "--users", tmp_path / "list", "--state", tmp_path / "state", "-C", site.tool.config, status=None)
+        assert source.logins[:1] == [login]
+    finally:
+        source.close()
+
+
+@pytest.mark.parametrize("text, cause", [
+    ("a,Secret\n", "list:1: the user has no password"),
+    ("a:b:Secret\n", "list:1: a name contains"),
+    ("a b x\nc;d;Secret\n", "list:2: a name contains"),
+    ("a,b,x\nc d Secret\n", "list:2: the fields are not separated"),
+    ("a, b, Secret\n", "list:1: the blank before the password"),
+    ("a,b,Secret,1\n", "list:1: there are more than 3 cells"),
+    ('a,b,"Secret\n', "list:1: a quote is not closed"),
+    ("Secret/% anyone x\n", "list:1: the user needs a new name"),
+])
+def test_an_ambiguous_list_is_refused_without_its_text(site, tmp_path, text, cause):
+    (tmp_path / "list").write_text(text)
+    said = roost("import", "imap://127.0.0.1:1", "--no-tls", "--users", tmp_path / "list", "-C", site.tool.config, status=1)
+    assert cause in said and "Secret" not in said
+
+
+@pytest.mark.parametrize("role, change, cause", [
+    ("backend", {"groups_file": "{dir}/typed"}, "typed: line 2: ';' may separate"),
+    ("frontend", {"groups_file": "{dir}/remark"}, "remark: line 1: a remark that contains ':'"),
+    ("frontend", {"groups_file": "{dir}/none"}, "none: cannot open"),
+    ("frontend", {"users_file": "{dir}/typed"}, "typed: line 1: is not NAME"),
+    ("frontend", {"oauth_jwks_file": "{dir}/typed", "oauth_issuer": "https://a.test", "oauth_audience": "a"}, "typed: "),
+    ("frontend", {"tls_server_cert": "{dir}/typed", "tls_server_key": "{dir}/typed"}, "typed"),
+    ("frontend", {"configdirectory": "{dir}/typed/state"}, "Not a directory"),
+    ("frontend", {"lmtpsocket": "{dir}/none/lmtp"}, "lmtpsocket: "),
+    ("frontend", {"imap_listen": "127.0.0.1:{port}", "pop3_listen": "127.0.0.1:{port}"}, "imap_listen has port"),
+    ("frontend", {"imap_listen": "192.0.2.77:{port}"}, "does not have that address"),
+    ("backend", {"partition-default": "{dir}/typed"}, "Not a directory"),
+    ("backend", {"member": "other", "sync_peers": None}, "other"),
+    ("mupdate", {"directory_store": "etcd", "etcd_endpoints": "me:Secret@127.0.0.1:1"}, "no URL"),
+])
+def test_the_check_finds_what_stops_a_daemon(site, tmp_path, role, change, cause):
+    (tmp_path / "typed").write_text("a: b\nc: d;e\n")
+    (tmp_path / "remark").write_text("team: bob (fred: soon)\n")
+    front = {"member": "front", "configdirectory": tmp_path / "front", "users_file": site.users, "proxy_authname": "frontend",
+             "mupdate_server": "127.0.0.1", "mupdate_port": site.mupdate_port}
+    d = Daemon(str(tmp_path), role, role, {"backend": site.first.values, "mupdate": site.mupdate.values, "frontend": front}[role])
+    d.write()
+    assert roost("config", "check", d.config).endswith(": 0 problems\n")
+    port = free_port()
+    changed = {key: value and value.format(dir=tmp_path, port=port) for key, value in change.items()}
+    d.values = {key: value for key, value in {**d.values, **changed, "listen_wait_s": 0}.items() if value is not None}
+    d.write()
+    said = roost("config", "check", d.config, status=1)
+    assert cause in said and "Secret" not in said
+    assert not (tmp_path / "front").exists()
+    started = subprocess.run([ROOST, role, "-C", d.config], capture_output=True, text=True, timeout=60, check=False)
+    assert started.returncode in (1, 3) and "Secret" not in started.stderr
+
+
+def test_status_shows_long_names_and_addresses_completely(site):
+    name, address = "frontend-in-the-second-room", f"[::ffff:127.100.100.100]:{free_port()}"
+    site.add_frontend({"member": name, "imap_listen": address})
+    row = wait_for(lambda: [line for line in roost("status", "-C", site.tool.config).splitlines() if line.startswith("frontend-")], "it is listed")
+    assert row[0].split()[0] == name and f" {address}, 127.0.0.1:" in row[0]

@@ -153,6 +153,7 @@ layer_sources = files(
   'sieve/outbox_lane.c',
   'sieve/outbox_mta.c',
   'sieve/outbox_program.c',
+  'sieve/outbox_smtp.c',
   'sieve/outbox_turns.c',
   'sieve/outbox_work.c',
   'sieve/filter.c',

@@ -91,7 +91,10 @@ class SmtpSession(socketserver.StreamRequestHandler):
             lines.append(line.removeprefix(b"."))
         if not line or self.server.is_down:
             return "451 down"
-        self.server.accept(Mail(self.sender, self.recipients, b"".join(lines)))
+        return self.accept(Mail(self.sender, self.recipients, b"".join(lines)))
+
+    def accept(self, mail):
+        self.server.accept(mail)
         if self.recipients[0].startswith("hang"):
             self.rfile.read()
         return "250 queued"
@@ -100,8 +103,8 @@ class SmtpSession(socketserver.StreamRequestHandler):
 class Smtp(socketserver.ThreadingTCPServer):
     daemon_threads = allow_reuse_address = True
 
-    def __init__(self, port=0):
-        super().__init__(("127.0.0.1", port), SmtpSession)
+    def __init__(self, port=0, session=SmtpSession):
+        super().__init__(("127.0.0.1", port), session)
         self.address = "%s:%d" % self.server_address
         self.is_down, self.tried, self.accepted, self.logins = False, [], [], set()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -121,6 +124,49 @@ class Smtp(socketserver.ThreadingTCPServer):
     def close(self):
         self.shutdown()
         self.server_close()
+
+
+class StrictSession(SmtpSession):
+    def answer(self, line):
+        verb, *words = line.split()
+        if verb == "EHLO":
+            self.name = words[0]
+            is_plain = self.server.tls and not hasattr(self.connection, "cipher")
+            return "250-mock\r\n" + ("250 STARTTLS" if is_plain else "250-8BITMIME\r\n250 SMTPUTF8")
+        if verb == "STARTTLS":
+            self.say("220 go on")
+            self.connection = self.server.tls.wrap_socket(self.connection, server_side=True)
+            self.rfile, self.wfile = self.connection.makefile("rb"), self.connection.makefile("wb", buffering=0)
+            return None
+        if verb == "MAIL":
+            self.declared = set(words[1:])
+        if verb == "RCPT" and "." not in self.name:
+            return "504 5.5.2 need a fully qualified host name"
+        if verb in ("MAIL", "RCPT") and not line.isascii() and "SMTPUTF8" not in self.declared:
+            return "553 5.6.7 need SMTPUTF8"
+        if verb == "RCPT" and "garbled" in line:
+            self.server.tried.append("garbled")
+            return "x" * 5000
+        return super().answer(line)
+
+    def say(self, text):
+        if text:
+            super().say(text)
+
+    def accept(self, mail):
+        if not mail.text.isascii() and "BODY=8BITMIME" not in self.declared:
+            return "554 5.6.0 undeclared 8-bit data"
+        self.server.envelopes[mail.recipients[0]] = (self.name, self.declared)
+        return super().accept(mail)
+
+
+class StrictSmtp(Smtp):
+    """Insists on a complete name in EHLO and on declared 8-bit data. TLS: a server's context, for STARTTLS. ENVELOPES: the name and the
+    parameters of MAIL, by recipient."""
+
+    def __init__(self):
+        self.tls, self.envelopes = None, {}
+        super().__init__(session=StrictSession)
 
 
 class NotingSmtp(Smtp):

@@ -71,6 +71,7 @@ struct outbox {
 	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	atomic_uint busy;
+	const char *_Atomic probed_sendmail, *_Atomic exim_sendmail; /* values of the key; NULL: none yet */
 	atomic_uint_fast64_t sent, failed, deferred;
 	struct outbox_count {
 		_Atomic mailbox_id_t mailbox; /* 0: the partition has no outbox */
@@ -123,6 +124,13 @@ enum attempt outbox_xfile(struct outbox *o, const char *server, const struct byt
 
 /* outbox_program.c: run ARGV, which ends with NULL, with INPUT. */
 enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why);
+/* The same, and *END_R is set. */
+struct program_end {
+	int status;        /* as a shell reports it; -1: it has not started, or not ended */
+	char output[1024]; /* the start of it, even where the log may not show it */
+};
+enum attempt outbox_run_to_end(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
+                               struct fault *why);
 
 /* outbox_mta.c: MAY_SEND(ARG) is asked once, as late as possible, before the MTA can accept MESSAGE. */
 struct outgoing {
@@ -132,6 +140,8 @@ struct outgoing {
 	void *arg;
 };
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
+/* outbox_smtp.c: the same by smtp_host, for an envelope without control characters. */
+enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 
 /* learner.c: make jobs of the next arrival, or only free it if the outbox stops. False: there is none. */
 bool learner_queue_next(struct outbox *o);

@@ -1,0 +1,365 @@
+/* outbox_smtp.c - sends one message to smtp_host. libcurl connects, greets, starts TLS and logs in. The transaction is
+ * done here, because libcurl cannot add BODY=8BITMIME to MAIL. */
+#include <curl/curl.h>
+#include <idn2.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "file.h"
+#include "lmtp_reply.h"
+#include "mime.h"
+#include "net_address.h"
+#include "outbox_private.h"
+#include "utf8.h"
+
+#define SMTP_LOGIN_NEEDED 530 /* the operator's to repair, and no verdict on the message */
+#define SMTP_POLL_MS 100
+#define SMTP_QUIT_MS 1000
+#define SMTP_CHUNK 16384
+
+struct smtp_client {
+	struct outbox *outbox;
+	struct arena *arena;
+	CURL *curl;
+	uint64_t deadline_ms;
+	bool offers_8bitmime, offers_smtputf8;
+	bool has_sent_all;
+	unsigned code;       /* of the reply to the transaction's last command; 0: it has none */
+	char refusal[200];   /* the server's first; empty: none */
+	const char *problem; /* other than a refusal; NULL: none */
+	char input[4096];
+	size_t input_size;
+};
+
+/* ---- the name in EHLO (RFC 5321 section 4.1.4) ---- */
+
+static char machine_name[NI_MAXHOST];
+
+static void find_machine_name(void)
+{
+	const struct addrinfo hints = { .ai_flags = AI_CANONNAME, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found;
+
+	if (gethostname(machine_name, sizeof(machine_name) - 1) != 0 || strchr(machine_name, '.') != NULL ||
+	    getaddrinfo(machine_name, NULL, &hints, &found) != 0)
+		return;
+	if (found->ai_canonname != NULL)
+		(void)snprintf(machine_name, sizeof(machine_name), "%s", found->ai_canonname);
+	freeaddrinfo(found);
+}
+
+/* The address from which SERVER is reached, as a literal; NULL: it is not. Connecting a UDP socket sends nothing. */
+static const char *own_address_literal(struct bytes server, struct arena *a)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_DGRAM };
+	const char *literal = NULL;
+	struct addrinfo *found;
+
+	if (getaddrinfo(arena_str(a, net_address_host(server)), "25", &hints, &found) != 0)
+		return NULL;
+	for (const struct addrinfo *to = found; to != NULL && literal == NULL; to = to->ai_next) {
+		int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+		struct sockaddr_storage own;
+		socklen_t size = sizeof(own);
+		char text[NI_MAXHOST];
+
+		if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
+		    getsockname(fd, (struct sockaddr *)&own, &size) == 0 &&
+		    getnameinfo((struct sockaddr *)&own, size, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0)
+			literal = arena_printf(a, "[%s%.*s]", to->ai_family == AF_INET6 ? "IPv6:" : "",
+			                       (int)strcspn(text, "%"), text);
+		file_close(&fd);
+	}
+	freeaddrinfo(found);
+	return literal;
+}
+
+static const char *helo_name(const struct config *c, struct bytes server, struct arena *a)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	const char *name = config_string(c, "smtp_helo_name");
+
+	if (name != NULL)
+		return name;
+	(void)pthread_once(&once, find_machine_name);
+	if (strchr(machine_name, '.') == NULL)
+		name = own_address_literal(server, a);
+	return name != NULL ? name : machine_name;
+}
+
+/* ---- the connection ---- */
+
+static void note_smtp_refusal(struct smtp_client *s, struct bytes line)
+{
+	if (s->refusal[0] == '\0' && line.n > 0 && (line.p[0] == '4' || line.p[0] == '5'))
+		(void)snprintf(s->refusal, sizeof(s->refusal), "%.*s", BYTES_FMT(line));
+}
+
+/* Gets each line that libcurl receives. After the 220 to STARTTLS the server lists its extensions again. */
+static size_t note_opening_line(const char *data, size_t size, size_t count, void *arg)
+{
+	struct smtp_client *s = arg;
+	const struct bytes line = bytes_trim(bytes_make(data, size * count));
+	struct lmtp_reply reply;
+
+	note_smtp_refusal(s, line);
+	if (lmtp_reply_parse(line, &reply)) {
+		s->offers_8bitmime = reply.code != 220 &&
+		                     (s->offers_8bitmime || bytes_equal_nocase_str(reply.text, "8BITMIME"));
+		s->offers_smtputf8 = reply.code != 220 &&
+		                     (s->offers_smtputf8 || bytes_equal_nocase_str(reply.text, "SMTPUTF8"));
+	}
+	return size * count;
+}
+
+static int is_smtp_broken_off(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+	(void)to_get, (void)got, (void)to_send, (void)sent;
+	return ((struct outbox *)arg)->is_broken_off;
+}
+
+static bool open_smtp(struct smtp_client *s)
+{
+	const struct config *c = s->outbox->backend->cfg;
+	const struct bytes value = bytes_of(config_string(c, "smtp_host"));
+	const struct bytes host = bytes_sub(value, 0, bytes_find(value, '/'));
+	const char *ca = config_string(c, "smtp_ca_file");
+	CURL *curl = s->curl;
+	char *name = curl_easy_escape(curl, helo_name(c, host, s->arena), 0);
+	CURLcode result;
+
+	(void)curl_easy_setopt(curl, CURLOPT_URL,
+	                       arena_printf(s->arena, "smtp://%.*s/%s", BYTES_FMT(host), name != NULL ? name : ""));
+	curl_free(name);
+	(void)curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
+	(void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
+	(void)curl_easy_setopt(curl, CURLOPT_USE_SSL, (long)(host.n < value.n ? CURLUSESSL_ALL : CURLUSESSL_NONE));
+	if (ca != NULL)
+		(void)curl_easy_setopt(curl, CURLOPT_CAINFO, ca);
+	(void)curl_easy_setopt(curl, CURLOPT_USERNAME, config_string(c, "smtp_auth_authname"));
+	(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, config_string(c, "smtp_auth_password"));
+	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+	(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)config_number(c, "outbox_timeout_s"));
+	(void)curl_easy_setopt(curl, CURLOPT_SERVER_RESPONSE_TIMEOUT, (long)config_number(c, "outbox_timeout_s"));
+	(void)curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+	(void)curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, is_smtp_broken_off);
+	(void)curl_easy_setopt(curl, CURLOPT_XFERINFODATA, s->outbox);
+	(void)curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, note_opening_line);
+	(void)curl_easy_setopt(curl, CURLOPT_HEADERDATA, s);
+	result = curl_easy_perform(curl);
+	if (result != CURLE_OK)
+		s->problem = curl_easy_strerror(result);
+	else
+		s->refusal[0] = '\0'; /* a server may have refused EHLO and accepted HELO */
+	return result == CURLE_OK;
+}
+
+/* After a read or write with RESULT: waits a moment for EVENTS if it would have blocked. False: the attempt is over. */
+static bool continue_smtp(struct smtp_client *s, CURLcode result, short events)
+{
+	curl_socket_t fd = CURL_SOCKET_BAD;
+
+	if (result == CURLE_AGAIN) {
+		(void)curl_easy_getinfo(s->curl, CURLINFO_ACTIVESOCKET, &fd);
+		(void)poll(&(struct pollfd){ .fd = fd, .events = events }, 1, SMTP_POLL_MS);
+	} else if (result != CURLE_OK) {
+		s->problem = curl_easy_strerror(result);
+	}
+	if (s->problem == NULL && (clock_mono_ms() >= s->deadline_ms || s->outbox->is_broken_off))
+		s->problem = "it did not answer in time";
+	return s->problem == NULL;
+}
+
+static bool write_smtp(struct smtp_client *s, struct bytes data)
+{
+	CURLcode result = CURLE_OK;
+
+	s->code = 0;
+	while (data.n > 0 && continue_smtp(s, result, POLLOUT)) {
+		size_t n = 0;
+
+		result = curl_easy_send(s->curl, data.p, data.n, &n);
+		data = bytes_from(data, result == CURLE_OK ? n : 0);
+	}
+	return data.n == 0;
+}
+
+/* Takes the complete lines off the input, up to the end of a reply. */
+static void take_smtp_lines(struct smtp_client *s)
+{
+	struct bytes rest = bytes_make(s->input, s->input_size);
+	struct lmtp_reply reply;
+
+	while (s->code == 0 && s->problem == NULL && bytes_find(rest, '\n') < rest.n) {
+		const struct bytes line = bytes_trim(bytes_sub(rest, 0, bytes_find(rest, '\n')));
+
+		rest = bytes_from(rest, bytes_find(rest, '\n') + 1);
+		if (!lmtp_reply_parse(line, &reply)) {
+			s->problem = "its reply is not SMTP";
+			break;
+		}
+		note_smtp_refusal(s, line);
+		s->code = reply.is_last ? reply.code : 0;
+	}
+	if (rest.n == sizeof(s->input))
+		s->problem = "a line of its reply is too long";
+	memmove(s->input, s->input + s->input_size - rest.n, rest.n);
+	s->input_size = rest.n;
+}
+
+/* Whether the next reply has the first digit WANTED. */
+static bool expect_smtp_reply(struct smtp_client *s, unsigned wanted)
+{
+	CURLcode result = CURLE_OK;
+
+	for (take_smtp_lines(s); s->code == 0 && continue_smtp(s, result, POLLIN); take_smtp_lines(s)) {
+		size_t n = 0;
+
+		result = curl_easy_recv(s->curl, s->input + s->input_size, sizeof(s->input) - s->input_size, &n);
+		if (result == CURLE_OK && n == 0)
+			s->problem = "it has closed the connection";
+		s->input_size += result == CURLE_OK ? n : 0;
+	}
+	return s->code / 100 == wanted;
+}
+
+static bool run_smtp_command(struct smtp_client *s, const char *line, unsigned wanted)
+{
+	return write_smtp(s, bytes_of(line)) && expect_smtp_reply(s, wanted);
+}
+
+/* ---- the transaction ---- */
+
+/* With its domain in ASCII, which every server takes. */
+static const char *envelope_path(struct arena *a, struct bytes address)
+{
+	const struct bytes domain = bytes_from(address, bytes_rfind(address, '@') + 1);
+	char *ascii = NULL;
+	const char *path;
+
+	if (bytes_is_ascii(domain) || idn2_to_ascii_8z(arena_str(a, domain), &ascii, IDN2_NONTRANSITIONAL) != IDN2_OK)
+		return arena_str(a, address);
+	path = arena_printf(a, "%.*s%s", BYTES_FMT(bytes_sub(address, 0, address.n - domain.n)), ascii);
+	idn2_free(ascii);
+	return path;
+}
+
+static bool is_utf8_header(struct bytes header)
+{
+	size_t n;
+
+	while (header.n > 0 && (n = utf8_valid(header)) > 0)
+		header = bytes_from(header, n);
+	return header.n == 0;
+}
+
+/* What a server does not offer is not declared: most of those take the message all the same, and the others refuse it.
+ * Nor is a header in another charset, as the message could then be relayed only to servers with SMTPUTF8. */
+static bool send_smtp_envelope(struct smtp_client *s, const struct outgoing *mail)
+{
+	const struct outbox_job *job = mail->job;
+	const struct bytes header = mime_header_of(mail->message);
+	const char *sender = envelope_path(s->arena, job->sender);
+	const char **to = arena_array(s->arena, job->recipient_count, sizeof(*to));
+	bool is_utf8 = !bytes_is_ascii(bytes_of(sender)) || (!bytes_is_ascii(header) && is_utf8_header(header));
+	bool ok;
+
+	for (size_t i = 0; i < job->recipient_count; i++) {
+		to[i] = envelope_path(s->arena, job->recipients[i]);
+		is_utf8 = is_utf8 || !bytes_is_ascii(bytes_of(to[i]));
+	}
+	ok = run_smtp_command(s,
+	                      arena_printf(s->arena, "MAIL FROM:<%s>%s%s\r\n", sender,
+	                                   s->offers_8bitmime && !bytes_is_ascii(mail->message) ? " BODY=8BITMIME" : "",
+	                                   s->offers_smtputf8 && is_utf8 ? " SMTPUTF8" : ""),
+	                      2);
+	for (size_t i = 0; ok && i < job->recipient_count; i++)
+		ok = run_smtp_command(s, arena_printf(s->arena, "RCPT TO:<%s>\r\n", to[i]), 2);
+	return ok;
+}
+
+/* CR and LF go out in pairs only, or a server might see the message's end, and commands, in its text. */
+static bool send_smtp_text(struct smtp_client *s, struct bytes text)
+{
+	uint8_t chunk[SMTP_CHUNK + 8], last = '\n';
+	size_t n = 0;
+
+	for (size_t i = 0; i < text.n; i++) {
+		const uint8_t c = text.p[i];
+
+		if (c == '\n' && last != '\r')
+			chunk[n++] = '\r';
+		if (c == '.' && last == '\n')
+			chunk[n++] = '.';
+		chunk[n++] = last = c == '\r' && (i + 1 == text.n || text.p[i + 1] != '\n') ? ' ' : c;
+		if (n < SMTP_CHUNK)
+			continue;
+		if (!write_smtp(s, bytes_make(chunk, n)))
+			return false;
+		n = 0;
+	}
+	for (const char *end = last == '\n' ? ".\r\n" : "\r\n.\r\n"; *end != '\0'; end++)
+		chunk[n++] = (uint8_t)*end;
+	s->has_sent_all = true; /* a write that fails may have been complete */
+	return write_smtp(s, bytes_make(chunk, n));
+}
+
+static bool send_smtp_message(struct smtp_client *s, const struct outgoing *mail)
+{
+	if (!send_smtp_envelope(s, mail) || !run_smtp_command(s, "DATA\r\n", 3))
+		return false;
+	if (mail->may_send(mail->arg))
+		return send_smtp_text(s, mail->message) && expect_smtp_reply(s, 2);
+	s->problem = "the journal takes no entry";
+	return false;
+}
+
+/* The text of a reply may name a recipient in any form, so without log_addresses only its status codes are used. */
+static struct bytes loggable_reply(const struct config *c, const char *reply)
+{
+	const struct bytes all = bytes_of(reply), rest = bytes_from(all, 4);
+	const struct bytes enhanced = bytes_sub(rest, 0, bytes_find(rest, ' '));
+
+	if (config_switch(c, "log_addresses"))
+		return all;
+	if (enhanced.n < 5 || enhanced.p[1] != '.' || strspn((const char *)enhanced.p, "0123456789.") != enhanced.n)
+		return bytes_sub(all, 0, 3);
+	return bytes_sub(all, 0, 4 + enhanced.n);
+}
+
+static enum attempt explain_smtp_failure(const struct smtp_client *s, struct fault *why)
+{
+	const struct bytes reason = s->refusal[0] != '\0'
+	                                    ? loggable_reply(s->outbox->backend->cfg, s->refusal)
+	                                    : bytes_of(s->problem != NULL ? s->problem
+	                                                                  : "its reply does not fit the command");
+
+	(void)fault_set(why, FAULT_TRANSIENT, "smtp_host: %.*s", BYTES_FMT(reason));
+	if (s->code >= 500 && s->code != SMTP_LOGIN_NEEDED)
+		return ATTEMPT_REFUSED;
+	return s->code >= 400 || !s->has_sent_all ? ATTEMPT_LATER : ATTEMPT_UNKNOWN;
+}
+
+enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)
+{
+	struct smtp_client s = { .outbox = o,
+		                 .arena = a,
+		                 .curl = curl_easy_init(),
+		                 .deadline_ms = clock_mono_ms() +
+		                                config_number(o->backend->cfg, "outbox_timeout_s") * 1000 };
+	enum attempt result = ATTEMPT_DONE;
+
+	if (s.curl == NULL)
+		s.problem = curl_easy_strerror(CURLE_FAILED_INIT);
+	if (s.curl == NULL || !open_smtp(&s) || !send_smtp_message(&s, mail))
+		result = explain_smtp_failure(&s, why);
+	s.deadline_ms = clock_mono_ms() + SMTP_QUIT_MS;
+	if (s.problem == NULL)
+		(void)run_smtp_command(&s, "QUIT\r\n", 2);
+	curl_easy_cleanup(s.curl);
+	return result;
+}

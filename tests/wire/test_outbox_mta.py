@@ -1,0 +1,135 @@
+"""The outbox with a strict SMTP server, and with a program that behaves like Exim's."""
+import contextlib
+import signal
+import ssl
+import subprocess
+
+import pytest
+
+import mta
+from local import Lmtp
+from partitioned import status
+from roost import ROOST, Daemon, Murder, wait_for
+
+SCRIPT = 'require "variables"; if header :matches "X-To" "*" { redirect "${1}"; }'
+EXIM = r"""#!/bin/sh
+cd "${0%/*}" || exit 75
+fail() {
+    if [ "$1" = -oep ]; then echo "$2" >&2; else echo bounce >>calls; fi
+    exit 1
+}
+case $* in
+-bV) echo "Exim version 4.96 #2 built 1-Jan-2026" ;;
+*_*) fail "$1" 'exim: bad recipient address "a@b_c.example": malformed address' ;;
+*large*) fail "$1" "exim: message rejected: message too big (max=10240)" ;;
+*) if [ -e full ]; then echo deferred >>calls; echo "exim: insufficient disk space" >&2; exit 1; fi; echo sent >>calls ;;
+esac
+"""
+
+
+@pytest.fixture(name="m", scope="module")
+def start(tmp_path_factory):
+    smtp, script = mta.StrictSmtp(), tmp_path_factory.mktemp("site") / "script"
+    script.write_text(SCRIPT)
+    m = Murder(limits={"sieve_default": script, "smtp_backend": "host", "smtp_host": smtp.address}).start()
+    m.smtp = smtp
+    m.create_user("fred")
+    yield m
+    m.stop()
+    smtp.close()
+
+
+@contextlib.contextmanager
+def configured(m, **keys):
+    def reload(values):
+        before = m.first.text().count("backend.role.reloaded")
+        m.first.values = values
+        m.first.write()
+        m.first.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: m.first.text().count("backend.role.reloaded") > before, "the keys are in force")
+
+    old = m.first.values
+    reload({**old, **keys})
+    yield
+    reload(old)
+
+
+def redirect(m, to, subject=b"plain", body=b"text"):
+    with contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as c:
+        assert c.deliver("ann@example.org", ["fred"], b"X-To: %s\r\nSubject: %s\r\n\r\n%s\r\n" % (to.encode(), subject, body))[0][0] == 250
+
+
+def arrived(m, to):
+    return wait_for(lambda: [mail for mail in m.smtp.mails() if mail.recipients == [to]], f"mail to {to}")[0]
+
+
+def returned(m):
+    with m.imap("fred", mailbox="INBOX") as c:
+        return len(c.search(None, "KEYWORD", "$SieveFailed")[1][0].split())
+
+
+@pytest.mark.parametrize("to, subject, body, declared", [
+    ("plain@example.net", b"plain", b"text", set()), ("body@example.net", b"plain", "café".encode(), {"BODY=8BITMIME"}),
+    ("header@example.net", "café".encode(), b"text", {"BODY=8BITMIME", "SMTPUTF8"}), ("latin@example.net", b"caf\xe9", b"text", {"BODY=8BITMIME"}),
+    ("zoë@bücher.example", b"plain", b"text", {"BODY=8BITMIME", "SMTPUTF8"})], ids=["ascii", "body", "header", "latin-1", "address"])
+def test_a_strict_server_is_told_what_the_message_needs(m, to, subject, body, declared):
+    redirect(m, to, subject, body)
+    to = to.replace("bücher", "xn--bcher-kva")
+    assert arrived(m, to).text.endswith(b"%s\r\n\r\n%s\r\n" % (subject, body))
+    assert m.smtp.envelopes[to][1] == declared
+
+
+def test_bare_line_ends_cannot_end_the_message(m):
+    redirect(m, "bare@example.net", body=b"a\nb\r\n.\nc\r.\rd")
+    assert arrived(m, "bare@example.net").text.endswith(b"\r\n\r\na\r\nb\r\n.\r\nc . d\r\n")
+
+
+def test_the_name_is_configured_and_extensions_count_after_tls(m, tmp_path):
+    key, cert = tmp_path / "key", tmp_path / "cert"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=mta",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], check=True, capture_output=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(cert, key)
+    body = "é and a long line of text\r\n".encode() * 100000
+    with configured(m, smtp_host=m.smtp.address + "/tls", smtp_ca_file=cert, smtp_helo_name="imap.example.org"):
+        m.smtp.tls = tls
+        redirect(m, "tls@example.net", body=body)
+        assert arrived(m, "tls@example.net").text.endswith(body + b"\r\n")
+        m.smtp.tls = None
+    assert m.smtp.envelopes["tls@example.net"] == ("imap.example.org", {"BODY=8BITMIME"})
+
+
+def test_the_check_refuses_a_name_that_is_none(m):
+    d = Daemon(m.dir, "backend", "checked", {**m.first.values, "smtp_helo_name": "my host"})
+    d.write()
+    r = subprocess.run([ROOST, "backend", "-C", d.config], capture_output=True, text=True, timeout=60, check=False)
+    assert r.returncode != 0 and "smtp_helo_name" in r.stderr
+
+
+@pytest.mark.parametrize("target, bounces", [("exim4", 0), ("wrapper", 1)])
+def test_exim_bounces_nothing_at_a_retry_and_loses_nothing(m, tmp_path, target, bounces):
+    def calls():
+        return (tmp_path / "calls").read_text().split()
+
+    (tmp_path / "calls").touch()
+    (tmp_path / target).write_text(EXIM)
+    (tmp_path / target).chmod(0o755)
+    (tmp_path / "sendmail").symlink_to(target)
+    before = returned(m)
+    with configured(m, smtp_backend="sendmail", sendmail=tmp_path / "sendmail", log_addresses="no"):
+        for count, to in enumerate(["a@b_c.example", "large@example.net"], 1):
+            redirect(m, to)
+            wait_for(lambda count=count: returned(m) == before + count, "the message is in the INBOX")
+        (tmp_path / "full").touch()
+        redirect(m, "good@example.net")
+        wait_for(lambda: "deferred" in calls(), "it is tried")
+        (tmp_path / "full").unlink()
+        wait_for(lambda: "sent" in calls() and status(m.first)["outbox_jobs"] == 0, "it is sent")
+    assert (calls().count("bounce"), calls().count("sent"), returned(m)) == (bounces, 1, before + 2)
+
+
+def test_a_reply_that_is_not_smtp_defers_the_job(m):
+    before = returned(m)
+    redirect(m, "garbled@example.net")
+    wait_for(lambda: "a line of its reply is too long" in m.first.text(), "the log names the cause")
+    assert returned(m) == before

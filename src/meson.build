@@ -35,7 +35,7 @@ layer_uses = {
   'indexer': ['base', 'mime', 'fulltext', 'store'],
   'backend': ['base', 'trace', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
   'frontend': ['base', 'trace', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
-  'verbs': ['base', 'trace', 'health', 'admin', 'mime', 'imap', 'sieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
+  'verbs': ['base', 'trace', 'health', 'admin', 'mime', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8

@@ -12,6 +12,7 @@
 #include "config_advice.h"
 #include "crash.h"
 #include "ending.h"
+#include "event_queue.h"
 #include "imap_session.h"
 #include "indexer.h"
 #include "json.h"
@@ -28,6 +29,7 @@
 #include "receiver.h"
 #include "renewal.h"
 #include "role.h"
+#include "script_watch.h"
 #include "scripts.h"
 #include "server_addresses.h"
 #include "store.h"
@@ -55,6 +57,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
 	outbox_changed(b->outbox, partition, changes);
+	script_watch_changed(b->script_watch, partition, changes);
 	if (b->partitions[partition].indexer != NULL)
 		indexer_changed(b->partitions[partition].indexer, changes);
 }
@@ -186,6 +189,8 @@ static void status_json(void *arg, struct buffer *to)
 		outbox_problems_json(b->outbox, to);
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
+		json_key_u64(to, "sieve_failing_scripts", script_watch_count(b->script_watch));
+		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
 	json_key_u64(to, "lmtp_sessions",
@@ -206,8 +211,11 @@ static void metrics(void *arg, struct buffer *to)
 
 	partitions_metrics(b, d, to);
 	scripts_metrics(b, to);
-	if (d != NULL)
+	if (d != NULL) {
 		outbox_metrics(b->outbox, to);
+		metric_add(to, "roost_sieve_failing_scripts", script_watch_count(b->script_watch));
+		metric_add(to, "roost_sieve_event_mailboxes", event_queue_length(b->event_queue));
+	}
 	metric_add(to, "roost_imap_sessions", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions",
 	           role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
@@ -313,7 +321,8 @@ static bool begin(void *arg, struct fault *why)
 		b->partitions[i].renewal = renewal_new(b, i);
 	b->witness = witness_start(b->cfg);
 	b->outbox = outbox_new(b, why);
-	return b->outbox != NULL && start_member(b, why);
+	b->event_queue = event_queue_new(b);
+	return b->outbox != NULL && (b->script_watch = script_watch_new(b, why)) != NULL && start_member(b, why);
 }
 
 #define HANG_LEASES 10 /* as with the journal (flusher.c) */
@@ -402,6 +411,8 @@ static void end(void *arg)
 	witness_stop(&b->witness);
 	if (b->move_gate != NULL)
 		move_gate_refuse_waiting(b->move_gate);
+	script_watch_join(b->script_watch);
+	event_queue_join(b->event_queue);
 	outbox_join(b->outbox);
 }
 
@@ -414,6 +425,8 @@ static bool close_disk(void *arg, struct fault *why)
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
 	server_addresses_free(&b->server_addresses);
+	script_watch_free(&b->script_watch);
+	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);
 	lists_free(&b->lists);
 	move_source_free(&b->move_source);

@@ -474,6 +474,8 @@ const struct config_key config_keys[] = {
 	  "Seconds after which a silent POP3 client is disconnected, and nothing is deleted" },
 
 	/* Sieve scripts */
+	{ "imapsieve_url", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "ManageSieve server that the IMAP capability IMAPSIEVE names, such as sieve://mail.example.org; without it, the address that the client has connected to" },
 	{ "sieve_extensions", "BFT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Extensions that scripts may require; without it, all. Give frontends and backends the same" },
 	{ "sieve_default", "BT", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -46,6 +46,8 @@ const struct metric_row metric_rows[] = {
 	{ "roost_sieve_compilations_total", "counter",
 	  "scripts that were compiled because the cache did not have them" },
 	{ "roost_sieve_decided_total", "counter", "deliveries that were done as scripts said" },
+	{ "roost_sieve_failing_scripts", "gauge", "users whose active script cannot run; 0 on a replica" },
+	{ "roost_sieve_event_mailboxes", "gauge", "mailboxes whose IMAP events wait for their script" },
 	{ "roost_sieve_failed_total", "counter", "deliveries whose scripts failed" },
 	{ "roost_over_quota_total", "counter", "commands and deliveries refused because of a quota" },
 	{ "roost_inflight_octets", "gauge", "bytes of messages in memory" },

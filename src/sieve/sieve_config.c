@@ -1,6 +1,8 @@
 /* sieve_config.c - Cyrus writes times as "1d12h" and sizes as "32K"; a bare number is seconds, or KiB. */
 #include "sieve_config.h"
 
+#include "cursor.h"
+
 #include "quantity.h"
 
 static bool seconds_of_key(const struct config *c, const char *key, uint64_t *seconds_r, struct fault *why)
@@ -11,6 +13,18 @@ static bool seconds_of_key(const struct config *c, const char *key, uint64_t *se
 		return config_fault(c, key, why, "is not a time such as 3600, 90m or 1d12h");
 	*seconds_r = ms / 1000;
 	return true;
+}
+
+/* It becomes a word of IMAP's CAPABILITY response. */
+static bool check_imapsieve_url(const struct config *c, struct fault *why)
+{
+	const char *url = config_string(c, "imapsieve_url");
+	struct cursor rest = cursor_of(bytes_of(url));
+	bool ok = cursor_take_nocase(&rest, BYTES_LIT("sieve://")) && !cursor_at_end(&rest);
+
+	for (; ok && !cursor_at_end(&rest); rest.p++)
+		ok = ascii_is_alpha(*rest.p) || ascii_is_digit(*rest.p) || bytes_find(BYTES_LIT(".-_:"), *rest.p) < 4;
+	return url == NULL || ok || config_fault(c, "imapsieve_url", why, "must be sieve://HOST or sieve://HOST:PORT");
 }
 
 bool sieve_config_read(const struct config *c, struct sieve_config *config_r, struct fault *why)
@@ -28,6 +42,8 @@ bool sieve_config_read(const struct config *c, struct sieve_config *config_r, st
 		.spam_max = config_number(c, "sieve_spam_max"),
 		.virus_field = bytes_of(config_string(c, "sieve_virus_header")),
 	};
+	if (!check_imapsieve_url(c, why))
+		return false;
 	config_r->extensions = SIEVE_ALL_EXTENSIONS;
 	if (extensions != NULL && !sieve_extensions_read(bytes_of(extensions), &config_r->extensions, &what))
 		return config_fault(c, "sieve_extensions", why, "%s", what.what);

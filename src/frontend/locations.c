@@ -214,6 +214,25 @@ bool locations_is_complete(const struct locations *p)
 	return atomic_load(&p->is_followed) && !locations_has_awaited(p);
 }
 
+/* Whether NAME is at or below a "#calendars" that a backend of an earlier version has received as mail. It is known by
+ * the right to read free and busy times, which Cyrus gives to anyone and which that version could not set. */
+static bool is_unconverted_calendar(struct locations *p, struct bytes name)
+{
+	struct bytes value, location, acl;
+	uint64_t generation;
+	bool is_active, is;
+	struct fault why;
+	struct kv_txn *t = kv_read(p->kv, &why);
+
+	while (names_type_at_cyrus(names_above(name)) != MAILBOX_MAIL)
+		name = names_above(name);
+	is = t != NULL && kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
+	     locations_decode(value, &generation, &is_active, &location, &acl) && mailbox_is_mail(acl) &&
+	     bytes_search(acl, BYTES_LIT("\tanyone\t9\t")) < acl.n;
+	kv_end(&t);
+	return is;
+}
+
 /* Cyrus registers its scripts and calendars without their type, so there the name decides. */
 static enum mailbox_type foreign_type(struct locations *p, struct bytes name, struct bytes location)
 {
@@ -227,7 +246,7 @@ static enum mailbox_type foreign_type(struct locations *p, struct bytes name, st
 	s = locations_server_of(p, location_of(location).server, false);
 	is_ours = s != NULL && !locations_is_foreign(s);
 	(void)pthread_mutex_unlock(&p->lock);
-	return is_ours ? MAILBOX_MAIL : type;
+	return !is_ours || (type == MAILBOX_CALENDAR && is_unconverted_calendar(p, name)) ? type : MAILBOX_MAIL;
 }
 
 static struct bytes copy_typed_acl(struct arena *a, enum mailbox_type type, struct bytes acl)

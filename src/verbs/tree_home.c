@@ -11,7 +11,7 @@
 
 struct home_search {
 	struct bytes root;
-	struct buffer server;
+	struct buffer server, *not_mail;
 	bool is_spread;
 };
 
@@ -28,11 +28,13 @@ static void note_home(void *arg, struct bytes name, struct bytes location, bool 
 {
 	struct home_search *s = arg;
 
-	(void)acl;
 	/* Cyrus keeps a user's scripts in a mailbox, which a move to it makes early. */
 	if (!is_active || (!bytes_equal(name, s->root) && !names_is_below(name, s->root)) ||
 	    bytes_ends(name, BYTES_LIT(".#sieve")))
 		return;
+	if (!mailbox_is_mail(acl))
+		buffer_addf(s->not_mail, "left out: %.*s, which is of the type %s\n", BYTES_FMT(name),
+		            mailbox_type_name(mailbox_type_of(acl)));
 	if (s->server.n == 0)
 		buffer_add(&s->server, location_of(location).server);
 	s->is_spread = s->is_spread || !location_same_server(buffer_bytes(&s->server), location_of(location).server);
@@ -74,7 +76,7 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 bool tree_home_open(struct tree_home *h, const struct config *config, struct bytes root, struct fault *why)
 {
 	struct names names = names_of(config, BYTES_NONE, true);
-	struct home_search s = { .root = root };
+	struct home_search s = { .root = root, .not_mail = &h->not_mail };
 	bool ok = find_home(h, config, &s, why) && (h->asker = imap_asker_new(config, h->at, why)) != NULL &&
 	          imap_asker_separator(h->asker, &h->separator, why);
 
@@ -92,4 +94,5 @@ void tree_home_close(struct tree_home *h)
 	imap_asker_free(&h->asker);
 	cluster_fini(&h->cluster);
 	buffer_fini(&h->name);
+	buffer_fini(&h->not_mail);
 }

@@ -13,7 +13,8 @@ struct tree_home {
 	const struct services *at; /* in CLUSTER */
 	struct imap_asker *asker;
 	char separator;
-	struct buffer name; /* of the root, as administrators write it there */
+	struct buffer name;     /* of the root, as administrators write it there */
+	struct buffer not_mail; /* a line "left out: ..." for each mailbox of the tree that IMAP does not show */
 };
 
 /* Append the internal name that WORD stands for: a user's INBOX, or with --shared a mailbox. */

@@ -14,6 +14,8 @@ typedef uint64_t sieve_extensions_t;
 #define SIEVE_ALL_EXTENSIONS UINT64_MAX
 /* Those that WORDS names, as `require` or Cyrus's `sieve_extensions` does. False with WHY: one is not known. */
 bool sieve_extensions_read(struct bytes words, sieve_extensions_t *set_r, struct fault *why);
+/* The bit of NAME, as `require` spells it, and of those that it implies. 0: it is not known, or not ALLOWED. */
+sieve_extensions_t sieve_extension_find(struct bytes name, sieve_extensions_t allowed);
 /* Append their names, separated by blanks: ManageSieve's capability SIEVE. */
 void sieve_extensions_write(struct buffer *to, sieve_extensions_t set);
 

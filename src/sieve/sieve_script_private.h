@@ -222,9 +222,7 @@ struct sieve_parser {
 	struct fault *why;
 };
 
-/* sieve_extensions.c: the bit of NAME and of those that it implies. 0: it is not known, or not ALLOWED. */
-sieve_extensions_t sieve_extension_find(struct bytes name, sieve_extensions_t allowed);
-/* Of the first in SET, which is not empty. */
+/* sieve_extensions.c: of the first in SET, which is not empty. */
 const char *sieve_extension_name(sieve_extensions_t set);
 
 /* sieve_lex.c. Here and below false comes with P's fault, which gets its line at the end. */

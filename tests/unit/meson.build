@@ -54,6 +54,8 @@ unit_tests = {
   'partition_list': ['base', 'mime', 'imap', 'kv', 'store'],
   'place': ['base', 'mime', 'imap', 'kv', 'store'],
   'csync': ['base', 'csync'],
+  'cyrus_fit': ['base', 'trace', 'mime', 'imap', 'sieve', 'lmtp', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session',
+    'kv', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer', 'backend'],
   'cyrus_files': ['base', 'csync'],
   'managesieve': ['base', 'managesieve'],
   'pop3': ['base', 'pop3'],

@@ -7,9 +7,12 @@
 #include "sieve_records.h"
 #include "view_others.h"
 #include "view_scripts.h"
+#include "words.h"
 
 #define CYRUS_LACKS_CHARACTERS BYTES_LIT("\"%/;<>\\`{|}")
-#define CYRUS_LACKS_EXTENSIONS BYTES_LIT("spamtest spamtestplus virustest foreverypart mime extracttext")
+/* The version of the target is not known, so this includes the comparator, which Cyrus 3.6 lacks and 3.12 has. */
+#define CYRUS_LACKS_EXTENSIONS \
+	BYTES_LIT("spamtest spamtestplus virustest foreverypart mime extracttext comparator-i;unicode-casemap")
 
 struct fitting {
 	struct store_view *view;
@@ -26,14 +29,14 @@ uint32_t cyrus_time(int64_t seconds)
 
 bool cyrus_fits_script(struct bytes name, struct bytes text, struct fault *why)
 {
-	sieve_extensions_t lacking, always;
+	sieve_extensions_t allowed = SIEVE_ALL_EXTENSIONS;
 	struct sieve_script *script;
 
 	if (bytes_find(name, '/') < name.n || !bytes_is_ascii(name) || name.n > 240)
 		return fault_set(why, FAULT_CLIENT, "its name has a slash, is not ASCII or is too long");
-	if (!sieve_extensions_read(CYRUS_LACKS_EXTENSIONS, &lacking, why) ||
-	    !sieve_extensions_read(BYTES_LIT(""), &always, why) ||
-	    (script = sieve_compile(text, ~lacking | always, why)) == NULL)
+	for (struct bytes rest = CYRUS_LACKS_EXTENSIONS, word; words_next(&rest, &word);)
+		allowed &= ~sieve_extension_find(word, SIEVE_ALL_EXTENSIONS);
+	if ((script = sieve_compile(text, allowed, why)) == NULL)
 		return false;
 	sieve_script_free(&script);
 	return true;

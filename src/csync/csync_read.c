@@ -5,6 +5,7 @@
 
 enum {
 	BETWEEN,
+	IN_FOLD,
 	IN_ATOM,
 	IN_QUOTED,
 	IN_ESCAPE,
@@ -124,15 +125,26 @@ static enum csync_event close_level(struct csync_reader *r)
 	return CSYNC_RECORD;
 }
 
+/* Cyrus 2.4 starts each map of a list on a new, indented line. The break follows a '(' or a space. */
+static enum csync_event step_fold(struct csync_reader *r, bool is_fold, int next)
+{
+	return is_fold ? go_to(r, next) : give_up(r, "the line ends inside a list");
+}
+
 static enum csync_event step_between(struct csync_reader *r, uint8_t c)
 {
+	const bool may_fold = r->may_fold;
+
+	r->may_fold = c == '(' || c == ' ' || (c == '\r' && may_fold);
 	switch (c) {
 	case ' ':
 	case '\r':
 		return CSYNC_MORE;
 	case '\n':
+		if (r->depth > 0)
+			return step_fold(r, may_fold && r->levels[r->depth].list->kind == CSYNC_LIST, IN_FOLD);
 		r->state = AFTER_LINE;
-		return r->depth == 0 ? CSYNC_LINE : give_up(r, "the line ends inside a list");
+		return CSYNC_LINE;
 	case '(':
 		return open_level(r, CSYNC_LIST);
 	case ')':
@@ -262,6 +274,8 @@ static enum csync_event step(struct csync_reader *r, struct cursor *in)
 	switch (r->state) {
 	case BETWEEN:
 		return step_between(r, *in->p++);
+	case IN_FOLD:
+		return step_fold(r, *in->p++ == ' ', BETWEEN);
 	case IN_ATOM:
 		return step_atom(r, in);
 	case IN_QUOTED:

@@ -48,7 +48,7 @@ struct csync_reader {
 		bool has_key;
 	} levels[CSYNC_DEPTH_MAX];
 	size_t depth, line_bytes, record_bytes;
-	bool is_in_records, is_dump;
+	bool is_in_records, is_dump, may_fold;
 	uint64_t left;
 	struct buffer token;
 	struct arena line_arena, record_arena;

@@ -100,9 +100,21 @@ static struct bytes lower_copy(struct arena *a, struct bytes b)
 	return bytes_make(to, b.n);
 }
 
+/* At the end of an XFER, Cyrus 3.12 activates some of the mailboxes that it has just deleted. So a Roost member may
+ * deactivate the records of a server that is not Roost. */
+static bool may_deactivate_at(const struct dir_session *s, struct bytes location)
+{
+	const struct server *owner = registry_server(&s->dir->registry, location_of(location).server, false);
+
+	return s->has_joined && s->member != NULL && location.n > 0 &&
+	       (owner == NULL || owner->is_foreign || (owner->epoch == 0 && list_is_empty(&owner->members)));
+}
+
 static bool submit_record(struct dir_session *s, const struct mupdate_line *line, enum record_command command)
 {
-	const char *refusal = write_refusal(s, line->args[0], line->count > 1 ? &line->args[1] : NULL);
+	const bool checks_location = line->count > 1 &&
+	                             !(command == RECORD_DEACTIVATE && may_deactivate_at(s, line->args[1]));
+	const char *refusal = write_refusal(s, line->args[0], checks_location ? &line->args[1] : NULL);
 	struct change *c;
 
 	if (refusal != NULL) {

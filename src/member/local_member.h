@@ -114,7 +114,7 @@ void member_repair(struct local_member *m, size_t partition, struct member_repai
 enum member_directory_verb {
 	MEMBER_RESERVE,
 	MEMBER_ACTIVATE,
-	MEMBER_DEACTIVATE,
+	MEMBER_DEACTIVATE, /* OPTIONS, if given: the Cyrus backend that has the record */
 	MEMBER_DELETE,
 	MEMBER_FIND,
 	MEMBER_BELOW,
@@ -145,7 +145,7 @@ struct member_directory_request {
 	bool is_not_master;           /* that is why, and nothing was done */
 	char text[128];               /* of the answer */
 	bool is_found;                /* FIND, BELOW; a directory of an older version finds nothing below */
-	bool is_reserved;             /* FIND: another server has it, but not active */
+	bool is_reserved;             /* FIND: FOUND_SERVER has it, but not active */
 	struct buffer found_name, found_server, found_acl; /* the asker's to free */
 	loop_fn *done;                                     /* as above */
 	void *arg;

@@ -136,11 +136,12 @@ static void found(void *arg, struct bytes name, struct bytes location, bool is_a
 	if (r->is_found || location_same_server(location_of(location).server, bytes_of(m->server)))
 		return;
 	r->is_reserved = !is_active;
+	buffer_clear(&r->found_server);
+	buffer_add(&r->found_server, location_of(location).server);
 	if (!is_active)
 		return;
 	r->is_found = true;
 	buffer_add(&r->found_name, name);
-	buffer_add(&r->found_server, location_of(location).server);
 	buffer_add(&r->found_acl, acl);
 }
 
@@ -216,6 +217,9 @@ static void fill_args(const struct member_directory_request *r, struct bytes arg
 		args[2] = buffer_bytes(&numbers[0]);
 		args[3] = buffer_bytes(&numbers[1]);
 		args[4] = r->options.n > 0 ? r->options : location_to_tell(r);
+		break;
+	case MEMBER_DEACTIVATE:
+		args[1] = r->options.n > 0 ? r->options : location_to_tell(r);
 		break;
 	case MEMBER_MOVE_CANCEL:
 		break; /* for no server: only a move that has not been made is given up */

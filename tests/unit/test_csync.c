@@ -29,12 +29,39 @@ static void records_take_no_room_in_their_line(void **state)
 	csync_reader_fini(&r);
 }
 
+static void maps_may_start_on_indented_lines(void **state)
+{
+	const char *line = "APPLY MAILBOX %(RECORD (\r\n  %(UID 1 FLAGS ()) \r\n  %(UID 2 FLAGS (a))))\r\n";
+	struct csync_reader r = { .max_bytes = 1024 };
+	enum csync_event event = CSYNC_MORE;
+	uint64_t records = 0, uid;
+
+	for (; *line != '\0'; line++) {
+		assert_true(event == CSYNC_MORE || event == CSYNC_RECORD);
+		event = feed(&r, (char[]){ *line, '\0' });
+		if (event == CSYNC_RECORD)
+			assert_true(csync_get_number(r.record, "UID", 9, &uid) && uid == ++records);
+	}
+	assert_int_equal(event, CSYNC_LINE);
+	assert_int_equal(records, 2);
+	csync_reader_fini(&r);
+}
+
 static void malformed_lines_are_refused(void **state)
 {
-	static const char *const lines[] = {
-		")",     "(\n",      "%(A)",     "%(() a)",       "\"a\n",
-		"{x}\n", "{513+}\n", "%{p 1}\n", "%(RECORD (a))", "a a a a a a a a a a a a a a a a a a a a\n"
-	};
+	static const char *const lines[] = { ")",
+		                             "(a\n",
+		                             "(\nx",
+		                             "%(A \n",
+		                             "(a \n\n",
+		                             "%(A)",
+		                             "%(() a)",
+		                             "\"a\n",
+		                             "{x}\n",
+		                             "{513+}\n",
+		                             "%{p 1}\n",
+		                             "%(RECORD (a))",
+		                             "a a a a a a a a a a a a a a a a a a a a\n" };
 	struct csync_reader r = { .max_bytes = 512 };
 
 	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
@@ -65,6 +92,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(records_take_no_room_in_their_line),
 		cmocka_unit_test(files_of_a_dump_take_no_room_in_their_line),
+		cmocka_unit_test(maps_may_start_on_indented_lines),
 		cmocka_unit_test(malformed_lines_are_refused),
 	};
 

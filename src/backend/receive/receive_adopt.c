@@ -3,6 +3,8 @@
  * last step (member/mailbox_list.c). */
 #include "receiver_private.h"
 
+#include <string.h>
+
 #include "log.h"
 
 #define STANDBY_LISTED_MOST 1000
@@ -117,7 +119,7 @@ bool receive_end_push(struct receiver *r)
 	dumps_clear(r);
 	spool_clear(&r->spool);
 	buffer_clear(&r->doubted);
-	r->has_refused = false;
+	r->has_refused = r->lacks_files = false;
 	return r->code == NULL;
 }
 
@@ -188,27 +190,95 @@ static bool is_folder_with_at(struct receiver *r, struct bytes text, struct byte
 	return copy_find(r, name, &c) && c.id == 0 && copy_find(r, name_from_external(r, text, false), &c) && c.id != 0;
 }
 
-bool receive_mupdatepush(struct receiver *r, const struct csync_value *arg)
+/* The internal form of TEXT. The capitals in a user's name are not known while the user is a standby copy, so they are
+ * taken from the last push. */
+static bool read_pushed_name(struct receiver *r, struct bytes text, struct bytes pushed_root, struct bytes *name_r)
 {
 	const struct names names = backend_names(r->backend, BYTES_NONE, true);
 	struct buffer internal = { 0 };
 	struct fault why;
-	const bool ok = names_to_internal(&names, csync_text(arg), &internal, &why);
-	struct bytes name = receiver_keep(r, &internal), root;
-	struct map_iter it = { 0 };
-	void *value;
+	const bool ok = names_to_internal(&names, text, &internal, &why);
+	const struct bytes root = name_root(buffer_bytes(&internal));
 
-	if (is_folder_with_at(r, csync_text(arg), name))
-		return adopt_name(r, name_from_external(r, csync_text(arg), false)) && receive_end_push(r);
-	if (!ok)
-		return receiver_refuse(r, NO_BAD, "%.*s: %s", BYTES_FMT(csync_text(arg)), why.what);
-	/* The capitals in a user's name are not known while he is a standby copy. */
-	while (map_next(&r->held, &it, &root, &value)) {
-		if (names_is_user_root(root) && bytes_equal_nocase(root, name_root(name)) && !take_root_over(r, root))
+	if (names_is_user_root(pushed_root) && bytes_equal_nocase(root, pushed_root))
+		memcpy(internal.p + (root.p - internal.p), pushed_root.p, root.n);
+	*name_r = receiver_keep(r, &internal);
+	if (!is_folder_with_at(r, text, *name_r))
+		return ok || receiver_refuse(r, NO_BAD, "%.*s: %s", BYTES_FMT(text), why.what);
+	*name_r = name_from_external(r, text, false);
+	return true;
+}
+
+/* If SOURCE is not empty, a record of another server stays as it is. */
+static bool deactivate_at_source(struct receiver *r, struct bytes name, struct bytes source)
+{
+	enum elsewhere where;
+	struct bytes server;
+
+	return receiver_locate_server(r, name, &where, &server) &&
+	       (where != ACTIVE_ELSEWHERE || (source.n > 0 && !bytes_equal_nocase(server, source)) ||
+	        receiver_deactivate_at(r, name, server) || fault_context(&r->why, "run roost user adopt"));
+}
+
+/* Cyrus 3.12 activates a mailbox with metadata again while it deletes its copy, just before it sends MUPDATEPUSH. Undo
+ * that for NAME, and for all folders if the user is moving. Without a sign of an XFER, an active record is respected.
+ */
+static bool undo_reactivations(struct receiver *r, struct bytes name, bool was_pushed)
+{
+	const struct bytes root = name_root(name);
+	enum elsewhere of_root;
+	struct bytes source;
+	struct copies all;
+	struct copy c;
+
+	if (!copy_open(r, name, &c) || !receiver_locate_server(r, root, &of_root, &source))
+		return false;
+	if (!was_pushed && of_root != RESERVED_ELSEWHERE)
+		return true;
+	if (name_is_of_scripts(name) || names_is_deleted(name, NULL, NULL))
+		return deactivate_at_source(r, name_for_cyrus(r, name), source);
+	if (c.is_live || !is_complete_copy(&c))
+		return true;
+	if (of_root != RESERVED_ELSEWHERE && !(of_root == ACTIVE_ELSEWHERE && bytes_equal(name, root)))
+		return deactivate_at_source(r, name, BYTES_NONE);
+	if (!copy_list(r, root, &all))
+		return false;
+	for (size_t i = 0; i < all.count; i++) {
+		if (!all.at[i].is_live && is_complete_copy(&all.at[i]) &&
+		    !deactivate_at_source(r, all.at[i].name, source))
 			return false;
 	}
-	(void)names_to_internal(&names, csync_text(arg), &internal, &why);
-	return adopt_name(r, receiver_keep(r, &internal)) && receive_end_push(r);
+	return true;
+}
+
+static bool check_user_is_visible(struct receiver *r, struct bytes inbox)
+{
+	struct copies all;
+
+	if (!copy_list(r, inbox, &all))
+		return false;
+	for (size_t i = 0; i < all.count; i++) {
+		if (!all.at[i].is_live)
+			return receiver_refuse(r, NO_CONFLICT, "%.*s is still a standby copy; see roost standby",
+			                       BYTES_FMT(all.at[i].name));
+	}
+	return true;
+}
+
+bool receive_mupdatepush(struct receiver *r, const struct csync_value *arg)
+{
+	const struct bytes pushed_root = arena_copy(&r->arena, buffer_bytes(&r->last_root));
+	struct bytes name;
+	const bool ok = read_pushed_name(r, csync_text(arg), pushed_root, &name) &&
+	                undo_reactivations(r, name, bytes_equal(name_root(name), pushed_root)) && adopt_name(r, name) &&
+	                receive_end_push(r) && (!names_is_user_root(name) || check_user_is_visible(r, name));
+
+	/* A refused attempt must not count as a push for the next one. */
+	if (!ok) {
+		buffer_clear(&r->last_root);
+		buffer_add(&r->last_root, pushed_root);
+	}
+	return ok;
 }
 
 static void say_standby(struct receiver *r, const struct copy *c)

@@ -58,6 +58,8 @@ static const struct receive_row {
 	{ "GET", "ANNOTATION", receive_nothing, false },
 	{ "GET", "XSTANDBY", receive_get_standby, false },
 	{ "APPLY", "CAPABILITIES", receive_capabilities, false },
+	/* Sent by sync_client -O. Nothing is ever copied back, and conflicts are still refused. */
+	{ "APPLY", "FORCE", receive_nothing, false },
 	{ "APPLY", "RESERVE", receive_reserve, false },
 	{ "APPLY", "MESSAGE", receive_message, true },
 	{ "APPLY", "MAILBOX", receive_mailbox, true },

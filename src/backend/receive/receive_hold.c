@@ -17,6 +17,8 @@ bool hold_root(struct receiver *r, struct bytes root)
 	struct timespec until;
 	bool is_free;
 
+	buffer_clear(&r->last_root);
+	buffer_add(&r->last_root, root);
 	if (map_get(&r->held, root) != NULL)
 		return true;
 	store_view_close(&r->view);

@@ -7,6 +7,7 @@
 
 #define BATCH_RECORDS 1000
 #define BATCH_BYTES (4u << 20)
+#define DAMAGED_AT_SOURCE ": its file is lost or damaged; run reconstruct -G at the source"
 
 struct push {
 	struct receiver *r;
@@ -31,7 +32,6 @@ bool receive_message(struct receiver *r, const struct csync_value *arg)
 {
 	struct fault why;
 
-	(void)arg;
 	for (; r->event != CSYNC_LINE; (void)receiver_read(r)) {
 		if (r->event == CSYNC_BAD || r->event == CSYNC_RECORD)
 			return receiver_refuse(r, NO_BAD, "MESSAGE takes a list of files");
@@ -39,6 +39,9 @@ bool receive_message(struct receiver *r, const struct csync_value *arg)
 			return receiver_refuse(r, NO_FAILED, "message %.*s: %s", BYTES_FMT(r->reader.file_guid),
 			                       why.what);
 	}
+	/* Cyrus sends NIL for a file that it cannot use. That is harmless if the message is expunged. */
+	for (const struct csync_value *v = arg->first; v != NULL; v = v->next)
+		r->lacks_files = r->lacks_files || v->kind == CSYNC_NIL;
 	return true;
 }
 
@@ -204,6 +207,9 @@ static bool fill_batch(struct push *p, struct arena *a)
 			return fault_context(&r->why, "%.*s", BYTES_FMT(p->copy.name));
 		if (m->of.uid <= b->last_uid || m->of.uid > p->last_uid)
 			return receiver_refuse(r, NO_BAD, "%.*s: UID %u is out of order or above LAST_UID",
+			                       BYTES_FMT(p->copy.name), m->of.uid);
+		if (r->lacks_files && !m->has_body && !m->is_expunged && m->of.uid >= p->copy.uidnext)
+			return receiver_refuse(r, NO_FAILED, "%.*s: UID %u was not sent" DAMAGED_AT_SOURCE,
 			                       BYTES_FMT(p->copy.name), m->of.uid);
 		b->last_uid = m->of.uid;
 		bytes += m->body.n + m->structure.n;

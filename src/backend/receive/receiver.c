@@ -168,11 +168,13 @@ static void call_for_receiver(void *arg)
 	backend_call_directory(((struct receiver *)q->arg)->backend, q);
 }
 
-static bool wait_for_directory(struct receiver *r, struct member_directory_request *q)
+static bool wait_for_directory(struct receiver *r, struct member_directory_request *q, struct bytes *server_r)
 {
 	q->done = wake_receiver;
 	q->arg = r;
 	wait_for_loop(r, call_for_receiver, q);
+	if (server_r != NULL)
+		*server_r = arena_copy(&r->arena, buffer_bytes(&q->found_server));
 	buffer_fini(&q->found_name);
 	buffer_fini(&q->found_server);
 	buffer_fini(&q->found_acl);
@@ -187,16 +189,28 @@ bool receiver_tell(struct receiver *r, enum member_directory_verb verb, const st
 		.verb = verb, .name = c->name, .acl = c->acl, .partition = partition_of(c->id)
 	};
 
-	return wait_for_directory(r, &q);
+	return wait_for_directory(r, &q, NULL);
+}
+
+bool receiver_deactivate_at(struct receiver *r, struct bytes name, struct bytes server)
+{
+	struct member_directory_request q = { .verb = MEMBER_DEACTIVATE, .name = name, .options = server };
+
+	return wait_for_directory(r, &q, NULL);
+}
+
+bool receiver_locate_server(struct receiver *r, struct bytes name, enum elsewhere *where_r, struct bytes *server_r)
+{
+	struct member_directory_request q = { .verb = MEMBER_FIND, .name = name };
+	const bool ok = wait_for_directory(r, &q, server_r);
+
+	*where_r = q.is_found ? ACTIVE_ELSEWHERE : q.is_reserved ? RESERVED_ELSEWHERE : NOT_ELSEWHERE;
+	return ok;
 }
 
 bool receiver_locate(struct receiver *r, struct bytes name, enum elsewhere *where_r)
 {
-	struct member_directory_request q = { .verb = MEMBER_FIND, .name = name };
-	const bool ok = wait_for_directory(r, &q);
-
-	*where_r = q.is_found ? ACTIVE_ELSEWHERE : q.is_reserved ? RESERVED_ELSEWHERE : NOT_ELSEWHERE;
-	return ok;
+	return receiver_locate_server(r, name, where_r, NULL);
 }
 
 /* ---- life ---- */
@@ -232,6 +246,7 @@ void receiver_free(struct receiver **rp)
 	spool_clear(&r->spool);
 	buffer_fini(&r->input);
 	buffer_fini(&r->doubted);
+	buffer_fini(&r->last_root);
 	(void)sem_destroy(&r->woken);
 	free(r);
 }

@@ -59,7 +59,10 @@ struct receiver {
 	struct map held;       /* the roots that it is about */
 	bool has_refused;      /* so what has come may be incomplete */
 	struct buffer doubted; /* the mailbox whose history the sender has lost */
+	bool lacks_files;      /* the sender could not read a message file */
 	bool expects_all;      /* the sender was told to list all its messages */
+
+	struct buffer last_root; /* the root that was held last, even if its push has ended */
 
 	/* Of an XFER by UNDUMP (undump.h). */
 	struct map dumps; /* name -> struct dump */
@@ -107,6 +110,10 @@ bool receiver_import(struct receiver *r, const struct copy *c, struct intent_imp
 bool receiver_tell(struct receiver *r, enum member_directory_verb verb, const struct copy *c);
 enum elsewhere { NOT_ELSEWHERE, RESERVED_ELSEWHERE, ACTIVE_ELSEWHERE };
 bool receiver_locate(struct receiver *r, struct bytes name, enum elsewhere *where_r);
+/* The same with the name of the other server, which is empty if there is none. */
+bool receiver_locate_server(struct receiver *r, struct bytes name, enum elsewhere *where_r, struct bytes *server_r);
+/* Turn the active record that the Cyrus backend SERVER has for NAME into a reservation. */
+bool receiver_deactivate_at(struct receiver *r, struct bytes name, struct bytes server);
 /* B's content; B is freed. */
 struct bytes receiver_keep(struct receiver *r, struct buffer *b);
 

@@ -235,7 +235,7 @@ static bool undo_reactivations(struct receiver *r, struct bytes name, bool was_p
 		return false;
 	if (!was_pushed && of_root != RESERVED_ELSEWHERE)
 		return true;
-	if (name_is_of_scripts(name) || names_is_deleted(name, NULL, NULL))
+	if (copy_is_of_scripts(r, &c) || names_is_deleted(name, NULL, NULL))
 		return deactivate_at_source(r, name_for_cyrus(r, name), source);
 	if (c.is_live || !is_complete_copy(&c))
 		return true;

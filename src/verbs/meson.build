@@ -3,6 +3,7 @@ layer_sources = files('restore_mail.c', 'undelete_mailboxes.c', 'cluster.c', 'de
   'chosen_partitions.c', 'verb_config.c', 'verb_partition.c', 'verb_partition_remove.c',
   'export_fetch.c', 'export_files.c', 'move_check.c', 'tree_home.c', 'verb_export.c', 'verb_wait.c',
   'verb_reindex.c', 'verb_replace.c', 'verb_resync.c', 'verb_salvage.c', 'verb_server.c', 'verb_session.c', 'verb_sieve.c', 'verb_sieve_list.c', 'verb_status.c', 'verb_store.c', 'verb_undelete.c', 'verb_user.c', 'verb_user_change.c', 'verb_user_list.c')
+layer_sources += files('sieve_remote.c', 'verb_sieve_audit.c')
 layer_sources += files('murder_health.c', 'top_screen.c', 'verb_top.c')
 layer_deps = [dep_curl, dep_jansson]
 layer_dirs += ['trace']

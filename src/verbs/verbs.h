@@ -35,6 +35,8 @@ int verb_session(int argc, char **argv);
 /* `roost trace ID | --mailbox NAME`: what has happened to a message or a mailbox. */
 int verb_trace(int argc, char **argv);
 int verb_sieve(int argc, char **argv);
+int verb_sieve_audit(int argc, char **argv);
+int verb_sieve_failing(int argc, char **argv);
 int verb_sieve_list(int argc, char **argv);
 /* `roost user list`, `roost user show NAME`: who has mailboxes, where, and how much is in them. */
 int verb_user_list(int argc, char **argv);

@@ -66,6 +66,7 @@ unit_tests = {
   'services': ['base'],
   'segment_guard': ['base', 'mime', 'imap', 'kv', 'store'],
   'sieve': ['base', 'mime', 'sieve'],
+  'sieve_check': ['base', 'mime', 'sieve'],
   'sieve_language': ['base', 'mime', 'sieve'],
   'store': ['base', 'mime', 'imap', 'kv', 'store'],
   'typed_files': ['base'],

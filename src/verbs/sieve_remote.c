@@ -1,0 +1,232 @@
+/* sieve_remote.c - libcurl has no ManageSieve, so this uses a blocking socket and OpenSSL's BIO. */
+#include "sieve_remote.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <openssl/ssl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base64.h"
+#include "managesieve_wire.h"
+#include "map.h"
+#include "net_address.h"
+
+#define REMOTE_TIMEOUT_S 30
+#define REMOTE_LINES_MAX 10000 /* of one response */
+
+struct sieve_remote {
+	const struct sieve_server *server;
+	struct arena *arena;
+	char host[NET_HOST_MAX];
+	BIO *bio;
+	struct buffer in;
+	size_t taken;       /* bytes of IN that are the last line */
+	struct map scripts; /* the set of names; filled by the first LISTSCRIPTS */
+	bool is_listed;
+	struct bytes active, text;
+};
+
+typedef void remote_line_fn(struct sieve_remote *r, struct bytes line);
+
+static void close_remote(void *arg)
+{
+	struct sieve_remote *r = arg;
+
+	BIO_free_all(r->bio);
+	buffer_fini(&r->in);
+	map_fini(&r->scripts);
+}
+
+static bool connect_remote(struct sieve_remote *r, struct fault *why)
+{
+	const struct timeval timeout = { .tv_sec = REMOTE_TIMEOUT_S };
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	struct addrinfo *all;
+	unsigned port;
+	int error;
+
+	if (!net_address_split(r->server->address, r->host, &port, why))
+		return false;
+	error = getaddrinfo(r->host, arena_printf(r->arena, "%u", port), &hints, &all);
+	if (error != 0)
+		return fault_set(why, FAULT_TRANSIENT, "%s: %s", r->host, gai_strerror(error));
+	for (const struct addrinfo *at = all; at != NULL && r->bio == NULL; at = at->ai_next) {
+		const int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+		if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
+		    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+		    connect(fd, at->ai_addr, at->ai_addrlen) == 0)
+			r->bio = BIO_new_socket(fd, BIO_CLOSE);
+		error = errno == EINPROGRESS ? ETIMEDOUT : errno;
+		if (fd >= 0 && r->bio == NULL)
+			(void)close(fd);
+	}
+	freeaddrinfo(all);
+	return r->bio != NULL || fault_errno(why, FAULT_TRANSIENT, error, "cannot connect to %s", r->server->address);
+}
+
+/* *LINE_R is valid until the next call. */
+static bool read_remote_line(struct sieve_remote *r, struct bytes *line_r, struct fault *why)
+{
+	enum managesieve_framed framed;
+	uint64_t size;
+
+	if (r->taken > 0)
+		memmove(r->in.p, r->in.p + r->taken, r->in.n - r->taken);
+	r->in.n -= r->taken;
+	r->taken = 0;
+	while ((framed = managesieve_frame(buffer_bytes(&r->in), &size)) != MANAGESIEVE_COMPLETE) {
+		uint8_t piece[16384];
+		int n;
+
+		if (framed == MANAGESIEVE_TOO_LONG || size > MANAGESIEVE_FRAME_MAX)
+			return fault_set(why, FAULT_LIMIT,
+			                 "the server sends more than 1 MiB, which no script may have");
+		n = BIO_read(r->bio, piece, sizeof(piece));
+		if (n <= 0)
+			return fault_set(why, FAULT_TRANSIENT, "%s %s", r->server->address,
+			                 BIO_should_retry(r->bio) ? "did not answer in time"
+			                                          : "has closed the connection");
+		buffer_add(&r->in, bytes_make(piece, (size_t)n));
+	}
+	r->taken = (size_t)size;
+	*line_r = bytes_make(r->in.p, r->taken);
+	return true;
+}
+
+/* Send COMMAND, unless it is empty, and read a response. TAKE may be NULL. A refusal is FAULT_CLIENT. */
+static bool ask_remote(struct sieve_remote *r, struct bytes command, remote_line_fn *take, struct fault *why)
+{
+	struct bytes line = BYTES_NONE;
+
+	if (command.n > 0 && BIO_write(r->bio, command.p, (int)command.n) != (int)command.n)
+		return fault_set(why, FAULT_TRANSIENT, "%s has closed the connection", r->server->address);
+	for (unsigned lines = 0; lines < REMOTE_LINES_MAX; lines++) {
+		if (!read_remote_line(r, &line, why))
+			return false;
+		if (managesieve_read_response(line).status == MANAGESIEVE_OK)
+			return true;
+		if (managesieve_read_response(line).status != MANAGESIEVE_DATA)
+			return fault_set(why, FAULT_CLIENT, "%s answers: %.*s", r->server->address,
+			                 BYTES_FMT(bytes_trim(line)));
+		if (take != NULL)
+			take(r, line);
+	}
+	return fault_set(why, FAULT_TRANSIENT, "%s sends a response without an end", r->server->address);
+}
+
+static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, struct fault *why)
+{
+	const char *ca_file = r->server->ca_file;
+	SSL *ssl = NULL;
+	BIO *tls;
+
+	if (ca_file != NULL ? !SSL_CTX_load_verify_file(context, ca_file) : !SSL_CTX_set_default_verify_paths(context))
+		return fault_set(why, FAULT_OPERATOR, "cannot read the CAs of %s",
+		                 ca_file != NULL ? ca_file : "the system");
+	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+	if ((tls = BIO_new_ssl(context, 1)) == NULL)
+		return fault_set(why, FAULT_OPERATOR, "OpenSSL cannot be used");
+	r->bio = BIO_push(tls, r->bio);
+	(void)BIO_get_ssl(tls, &ssl);
+	if (SSL_set1_host(ssl, r->host) && SSL_set_tlsext_host_name(ssl, r->host) && BIO_do_handshake(tls) > 0)
+		return true;
+	return fault_set(why, FAULT_OPERATOR, "TLS with %s has failed: %s", r->server->address,
+	                 SSL_get_verify_result(ssl) != X509_V_OK
+	                         ? X509_verify_cert_error_string(SSL_get_verify_result(ssl))
+	                         : "the handshake was not completed");
+}
+
+static bool start_remote_tls(struct sieve_remote *r, struct fault *why)
+{
+	SSL_CTX *context;
+	bool ok;
+
+	if (!ask_remote(r, BYTES_LIT("STARTTLS\r\n"), NULL, why)) {
+		why->kind = FAULT_OPERATOR;
+		return fault_context(why, "STARTTLS has failed (--no-tls does without)");
+	}
+	r->taken = r->in.n; /* nothing that came in clear counts as protected */
+	context = SSL_CTX_new(TLS_client_method());
+	ok = context != NULL ? shake_hands_with_remote(r, context, why)
+	                     : fault_set(why, FAULT_OPERATOR, "OpenSSL cannot be used");
+	SSL_CTX_free(context);
+	return ok && ask_remote(r, BYTES_NONE, NULL, why);
+}
+
+static bool log_in_at_remote(struct sieve_remote *r, struct bytes user, struct fault *why)
+{
+	struct buffer plain = { 0 }, encoded = { 0 }, command = { 0 };
+	bool ok;
+
+	buffer_addf(&plain, "%.*s%c%s%c%s", BYTES_FMT(user), 0, r->server->master, 0, r->server->password);
+	base64_encode(&encoded, buffer_bytes(&plain));
+	buffer_addf(&command, "AUTHENTICATE \"PLAIN\" {%zu+}\r\n%.*s\r\n", encoded.n,
+	            BYTES_FMT(buffer_bytes(&encoded)));
+	ok = ask_remote(r, buffer_bytes(&command), NULL, why);
+	buffer_fini(&plain);
+	buffer_fini(&encoded);
+	buffer_fini(&command);
+	return ok;
+}
+
+struct sieve_remote *sieve_remote_open(const struct sieve_server *server, struct bytes user, struct arena *a,
+                                       struct fault *why)
+{
+	struct sieve_remote *r = arena_alloc(a, sizeof(*r));
+
+	*r = (struct sieve_remote){ .server = server, .arena = a };
+	arena_on_free(a, close_remote, r);
+	return connect_remote(r, why) && ask_remote(r, BYTES_NONE, NULL, why) &&
+	                       (server->is_plain || start_remote_tls(r, why)) && log_in_at_remote(r, user, why)
+	               ? r
+	               : NULL;
+}
+
+static void take_remote_name(struct sieve_remote *r, struct bytes line)
+{
+	struct cursor c = cursor_of(line);
+	struct bytes name;
+
+	if (!managesieve_take_string(&c, r->arena, &name))
+		return;
+	(void)map_put(&r->scripts, name, r);
+	if (bytes_equal_nocase_str(bytes_trim(cursor_rest(&c)), "ACTIVE"))
+		r->active = arena_copy(r->arena, name);
+}
+
+bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fault *why)
+{
+	r->is_listed = r->is_listed || ask_remote(r, BYTES_LIT("LISTSCRIPTS\r\n"), take_remote_name, why);
+	*name_r = r->active;
+	return r->is_listed;
+}
+
+static void take_remote_text(struct sieve_remote *r, struct bytes line)
+{
+	struct cursor c = cursor_of(line);
+	struct bytes text;
+
+	if (managesieve_take_string(&c, r->arena, &text))
+		r->text = bytes_make(arena_str(r->arena, text), text.n);
+}
+
+/* Cyrus's refusal of a missing script has no response code, so the list decides whether it exists. */
+bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *text_r, struct fault *why)
+{
+	struct buffer command = { 0 };
+	struct bytes active;
+	bool ok = sieve_remote_active(r, &active, why);
+
+	r->text = BYTES_NONE;
+	if (ok && map_get(&r->scripts, name) != NULL) {
+		buffer_addf(&command, "GETSCRIPT {%zu+}\r\n%.*s\r\n", name.n, BYTES_FMT(name));
+		ok = ask_remote(r, buffer_bytes(&command), take_remote_text, why);
+	}
+	buffer_fini(&command);
+	*text_r = r->text;
+	return ok;
+}

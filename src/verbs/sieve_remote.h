@@ -1,0 +1,25 @@
+/* sieve_remote.h - reads scripts from any ManageSieve server (RFC 5804). Each call blocks, at most 30 s for each
+ * response. */
+#ifndef ROOST_VERBS_SIEVE_REMOTE_H
+#define ROOST_VERBS_SIEVE_REMOTE_H
+
+#include "arena.h"
+#include "fault.h"
+
+struct sieve_server {
+	const char *address; /* host:port */
+	const char *ca_file; /* NULL: the system's CAs */
+	bool is_plain;       /* no STARTTLS */
+	const char *master, *password;
+};
+
+/* Connect, and log in as the master for USER; empty: for the master itself. The connection ends with A. NULL with WHY,
+ * which is FAULT_CLIENT if the server has refused the login. */
+struct sieve_remote *sieve_remote_open(const struct sieve_server *server, struct bytes user, struct arena *a,
+                                       struct fault *why);
+/* The name of the active script; empty: there is none. Results live in the connection's arena. */
+bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fault *why);
+/* The text of the script NAME. Its P is NULL if there is no such script. */
+bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *text_r, struct fault *why);
+
+#endif

@@ -232,6 +232,30 @@ static void test_each_type_has_its_row(void **state)
 	}
 }
 
+static void test_an_event_ends_an_entry_that_changes_messages(void **state)
+{
+	struct entry e = { .type = ENTRY_FLAGS,
+		           .lsn = 1,
+		           .mailbox = 1,
+		           .modseq = 2,
+		           .count = 1,
+		           .flags = &(struct entry_flag){ .uid = 1 },
+		           .event = BYTES_LIT("event") };
+	struct buffer head = { 0 };
+	struct arena a = { 0 };
+	struct fault why;
+
+	entry_write(&head, &e);
+	assert_int_equal(head.p[14], 1);
+	assert_true(bytes_ends(buffer_bytes(&head), BYTES_LIT("\5\0\0\0event")));
+	check_same_bytes(buffer_bytes(&head), BYTES_NONE, false, "FLAGS");
+	buffer_clear(&head);
+	entry_write(&head, &(struct entry){ .type = ENTRY_DELETE, .lsn = 1, .mailbox = 1, .event = e.event });
+	assert_false(entry_read(buffer_bytes(&head), BYTES_NONE, false, &a, &e, &why));
+	buffer_fini(&head);
+	arena_fini(&a);
+}
+
 static void ignore_nudge(void *arg) {}
 
 /* As a writer that replays a long journal within one turn of its loop. */
@@ -255,6 +279,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(test_released_entries_are_written_to_the_same_bytes),
 		cmocka_unit_test(test_each_type_has_the_released_form),
 		cmocka_unit_test(test_each_type_has_its_row),
+		cmocka_unit_test(test_an_event_ends_an_entry_that_changes_messages),
 		cmocka_unit_test(test_checking_entries_is_a_sign_of_life),
 	};
 

@@ -12,6 +12,7 @@
 #include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
+#include "script_watch.h"
 #include "scripts.h"
 #include "trace.h"
 #include "words.h"
@@ -384,6 +385,8 @@ enum event_slice event_run_slice(struct backend *b, mailbox_id_t mailbox)
 	const enum store_result result = backend_may_serve(b) ? begin_slice(&s) : STORE_NOT_MASTER;
 	enum event_slice state = result == STORE_FAILED ? EVENTS_LATER : EVENTS_DONE;
 
+	if (result == STORE_NOT_MASTER) /* the lease may be back before the watch notices that it was lost */
+		script_watch_examine(b->script_watch, mailbox);
 	if (result == STORE_OK)
 		state = handle_events(&s);
 	if (s.has_advanced && (!flush_script_flags(&s) || !commit_slice_progress(&s)))

@@ -269,22 +269,24 @@ void script_watch_free(struct script_watch **w)
 
 /* ---- for other threads ---- */
 
+void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox)
+{
+	(void)pthread_mutex_lock(&w->lock);
+	(void)map_put(&w->changed, bytes_make(&mailbox, sizeof(mailbox)), w);
+	(void)pthread_cond_signal(&w->woken);
+	(void)pthread_mutex_unlock(&w->lock);
+}
+
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
 {
 	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
 	                          STORE_CHANGE_ATTRIBUTES;
 
 	for (const struct store_change *c = changes->of; c != NULL && c < changes->of + changes->n; c++) {
-		if (c->mailbox == STORE_CHANGE_OF_SERVER) {
+		if (c->mailbox == STORE_CHANGE_OF_SERVER)
 			w->has_server_changed = true;
-		} else if ((c->what & relevant) != 0) {
-			const mailbox_id_t id = tagged(partition, c->mailbox);
-
-			(void)pthread_mutex_lock(&w->lock);
-			(void)map_put(&w->changed, bytes_make(&id, sizeof(id)), w);
-			(void)pthread_cond_signal(&w->woken);
-			(void)pthread_mutex_unlock(&w->lock);
-		}
+		else if ((c->what & relevant) != 0)
+			script_watch_examine(w, tagged(partition, c->mailbox));
 	}
 }
 

@@ -13,6 +13,8 @@ void script_watch_free(struct script_watch **w);
 
 /* The rest: any thread. A commit has made CHANGES. */
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes);
+/* Have MAILBOX examined again. A member that is not the master does so when it becomes one. */
+void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox);
 /* How many users have an active script that cannot run. A replica counts none. */
 uint64_t script_watch_count(struct script_watch *w);
 /* Store the INBOXes of at most MAX of them in TO, and return their number. */

@@ -182,6 +182,22 @@ def test_a_folder_address_is_filtered_wherever_the_folder_is(m):
     wait_for(lambda: flags(m, name, "Far") == ["seen-by-script", "$SieveFailed"], "it is kept")
 
 
+def test_only_a_frontend_names_the_folder(m):
+    name = new_user(m, None, "Closed")
+    with contextlib.closing(m.raw(m.first.lmtp)) as c:
+        def code(line):
+            c.send(line + "\r\n")
+            while (reply := c.line())[3] == "-":
+                pass
+            return int(reply[:3])
+
+        assert c.line().startswith("220")
+        folder = f"user.{name}.Closed".encode().hex()
+        dialogue = ["LHLO mta", "MAIL FROM:<>", f"RCPT TO:<{name}> XROOST-FOLDER=7", f"RCPT TO:<{name}> XROOST-FOLDER={folder}", "DATA", "a: b\r\n."]
+        assert [code(line) for line in dialogue] == [250, 250, 501, 250, 354, 250]
+    assert (flags(m, name), flags(m, name, "Closed")) == ([""], [])
+
+
 def test_a_shared_folder_runs_the_script_that_it_names(m):
     reader = new_user(m, None)
     for box in "desk", "desk/spam":

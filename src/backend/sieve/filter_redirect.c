@@ -6,6 +6,9 @@
 #include "filter_private.h"
 #include "words.h"
 
+/* Longer than the keys that scripts choose, so that no script can suppress the operator's redirects. */
+#define REDIRECT_KEY_SIZE (SIEVE_KEY_SIZE + 4)
+
 /* Fields that record the way of one copy. */
 #define TRANSIT_FIELDS \
 	"Received Return-Path Delivered-To Delivery-Date Envelope-To X-Envelope-To X-Original-To Original-Recipient " \
@@ -34,7 +37,7 @@ static struct bytes redirect_key(struct filter *f, const struct sieve_action *ac
 	}
 	digest = sha256_in(&f->scratch, buffer_bytes(&all));
 	buffer_fini(&all);
-	return filter_hex(&f->arena, bytes_sub(digest, 0, SIEVE_KEY_SIZE));
+	return filter_hex(&f->arena, bytes_sub(digest, 0, REDIRECT_KEY_SIZE));
 }
 
 bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r)

@@ -246,7 +246,7 @@ def move_in(site, mta):
     for tree, backend in TREES.items():
         with mta.aimed_at(tree, "tree in"):
             site.run("standby adopt", backend, tree=tree, folders=f"{tree} {tree}/old", quota="STORAGE 5000")
-    pathlib.Path(site.dir, "admin.password").write_text(PASSWORD)
+    pathlib.Path(site.dir, "cyrus.password").write_text(PASSWORD)
     for user, backend in USERS.items():
         address = f"127.0.0.1:{site.backends[backend].ports['sieve']}"
         assert "1 with a script that will run" in site.run("sieve audit", backend, address=address, users=user)

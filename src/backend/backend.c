@@ -34,6 +34,7 @@
 #include "server_addresses.h"
 #include "store.h"
 #include "trace.h"
+#include "type_conversion.h"
 #include "user_jobs.h"
 
 /* member_events: on the writer thread. */
@@ -317,8 +318,10 @@ static bool begin(void *arg, struct fault *why)
 	b->move_source = move_source_new(b);
 	b->server_addresses = server_addresses_new();
 	b->user_jobs = user_jobs_new(b);
-	for (size_t i = 0; i < b->stores->count; i++)
+	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
+		b->partitions[i].conversion = type_conversion_new(b, i);
+	}
 	b->witness = witness_start(b->cfg);
 	b->outbox = outbox_new(b, why);
 	b->event_queue = event_queue_new(b);
@@ -391,8 +394,10 @@ static void stop(void *arg)
 	outbox_stop(b->outbox);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
-	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++)
+	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {
 		renewal_stop(b->partitions[i].renewal);
+		type_conversion_stop(b->partitions[i].conversion);
+	}
 	if (b->user_jobs != NULL)
 		user_jobs_stop(b->user_jobs);
 	for (size_t i = 0; i < b->shard_count; i++)
@@ -443,6 +448,7 @@ static bool close_disk(void *arg, struct fault *why)
 				store_failure(s, why);
 		}
 		renewal_free(&b->partitions[i].renewal);
+		type_conversion_free(&b->partitions[i].conversion);
 		indexer_stop(&b->partitions[i].indexer);
 		free(b->partitions[i].origin);
 	}

@@ -37,6 +37,7 @@ struct move_gate;
 struct move_source;
 struct outbox;
 struct renewal;
+struct type_conversion;
 struct role;
 struct script_watch;
 struct scripts;
@@ -150,6 +151,7 @@ struct backend {
 		char *origin;            /* stands for the server in the MAILBOXIDs that are made here */
 		struct indexer *indexer; /* NULL: there is no search index */
 		struct renewal *renewal;
+		struct type_conversion *conversion;
 	} partitions[PARTITIONS_MAX];
 	struct names_source mailbox_names;         /* STORES' */
 	struct witness *witness;                   /* of this process; NULL: none */

@@ -127,6 +127,7 @@ layer_sources = files(
   'receive/receive_sieve.c',
   'receive/receiver.c',
   'receive/spool.c',
+  'receive/type_conversion.c',
   'receive/undump.c',
   'receive/undump_mailbox.c',
   'receive/undump_read.c',

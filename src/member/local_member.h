@@ -118,6 +118,7 @@ enum member_directory_verb {
 	MEMBER_DELETE,
 	MEMBER_FIND,
 	MEMBER_BELOW,
+	MEMBER_ANNOUNCE,  /* see mailbox_list_announce(); NO: try again later */
 	MEMBER_USER,      /* begin a job: NAME, the INBOX, gets the name ACL, or is deleted; OPTIONS. TEXT: its id */
 	MEMBER_USER_DONE, /* this server has done its part of the job of NAME with the id ACL. Of a move first the
 	                     target: while it is missing the source keeps its copy, in case that the directory is lost

@@ -238,6 +238,11 @@ static void send_command(void *arg)
 	struct buffer numbers[2] = { { 0 }, { 0 } }, options = { 0 };
 	unsigned level = !m->is_closed && member_has_joined(m) ? mupdate_client_level(m->directory) : UINT_MAX;
 
+	if (r->verb == MEMBER_ANNOUNCE) {
+		command_answered(r, mailbox_list_announce(m, r->name) ? MUPDATE_OUTCOME_OK : MUPDATE_OUTCOME_NO,
+		                 BYTES_LIT(""));
+		return;
+	}
 	if (r->verb == MEMBER_BELOW && level < how->level) {
 		command_answered(r, MUPDATE_OUTCOME_OK, BYTES_LIT("not known"));
 		return;

@@ -1,0 +1,64 @@
+"""Calendars that commit 65d68b50 stored as mail (tests/released/calendars.tar.xz) get their types."""
+import os
+import subprocess
+import tarfile
+
+import pytest
+
+import calendars
+from calendars import PROPERTIES, TYPED, listed, stored_properties, types_of
+from cyrus_murder import ok
+from roost import ROOST, ROOT, Raw, wait_for
+
+TYPES = {name: row[2] for name, row in TYPED.items()}
+MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
+
+
+@pytest.fixture(scope="module")
+def murder():
+    m = calendars.cluster()
+    os.rmdir(f"{m.dir}/mupdate")
+    with tarfile.open(f"{ROOT}/tests/released/calendars.tar.xz") as tar:
+        tar.extractall(m.dir)
+    m.mupdate.start()
+    m.listed_before = listed(m.add_frontend({"altnamespace": "no"}).imap, "admin", 'LIST "" user/ann*')
+    m.first.start()
+    m.wait_receiving().verb("mailbox", "give-up", "backendb")
+    wait_for(lambda: m.first.text().count("csync.type.converted") == 15, "all are converted")
+    yield m
+    m.stop()
+
+
+def types(murder, user):
+    return types_of(murder.verb("mailbox", "list"), user)
+
+
+def properties(murder):
+    return set(stored_properties(subprocess.run([ROOST, "dump", "-C", murder.first.config], check=True, capture_output=True, text=True).stdout))
+
+
+def test_a_frontend_hides_calendars_before_their_conversion(murder):
+    assert "user/ann/Work" in murder.listed_before and "#calendars" not in str(murder.listed_before)
+
+
+def test_types_and_annotation_names_return(murder):
+    wait_for(lambda: types(murder, "ann") == TYPES, "the directory has the types")
+    assert listed(murder.first.imap, "ann", 'LIST "" INBOX*') == MAIL
+    expected = {*PROPERTIES.items(), ("<DAV:>owner", "separate"), ("<http://example.org/ns>later", "separate")}
+    wait_for(lambda: properties(murder) == expected, "the names have their case")
+
+
+def test_mail_stays_visible(murder):
+    assert listed(murder.first.imap, "bob") == ["INBOX", "INBOX/#calendars"]
+    assert listed(murder.first.imap, "dan") == ["INBOX", "INBOX/#addressbooks"]
+    assert ok(murder.imap("cat").select("INBOX/#calendars/Attachments")) == [b"2"]
+    wait_for(lambda: "csync.type.left" in murder.first.text(), "the folder with mail is reported")
+    for owner in "ann", "cat":
+        assert "[NONEXISTENT]" in Raw(murder.first.imap).login("bob").cmd(f"EXAMINE user/{owner}/#calendars/Attachments")[1]
+
+
+def test_standby_copies_and_deleted_mailboxes_are_converted(murder):
+    murder.verb("user", "adopt", "eve")
+    assert types(murder, "eve") == TYPES
+    murder.verb("undelete", "user.cat.#addressbooks.Default")
+    assert types(murder, "cat")["#addressbooks.Default"] == "addressbook"

@@ -187,7 +187,7 @@ def test_sighup_checks_script_files_and_takes_limits(site):
     with open(path, "w") as f:
         f.write("keep;\nnonsense;\n")
     site.expect_event("config.file.refused")
-    reload("is not a time", sieve_vacation_min_response="1w")
+    reload("is not a time", sieve_vacation_min_response="1y")
     reload(f"sieve_after: {path}: line 2", sieve_vacation_min_response="1d12h", sieve_after=path)
     del site.first.values["sieve_after"]
     reload("sieve_timeout_s", sieve_extensions="fileinto", sieve_timeout_s=1)

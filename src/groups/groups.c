@@ -36,7 +36,10 @@ static void find_membership(void *arg, struct bytes names)
 	struct membership *m = arg;
 	const struct bytes stem = bytes_sub(m->group, 0, bytes_find(m->group, '@'));
 
-	m->is_member = false;
+	if (bytes_ends(names, BYTES_LIT(GROUPS_PARTIAL)))
+		names.n--;
+	else
+		m->is_member = false;
 	while (names.n > 0 && !m->is_member) {
 		const struct bytes name = bytes_sub(names, 0, bytes_find(names, '\t'));
 

@@ -155,7 +155,7 @@ static void note_answer(struct groups_cache *c, struct cache_entry *e, struct by
 	                (is_unknown_login && c->timeout_ms > UNKNOWN_LOGIN_MS ? UNKNOWN_LOGIN_MS : c->timeout_ms);
 }
 
-static void note_failure(struct groups_cache *c, struct cache_entry *e, const struct fault *why)
+static void note_failure(struct groups_cache *c, struct cache_entry *e, struct bytes partial, const struct fault *why)
 {
 	if (e->failures++ == 0) {
 		log_event(LOG_WARNING, "groups.lookup.failed", LOG_STR("source", c->source->name),
@@ -167,8 +167,11 @@ static void note_failure(struct groups_cache *c, struct cache_entry *e, const st
 	e->error = must_strdup(why->what);
 	e->retry_ms = clock_mono_ms() + groups_retry_delay_ms(e->failures);
 	/* Such an error lasts, and an old answer would hide a new membership for as long. */
-	if (why->kind == FAULT_OPERATOR)
-		e->is_known = false;
+	if (why->kind == FAULT_OPERATOR) {
+		e->is_known = bytes_ends(partial, BYTES_LIT(GROUPS_PARTIAL));
+		buffer_clear(&e->answer);
+		buffer_add(&e->answer, partial);
+	}
 }
 
 static bool probe_source(struct groups_cache *c, void *own)
@@ -222,7 +225,7 @@ static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 	else if (ok)
 		note_answer(c, e, buffer_bytes(&answer));
 	else if (!c->is_stopping)
-		note_failure(c, e, &why);
+		note_failure(c, e, buffer_bytes(&answer), &why);
 	buffer_fini(&answer);
 }
 

@@ -106,6 +106,14 @@ static void add_first_value(struct buffer *names, struct bytes text)
 	free(copy);
 }
 
+static bool mark_partial(struct user_lookup *u, const char *key, struct buffer *names)
+{
+	buffer_add_str(names, GROUPS_PARTIAL);
+	return fault_set(u->why, FAULT_OPERATOR,
+	                 "%s: a part of the subtree is on another server: set ldap_referrals, or use a narrower base",
+	                 key);
+}
+
 static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struct buffer *names)
 {
 	const char *attribute = config_string(u->config, "ldap_member_attribute");
@@ -123,7 +131,7 @@ static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struc
 	if (!ok)
 		return u->why->kind != FAULT_TRANSIENT && fault_context(u->why, "ldap_member_base");
 	buffer_add(names, buffer_bytes(&u->found.values));
-	return true;
+	return !u->found.is_partial || mark_partial(u, "ldap_member_base", names);
 }
 
 static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *names)
@@ -144,7 +152,9 @@ static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *
 		          LOG_STR("filter", ldap_pattern_filter(&u->arena, filter, user, NULL)));
 		return fault_set(u->why, FAULT_OPERATOR, "ldap_filter finds more than one entry for a user");
 	}
-	if (u->found.dn != NULL && by_filter)
+	if (u->found.dn == NULL)
+		return !u->found.is_partial || mark_partial(u, "ldap_base", names);
+	if (by_filter)
 		return add_groups_by_filter(u, user, names);
 	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
 		const size_t n = bytes_find(rest, '\t');

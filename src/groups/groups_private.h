@@ -10,7 +10,8 @@ struct groups_source {
 	const char *name; /* for the log */
 	void *(*open)(const struct config *config);
 	/* Append the names of USER's groups to NAMES, each with a TAB behind it; somebody unknown has none. False with
-	 * WHY: there is no answer; FAULT_OPERATOR if that will last until something is changed. */
+	 * WHY: there is no answer; FAULT_OPERATOR if that will last until something is changed. If some
+	 * groups were found nevertheless, NAMES has them and ends in GROUPS_PARTIAL; otherwise it stays empty. */
 	bool (*find)(void *own, struct bytes user, struct buffer *names, struct fault *why);
 	void (*close)(void *own);
 	bool (*is_up)(void *own);          /* NULL: every failure is one user's */
@@ -18,6 +19,7 @@ struct groups_source {
 	const struct groups_source *names; /* of canonical login names; may be NULL */
 	bool is_for_logins;                /* find() appends one name without a TAB, nothing, or GROUPS_AMBIGUOUS */
 };
+#define GROUPS_PARTIAL "\n"
 #define GROUPS_AMBIGUOUS "\t"
 
 extern const struct groups_source groups_system;

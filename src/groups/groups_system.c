@@ -59,7 +59,9 @@ static bool add_all(const char *user, gid_t first, char **text, size_t *size, st
 		free(ids);
 		ids = must_calloc((size_t)count, sizeof(*ids));
 	}
-	for (int i = 0; i < count && count <= GROUPS_MAX && ok; i++)
+	if (count > GROUPS_MAX)
+		ok = fault_set(why, FAULT_OPERATOR, "a user is in more than %d groups", GROUPS_MAX);
+	for (int i = 0; i < count && ok; i++)
 		ok = add_group(ids[i], text, size, names, why);
 	free(ids);
 	return ok;

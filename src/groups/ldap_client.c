@@ -1,4 +1,4 @@
-/* ldap_client.c - a search either returns everything or fails: a partial list of groups would void a denial. If a
+/* ldap_client.c - no result is cut silently, because a partial list of groups would void a denial. If a
  * server fails, the search starts again at the next one.
  *
  * libldap never follows referrals. They are followed here, and only with a URL from the configuration, so that a
@@ -16,7 +16,7 @@
 #include "log.h"
 
 #define PAGE_ENTRIES 500
-#define MAX_REQUESTS 2000 /* pages, ranges and referrals of one search */
+#define MAX_REQUESTS 1000 /* pages, ranges and referrals of one search */
 #define MAX_TIMEOUTS 10   /* one search takes at most this many times `ldap_timeout` */
 #define MAX_HOPS 5
 #define ANY_ENTRY "(objectClass=*)"
@@ -256,7 +256,8 @@ static bool follow_reference(struct ldap_search *s, struct ldap_link *l, LDAPMes
 	if (q.scope == LDAP_SCOPE_ONELEVEL)
 		q.scope = LDAP_SCOPE_BASE;
 	if (ok && !is_system_partition(urls[0])) {
-		if (config_switch(s->config, "ldap_referrals"))
+		s->found->is_partial = !config_switch(s->config, "ldap_referrals");
+		if (!s->found->is_partial)
 			ok = follow_referral(s, urls, &q);
 		else if (!atomic_exchange(&has_warned, true))
 			log_event(LOG_WARNING, "groups.referral.ignored", LOG_STR("url", urls[0]));

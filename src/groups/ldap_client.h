@@ -22,6 +22,7 @@ struct ldap_query {
 struct ldap_found {
 	char *dn;             /* owned; of the first entry; NULL: there is none */
 	bool has_several;     /* entries */
+	bool is_partial;      /* a part of the subtree is on another server, and `ldap_referrals` is off */
 	bool lacks_base;      /* the search has failed because its base does not exist */
 	struct buffer values; /* each followed by a TAB; those that contain one are left out */
 };

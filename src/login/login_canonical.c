@@ -29,10 +29,10 @@ static bool is_special_account(const struct config *c, struct bytes name)
 	return auth_is_privileged(c, name) || user_name_is_listed(c, "submitservers", name);
 }
 
-static bool is_local_account(const struct login *l, struct bytes name)
+static bool is_local_account(const struct login_service *s, struct bytes name)
 {
 	struct users_key key;
-	const bool is_local = users_lookup(l->service->users, name, &key);
+	const bool is_local = users_lookup(s->users, name, &key);
 
 	OPENSSL_cleanse(&key, sizeof(key));
 	return is_local;
@@ -44,17 +44,13 @@ static bool is_usable_name(struct bytes name)
 		if (name.p[i] < ' ' || name.p[i] == 0x7f)
 			return false;
 	}
-	return name.n <= USERS_NAME_MAX;
+	return name.n <= USERS_NAME_MAX && !user_name_is_acl_keyword(name);
 }
 
 /* The wait is long enough for one server to time out and the next one to answer. */
-static enum canonical_result keep_waiting(struct login *l, uint64_t since_ms, struct fault *why)
+static enum canonical_result keep_waiting(const struct login_service *s, uint64_t waited_ms, struct fault *why)
 {
-	const uint64_t now = clock_mono_ms();
-
-	l->canonical->waits_since_ms = since_ms != 0 ? since_ms : now;
-	if (now - l->canonical->waits_since_ms <
-	    config_number(l->service->config, "ldap_timeout") * 1000 + l->service->timeout_ms)
+	if (waited_ms < config_number(s->config, "ldap_timeout") * 1000 + s->timeout_ms)
 		return CANONICAL_WAITS;
 	(void)fault_set(why, FAULT_TRANSIENT, "cannot look the name up in LDAP: no answer in time");
 	return CANONICAL_UNAVAILABLE;
@@ -63,25 +59,23 @@ static enum canonical_result keep_waiting(struct login *l, uint64_t since_ms, st
 static bool check_found_name(const struct config *c, struct bytes name, struct fault *why)
 {
 	if (!is_usable_name(name))
-		return fault_set(why, FAULT_CLIENT, "ldap_user_attribute is too long or has control characters");
+		return fault_set(why, FAULT_CLIENT, "the value of ldap_user_attribute cannot be a user's name");
 	/* Users can often edit their own entries. */
 	return !is_special_account(c, name) ||
 	       fault_set(why, FAULT_CLIENT, "%.*s has special rights, and must log in by that name", BYTES_FMT(name));
 }
 
 /* NAME_R is empty unless GIVEN is to be replaced. */
-static enum canonical_result resolve_name(struct login *l, struct bytes given, bool may_be_unknown,
-                                          struct buffer *name_r, struct fault *why)
+static enum canonical_result look_name_up(const struct login_service *s, struct bytes given, bool may_be_unknown,
+                                          uint64_t waited_ms, struct buffer *name_r, struct fault *why)
 {
-	const struct config *c = l->service->config;
-	const uint64_t since_ms = l->canonical->waits_since_ms;
+	const struct config *c = s->config;
 
-	l->canonical->waits_since_ms = 0;
 	if (is_special_account(c, given))
 		return CANONICAL_DONE;
-	switch (groups_canonical_name(l->service->groups, user_name_short(c, given), name_r, why)) {
+	switch (groups_canonical_name(s->groups, user_name_short(c, given), name_r, why)) {
 	case GROUPS_NAME_PENDING:
-		return keep_waiting(l, since_ms, why);
+		return keep_waiting(s, waited_ms, why);
 	case GROUPS_NAME_UNAVAILABLE:
 		(void)fault_context(why, "cannot look the name up in LDAP");
 		return CANONICAL_UNAVAILABLE;
@@ -90,7 +84,7 @@ static enum canonical_result resolve_name(struct login *l, struct bytes given, b
 			return CANONICAL_DONE;
 		break;
 	case GROUPS_NAME_NONE:
-		if (may_be_unknown || is_local_account(l, given))
+		if (may_be_unknown || is_local_account(s, given))
 			return CANONICAL_DONE;
 		(void)fault_set(why, FAULT_CLIENT, "ldap_filter finds no entry with ldap_user_attribute for %.*s",
 		                BYTES_FMT(given));
@@ -102,6 +96,25 @@ static enum canonical_result resolve_name(struct login *l, struct bytes given, b
 	}
 	buffer_clear(name_r);
 	return CANONICAL_REFUSED;
+}
+
+enum canonical_result login_canonical_user(const struct login_service *s, struct bytes given, uint64_t waited_ms,
+                                           struct buffer *name_r, struct fault *why)
+{
+	return groups_have_canonical_names(s->groups) ? look_name_up(s, given, true, waited_ms, name_r, why)
+	                                              : CANONICAL_DONE;
+}
+
+static enum canonical_result resolve_name(struct login *l, struct bytes given, bool may_be_unknown,
+                                          struct buffer *name_r, struct fault *why)
+{
+	const uint64_t now = clock_mono_ms();
+	const uint64_t since_ms = l->canonical->waits_since_ms != 0 ? l->canonical->waits_since_ms : now;
+	const enum canonical_result result = look_name_up(l->service, given, may_be_unknown, now - since_ms, name_r,
+	                                                  why);
+
+	l->canonical->waits_since_ms = result == CANONICAL_WAITS ? since_ms : 0;
+	return result;
 }
 
 /* GIVEN counts at the first call only. */

@@ -24,6 +24,10 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 enum canonical_result login_canonical_after_proof(struct login *l, struct buffer *authcid, struct buffer *authzid,
                                                   struct fault *why);
 uint64_t login_canonical_poll_ms(const struct login *l);
+/* For a user whom a command names, and who need not be in LDAP. NAME_R stays empty unless GIVEN is to be replaced.
+ * WAITED_MS is the time since the first call. */
+enum canonical_result login_canonical_user(const struct login_service *s, struct bytes given, uint64_t waited_ms,
+                                           struct buffer *name_r, struct fault *why);
 
 /* The authentication id as the client gave it; empty if it was not looked up. Lent for the attempt. */
 struct bytes login_canonical_given(const struct login *l);

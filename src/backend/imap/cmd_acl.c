@@ -1,10 +1,15 @@
 /* GETACL, MYRIGHTS, LISTRIGHTS, SETACL, DELETEACL (RFC 4314). */
 #include "answer.h"
+#include "clock.h"
 #include "dispatch.h"
 #include "imap_writer.h"
 #include "limit.h"
+#include "login_canonical.h"
 #include "mailbox_op.h"
 #include "operation.h"
+#include "user_name.h"
+
+#define NAME_POLL_MS 20
 
 /* Find the mailbox. False: answered. */
 static bool find(struct session *s, struct command *cmd, struct bytes *internal_r, struct bytes *acl_r,
@@ -148,6 +153,53 @@ static void ended(struct client *c, struct mailbox_op *op)
 		session_resume(s, mailbox_op_answer(s, s->cmd, op));
 }
 
+static void name_polled(void *arg)
+{
+	struct session *s = arg;
+	struct command *cmd = s->cmd;
+	struct timer *timer = cmd->state;
+
+	timer_free(&timer);
+	cmd->state = NULL;
+	s->client.waiting--;
+	if (s->state == SESSION_ENDING)
+		session_resume(s, CMD_DONE);
+	else
+		session_resume(s, (cmd->c.verb == IMAP_SETACL ? cmd_setacl : cmd_deleteacl)(s, cmd));
+}
+
+/* With `ldap_user_attribute`, an entry under any other name than the canonical one would apply to nobody. False: the
+ * command returns *STEP_R. */
+static bool make_canonical(struct session *s, struct command *cmd, struct bytes *who, enum cmd_step *step_r)
+{
+	const struct bytes sign = bytes_sub(*who, 0, who->p[0] == '-'), given = bytes_from(*who, sign.n);
+	struct buffer name = { 0 }, spelled = { 0 };
+	enum canonical_result result;
+	struct fault why;
+
+	if (user_name_is_acl_keyword(given))
+		return true;
+	result = login_canonical_user(s->client.backend->login_service, given,
+	                              (clock_mono_ns() - cmd->started_ns) / 1000000, &name, &why);
+	if (result == CANONICAL_WAITS) {
+		cmd->state = timer_new(s->client.shard->loop, name_polled, s);
+		timer_start(cmd->state, NAME_POLL_MS, 0);
+		s->client.waiting++;
+		*step_r = CMD_WANT_COMMIT;
+	} else if (result == CANONICAL_UNAVAILABLE) {
+		*step_r = answer_no(cmd, "UNAVAILABLE", "the user's name cannot be looked up in LDAP: try again later");
+	} else if (result == CANONICAL_REFUSED) {
+		*step_r = answer_no(cmd, "CANNOT", "LDAP has no single usable name for this user");
+	} else if (name.n > 0) {
+		user_name_canonical(s->names.config, user_name_short(s->names.config, buffer_bytes(&name)), &spelled);
+		*who = bytes_of(
+			arena_printf(&cmd->arena, "%.*s%.*s", BYTES_FMT(sign), BYTES_FMT(buffer_bytes(&spelled))));
+	}
+	buffer_fini(&name);
+	buffer_fini(&spelled);
+	return result == CANONICAL_DONE;
+}
+
 /* How is '+', '-' or 0, before the letters. */
 static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how, acl_rights_t letters)
 {
@@ -156,6 +208,8 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	acl_rights_t rights, now;
 	struct buffer to = { 0 };
 	struct mailbox_op *op;
+	enum cmd_step step;
+	bool removes;
 
 	if (!is_identifier(cmd->c.identifier))
 		return answer_bad(cmd, "that identifier cannot be");
@@ -167,6 +221,10 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	who = whole_identifier(s, cmd);
 	if (letters != 0 && how != '-' && acl_is_group(who) && s->client.backend->mailbox_names.groups == NULL)
 		return answer_no(cmd, "CANNOT", "there are no groups here");
+	/* An entry can always be removed by the name that it has. */
+	removes = (letters == 0 || how == '-') && acl_get_for(acl, cfg, who) != 0;
+	if (!removes && !make_canonical(s, cmd, &who, &step))
+		return step;
 	now = acl_get_for(acl, cfg, who);
 	now = how == '+' ? now | letters : how == '-' ? now & ~letters : letters;
 	acl_set_for(&to, acl, cfg, who, now);

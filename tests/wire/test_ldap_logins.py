@@ -1,0 +1,141 @@
+"""Login names are made canonical by LDAP (ldap_user_attribute), as at a Kolab site."""
+import contextlib
+import shutil
+import ssl
+
+import pytest
+
+import scratch
+from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
+from login import Client
+from roost import PASSWORD, Murder, scram_line, wait_for
+from slapd import Slapd, entry, person
+from test_imap_session import no, ok
+from watched import problems
+
+pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+
+JOHN, MARY = "john.doe@example.org", "mary@example.org"
+PORTS = [f"{role}-{protocol}" for role in ("frontend", "backend") for protocol in ("imap", "pop3", "sieve")]
+
+
+class Site:
+    def __init__(self):
+        directory, ca, self.key = scratch.directory("roost-kolab."), Authority(), Key("EdDSA", "k")
+        cert, key, _ = ca.issue(directory, "server", ["server"], addresses=["127.0.0.1"], client=False)
+        self.tls = ssl.create_default_context(cafile=ca.write(directory + "/ca.pem"))
+        self.tls.load_cert_chain(*ca.issue(directory, "doe", ["doe"])[:2])
+        with open(directory + "/jwks", "w") as f:
+            f.write(jwks(self.key))
+        self.slapd = Slapd(entries=[
+            person("doe", mail="John.Doe@example.org", cn=["doe", "jd@example.org", "shared", "later"]),
+            person("mary", mail=MARY, cn=["mary", "shared"]), person("two", mail=["a@example.org", "b@example.org"]),
+            person("climber", mail="admin"), person("thief", mail="thief@example.org", cn=["thief", MARY]),
+            entry("cn=staff,dc=example", "groupOfNames", member="uid=doe,dc=example")])
+        keys = {"auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_user_attribute": "mail",
+                "ldap_filter": "(&(objectClass=inetOrgPerson)(|(uid=%u)(cn=%U@%d)(cn=%u)(cn=%U@%r)))",
+                "ldap_member_method": "filter", "ldap_member_base": "dc=example", "virtdomains": "userid", "autocreate": "yes",
+                "proxyservers": "frontend webmail", "login_delay_max_ms": 10, "tls_server_cert": cert, "tls_server_key": key,
+                "tls_client_ca_file": directory + "/ca.pem", "tls_login_ca_file": directory + "/ca.pem",
+                "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": directory + "/jwks"}
+        self.m = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True)
+        with open(self.m.users, "a") as f:
+            f.write(scram_line("doe", "another"))
+        self.m.mupdate.values["virtdomains"] = "userid"
+        self.m.start()
+        self.m.add_frontend(keys)
+
+    def client(self, where="frontend-imap", **more):
+        return contextlib.closing(Client(self.m, where, **more))
+
+    def login(self, user, password=PASSWORD, authzid="", where="frontend-imap"):
+        with self.client(where) as c:
+            return c.auth("PLAIN", f"{authzid}\0{user}\0{password}".encode())[0]
+
+    def bearer(self, user, authzid):
+        return f"user={authzid}\1auth=Bearer {token(self.key, claims(user))}\1\1".encode()
+
+
+@pytest.fixture(scope="module")
+def site():
+    s = Site()
+    with contextlib.closing(s.m.raw(s.m.frontends[0].imap).login("doe")) as c:
+        ok(c.cmd("APPEND INBOX {7+}\r\nA: b\r\n\n"))
+        ok(c.cmd("CREATE Box"))
+    with s.client("frontend-sieve") as c:
+        assert c.login("doe") == "ok"
+        c.raw.send('PUTSCRIPT "johns" "keep;"\r\n')
+        assert c.line().startswith("OK")
+    yield s
+    s.slapd.stop()
+    s.m.stop()
+
+
+def is_john(c):
+    if c.protocol == "imap":
+        return "MESSAGES 1" in ok(c.raw.cmd("STATUS INBOX (MESSAGES)"))[0]
+    c.raw.send("STAT\r\n" if c.protocol == "pop3" else "LISTSCRIPTS\r\n")
+    is_his = c.line().startswith(("+OK 1 ", '"johns"'))
+    if c.protocol == "pop3":
+        c.raw.send("QUIT\r\n")
+        c.line()
+    return is_his
+
+
+@pytest.mark.parametrize("where", PORTS)
+def test_every_mechanism_reaches_the_same_mail(site, where):
+    password = PASSWORD.encode()
+    for name, log_in in {
+        "password": lambda c: c.bare("DOE"),
+        "LOGIN": lambda c: c.auth("LOGIN", b"jd@example.org", password, initial=False)[0],
+        "SCRAM": lambda c: c.scram("doe")[0],
+        "certificate": lambda c: c.auth("EXTERNAL", b"")[0],
+        "token": lambda c: c.auth("XOAUTH2", site.bearer("doe", "jd@example.org"))[0],
+        "own alias": lambda c: c.auth("PLAIN", b"jd@example.org\0doe\0" + password)[0],
+        "administrator": lambda c: c.auth("PLAIN", b"doe\0admin\0" + password)[0],
+    }.items():
+        with site.client(where, context=site.tls) as c:
+            assert log_in(c) == "ok" and is_john(c), name
+
+
+def test_no_name_gets_a_second_inbox(site):
+    with site.client() as c:
+        assert c.auth("PLAIN", f"doe\0webmail\0{PASSWORD}".encode())[0] == "ok" and is_john(c)
+    with site.client(context=site.tls) as c:
+        assert c.auth("XOAUTH2", site.bearer("stranger", "stranger"))[0] == "no"
+    assert site.login("webmail", authzid="stranger") == "no"
+    for name in "shared", "two", "climber", MARY:
+        assert site.login(name) == "no", name
+    assert site.login("doe", "another") == "no", "only the password of the canonical account opens it"
+    assert site.login("mary", authzid="doe") == "no"
+    with contextlib.closing(site.m.raw().login("admin")) as c:
+        mailboxes = {x.split()[-1].strip('"') for x in ok(c.cmd('LIST "" user/*')) if "\\Noselect" not in x}
+        assert mailboxes == {"user/" + JOHN, "user/john.doe/Box@example.org"}
+    assert site.login("local") == site.login("admin", authzid="gone") == "ok"
+
+
+def test_rights_use_canonical_names(site):
+    with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("admin")) as c:
+        for command in "CREATE team@example.org", "SETACL team@example.org group:staff lrw", "SETACL team@example.org -doe w":
+            ok(c.cmd(command))
+        assert f"-{JOHN} w" in ok(c.cmd("GETACL team@example.org"))[0]
+        with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("doe")) as john:
+            wait_for(lambda: set("rw") & set(ok(john.cmd('MYRIGHTS "Shared Folders/team"'))[0].split()[-1]) == {"r"}, "the group's rights")
+        assert no(c.cmd("SETACL team@example.org shared l")[1])
+        ok(c.cmd("DELETEACL team@example.org -jd@example.org"))
+        assert JOHN not in ok(c.cmd("GETACL team@example.org"))[0]
+
+
+def test_while_ldap_is_down(site):
+    assert site.login("doe") == "ok"
+    site.slapd.stop()
+    try:
+        for where in PORTS:
+            assert site.login("later", where=where) == "busy", where
+        assert site.login("doe") == site.login("admin") == site.login("frontend", authzid=MARY, where="backend-imap") == "ok"
+        with contextlib.closing(site.m.raw().login("admin")) as c:
+            assert c.cmd(f"SETACL user/{JOHN} later l")[1].startswith("NO [UNAVAILABLE]")
+        wait_for(lambda: ("lookup_failed", "frontend1") in problems(site.m.frontends[0]), "the status shows it")
+    finally:
+        site.slapd.start()
+    wait_for(lambda: site.login("later") == "ok", "logins work again")

@@ -7,10 +7,12 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <openssl/evp.h>
 
 #include "base64.h"
+#include "cyrus_ids.h"
 #include "mime.h"
 #include "store.h"
 
@@ -26,16 +28,36 @@ void email_id_keep(const struct backend *b, struct buffer *structure, struct byt
 	mime_blob_add_id(structure, hash);
 }
 
-struct bytes email_structure(const struct backend *b, struct bytes body, struct arena *a)
+static struct bytes make_email_structure(const struct backend *b, struct bytes body, const struct cyrus_ids *ids,
+                                         struct arena *a)
 {
 	struct buffer structure = { 0 };
 	struct bytes kept;
 
 	mime_blob_write(&structure, body, &b->mime_limits);
 	email_id_keep(b, &structure, body);
+	if (ids != NULL)
+		mime_blob_add_cyrus_ids(&structure, ids);
 	kept = arena_copy(a, buffer_bytes(&structure));
 	buffer_fini(&structure);
 	return kept;
+}
+
+struct bytes email_structure(const struct backend *b, struct bytes body, struct arena *a)
+{
+	return make_email_structure(b, body, NULL, a);
+}
+
+struct bytes email_structure_from_cyrus(const struct backend *b, struct bytes body, uint64_t thread, struct arena *a)
+{
+	struct cyrus_ids ids = { .thread = thread };
+	uint8_t hash[EVP_MAX_MD_SIZE];
+
+	if (store_set_level(b->stores) < STORE_LEVEL_CYRUS_IDS ||
+	    EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) != 1)
+		return email_structure(b, body, a);
+	memcpy(ids.email, hash, sizeof(ids.email));
+	return make_email_structure(b, body, &ids, a);
 }
 
 /* "S" and the bytes in the URL's alphabet of base64, of which every character may stand in an id. */
@@ -56,12 +78,17 @@ enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID
 {
 	struct bytes structure;
 	enum store_result result = store_view_structure(v, body, &structure, why);
+	struct cyrus_ids ids;
 	const uint8_t *id;
 	uint64_t hash;
 
 	to[0] = '\0';
 	if (result != STORE_OK)
 		return result;
+	if (mime_blob_cyrus_ids(structure, &ids)) {
+		cyrus_email_id_write(&ids, to);
+		return STORE_OK;
+	}
 	id = mime_blob_id(structure);
 	if (id != NULL) {
 		write_strong(id, to);
@@ -70,5 +97,17 @@ enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID
 	result = store_view_body_hash(v, body, &hash, why);
 	if (result == STORE_OK)
 		(void)snprintf(to, EMAIL_ID_MAX, "E%016llx", (unsigned long long)hash);
+	return result;
+}
+
+enum store_result email_thread_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why)
+{
+	struct bytes structure;
+	const enum store_result result = store_view_structure(v, body, &structure, why);
+	struct cyrus_ids ids;
+
+	to[0] = '\0';
+	if (result == STORE_OK && mime_blob_cyrus_ids(structure, &ids))
+		cyrus_thread_id_write(&ids, to);
 	return result;
 }

@@ -25,6 +25,7 @@ struct cyrus_header {
 struct cyrus_record {
 	uint32_t uid, flags, keywords[CYRUS_KEYWORDS / 32];
 	uint64_t size, modseq, internaldate, changed, savedate; /* times in seconds; 0 where the version has none */
+	uint64_t thread;                                        /* 0: none */
 	struct bytes sha1;                                      /* empty: not known */
 };
 

@@ -109,6 +109,8 @@ static struct cyrus_record read_index_record(struct bytes b, uint32_t version)
 	/* An upgrade may have left an id of 12 bytes here, which is no hash. */
 	if (version >= 10 && cyrus_number(b, 72, 8) != 0)
 		m.sha1 = bytes_sub(b, 60, 20);
+	if (version >= 13 && !is_wide)
+		m.thread = cyrus_number(b, 88, 8);
 	if (version >= 15)
 		m.savedate = is_wide ? wide_index_time(b, 120) : index_word(b, 52);
 	return m;

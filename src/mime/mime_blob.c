@@ -6,8 +6,14 @@
  * is older than that: u64 time it was sent, u32 length and bytes of the fields that are often asked for; length
  * 0xffffffff: they are too long to be kept. Then, unless it is older than that: u32 length and bytes of the preview;
  * then, unless it is older than that or written for older members: u32 length and bytes of the message's id; then,
+ * if it came from Cyrus: u32 length and bytes of its ids there (cyrus_ids.h); then,
  * unless it is older than that, the mark: which generation of the parser has made it. */
 #include "mime_private.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cyrus_ids.h"
 
 #define VERSION 1
 #define NO_PARENT UINT32_MAX
@@ -19,6 +25,7 @@
 /* No older blob ends like that, and it is no length of an id. The generation follows it, as one byte. */
 #define MARK BYTES_LIT("\xffparser")
 #define MARK_SIZE 8
+#define CYRUS_IDS_SIZE (CYRUS_EMAIL_ID_BYTES + 8)
 
 enum { IS_MULTIPART = 1, IS_MESSAGE = 2 };
 
@@ -276,6 +283,31 @@ const uint8_t *mime_blob_id(struct bytes blob)
 	                                                                                                         : NULL;
 }
 
+void mime_blob_add_cyrus_ids(struct buffer *blob, const struct cyrus_ids *ids)
+{
+	blob->n -= MARK_SIZE;
+	buffer_add_u32le(blob, CYRUS_IDS_SIZE);
+	buffer_add(blob, bytes_make(ids->email, sizeof(ids->email)));
+	buffer_add_u64le(blob, ids->thread);
+	add_mark(blob);
+}
+
+bool mime_blob_cyrus_ids(struct bytes blob, struct cyrus_ids *ids_r)
+{
+	const uint8_t *own = mime_blob_id(blob);
+	struct bytes email;
+	struct cursor c;
+	uint32_t size;
+
+	if (own == NULL)
+		return false;
+	c = cursor_of(bytes_from(blob, (size_t)(own - blob.p) + MIME_ID_SIZE));
+	if (!cursor_u32le(&c, &size) || size != CYRUS_IDS_SIZE || !cursor_bytes(&c, sizeof(ids_r->email), &email))
+		return false;
+	memcpy(ids_r->email, email.p, email.n);
+	return cursor_u64le(&c, &ids_r->thread);
+}
+
 bool mime_blob_is_old(struct bytes blob)
 {
 	return generation_of(blob) < MIME_GENERATION;
@@ -284,11 +316,14 @@ bool mime_blob_is_old(struct bytes blob)
 bool mime_blob_renew(struct buffer *to, struct bytes old, struct bytes message, const struct mime_limits *limits)
 {
 	const uint8_t *id = mime_blob_id(old);
+	struct cyrus_ids ids;
 
 	buffer_clear(to);
 	mime_blob_write(to, message, limits);
 	if (id != NULL)
 		mime_blob_add_id(to, id);
+	if (mime_blob_cyrus_ids(old, &ids))
+		mime_blob_add_cyrus_ids(to, &ids);
 	return !bytes_equal(without_mark(buffer_bytes(to)), without_mark(old));
 }
 
@@ -357,4 +392,30 @@ bool mime_blob_section(struct bytes blob, const uint32_t *parts, size_t count, e
 		return true;
 	}
 	return false;
+}
+
+void cyrus_email_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])
+{
+	to[0] = 'M';
+	for (size_t i = 0; i < CYRUS_EMAIL_ID_BYTES; i++)
+		(void)snprintf(to + 1 + 2 * i, 3, "%02x", ids->email[i]);
+}
+
+void cyrus_thread_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])
+{
+	to[0] = '\0';
+	if (ids->thread != 0)
+		(void)snprintf(to, CYRUS_ID_MAX, "T%016llx", (unsigned long long)ids->thread);
+}
+
+uint64_t cyrus_thread_read(struct bytes hex)
+{
+	uint8_t number[sizeof(uint64_t)];
+	uint64_t thread = 0;
+
+	if (hex.n != 2 * sizeof(number) || !bytes_read_hex(hex, number, sizeof(number)))
+		return 0;
+	for (size_t i = 0; i < sizeof(number); i++)
+		thread = thread << 8 | number[i];
+	return thread;
 }

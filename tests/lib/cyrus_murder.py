@@ -3,6 +3,8 @@ mupdate server, Cyrus's own or any other. Needs root (Cyrus runs as its own user
 
 The daemons find each other by name, as they would in earnest; names lead to free ports of loopback by a library that is
 preloaded (cyrus_names.c), so that nothing of the machine is changed or needed: no namespace, no well-known port.
+
+ROOST_TEST_CYRUS names the installation prefix of another Cyrus to run instead.
 """
 import functools
 import glob
@@ -22,7 +24,17 @@ from mupdate import Mupdate
 from relay import Relay
 from roost import PASSWORD, ROOST, Daemon, free_port, scram_line, wait_for
 
-MASTER = "/usr/sbin/cyrmaster"
+PREFIX = os.environ.get("ROOST_TEST_CYRUS")
+
+
+def program(name):
+    if not PREFIX:
+        return "/usr/sbin/cyrmaster" if name == "master" else f"/usr/lib/cyrus/bin/{name}"
+    paths = [f"{PREFIX}/{folder}/{name}" for folder in ("libexec", "sbin", "bin")]
+    return next(filter(os.path.exists, paths), paths[-1])
+
+
+MASTER = program("master")
 NAMES_C = os.path.join(os.path.dirname(os.path.abspath(__file__)), "cyrus_names.c")
 
 COMMON = """servername: {server}
@@ -103,7 +115,7 @@ KINDS = {
 
 
 def available():
-    return os.path.exists(MASTER) and os.path.exists("/usr/lib/cyrus/bin/sync_client") and os.geteuid() == 0
+    return os.path.exists(MASTER) and os.path.exists(program("sync_client")) and os.geteuid() == 0
 
 
 class Instance:
@@ -128,6 +140,7 @@ class Instance:
         text = f"START {{\n recover cmd=\"ctl_cyrusdb {{c}} -r\"\n {start}\n}}\nSERVICES {{\n {services}}}\nEVENTS {{\n}}\n"
         if daemons:
             text += f"DAEMON {{\n {daemons}\n}}\n"
+        text = re.sub(r'(?<=cmd=")\w+', lambda m: program(m[0]), text)
         with open(f"{self.dir}/cyrus.conf", "w") as f:
             f.write(text.replace("{c}", f"-C {self.dir}/imapd.conf"))
         self.write_names()
@@ -192,7 +205,7 @@ class Instance:
 
     def run(self, tool, *args):
         """A tool of Cyrus with this one's configuration."""
-        return subprocess.run([f"/usr/lib/cyrus/bin/{tool}", "-C", f"{self.dir}/imapd.conf", *args], capture_output=True,
+        return subprocess.run([program(tool), "-C", f"{self.dir}/imapd.conf", *args], capture_output=True,
                               text=True, env=self.environment(), user="cyrus", group="mail", timeout=60)
 
     def imap(self, user="cyrus", mailbox=None):

@@ -258,6 +258,18 @@ static void write_email_id(struct fetch_answer *o)
 		buffer_addf(&o->line, "EMAILID (%s)", id);
 }
 
+/* RFC 8474 section 5.2. Only messages from Cyrus have one. */
+static void write_thread_id(struct fetch_answer *o)
+{
+	char id[EMAIL_ID_MAX];
+
+	o->result = email_thread_id_of(o->v, o->msg.body, id, &o->why);
+	if (id[0] == '\0')
+		buffer_add_str(&o->line, "THREADID NIL");
+	else
+		buffer_addf(&o->line, "THREADID (%s)", id);
+}
+
 /* RFC 8970. Of a message from before it was kept it is made from the beginning, unless that may wait. */
 static void write_preview(struct fetch_answer *o, bool is_lazy)
 {
@@ -325,8 +337,8 @@ static void write_item(struct fetch_answer *o, const struct fetch_item *item)
 	case FETCH_EMAILID:
 		write_email_id(o);
 		break;
-	case FETCH_THREADID: /* RFC 8474 section 5.2: threads are not kept */
-		buffer_add_str(&o->line, "THREADID NIL");
+	case FETCH_THREADID:
+		write_thread_id(o);
 		break;
 	case FETCH_PREVIEW:
 		write_preview(o, item->is_lazy);

@@ -133,6 +133,14 @@ static bool sent_day(struct candidate *c, int64_t *day_r)
 	return c->sent == SENT_VALID;
 }
 
+static bool has_thread_id(struct candidate *c, struct bytes id)
+{
+	char own[EMAIL_ID_MAX];
+
+	return email_thread_id_of(c->v, c->msg->body, own, &c->why) == STORE_OK && own[0] != '\0' &&
+	       bytes_equal_str(id, own);
+}
+
 static bool has_email_id(struct candidate *c, struct bytes id)
 {
 	return (c->email_id[0] != '\0' || email_id_of(c->v, c->msg->body, c->email_id, &c->why) == STORE_OK) &&
@@ -291,8 +299,8 @@ static bool matches(struct candidate *c, const struct search_key *k)
 		return c->msg->modseq >= k->number;
 	case SEARCH_EMAILID:
 		return has_email_id(c, k->string);
-	case SEARCH_THREADID: /* no message has one */
-		return false;
+	case SEARCH_THREADID:
+		return has_thread_id(c, k->string);
 	case SEARCH_OLDER:
 		return c->msg->internaldate <= c->now - (int64_t)k->number;
 	case SEARCH_YOUNGER:

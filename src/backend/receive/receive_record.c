@@ -1,6 +1,7 @@
 /* receive_record.c - records and annotations as the store wants them. */
 #include "receiver_private.h"
 
+#include "cyrus_ids.h"
 #include "email_id.h"
 #include "imap_flags.h"
 
@@ -69,7 +70,7 @@ bool receive_metadata(struct receiver *r, const struct csync_value *map, enum ma
 	return add_annotation(r, map, receiver_keep(r, &name), is_set, to);
 }
 
-static bool read_record_annotations(struct receiver *r, struct arena *a, struct import_message *p)
+static bool read_record_annotations(struct receiver *r, struct arena *a, struct import_message *p, uint64_t *thread_r)
 {
 	const struct bytes own = BYTES_LIT(CYRUS_ENTRY);
 	struct change_list changes = { .arena = a };
@@ -80,6 +81,8 @@ static bool read_record_annotations(struct receiver *r, struct arena *a, struct 
 
 		if (bytes_equal_str(entry, CYRUS_ENTRY "savedate"))
 			p->of.savedate = (int64_t)head_number(v, "VALUE");
+		if (bytes_equal_str(entry, CYRUS_ENTRY "thrid"))
+			*thread_r = cyrus_thread_read(csync_get_text(v, "VALUE"));
 		if (bytes_starts(entry, own) && bytes_has_word(BYTES_LIT(CYRUS_INDEX_FIELDS), bytes_from(entry, own.n)))
 			continue;
 		if (!add_annotation(r, v, entry, true, &changes))
@@ -89,10 +92,16 @@ static bool read_record_annotations(struct receiver *r, struct arena *a, struct 
 	return true;
 }
 
-static bool read_record_body(struct receiver *r, struct arena *a, struct import_message *p)
+/* `roost import` uses this protocol too, and finds its messages again by Roost's own EMAILID. In all its versions its
+ * tags begin with 'I', which those of Cyrus never do. */
+static bool is_sent_by_import(const struct receiver *r)
+{
+	return r->is_tagged && bytes_starts(csync_text(r->reader.line.first), BYTES_LIT("I"));
+}
+
+static bool read_record_body(struct receiver *r, struct arena *a, struct import_message *p, uint64_t thread)
 {
 	const struct spooled *m = spool_find(&r->spool, csync_get_text(r->reader.record, "GUID"));
-	struct buffer structure = { 0 };
 	struct fault why;
 
 	if (m == NULL)
@@ -103,17 +112,15 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
 	if (!spool_read(&r->spool, m, a, &p->body, &why))
 		return receiver_refuse(r, NO_FAILED, "%s", why.what);
 	p->has_body = true;
-	mime_blob_write(&structure, p->body, &r->backend->mime_limits);
-	email_id_keep(r->backend, &structure, p->body);
-	p->structure = arena_copy(a, buffer_bytes(&structure));
-	buffer_fini(&structure);
+	p->structure = is_sent_by_import(r) ? email_structure(r->backend, p->body, a)
+	                                    : email_structure_from_cyrus(r->backend, p->body, thread, a);
 	return true;
 }
 
 bool receive_record(struct receiver *r, struct arena *a, struct import_message *p)
 {
 	const struct csync_value *map = r->reader.record, *flags = csync_get(map, "FLAGS");
-	uint64_t uid, modseq, date, size;
+	uint64_t uid, modseq, date, size, thread = 0;
 
 	*p = (struct import_message){ .changed = (int64_t)head_number(map, "LAST_UPDATED") };
 	if (flags == NULL || !csync_get_number(map, "UID", IMPORT_UID_MAX, &uid) ||
@@ -129,5 +136,5 @@ bool receive_record(struct receiver *r, struct arena *a, struct import_message *
 		                  .internaldate = (int64_t)date,
 		                  .size = (uint32_t)size };
 	read_record_flags(flags, a, p);
-	return read_record_annotations(r, a, p) && read_record_body(r, a, p);
+	return read_record_annotations(r, a, p, &thread) && read_record_body(r, a, p, thread);
 }

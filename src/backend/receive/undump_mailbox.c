@@ -34,7 +34,9 @@ static const struct csync_value *dump_record(struct dump_replay *p, const struct
 {
 	struct arena *a = &p->arena;
 	struct csync_value *map = dump_put(a, NULL, NULL, CSYNC_MAP);
-	struct csync_value *saved = dump_put(a, dump_put(a, map, "ANNOTATIONS", CSYNC_LIST), NULL, CSYNC_MAP);
+	struct csync_value *fields = dump_put(a, map, "ANNOTATIONS", CSYNC_LIST);
+	struct csync_value *saved = dump_put(a, fields, NULL, CSYNC_MAP),
+			   *thread = dump_put(a, fields, NULL, CSYNC_MAP);
 
 	put_dump_number(a, map, "UID", m->uid);
 	put_dump_number(a, map, "MODSEQ", m->modseq);
@@ -45,6 +47,8 @@ static const struct csync_value *dump_record(struct dump_replay *p, const struct
 	put_dump_flags(p, m, dump_put(a, map, "FLAGS", CSYNC_LIST));
 	dump_put_text(a, saved, "ENTRY", BYTES_LIT("/vendor/cmu/cyrus-imapd/savedate"));
 	put_dump_number(a, saved, "VALUE", m->savedate);
+	dump_put_text(a, thread, "ENTRY", BYTES_LIT("/vendor/cmu/cyrus-imapd/thrid"));
+	dump_put_text(a, thread, "VALUE", bytes_of(arena_printf(a, "%016llx", (unsigned long long)m->thread)));
 	return map;
 }
 

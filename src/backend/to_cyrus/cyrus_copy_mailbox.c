@@ -8,6 +8,7 @@
 
 #include "clock.h"
 #include "cyrus_fit.h"
+#include "cyrus_ids.h"
 #include "metadata.h"
 #include "view_others.h"
 
@@ -124,6 +125,19 @@ static void put_record_flags(struct csync_writer *w, const struct mailbox *m, co
 	csync_close(w);
 }
 
+/* A message that came from Cyrus gets its THREADID back. Cyrus derives the EMAILID from the GUID. */
+static void put_message_thread(struct cyrus_copy *c, struct csync_writer *w, const struct message *msg)
+{
+	struct bytes structure;
+	struct cyrus_ids ids;
+	struct fault why;
+
+	if (store_view_structure(c->view, msg->body, &structure, &why) == STORE_OK &&
+	    mime_blob_cyrus_ids(structure, &ids) && ids.thread != 0)
+		put_annotation(w, BYTES_LIT(CYRUS_VENDOR "thrid"), BYTES_LIT(""),
+		               bytes_of(arena_printf(&c->batch, "%016llx", (unsigned long long)ids.thread)));
+}
+
 static void put_message_record(struct cyrus_copy *c, struct csync_writer *w, const struct mailbox *m,
                                const struct message *msg, const struct copied_message *sent)
 {
@@ -136,8 +150,10 @@ static void put_message_record(struct cyrus_copy *c, struct csync_writer *w, con
 	csync_put_number(w, "SIZE", msg->size);
 	csync_put_text(w, "GUID", guid_in_hex(c, sent));
 	csync_open_list(w, "ANNOTATIONS");
-	if (!sent->is_gone)
+	if (!sent->is_gone) {
 		store_view_each_attribute(c->view, m->id, msg->uid, put_attribute_as_annotation, w);
+		put_message_thread(c, w, msg);
+	}
 	if (msg->savedate != 0)
 		put_annotation(w, BYTES_LIT(CYRUS_VENDOR "savedate"), BYTES_LIT(""),
 		               bytes_of(arena_printf(&c->batch, "%u", cyrus_time(msg->savedate))));

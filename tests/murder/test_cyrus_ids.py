@@ -1,0 +1,68 @@
+"""A message from Cyrus keeps its EMAILID and THREADID, wherever it goes."""
+import contextlib
+import re
+
+import pytest
+
+from receiving import Receiving, Sender, guid, mail, mailbox, record
+from roost import FORMAT_LEVEL, Murder, free_port, http, wait_for
+from test_users import append, must
+
+A, B = mail("in a thread"), mail("alone")
+THREAD = "00ab54a98ceb1f0a"
+IDS = [("M" + guid(A)[:24], f"(T{THREAD})"), ("M" + guid(B)[:24], "NIL")]
+
+
+class TwoServers(Murder):
+    client, roost, verb = Receiving.client, Receiving.roost, Receiving.verb
+
+
+@pytest.fixture(name="m", scope="module")
+def cluster():
+    m = TwoServers(["ann", "bob", "cleo", "dave"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
+    for member in m.members.values():
+        member.csync = free_port()
+        member.values["csync_listen"] = f"127.0.0.1:{member.csync}"
+    m.start()
+    wait_for(lambda: m.in_sync_master() and all(f'"format_level":{FORMAT_LEVEL}' in http(f"127.0.0.1:{d.admin}", "/status.json")[1].replace(" ", "")
+                                                for d in m.members.values()), "the format level is in force")
+    m.add_frontend()
+    yield m
+    m.stop()
+
+
+
+def arrive(m, user):
+    thread = f'ANNOTATIONS (%(ENTRY /vendor/cmu/cyrus-imapd/thrid USERID "" VALUE {THREAD}))'
+    with contextlib.closing(Sender(m.in_sync_master())) as s:
+        s.upload(A, B)
+        s.ok(mailbox(f"user.{user}", 2, [record(1, A, more=thread), record(2, B)]))
+        s.ok("EXIT")
+    c = m.raw(m.frontends[0].imap).login(user)
+    wait_for(lambda: c.cmd("SELECT INBOX")[1].startswith("OK"), "the frontend knows the user")
+    return c
+
+
+def ids(c, name="INBOX"):
+    assert any("[UIDVALIDITY 77]" in line for line in must(c, f"SELECT {name}")) or name != "INBOX"
+    return re.findall(r"EMAILID \((\w+)\) THREADID (NIL|\(\w+\))", str(must(c, "FETCH 1:* (EMAILID THREADID)")))
+
+
+def test_fetch_search_and_copy(m):
+    c = arrive(m, "ann")
+    assert ids(c) == IDS
+    must(c, "CREATE Kept")
+    must(c, "COPY 1:2 Kept")
+    append(c, "INBOX", "new")
+    for key, found in (f"EMAILID {IDS[1][0]}", " 2"), (f"THREADID T{THREAD}", " 1"), ("THREADID NIL", ""), (f"NOT THREADID T{THREAD}", " 2 3"):
+        assert "* SEARCH" + found in must(c, "SEARCH " + key)
+    assert re.search(r"EMAILID \(S\S+\) THREADID NIL", str(must(c, "FETCH 3 (EMAILID THREADID)")))
+    assert ids(c, "Kept") == IDS
+
+
+def test_failover_and_moves(m):
+    c = arrive(m, "bob")
+    for command in ["failover", "backenda"], ["user", "move", "bob", "backenda!fast"], ["user", "move", "bob", "backendb"]:
+        m.verb(*command)
+        wait_for(m.in_sync_master, "both members are in sync")
+        assert ids(c) == IDS

@@ -1,0 +1,44 @@
+"""Calendars and address books move from a real Cyrus to Roost and back."""
+import re
+import subprocess
+
+import pytest
+
+from calendars import DAV, listed, types_of
+from cyrus_murder import available
+from roost import ROOST, wait_for
+from test_move_to_cyrus import mixed  # noqa: F401
+
+pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+EVENT = ('Content-Type: text/calendar\r\nContent-Disposition: attachment; filename="e.ics"\r\n\r\nBEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\n'
+         "BEGIN:VEVENT\r\nUID:e\r\nDTSTAMP:20200101T000000Z\r\nDTSTART:20200101T000000Z\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n")
+TYPES = {"#calendars": "calendar", "#calendars.Default": "calendar", "#addressbooks": "addressbook"}
+NAMES = " ".join(f'"user.native.{name}"' for name in TYPES)
+
+
+def directory(m):
+    return subprocess.run([ROOST, "mailbox", "list", "--murder", m.dir], check=True, capture_output=True, text=True).stdout
+
+
+def described_by_cyrus(m):
+    text = m.say("cyrus", f"SYNCGET MAILBOXES ({NAMES})", at_cyrus=True)
+    facts = re.findall(r"(?:UNIQUEID|MBOXNAME|MBOXTYPE|UIDVALIDITY|LAST_UID|HIGHESTMODSEQ| ACL) (?:\"[^\"]*\"|\S+)|/vendor/cmu/cyrus-httpd\S+", text)
+    return facts + [m.say("cyrus", 'SYNCGET FULLMAILBOX "user.native.#calendars.Default"', at_cyrus=True).split("GUID ")[1][:40]]
+
+
+def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
+    m = mixed
+    m.cyrus.service["imap"].move(m.master().imap)
+    m.say("cyrus", "CREATE user/native", *(f"CREATE user/native/{name.replace('.', '/')} (TYPE {kind})" for name, kind in TYPES.items()),
+          "SETACL user/native/#calendars/Default anyone r9", "SETACL user/native/#calendars/Default cyrus lri",
+          f"APPEND user/native/#calendars/Default {{{len(EVENT)}+}}\r\n{EVENT}",
+          f'SYNCAPPLY ANNOTATION %(MBOXNAME "user.native.#calendars.Default" ENTRY "{DAV}<DAV:>displayname" USERID "" VALUE Mine)', at_cyrus=True)
+    before = described_by_cyrus(m)
+    assert "MBOXTYPE c" in before and "<DAV:>displayname" in str(before)
+    m.say("cyrus", "XFER user/native backenda", at_cyrus=True)
+    assert types_of(directory(m), "native") == TYPES
+    assert listed(m.master().imap, "native") == ["INBOX"]
+    m.move("native", "backendb")
+    wait_for(lambda: m.servers_of("native") == {"backendb"}, "Cyrus has the user")
+    assert described_by_cyrus(m) == before
+    assert "-type:" not in directory(m)

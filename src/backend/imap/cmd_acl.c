@@ -208,7 +208,7 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	acl_rights_t rights, now;
 	struct buffer to = { 0 };
 	struct mailbox_op *op;
-	enum cmd_step step;
+	enum cmd_step step = CMD_DONE;
 	bool removes;
 
 	if (!is_identifier(cmd->c.identifier))

@@ -19,7 +19,8 @@ bool metadata_is_pattern(const struct imap_command *c, bool is_name);
  * command that reads skips the mailboxes whose entries the user may not see. */
 bool metadata_pattern_selects(const struct imap_command *c, const struct names *n, struct bytes internal,
                               acl_rights_t rights, struct buffer *external);
-/* Whether RIGHTS in a mailbox allow all changes of C. Shared entries need the right w, which RFC 5464 leaves open. */
+/* Whether RIGHTS in a mailbox allow all changes of C. Shared entries need the right w, which RFC 5464 leaves open.
+ * As in Cyrus, the one that names a Sieve script also needs the right a. */
 bool metadata_may_change(const struct imap_command *c, acl_rights_t rights);
 
 #endif

@@ -311,7 +311,10 @@ static bool add_target(struct session *s, struct command *cmd, struct bytes inte
 	if (internal.n > 0 && !session_allows(cmd, ACCESS_NAMED, rights))
 		return false;
 	if (internal.n > 0 && !metadata_may_change(&cmd->c, rights)) {
-		(void)answer_no(cmd, "NOPERM", "you may not set shared entries");
+		(void)answer_no(cmd, "NOPERM",
+		                (rights & ACL_WRITE) == 0
+		                        ? "you may not set shared entries"
+		                        : "only who administers a mailbox may choose its Sieve script");
 		return false;
 	}
 	if (j->count == METADATA_MAILBOXES_MAX) {

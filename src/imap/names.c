@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "names_escape.h"
 #include "user_name.h"
 
 #define DELETED "DELETED." /* as in names_deleted.c */
@@ -127,9 +128,10 @@ static bool check_levels(const struct names *n, struct bytes external, struct fa
 	for (size_t i = 0; i < external.n; i++) {
 		uint8_t c = external.p[i];
 
-		if (c == '*' || c == '%' || (c == '^' && n->unix_sep) || (c == '/' && !n->unix_sep) || c == '\\' ||
-		    c == '"')
-			return fault_set(why, FAULT_CLIENT, "a mailbox name may not hold '%c'", c);
+		/* names_escape() has replaced these, unless the name is not in its shortest form. */
+		if (c == '%' || (c == '^' && n->unix_sep) || (c == '/' && !n->unix_sep) || c == '\\' || c == '"')
+			return fault_set(why, FAULT_CLIENT,
+			                 "a name with '%c' must be modified UTF-7 in its shortest form", c);
 	}
 	return true;
 }
@@ -319,10 +321,11 @@ static bool leads_back(const struct names *n, struct bytes internal)
 	return ok;
 }
 
-static bool to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
+static bool escaped_to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
 {
 	size_t start = to->n;
 	struct bytes made, domain;
+	size_t owner_at;
 	bool ok;
 
 	if (external.n > 1 && external.p[external.n - 1] == (uint8_t)n->sep)
@@ -337,10 +340,12 @@ static bool to_internal(const struct names *n, struct bytes external, struct buf
 		ok = fault_set(why, FAULT_CLIENT, "the mailbox name is too long");
 	if (ok && bytes_equal_str(n->is_domain_admin ? split_domain(made, &domain) : made, "user"))
 		ok = fault_set(why, FAULT_CLIENT, "\"user\" is not a mailbox");
-	if (ok && names_is_moving(made))
+	if (ok && names_is_moving(made) && !names_is_standby(made))
 		ok = fault_set(why, FAULT_CLIENT, "such names are for mailboxes that come from another server");
 	if (ok && owner_has(made, '%'))
 		ok = fault_set(why, FAULT_CLIENT, "a user's name may not hold '!'");
+	if (ok && (owner_has(made, '*') || names_has_substitute(names_owner_level(made, &owner_at))))
+		ok = fault_set(why, FAULT_CLIENT, "that character is not allowed in a user's name");
 	/* "user.fred@example.com" would be taken for the mailbox of a user whose real one is "example.com!user.fred".
 	 */
 	if (ok && n->virt && owner_has(made, '@'))
@@ -349,6 +354,22 @@ static bool to_internal(const struct names *n, struct bytes external, struct buf
 		ok = fault_set(why, FAULT_CLIENT, "the mailbox would be shown under another one's name");
 	if (!ok)
 		to->n = start;
+	return ok;
+}
+
+static bool to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
+{
+	const size_t start = to->n;
+	struct buffer scratch = { 0 };
+	bool ok = escaped_to_internal(n, names_escape(n, external, false, &scratch), to, why);
+
+	if (ok && names_is_standby(bytes_from(buffer_bytes(to), start))) {
+		to->n = start;
+		ok = (names_is_canonical(external) ||
+		      fault_set(why, FAULT_CLIENT, "a name with '*' must be modified UTF-7 in its shortest form")) &&
+		     escaped_to_internal(n, names_escape(n, external, true, &scratch), to, why);
+	}
+	buffer_fini(&scratch);
 	return ok;
 }
 
@@ -370,13 +391,16 @@ bool names_to_internal(const struct names *n, struct bytes external, struct buff
 
 void names_to_external(const struct names *n, struct bytes internal, struct buffer *to)
 {
+	const size_t start = to->n;
 	struct buffer mutf7 = { 0 };
 
 	if (!n->is_utf8) {
 		to_external(n, internal, to);
+		names_unescape(n, internal, to, start);
 		return;
 	}
 	to_external(n, internal, &mutf7);
+	names_unescape(n, internal, &mutf7, 0);
 	names_mutf7_to_utf8(buffer_bytes(&mutf7), to);
 	buffer_fini(&mutf7);
 }
@@ -504,6 +528,7 @@ static void add_recipient_folder(const struct names *n, struct bytes whole, bool
 	add_levels(n, to, detail);
 	levels = bytes_from(buffer_bytes(to), first);
 	if (to->n - start > NAMES_MAX || names_is_deleted(levels, NULL, NULL) ||
+	    names_is_standby(bytes_from(buffer_bytes(to), start)) ||
 	    (is_shared && (bytes_equal_str(levels, "user") || bytes_starts(levels, BYTES_LIT("user.")))))
 		to->n = start;
 }
@@ -526,7 +551,7 @@ void names_recipient(const struct config *config, const struct names_source *sou
 	size_t at = bytes_rfind(address, '@'), plus = bytes_find(bytes_sub(address, 0, at), '+');
 	bool is_shared = plus < at && bytes_equal_str(bytes_sub(address, 0, plus), post == NULL ? "" : post);
 	struct bytes detail = bytes_sub(address, plus + 1, at > plus ? at - plus - 1 : 0);
-	struct buffer whole = { 0 }, mutf7 = { 0 };
+	struct buffer whole = { 0 }, mutf7 = { 0 }, escaped = { 0 };
 	struct fault ignored;
 
 	for (size_t i = 0; i < plus; i++)
@@ -545,8 +570,10 @@ void names_recipient(const struct config *config, const struct names_source *sou
 		buffer_add(user, buffer_bytes(&whole));
 	if (!bytes_is_ascii(detail) && names_utf8_to_mutf7(detail, &mutf7))
 		detail = buffer_bytes(&mutf7);
+	detail = names_escape(&n, detail, false, &escaped);
 	if (is_shared || plus > 0)
 		add_recipient_folder(&n, buffer_bytes(&whole), is_shared, detail, folder);
+	buffer_fini(&escaped);
 	buffer_fini(&mutf7);
 	buffer_fini(&whole);
 }

@@ -71,7 +71,8 @@ static void check_internal(const struct names *n, struct bytes internal)
 	FUZZ_CHECK(local.n > 0 && local.p[0] != '.' && local.p[local.n - 1] != '.');
 	FUZZ_CHECK(bytes_search(local, BYTES_LIT("..")) == local.n);
 	for (size_t i = 0; i < internal.n; i++)
-		FUZZ_CHECK(internal.p[i] > ' ' - 1 && internal.p[i] != 0x7f && internal.p[i] != '*');
+		FUZZ_CHECK(internal.p[i] > ' ' - 1 && internal.p[i] != 0x7f);
+	FUZZ_CHECK(!names_is_moving(internal));
 }
 
 static void check_owner(const struct names *n, struct bytes internal)

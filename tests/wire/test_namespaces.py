@@ -200,7 +200,7 @@ def test_create_rename_delete(world, at):
     ok(a.cmd(f'DELETE "{world.name("fresh/er")}"'))
 
 
-@pytest.mark.parametrize("name", ["", "a//b", "//", "/a", "a*b", "a%b", "&AOQ-&AOQ-", "caf&", "&AGE-", "Other Users", "Shared Folders", "user"])
+@pytest.mark.parametrize("name", ["", "a//b", "//", "/a", "&AOQ-&AOQ-%", "&AOQ-&AOQ-", "caf&", "&AGE-", "Other Users", "Shared Folders", "user"])
 def test_names_that_cannot_be(world, at, name):
     if name in ("Other Users", "Shared Folders") and not world.alt or name == "user" and world.alt:
         return

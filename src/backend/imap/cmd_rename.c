@@ -119,6 +119,33 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 	return CMD_WANT_COMMIT;
 }
 
+/* Whether the user may rename what is below LEVEL, which is no mailbox. LIST must show it to them, and without a parent
+ * that speaks for the tree they need the right in every mailbox. False: answered. */
+static bool may_take_level(struct session *s, struct command *cmd, struct store_view *v, struct bytes level)
+{
+	bool is_listed = false, has_all_rights = true;
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	struct mailbox m;
+	struct fault why;
+	size_t count = 0;
+
+	store_view_names(v, bytes_of(arena_printf(&cmd->arena, "%.*s.", BYTES_FMT(level))), &it);
+	while (count++ <= RENAME_MAX && view_names_next(&it, &name, &id)) {
+		const acl_rights_t rights = names_is_below(name, level) &&
+		                                            store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK
+		                                    ? session_rights(s, name, m.acl)
+		                                    : 0;
+
+		is_listed = is_listed || access_allows(IMAP_LIST, ACCESS_FOUND, rights, NULL);
+		has_all_rights = has_all_rights && (!names_is_below(name, level) ||
+		                                    access_allows(IMAP_RENAME, ACCESS_NAMED, rights, NULL));
+	}
+	view_names_end(&it);
+	return (is_listed && has_all_rights) || session_allows(cmd, ACCESS_NAMED, is_listed ? ACL_LOOKUP : 0);
+}
+
 /* Whether the user may take FROM away, or what is below it where FROM itself is no mailbox. False: answered. */
 static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 {
@@ -131,8 +158,10 @@ static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 
 	if (v == NULL)
 		return false;
-	may = (is_own && store_view_mailbox(v, from, &m, &why) == STORE_NO_MAILBOX) ||
-	      session_mailbox(s, cmd, v, from, ACCESS_NAMED, &m, &rights);
+	if (store_view_mailbox(v, from, &m, &why) == STORE_NO_MAILBOX)
+		may = is_own || may_take_level(s, cmd, v, from);
+	else
+		may = session_mailbox(s, cmd, v, from, ACCESS_NAMED, &m, &rights);
 	store_view_close(&v);
 	if (may && !is_own && names_is_user_root(from)) {
 		(void)answer_no(cmd, "CANNOT", "somebody else's INBOX is not renamed");

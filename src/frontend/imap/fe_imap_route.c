@@ -450,6 +450,42 @@ static bool stays(struct fe_imap *s, const char *server)
 	return true;
 }
 
+struct level_search {
+	struct fe_imap *s;
+	struct bytes level, child; /* internal; CHILD is in the command's arena, and empty until one is found */
+};
+
+static bool find_listed_child(void *arg, struct bytes name, struct bytes location, struct bytes acl)
+{
+	struct level_search *l = arg;
+
+	(void)location;
+	if (names_is_below(name, l->level) &&
+	    access_allows(IMAP_LIST, ACCESS_FOUND, fe_imap_rights(l->s, name, acl), NULL))
+		l->child = arena_copy(&l->s->cmd.arena, name);
+	return l->child.n == 0;
+}
+
+/* RENAME of F, which is no mailbox. If LIST shows it as a level, the server that has everything below it decides. */
+static enum fe_step rename_level(struct fe_imap *s, struct found *f)
+{
+	struct level_search l = { .s = s, .level = f->internal };
+	const char *split;
+
+	locations_each_within(fe_imap_locations(s), locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena),
+	                      bytes_of(arena_printf(&s->cmd.arena, "%.*s.", BYTES_FMT(f->internal))), BYTES_NONE,
+	                      find_listed_child, &l);
+	if (l.child.n == 0 ||
+	    locations_find(fe_imap_locations(s), l.child, &s->cmd.arena, &f->place) != LOCATIONS_FOUND)
+		return fe_imap_reply(s, "NO", "[NONEXISTENT] no such mailbox");
+	split = is_split(s, f);
+	if (split != NULL)
+		return fe_moved_is_settling(s, l.child) ? FE_LATER : fe_imap_reply(s, "NO", split);
+	if (!stays(s, f->place.server))
+		return fe_imap_reply(s, "NO", "[CANNOT] a level that is no mailbox cannot be moved to another server");
+	return fe_imap_choose_for(s, l.child, f->place.server);
+}
+
 /* DELETE or RENAME. */
 enum fe_step fe_to_tree(struct fe_imap *s)
 {
@@ -461,6 +497,8 @@ enum fe_step fe_to_tree(struct fe_imap *s)
 		return step;
 	if (!s->cmd.has_synced) /* what is elsewhere has to be known */
 		return FE_SYNC;
+	if (!f.is_there && s->cmd.c.verb == IMAP_RENAME)
+		return rename_level(s, &f);
 	if (!f.is_there)
 		return fe_imap_reply(s, "NO", "[NONEXISTENT] no such mailbox");
 	if (!access_allows(s->cmd.c.verb, ACCESS_NAMED, rights_in(s, &f), NULL))

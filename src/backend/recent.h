@@ -1,8 +1,8 @@
-/* recent.h - which messages are \Recent (RFC 3501 section 2.3.2), kept in the master's memory only.
+/* recent.h - which messages are \Recent (RFC 3501 section 2.3.2).
  *
- * A message is recent for the first session that selects its mailbox read-write after it arrived. Kept is, per mailbox
- * that got mail or was selected in this process's life, the highest UID that a session has claimed; what was there
- * before is not recent, so that a failover does not make all mail recent again. Any thread. */
+ * A message is recent for the first session that selects its mailbox read-write after it arrived: that session claims
+ * it. The highest claimed UID of a mailbox is in the master's memory, and is stored in an attribute of the mailbox
+ * without anybody waiting for that. If a claim is lost, its messages are recent again, as the RFC prefers. */
 #ifndef ROOST_BACKEND_RECENT_H
 #define ROOST_BACKEND_RECENT_H
 
@@ -10,6 +10,9 @@
 #include <stdint.h>
 
 #include "map.h"
+#include "store_view.h"
+
+struct client;
 
 struct recent {
 	pthread_mutex_t lock; /* guards the map */
@@ -18,10 +21,12 @@ struct recent {
 
 void recent_init(struct recent *r);
 void recent_fini(struct recent *r);
-/* Messages are about to be added to MAILBOX, whose UIDNEXT is FIRST or more. */
-void recent_note(struct recent *r, uint64_t mailbox, uint32_t first);
-/* A session sees MAILBOX up to the UID LAST. Returns the highest UID that is not recent for it; if IS_CLAIMING, what
- * lies above is its own from now on and nobody else's. */
-uint32_t recent_claim(struct recent *r, uint64_t mailbox, uint32_t last, bool is_claiming);
+/* The highest UID of M that has been claimed. Any thread. */
+uint32_t recent_claimed(struct recent *r, struct store_view *v, const struct mailbox *m);
+/* C claims the messages of M up to the UID LAST. Returns what recent_claimed() was before. The claim is stored now if
+ * IS_SELECT, and otherwise at most once a minute. On C's loop. */
+uint32_t recent_claim(struct client *c, struct store_view *v, const struct mailbox *m, uint32_t last, bool is_select);
+/* C leaves MAILBOX: store the claims that are only in memory. On C's loop. */
+void recent_leave(struct client *c, mailbox_id_t mailbox);
 
 #endif

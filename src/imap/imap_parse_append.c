@@ -66,7 +66,7 @@ static bool take_part(struct imap_parser *p, struct cat_part *part)
 
 		if (!is_utf8 && !cursor_take_nocase(&p->c, BYTES_LIT("TEXT ")))
 			return imap_expected(&p->c, "TEXT or URL", p->why);
-		part->is_binary = cursor_take(&p->c, '~');
+		part->is_binary = cursor_take(&p->c, '~') && !is_utf8;
 		if (cursor_peek(&p->c) != '{')
 			return imap_expected(&p->c, "the text as a literal", p->why);
 		if (!imap_take_string(&p->c, p->a, &part->bytes, p->why))
@@ -103,6 +103,7 @@ static bool take_bytes(struct imap_parser *p, struct append_message *m)
 	m->is_binary = cursor_take(&p->c, '~'); /* literal8 (RFC 3516) */
 	if (cursor_peek(&p->c) != '{' || (is_utf8 && !m->is_binary))
 		return imap_expected(&p->c, "the message as a literal", p->why);
+	m->is_binary = m->is_binary && !is_utf8; /* UTF8 demands a literal8 for any message */
 	if (!imap_take_string(&p->c, p->a, &m->bytes, p->why))
 		return false;
 	return !is_utf8 || cursor_take(&p->c, ')') || imap_expected(&p->c, "')'", p->why);

@@ -9,6 +9,7 @@ layer_sources = files(
   'mime_fuzzy.c',
   'mime_header.c',
   'mime_html.c',
+  'mime_line_ends.c',
   'mime_params.c',
   'mime_parse.c',
   'mime_preview.c',

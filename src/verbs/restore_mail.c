@@ -176,7 +176,7 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 		buffer_add_u8(&r->command, ' ');
 		imap_datetime_write(&r->command, m->internaldate);
 		add_annotations(r, box->id, m->uid);
-		buffer_add_u8(&r->command, ' ');
+		buffer_add_str(&r->command, " ~"); /* the line ends of a literal8 are kept */
 		add_literal(&r->command, buffer_bytes(&body));
 		ok = ask(r, NULL, NULL, why);
 	}

@@ -2,7 +2,8 @@
  * and REPLACE (RFC 8508).
  *
  * The messages are copied, then their structures are made, on the pool if they are large. One that is appended is an
- * entry with its delivery; several, or what takes another's place, take effect together (intent_place). */
+ * entry with its delivery; several, or what takes another's place, take effect together (intent_place). Bare LFs become
+ * CR LF, except in a message that is sent as a literal8: that is also how stored mail is copied unchanged. */
 #include <string.h>
 
 #include "annotation.h"
@@ -15,6 +16,7 @@
 #include "learner.h"
 #include "limit.h"
 #include "imap_flags.h"
+#include "mime_line_ends.h"
 #include "move_gate.h"
 #include "operation.h"
 #include "policy.h"
@@ -26,6 +28,7 @@
 struct appending {
 	struct submission *sub;
 	struct place_message *messages; /* in the submission's arena, as all they point to; the bodies in its buffer */
+	bool *is_binary;                /* of each message; in the same arena */
 	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
@@ -196,14 +199,42 @@ static bool has_parts(struct command *cmd, const struct place_message *m)
 	return has;
 }
 
+/* Count N bytes more of messages. False: the tagged answer is set. */
+static bool take_room(struct session *s, struct command *cmd, struct appending *ap, size_t n)
+{
+	struct backend *b = s->client.backend;
+
+	if (conn_charge(s->client.conn, &ap->sub->share, ap->sub->share.bytes + n))
+		return true;
+	atomic_fetch_add(&b->counters.limits_hit, 1);
+	(void)answer_no(cmd, "LIMIT", ap->sub->share.refusal);
+	return false;
+}
+
+static bool too_big(struct session *s, struct command *cmd)
+{
+	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	(void)answer_no(cmd, "TOOBIG", "the message would be larger than a message may be");
+	return false;
+}
+
 static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 {
 	struct appending *ap = cmd->state;
+	size_t total = 0;
 
 	for (size_t i = 0; i < ap->count; i++) {
+		total += ap->messages[i].body.n;
+		if (ap->messages[i].body.n > s->client.backend->limits->max_message ||
+		    total > s->client.backend->limits->frame.messages) {
+			(void)too_big(s, cmd); /* with the CRs that were added */
+			return CMD_DONE;
+		}
 		if (!has_parts(cmd, &ap->messages[i]))
 			return answer_bad(cmd, "a message has not the part that an annotation is of");
 	}
+	if (total > ap->sub->body.n && !take_room(s, cmd, ap, total))
+		return CMD_DONE;
 	return submit(s, cmd, ap);
 }
 
@@ -211,10 +242,13 @@ static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 struct parse_job {
 	struct submission *sub;
 	struct place_message *next, *end;
+	const bool *is_binary; /* of NEXT */
 };
 
-static void parse_message(struct submission *sub, struct place_message *m)
+static void parse_message(struct submission *sub, struct place_message *m, bool is_binary)
 {
+	if (!is_binary)
+		m->body = mime_with_crlf(m->body, &sub->shard->backend->mime_limits, &sub->arena);
 	m->structure = email_structure(sub->shard->backend, m->body, &sub->arena);
 }
 
@@ -225,7 +259,7 @@ static void parse_some(void *arg)
 	struct parse_job *job = arg;
 
 	do
-		parse_message(job->sub, job->next++);
+		parse_message(job->sub, job->next++, *job->is_binary++);
 	while (job->next < job->end && clock_mono_ns() < until);
 }
 
@@ -279,7 +313,7 @@ static enum cmd_step parse_when_due(struct session *s, struct command *cmd)
 		return CMD_WANT_COMMIT;
 	}
 	job = arena_alloc(&ap->sub->arena, sizeof(*job));
-	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count };
+	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count, ap->is_binary };
 	ap->sub = NULL;
 	client_work(&s->client, parse_some, parsed_some, job);
 	return CMD_WANT_COMMIT;
@@ -292,7 +326,7 @@ static enum cmd_step parse_messages(struct session *s, struct command *cmd, stru
 
 	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
 		for (size_t i = 0; i < ap->count; i++)
-			parse_message(ap->sub, &ap->messages[i]);
+			parse_message(ap->sub, &ap->messages[i], ap->is_binary[i]);
 		return check_and_submit(s, cmd);
 	}
 	if (!s->identity.is_admin && (s->identity.is_proxy || !auth_is_admin(b->cfg, bytes_of(s->identity.authcid))))
@@ -302,7 +336,7 @@ static enum cmd_step parse_messages(struct session *s, struct command *cmd, stru
 	return parse_when_due(s, cmd);
 }
 
-static bool is_binary(const struct append_message *m)
+static bool has_literal8(const struct append_message *m)
 {
 	bool is = m->is_binary;
 
@@ -312,7 +346,7 @@ static bool is_binary(const struct append_message *m)
 }
 
 /* Whether message M, OCTETS when it is put together, can be kept. False: the tagged answer is set. */
-static bool check_bytes(struct command *cmd, const struct append_message *m, struct bytes bytes)
+static bool check_bytes(struct session *s, struct command *cmd, const struct append_message *m, struct bytes bytes)
 {
 	if (bytes.n == 0) {
 		(void)answer_no(cmd, "CANNOT", "a message of no octets");
@@ -320,7 +354,7 @@ static bool check_bytes(struct command *cmd, const struct append_message *m, str
 	}
 	if (bytes_find(bytes, '\0') == bytes.n)
 		return true;
-	if (is_binary(m))
+	if (has_literal8(m) || (s->features & IMAP_F_UTF8) != 0)
 		(void)answer_no(cmd, "UNKNOWN-CTE", "NUL octets are not kept: encode the part");
 	else
 		(void)answer_no(cmd, "CANNOT", "the message holds NUL octets");
@@ -363,25 +397,6 @@ static bool find_target(struct session *s, struct command *cmd, struct bytes *in
 	is_found = session_mailbox(s, cmd, v, *internal_r, ACCESS_TARGET, m_r, rights_r);
 	store_view_close(&v);
 	return is_found;
-}
-
-/* Count N bytes more of messages. False: the tagged answer is set. */
-static bool take_room(struct session *s, struct command *cmd, struct appending *ap, size_t n)
-{
-	struct backend *b = s->client.backend;
-
-	if (conn_charge(s->client.conn, &ap->sub->share, ap->sub->share.bytes + n))
-		return true;
-	atomic_fetch_add(&b->counters.limits_hit, 1);
-	(void)answer_no(cmd, "LIMIT", ap->sub->share.refusal);
-	return false;
-}
-
-static bool too_big(struct session *s, struct command *cmd)
-{
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
-	(void)answer_no(cmd, "TOOBIG", "the message would be larger than a message may be");
-	return false;
 }
 
 /* Append what the URL TEXT names, at most LIMIT bytes (RFC 4469 section 3). False: the tagged answer is set. */
@@ -450,7 +465,7 @@ static bool add_bytes(struct session *s, struct command *cmd, struct appending *
 		else if (!add_url(s, cmd, ap, part->bytes, room))
 			return false;
 	}
-	return check_bytes(cmd, m, bytes_from(buffer_bytes(&ap->sub->body), start));
+	return check_bytes(s, cmd, m, bytes_from(buffer_bytes(&ap->sub->body), start));
 }
 
 /* Copy the messages out of the connection's input, all into one buffer. False: the tagged answer is set. */
@@ -461,6 +476,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 	size_t most = s->client.backend->limits->frame.messages, at = 0;
 
 	ap->messages = arena_array(&sub->arena, ap->count, sizeof(*ap->messages));
+	ap->is_binary = arena_array(&sub->arena, ap->count, sizeof(*ap->is_binary));
 	for (size_t i = 0; i < ap->count; i++) {
 		const struct append_message *from = &cmd->c.messages[i];
 		struct place_message *to = &ap->messages[i];
@@ -470,6 +486,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 		if (!add_bytes(s, cmd, ap, from, most - sub->body.n))
 			return false;
 		to->body.n = sub->body.n - start;
+		ap->is_binary[i] = has_literal8(from);
 		set_flags(to, from, rights, &sub->arena);
 		if (from->annotation_count > 0 &&
 		    !annotation_changes(s, cmd, rights, from->annotations, from->annotation_count, &sub->arena,
@@ -548,6 +565,5 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	ap->sub->intent.place.reader = arena_copy(&ap->sub->arena, session_reader(s, internal));
 	if (ap->replaced != 0)
 		set_replaced(ap, s->selected->id, m.id);
-	recent_note(&b->recent, m.id, m.uidnext);
 	return parse_messages(s, cmd, ap);
 }

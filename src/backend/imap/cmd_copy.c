@@ -116,7 +116,6 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	in->target_reader = arena_copy(&sub->arena, session_reader(s, internal));
 	in->leaves_shared = (rights & ACL_ANNOTATE) == 0;
 	in->uids = selected_ranges(s->selected, index, count, &sub->arena, &in->uid_count);
-	recent_note(&s->client.backend->recent, m.id, m.uidnext);
 	client_submit(&s->client, sub, copied);
 	return CMD_WANT_COMMIT;
 }

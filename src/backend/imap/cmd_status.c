@@ -7,11 +7,13 @@
 
 static uint32_t count_recent(struct session *s, struct store_view *v, const struct mailbox *m)
 {
-	uint32_t above = recent_claim(&s->client.backend->recent, m->id, m->uidnext - 1, false);
+	uint32_t above = recent_claimed(&s->client.backend->recent, v, m);
 	struct view_messages it;
 	struct message msg;
 	uint32_t n = 0;
 
+	if (above == 0)
+		return m->exists;
 	store_view_messages(v, m->id, above + 1, &it);
 	while (view_messages_next(&it, &msg))
 		n++;

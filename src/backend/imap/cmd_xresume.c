@@ -248,7 +248,8 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 		(void)answer_no(cmd, "UNAVAILABLE", "the newest changes of the mailbox were lost");
 		return NULL;
 	}
-	if (selected_open(s, v, &m, rights, (t->how & 1) != 0, &selected, &first_unseen, &why) != STORE_OK) {
+	/* Read-only at first: messages that the client has not seen yet must not be claimed as recent here. */
+	if (selected_open(s, v, &m, rights, true, &selected, &first_unseen, &why) != STORE_OK) {
 		(void)answer_fault(s, cmd, &why);
 		return NULL;
 	}
@@ -258,6 +259,10 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 		return NULL;
 	}
 	restore_rest(selected, t, saved);
+	selected->is_examine = (t->how & 1) != 0;
+	(void)selected_take_rights(selected, rights);
+	if (!selected->is_readonly && (s->features & IMAP_F_REV2) == 0)
+		(void)recent_claim(&s->client, v, &m, selected->last_uid, false);
 	return selected;
 }
 

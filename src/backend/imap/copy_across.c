@@ -288,7 +288,6 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 		                                           : "too many messages at once, try later");
 		step = abandon_crossing(s, cmd);
 	} else {
-		recent_note(&s->client.backend->recent, m.id, m.uidnext);
 		client_work(&s->client, read_batch, batch_read, b);
 		return CMD_WANT_COMMIT;
 	}

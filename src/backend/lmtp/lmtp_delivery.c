@@ -13,6 +13,7 @@
 #include "lmtp_quota.h"
 #include "lmtp_trace.h"
 #include "log.h"
+#include "mime_line_ends.h"
 #include "pool.h"
 #include "role.h"
 #include "trace_header.h"
@@ -220,6 +221,8 @@ static void parse_delivery(void *arg)
 	struct submission *sub = ((struct unparsed_delivery *)arg)->sub;
 	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
 
+	sub->intent.append.body = mime_with_crlf(sub->intent.append.body, &sub->shard->backend->mime_limits,
+	                                         &sub->arena);
 	sub->intent.append.structure = email_structure(sub->shard->backend, sub->intent.append.body, &sub->arena);
 	crash_leave(outer);
 }
@@ -288,7 +291,6 @@ static void deliver(struct lmtp_session *s)
 		in->targets[i].owner = owner_of_target(b, r->mailbox, &sub->arena);
 		in->targets[i].internaldate = now;
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
-		recent_note(&b->recent, r->id, r->uidnext);
 	}
 	atomic_fetch_add(&b->counters.lmtp_bytes, in->body.n);
 	s->filtered = filtered_recipients(s, &sub->arena);

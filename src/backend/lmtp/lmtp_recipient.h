@@ -11,7 +11,6 @@ struct lmtp_recipient {
 	struct bytes filtering_user; /* there, too; empty: no script runs for him */
 	struct bytes folder;         /* there, too: the address's folder on another server; empty: none */
 	mailbox_id_t id;
-	uint32_t uidnext;
 	bool ignores_quota;
 	bool may_be_again; /* under an id: the message may be there already, and is then answered so, whatever else came
 	                    */

@@ -47,7 +47,7 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 }
 
 enum store_result lmtp_route(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
-                             struct bytes *name_r, mailbox_id_t *id_r, uint32_t *uidnext_r, struct fault *why)
+                             struct bytes *name_r, mailbox_id_t *id_r, struct fault *why)
 {
 	struct buffer internal = { 0 };
 	struct mailbox m;
@@ -58,7 +58,6 @@ enum store_result lmtp_route(struct backend *b, struct store_view *v, struct byt
 	if (result == STORE_OK) {
 		*name_r = arena_copy(a, buffer_bytes(&internal));
 		*id_r = m.id;
-		*uidnext_r = m.uidnext;
 	}
 	buffer_fini(&internal);
 	return result;

@@ -1,9 +1,15 @@
-/* maildrop.c - twelve bytes for each message; the messages themselves stay in the store. */
+/* maildrop.c - sixteen bytes for each message; the messages themselves stay in the store. */
 #include "maildrop.h"
 
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "mime_line_ends.h"
+
+/* The limits of counting bare LFs, which reads messages on the session's loop. */
+#define MEASURED_MESSAGES_MAX 1000
+#define MEASURED_BYTES_MAX (16u << 20)
+#define SMALL_MESSAGE (64u << 10)
 
 enum store_result pop3_drop_open(struct store_view *v, const struct mailbox *m, size_t limit, struct pop3_drop *drop_r,
                                  struct fault *why)
@@ -51,6 +57,51 @@ void pop3_drop_fini(struct pop3_drop *drop)
 	*drop = (struct pop3_drop){ 0 };
 }
 
+static bool has_bare_lf_in_header(struct store_view *v, lsn_t body)
+{
+	struct bytes structure, header;
+	struct fault why;
+	int64_t sent;
+
+	return store_view_structure(v, body, &structure, &why) == STORE_OK &&
+	       mime_blob_header(structure, &header, &sent) && mime_count_bare_lf(header) > 0;
+}
+
+/* Read ITEM if it has at most ALWAYS bytes, or at most LIMIT bytes and a bare LF in its header. Returns the bytes read.
+ */
+static size_t measure_item(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item, size_t always,
+                           size_t limit)
+{
+	struct buffer body = { 0 };
+	struct message msg;
+	struct fault why;
+
+	if (item->is_measured || item->size > limit ||
+	    store_view_message(v, drop->mailbox, item->uid, &msg, &why) != STORE_OK ||
+	    (item->size > always && !has_bare_lf_in_header(v, msg.body)))
+		return 0;
+	item->is_measured = store_view_body(v, msg.body, 0, SIZE_MAX, &body, &why) == STORE_OK;
+	item->added = (uint32_t)mime_count_bare_lf(buffer_bytes(&body));
+	drop->added += item->added;
+	drop->deleted_bytes += item->is_deleted ? item->added : 0;
+	buffer_fini(&body);
+	return item->size;
+}
+
+void pop3_item_measure(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item)
+{
+	(void)measure_item(v, drop, item, SMALL_MESSAGE, MEASURED_BYTES_MAX);
+}
+
+void pop3_drop_measure(struct store_view *v, struct pop3_drop *drop)
+{
+	size_t left = MEASURED_BYTES_MAX;
+
+	for (size_t i = 1; !drop->is_measured && i <= drop->count && i <= MEASURED_MESSAGES_MAX; i++)
+		left -= measure_item(v, drop, &drop->items[drop->count - i], 0, left);
+	drop->is_measured = true;
+}
+
 struct pop3_item *pop3_drop_item(const struct pop3_drop *drop, uint32_t number)
 {
 	struct pop3_item *item = number >= 1 && number <= drop->count ? &drop->items[number - 1] : NULL;
@@ -62,7 +113,7 @@ void pop3_drop_delete(struct pop3_drop *drop, struct pop3_item *item)
 {
 	item->is_deleted = true;
 	drop->deleted++;
-	drop->deleted_bytes += item->size;
+	drop->deleted_bytes += (uint64_t)item->size + item->added;
 }
 
 void pop3_drop_reset(struct pop3_drop *drop)

@@ -7,6 +7,8 @@
 
 struct pop3_item {
 	uint32_t uid, size;
+	uint32_t added; /* CRs that RETR adds to SIZE bytes, if IS_MEASURED */
+	bool is_measured;
 	bool is_deleted; /* marked by DELE */
 };
 
@@ -18,8 +20,10 @@ struct pop3_drop {
 	size_t count;
 	size_t deleted; /* how many are marked */
 	uint64_t deleted_bytes;
-	uint64_t bytes;  /* of all */
-	modseq_t modseq; /* of the mailbox when its messages were numbered */
+	uint64_t bytes;   /* of all */
+	uint64_t added;   /* to BYTES by all items */
+	bool is_measured; /* by pop3_drop_measure() */
+	modseq_t modseq;  /* of the mailbox when its messages were numbered */
 };
 
 /* Take in the messages of M, the newest LIMIT of them. FAILED with WHY, *DROP_R empty. */
@@ -33,6 +37,12 @@ enum store_result pop3_drop_reopen(struct store_view *v, const struct mailbox *m
 void pop3_drop_fini(struct pop3_drop *drop);
 /* What pop3_drop_reopen() needs. */
 struct pop3_ticket pop3_drop_ticket(const struct pop3_drop *drop);
+
+/* Stored mail may have bare LFs, which RETR sends as CR LF. Count them in ITEM if it is small, or if its header has
+ * one. What cannot be read keeps its stored size. */
+void pop3_item_measure(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item);
+/* The same, once and at a bounded cost, for those of the newest messages whose header has a bare LF. */
+void pop3_drop_measure(struct store_view *v, struct pop3_drop *drop);
 
 /* Message NUMBER; NULL: there is none, or it is marked. */
 struct pop3_item *pop3_drop_item(const struct pop3_drop *drop, uint32_t number);

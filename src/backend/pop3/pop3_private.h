@@ -22,6 +22,7 @@ struct pop3_sending {
 	uint32_t uid;
 	lsn_t body;
 	uint64_t off, size;
+	uint32_t added; /* as in struct pop3_item */
 	bool has_begun; /* its +OK is out */
 	lsn_t tried;    /* the body that was given to be repaired */
 	struct pop3_message message;

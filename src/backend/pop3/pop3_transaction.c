@@ -7,6 +7,7 @@
 
 #include "acl.h"
 #include "log.h"
+#include "mime_line_ends.h"
 #include "names.h"
 #include "pop3_private.h"
 #include "uidl.h"
@@ -42,7 +43,7 @@ static void add_row(const struct pop3_session *s, struct store_view *v, struct b
 	if (verb == POP3_UIDL)
 		uidl_write(v, &s->drop, item->uid, to);
 	else
-		buffer_add_u64(to, item->size);
+		buffer_add_u64(to, (uint64_t)item->size + item->added);
 	buffer_add_str(to, "\r\n");
 }
 
@@ -62,6 +63,8 @@ static void send_rows(struct pop3_session *s)
 		end_sending(s);
 		return;
 	}
+	if (f->verb == POP3_LIST)
+		pop3_drop_measure(v, &s->drop);
 	for (size_t n = 0; f->at < s->drop.count && n < ROWS; f->at++) {
 		if (s->drop.items[f->at].is_deleted)
 			continue;
@@ -136,7 +139,10 @@ static void send_piece(struct pop3_session *s)
 		bool is_over = pop3_message_add(&f->message, buffer_bytes(&piece), &out);
 
 		if (!f->has_begun)
-			line_session_replyf(&s->auth.line, "+OK %llu octets", (unsigned long long)f->size);
+			line_session_replyf(&s->auth.line, "+OK %llu octets",
+			                    (unsigned long long)f->size +
+			                            (piece.n == f->size ? mime_count_bare_lf(buffer_bytes(&piece))
+			                                                : f->added));
 		f->has_begun = true;
 		f->off += piece.n;
 		is_over = is_over || f->off >= f->size;
@@ -174,6 +180,8 @@ static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 	} else if (pop3_drop_item(&s->drop, cmd->number) == NULL) {
 		no_such_message(s);
 	} else if ((v = view_for_rows(s)) != NULL) {
+		if (cmd->verb == POP3_LIST)
+			pop3_item_measure(v, &s->drop, &s->drop.items[cmd->number - 1]);
 		buffer_add_str(&row, "+OK ");
 		add_row(s, v, &row, cmd->verb, cmd->number - 1);
 		store_view_close(&v);
@@ -185,7 +193,7 @@ static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 /* RETR and TOP. */
 static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 {
-	const struct pop3_item *item = pop3_drop_item(&s->drop, cmd->number);
+	struct pop3_item *item = pop3_drop_item(&s->drop, cmd->number);
 	struct fault why;
 	struct store_view *v;
 	struct message msg;
@@ -198,8 +206,10 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 	v = backend_view(s->client.backend, &why);
 	if (v != NULL)
 		result = store_view_message(v, s->drop.mailbox, item->uid, &msg, &why);
+	if (result == STORE_OK && cmd->verb == POP3_RETR && msg.size > PIECE) /* else the first piece is all of it */
+		pop3_item_measure(v, &s->drop, item);
 	store_view_close(&v);
-	s->sending = (struct pop3_sending){ .verb = cmd->verb, .uid = item->uid };
+	s->sending = (struct pop3_sending){ .verb = cmd->verb, .uid = item->uid, .added = item->added };
 	pop3_enter(s, POP3_SENDING);
 	if (result == STORE_NO_MAILBOX) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
@@ -316,14 +326,24 @@ static void cmd_quit(struct pop3_session *s)
 	client_submit(&s->client, sub, updated);
 }
 
+static void cmd_stat(struct pop3_session *s)
+{
+	struct pop3_drop *d = &s->drop;
+	struct fault why;
+	struct store_view *v = d->is_measured ? NULL : backend_view(s->client.backend, &why);
+
+	if (v != NULL)
+		pop3_drop_measure(v, d);
+	store_view_close(&v);
+	line_session_replyf(&s->auth.line, "+OK %zu %llu", d->count - d->deleted,
+	                    (unsigned long long)(d->bytes + d->added - d->deleted_bytes));
+}
+
 void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd)
 {
-	const struct pop3_drop *d = &s->drop;
-
 	switch (cmd->verb) {
 	case POP3_STAT:
-		line_session_replyf(&s->auth.line, "+OK %zu %llu", d->count - d->deleted,
-		                    (unsigned long long)(d->bytes - d->deleted_bytes));
+		cmd_stat(s);
 		break;
 	case POP3_LIST:
 	case POP3_UIDL:

@@ -41,7 +41,7 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 	struct fault why;
 
 	if (store_view_mailbox(f->view, internal, &m, &why) == STORE_OK) {
-		*m_r = (struct filter_mailbox){ .id = m.id, .uidnext = m.uidnext };
+		*m_r = (struct filter_mailbox){ .id = m.id };
 		*acl_r = m.acl;
 	} else if ((a = note_absent(f, internal)) != NULL && a->state == ABSENT_ELSEWHERE) {
 		*m_r = (struct filter_mailbox){ .id = 0 };

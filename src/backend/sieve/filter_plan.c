@@ -34,7 +34,6 @@ static struct append_target *add_filing(struct filter *f, const struct sieve_act
 		t->reader = f->names.user;
 	if (f->decision.filing_count == 1)
 		f->header = arena_copy(&f->arena, action->header);
-	recent_note(&f->backend->recent, m->id, m->uidnext);
 	return t;
 }
 

@@ -7,7 +7,6 @@
 struct filter_mailbox {
 	struct bytes name; /* internal; in the run's scratch arena */
 	mailbox_id_t id;   /* 0: it is another server's */
-	uint32_t uidnext;
 	acl_rights_t rights;
 };
 

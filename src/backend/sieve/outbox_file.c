@@ -88,7 +88,6 @@ static enum attempt admit_filing(struct backend *b, const struct bytes *words, c
 	}
 	outbox_file_flags(t, words[XFILE_FLAGS], rights, a);
 	t->reader = names_is_owner(&names, m->name, user) ? BYTES_NONE : user;
-	recent_note(&b->recent, m->id, m->uidnext);
 	return ATTEMPT_DONE;
 }
 

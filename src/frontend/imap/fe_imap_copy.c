@@ -166,6 +166,8 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		buffer_addf(out, " (%.*s) %.*s ", BYTES_FMT(buffer_bytes(&j->flags)),
 		            BYTES_FMT(buffer_bytes(&j->date)));
 		buffer_add(out, buffer_bytes(&j->annotated));
+		if (s->cmd.link->can_resume) /* a Roost backend keeps the line ends of a literal8 */
+			buffer_add_u8(out, '~');
 		imap_write_literal_head(out, j->message.n, true);
 		buffer_add(out, buffer_bytes(&j->message));
 		break;

@@ -1,4 +1,5 @@
 /* salvage_compare.c - what the suffix came to: each thing at its end against the common point. */
+#include "recent_record.h"
 #include "salvage_private.h"
 
 #include <stdlib.h>
@@ -130,6 +131,8 @@ static void compare_value(struct salvage *s, const struct value *v)
 		return;
 	/* A sender must not be told that what was lost is here. */
 	if ((v->box != NULL && names_is_standby(v->box->name)) || bytes_starts(v->of.user, BYTES_LIT(IMPORT_USER)))
+		return;
+	if (bytes_equal_str(v->of.user, RECENT_USER)) /* the messages are merely recent again */
 		return;
 	if (v->is_set == v->was_set && bytes_equal(v->is, v->was))
 		return;

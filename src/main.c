@@ -97,7 +97,7 @@ static const struct verb {
 	  "take a partition from a stopped member" },
 	{ "export", NULL, NULL, verb_export, "USER --maildir DIR | --mbox DIR", "write a user's mail to files" },
 	{ "import", NULL, NULL, verb_import, "imap[s]://HOST USER... [OPTION...]",
-	  "copy users from another IMAP server" },
+	  "copy users from IMAP, Maildir or mbox" },
 	{ "rebalance", NULL, NULL, verb_rebalance, "[--at-once N]", "move users until all servers have as much" },
 	{ "trace", NULL, NULL, verb_trace, "MESSAGE-ID | --mailbox NAME",
 	  "what has happened to a message or a mailbox" },

@@ -8,6 +8,8 @@
 
 #include "alloc.h"
 
+#define GUNZIP_PIECE (64u << 10)
+
 struct inflater {
 	z_stream z;
 	bool is_over; /* the stream said that it ends */
@@ -84,4 +86,21 @@ enum inflate_result inflater_step(struct inflater *i, struct bytes *in, uint8_t 
 	}
 	/* RFC 4978 knows no second stream behind the first. */
 	return in->n > 0 ? bad(i, "octets behind its end", why) : INFLATE_MORE;
+}
+
+bool inflater_gunzip(struct bytes in, size_t limit, struct buffer *to)
+{
+	z_stream z = { .zalloc = take, .zfree = give, .next_in = (Bytef *)(uintptr_t)in.p, .avail_in = (uInt)in.n };
+	int rc = in.n > UINT_MAX ? Z_DATA_ERROR : inflateInit2(&z, 16 + MAX_WBITS);
+
+	while (rc == Z_OK && to->n <= limit) {
+		z.next_out = buffer_reserve(to, GUNZIP_PIECE);
+		z.avail_out = GUNZIP_PIECE;
+		rc = inflate(&z, Z_NO_FLUSH);
+		to->n += GUNZIP_PIECE - z.avail_out;
+		if (rc == Z_STREAM_END && z.avail_in > 0) /* another member follows */
+			rc = inflateReset(&z);
+	}
+	(void)inflateEnd(&z);
+	return rc == Z_STREAM_END || rc == Z_OK;
 }

@@ -7,7 +7,7 @@
 #ifndef ROOST_NET_INFLATER_H
 #define ROOST_NET_INFLATER_H
 
-#include "bytes.h"
+#include "buffer.h"
 #include "fault.h"
 
 #define INFLATER_MEMORY_MAX (42 * 1024)
@@ -33,5 +33,9 @@ void inflater_free(struct inflater **i);
  * why   set on INFLATE_BAD: FAULT_CLIENT, "the peer's DEFLATE stream: ..." */
 enum inflate_result inflater_step(struct inflater *i, struct bytes *in, uint8_t *to, size_t room, size_t *n_r,
                                   struct fault *why);
+
+/* Append the content of the gzip file IN (RFC 1952) to TO, and stop once TO is longer than LIMIT. False: IN is damaged.
+ */
+bool inflater_gunzip(struct bytes in, size_t limit, struct buffer *to);
 
 #endif

@@ -95,17 +95,21 @@ void export_begin(struct export_files *x)
 
 void export_end(struct export_files *x)
 {
-	int fd = export_is_ok(x) ? file_open(x->dir, O_RDONLY | O_DIRECTORY, 0, &x->why) : -1;
+	int fd;
 
+	if (x->long_names.n > 0)
+		write_exported(x, path_below(x, x->dir, EXPORT_NAMES_FILE), buffer_bytes(&x->long_names));
+	fd = export_is_ok(x) ? file_open(x->dir, O_RDONLY | O_DIRECTORY, 0, &x->why) : -1;
 	if (fd >= 0) {
 		check_written(x, syncfs(fd) == 0 && unlinkat(fd, "INCOMPLETE", 0) == 0 && fsync(fd) == 0, x->dir);
 		file_close(&fd);
 	}
 	arena_fini(&x->folder.arena);
 	buffer_fini(&x->held);
+	buffer_fini(&x->long_names);
 }
 
-const char *export_file_name(struct arena *a, struct bytes name, char separator)
+const char *export_file_name(struct export_files *x, struct arena *a, struct bytes name, char separator)
 {
 	const bool is_reserved = bytes_equal_nocase_str(name, "INBOX") || bytes_starts(name, BYTES_LIT("~"));
 	uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -123,10 +127,13 @@ const char *export_file_name(struct arena *a, struct bytes name, char separator)
 			buffer_add_u8(&b, c);
 	}
 	if (b.n > EXPORT_NAME_MAX) {
+		const char *full = arena_str(a, buffer_bytes(&b));
+
 		b.n = EXPORT_NAME_MAX - 2 * EXPORT_HASH_BYTES;
 		(void)SHA256(name.p, name.n, hash);
 		for (size_t i = 0; i < EXPORT_HASH_BYTES; i++)
 			buffer_addf(&b, "%02x", hash[i]);
+		buffer_addf(&x->long_names, "%.*s\t%s\n", BYTES_FMT(buffer_bytes(&b)), full);
 		(void)printf("shortened: %.*s is %.*s\n", BYTES_FMT(name), BYTES_FMT(buffer_bytes(&b)));
 	}
 	result = arena_str(a, buffer_bytes(&b));
@@ -165,12 +172,14 @@ void export_folder_end(struct export_files *x)
 	if (!x->is_mbox)
 		close_exported(x, &x->out, f->path);
 	close_exported(x, &f->file, f->path);
+	close_exported(x, &f->more_keywords, f->path);
 	for (size_t i = 0; i < f->keyword_count; i++)
 		buffer_addf(&lines, "%zu %.*s\n", i, BYTES_FMT(f->keywords[i]));
 	if (lines.n > 0)
 		write_exported(x, path_below(x, f->path, "dovecot-keywords"), buffer_bytes(&lines));
 	if (f->short_of_keywords > 0)
-		(void)printf("left out: %" PRIu64 " uses of keywords in %s, as a Maildir has room for %d keywords\n",
+		(void)printf("only for roost import: %" PRIu64
+		             " uses of keywords in %s, as a Maildir has room for %d keywords\n",
 		             f->short_of_keywords, f->path, MAILDIR_KEYWORDS);
 	buffer_fini(&lines);
 }
@@ -183,7 +192,8 @@ static void add_flag_letter(struct buffer *to, const struct export_message *m, c
 		buffer_add_u8(to, (uint8_t)letter);
 }
 
-static void add_keyword_letters(struct buffer *to, struct export_folder *f, struct bytes flags)
+/* Keywords that get no letter are appended to MORE. */
+static void add_keyword_letters(struct buffer *to, struct export_folder *f, struct bytes flags, struct buffer *more)
 {
 	bool has[MAILDIR_KEYWORDS] = { false };
 	struct bytes word;
@@ -197,6 +207,7 @@ static void add_keyword_letters(struct buffer *to, struct export_folder *f, stru
 			i++;
 		if (i == MAILDIR_KEYWORDS) {
 			f->short_of_keywords++;
+			buffer_addf(more, " %.*s", BYTES_FMT(word));
 			continue;
 		}
 		if (i == f->keyword_count)
@@ -209,26 +220,41 @@ static void add_keyword_letters(struct buffer *to, struct export_folder *f, stru
 	}
 }
 
+static void put_more_keywords(struct export_files *x, struct bytes line)
+{
+	struct export_folder *f = &x->folder;
+
+	if (f->more_keywords == NULL)
+		f->more_keywords = create_exported(x, path_below(x, f->path, EXPORT_KEYWORDS_FILE));
+	put_exported(x, f->more_keywords, line, f->path);
+	put_exported(x, f->more_keywords, BYTES_LIT("\n"), f->path);
+}
+
 static void begin_maildir_message(struct export_files *x, const struct export_message *m, struct buffer *uidlist)
 {
-	struct buffer path = { 0 };
-	size_t start;
+	struct buffer path = { 0 }, more = { 0 };
+	size_t start, name_size;
 
 	buffer_addf(&path, "%s/cur/", x->folder.path);
 	start = path.n;
 	buffer_addf(&path, "%" PRId64 ".V%" PRIu64 "Q%" PRIu64 ".roost", m->date < 0 ? 0 : m->date,
 	            x->folder.uidvalidity, x->messages);
 	buffer_addf(uidlist, "%" PRIu64 " :%.*s\n", m->uid, BYTES_FMT(bytes_from(buffer_bytes(&path), start)));
+	buffer_add(&more, bytes_from(buffer_bytes(&path), start));
+	name_size = more.n;
 	buffer_add_str(&path, ":2,");
 	add_flag_letter(&path, m, "\\Draft", 'D');
 	add_flag_letter(&path, m, "\\Flagged", 'F');
 	add_flag_letter(&path, m, "\\Answered", 'R');
 	add_flag_letter(&path, m, "\\Seen", 'S');
 	add_flag_letter(&path, m, "\\Deleted", 'T');
-	add_keyword_letters(&path, &x->folder, m->flags);
+	add_keyword_letters(&path, &x->folder, m->flags, &more);
+	if (more.n > name_size)
+		put_more_keywords(x, buffer_bytes(&more));
 	buffer_add_u8(&path, '\0');
 	x->out = create_exported(x, (const char *)path.p);
 	buffer_fini(&path);
+	buffer_fini(&more);
 }
 
 static void add_keyword_words(struct buffer *to, struct bytes flags)
@@ -250,7 +276,7 @@ static void begin_mbox_message(struct export_files *x, const struct export_messa
 
 	(void)gmtime_r(&seconds, &tm);
 	(void)strftime(date, sizeof(date), "%a %b %e %H:%M:%S %Y", &tm);
-	buffer_addf(head, "From MAILER-DAEMON %s\n", date);
+	buffer_addf(head, "From " EXPORT_SENDER " %s\n", date);
 	if (x->folder.count == 0) {
 		buffer_addf(head, "X-IMAPbase: %" PRIu64 " %010" PRIu64, x->folder.uidvalidity, x->folder.uidnext - 1);
 		add_keyword_words(head, m->folder_flags);
@@ -265,6 +291,7 @@ static void begin_mbox_message(struct export_files *x, const struct export_messa
 	buffer_add_str(head, "\nX-Keywords:");
 	add_keyword_words(head, m->flags);
 	x->out = x->folder.file;
+	x->start = x->out != NULL ? ftello(x->out) : 0;
 }
 
 void export_message_begin(struct export_files *x, const struct export_message *m)
@@ -282,7 +309,7 @@ void export_message_begin(struct export_files *x, const struct export_message *m
 }
 
 /* Readers of an mbox believe these fields, so a sender's must not stand beside ours. */
-static bool is_mbox_field(struct bytes line)
+bool export_is_mbox_field(struct bytes line)
 {
 	struct bytes fields = BYTES_LIT("Status: X-Status: X-Keywords: X-UID: X-IMAP: X-IMAPbase: Content-Length:"),
 		     field;
@@ -311,8 +338,20 @@ static size_t convert_some(struct export_files *x, struct bytes rest)
 		put_text(x, BYTES_LIT("\n"));
 		return end;
 	}
-	if (x->is_mbox && x->line == EXPORT_LINE_START && x->is_in_header && is_mbox_field(rest))
-		put_text(x, BYTES_LIT("X-Original-"));
+	/* A field that has the prefix already gets another, so that the import can always remove one. */
+	if (x->is_mbox && x->is_in_header && (x->line == EXPORT_LINE_START || x->line == EXPORT_LINE_PREFIXES)) {
+		const struct bytes prefix = BYTES_LIT(EXPORT_FIELD_PREFIX);
+
+		if (bytes_starts(rest, prefix)) {
+			x->line = EXPORT_LINE_PREFIXES;
+			put_text(x, prefix);
+			return prefix.n;
+		}
+		if (export_is_mbox_field(rest))
+			put_text(x, prefix);
+		if (x->line == EXPORT_LINE_PREFIXES)
+			x->line = EXPORT_LINE_REST;
+	}
 	if (x->is_mbox && x->line != EXPORT_LINE_REST && bytes_starts(rest, BYTES_LIT("From ")))
 		put_text(x, BYTES_LIT(">"));
 	x->line = x->line != EXPORT_LINE_REST && rest.p[0] == '>' ? EXPORT_LINE_QUOTES : EXPORT_LINE_REST;
@@ -320,6 +359,16 @@ static size_t convert_some(struct export_files *x, struct bytes rest)
 		n++;
 	put_text(x, bytes_sub(rest, 0, n));
 	return n;
+}
+
+/* An mbox needs a line end that this message lacks. Only now is that known, so the From line is changed in place. */
+static void end_unterminated_message(struct export_files *x)
+{
+	const struct bytes from = BYTES_LIT("From " EXPORT_UNTERMINATED);
+
+	put_text(x, BYTES_LIT("\n"));
+	check_written(x, fflush(x->out) == 0 && pwrite(fileno(x->out), from.p, from.n, x->start) == (ssize_t)from.n,
+	              x->folder.path);
 }
 
 void export_message_add(struct export_files *x, struct bytes piece, bool is_last)
@@ -334,7 +383,9 @@ void export_message_add(struct export_files *x, struct bytes piece, bool is_last
 	if (!is_last || !export_is_ok(x))
 		return;
 	if (x->is_mbox) {
-		put_text(x, bytes_of(x->line == EXPORT_LINE_START ? "\n" : "\n\n"));
+		if (x->line != EXPORT_LINE_START)
+			end_unterminated_message(x);
+		put_text(x, BYTES_LIT("\n"));
 		return;
 	}
 	check_written(x, fflush(x->out) == 0 && futimens(fileno(x->out), times) == 0, x->folder.path);
@@ -351,7 +402,7 @@ void export_subscriptions(struct export_files *x, struct bytes lines)
 void export_script(struct export_files *x, struct bytes name, struct bytes text, bool is_active)
 {
 	const char *file = arena_printf(&x->folder.arena, "sieve/%s.sieve",
-	                                export_file_name(&x->folder.arena, name, '.'));
+	                                export_file_name(x, &x->folder.arena, name, '.'));
 
 	if (!export_is_ok(x) || !file_make_dirs(path_below(x, x->dir, "sieve"), 0700, &x->why))
 		return;

@@ -11,6 +11,13 @@
 
 #define MAILDIR_KEYWORDS 26
 
+/* For `roost import`: what the formats have no place for (docs/reference/formats.md, "Exports"). */
+#define EXPORT_KEYWORDS_FILE "roost-keywords"
+#define EXPORT_NAMES_FILE "roost-names"
+#define EXPORT_FIELD_PREFIX "X-Original-"
+#define EXPORT_SENDER "MAILER-DAEMON"
+#define EXPORT_UNTERMINATED "no-final-crlf" /* replaces EXPORT_SENDER, which has the same length */
+
 struct export_message {
 	uint64_t uid, size;
 	int64_t date;
@@ -24,6 +31,7 @@ struct export_files {
 	bool is_mbox;
 	struct fault why;
 	uint64_t folders, messages;
+	struct buffer long_names; /* the lines of EXPORT_NAMES_FILE */
 
 	struct export_folder {
 		struct arena arena;
@@ -32,14 +40,16 @@ struct export_files {
 		FILE *file; /* the mbox, or dovecot-uidlist */
 		struct bytes keywords[MAILDIR_KEYWORDS];
 		size_t keyword_count;
+		FILE *more_keywords; /* EXPORT_KEYWORDS_FILE, once it is needed */
 	} folder;
 
 	/* The message at hand. */
 	FILE *out;
 	int64_t date;
+	off_t start;        /* of its From line */
 	struct buffer held; /* cannot be converted before more has come */
 	bool is_in_header;
-	enum { EXPORT_LINE_START, EXPORT_LINE_QUOTES, EXPORT_LINE_REST } line;
+	enum { EXPORT_LINE_START, EXPORT_LINE_QUOTES, EXPORT_LINE_PREFIXES, EXPORT_LINE_REST } line;
 };
 
 bool export_is_ok(const struct export_files *x);
@@ -48,12 +58,15 @@ void export_begin(struct export_files *x);
 void export_end(struct export_files *x);
 
 /* NAME, whose levels SEPARATOR parts, as one file name that no other name has; in A. */
-const char *export_file_name(struct arena *a, struct bytes name, char separator);
+const char *export_file_name(struct export_files *x, struct arena *a, struct bytes name, char separator);
 /* NAME is one of export_file_name(); "": the INBOX. */
 void export_folder_begin(struct export_files *x, const char *name, uint64_t uidvalidity, uint64_t uidnext);
 void export_folder_end(struct export_files *x);
 void export_message_begin(struct export_files *x, const struct export_message *m);
 void export_message_add(struct export_files *x, struct bytes piece, bool is_last);
+
+/* Whether LINE begins a header field in which readers of an mbox keep their own data. */
+bool export_is_mbox_field(struct bytes line);
 
 void export_subscriptions(struct export_files *x, struct bytes lines);
 void export_script(struct export_files *x, struct bytes name, struct bytes text, bool is_active);

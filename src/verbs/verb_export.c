@@ -43,7 +43,8 @@ static const char *exported_name(struct exporting *e, struct bytes name)
 	name.n -= e->domain.n;
 	if (bytes_equal(name, e->top))
 		return "";
-	return export_file_name(&e->arena, e->names.alt ? name : bytes_from(name, e->top.n + 1), e->names.sep);
+	return export_file_name(&e->files, &e->arena, e->names.alt ? name : bytes_from(name, e->top.n + 1),
+	                        e->names.sep);
 }
 
 static void note_namespace(void *arg, struct bytes line)
@@ -151,6 +152,7 @@ static void export_tree(struct exporting *e, const struct verb_args *a)
 	    tree_home_open(&home, a->config, buffer_bytes(&root), &e->files.why)) {
 		e->names.sep = home.separator;
 		export_begin(&e->files);
+		(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home.not_mail)));
 		if (a->is_shared)
 			export_shared(e, &home, bytes_find(buffer_bytes(&root), '!') < root.n);
 		else

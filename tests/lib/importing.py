@@ -1,6 +1,7 @@
 """Run `roost import` into a cluster of one backend, and look at the result."""
 import imaplib
 import itertools
+import pathlib
 import re
 import subprocess
 
@@ -24,7 +25,7 @@ class Importer:
     """A new user, and the state of the imports."""
 
     def __init__(self, cluster, path):
-        self.cluster, self.state, self.user = cluster, path / "state", f"u{next(NUMBERS)}"
+        self.cluster, self.state, self.user = cluster, pathlib.Path(path, "state"), f"u{next(NUMBERS)}"
 
     def argv(self, command, *words):
         state = ["--state", self.state] if command == "import" else []
@@ -32,7 +33,8 @@ class Importer:
 
     def run(self, *words, status=0, command="import", **more):
         r = subprocess.run(self.argv(command, *words), capture_output=True, text=True, errors="replace", timeout=120, **more)
-        assert r.returncode == status, r.stdout + r.stderr
+        print(r.stdout + r.stderr)
+        assert r.returncode == status
         return r.stdout + r.stderr
 
     def client(self, user=None):

@@ -1,4 +1,5 @@
 """`roost import` from IMAP servers that throttle, fail for a while, or send a notice in place of a message."""
+import shutil
 import subprocess
 import time
 
@@ -100,6 +101,14 @@ def test_the_notice_of_exchange_is_no_message(site):
     out = site.run(status=1)
     assert out.count("Exchange cannot convert") == 2 and ": 4 copied" in out
     assert list(site.bodies()) == [2, 8, 10, 12]
+
+
+def test_appended_mail_is_recognized_although_its_line_ends_were_corrected(site, tmp_path):
+    site.run()
+    site.inbox.bodies[1] = b"Subject: late\n\nbare\n"
+    site.run()
+    shutil.rmtree(tmp_path / "state")
+    assert "0 copied" in site.run() and len(site.bodies()) == 7
 
 
 def test_the_rate_limit(site, cluster, tmp_path):  # noqa: F811

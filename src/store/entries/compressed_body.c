@@ -99,6 +99,24 @@ bool body_decompress(struct bytes frames, size_t size, struct buffer *to)
 	return true;
 }
 
+bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to)
+{
+	ZSTD_DCtx *context = contexts_of_thread()->decompress;
+	ZSTD_inBuffer in = { file.p, file.n, 0 };
+	const size_t piece = ZSTD_DStreamOutSize();
+
+	(void)ZSTD_DCtx_reset(context, ZSTD_reset_session_only);
+	while (to->n <= limit) {
+		ZSTD_outBuffer out = { buffer_reserve(to, piece), piece, 0 };
+		const size_t pending = ZSTD_decompressStream(context, &out, &in);
+
+		to->n += out.pos;
+		if (ZSTD_isError(pending) || (in.pos == in.size && (pending == 0 || out.pos < out.size)))
+			return pending == 0;
+	}
+	return true;
+}
+
 uint32_t body_frame_start(struct bytes ends, size_t block)
 {
 	struct cursor c = cursor_of(block == 0 ? BYTES_NONE : bytes_from(ends, 4 * (block - 1)));

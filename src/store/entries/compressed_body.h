@@ -18,6 +18,9 @@ struct compressed_body body_compress(struct bytes message, int level, struct are
 /* Append to TO the SIZE bytes that FRAMES hold. False: they are malformed or hold another number; TO is unchanged.
  * Frames have no checksum, so the caller compares hashes. */
 bool body_decompress(struct bytes frames, size_t size, struct buffer *to);
+/* Append the content of another program's zstd file to TO, and stop once TO is longer than LIMIT. False: it is damaged.
+ */
+bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to);
 
 /* Where the frame of block number BLOCK begins; for the number behind the last, where that one ends. */
 uint32_t body_frame_start(struct bytes ends, size_t block);

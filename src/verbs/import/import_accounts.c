@@ -56,14 +56,17 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 	}
 	if (old.n == 0)
 		return fault_set(why, FAULT_CLIENT, "the name at the source is empty");
-	if (password.n == 0 && j->password == NULL && j->token_file == NULL)
+	if (password.n == 0 && j->password == NULL && j->token_file == NULL && j->path == NULL)
 		return fault_set(
 			why, FAULT_CLIENT,
 			"the user has no password: use --password-file, --token-file, or a third field in the file of --users");
-	user_name_canonical(j->args.config, name.n > 0 ? name : old, &canonical);
+	if (j->args.is_shared)
+		buffer_add(&canonical, old);
+	else
+		user_name_canonical(j->args.config, name.n > 0 ? name : old, &canonical);
 	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
-	if (!names_check_new_user(&names, bytes_of(new_name), why))
+	if (!j->args.is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
 		return fault_set(why, FAULT_CLIENT, "the user needs a new name that a user of Roost can have");
 	/* A name that occurs twice is no misplaced password. */
 	if (map_put(&j->new_names, old, new_name) != NULL)

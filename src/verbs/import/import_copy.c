@@ -5,7 +5,7 @@
 
 #include <openssl/sha.h>
 
-#include "import_private.h"
+#include "import_files.h"
 
 #include "base64.h"
 #include "clock.h"
@@ -29,10 +29,29 @@ static const char *content_id(struct arena *a, struct bytes text)
 	return kept;
 }
 
+static const char *id_with_crlf(struct arena *a, const struct import_body *b)
+{
+	struct buffer text = { 0 };
+	const char *id;
+
+	import_add_crlf(&text, b->text, false);
+	id = text.n == b->text.n ? b->id : content_id(a, buffer_bytes(&text));
+	buffer_fini(&text);
+	return id;
+}
+
+static struct bytes id_in(const struct map *by_id, const struct import_body *b)
+{
+	if (map_get(by_id, bytes_of(b->cyrus_id)) != NULL)
+		return bytes_of(b->cyrus_id);
+	return bytes_of(map_get(by_id, bytes_of(b->id)) != NULL ? b->id : b->crlf_id);
+}
+
 /* Whether B is here already. A spare stands for one message only: one with B's UID, else the oldest. */
 static bool adopt_spare(struct import_pass *p, const struct import_body *b)
 {
-	struct import_spare *first = map_take(&p->spares, bytes_of(b->id)), **at = &first;
+	const struct bytes id = id_in(&p->spares, b);
+	struct import_spare *first = map_take(&p->spares, id), **at = &first;
 	struct source_message *m = b->message;
 	const struct source_message *former;
 
@@ -43,11 +62,25 @@ static bool adopt_spare(struct import_pass *p, const struct import_body *b)
 	m->here = (*at)->uid;
 	*at = (*at)->next;
 	if (first != NULL)
-		(void)map_put(&p->spares, bytes_of(b->id), first);
+		(void)map_put(&p->spares, id, first);
 	p->spare_count--;
 	former = map_get_u64(&p->former, m->here);
 	m->is_ours = former != NULL ? former->is_ours : m->here == m->uid && p->source.validity == p->target.validity;
 	m->old_flags = former != NULL ? former->old_flags : import_flags(p, BYTES_NONE);
+	return true;
+}
+
+/* Whether B is a message of an earlier run whose file has been given another name. */
+static bool adopt_renamed(struct import_pass *p, struct import_body *b)
+{
+	b->former = map_take(&p->vanished, id_in(&p->vanished, b));
+	if (b->former == NULL)
+		return false;
+	b->message->here = b->former->here;
+	b->message->is_ours = b->former->is_ours;
+	b->message->old_flags = b->former->old_flags;
+	b->former->here = 0;
+	b->former->flags = NULL;
 	return true;
 }
 
@@ -133,10 +166,11 @@ static void store_batch(struct import_batch *c)
 
 	qsort(c->bodies, c->count, sizeof(c->bodies[0]), compare_bodies);
 	drop_early_bodies(c);
-	for (const struct import_body *b = c->bodies; b < c->bodies + c->count; b++) {
-		bool is_filed = p->folder->kind > IMPORT_FOLDER && map_get(&p->user->filed, bytes_of(b->id)) != NULL;
+	for (struct import_body *b = c->bodies; b < c->bodies + c->count; b++) {
+		bool is_filed = p->folder->kind > IMPORT_FOLDER &&
+		                map_get(&p->user->filed, id_in(&p->user->filed, b)) != NULL;
 
-		if (!adopt_spare(p, b) && !is_filed)
+		if (!adopt_renamed(p, b) && !adopt_spare(p, b) && !is_filed)
 			missing[count++] = *b;
 	}
 	ok = ok && store_bodies(p, missing, count);
@@ -172,6 +206,8 @@ void import_batch_add(struct import_batch *c, struct source_message *m, struct b
 	b.text = copy_without_nul(c, m->uid, text);
 	b.id = content_id(&c->arena, b.text);
 	b.guid = import_digest(&c->arena, "SHA1", b.text);
+	b.cyrus_id = arena_printf(&c->arena, "M%.24s", b.guid);
+	b.crlf_id = id_with_crlf(&c->arena, &b);
 	c->bodies[c->count++] = b;
 	c->bytes += b.text.n;
 	if (c->count == IMPORT_AT_A_TIME || c->bytes >= BATCH_BYTES)

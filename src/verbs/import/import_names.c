@@ -14,11 +14,22 @@ const char *import_names_external(struct import_user *u, const char *internal, b
 	struct buffer name = { 0 };
 	const char *text;
 
-	n.is_admin = is_admin;
+	n.is_admin |= is_admin;
 	names_to_external(&n, bytes_of(internal), &name);
 	text = arena_str(&u->arena, buffer_bytes(&name));
 	buffer_fini(&name);
 	return text;
+}
+
+void import_levels_to_utf8(const char *levels, struct buffer *to)
+{
+	struct bytes rest = bytes_of(levels);
+
+	for (size_t n; (n = bytes_find(rest, FILES_SEPARATOR)) < rest.n; rest = bytes_from(rest, n + 1)) {
+		names_mutf7_to_utf8(bytes_sub(rest, 0, n), to);
+		buffer_add_u8(to, FILES_SEPARATOR);
+	}
+	names_mutf7_to_utf8(rest, to);
 }
 
 /* Append F's levels with the internal separator, in UTF-8. False: something was replaced. */
@@ -28,7 +39,7 @@ static bool clean_levels(const struct import_user *u, const struct import_folder
 	struct buffer utf8 = { 0 };
 	bool is_same = true;
 
-	names_mutf7_to_utf8(bytes_of(f->levels), &utf8);
+	import_levels_to_utf8(f->levels, &utf8);
 	for (size_t i = 0, n; i<utf8.n; i += n> 0 ? n : 1) {
 		struct bytes rest = bytes_from(buffer_bytes(&utf8), i);
 		uint8_t c = rest.p[0];

@@ -12,17 +12,18 @@
 #define MAX_WAIT_LIMIT_MS (7 * 86400000)
 
 #define IMPORT_USAGE \
-	"imap[s]://HOST[:PORT] [USER...] [--users FILE] [-C FILE | --murder DIR]\n" \
-	"  [--master NAME [--master-separator TEXT]] [--password-file FILE | --token-file FILE]\n" \
-	"  [--ca-file FILE | --no-verify | --no-tls] [--timeout SECONDS] [--at-once N]\n" \
-	"  [--rate BYTES] [--max-wait TIME]\n" \
-	"  [--server NAME] [--state DIR] [--skip FOLDER]... [--keep] [--pop3 pop3[s]://HOST[:PORT]]"
+	"(imap[s]://HOST[:PORT] | --maildir DIR | --mbox PATH) [USER...] [--users FILE]\n" \
+	"  [-C FILE | --murder DIR] [--at-once N] [--rate BYTES] [--timeout SECONDS]\n" \
+	"  [--server NAME] [--state DIR] [--skip FOLDER]... [--keep]\n" \
+	"  from files: [--folder NAME] [--shared]\n" \
+	"  from IMAP: [--master NAME [--master-separator TEXT]] [--password-file FILE | --token-file FILE]\n" \
+	"    [--ca-file FILE | --no-verify | --no-tls] [--max-wait TIME] [--pop3 pop3[s]://HOST[:PORT]]"
 
 struct import_words {
-	const char *timeout, *max_wait, *pop3;
+	const char *timeout, *max_wait, *pop3, *maildir, *mbox;
 	char **common; /* what is left for verb_args_read() */
 	int common_count;
-	const char **users;
+	char **users;
 	size_t user_count;
 };
 
@@ -41,6 +42,9 @@ static bool take_import_value(struct import_job *j, struct import_words *w, cons
 		{ "--ca-file", &j->imap.ca_file },
 		{ "--timeout", &w->timeout },
 		{ "--max-wait", &w->max_wait },
+		{ "--maildir", &w->maildir },
+		{ "--mbox", &w->mbox },
+		{ "--folder", &j->folder },
 		{ "--pop3", &w->pop3 },
 	};
 
@@ -58,8 +62,6 @@ static bool take_import_value(struct import_job *j, struct import_words *w, cons
 
 static void sort_import_words(struct import_job *j, struct import_words *w, int argc, char **argv)
 {
-	bool has_url = false;
-
 	w->common = arena_array(&j->arena, (size_t)argc, sizeof(*w->common));
 	w->users = arena_array(&j->arena, (size_t)argc, sizeof(*w->users));
 	w->common[w->common_count++] = argv[0];
@@ -72,21 +74,26 @@ static void sort_import_words(struct import_job *j, struct import_words *w, int 
 			j->keeps = true;
 		} else if (i + 1 < argc && take_import_value(j, w, argv[i], argv[i + 1])) {
 			i++;
-		} else if (argv[i][0] != '-' && has_url) {
+		} else if (argv[i][0] != '-') {
 			w->users[w->user_count++] = argv[i];
 		} else {
 			w->common[w->common_count++] = argv[i];
-			if (argv[i][0] != '-')
-				has_url = true;
-			else if (i + 1 < argc)
+			if (i + 1 < argc && strcmp(argv[i], "--shared") != 0)
 				w->common[w->common_count++] = argv[++i];
 		}
+	}
+	j->is_mbox = w->mbox != NULL;
+	j->path = j->is_mbox ? w->mbox : w->maildir;
+	j->source = j->path != NULL ? &import_from_files : &import_from_imap;
+	if (j->path == NULL && w->user_count > 0) { /* the first word is the URL */
+		w->common[w->common_count++] = *w->users++;
+		w->user_count--;
 	}
 }
 
 /* Faults do not repeat the URL: it may hold a password. */
-static bool read_source_url(struct arena *a, const char *url, const char *scheme, const unsigned ports[2],
-                            struct imap_dial *dial, struct fault *why)
+bool import_read_url(struct arena *a, const char *url, const char *scheme, const unsigned ports[2],
+                     struct imap_dial *dial, struct fault *why)
 {
 	struct cursor c = cursor_of(bytes_of(url));
 	bool ok = cursor_take_nocase(&c, bytes_of(scheme)), is_tls = cursor_take_nocase(&c, BYTES_LIT("s"));
@@ -106,6 +113,21 @@ static bool read_source_url(struct arena *a, const char *url, const char *scheme
 	return fault_set(why, FAULT_CLIENT,
 	                 "the source must be %s://HOST[:PORT] or %ss://HOST[:PORT], without user, password or path",
 	                 scheme, scheme);
+}
+
+static bool check_file_options(const struct import_job *j, const struct import_words *w, struct fault *why)
+{
+	if (w->maildir != NULL && w->mbox != NULL)
+		return fault_set(why, FAULT_CLIENT, "--maildir excludes --mbox");
+	if (j->password_file != NULL || j->token_file != NULL || j->imap.ca_file != NULL || j->imap.is_plain ||
+	    j->imap.is_unverified || w->pop3 != NULL || w->max_wait != NULL)
+		return fault_set(why, FAULT_CLIENT, "options for logins, TLS, POP3 and --max-wait need an IMAP source");
+	for (size_t i = 0; i < w->user_count; i++) {
+		if (strstr(w->users[i], "://") != NULL)
+			return fault_set(why, FAULT_CLIENT, "name either an IMAP server or files as the source");
+	}
+	return !j->args.is_shared || (w->user_count == 1 && j->users_file == NULL) ||
+	       fault_set(why, FAULT_CLIENT, "--shared takes the name of one shared folder");
 }
 
 static bool check_import_options(struct import_job *j, const struct import_words *w, struct fault *why)
@@ -132,12 +154,17 @@ static bool check_import_options(struct import_job *j, const struct import_words
 	if (j->state == NULL)
 		j->state = arena_printf(&j->arena, "%s/.roost-import", home);
 	pace_init(&j->pace, j->args.rate);
-	j->source = &import_from_imap;
 	j->imap.patience_ms = (long)seconds * 1000;
 	j->pop3 = j->imap;
-	return read_source_url(&j->arena, j->args.words[0], "imap", (unsigned[]){ 143, 993 }, &j->imap, why) &&
+	if (j->folder != NULL && !j->is_mbox)
+		return fault_set(why, FAULT_CLIENT, "--folder needs --mbox");
+	if (j->path != NULL)
+		return check_file_options(j, w, why);
+	if (j->args.is_shared)
+		return fault_set(why, FAULT_CLIENT, "--shared needs --maildir or --mbox");
+	return import_read_url(&j->arena, j->args.words[0], "imap", (unsigned[]){ 143, 993 }, &j->imap, why) &&
 	       (w->pop3 == NULL ||
-	        read_source_url(&j->arena, w->pop3, "pop3", (unsigned[]){ 110, 995 }, &j->pop3, why));
+	        import_read_url(&j->arena, w->pop3, "pop3", (unsigned[]){ 110, 995 }, &j->pop3, why));
 }
 
 int import_options_read(struct import_job *j, int argc, char **argv)
@@ -149,7 +176,8 @@ int import_options_read(struct import_job *j, int argc, char **argv)
 
 	sort_import_words(j, &w, argc, argv);
 	status = verb_args_read(&j->args, w.common_count, w.common,
-	                        VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE | VERB_RATE, 1, 1, IMPORT_USAGE);
+	                        VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE | VERB_RATE | VERB_SHARED, j->path == NULL,
+	                        j->path == NULL, IMPORT_USAGE);
 	if (status != 0)
 		return status;
 	if (!check_import_options(j, &w, &why)) {
@@ -158,7 +186,7 @@ int import_options_read(struct import_job *j, int argc, char **argv)
 	}
 	ok = j->password_file == NULL || (j->password = import_secret(&j->arena, j->password_file, &why)) != NULL;
 	for (size_t i = 0; ok && i < w.user_count; i++) {
-		ok = strpbrk(w.users[i], " \t") == NULL
+		ok = j->args.is_shared || strpbrk(w.users[i], " \t") == NULL
 		             ? import_accounts_add(j, bytes_of(w.users[i]), &why)
 		             : fault_set(&why, FAULT_CLIENT, "a name with blanks belongs in the file of --users");
 	}

@@ -241,6 +241,7 @@ static void end_import_pass(struct import_pass *p)
 	map_fini(&p->messages);
 	map_fini(&p->former);
 	map_fini(&p->spares);
+	map_fini(&p->vanished);
 	map_fini(&p->flag_sets);
 	map_fini(&p->keywords);
 	arena_fini(&p->arena);
@@ -265,6 +266,8 @@ bool import_pass_run(struct import_user *u, struct import_folder *f)
 	}
 	if (ok && f->kind == IMPORT_INBOX && u->job->pop3.address != NULL)
 		ok = import_uidls(&p) || fault_context(&u->why, "POP3");
+	if (ok && f->kind == IMPORT_INBOX && p.has_uidls)
+		ok = import_uidls_of_files(&p);
 	end_import_pass(&p);
 	return ok;
 }

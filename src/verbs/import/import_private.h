@@ -23,6 +23,7 @@
 #include "verb_args.h"
 
 #define IMPORT_AT_A_TIME 200 /* messages in one command */
+#define FILES_SEPARATOR '\t' /* between the levels of a folder that comes from files */
 
 enum import_count {
 	IMPORT_COPIED,
@@ -37,6 +38,8 @@ enum import_count {
 struct import_account {
 	const char *old_name, *new_name;
 	const char *password; /* NULL: the job's secret counts */
+	const char *path;     /* of the user's files */
+	size_t guarded;       /* bytes at its end that the user may control */
 	bool is_complete;
 };
 
@@ -48,7 +51,8 @@ struct import_job {
 	struct imap_dial imap, pop3;
 	const char *master, *master_separator, *password_file, *token_file, *users_file, *server, *state;
 	const char *password;
-	bool keeps;
+	const char *path, *folder; /* of --maildir or --mbox; --folder */
+	bool is_mbox, keeps;
 	uint64_t max_wait_ms;
 	pthread_mutex_t pace_lock;
 	struct pace pace;
@@ -68,10 +72,17 @@ struct import_folder {
 	const char *shown;             /* the same in UTF-8 */
 	const char *levels;            /* the same without the namespace */
 	const char *internal, *target; /* its name here; as the user sees it */
+	const char *path;              /* in the user's files; NULL for an INBOX that they lack */
 	char separator;
 	enum import_kind kind;
 	unsigned uses;
 	bool is_subscribed, is_here;
+};
+
+struct import_script {
+	const char *name;
+	struct bytes text;
+	bool is_active;
 };
 
 struct import_user {
@@ -94,6 +105,9 @@ struct import_user {
 	struct buffer capabilities;    /* of the source */
 	struct import_folder *folders; /* INBOX is first */
 	size_t folder_count, folder_cap;
+	struct import_tree *tree; /* of files */
+	struct import_script *scripts;
+	size_t script_count, script_cap;
 	struct map internal_of; /* by the source's name, also of earlier runs */
 	struct map filed;       /* ids of the messages in folders so far, if there are views */
 	uint64_t counts[IMPORT_COUNTS];
@@ -107,9 +121,11 @@ struct import_status {
 
 /* A message of the source. Equal flags are the same pointer (import_flags()). */
 struct source_message {
-	uint32_t uid, here;    /* HERE 0: not copied yet, or removed here */
-	const char *old_flags; /* as last applied; NULL: not in the ledger */
-	const char *flags;     /* NULL: the source has it no more */
+	uint32_t uid, here;     /* HERE 0: not copied yet, or removed here */
+	const char *old_flags;  /* as last applied; NULL: not in the ledger */
+	const char *flags;      /* NULL: the source has it no more */
+	const char *key, *uidl; /* from files: what identifies it (import_files.h); its POP3 id, or NULL */
+	const char *id;         /* its EMAILID here; only known for messages with a key */
 	uint64_t gmail_id;
 	bool is_ours;    /* the import has brought it, and may remove it */
 	bool is_fetched; /* or given up for this run */
@@ -130,21 +146,26 @@ struct import_pass {
 	const char *ledger;
 	uint32_t old_validity, old_target_validity;
 	uint64_t old_modseq; /* the ledger has all changes up to it; 0: unknown */
-	struct map messages; /* by the source's UID */
+	struct map messages; /* by the source's UID; those with a key are filed under it until the scan finds them */
 	struct map former;   /* those of an earlier UIDVALIDITY, by their UID here */
 	struct map spares;   /* by EMAILID */
+	struct map vanished; /* messages whose key is gone from the source, by EMAILID */
 	struct map flag_sets, keywords;
+	struct folder_files *files;
 	size_t spare_count;
-	bool is_writable, is_changed, has_excess_keywords;
+	bool is_writable, is_changed, has_excess_keywords, has_uidls;
 	bool has_clash; /* a message was appended under the UID of another */
 	bool appends;   /* UIDs cannot be kept */
 };
 
 struct import_body {
 	struct source_message *message;
+	struct source_message *former; /* the same message under the key that it had before, or NULL */
 	struct bytes text;
 	int64_t date;
 	const char *id, *guid; /* its EMAILID; its SHA-1 */
+	const char *cyrus_id;  /* its EMAILID if Cyrus has sent it here */
+	const char *crlf_id;   /* its EMAILID if APPEND has corrected its line ends */
 };
 
 /* Messages on their way to the backend. */
@@ -162,6 +183,7 @@ struct import_batch {
 
 /* A kind of source. */
 struct import_source {
+	bool has_keys; /* its messages are identified by keys, not by UIDs */
 	/* Find what would fail for every user. */
 	bool (*check)(struct import_job *j, struct fault *why);
 	/* The text that identifies the user's source in the state. */
@@ -176,13 +198,16 @@ struct import_source {
 	bool (*scan)(struct import_pass *p);
 	/* Pass each wanted message to import_batch_add() or import_batch_reject(). False ends the folder. */
 	bool (*fetch)(struct import_batch *b);
-	void (*close)(struct import_user *u);
+	void (*close)(struct import_user *u); /* may be NULL */
 };
 
-extern const struct import_source import_from_imap;
+extern const struct import_source import_from_imap, import_from_files;
 
 /* import_options.c. Returns 0, or the exit status after printing why. */
 int import_options_read(struct import_job *j, int argc, char **argv);
+/* Read SCHEME://HOST[:PORT], or the same with an 's' for TLS. PORTS are the defaults without and with TLS. */
+bool import_read_url(struct arena *a, const char *url, const char *scheme, const unsigned ports[2],
+                     struct imap_dial *dial, struct fault *why);
 
 /* import_accounts.c. LINE is OLD [NEW [PASSWORD]]. A secret is the first line of PATH; NULL with WHY. */
 bool import_accounts_add(struct import_job *j, struct bytes line, struct fault *why);
@@ -228,6 +253,7 @@ void import_limit_rate(struct import_user *u, uint64_t bytes);
 void import_folders_add(struct import_user *u, struct import_folder f);
 bool import_folders_list(struct import_user *u);
 bool import_names_assign(struct import_user *u);
+void import_levels_to_utf8(const char *levels, struct buffer *to);
 const char *import_names_external(struct import_user *u, const char *internal, bool is_admin);
 
 /* import_state.c. Tables are maps of texts in a file NAME of the user's state. */
@@ -283,5 +309,10 @@ bool import_pass_retire(struct import_user *u, struct import_folder *f);
 /* import_settings.c: subscriptions, special uses, rights and quota. import_uidls.c: POP3's ids, for the INBOX. */
 bool import_settings(struct import_user *u);
 bool import_uidls(struct import_pass *p);
+/* The same for ids that the messages have brought with them. */
+bool import_uidls_of_files(struct import_pass *p);
+
+/* import_scripts.c */
+bool import_scripts(struct import_user *u);
 
 #endif

@@ -187,6 +187,7 @@ bool import_push_folder(struct import_pass *p)
 {
 	struct folder_push f = { .pass = p };
 	struct import_user *u = p->user;
+	struct bytes type;
 	bool ok = true;
 
 	if (p->folder->is_here) {
@@ -196,7 +197,12 @@ bool import_push_folder(struct import_pass *p)
 	} else {
 		acl_write_default(&f.acl, bytes_of(u->name));
 	}
-	return finish_push(&f, ok && read_pushed_folder(&f) && (f.last_uid > 0 || apply_pushed_folder(&f, 0)));
+	ok = ok && read_pushed_folder(&f);
+	type = csync_text(csync_get(f.there, "MBOXTYPE"));
+	if (ok && type.n > 0 && type.p[0] != 'e')
+		return finish_push(&f, true) &&
+		       fault_set(&u->why, FAULT_CLIENT, "a mailbox that is not for mail has this name here");
+	return finish_push(&f, ok && (f.last_uid > 0 || apply_pushed_folder(&f, 0)));
 }
 
 static bool upload_bodies(struct folder_push *f)

@@ -126,14 +126,22 @@ bool import_table_save(struct import_user *u, const char *name, const struct map
 static bool read_ledger_row(struct import_pass *p, struct cursor *c)
 {
 	struct source_message *m;
-	struct bytes flags;
+	struct bytes flags, key;
 	uint32_t uid, here;
 	uint8_t origin;
 
 	if (!cursor_u32le(c, &uid) || !cursor_u32le(c, &here) || !cursor_bytes32(c, SIZE_MAX, &flags) ||
 	    !cursor_u8(c, &origin) || (origin != 'I' && origin != 'F'))
 		return false;
-	m = import_message_of(p, uid);
+	if (!p->user->job->source->has_keys) {
+		m = import_message_of(p, uid);
+	} else if (cursor_bytes32(c, SIZE_MAX, &key)) {
+		m = arena_alloc(&p->arena, sizeof(*m));
+		*m = (struct source_message){ .uid = uid, .key = arena_str(&p->arena, key) };
+		(void)map_put(&p->messages, key, m);
+	} else {
+		return false;
+	}
 	m->here = here;
 	m->is_ours = origin == 'I';
 	m->flags = m->old_flags = import_flags(p, flags);
@@ -148,6 +156,8 @@ static void write_ledger_row(struct buffer *to, const struct source_message *m)
 	buffer_add_u32le(to, m->here);
 	buffer_add_bytes32(to, bytes_of(m->old_flags));
 	buffer_add_u8(to, m->is_ours ? 'I' : 'F');
+	if (m->key != NULL)
+		buffer_add_bytes32(to, bytes_of(m->key));
 }
 
 bool import_ledger_load(struct import_pass *p)
@@ -196,8 +206,11 @@ bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, 
 
 	if (fd < 0)
 		return false;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		if (bodies[i].former != NULL)
+			write_ledger_row(&rows, bodies[i].former);
 		write_ledger_row(&rows, bodies[i].message);
+	}
 	ok = rows.n == 0 || file_pwritev(fd, &(struct iovec){ rows.p, rows.n }, 1, lseek(fd, 0, SEEK_END), p->ledger,
 	                                 &written, &p->user->why);
 	file_close(&fd);

@@ -9,6 +9,7 @@
 #include "imap_date.h"
 #include "imap_response.h"
 #include "imap_writer.h"
+#include "tree_home.h"
 #include "words.h"
 
 #define TARGET_WINDOW 1000 /* the lowest MESSAGELIMIT that RFC 9738 advises */
@@ -55,6 +56,25 @@ static bool choose_master(struct import_user *u, const struct cluster *c, const 
 	return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the murder");
 }
 
+/* Append the internal name of the INBOX, or of the top of a shared tree. The administrator imports that. */
+static bool name_root(struct import_user *u, struct buffer *to)
+{
+	const struct verb_args *args = &u->job->args;
+	struct buffer name = { 0 };
+
+	if (args->is_shared)
+		buffer_add(&name, bytes_of(config_string(args->config, "mupdate_authname")));
+	else
+		cluster_spell_user(args->config, bytes_of(u->account->new_name), &name);
+	u->name = arena_str(&u->arena, buffer_bytes(&name));
+	u->names = names_of(args->config, bytes_of(u->name), args->is_shared);
+	buffer_fini(&name);
+	if (args->is_shared)
+		return tree_home_root(args, u->account->new_name, to, &u->why);
+	names_inbox(&u->names, u->names.user, to);
+	return true;
+}
+
 static bool ask_for_home(struct import_user *u)
 {
 	const struct config *config = u->job->args.config;
@@ -64,14 +84,10 @@ static bool ask_for_home(struct import_user *u)
 	struct bytes inbox;
 	bool ok;
 
-	cluster_spell_user(config, bytes_of(u->account->new_name), &name);
-	u->name = arena_str(&u->arena, buffer_bytes(&name));
-	u->names = names_of(config, bytes_of(u->name), false);
-	buffer_clear(&name);
-	names_inbox(&u->names, u->names.user, &name);
+	ok = name_root(u, &name);
 	inbox = buffer_bytes(&name);
 	u->inbox = arena_str(&u->arena, inbox);
-	ok = cluster_command(config, "FIND", &inbox, 1, TARGET_FIND_MS, take_home, &home, &u->why) &&
+	ok = ok && cluster_command(config, "FIND", &inbox, 1, TARGET_FIND_MS, take_home, &home, &u->why) &&
 	     cluster_read(config, &c, &u->why);
 	ok = ok && choose_master(u, &c, home.server == NULL ? u->job->server : home.server);
 	cluster_fini(&c);
@@ -114,7 +130,8 @@ bool import_target_login(struct import_user *u)
 	u->own.asker = imap_asker_new(u->job->args.config, &u->at, &u->why);
 	if (u->own.asker == NULL)
 		return false;
-	imap_asker_act_as(u->own.asker, u->name);
+	if (!u->job->args.is_shared)
+		imap_asker_act_as(u->own.asker, u->name);
 	import_link_begin(&u->own, "NAMESPACE");
 	if (!import_link_run(&u->own, take_target_facts, u, &u->why))
 		return false;
@@ -147,8 +164,8 @@ static bool create_if_missing(struct import_pass *p)
 bool import_target_create(struct import_pass *p)
 {
 	/* This settles the user's server in one step. A push that is cut short would leave a copy that no later run
-	 * finds. */
-	if (p->folder->kind == IMPORT_INBOX && !create_if_missing(p))
+	 * finds. A shared folder gets its rights this way. */
+	if ((p->folder->kind == IMPORT_INBOX || p->user->job->args.is_shared) && !create_if_missing(p))
 		return false;
 	/* A folder that was deleted here must not come back under the same UIDVALIDITY. */
 	if (p->old_target_validity == 0 && !(import_push_folder(p) && import_target_examine(p)))
@@ -195,11 +212,14 @@ static void take_target_message(void *arg, uint64_t number, const struct csync_v
 	struct import_pass *p = l->pass;
 	uint32_t uid = (uint32_t)import_number(import_item(word->next, "UID"), UINT32_MAX);
 	struct bytes id = csync_text(import_first(import_item(word->next, "EMAILID")));
+	struct source_message *m = id.n > 0 ? map_take_u64(&l->unseen, uid) : NULL;
 	struct import_spare *spare;
 
 	(void)number;
 	l->count += id.n > 0;
-	if (id.n == 0 || map_take_u64(&l->unseen, uid) != NULL)
+	if (m != NULL && m->key != NULL)
+		m->id = arena_str(&p->arena, id);
+	if (id.n == 0 || m != NULL)
 		return;
 	spare = arena_alloc(&p->arena, sizeof(*spare));
 	spare->uid = uid;

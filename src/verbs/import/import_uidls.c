@@ -46,12 +46,16 @@ static struct bytes header_key(struct arena *a, struct bytes header)
 	return key;
 }
 
+static const struct csync_value *stored_uidl(const struct csync_value *items)
+{
+	return import_item(import_item(import_item(items, "ANNOTATION"), UIDL_ENTRY), "value.shared");
+}
+
 static void take_inbox_header(void *arg, uint64_t number, const struct csync_value *word)
 {
 	struct uidl_match *m = arg;
 	const struct csync_value *header = import_item(word->next, "BODY[HEADER]");
-	const struct csync_value *id = import_item(import_item(import_item(word->next, "ANNOTATION"), UIDL_ENTRY),
-	                                           "value.shared");
+	const struct csync_value *id = stored_uidl(word->next);
 
 	(void)number;
 	if (id != NULL && id->kind == CSYNC_TEXT) {
@@ -183,5 +187,39 @@ bool import_uidls(struct import_pass *p)
 	map_fini(&m.known);
 	map_fini(&m.waiting);
 	buffer_fini(&m.answer);
+	return ok;
+}
+
+static void drop_stored_uidl(void *arg, uint64_t number, const struct csync_value *word)
+{
+	const struct csync_value *id = stored_uidl(word->next);
+
+	(void)number;
+	if (id != NULL && id->kind == CSYNC_TEXT)
+		(void)map_take_u64(arg, import_number(import_item(word->next, "UID"), UINT32_MAX));
+}
+
+bool import_uidls_of_files(struct import_pass *p)
+{
+	struct map lacking = { 0 }; /* by the UID here */
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+	bool ok;
+
+	while (map_next(&p->messages, &it, &key, &value)) {
+		struct source_message *m = value;
+
+		if (m->uidl != NULL && m->here != 0)
+			(void)map_put_u64(&lacking, m->here, m);
+	}
+	ok = import_target_examine(p) &&
+	     import_target_fetch(p, "ANNOTATION (" UIDL_ENTRY " value.shared)", drop_stored_uidl, &lacking);
+	for (it = (struct map_iter){ 0 }; ok && map_next(&lacking, &it, &key, &value);) {
+		const struct source_message *m = value;
+
+		ok = store_uidl(p, m->here, bytes_of(m->uidl));
+	}
+	map_fini(&lacking);
 	return ok;
 }

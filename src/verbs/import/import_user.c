@@ -62,11 +62,11 @@ static bool import_into_backend(struct import_user *u)
 	if (!import_target_find(u) || !import_target_login(u))
 		return false;
 	u->folders[0].internal = u->inbox;
-	u->folders[0].target = "INBOX";
+	u->folders[0].target = u->job->args.is_shared ? import_names_external(u, u->inbox, true) : "INBOX";
 	return import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
 	       import_folders_of_kind(u, IMPORT_FOLDER) && import_folders_of_kind(u, IMPORT_ALL_VIEW) &&
 	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && u->job->source->open(u) && retire_folders(u) &&
-	       import_settings(u);
+	       import_settings(u) && import_scripts(u);
 }
 
 static bool import_with_retries(struct import_user *u)
@@ -94,7 +94,8 @@ bool import_user_run(struct import_job *j, const struct import_account *account)
 	                                                                                         "maxmessagesize");
 	if (!import_state_lock(&u) || !j->source->open(&u) || !j->source->list(&u) || !import_with_retries(&u))
 		import_problem(&u, NULL);
-	j->source->close(&u);
+	if (j->source->close != NULL)
+		j->source->close(&u);
 	import_report_user(&u);
 	buffer_fini(&u.capabilities);
 	arena_fini(&u.arena);

@@ -27,14 +27,18 @@
 #include "imap_flags.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
+#include "location.h"
 #include "map.h"
 #include "names.h"
+#include "restore_typed.h"
 #include "store_view.h"
 #include "view_scripts.h"
 
+#define FIND_MS 10000
 #define EMAIL_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
 
 struct restoring {
+	const struct cluster *cluster;
 	struct imap_asker *to;
 	struct store_view *v;
 	struct names names;
@@ -304,6 +308,11 @@ static bool set_metadata(struct restoring *r, const struct mailbox *box, struct 
 			if (pass == 0 ? !bytes_starts(of.name, BYTES_LIT("/shared/"))
 			              : !bytes_equal_str(of.name, "/private/specialuse"))
 				continue;
+			if (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/cyrus-httpd/"))) {
+				(void)printf("%.*s: left out: the DAV property %.*s\n", BYTES_FMT(box->name),
+				             BYTES_FMT(of.name));
+				continue;
+			}
 			begin(r, "SETMETADATA");
 			buffer_add_str(&r->command, " (");
 			buffer_add(&r->command, of.name);
@@ -335,15 +344,21 @@ static void add_temporary_name(struct bytes internal, struct buffer *to)
 /* An interrupted run may have left the temporary folder. */
 static bool create_folder(struct restoring *r, const struct mailbox *box, struct fault *why)
 {
-	struct buffer temporary = { 0 };
+	struct bytes beside = box->name;
 	bool ok;
 
-	add_temporary_name(box->name, &temporary);
-	select_name(r, buffer_bytes(&temporary));
-	buffer_fini(&temporary);
-	begin(r, "CREATE");
-	ok = (ask(r, NULL, NULL, why) || strstr(why->what, "[ALREADYEXISTS]") != NULL) && set_rights(r, box, why) &&
-	     set_metadata(r, box, why);
+	/* Nothing can be created below a calendar, but a folder can be renamed to there. */
+	do {
+		struct buffer temporary = { 0 };
+
+		add_temporary_name(beside, &temporary);
+		select_name(r, buffer_bytes(&temporary));
+		buffer_fini(&temporary);
+		begin(r, "CREATE");
+		ok = ask(r, NULL, NULL, why) || strstr(why->what, "[ALREADYEXISTS]") != NULL;
+		beside = names_above(beside);
+	} while (!ok && beside.n > 0 && strstr(why->what, "is not for mail") != NULL);
+	ok = ok && set_rights(r, box, why) && set_metadata(r, box, why);
 	begin(r, "RENAME");
 	select_name(r, box->name);
 	buffer_add_u8(&r->command, ' ');
@@ -426,32 +441,89 @@ static bool restore_scripts(struct restoring *r, const struct mailbox *box, stru
 	return ok;
 }
 
-static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *why)
+static bool restore_folder(struct restoring *r, const struct mailbox *box, struct fault *why)
 {
 	struct view_messages it;
-	struct mailbox box;
 	struct message m;
 	uint64_t added = 0;
-	bool is_new = false, is_added, ok = store_view_mailbox_by_id(r->v, id, &box, why) == STORE_OK;
+	bool is_new = false, is_added, ok = have_mailbox(r, box, &is_new, why);
 
-	if (!ok)
-		return false;
-	select_name(r, box.name);
-	ok = have_mailbox(r, &box, &is_new, why);
-	store_view_messages(r->v, id, 1, &it);
+	store_view_messages(r->v, box->id, 1, &it);
 	while (ok && view_messages_next(&it, &m)) {
-		ok = add_message(r, &box, &m, &is_added, why);
+		ok = add_message(r, box, &m, &is_added, why);
 		added += ok && is_added;
 	}
 	view_messages_end(&it);
 	if (ok && it.result != STORE_OK)
 		ok = fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
 	if (!ok)
-		return fault_context(why, "the restore stopped at %.*s and is incomplete; run it again",
-		                     BYTES_FMT(box.name));
-	(void)printf("%.*s%s: %llu of %llu messages added\n", BYTES_FMT(box.name), is_new ? " was created" : "",
-	             (unsigned long long)added, (unsigned long long)box.exists);
+		return false;
+	(void)printf("%.*s%s: %llu of %llu messages added\n", BYTES_FMT(box->name), is_new ? " was created" : "",
+	             (unsigned long long)added, (unsigned long long)box->exists);
 	return true;
+}
+
+static void note_server(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)name;
+	(void)acl;
+	if (is_active)
+		buffer_add(arg, location_of(location).server);
+}
+
+/* The master of the server that has NAME, or the nearest mailbox above it; else that of the first server. */
+static const struct services *find_master(struct restoring *r, struct bytes name, struct fault *why)
+{
+	const struct cluster *c = r->cluster;
+	const struct services *at = NULL;
+	struct buffer server = { 0 };
+	bool ok = true;
+
+	for (; ok && server.n == 0 && name.n > 0; name = names_above(name))
+		ok = cluster_command(r->names.config, "FIND", &name, 1, FIND_MS, note_server, &server, why);
+	for (size_t i = 0; ok && at == NULL && i < c->server_count; i++) {
+		if (server.n > 0 && !bytes_equal_nocase_str(buffer_bytes(&server), c->servers[i].name))
+			continue;
+		for (size_t k = 0; k < c->member_count; k++) {
+			if (strcmp(c->members[k].server, c->servers[i].name) == 0 &&
+			    strcmp(c->members[k].name, c->servers[i].master) == 0)
+				at = &c->members[k].at;
+		}
+	}
+	if (ok && at == NULL)
+		(void)fault_set(why, FAULT_TRANSIENT, "its server has no master, or is no Roost server");
+	buffer_fini(&server);
+	return at;
+}
+
+static bool restore_at_master(struct restoring *r, const struct mailbox *box, const struct type_repair *repair,
+                              struct fault *why)
+{
+	const struct services *at = find_master(r, box->name, why);
+	struct imap_asker *master = at == NULL ? NULL : imap_asker_new(r->names.config, at, why);
+	const bool ok = master != NULL && restore_typed(master, buffer_bytes(&r->extern_name), r->v, box, repair, why);
+
+	imap_asker_free(&master);
+	return ok;
+}
+
+/* An earlier version may have written the backup, with calendars as mail. */
+static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *why)
+{
+	struct arena a = { 0 };
+	struct type_repair repair;
+	struct mailbox box;
+	bool ok;
+
+	if (store_view_mailbox_by_id(r->v, id, &box, why) != STORE_OK)
+		return false;
+	repair = imported_type_repair(r->v, &box, &a);
+	box.acl = repair.acl;
+	select_name(r, box.name);
+	ok = mailbox_is_mail(box.acl) ? restore_folder(r, &box, why) : restore_at_master(r, &box, &repair, why);
+	arena_fini(&a);
+	return ok ||
+	       fault_context(why, "the restore stopped at %.*s and is incomplete; run it again", BYTES_FMT(box.name));
 }
 
 static bool restore_tree(struct restoring *r, struct bytes root, struct fault *why)
@@ -493,10 +565,10 @@ static const struct services *choose_daemon(const struct cluster *c)
 	return NULL;
 }
 
-static bool restore_to(const struct config *config, const struct services *at, struct store_set *backup,
-                       const char *user, const char *mailbox, struct fault *why)
+static bool restore_to(const struct config *config, const struct cluster *c, const struct services *at,
+                       struct store_set *backup, const char *user, const char *mailbox, struct fault *why)
 {
-	struct restoring r = { .names = names_of(config, BYTES_NONE, true) };
+	struct restoring r = { .cluster = c, .names = names_of(config, BYTES_NONE, true) };
 	struct buffer root = { 0 };
 	bool ok;
 
@@ -571,7 +643,7 @@ bool restore_mail(const struct verb_args *a, struct fault *why)
 
 	if (ok && at == NULL)
 		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
-	ok = ok && open_backup(a, &backup, why) && restore_to(a->config, at, &backup, a->user, a->mailbox, why);
+	ok = ok && open_backup(a, &backup, why) && restore_to(a->config, &c, at, &backup, a->user, a->mailbox, why);
 	for (size_t i = 0; i < backup.count; i++)
 		backup_reader_close(&backup.stores[i]);
 	cluster_fini(&c);

@@ -62,3 +62,14 @@ def test_standby_copies_and_deleted_mailboxes_are_converted(murder):
     assert types(murder, "eve") == TYPES
     murder.verb("undelete", "user.cat.#addressbooks.Default")
     assert types(murder, "cat")["#addressbooks.Default"] == "addressbook"
+
+
+def test_an_old_backup_is_restored_with_types(murder):
+    murder.verb("user", "delete", "ann", "--purge")
+    murder.verb("restore", "--from", f"{murder.dir}/backup", "--user", "ann")
+    assert types(murder, "ann") == TYPES
+    assert ("<DAV:>owner", "separate") in properties(murder) and "<dav:>" not in str(properties(murder))
+    murder.verb("user", "delete", "cat", "--purge")
+    murder.verb("restore", "--from", f"{murder.dir}/backup", "--user", "cat")
+    assert ok(murder.imap("cat").select("INBOX/#calendars/Attachments")) == [b"2"]
+    assert b"anyone" not in ok(murder.imap("cat").getacl("INBOX/#calendars/Attachments"))[0]

@@ -1,0 +1,186 @@
+/* restore_typed.c - the messages are uploaded one by one, and then one command describes the mailbox. */
+#include "restore_typed.h"
+
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "csync_write.h"
+#include "imap_writer.h"
+#include "view_others.h"
+
+struct typed_restore {
+	struct imap_asker *to;
+	struct store_view *v;
+	const struct mailbox *box;
+	const struct type_repair *repair;
+	struct buffer command; /* that describes the mailbox */
+	struct csync_writer w;
+};
+
+static void put_restored_annotation(struct csync_writer *w, bool is_of_mailbox, struct bytes user, struct bytes name,
+                                    struct bytes value)
+{
+	const struct bytes scope = bytes_of(!is_of_mailbox ? "/" : user.n == 0 ? "/shared/" : "/private/");
+
+	if (!bytes_starts(name, scope))
+		return;
+	csync_open_map(w, NULL);
+	csync_put_text(w, "ENTRY", bytes_from(name, scope.n - 1));
+	csync_put_text(w, "USERID", user);
+	csync_put_text(w, "VALUE", value);
+	csync_close(w);
+}
+
+static void put_unless_repaired(void *arg, const struct attribute *of)
+{
+	struct typed_restore *t = arg;
+	const struct attribute_changes *changes = &t->repair->attributes;
+
+	for (size_t i = 0; of->uid == 0 && i < changes->count; i++) {
+		if (bytes_equal(changes->at[i].user, of->user) && bytes_equal(changes->at[i].name, of->name))
+			return;
+	}
+	put_restored_annotation(&t->w, of->uid == 0, of->user, of->name, of->value);
+}
+
+/* Of a message, or (UID 0) of the mailbox. */
+static void put_restored_annotations(struct typed_restore *t, uint32_t uid)
+{
+	const struct attribute_changes *changes = &t->repair->attributes;
+
+	csync_open_list(&t->w, "ANNOTATIONS");
+	store_view_each_attribute(t->v, t->box->id, uid, put_unless_repaired, t);
+	for (size_t i = 0; uid == 0 && i < changes->count; i++) {
+		if (changes->at[i].is_set)
+			put_restored_annotation(&t->w, true, changes->at[i].user, changes->at[i].name,
+			                        changes->at[i].value);
+	}
+	csync_close(&t->w);
+}
+
+static void put_restored_head(struct typed_restore *t)
+{
+	const uint64_t now = (uint64_t)clock_wall_s();
+	struct buffer id = { 0 };
+
+	buffer_addf(&id, "R%llx-%lx-%llx", (unsigned long long)clock_wall_us(), (long)getpid(),
+	            (unsigned long long)t->box->id);
+	csync_put_words(&t->w, "SYNCAPPLY MAILBOX");
+	csync_open_map(&t->w, NULL);
+	csync_put_text(&t->w, "UNIQUEID", buffer_bytes(&id));
+	csync_put_text(&t->w, "MBOXNAME", t->box->name);
+	csync_put_text(&t->w, "MBOXTYPE", mailbox_type_for_cyrus(mailbox_type_of(t->repair->acl)));
+	csync_put_text(&t->w, "ACL", acl_entries(t->repair->acl));
+	csync_put_number(&t->w, "UIDVALIDITY", now > t->box->uidvalidity ? now : t->box->uidvalidity + 1);
+	csync_put_number(&t->w, "LAST_UID", t->box->uidnext - 1);
+	csync_put_number(&t->w, "HIGHESTMODSEQ", t->box->highestmodseq);
+	put_restored_annotations(t, 0);
+	buffer_fini(&id);
+}
+
+static void put_restored_record(struct typed_restore *t, const struct message *m, struct bytes guid)
+{
+	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+
+	csync_open_map(&t->w, NULL);
+	csync_put_number(&t->w, "UID", m->uid);
+	csync_put_number(&t->w, "MODSEQ", m->modseq);
+	csync_open_list(&t->w, "FLAGS");
+	for (unsigned i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
+		if ((m->flags >> i & 1) != 0)
+			csync_put_words(&t->w, by_bit[i]);
+	}
+	for (unsigned i = 0; i < t->box->keyword_count; i++) {
+		if ((m->keywords >> i & 1) != 0)
+			csync_put_flag(&t->w, t->box->keywords[i]);
+	}
+	csync_close(&t->w);
+	csync_put_number(&t->w, "INTERNALDATE", m->internaldate < 0 ? 0 : (uint64_t)m->internaldate);
+	csync_put_number(&t->w, "SIZE", m->size);
+	csync_put_text(&t->w, "GUID", guid);
+	put_restored_annotations(t, m->uid);
+	csync_close(&t->w);
+}
+
+static bool upload_restored(struct typed_restore *t, const struct message *m, struct fault *why)
+{
+	struct buffer body = { 0 }, guid = { 0 }, command = { 0 };
+	struct csync_writer w = { .out = &command };
+	uint8_t sha1[SHA_DIGEST_LENGTH];
+	bool ok = store_view_body(t->v, m->body, 0, SIZE_MAX, &body, why) == STORE_OK;
+
+	if (ok) {
+		(void)SHA1(body.p, body.n, sha1);
+		for (size_t i = 0; i < sizeof(sha1); i++)
+			buffer_addf(&guid, "%02x", sha1[i]);
+		csync_put_words(&w, "SYNCAPPLY MESSAGE");
+		csync_open_list(&w, NULL);
+		csync_put_file(&w, BYTES_LIT("default"), buffer_bytes(&guid), body.n);
+		buffer_add(&command, buffer_bytes(&body));
+		csync_close(&w);
+		put_restored_record(t, m, buffer_bytes(&guid));
+		ok = imap_asker_send(t->to, buffer_bytes(&command), NULL, NULL, why);
+	}
+	buffer_fini(&body);
+	buffer_fini(&guid);
+	buffer_fini(&command);
+	return ok;
+}
+
+static bool push_restored(struct typed_restore *t, struct fault *why)
+{
+	struct view_messages it;
+	struct message m;
+	bool ok = true;
+
+	put_restored_head(t);
+	csync_open_list(&t->w, "RECORD");
+	for (store_view_messages(t->v, t->box->id, 1, &it); ok && view_messages_next(&it, &m);)
+		ok = upload_restored(t, &m, why);
+	view_messages_end(&it);
+	csync_close(&t->w);
+	csync_close(&t->w);
+	if (ok && (it.result != STORE_OK || store_view_has_failed(t->v)))
+		return fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
+	return ok && imap_asker_send(t->to, buffer_bytes(&t->command), NULL, NULL, why);
+}
+
+static bool ask_about_name(struct imap_asker *to, const char *words, struct bytes name, struct fault *why)
+{
+	struct buffer command = { 0 };
+	bool ok;
+
+	buffer_addf(&command, "%s ", words);
+	imap_write_string(&command, name, true);
+	ok = imap_asker_send(to, buffer_bytes(&command), NULL, NULL, why);
+	buffer_fini(&command);
+	return ok;
+}
+
+bool restore_typed(struct imap_asker *to, struct bytes external, struct store_view *v, const struct mailbox *box,
+                   const struct type_repair *repair, struct fault *why)
+{
+	struct typed_restore t = { .to = to, .v = v, .box = box, .repair = repair, .w.out = &t.command };
+	const char *type = mailbox_type_name(mailbox_type_of(repair->acl));
+	bool ok;
+
+	if (ask_about_name(to, "GETACL", external, why)) {
+		(void)printf("%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
+		             BYTES_FMT(box->name), type);
+		return true;
+	}
+	if (strstr(why->what, "[NONEXISTENT]") == NULL)
+		return false;
+	ok = push_restored(&t, why) && imap_asker_send(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
+	buffer_fini(&t.command);
+	/* Below an INBOX that was created here it is still a standby copy. */
+	if (!ok ||
+	    !(ask_about_name(to, "GETACL", external, why) || ask_about_name(to, "SYNCAPPLY XADOPT", box->name, why)))
+		return false;
+	(void)printf("%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type, box->exists,
+	             box->exists);
+	return true;
+}

@@ -88,8 +88,6 @@ const struct cyrus_group cyrus_groups[] = {
 	  "sievenotifier=mailto mailnotifier=null event_notifier notify_external annotation_callout aps_topic" },
 	{ CYRUS_REFUSED, "this is the MTA's job: configure it there, and remove this line",
 	  "reject8bit lmtp_catchall_mailbox srs_domain" },
-	{ CYRUS_REFUSED, "user+folder needs the folder's exact name: match other spellings in a script in sieve_before",
-	  "lmtp_fuzzy_mailbox_match" },
 	{ CYRUS_REFUSED, "Roost counts differently: use max_connections_per_address and max_connections_per_user",
 	  "maxlogins_per_host maxlogins_per_user" },
 	{ CYRUS_REFUSED, "Roost has no such limit: use MESSAGE quotas", "mailbox_maxmessages_email" },

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "names_escape.h"
+#include "names_fuzzy.h"
 #include "user_name.h"
 
 #define DELETED "DELETED." /* as in names_deleted.c */
@@ -526,6 +527,8 @@ static void add_recipient_folder(const struct names *n, struct bytes whole, bool
 	}
 	first = to->n;
 	add_levels(n, to, detail);
+	if (n->source != NULL && to->n - start <= NAMES_MAX && config_switch(n->config, "lmtp_fuzzy_mailbox_match"))
+		names_match_fuzzily(n->source, to, start, first);
 	levels = bytes_from(buffer_bytes(to), first);
 	if (to->n - start > NAMES_MAX || names_is_deleted(levels, NULL, NULL) ||
 	    names_is_standby(bytes_from(buffer_bytes(to), start)) ||

@@ -96,7 +96,7 @@ def stored(fronted):
     sessions[0].cmd("CREATE Broken")
     for i, m in enumerate(MESSAGES):
         sent = m.replace(b"\0", b"")
-        ok(sessions[i % 2].cmd(b"APPEND Broken {%d+}\r\n%s" % (len(sent), sent)))
+        ok(sessions[i % 2].cmd(b"APPEND Broken ~{%d+}\r\n%s" % (len(sent), sent)))
     for c in sessions:
         c.close()
     yield [m.replace(b"\0", b"") for m in MESSAGES]

@@ -219,7 +219,7 @@ def test_mailboxes(c):  # noqa: F811
     assert names(ok(c.cmd('LIST "" Z*'))) == set()
 
 
-@pytest.mark.parametrize("name", ['"a&b"', '"&"', '"&Zeb!-"', '"&AGE-"', '"a//b"', '"*"', '"%"', '""', '"&-&"', '"/"', "INBOX/" + "x" * 600,
+@pytest.mark.parametrize("name", ['"a&b"', '"&"', '"&Zeb!-"', '"&AGE-"', '"a//b"', '"Other Users/*"', '"Other Users/%"', '""', '"&-&"', '"/"', "INBOX/" + "x" * 600,
                                   '"Other Users"', '"Shared Folders"'])
 def test_bad_names(c, name):  # noqa: F811
     no(c.cmd("CREATE " + name)[1])

@@ -214,13 +214,15 @@ def test_names_that_cannot_be(world, at, name):
 
 
 def test_the_other_separator(world, at):
-    """'.' within a level goes with '/' between them; '/' never goes within one."""
+    """'.' within a level goes with '/' between them; '/' within a level goes with '.' between them."""
     c = at(world.fred)
     if world.sep == "/":
         assert world.own("v1.2") in names_of(ok(c.cmd('LIST "" *')))
-        assert no(c.cmd(f'CREATE "{world.own("v1^2")}"')[1]), "'^' is what '.' is inside"
+        assert no(c.cmd(f'SELECT "{world.own("v1^2")}"')[1]), "'^' is not the '.' that it stands for inside"
     else:
-        assert no(c.cmd(f'CREATE "{world.own("")}a/b"')[1])
+        ok(c.cmd(f'CREATE "{world.own("")}a/b"'))
+        assert world.own("") + "a/b" in names_of(ok(c.cmd('LIST "" "%s%%"' % world.own(""))))
+        ok(c.cmd(f'DELETE "{world.own("")}a/b"'))
         ok(c.cmd(f'CREATE "{world.own("a.b")}"')), "levels"
         ok(c.cmd(f'DELETE "{world.own("a.b")}"'))
 

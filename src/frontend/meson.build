@@ -34,6 +34,7 @@ layer_sources = files(
   'imap/fe_imap_sessions.c',
   'imap/fe_imap_url.c',
   'imap/fe_imap_watch.c',
+  'lmtp/fe_lmtp_check.c',
   'lmtp/fe_lmtp_delivery.c',
   'lmtp/fe_lmtp_link.c',
   'lmtp/fe_lmtp_route.c',

@@ -114,6 +114,10 @@ static enum lmtp_parse parse_rcpt_parameter(struct bytes word, struct arena *a, 
 		cmd->ignores_quota = true;
 		return LMTP_PARSE_OK;
 	}
+	if (bytes_equal_nocase(word, BYTES_LIT("XROOST-CHECK"))) {
+		cmd->is_check = true;
+		return LMTP_PARSE_OK;
+	}
 	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FOLDER="))) {
 		const struct bytes hex = bytes_from(word, 14);
 		uint8_t *name = arena_alloc(a, hex.n / 2);

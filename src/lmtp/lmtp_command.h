@@ -40,6 +40,8 @@ struct lmtp_command {
 	bool is_utf8;
 	/* RCPT: IGNOREQUOTA. */
 	bool ignores_quota;
+	/* RCPT: XROOST-CHECK, which asks whether the mailbox is full and adds no recipient. */
+	bool is_check;
 	/* RCPT: XROOST-FOLDER=, decoded. In the arena. */
 	struct bytes folder;
 	/* MAIL: XROOST-CLIENT=, not checked. Borrowed from the line. */

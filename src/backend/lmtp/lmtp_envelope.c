@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "ip_address.h"
+#include "lmtp_quota.h"
 #include "policy.h"
 
 /* Whether the client may hand in mail: this machine's own MTA, or one that has proved who it is. */
@@ -100,6 +101,21 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 	             is_unknown && !may_create ? "451 4.3.0 the mailbox cannot be made now, try again later" : text);
 }
 
+/* XROOST-CHECK: only a refusal for lack of quota is final. Whatever else stands in the way is found by the delivery. */
+static void check_recipient(struct lmtp_session *s, struct bytes address)
+{
+	struct lmtp_recipient r = { .may_be_again = config_switch(s->client.backend->cfg, "duplicatesuppression") };
+	struct arena a = { 0 };
+	bool is_unknown;
+	const char *text = lmtp_recipient_find(&s->client, address, s->size, &a, &r, &is_unknown);
+
+	if (strcmp(text, lmtp_quota_text(s->client.backend)) == 0)
+		lmtp_verdict(s, NULL, address, text);
+	else
+		lmtp_say(s, "252 2.1.5 not known to be full");
+	arena_fini(&a);
+}
+
 void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
@@ -107,6 +123,8 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 
 	if (!s->has_mail) {
 		lmtp_say(s, "503 5.5.1 MAIL first");
+	} else if (cmd->is_check) {
+		check_recipient(s, cmd->address);
 	} else if (s->recipient_count >= config_number(b->cfg, "lmtp_max_recipients")) {
 		atomic_fetch_add(&b->counters.limits_hit, 1);
 		lmtp_say(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");

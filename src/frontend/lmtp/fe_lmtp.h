@@ -49,6 +49,23 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 /* Forget about it: nobody waits any more. The backend may still take it. */
 void fe_delivery_cancel(struct fe_delivery *d);
 
+/* fe_lmtp_check.c: ask R's server, before the message has arrived, whether R's mailbox is full. */
+struct fe_check;
+struct fe_check_request {
+	struct bytes from; /* of MAIL, as is the size */
+	uint64_t size;
+	const char *op_id;
+	const struct fe_recipient *recipient;
+	/* Called once, never from within; the check is freed by then. REFUSAL is the server's reply, lent; NULL: the
+	 * mailbox is not full, or the server has not said so in time (IS_LATE). */
+	void (*done)(void *arg, const char *refusal, bool is_late);
+	void *arg;
+};
+/* What REQUEST points to is lent until the check ends. NULL: that server cannot be asked now. */
+struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_request *request);
+/* End it without calling DONE. Sets *CHECK to NULL; NULL is allowed. */
+void fe_check_cancel(struct fe_check **check);
+
 /* fe_lmtp_route.c: the server for mail to ADDRESS; R's server and folder are set with LOCATIONS_FOUND only.
  * LOCATIONS_FAILED: the mailbox is being made or moved, or the list cannot be read. */
 enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, struct fe_recipient *r);
@@ -68,6 +85,7 @@ struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const 
                                  const struct lmtp_link_events *events, void *arg);
 void lmtp_link_write(struct lmtp_link *l, struct bytes b);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
+bool lmtp_link_has_check(const struct lmtp_link *l);
 bool lmtp_link_has_client(const struct lmtp_link *l);
 bool lmtp_link_has_data_at_once(const struct lmtp_link *l);
 bool lmtp_link_has_folder(const struct lmtp_link *l);

@@ -27,7 +27,7 @@ struct lmtp_link {
 	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	enum link_state state;
 	enum master_end end; /* what its 421 has announced */
-	bool is_dead, has_op, has_folder, has_client, has_data_at_once, has_utf8, offers_tls, is_idle;
+	bool is_dead, has_op, has_check, has_folder, has_client, has_data_at_once, has_utf8, offers_tls, is_idle;
 	struct buffer mechanisms;
 	struct sasl_client *sasl;
 	struct timer *again; /* one that was idle is about to be ready */
@@ -119,6 +119,8 @@ static void lhlo_line(struct lmtp_link *l, const struct lmtp_reply *r)
 		buffer_add_u8(&l->mechanisms, ' ');
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-OP")) {
 		l->has_op = true;
+	} else if (bytes_equal_nocase_str(r->text, "XROOST-CHECK")) {
+		l->has_check = true;
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-FOLDER")) {
 		l->has_folder = true;
 	} else if (bytes_equal_nocase_str(r->text, "XROOST-CLIENT")) {
@@ -137,7 +139,8 @@ static void say_lhlo(struct lmtp_link *l)
 	char line[300];
 
 	buffer_clear(&l->mechanisms);
-	l->offers_tls = l->has_op = l->has_folder = l->has_client = l->has_data_at_once = l->has_utf8 = false;
+	l->offers_tls = l->has_op = l->has_check = l->has_folder = l->has_client = l->has_data_at_once = l->has_utf8 =
+		false;
 	l->state = LINK_LHLO;
 	(void)snprintf(line, sizeof(line), "LHLO %.200s\r\n", l->shard->fe->name);
 	say(l, line);
@@ -354,6 +357,11 @@ void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m)
 bool lmtp_link_has_utf8(const struct lmtp_link *l)
 {
 	return l->has_utf8;
+}
+
+bool lmtp_link_has_check(const struct lmtp_link *l)
+{
+	return l->has_check;
 }
 
 bool lmtp_link_has_client(const struct lmtp_link *l)

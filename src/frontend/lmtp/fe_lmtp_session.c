@@ -16,6 +16,8 @@
 #include "trace.h"
 #include "trace_header.h"
 
+#define PIPELINED_MAX (64u << 10) /* bytes of waiting commands among which DATA is looked for */
+
 struct fe_lmtp;
 
 struct waiter {
@@ -26,7 +28,8 @@ struct waiter {
 /* The states in which no line is read; else the session is in one of enum line_state. */
 enum fe_lmtp_state {
 	FLMTP_BODY = LINE_OWNERS, /* bytes are the message */
-	FLMTP_DELIVERING,         /* the servers have it; nothing is read */
+	FLMTP_CHECKING,   /* the last recipient's server is asked whether the mailbox is full; nothing is read */
+	FLMTP_DELIVERING, /* the servers have it; nothing is read */
 };
 
 struct fe_lmtp {
@@ -40,6 +43,8 @@ struct fe_lmtp {
 	struct inflight_share share; /* of the body */
 	struct fe_recipient *rcpts;
 	size_t rcpt_count, rcpt_cap;
+	struct fe_check *check; /* while FLMTP_CHECKING */
+	bool skips_checks;      /* for the rest of this transaction */
 	struct fe_delivery **deliveries;
 	struct waiter *waiters; /* one for each of them */
 	size_t delivery_count, deliveries_left;
@@ -81,7 +86,7 @@ static void reset(struct fe_lmtp *s)
 	free(s->rcpts);
 	s->rcpts = NULL;
 	s->rcpt_count = s->rcpt_cap = 0;
-	s->has_mail = s->is_over_size = false;
+	s->has_mail = s->is_over_size = s->skips_checks = false;
 	s->no_room = NULL;
 	buffer_fini(&s->from);
 	buffer_fini(&s->msgid);
@@ -239,6 +244,44 @@ static void end_of_data(struct fe_lmtp *s)
 	reset(s);
 }
 
+static void recipient_checked(void *arg, const char *refusal, bool is_late)
+{
+	struct fe_lmtp *s = arg;
+	struct fe_recipient *r = &s->rcpts[s->rcpt_count - 1];
+
+	s->check = NULL;
+	if (s->line.state != FLMTP_CHECKING)
+		return;
+	line_session_enter(&s->line, LINE_COMMAND);
+	s->skips_checks = is_late;
+	if (refusal != NULL) {
+		give_verdict(s, bytes_of(r->address), r->server, refusal);
+		free(r->address);
+		s->rcpt_count--;
+	} else {
+		reply(s, "250 2.1.5 ok");
+	}
+	conn_pause(s->line.conn, false);
+}
+
+/* Begin to ask whether the last recipient's mailbox is full. A client that has pipelined DATA gets that answer after
+ * the message, so that deliveries cost no extra round trip. False: nobody is asked. */
+static bool check_recipient(struct fe_lmtp *s)
+{
+	const struct fe_check_request request = { buffer_bytes(&s->from),       s->size,           s->id,
+		                                  &s->rcpts[s->rcpt_count - 1], recipient_checked, s };
+	const struct bytes next = bytes_sub(conn_input(s->line.conn), 0, PIPELINED_MAX);
+
+	s->skips_checks = s->skips_checks || bytes_starts_nocase(next, BYTES_LIT("data\r")) ||
+	                  bytes_search_lower(next, BYTES_LIT("\ndata\r")) < next.n;
+	if (s->skips_checks || request.recipient->ignores_quota || request.recipient->folder != NULL ||
+	    (s->check = fe_check_begin(s->base.shard, &request)) == NULL)
+		return false;
+	line_session_enter(&s->line, FLMTP_CHECKING);
+	conn_pause(s->line.conn, true);
+	return true;
+}
+
 static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct fe_lmtp *s = session_of(line);
@@ -264,7 +307,8 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		}
 		r.address = bytes_to_str(cmd->address);
 		s->rcpts[s->rcpt_count++] = r;
-		reply(s, "250 2.1.5 ok");
+		if (!check_recipient(s))
+			reply(s, "250 2.1.5 ok");
 	}
 }
 
@@ -422,6 +466,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 		if (s->deliveries[i] != NULL)
 			fe_delivery_cancel(s->deliveries[i]);
 	}
+	fe_check_cancel(&s->check);
 	free(s->deliveries);
 	free(s->waiters);
 	list_remove(&s->base.in_shard);

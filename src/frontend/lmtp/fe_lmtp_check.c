@@ -1,0 +1,113 @@
+/* fe_lmtp_check.c - one round trip of MAIL, RCPT with XROOST-CHECK, and RSET. Any failure counts as "not full": the
+ * delivery itself waits for failovers and follows moves. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "fe_lmtp.h"
+#include "peer_link.h"
+
+#define CHECK_TIMEOUT_MS 1000
+
+enum { REPLY_TO_MAIL, REPLY_TO_RCPT, REPLY_TO_RSET };
+
+struct fe_check {
+	struct fe_check_request request;
+	struct lmtp_link *link; /* NULL: it is lost or released */
+	struct timer *timer;
+	unsigned replies;
+	char refusal[256]; /* empty: none */
+};
+
+void fe_check_cancel(struct fe_check **check)
+{
+	struct fe_check *c = *check;
+
+	if (c == NULL)
+		return;
+	*check = NULL;
+	if (c->link != NULL)
+		lmtp_link_release(c->link, false);
+	timer_free(&c->timer);
+	free(c);
+}
+
+static void end_check(struct fe_check *c, bool is_late)
+{
+	const struct fe_check ended = *c;
+
+	fe_check_cancel(&c);
+	ended.request.done(ended.request.arg, ended.refusal[0] != '\0' ? ended.refusal : NULL, is_late);
+}
+
+static void release_and_end(struct fe_check *c)
+{
+	lmtp_link_release(c->link, true);
+	c->link = NULL;
+	end_check(c, false);
+}
+
+static void send_check(void *arg)
+{
+	struct fe_check *c = arg;
+	struct buffer out = { 0 };
+
+	if (!lmtp_link_has_check(c->link)) {
+		release_and_end(c);
+		return;
+	}
+	buffer_add_str(&out, "MAIL FROM:<");
+	(void)lmtp_address_write(&out, c->request.from);
+	buffer_addf(&out, "> SIZE=%llu XROOST-OP=%s\r\nRCPT TO:<", (unsigned long long)c->request.size,
+	            c->request.op_id);
+	(void)lmtp_address_write(&out, bytes_of(c->request.recipient->address));
+	buffer_add_str(&out, "> XROOST-CHECK\r\nRSET\r\n");
+	lmtp_link_write(c->link, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
+static void check_replied(void *arg, const struct lmtp_reply *r)
+{
+	struct fe_check *c = arg;
+
+	if (c->replies == REPLY_TO_RCPT && (r->code == 452 || r->code == 552))
+		(void)snprintf(c->refusal, sizeof(c->refusal), "%u %.*s", r->code,
+		               BYTES_FMT(bytes_sub(r->text, 0, 200)));
+	if (c->replies++ == REPLY_TO_RSET)
+		release_and_end(c);
+}
+
+static void check_lost(void *arg, enum master_end end, const char *why)
+{
+	struct fe_check *c = arg;
+
+	(void)end;
+	(void)why;
+	c->link = NULL;
+	end_check(c, false);
+}
+
+static void check_timed_out(void *arg)
+{
+	end_check(arg, true);
+}
+
+struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_request *request)
+{
+	static const struct lmtp_link_events check_events = { send_check, check_replied, check_lost };
+	const char *server = request->recipient->server;
+	char address[LOCATIONS_ADDRESS_MAX];
+	struct fe_check *c;
+	uint64_t epoch;
+
+	/* A server without an epoch is not Roost. */
+	if (!locations_master(sh->fe->locations, server, SERVICE_LMTP, address, &epoch) || epoch == 0 ||
+	    locations_is_down(sh->fe->locations, server) || peer_link_rests(address))
+		return NULL;
+	c = must_calloc(1, sizeof(*c));
+	c->request = *request;
+	c->timer = timer_new(sh->loop, check_timed_out, c);
+	timer_start(c->timer, CHECK_TIMEOUT_MS, 0);
+	c->link = lmtp_link_take(sh, server, address, &check_events, c);
+	return c;
+}

@@ -42,21 +42,22 @@ struct type_conversion {
 	bool is_at_end, was_refused;
 };
 
-/* A retried mailbox may lack only its announcement. */
 static void examine_mailbox(struct type_conversion *c, struct store_view *v, mailbox_id_t id, bool is_retried)
 {
 	struct converted_mailbox k = { .conversion = c, .id = id };
 	struct mailbox m;
 	struct fault why;
+	bool may_be_unannounced;
 
-	if (store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK || m.object_id.n == 0 || names_is_stale(m.name, NULL))
+	if (store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK || names_is_stale(m.name, NULL))
 		return;
 	if (names_is_moving(m.name) && !names_is_standby(m.name)) {
 		buffer_add_u64le(&c->postponed, id);
 		return;
 	}
 	k.repair = imported_type_repair(v, &m, &k.arena);
-	if (!is_retried && k.repair.attributes.count == 0 && bytes_equal(k.repair.acl, m.acl)) {
+	may_be_unannounced = is_retried && (!mailbox_is_mail(m.acl) || k.repair.has_own_mail);
+	if (!may_be_unannounced && k.repair.attributes.count == 0 && bytes_equal(k.repair.acl, m.acl)) {
 		arena_fini(&k.arena);
 		return;
 	}

@@ -252,7 +252,7 @@ def test_mbox_files_of_dovecot_and_mutt(site):
         "inbox": entry("a", f"X-IMAPbase: 77 0000000009 $Work\nX-UID: 3\nStatus: RO\nX-Keywords: $Work\n k2   \nContent-Length: {5 + len(unquoted)}\n", unquoted)
         + entry("b", "X-UID: 7\nX-Status: ADFT\nContent-Length: 2\nX-Mozilla-Status: 0008\n", b">From x\n>>From y\n\nFrom now on\nNote: none\n")
         + entry("c", "X-UID: 4000\n", start=b"From a@example.com Thu Feb  3 04:05 +0100 2011\n"),
-        "Work/Empty": pseudo, "Work/Nothing": "", "mutt": entry("m", "X-Keywords: one, two\n"), "Work/.imap/Empty/dovecot.index": "x",
+        "Work/Empty": pseudo, "Work/Nothing": "", "mutt": entry("m", "X-Keywords: one, two\nX-Mozilla-Status: 0008\n"), "Work/.imap/Empty/dovecot.index": "x",
         ".subscriptions": "Work/Empty\n", "inbox.lock": "1", "photo": "JFIF"})
     before = snapshot(site.root)
     assert "photo is no mbox" in site.mbox(status=1, env=os.environ | {"TZ": "EET-2"}) and snapshot(site.root) == before
@@ -309,7 +309,7 @@ def test_an_mbox_that_is_rewritten(site):
 TEXTS = [b"Status: forged\r\nX-Original-Status: mine\r\nX-Original-X-Original-X-Original-x-uid: 1\r\nX-Original-To: a\r\nX-Original-From b\r\n"
          b"Content-Length: 1\r\n folded\r\nX-Mozilla-Status: 0008\r\n\r\nFrom here\r\n>>From there\r\n\r\n" + FROM[:-1] + b"\r\nStatus: text\r\n\r\n\r\n",
          b"Subject: no end\r\n\r\nlast\r", b" begins with a space\r\n\r\n", b"\r\nno header, two returns\r\r\n\xff\r\n", b"Subject: only a header\r\n"]
-FOLDERS = ["a/b", "a.b", "../..", "INBOX/sub", "~x", "a/Gr&APw-n", "sieve", "cur", "subscriptions", "x.mbox", "INCOMPLETE", "n" * 300 + "/x"]
+FOLDERS = ["a.b", "a/b", "../..", "INBOX/sub", "~x", "a/Gr&APw-n", "sieve", "cur", "subscriptions", "x/mbox", "INCOMPLETE", "n" * 300 + "/x"]
 
 
 @pytest.fixture(scope="module")

@@ -11,6 +11,8 @@
 #include "clock.h"
 
 #define BATCH_BYTES (8u << 20)
+#define MIN_DATE (-62135596800) /* the years 1 to 9999, which IMAP can express */
+#define MAX_DATE 253402300799
 #define CONTENT_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
 
 static const char *content_id(struct arena *a, struct bytes text)
@@ -195,12 +197,13 @@ static struct bytes copy_without_nul(struct import_batch *c, uint32_t uid, struc
 void import_batch_add(struct import_batch *c, struct source_message *m, struct bytes text, const int64_t *date)
 {
 	struct import_pass *p = c->pass;
-	struct import_body b = { .message = m, .date = date != NULL ? *date : clock_wall_s() };
+	const bool has_date = date != NULL && *date >= MIN_DATE && *date <= MAX_DATE;
+	struct import_body b = { .message = m, .date = has_date ? *date : clock_wall_s() };
 
 	import_limit_rate(p->user, text.n);
 	if (c->has_failed || c->is_blocked)
 		return;
-	if (date == NULL)
+	if (!has_date)
 		import_note(p->user, p->folder, "UID %u: has no valid date of arrival, and gets today's", m->uid);
 	m->is_fetched = true;
 	b.text = copy_without_nul(c, m->uid, text);

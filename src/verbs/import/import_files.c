@@ -67,8 +67,9 @@ static const char *path_of_user(struct arena *a, const char *pattern, const char
                                 struct fault *why)
 {
 	const struct bytes name = bytes_of(user), local = bytes_sub(name, 0, bytes_rfind(name, '@'));
-	const char *path = "", *below = "";
+	const char *path = "";
 
+	*guarded_r = 0;
 	for (const char *c = pattern; *c != '\0'; c++) {
 		struct bytes part = bytes_make(c, 1);
 
@@ -77,7 +78,7 @@ static const char *path_of_user(struct arena *a, const char *pattern, const char
 		} else if (c[0] == '%' && c[1] != '\0' && strchr("und", c[1]) != NULL) {
 			c++;
 			part = *c == 'u' ? name : *c == 'n' ? local : bytes_from(name, local.n + 1);
-			below = c + strcspn(c, "/");
+			*guarded_r = bytes_from(bytes_of(c), strcspn(c, "/") + 1).n;
 			if (part.n == 0 || part.p[0] == '.' || bytes_find(part, '/') < part.n) {
 				(void)fault_set(why, FAULT_CLIENT, "%%%c of %s cannot be a file name", *c, user);
 				return NULL;
@@ -85,7 +86,6 @@ static const char *path_of_user(struct arena *a, const char *pattern, const char
 		}
 		path = arena_printf(a, "%s%.*s", path, BYTES_FMT(part));
 	}
-	*guarded_r = below[0] == '/' ? strlen(below + 1) : 0;
 	return path;
 }
 

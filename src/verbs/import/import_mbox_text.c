@@ -125,7 +125,10 @@ enum mbox_dialect mbox_dialect_of(struct bytes first_raw)
 		return MBOX_ROOST;
 	if (mime_field(header, "X-IMAPbase").p != NULL || mime_field(header, "X-IMAP").p != NULL)
 		return MBOX_PLAIN;
-	if (mime_field(header, "X-Mozilla-Status").p != NULL)
+	/* An MTA writes the sender into the From line, and puts fields of its own first. */
+	if (mime_field(header, "X-Mozilla-Status").p != NULL &&
+	    (bytes_starts(first_raw, BYTES_LIT("From -")) || bytes_trim(import_next_line(&first_raw)).n <= 5 ||
+	     bytes_starts(header, BYTES_LIT("X-Mozilla-")) || bytes_starts(header, BYTES_LIT("X-Account-Key:"))))
 		return MBOX_MOZILLA;
 	return bytes_starts(header, BYTES_LIT("X-GM-THRID:")) ? MBOX_TAKEOUT : MBOX_PLAIN;
 }

@@ -21,9 +21,9 @@
 
 struct tree_walk {
 	struct import_user *user;
-	bool is_export;        /* of mbox files */
-	struct map long_names; /* by the short name that an export has given them */
-	struct map places;     /* index + 1 of a folder, by each name that a subscription may use */
+	bool is_export;                /* of mbox files */
+	struct map long_names;         /* by the short name that an export has given them */
+	struct map by_file, by_levels; /* index + 1 of a folder */
 	size_t directories;
 };
 
@@ -93,7 +93,8 @@ static const char *shown_levels(struct arena *a, const char *levels)
 static void add_walked_folder(struct tree_walk *w, const char *path, const char *levels)
 {
 	struct import_user *u = w->user;
-	const struct bytes stem = without_suffix(bytes_from(bytes_of(path), path[0] == '.'), ".mbox");
+	const struct bytes stem = u->job->is_mbox ? without_suffix(bytes_of(path), ".mbox")
+	                                          : bytes_from(bytes_of(path), path[0] == '.');
 
 	if (u->folders[0].path == NULL && bytes_equal_nocase_str(bytes_of(levels), "INBOX")) {
 		u->folders[0].path = path;
@@ -105,8 +106,8 @@ static void add_walked_folder(struct tree_walk *w, const char *path, const char 
 	                                              .shown = shown_levels(&u->arena, levels),
 	                                              .separator = FILES_SEPARATOR,
 	                                              .kind = IMPORT_FOLDER });
-	(void)map_put(&w->places, stem, (void *)(uintptr_t)u->folder_count);
-	(void)map_put(&w->places, bytes_of(levels), (void *)(uintptr_t)u->folder_count);
+	(void)map_put(&w->by_file, stem, (void *)(uintptr_t)u->folder_count);
+	(void)map_put(&w->by_levels, bytes_of(levels), (void *)(uintptr_t)u->folder_count);
 }
 
 static int compare_tree_entries(const void *a, const void *b)
@@ -285,7 +286,7 @@ static void subscribe_to(struct tree_walk *w, struct bytes line, bool is_version
 {
 	struct import_user *u = w->user;
 	const char *levels = "";
-	uintptr_t place = bytes_equal_nocase_str(line, "INBOX") ? 1 : (uintptr_t)map_get(&w->places, line);
+	uintptr_t place = bytes_equal_nocase_str(line, "INBOX");
 
 	for (struct bytes rest = line; is_version_2 && place == 0 && rest.n > 0;) {
 		const struct bytes level = bytes_sub(rest, 0, bytes_find(rest, '\t'));
@@ -294,7 +295,8 @@ static void subscribe_to(struct tree_walk *w, struct bytes line, bool is_version
 		rest = bytes_from(rest, level.n + 1);
 	}
 	if (place == 0)
-		place = (uintptr_t)map_get(&w->places, bytes_of(levels));
+		place = (uintptr_t)(is_version_2 ? map_get(&w->by_levels, bytes_of(levels))
+		                                 : map_get(&w->by_file, line));
 	if (place > 0)
 		u->folders[place - 1].is_subscribed = true;
 	else
@@ -385,6 +387,7 @@ bool import_walk(struct import_user *u)
 	if (ok)
 		read_subscriptions(&w);
 	map_fini(&w.long_names);
-	map_fini(&w.places);
+	map_fini(&w.by_file);
+	map_fini(&w.by_levels);
 	return ok;
 }

@@ -84,6 +84,7 @@ static const struct verb {
 	{ "user", "move", NULL, verb_user_move, "move NAME SERVER[!PARTITION]",
 	  "give a user's mail to another server or partition" },
 	{ "user", "adopt", NULL, verb_user_adopt, "adopt NAME [SERVER]", "make a user's standby copy the real one" },
+	{ "user", "compare", NULL, verb_user_compare, "compare NAME SOURCE", "what differs after a move from Cyrus" },
 	{ "user", "jobs", NULL, verb_user_jobs, "jobs", "users who are being renamed, deleted or moved" },
 	{ "user", NULL, NULL, verb_user, "add|passwd|del NAME -C FILE", "the credential file" },
 	{ "standby", NULL, NULL, verb_standby, "list | adopt NAME | drop NAME",

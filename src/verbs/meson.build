@@ -20,3 +20,5 @@ layer_deps += [dep_ssl]
 layer_dirs += ['setup']
 layer_sources += files('config_files.c', 'installed.c', 'verb_user_create.c', 'setup/setup_ask.c', 'setup/setup_certificates.c', 'setup/setup_configs.c',
   'setup/setup_folder.c', 'setup/setup_install.c', 'setup/setup_plan.c', 'setup/setup_secrets.c', 'setup/setup_writers.c', 'setup/verb_setup.c')
+layer_dirs += ['compare']
+layer_sources += files('compare/inventory.c', 'compare/inventory_imap.c', 'compare/verb_compare.c', 'compare/visibility.c')

@@ -205,6 +205,11 @@ bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fa
 	return r->is_listed;
 }
 
+const struct map *sieve_remote_names(const struct sieve_remote *r)
+{
+	return &r->scripts;
+}
+
 static void take_remote_text(struct sieve_remote *r, struct bytes line)
 {
 	struct cursor c = cursor_of(line);

@@ -5,6 +5,7 @@
 
 #include "arena.h"
 #include "fault.h"
+#include "map.h"
 
 struct sieve_server {
 	const char *address; /* host:port */
@@ -19,6 +20,8 @@ struct sieve_remote *sieve_remote_open(const struct sieve_server *server, struct
                                        struct fault *why);
 /* The name of the active script; empty: there is none. Results live in the connection's arena. */
 bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fault *why);
+/* After that: a map whose keys are the names of all scripts. Lent. */
+const struct map *sieve_remote_names(const struct sieve_remote *r);
 /* The text of the script NAME. Its P is NULL if there is no such script. */
 bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *text_r, struct fault *why);
 

@@ -74,3 +74,13 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
 	/* A server of an older version has none. */
 	return ok || strstr(why->what, "BAD unknown command") != NULL || fault_context(why, "%s", master->server);
 }
+
+const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (strcmp(c->members[i].server, server->name) == 0 && strcmp(c->members[i].name, server->master) == 0)
+			return c->members[i].at.at[SERVICE_SYNC][0] != '\0' || c->members[i].is_up ? &c->members[i]
+			                                                                           : NULL;
+	}
+	return NULL;
+}

@@ -23,5 +23,7 @@ struct standby_list {
 /* Add those that MASTER has at and below the internal name TOP (empty: all), also deleted ones. */
 bool standby_list_read(struct standby_list *l, const struct config *config, const struct cluster_node *master,
                        struct bytes top, struct fault *why);
+/* The master of SERVER, in C. NULL: it has none, or is no Roost server. */
+const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server);
 
 #endif

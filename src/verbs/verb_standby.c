@@ -13,6 +13,7 @@
 #include "standby_list.h"
 #include "verb_args.h"
 #include "verbs.h"
+#include "visibility.h"
 
 #define STANDBY_USAGE "list [SERVER] | adopt NAME [SERVER] | drop NAME [SERVER]   [-C FILE | --murder DIR]"
 #define STANDBY_DIRECTORY_MS 60000
@@ -33,16 +34,6 @@ struct standby_run {
 	struct imap_asker *asker;
 	struct fault why;
 };
-
-static const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (strcmp(c->members[i].server, server->name) == 0 && strcmp(c->members[i].name, server->master) == 0)
-			return c->members[i].at.at[SERVICE_SYNC][0] != '\0' || c->members[i].is_up ? &c->members[i]
-			                                                                           : NULL;
-	}
-	return NULL;
-}
 
 static bool gather_standbys(struct standby_run *s, const char *only)
 {
@@ -139,6 +130,16 @@ static bool check_old_record(struct standby_run *s, const struct old_record *r)
 	       fault_set(&s->why, FAULT_CLIENT, "%.*s has not been sent; run sync_client again", BYTES_FMT(r->name));
 }
 
+static bool confirm_adoption(struct standby_run *s)
+{
+	struct visibility v = { .cluster = &s->cluster, .root = s->top };
+	const bool ok = visibility_check(&v, s->config, &s->why);
+
+	map_fini(&v.listed);
+	return ok && (v.problems == 0 ||
+	              fault_set(&s->why, FAULT_TRANSIENT, "%.*s is not completely visible", BYTES_FMT(s->top)));
+}
+
 static bool adopt_standbys(struct standby_run *s)
 {
 	bool ok = cluster_command(s->config, "LIST", NULL, 0, STANDBY_DIRECTORY_MS, note_old_record, s, &s->why);
@@ -159,6 +160,7 @@ static bool adopt_standbys(struct standby_run *s)
 		ok = ask_about_standby(s, "SYNCAPPLY XADOPT", s->list.at[i].name);
 	for (const struct old_record *r = s->records; ok && r != NULL; r = r->next)
 		ok = map_get(&s->by_name, r->name) != NULL || ask_about_standby(s, "SYNCAPPLY XADOPT", r->name);
+	ok = ok && confirm_adoption(s);
 	if (ok)
 		(void)printf("%.*s is on %s\n", BYTES_FMT(s->top), s->list.at[0].master->server);
 	return ok || fault_context(&s->why, "mail may be deferred until this is repeated");

@@ -46,6 +46,7 @@ int verb_user_rename(int argc, char **argv);
 int verb_user_delete(int argc, char **argv);
 int verb_user_jobs(int argc, char **argv);
 int verb_user_adopt(int argc, char **argv);
+int verb_user_compare(int argc, char **argv);
 int verb_standby(int argc, char **argv);
 /* `roost user move NAME SERVER`, `roost server drain SERVER`, `roost rebalance`: users go to other servers. */
 int verb_user_move(int argc, char **argv);

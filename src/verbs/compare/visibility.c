@@ -1,0 +1,59 @@
+/* visibility.c - the directory's records of a tree, and the standby copies that are left of it. */
+#include "visibility.h"
+
+#include <stdio.h>
+
+#include "location.h"
+#include "names.h"
+#include "standby_list.h"
+
+#define VISIBILITY_LIST_MS 120000
+
+static const struct cluster_node *roost_master_at(const struct cluster *c, struct bytes server)
+{
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (location_same_server(server, bytes_of(c->servers[i].name)))
+			return standby_master(c, &c->servers[i]);
+	}
+	return NULL;
+}
+
+static void note_visible_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct visibility *v = arg;
+	const struct bytes server = location_of(location).server;
+	const struct cluster_node *master;
+
+	(void)acl;
+	if (!bytes_equal(name, v->root) && !names_is_below(name, v->root))
+		return;
+	(void)map_put(&v->listed, name, v);
+	master = roost_master_at(v->cluster, server);
+	if (master != NULL && (v->home == NULL || bytes_equal(name, v->root)))
+		v->home = master;
+	if (master != NULL && is_active)
+		return;
+	(void)printf("%.*s: the directory has it %s %.*s\n", BYTES_FMT(name), is_active ? "at" : "reserved for",
+	             BYTES_FMT(server));
+	v->problems++;
+}
+
+/* Without a home any server may have the copies. */
+bool visibility_check(struct visibility *v, const struct config *config, struct fault *why)
+{
+	struct standby_list copies = { 0 };
+	bool ok = cluster_command(config, "LIST", NULL, 0, VISIBILITY_LIST_MS, note_visible_record, v, why);
+
+	for (size_t i = 0; ok && i < v->cluster->server_count; i++) {
+		const struct cluster_node *master = standby_master(v->cluster, &v->cluster->servers[i]);
+
+		if (master != NULL && (v->home == NULL || master == v->home))
+			ok = standby_list_read(&copies, config, master, v->root, why);
+	}
+	for (size_t i = 0; i < copies.count; i++)
+		(void)printf("%.*s: it is a standby copy on %s, which clients do not see\n",
+		             BYTES_FMT(copies.at[i].name), copies.at[i].master->server);
+	v->problems += copies.count;
+	arena_fini(&copies.arena);
+	return ok;
+}

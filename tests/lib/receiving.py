@@ -109,10 +109,12 @@ annotation_allow_undefined: yes
 
 
 @contextlib.contextmanager
-def cyrus_sender(murder, users, records=True):
+def cyrus_sender(murder, users, records=True, sieve=False, extra=""):
     """One Cyrus backend in MURDER. Its .wire records replication."""
-    whole = CyrusMurder(murder.mupdate_port, users=users, extra=SENDING)
+    whole = CyrusMurder(murder.mupdate_port, users=users, extra=SENDING + extra)
     whole.all = [cyrus] = [whole.b]
+    if sieve:
+        cyrus.ports["sieve"], cyrus.more_services = free_port(), ' sieve cmd="timsieved {c}" listen="here:sieve"\n'
     cyrus.wire = Relay(murder.first.csync, True)
     cyrus.names.update({"roost csync": cyrus.wire.port if records else murder.first.csync, "roost imap": murder.first.imap,
                         "byimap csync": murder.first.imap})

@@ -1,5 +1,6 @@
 /* sieve_date.c - the tests date and currentdate (RFC 5260). */
 #include <stdlib.h>
+#include <string.h>
 
 #include "sieve_run_private.h"
 #include "utc.h"
@@ -37,8 +38,15 @@ bool sieve_is_date_part(struct bytes name)
 
 bool sieve_zone_read(struct bytes text, int *minutes_r)
 {
+	uint8_t joined[5];
 	uint64_t v;
 
+	/* SOGo writes "-03-30" for Newfoundland. */
+	if (text.n == 6 && text.p[0] == '-' && text.p[3] == '-') {
+		memcpy(joined, text.p, 3);
+		memcpy(joined + 3, text.p + 4, 2);
+		text = bytes_make(joined, sizeof(joined));
+	}
 	if (text.n != 5 || (text.p[0] != '+' && text.p[0] != '-') || !bytes_to_u64(bytes_from(text, 1), 2359, &v) ||
 	    v % 100 > 59)
 		return false;

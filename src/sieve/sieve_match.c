@@ -107,6 +107,8 @@ static struct bytes map_text(struct sieve_state *r, struct buffer *to, struct by
 			text = bytes_from(text, ascii);
 			continue;
 		}
+		if (to->n > r->memory) /* a character can grow elevenfold */
+			sieve_reserve(r, to->n);
 		map_character(to, &text);
 		for (size_t i = start; has_wildcards && i < to->n; i++) {
 			if (to->p[i] == '*' || to->p[i] == '?' || to->p[i] == '\\') {

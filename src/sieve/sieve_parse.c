@@ -8,8 +8,8 @@
 #define NESTING_MAX 500 /* of blocks and tests together */
 /* A short expression can compile to a long one, so all of them get room in proportion to the script. */
 #define REGEX_ROOM (1024 * 1024)
-#define REGEX_ROOM_PER_BYTE 64
-#define REGEX_RANGE_ROOM (4 * 1000 * 1000)
+#define REGEX_ROOM_PER_BYTE 128
+#define REGEX_RANGE_ROOM (16 * 1000 * 1000)
 
 void *sieve_script_alloc(struct sieve_parser *p, size_t size)
 {

@@ -19,6 +19,7 @@
 #define COMPILED_MAX (512 * 1024)
 #define COMPILED_MAX_PER_BYTE 128
 #define REFERRING_PATTERN_MAX 8192 /* references to groups take quadratic time to compile */
+#define BYTE_PATTERN_MAX 8192
 #define REGEX_HEAP_KIB (64 * 1024)
 #define LAST_CHARACTER 0x10ffff
 
@@ -30,8 +31,7 @@ enum regex_syntax {
 };
 
 struct regex_item {
-	uint32_t
-		repeat; /* 1 + the offset of the item before it, if that repeats one character without an upper limit */
+	uint32_t repeat; /* 1 + the offset of the item before it, if that is one character with "*" or "+" */
 	uint32_t copies; /* a group with a count is compiled several times, so its items have no single meaning */
 };
 
@@ -39,7 +39,7 @@ struct sieve_regex {
 	pcre2_code *code;
 	size_t length; /* of the pattern */
 	size_t item_steps, longest_item;
-	bool has_back_references;
+	bool has_back_references, has_script_runs, matches_bytes;
 	struct regex_item *items; /* by offset in the pattern; NULL: tried positions are not remembered */
 };
 
@@ -52,6 +52,7 @@ struct sieve_regex_memory {
 	pcre2_match_data *data;
 	pcre2_match_context *context;
 	struct bytes value; /* the last one, whose characters are in TEXT */
+	bool has_bytes;     /* TEXT has its bytes instead */
 	uint32_t *text;
 	size_t length;
 	/* Of the current match. */
@@ -73,12 +74,14 @@ static uint32_t take_character(struct bytes *text)
 }
 
 /* The caller frees the result, which ends with a zero. */
-static uint32_t *characters_of(struct bytes text, size_t *count_r)
+static uint32_t *characters_of(struct bytes text, bool as_bytes, size_t *count_r)
 {
 	uint32_t *all = must_alloc((text.n + 1) * sizeof(*all));
 	size_t count = 0;
 
-	while (text.n > 0)
+	for (; as_bytes && count < text.n; count++)
+		all[count] = text.p[count];
+	while (!as_bytes && text.n > 0)
 		all[count++] = take_character(&text);
 	all[count] = 0;
 	*count_r = count;
@@ -119,18 +122,24 @@ static uint32_t take_range_bound(struct bytes *rest, uint32_t unknown)
 	return c;
 }
 
+/* In doubt a class stays open: "]" is literal at its start, where spaces and "\E" may be skipped, and in "\Q...\E". */
 uint64_t sieve_regex_range_size(struct bytes pattern)
 {
+	bool is_in_class = false, may_close = false, has_quotation = false;
 	uint64_t size = 0;
 	uint32_t low = 0;
 
-	for (bool is_past_bracket = false; pattern.n > 0;) {
+	while (pattern.n > 0) {
 		struct bytes ahead = pattern.p[0] == '-' ? bytes_trim(bytes_from(pattern, 1)) : BYTES_NONE;
-		uint32_t high = is_past_bracket && ahead.n > 0 ? take_range_bound(&ahead, LAST_CHARACTER) : 0;
+		uint32_t high = is_in_class && ahead.n > 0 ? take_range_bound(&ahead, LAST_CHARACTER) : 0;
 
 		size += high > low ? high - low : 0;
-		is_past_bracket |= pattern.p[0] == '[';
+		has_quotation |= bytes_starts(pattern, BYTES_LIT("\\Q"));
+		has_quotation &= !bytes_starts(pattern, BYTES_LIT("\\E"));
+		if (pattern.p[0] == '[' || (pattern.p[0] == ']' && may_close && !has_quotation))
+			is_in_class = pattern.p[0] == '[';
 		low = take_range_bound(&pattern, 0);
+		may_close = low != 0 && !is_one_of(low, "[^: \t");
 	}
 	return size;
 }
@@ -157,7 +166,7 @@ static enum regex_syntax syntax_of(struct bytes pattern)
 		if (c == '\\') {
 			if (is_one_of(next, "123456789gk"))
 				return SYNTAX_REFERENCES;
-			syntax = is_one_of(next, "Qc") ? SYNTAX_CONTEXT : syntax;
+			syntax = is_one_of(next, "EQXc") ? SYNTAX_CONTEXT : syntax;
 			i += syntax == SYNTAX_SIMPLE;
 		} else if (c == '(' && next == '?' && !is_plain_group(rest)) {
 			if (!is_one_of(third, "=!>") && !bytes_starts(rest, BYTES_LIT("<=")) &&
@@ -193,18 +202,21 @@ static size_t longest_repeat(struct bytes pattern)
 	return longest;
 }
 
-/* The first PCRE, which Cyrus uses, takes the hyphen in "[\w-.]" literally; PCRE2 needs it escaped. */
-static void write_escaping_hyphens(struct buffer *to, struct bytes pattern)
+/* The first PCRE, which Cyrus uses, takes the hyphen in "[\w-.]" literally; PCRE2 needs it escaped. "\X" becomes a
+ * character with its marks, since PCRE2's own can take quadratic time between two callouts. */
+static void rewrite_pattern(struct buffer *to, struct bytes pattern)
 {
-	const bool has_quotation = has_text(pattern, "\\Q");
-
 	while (pattern.n > 0) {
 		const bool is_escape = pattern.p[0] == '\\', is_class_end = bytes_starts(pattern, BYTES_LIT(":]"));
-		const struct bytes piece = bytes_sub(pattern, 0, is_escape || is_class_end ? 2 : 1);
+		struct bytes piece = bytes_sub(pattern, 0, is_escape || is_class_end ? 2 : 1);
 
-		buffer_add(to, piece);
+		if (bytes_equal_str(piece, "\\Q"))
+			piece.n = bytes_search(pattern, BYTES_LIT("\\E"));
+		else if (bytes_equal_str(piece, "\\c"))
+			piece = bytes_sub(pattern, 0, 3);
+		buffer_add(to, bytes_equal_str(piece, "\\X") ? BYTES_LIT("(?>\\r\\n|[\\s\\S]\\p{M}*)") : piece);
 		pattern = bytes_from(pattern, piece.n);
-		if (!has_quotation && bytes_starts(pattern, BYTES_LIT("-")) &&
+		if (bytes_starts(pattern, BYTES_LIT("-")) &&
 		    (is_class_end || (is_escape && is_one_of(piece.p[1], "dswDSW"))))
 			buffer_add_u8(to, '\\');
 	}
@@ -259,12 +271,13 @@ struct regex_survey {
 	const uint32_t *text;
 };
 
-/* Not zero: the item is "\X" or a group such as "(*script_run:", which read text that no callout sees. */
+/* Not zero: the item is a "\X" that was not rewritten, which takes a "\Q" in a comment. */
 static int survey_item(pcre2_callout_enumerate_block *block, void *arg)
 {
 	const struct regex_survey *s = arg;
 	struct sieve_regex *x = s->regex;
-	const size_t offset = block->pattern_position, length = block->next_item_length;
+	/* After a final option that changes nothing, such as "(?i)", PCRE2 reports an item beyond the end. */
+	const size_t offset = block->pattern_position, length = offset < x->length ? block->next_item_length : 0;
 	const uint32_t *item = s->text + offset;
 
 	if (length > x->longest_item)
@@ -274,7 +287,7 @@ static int survey_item(pcre2_callout_enumerate_block *block, void *arg)
 		if (is_unlimited_repeat(item, length))
 			x->items[offset + length].repeat = (uint32_t)offset + 1;
 	}
-	return (item[0] == '\\' && item[1] == 'X') || (item[0] == '(' && item[1] == '*' && item[2] >= 'a');
+	return length > 1 && item[0] == '\\' && item[1] == 'X';
 }
 
 static uint32_t compile_options(const struct sieve_node *n, struct bytes pattern, bool remembers)
@@ -314,6 +327,7 @@ static void measure_regex(struct sieve_regex *x, struct bytes pattern, size_t *s
 	pcre2_pattern_info(x->code, PCRE2_INFO_CAPTURECOUNT, &groups);
 	pcre2_pattern_info(x->code, PCRE2_INFO_MAXLOOKBEHIND, &lookbehind);
 	x->has_back_references = references > 0;
+	x->has_script_runs = has_text(pattern, "(*") && (has_text(pattern, "sr:") || has_text(pattern, "script_run:"));
 	x->item_steps = 1 + groups / 8 + lookbehind / 8 + longest_repeat(pattern) / 8;
 	*size_r += x->items == NULL ? 0 : x->length * sizeof(*x->items);
 }
@@ -324,17 +338,27 @@ const struct sieve_regex *sieve_regex_compile(const struct sieve_node *n, struct
 	const enum regex_syntax syntax = syntax_of(pattern);
 	const bool remembers = syntax == SYNTAX_SIMPLE && !n->sets_captures;
 	const size_t max = COMPILED_MAX + (syntax == SYNTAX_REFERENCES ? 0 : COMPILED_MAX_PER_BYTE * pattern.n);
+	const uint32_t options = compile_options(n, pattern, remembers);
 	struct sieve_regex *x = arena_zalloc(a, sizeof(*x));
 	int error = PCRE2_ERROR_PATTERN_TOO_LARGE;
-	struct buffer escaped = { 0 };
+	struct buffer rewritten = { 0 };
 	bool is_bounded;
 	uint32_t *text;
 
-	write_escaping_hyphens(&escaped, pattern);
-	text = characters_of(buffer_bytes(&escaped), &x->length);
-	buffer_fini(&escaped);
+	rewrite_pattern(&rewritten, pattern);
+	text = characters_of(buffer_bytes(&rewritten), false, &x->length);
 	if (syntax != SYNTAX_REFERENCES || pattern.n <= REFERRING_PATTERN_MAX)
-		x->code = compile_within(text, x->length, compile_options(n, pattern, remembers), max, &error);
+		x->code = compile_within(text, x->length, options, max, &error);
+	/* Stored scripts may have expressions that are valid only as bytes, such as a range from a small Cyrillic
+	 * letter to a capital one. Released versions ran them. */
+	if (x->code == NULL && !bytes_is_ascii(pattern) && pattern.n <= BYTE_PATTERN_MAX) {
+		free(text);
+		text = characters_of(buffer_bytes(&rewritten), true, &x->length);
+		x->matches_bytes = true;
+		x->code = compile_within(text, x->length, (options & ~(PCRE2_UTF | PCRE2_UCP)) | PCRE2_NEVER_UTF, max,
+		                         &(int){ 0 });
+	}
+	buffer_fini(&rewritten);
 	if (x->code == NULL) {
 		free(text);
 		describe_error(why, pattern, error);
@@ -346,8 +370,7 @@ const struct sieve_regex *sieve_regex_compile(const struct sieve_node *n, struct
 	is_bounded = pcre2_callout_enumerate(x->code, survey_item, &(struct regex_survey){ x, text }) == 0;
 	free(text);
 	if (!is_bounded) {
-		fault_set(why, FAULT_CLIENT,
-		          "a regular expression may not have \\X or a group that begins with \"(*\"");
+		fault_set(why, FAULT_CLIENT, "a regular expression may not have \\X after a comment with \\Q");
 		return NULL;
 	}
 	measure_regex(x, pattern, size_r);
@@ -403,6 +426,8 @@ static int count_item(pcre2_callout_block *block, void *arg)
 
 	if (m->regex->has_back_references)
 		steps *= 1 + longest_capture(block) / 4;
+	if (m->regex->has_script_runs) /* the end of such a group reads it again */
+		steps += position / 2;
 	if (position > m->position)
 		steps += scan_steps(position - m->position, m->item_length);
 	m->position = position;
@@ -437,16 +462,17 @@ static bool make_regex_memory(struct sieve_state *r)
 }
 
 /* Values do not change during a run, so one that is matched several times in a row is decoded once. */
-static bool load_value(struct sieve_state *r, struct bytes value)
+static bool load_value(struct sieve_state *r, struct bytes value, bool as_bytes)
 {
 	struct sieve_regex_memory *m = r->regex_memory;
 
-	if (m->text != NULL && m->value.p == value.p && m->value.n == value.n)
+	if (m->text != NULL && m->value.p == value.p && m->value.n == value.n && m->has_bytes == as_bytes)
 		return true;
 	if (!sieve_spend(r, 4 + value.n / 3))
 		return false;
 	free(m->text);
-	m->text = characters_of(value, &m->length);
+	m->text = characters_of(value, as_bytes, &m->length);
+	m->has_bytes = as_bytes;
 	m->value = value;
 	return true;
 }
@@ -471,7 +497,7 @@ bool sieve_regex_match(struct sieve_state *r, const struct sieve_regex *x, struc
 	int count;
 
 	if (!sieve_spend(r, 8 + value.n / 8 + x->length / 8) || (r->regex_memory == NULL && !make_regex_memory(r)) ||
-	    !load_value(r, value))
+	    !load_value(r, value, x->matches_bytes))
 		return false;
 	/* One item can read the complete text before the next callout. */
 	if (scan_steps(value.n, x->longest_item) > r->steps)

@@ -96,6 +96,7 @@ static void tests_match_characters(void **state)
 		{ "a-b.c", ":regex", "^[\\\\w-.]+$", true },
 		{ "a-b_c", ":regex", "^[[:alpha:]-_]+$", true },
 		{ "my", ":regex", "\\\\m\\\\y", true },
+		{ "ab", ":regex", "a+(?i)", true },
 		{ "nooooo", ":regex", "(.)\\\\1{4}", true },
 		{ "é", ":matches", "?", false },
 		{ "é", ":matches " UNICODE, "?", true },
@@ -115,6 +116,13 @@ static void tests_match_characters(void **state)
 		set_body(rows[i].text);
 		expect_test(TEXT("body :raw %s `%s`", rows[i].match, rows[i].key), rows[i].holds);
 	}
+}
+
+static void mapped_text_counts_as_memory(void **state)
+{
+	w.options.max_steps = 50000000;
+	set_body(repeated("\xef\xb7\xba", 900000));
+	expect_part(run("if body :raw :contains " UNICODE " `a` { }"), "too much memory");
 }
 
 static void match_variables_hold_the_original_characters(void **state)
@@ -195,15 +203,29 @@ static void expressions_cannot_hold_a_thread(void **state)
 {
 	expect_part(run("if header :regex `a` `((a{999}b){999}c){999}` { }"), "too large");
 	expect_part(run(TEXT("if header :regex `a` `%s(?1)` { }", repeated("(a)", 3000))), "too large");
-	expect_part(run(TEXT("if header :regex `a` `%s` { }", repeated("[ -\\\\x{10ffff}]", 9))),
+	expect_part(run(TEXT("if header :regex `a` `%s` { }", repeated("[ -\\\\x{10ffff}]", 15))),
+	            "too many characters");
+	expect_part(run(TEXT("if header :regex `a` `%s` { }", repeated("[^]\\\\Qa]\\\\E!-\\\\x{10ffff}]", 15))),
 	            "too many characters");
 	expect_part(run(TEXT(VARIABLES "if header :regex `a` `${a}%s` { }", repeated("[!-\xf4\x8f\xbf\xbd]", 9))),
 	            "too many steps");
-	expect_part(run("if header :regex `a` `\\\\X+` { }"), "may not have");
+	expect_part(run("if header :regex `a` `(?#\\\\Q)\\\\X+` { }"), "may not have");
 	set_body(repeated("я", 20000));
 	expect_part(run(TEXT("if body :regex `[%sя]*+!` { }", repeated("αβγδ", 2000))), "too many steps");
+	expect_part(run("if body :regex `^(*sr:.*)\\\\d` { }"), "too many steps");
 	expect_part(run("if body :regex `(.*)\\\\1\\\\d` { }"), "too many steps");
 	expect_part(run("if body :regex `(?=(я+)+\\\\d)` { }"), "too many steps");
+}
+
+static void expressions_of_released_versions_still_run(void **state)
+{
+	set_body("Привет e\xcc\x81");
+	expect_test("allof (body :regex `^[а-Я]`, body :regex `^.{6} `, not body :regex `^[а-Я]x`)", true);
+	expect_test("body :regex `^\\\\X{8}$`", true);
+	expect_test("body :regex `\\\\Q\\\\X\\\\E|^\\\\X{9}$`", false);
+	expect_test("body :regex `(*positive_lookahead:П)(*script_run:.+) `", true);
+	expect_test(TEXT("body :regex `%sx`", repeated("[0-9]-\\\\Q.\\\\E|[a]-🎁|", 200)), false);
+	expect_part(run("if body :regex `ä[z-a]` { }"), "out of order");
 }
 
 static void limits_leave_room_for_a_large_script(void **state)
@@ -323,6 +345,8 @@ static void what_cyrus_accepts_works(void **state)
 	assert_string_equal(run("notify :options [`sms`, ``] `mailto:a@x?subject=New mail`;"), "notify `a@x`;keep");
 	expect_part(first_mail(), "Subject: New mail\r\n");
 	assert_string_equal(run("notify `https://cyrusimap.org/notifiers/log`; discard;"), "discard");
+	assert_string_equal(run("require `date`; if currentdate :zone `-03-30` `time` `08:30:00` { discard; }"),
+	                    "discard");
 	assert_true(sieve_extensions_read(BYTES_LIT("processcalendar vnd.cyrus.implicit_keep_target"), &set, &w.why));
 }
 
@@ -330,10 +354,12 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(tests_match_characters, begin, end),
+		cmocka_unit_test_setup_teardown(mapped_text_counts_as_memory, begin, end),
 		cmocka_unit_test_setup_teardown(match_variables_hold_the_original_characters, begin, end),
 		cmocka_unit_test_setup_teardown(everyday_expressions_take_linear_time, begin, end),
 		cmocka_unit_test_setup_teardown(remembering_positions_changes_no_result, begin, end),
 		cmocka_unit_test_setup_teardown(expressions_cannot_hold_a_thread, begin, end),
+		cmocka_unit_test_setup_teardown(expressions_of_released_versions_still_run, begin, end),
 		cmocka_unit_test_setup_teardown(limits_leave_room_for_a_large_script, begin, end),
 		cmocka_unit_test_setup_teardown(addresses_may_have_comments_and_spaces, begin, end),
 		cmocka_unit_test_setup_teardown(added_fields_keep_their_structure, begin, end),

@@ -1,4 +1,7 @@
 /* managesieve_scripts.c - the commands about scripts. Changes are decided by the writer (ops_script.c). */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "log.h"
 #include "managesieve_session.h"
 #include "quota.h"
@@ -55,20 +58,6 @@ static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
 	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
 	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large (limit: sieve_maxscriptsize)");
 	return false;
-}
-
-/* False: answered. */
-static bool script_compiles(struct managesieve_session *s, struct bytes text)
-{
-	struct fault why;
-	struct sieve_script *script = sieve_compile(text, scripts_config(s->client.backend)->extensions, &why);
-
-	if (script == NULL) {
-		managesieve_answer(&s->front, "NO", why.what);
-		return false;
-	}
-	sieve_script_free(&script);
-	return true;
 }
 
 static enum store_result room_for_script(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
@@ -160,6 +149,57 @@ static void change_script(struct managesieve_session *s, enum script_change how,
 	client_submit(&s->client, sub, script_changed);
 }
 
+/* Compiling can take long, so it is done on the pool. */
+struct script_check {
+	struct arena arena;
+	struct managesieve_command cmd;
+	struct bytes text;
+	sieve_extensions_t extensions;
+	bool compiles;
+	struct fault why;
+};
+
+static void compile_on_pool(void *arg)
+{
+	struct script_check *check = arg;
+	struct sieve_script *script = sieve_compile(check->text, check->extensions, &check->why);
+
+	check->compiles = script != NULL;
+	sieve_script_free(&script);
+}
+
+static void script_checked(struct client *c, void *arg)
+{
+	struct managesieve_session *s = (struct managesieve_session *)c;
+	struct script_check *check = arg;
+
+	if (s != NULL && s->front.line.state != LINE_ENDING) {
+		const bool stores = check->compiles && check->cmd.verb == MANAGESIEVE_PUTSCRIPT;
+
+		if (stores)
+			change_script(s, SCRIPT_PUT, &check->cmd);
+		c->has_operation = false;
+		if (!check->compiles)
+			managesieve_answer(&s->front, "NO", check->why.what);
+		else if (!stores)
+			managesieve_answer_result(s, STORE_OK);
+	}
+	arena_fini(&check->arena);
+	free(check);
+}
+
+/* The script is the last argument of CMD. */
+static void check_script(struct managesieve_session *s, const struct managesieve_command *cmd)
+{
+	struct script_check *check = must_calloc(1, sizeof(*check));
+
+	check->cmd = *cmd;
+	for (size_t i = 0; i < cmd->count; i++)
+		check->text = check->cmd.args[i] = arena_copy(&check->arena, cmd->args[i]);
+	check->extensions = scripts_config(s->client.backend)->extensions;
+	client_work(&s->client, compile_on_pool, script_checked, check);
+}
+
 void managesieve_do(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
                     const struct managesieve_command *cmd)
 {
@@ -169,8 +209,7 @@ void managesieve_do(struct managesieve_session *s, struct store_view *v, mailbox
 			managesieve_answer_result(s, room_for_script(s, v, inbox, cmd->args[0], cmd->number));
 		break;
 	case MANAGESIEVE_CHECKSCRIPT:
-		if (script_compiles(s, cmd->args[0]))
-			managesieve_answer_result(s, STORE_OK);
+		check_script(s, cmd);
 		break;
 	case MANAGESIEVE_LISTSCRIPTS:
 		managesieve_answer_result(s, send_script_names(s, v, inbox));
@@ -181,8 +220,8 @@ void managesieve_do(struct managesieve_session *s, struct store_view *v, mailbox
 	case MANAGESIEVE_PUTSCRIPT:
 		if (cmd->args[1].n == 0) /* RFC 5804 section 2.6 */
 			managesieve_answer(&s->front, "NO", "the script is empty");
-		else if (script_size_is_allowed(s, cmd->args[1].n) && script_compiles(s, cmd->args[1]))
-			change_script(s, SCRIPT_PUT, cmd);
+		else if (script_size_is_allowed(s, cmd->args[1].n))
+			check_script(s, cmd);
 		break;
 	case MANAGESIEVE_SETACTIVE:
 		change_script(s, SCRIPT_ACTIVATE, cmd);

@@ -102,7 +102,8 @@ static void managesieve_on_scripts(struct managesieve_session *s, const struct m
 	else
 		managesieve_answer_result(s, result);
 	store_view_close(&v);
-	s->client.has_operation = false;
+	if (list_is_empty(&s->client.jobs)) /* a script that is being compiled still needs the id */
+		s->client.has_operation = false;
 }
 
 static void managesieve_on_command(struct managesieve_front *f, const struct managesieve_command *cmd,

@@ -72,11 +72,18 @@ static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, st
 	return store_view_attribute(f->view, m.id, &of, value_r, &why) == STORE_OK;
 }
 
+/* Compiling can take long, so it is left to the pool. */
+static bool *compile_deferral(struct filter *f)
+{
+	return f->may_block ? NULL : &f->wants_pool;
+}
+
 static const struct sieve_script *host_script(void *arg, struct bytes name, bool is_global, struct fault *why)
 {
 	struct filter *f = arg;
 
-	return scripts_find(f->backend, f->view, is_global ? 0 : f->inbox, name, &f->scratch, why);
+	return scripts_find_or_defer(f->backend, f->view, is_global ? 0 : f->inbox, name, compile_deferral(f),
+	                             &f->scratch, why);
 }
 
 bool filter_remembers(struct filter *f, struct bytes key)
@@ -214,7 +221,8 @@ static bool find_folder_script(struct filter *f, const struct sieve_script *scri
 	scripts_r[SCRIPT_BEFORE] = scripts_r[SCRIPT_OWN] = scripts_r[SCRIPT_AFTER] = NULL;
 	if (!filter_folder_script(f->backend, f->view, f->inbox, &name))
 		return true;
-	scripts_r[SCRIPT_OWN] = scripts_find(f->backend, f->view, 0, name, &f->scratch, &f->why);
+	scripts_r[SCRIPT_OWN] = scripts_find_or_defer(f->backend, f->view, 0, name, compile_deferral(f), &f->scratch,
+	                                              &f->why);
 	if (scripts_r[SCRIPT_OWN] == NULL && f->why.kind == FAULT_NONE)
 		(void)fault_set(&f->why, FAULT_OPERATOR, "the global script \"%.*s\" is missing", BYTES_FMT(name));
 	return scripts_r[SCRIPT_OWN] != NULL;
@@ -222,9 +230,10 @@ static bool find_folder_script(struct filter *f, const struct sieve_script *scri
 
 static bool find_filter_scripts(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
 {
-	const bool has_own = folder_of_user(f->user).n > 0 ? find_folder_script(f, scripts_r)
-	                                                   : scripts_for_delivery(f->backend, f->view, f->inbox,
-	                                                                          &f->scratch, scripts_r, &f->why);
+	const bool has_own = folder_of_user(f->user).n > 0
+	                             ? find_folder_script(f, scripts_r)
+	                             : scripts_for_delivery(f->backend, f->view, f->inbox, compile_deferral(f),
+	                                                    &f->scratch, scripts_r, &f->why);
 
 	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
 		if (f->failures[i] != NULL)

@@ -96,7 +96,7 @@ static struct cached_script *hold_script(struct script_cache *c, struct bytes ke
 }
 
 const struct sieve_script *script_cache_get(struct script_cache *c, struct bytes record, sieve_extensions_t allowed,
-                                            struct arena *a, struct fault *why)
+                                            bool *deferred, struct arena *a, struct fault *why)
 {
 	uint8_t key[CACHE_KEY_SIZE];
 	struct cached_script *e;
@@ -108,6 +108,11 @@ const struct sieve_script *script_cache_get(struct script_cache *c, struct bytes
 	memcpy(key, record.p, SCRIPT_DIGEST_SIZE);
 	memcpy(key + SCRIPT_DIGEST_SIZE, &allowed, sizeof(allowed));
 	e = hold_script(c, bytes_make(key, sizeof(key)), NULL);
+	if (e == NULL && deferred != NULL) {
+		*deferred = true;
+		(void)fault_set(why, FAULT_TRANSIENT, "it is not compiled yet");
+		return NULL;
+	}
 	if (e == NULL) {
 		struct sieve_script *fresh = sieve_compile(bytes_from(record, SCRIPT_DIGEST_SIZE), allowed, why);
 

@@ -21,9 +21,10 @@ void script_cache_init(struct script_cache *c, size_t idle_max);
 void script_cache_fini(struct script_cache *c);
 /* TEXT as it is stored (sieve_records.h), in A. */
 struct bytes script_record(struct bytes text, struct arena *a);
-/* The script of RECORD; it lives as long as A. NULL with WHY: it does not compile. */
+/* The script of RECORD; it lives as long as A. NULL with WHY: it does not compile.
+ * Unless DEFERRED is NULL, nothing is compiled: a script that is not here sets *DEFERRED and yields NULL. */
 const struct sieve_script *script_cache_get(struct script_cache *c, struct bytes record, sieve_extensions_t allowed,
-                                            struct arena *a, struct fault *why);
+                                            bool *deferred, struct arena *a, struct fault *why);
 void script_cache_metrics(struct script_cache *c, struct buffer *to);
 
 #endif

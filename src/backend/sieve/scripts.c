@@ -34,7 +34,7 @@ static bool load_script_file(struct scripts *s, const struct config *c, const ch
 	if (path == NULL)
 		return true;
 	if (file_read_all(path, SIEVE_SCRIPT_MAX, &text, NULL, &what)) {
-		*script_r = script_cache_get(&s->cache, script_record(buffer_bytes(&text), &a), allowed, &s->kept,
+		*script_r = script_cache_get(&s->cache, script_record(buffer_bytes(&text), &a), allowed, NULL, &s->kept,
 		                             &what);
 		if (*script_r == NULL)
 			(void)fault_context(&what, "%s", path);
@@ -133,12 +133,18 @@ enum store_result scripts_record(struct store_view *v, mailbox_id_t inbox, struc
 const struct sieve_script *scripts_find(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
                                         struct arena *a, struct fault *why)
 {
+	return scripts_find_or_defer(b, v, inbox, name, NULL, a, why);
+}
+
+const struct sieve_script *scripts_find_or_defer(struct backend *b, struct store_view *v, mailbox_id_t inbox,
+                                                 struct bytes name, bool *deferred, struct arena *a, struct fault *why)
+{
 	const struct sieve_script *script = NULL;
 	struct bytes record;
 	enum store_result result = scripts_record(v, inbox, name, &record, why);
 
 	if (result == STORE_OK)
-		script = script_cache_get(&b->scripts->cache, record, scripts_config(b)->extensions, a, why);
+		script = script_cache_get(&b->scripts->cache, record, scripts_config(b)->extensions, deferred, a, why);
 	if (result == STORE_NO_MAILBOX)
 		why->kind = FAULT_NONE;
 	else if (script == NULL)
@@ -156,7 +162,7 @@ bool scripts_apply(struct backend *b, struct store_view *v, mailbox_id_t inbox)
 	       scripts_active(v, inbox, &name, &why) != STORE_NO_MAILBOX;
 }
 
-bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct arena *a,
+bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, bool *deferred, struct arena *a,
                           const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], struct fault *why)
 {
 	const struct script_settings *t = atomic_load(&b->scripts->settings);
@@ -168,7 +174,7 @@ bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t 
 	scripts_r[SCRIPT_AFTER] = t->after;
 	if (result != STORE_OK)
 		return result == STORE_NO_MAILBOX;
-	scripts_r[SCRIPT_OWN] = scripts_find(b, v, inbox, name, a, why);
+	scripts_r[SCRIPT_OWN] = scripts_find_or_defer(b, v, inbox, name, deferred, a, why);
 	if (scripts_r[SCRIPT_OWN] == NULL && why->kind == FAULT_NONE)
 		(void)fault_set(why, FAULT_CLIENT, "the active script \"%.*s\" is missing", BYTES_FMT(name));
 	return scripts_r[SCRIPT_OWN] != NULL;

@@ -12,12 +12,15 @@ enum delivery_script { SCRIPT_BEFORE, SCRIPT_OWN, SCRIPT_AFTER, SCRIPTS_AT_DELIV
 /* Whether any script runs for the user with that INBOX. Costs one look at the index. */
 bool scripts_apply(struct backend *b, struct store_view *v, mailbox_id_t inbox);
 /* Those that do, NULL for the others; they live as long as A. False with WHY: the user's own cannot be read or
- * compiled, and only the operator's are set. */
-bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct arena *a,
+ * compiled, and only the operator's are set. DEFERRED is as for scripts_find_or_defer(). */
+bool scripts_for_delivery(struct backend *b, struct store_view *v, mailbox_id_t inbox, bool *deferred, struct arena *a,
                           const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY], struct fault *why);
 /* That user's script NAME; INBOX 0: a global one. NULL: there is none, or, if WHY has a kind, it cannot be had. */
 const struct sieve_script *scripts_find(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
                                         struct arena *a, struct fault *why);
+/* The same. Unless DEFERRED is NULL, a script that would have to be compiled sets *DEFERRED and cannot be had. */
+const struct sieve_script *scripts_find_or_defer(struct backend *b, struct store_view *v, mailbox_id_t inbox,
+                                                 struct bytes name, bool *deferred, struct arena *a, struct fault *why);
 /* As the configuration has them. Lent until the backend ends. */
 const struct sieve_options *scripts_options(const struct backend *b);
 const struct sieve_config *scripts_config(const struct backend *b);

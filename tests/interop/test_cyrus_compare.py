@@ -74,7 +74,7 @@ def test_sync_client_and_adopt(murder, cyrus):
     check_equal(compare(murder, cyrus, "bob"), "user.bob")
     c = murder.imap("bob", mailbox="INBOX")
     assert "OBJECTID" not in offered or re.search(r"EMAILID \(M\w+\) THREADID \(T\w+\)", str(c.fetch("1", "(EMAILID THREADID)")))
-    ok(c.xatom("SETMETADATA", 'INBOX (/shared/comment "theirs")'))
+    ok(murder.imap("bob").xatom("SETMETADATA", 'INBOX (/shared/comment "theirs")'))
     done = compare(murder, cyrus, "bob")
     assert done.returncode == 1 and done.stdout.splitlines()[:-1] == ['user.bob: /shared/comment: "ours" at the source, "theirs" here']
 

@@ -80,7 +80,7 @@ def subjects(c, folder="INBOX"):
 
 
 def names(answer):
-    return {line.decode().split('"/" ')[1].strip('"') for line in answer[1]}
+    return {line.decode().split('"/" ')[1].removeprefix('"').removesuffix('"') for line in answer[1]}
 
 
 def test_uids_are_kept_and_later_runs_bring_only_changes(site):
@@ -143,7 +143,7 @@ def test_new_uidvalidity_and_lost_state_double_nothing(site):
 
 def test_names_and_settings_as_courier_has_them(site):
     site.prefix, site.separator, site.capabilities = "INBOX.", ".", "ACL QUOTA"
-    want = {"a/b": "a_b-2", "a_b": "a_b", 'x.50% "off"!': "x/50_ _off_!", "Other Users": "_Other Users", "inbox": "_inbox",
+    want = {"a/b": "a_b-2", "a_b": "a_b", 'x.50% "off"!': r'x/50% \"off\"!', "Other Users": "_Other Users", "inbox": "_inbox",
             "Gr&APw-n": "Gr&APw-n", "blöd & roh": "bl&APY-d &- roh", "e..f": "e/.f", "Out": "Out", "#sieve": "_#sieve"}
     site.folders |= {"INBOX." + name: Folder({1: i}) for i, name in enumerate(want)}
     site.folders |= {"#shared.x": Folder(), "INBOX.x": Folder(attributes=r"\Noselect"), "INBOX.Calendar": Folder()}

@@ -309,7 +309,7 @@ def test_an_mbox_that_is_rewritten(site):
 TEXTS = [b"Status: forged\r\nX-Original-Status: mine\r\nX-Original-X-Original-X-Original-x-uid: 1\r\nX-Original-To: a\r\nX-Original-From b\r\n"
          b"Content-Length: 1\r\n folded\r\nX-Mozilla-Status: 0008\r\n\r\nFrom here\r\n>>From there\r\n\r\n" + FROM[:-1] + b"\r\nStatus: text\r\n\r\n\r\n",
          b"Subject: no end\r\n\r\nlast\r", b" begins with a space\r\n\r\n", b"\r\nno header, two returns\r\r\n\xff\r\n", b"Subject: only a header\r\n"]
-FOLDERS = ["a.b", "a/b", "../..", "INBOX/sub", "~x", "a/Gr&APw-n", "sieve", "cur", "subscriptions", "x/mbox", "INCOMPLETE", "n" * 300 + "/x"]
+FOLDERS = ["a.b", "a/b", "../..", "INBOX/sub", "~x", "*50% ^!", "a/Gr&APw-n", "sieve", "cur", "subscriptions", "x/mbox", "INCOMPLETE", "n" * 300 + "/x"]
 
 
 @pytest.fixture(scope="module")
@@ -341,7 +341,8 @@ def original(cluster):  # noqa: F811
 @pytest.mark.parametrize("form", ["--maildir", "--mbox"])
 def test_export_and_import_give_the_same(site, original, form):
     site.run("fred", form, site.root, command="export")
-    assert "0 with new UIDs" in site.run(site.user, form, site.root, env=os.environ | {"TZ": "EET-2"})
+    out = site.run(site.user, form, site.root, env=os.environ | {"TZ": "EET-2"})
+    assert "0 with new UIDs" in out and len(out.splitlines()) == 2
     assert site.folders() == site.folders(user="fred") and site.folders("lsub") == site.folders("lsub", "fred")
     mine, freds = site.client(), site.client("fred")
     for name in ["INBOX", *FOLDERS]:

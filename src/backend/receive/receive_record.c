@@ -8,7 +8,8 @@
 #define CYRUS_ENTRY "/vendor/cmu/cyrus-imapd/"
 /* Fields of Cyrus's index that travel as annotations. */
 #define CYRUS_INDEX_FIELDS "savedate createdmodseq thrid basethrid internaldate.nsec"
-#define RECORD_TIME_MAX 253402300799 /* the end of the year 9999 */
+#define RECORD_TIME_MIN (-62135596800) /* the start of the year 1 */
+#define RECORD_TIME_MAX 253402300799   /* the end of the year 9999 */
 
 static uint32_t record_flag(struct bytes name)
 {
@@ -117,24 +118,36 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
 	return true;
 }
 
+/* `roost import` also sends dates before 1970, which Cyrus cannot store. */
+static bool read_record_date(const struct csync_value *map, int64_t *date_r)
+{
+	const struct bytes text = csync_get_text(map, "INTERNALDATE");
+	const bool is_negative = bytes_starts(text, BYTES_LIT("-"));
+	uint64_t seconds;
+
+	if (!bytes_to_u64(bytes_from(text, is_negative), is_negative ? -RECORD_TIME_MIN : RECORD_TIME_MAX, &seconds))
+		return false;
+	*date_r = is_negative ? -(int64_t)seconds : (int64_t)seconds;
+	return true;
+}
+
 bool receive_record(struct receiver *r, struct arena *a, struct import_message *p)
 {
 	const struct csync_value *map = r->reader.record, *flags = csync_get(map, "FLAGS");
-	uint64_t uid, modseq, date, size, thread = 0;
+	uint64_t uid, modseq, size, thread = 0;
+	int64_t date;
 
 	*p = (struct import_message){ .changed = (int64_t)head_number(map, "LAST_UPDATED") };
 	if (flags == NULL || !csync_get_number(map, "UID", IMPORT_UID_MAX, &uid) ||
-	    !csync_get_number(map, "MODSEQ", IMPORT_MODSEQ_MAX, &modseq) ||
-	    !csync_get_number(map, "INTERNALDATE", RECORD_TIME_MAX, &date) ||
+	    !csync_get_number(map, "MODSEQ", IMPORT_MODSEQ_MAX, &modseq) || !read_record_date(map, &date) ||
 	    !csync_get_number(map, "SIZE", UINT32_MAX, &size))
 		return receiver_refuse(
 			r, NO_BAD,
 			"the record before byte %llu needs a valid UID, MODSEQ, FLAGS, INTERNALDATE and SIZE",
 			(unsigned long long)r->reader.offset);
-	p->of = (struct message){ .uid = (uint32_t)uid,
-		                  .modseq = modseq > 0 ? modseq : 1,
-		                  .internaldate = (int64_t)date,
-		                  .size = (uint32_t)size };
+	p->of = (struct message){
+		.uid = (uint32_t)uid, .modseq = modseq > 0 ? modseq : 1, .internaldate = date, .size = (uint32_t)size
+	};
 	read_record_flags(flags, a, p);
 	return read_record_annotations(r, a, p, &thread) && read_record_body(r, a, p, thread);
 }

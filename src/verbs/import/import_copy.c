@@ -5,10 +5,11 @@
 
 #include <openssl/sha.h>
 
-#include "import_files.h"
+#include "import_private.h"
 
 #include "base64.h"
 #include "clock.h"
+#include "mime_line_ends.h"
 
 #define BATCH_BYTES (8u << 20)
 #define MIN_DATE (-62135596800) /* the years 1 to 9999, which IMAP can express */
@@ -31,22 +32,11 @@ static const char *content_id(struct arena *a, struct bytes text)
 	return kept;
 }
 
-static const char *id_with_crlf(struct arena *a, const struct import_body *b)
-{
-	struct buffer text = { 0 };
-	const char *id;
-
-	import_add_crlf(&text, b->text, false);
-	id = text.n == b->text.n ? b->id : content_id(a, buffer_bytes(&text));
-	buffer_fini(&text);
-	return id;
-}
-
 static struct bytes id_in(const struct map *by_id, const struct import_body *b)
 {
 	if (map_get(by_id, bytes_of(b->cyrus_id)) != NULL)
 		return bytes_of(b->cyrus_id);
-	return bytes_of(map_get(by_id, bytes_of(b->id)) != NULL ? b->id : b->crlf_id);
+	return bytes_of(map_get(by_id, bytes_of(b->id)) != NULL ? b->id : b->raw_id);
 }
 
 /* Whether B is here already. A spare stands for one message only: one with B's UID, else the oldest. */
@@ -128,24 +118,6 @@ static bool settle_body(struct import_pass *p, const struct import_body *b)
 	return true;
 }
 
-/* A push cannot carry a date before 1970. Such a message is appended when its UID is the next one. */
-static bool store_bodies(struct import_pass *p, const struct import_body *bodies, size_t count)
-{
-	bool ok = count == 0 || p->folder->is_here || import_target_create(p);
-
-	for (size_t at = 0, end; ok && at < count;) {
-		for (end = at; end < count && bodies[end].date >= 0;)
-			end++;
-		if (end > at)
-			ok = import_push_messages(p, bodies + at, end - at);
-		else
-			ok = import_push_counters(p, bodies[end++].message->uid);
-		while (ok && at < end)
-			ok = settle_body(p, &bodies[at++]);
-	}
-	return ok;
-}
-
 /* The bodies are sorted. Those that are dropped have to be fetched again. */
 static void drop_early_bodies(struct import_batch *c)
 {
@@ -175,7 +147,10 @@ static void store_batch(struct import_batch *c)
 		if (!adopt_renamed(p, b) && !adopt_spare(p, b) && !is_filed)
 			missing[count++] = *b;
 	}
-	ok = ok && store_bodies(p, missing, count);
+	if (ok && count > 0)
+		ok = (p->folder->is_here || import_target_create(p)) && import_push_messages(p, missing, count);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = settle_body(p, &missing[i]);
 	c->has_failed = !import_ledger_add(p, c->bodies, c->count) || !ok;
 	c->count = c->bytes = 0;
 	arena_fini(&c->arena);
@@ -197,6 +172,10 @@ static struct bytes copy_without_nul(struct import_batch *c, uint32_t uid, struc
 void import_batch_add(struct import_batch *c, struct source_message *m, struct bytes text, const int64_t *date)
 {
 	struct import_pass *p = c->pass;
+	const struct config *config = p->user->job->args.config;
+	const struct mime_limits limits = { .parts = config_number(config, "mime_max_parts"),
+		                            .depth = config_number(config, "mime_max_depth"),
+		                            .header = config_number(config, "mime_max_header") };
 	const bool has_date = date != NULL && *date >= MIN_DATE && *date <= MAX_DATE;
 	struct import_body b = { .message = m, .date = has_date ? *date : clock_wall_s() };
 
@@ -206,11 +185,13 @@ void import_batch_add(struct import_batch *c, struct source_message *m, struct b
 	if (!has_date)
 		import_note(p->user, p->folder, "UID %u: has no valid date of arrival, and gets today's", m->uid);
 	m->is_fetched = true;
-	b.text = copy_without_nul(c, m->uid, text);
+	text = copy_without_nul(c, m->uid, text);
+	b.text = mime_with_crlf(text, &limits, &c->arena);
 	b.id = content_id(&c->arena, b.text);
 	b.guid = import_digest(&c->arena, "SHA1", b.text);
-	b.cyrus_id = arena_printf(&c->arena, "M%.24s", b.guid);
-	b.crlf_id = id_with_crlf(&c->arena, &b);
+	b.raw_id = b.text.n == text.n ? b.id : content_id(&c->arena, text);
+	b.cyrus_id = arena_printf(&c->arena, "M%.24s",
+	                          b.text.n == text.n ? b.guid : import_digest(&c->arena, "SHA1", text));
 	c->bodies[c->count++] = b;
 	c->bytes += b.text.n;
 	if (c->count == IMPORT_AT_A_TIME || c->bytes >= BATCH_BYTES)

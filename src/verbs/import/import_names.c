@@ -4,6 +4,7 @@
 
 #include "import_private.h"
 
+#include "names_escape.h"
 #include "utf8.h"
 
 #define NAME_SUFFIX_ROOM 10
@@ -32,10 +33,10 @@ void import_levels_to_utf8(const char *levels, struct buffer *to)
 	names_mutf7_to_utf8(rest, to);
 }
 
-/* Append F's levels with the internal separator, in UTF-8. False: something was replaced. */
+/* Append F's levels with this side's separator, in UTF-8. False: something was replaced. */
 static bool clean_levels(const struct import_user *u, const struct import_folder *f, struct buffer *to)
 {
-	const char *refused = u->names.unix_sep ? "*%\\\"/^\x7f" : "*%\\\"/.\x7f";
+	const uint8_t separator = (uint8_t)u->names.sep;
 	struct buffer utf8 = { 0 };
 	bool is_same = true;
 
@@ -45,15 +46,15 @@ static bool clean_levels(const struct import_user *u, const struct import_folder
 		uint8_t c = rest.p[0];
 
 		n = utf8_valid(rest);
-		if (c == (uint8_t)f->separator && to->n > 0 && to->p[to->n - 1] != '.' && rest.n > 1) {
-			buffer_add_u8(to, '.');
-		} else if (n > 1 && utf8_value(rest, n) >= 0xa0) {
+		if (c == (uint8_t)f->separator && to->n > 0 && to->p[to->n - 1] != separator && rest.n > 1) {
+			buffer_add_u8(to, separator);
+		} else if (n > 1 && utf8_value(rest, n) >= 0xa0 && !names_has_substitute(bytes_sub(rest, 0, n))) {
 			buffer_add(to, bytes_sub(rest, 0, n));
-		} else if (n != 1 || c < ' ' || strchr(refused, c) != NULL) {
+		} else if (n != 1 || c < ' ' || c == 0x7f || c == separator) {
 			buffer_add_u8(to, '_');
 			is_same = false;
 		} else {
-			buffer_add_u8(to, c == '.' ? '^' : c == '!' ? '%' : c);
+			buffer_add_u8(to, c);
 		}
 	}
 	buffer_fini(&utf8);
@@ -72,6 +73,24 @@ static bool is_usable_name(struct import_user *u, const char *internal)
 	return ok && strcmp(internal + strlen(u->inbox), ".#sieve") != 0;
 }
 
+/* Replace the content of TO by the internal form of LEVELS. False: they end within a character. */
+static bool encode_levels(const struct names *n, struct bytes levels, struct buffer *to)
+{
+	struct buffer mutf7 = { 0 }, scratch = { 0 };
+	const bool ok = names_utf8_to_mutf7(levels, &mutf7);
+	const struct bytes escaped = names_escape(n, buffer_bytes(&mutf7), false, &scratch);
+
+	buffer_clear(to);
+	for (size_t i = 0; i < escaped.n; i++) {
+		const uint8_t c = escaped.p[i];
+
+		buffer_add_u8(to, c == (uint8_t)n->sep ? '.' : c == '.' ? '^' : c == '!' ? '%' : c);
+	}
+	buffer_fini(&mutf7);
+	buffer_fini(&scratch);
+	return ok;
+}
+
 static char *propose_name(struct import_user *u, const struct import_folder *f, bool *is_same_r)
 {
 	struct buffer levels = { 0 }, encoded = { 0 };
@@ -80,8 +99,8 @@ static char *propose_name(struct import_user *u, const struct import_folder *f, 
 	*is_same_r = clean_levels(u, f, &levels);
 	levels.n = levels.n > 2 * NAMES_MAX ? 2 * NAMES_MAX : levels.n;
 	for (; levels.n > 0; levels.n--) {
-		buffer_clear(&encoded);
-		if (levels.p[levels.n - 1] != '.' && names_utf8_to_mutf7(buffer_bytes(&levels), &encoded) &&
+		if (levels.p[levels.n - 1] != (uint8_t)u->names.sep &&
+		    encode_levels(&u->names, buffer_bytes(&levels), &encoded) &&
 		    strlen(u->inbox) + encoded.n + NAME_SUFFIX_ROOM <= NAMES_MAX)
 			break;
 		*is_same_r = false;

@@ -251,7 +251,7 @@ bool import_pass_run(struct import_user *u, struct import_folder *f)
 {
 	struct import_pass p = { .user = u, .folder = f };
 	uint64_t problems = u->counts[IMPORT_PROBLEMS], renumbered = u->counts[IMPORT_RENUMBERED];
-	bool ok = open_both_sides(&p) && copy_new_messages(&p) && import_push_counters(&p, p.source.next_uid) &&
+	bool ok = open_both_sides(&p) && copy_new_messages(&p) && import_push_counters(&p) &&
 	          apply_source_changes(&p) && note_filed(&p);
 
 	if (ok) {

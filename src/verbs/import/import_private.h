@@ -165,7 +165,7 @@ struct import_body {
 	int64_t date;
 	const char *id, *guid; /* its EMAILID; its SHA-1 */
 	const char *cyrus_id;  /* its EMAILID if Cyrus has sent it here */
-	const char *crlf_id;   /* its EMAILID if APPEND has corrected its line ends */
+	const char *raw_id;    /* its EMAILID if it was stored with its bare LFs */
 };
 
 /* Messages on their way to the backend. */
@@ -290,10 +290,10 @@ bool import_target_append(struct import_pass *p, const struct import_body *body)
 
 /* import_push.c: the backend, by replication. A conflict is no failure: the caller looks at what has come
  * of it. Create the folder with the source's UIDVALIDITY, or give it that; add BODIES, which ascend, under their UIDs;
- * raise UIDNEXT to NEXT_UID, and HIGHESTMODSEQ to the source's. */
+ * raise UIDNEXT and HIGHESTMODSEQ to the source's. */
 bool import_push_folder(struct import_pass *p);
 bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count);
-bool import_push_counters(struct import_pass *p, uint32_t next_uid);
+bool import_push_counters(struct import_pass *p);
 
 /* import_copy.c. MESSAGES ascend. One that cannot be copied is a problem, and no failure. */
 bool import_copy(struct import_pass *p, struct source_message **messages, size_t count);

@@ -1,5 +1,6 @@
 /* import_push.c - keeping UIDs and UIDVALIDITY, by Cyrus's replication protocol on the backend's IMAP port. APPLY
  * MAILBOX sets everything about a folder, so the folder is read first and the rest is sent back as it was. */
+#include <stdio.h>
 #include <string.h>
 
 #include "import_private.h"
@@ -87,6 +88,7 @@ static void put_new_folder(struct folder_push *f, struct arena *a)
 static void put_pushed_record(struct folder_push *f, const struct import_body *b)
 {
 	struct bytes flags = bytes_of(b->message->flags), flag;
+	char date[24];
 
 	csync_open_map(&f->w, NULL);
 	csync_put_number(&f->w, "UID", b->message->uid);
@@ -96,7 +98,8 @@ static void put_pushed_record(struct folder_push *f, const struct import_body *b
 	while (words_next(&flags, &flag))
 		csync_put_flag(&f->w, flag);
 	csync_close(&f->w);
-	csync_put_number(&f->w, "INTERNALDATE", (uint64_t)b->date);
+	(void)snprintf(date, sizeof(date), "%lld", (long long)b->date);
+	csync_put_text(&f->w, "INTERNALDATE", bytes_of(date));
 	csync_put_number(&f->w, "SIZE", b->text.n);
 	csync_put_text(&f->w, "GUID", bytes_of(b->guid));
 	csync_close(&f->w);
@@ -269,10 +272,10 @@ bool import_push_messages(struct import_pass *p, const struct import_body *bodie
 	return finish_push(&f, ok) && (f.count == 0 || confirm_push(&f));
 }
 
-bool import_push_counters(struct import_pass *p, uint32_t next_uid)
+bool import_push_counters(struct import_pass *p)
 {
 	struct folder_push f = { .pass = p };
-	uint64_t last = next_uid > 0 ? next_uid - 1 : 0;
+	uint64_t last = p->source.next_uid > 0 ? p->source.next_uid - 1 : 0;
 	bool ok;
 
 	if (p->appends || p->source.validity != p->target.validity ||

@@ -13,6 +13,7 @@
 #include "copy_across.h"
 #include "dispatch.h"
 #include "email_id.h"
+#include "event_script.h"
 #include "learner.h"
 #include "limit.h"
 #include "imap_flags.h"
@@ -159,6 +160,7 @@ static enum cmd_step submit(struct session *s, struct command *cmd, struct appen
 	if (ap->count > 1 || ap->replaced != 0) {
 		sub->intent.place.messages = ap->messages;
 		sub->intent.place.count = ap->count;
+		event_script_mark(s, cmd, sub);
 		if (sub->intent.place.origin_count > 0)
 			return copy_across_replace(s, cmd, sub, replaced_across);
 		client_submit(&s->client, sub, placed);
@@ -178,6 +180,7 @@ static enum cmd_step submit(struct session *s, struct command *cmd, struct appen
 		                                   .op_id = message_id(&s->client, &sub->arena),
 		                                   .body = m->body,
 		                                   .structure = m->structure } };
+	event_script_mark(s, cmd, sub);
 	cmd->awaited = sub;
 	/* An intent that waits at the gate could be overtaken when the gate opens. */
 	cmd->shares_commit = move_gate_is_idle(gate);

@@ -3,6 +3,7 @@
 #include "selected.h"
 #include "copy_across.h"
 #include "dispatch.h"
+#include "event_script.h"
 #include "imap_flags.h"
 #include "learner.h"
 #include "limit.h"
@@ -116,6 +117,7 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	in->target_reader = arena_copy(&sub->arena, session_reader(s, internal));
 	in->leaves_shared = (rights & ACL_ANNOTATE) == 0;
 	in->uids = selected_ranges(s->selected, index, count, &sub->arena, &in->uid_count);
+	event_script_mark(s, cmd, sub);
 	client_submit(&s->client, sub, copied);
 	return CMD_WANT_COMMIT;
 }

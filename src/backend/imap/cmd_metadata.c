@@ -10,6 +10,7 @@
 #include "arena_grow.h"
 #include "clock.h"
 #include "dispatch.h"
+#include "event_script.h"
 #include "limit.h"
 #include "metadata.h"
 #include "metadata_cyrus.h"
@@ -317,6 +318,8 @@ static bool add_target(struct session *s, struct command *cmd, struct bytes inte
 		                        : "only who administers a mailbox may choose its Sieve script");
 		return false;
 	}
+	if (!event_script_allows_entries(s, cmd, internal))
+		return false;
 	if (j->count == METADATA_MAILBOXES_MAX) {
 		(void)limit_answer(s, cmd, &limit);
 		return false;

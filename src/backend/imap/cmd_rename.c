@@ -6,6 +6,7 @@
 #include "ask_directory.h"
 #include "create_check.h"
 #include "dispatch.h"
+#include "event_script.h"
 #include "limit.h"
 #include "mailbox_op.h"
 #include "operation.h"
@@ -94,8 +95,11 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 static enum cmd_step rename_inbox(struct session *s, struct bytes from, struct bytes to, struct bytes acl,
                                   uint64_t messages)
 {
-	struct mailbox_op *op = mailbox_op_new(&s->client, ended);
+	struct mailbox_op *op;
 
+	if (!event_script_allows_rename(s, s->cmd, &(struct rename_pair){ from, to }, 1))
+		return CMD_DONE;
+	op = mailbox_op_new(&s->client, ended);
 	mailbox_op_rename_inbox(op, from, to, acl, messages);
 	mailbox_op_start(op);
 	return CMD_WANT_COMMIT;
@@ -113,6 +117,8 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 		return CMD_DONE; /* answered */
 	if (r->has_clash)
 		return answer_no(cmd, "ALREADYEXISTS", "there is a mailbox of the new name");
+	if (!event_script_allows_rename(s, cmd, r->pairs, r->count))
+		return CMD_DONE;
 	op = mailbox_op_new(&s->client, ended);
 	mailbox_op_rename(op, r->pairs, r->acls, r->count);
 	mailbox_op_start(op);

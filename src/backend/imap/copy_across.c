@@ -4,6 +4,7 @@
 #include "answer.h"
 #include "arena_grow.h"
 #include "crossing.h"
+#include "event_script.h"
 #include "inprogress.h"
 #include "quota.h"
 #include "selected.h"
@@ -137,6 +138,7 @@ static void batch_read(struct client *c, void *arg)
 	if (c != NULL && b->result == STORE_OK) {
 		const struct copying *x = s->cmd->state;
 
+		event_script_mark(s, s->cmd, b->sub);
 		crossing_place(x->crossing, b->sub);
 		return;
 	}

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "event_script.h"
 #include "log.h"
 #include "notify.h"
 #include "receiver.h"
@@ -132,6 +133,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 			buffer_add_str(to, " LOGINDISABLED");
 	} else {
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
+		event_script_capability(s, to);
 		if (s->identity.is_proxy)
 			buffer_add_str(to, " XCAUSE XRESUME XPEER XRETRACT");
 		if (session_may_replicate(s))

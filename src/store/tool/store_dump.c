@@ -1,4 +1,5 @@
 /* store_dump.c - a partition's logical content as sorted text (docs/reference/formats.md, "Dump"). */
+#include "recent_record.h"
 #include "store_dump.h"
 
 #include "index.h"
@@ -79,7 +80,8 @@ static void dump_attributes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 	for (; has && key_read_u64(key, 0) == id; has = kv_next(c, &key, &value)) {
 		struct attribute of;
 
-		if (!index_decode_attribute(key, value, &of))
+		/* Dumps are compared, and reading mail must not change them. */
+		if (!index_decode_attribute(key, value, &of) || bytes_equal_str(of.user, RECENT_USER))
 			continue;
 		(void)fprintf(out, "attribute uid=%u user=", of.uid);
 		dump_text(out, of.user);

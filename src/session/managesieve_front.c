@@ -12,6 +12,7 @@
 #include "names.h"
 #include "net_address.h"
 #include "sieve_config.h"
+#include "words.h"
 
 #define MANAGESIEVE_BUSY LINE_OWNERS /* the role owes an answer */
 
@@ -75,11 +76,11 @@ void managesieve_add_imap_capability(struct buffer *to, const struct config *c, 
 {
 	const char *url = config_string(c, "imapsieve_url");
 	char local[NET_ADDRESS_MAX];
-	struct bytes listened;
+	struct bytes addresses = bytes_of(config_string(c, "sieve_listen")), listened;
 
 	if (url != NULL) {
 		buffer_addf(to, " IMAPSIEVE=%s", url);
-	} else if (config_word(c, "sieve_listen", 0, &listened)) {
+	} else if (words_next(&addresses, &listened)) {
 		const struct bytes port = bytes_from(listened, bytes_rfind(listened, ':'));
 
 		/* The brackets of an IPv6 address cannot be part of a capability. */

@@ -204,6 +204,8 @@ def test_a_shared_folder_runs_the_script_that_it_names(m):
         for command in f"CREATE {box} backenda", f"SETACL {box} anyone p", f"SETACL {box} {reader} lrw":
             admin(m, command)
     admin(m, 'SETMETADATA desk (/shared/vendor/cmu/cyrus-imapd/sieve "for-desk")')
+    with contextlib.closing(m.raw(m.front.imap).login(reader)) as c:
+        assert c.cmd('SETMETADATA "Shared Folders/desk" (/shared/vendor/cmu/cyrus-imapd/Sieve NIL)')[1].startswith("NO [NOPERM]")
     accepted(m, "+desk")
     install(m.front.sieve, "admin", REQUIRE + """if exists "X-Spam" { fileinto "desk/spam"; fileinto "Shared Folders/desk/spam"; }
         elsif exists "X-Away" { redirect "never@example.net"; } elsif exists "X-Pry" { fileinto "user/%s"; }

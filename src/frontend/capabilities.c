@@ -19,6 +19,7 @@
 #include "imap_response.h"
 #include "log.h"
 #include "reach.h"
+#include "words.h"
 
 #define DIAL_MS 3000
 #define TALK_MS 5000
@@ -285,7 +286,9 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		reach_note(k->owner->fe->reach, k->name, SERVICE_IMAP, l->address, l->is_done ? NULL : failure);
 		k->look = NULL;
 		k->owner->looks--;
-		look_is_over(k->owner, k, l->is_done);
+		/* A server that is about to raise its format level will offer more. */
+		look_is_over(k->owner, k,
+		             l->is_done && !words_have(buffer_bytes(&k->offered), BYTES_LIT("XUPGRADING")));
 	}
 	imap_login_fini(&l->login);
 	free(l);

@@ -119,7 +119,10 @@ void event_script_capability(const struct session *s, struct buffer *to)
 {
 	const struct backend *b = s->client.backend;
 
-	if (store_set_level(b->stores) >= STORE_LEVEL_EVENTS &&
-	    sieve_extensions_have(scripts_config(b)->extensions, "imapsieve"))
+	if (!sieve_extensions_have(scripts_config(b)->extensions, "imapsieve"))
+		return;
+	if (store_set_level(b->stores) >= STORE_LEVEL_EVENTS)
 		managesieve_add_imap_capability(to, b->cfg, s->client.conn);
+	else if (s->identity.is_proxy && config_string(b->cfg, "sieve_listen") != NULL)
+		buffer_add_str(to, " XUPGRADING");
 }

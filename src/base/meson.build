@@ -17,7 +17,7 @@ layer_sources = files(
   'config_lists.c',
   'config_typed.c',
   'config_value.c',
-  'cursor.c',
+  'cursor.c', 'cyrus_ids.c',
   'ending.c',
   'fault.c',
   'file.c',

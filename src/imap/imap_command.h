@@ -350,6 +350,8 @@ struct append_message {
 	size_t keyword_count;
 	bool has_date;
 	int64_t internaldate;
+	bool has_cyrus_ids; /* XCYRUSIDS: it keeps its ids from Cyrus (cyrus_ids.h) */
+	uint64_t cyrus_thread;
 	bool is_binary; /* it came as literal8: may hold NUL */
 	struct bytes bytes;
 	struct cat_part *parts; /* CATENATE: instead of OCTETS; at least one */
@@ -479,6 +481,10 @@ struct imap_command {
 	                        ENABLE: capabilities; ID: names and values in turn, empty for NIL */
 	size_t word_count;
 };
+
+/* Whether a message of APPEND or REPLACE has XCYRUSIDS. Users may not send that: Cyrus's EMAILID is a cut SHA-1, so
+ * they could give two messages the same one. */
+bool imap_has_cyrus_ids(const struct imap_command *c);
 
 struct imap_command_limits {
 	size_t list;  /* members of a list, ranges of a set */

@@ -1,6 +1,7 @@
 /* imap_parse_append.c - the messages of APPEND (RFC 3501 section 6.3.11; several: RFC 3502; put together: RFC 4469) and
  * REPLACE (RFC 8508). */
 #include "arena_grow.h"
+#include "cyrus_ids.h"
 #include "imap_date.h"
 #include "imap_parse_private.h"
 
@@ -51,6 +52,20 @@ static bool take_annotations(struct imap_parser *p, struct append_message *m)
 {
 	return !cursor_take_nocase(&p->c, BYTES_LIT("ANNOTATION ")) ||
 	       (imap_take_annotations(p, &m->annotations, &m->annotation_count) && imap_take_space(&p->c, p->why));
+}
+
+/* "XCYRUSIDS threadid", or NIL in its place. The EMAILID follows from the message. */
+static bool take_cyrus_ids(struct imap_parser *p, struct append_message *m)
+{
+	struct bytes id;
+
+	m->has_cyrus_ids = cursor_take_nocase(&p->c, BYTES_LIT("XCYRUSIDS "));
+	if (!m->has_cyrus_ids)
+		return true;
+	if (!imap_take_atom(&p->c, &id, p->why))
+		return false;
+	m->cyrus_thread = cyrus_thread_read(bytes_from(id, 1));
+	return imap_take_space(&p->c, p->why);
 }
 
 static bool take_part(struct imap_parser *p, struct cat_part *part)
@@ -114,7 +129,8 @@ static bool take_message(struct imap_parser *p, struct message_list *l)
 	struct append_message *m = add_message(p, l);
 
 	return m != NULL && (cursor_peek(&p->c) != '(' || take_flags(p, m)) &&
-	       (cursor_peek(&p->c) != '"' || take_date(p, m)) && take_annotations(p, m) && take_bytes(p, m);
+	       (cursor_peek(&p->c) != '"' || take_date(p, m)) && take_annotations(p, m) && take_cyrus_ids(p, m) &&
+	       take_bytes(p, m);
 }
 
 /* REPLACE's first argument is one message, not a set (RFC 8508 section 5). */
@@ -126,6 +142,15 @@ static bool take_number(struct imap_parser *p)
 		return false;
 	return (!set->is_saved && set->count == 1 && set->ranges[0].first == set->ranges[0].last) ||
 	       fault_set(p->why, FAULT_CLIENT, "one message is replaced at a time");
+}
+
+bool imap_has_cyrus_ids(const struct imap_command *c)
+{
+	for (size_t i = 0; i < c->message_count; i++) {
+		if (c->messages[i].has_cyrus_ids)
+			return true;
+	}
+	return false;
 }
 
 bool imap_parse_append(struct imap_parser *p)

@@ -80,6 +80,11 @@ bool mime_blob_preview(struct bytes blob, struct bytes *text_r);
 #define MIME_ID_SIZE 24
 void mime_blob_add_id(struct buffer *blob, const uint8_t *id);
 const uint8_t *mime_blob_id(struct bytes blob);
+/* Append IDS to a BLOB that has just been given its own id. */
+struct cyrus_ids;
+void mime_blob_add_cyrus_ids(struct buffer *blob, const struct cyrus_ids *ids);
+/* False: BLOB has none. */
+bool mime_blob_cyrus_ids(struct bytes blob, struct cyrus_ids *ids_r);
 /* Append the beginning of the first text in MESSAGE, or in as much of it as is given, in one line: UTF-8, at most
  * MIME_PREVIEW_CHARS characters without the markup of HTML, quotations and signature. Nothing, where there is no text.
  * Looks at a bounded part of each text. */

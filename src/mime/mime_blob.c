@@ -10,7 +10,6 @@
  * unless it is older than that, the mark: which generation of the parser has made it. */
 #include "mime_private.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "cyrus_ids.h"
@@ -392,30 +391,4 @@ bool mime_blob_section(struct bytes blob, const uint32_t *parts, size_t count, e
 		return true;
 	}
 	return false;
-}
-
-void cyrus_email_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])
-{
-	to[0] = 'M';
-	for (size_t i = 0; i < CYRUS_EMAIL_ID_BYTES; i++)
-		(void)snprintf(to + 1 + 2 * i, 3, "%02x", ids->email[i]);
-}
-
-void cyrus_thread_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])
-{
-	to[0] = '\0';
-	if (ids->thread != 0)
-		(void)snprintf(to, CYRUS_ID_MAX, "T%016llx", (unsigned long long)ids->thread);
-}
-
-uint64_t cyrus_thread_read(struct bytes hex)
-{
-	uint8_t number[sizeof(uint64_t)];
-	uint64_t thread = 0;
-
-	if (hex.n != 2 * sizeof(number) || !bytes_read_hex(hex, number, sizeof(number)))
-		return 0;
-	for (size_t i = 0; i < sizeof(number); i++)
-		thread = thread << 8 | number[i];
-	return thread;
 }

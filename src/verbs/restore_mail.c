@@ -22,6 +22,7 @@
 #include "backup_set.h"
 #include "base64.h"
 #include "cluster.h"
+#include "cyrus_ids.h"
 #include "imap_ask.h"
 #include "imap_date.h"
 #include "imap_flags.h"
@@ -29,6 +30,7 @@
 #include "imap_writer.h"
 #include "location.h"
 #include "map.h"
+#include "mime.h"
 #include "names.h"
 #include "restore_typed.h"
 #include "store_view.h"
@@ -97,6 +99,19 @@ static bool take_one(struct restoring *r, struct bytes id)
 	return count > 0;
 }
 
+static bool is_there_from_cyrus(struct restoring *r, struct bytes body)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	struct cyrus_ids ids = { 0 };
+	char id[CYRUS_ID_MAX];
+
+	if (r->there.n == 0 || EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) != 1)
+		return false;
+	memcpy(ids.email, hash, sizeof(ids.email));
+	cyrus_email_id_write(&ids, id);
+	return take_one(r, bytes_of(id));
+}
+
 static bool is_there(struct restoring *r, const struct message *m, struct bytes body)
 {
 	uint8_t hash[EVP_MAX_MD_SIZE];
@@ -111,7 +126,7 @@ static bool is_there(struct restoring *r, const struct message *m, struct bytes 
 		base64_encode(&id, bytes_make(hash, EMAIL_ID_BYTES));
 	for (size_t i = 1; i < id.n; i++)
 		id.p[i] = id.p[i] == '+' ? '-' : id.p[i] == '/' ? '_' : id.p[i];
-	is = take_one(r, buffer_bytes(&id));
+	is = take_one(r, buffer_bytes(&id)) || is_there_from_cyrus(r, body);
 	buffer_fini(&id);
 	if (is || store_view_body_hash(r->v, m->body, &old, &ignored) != STORE_OK)
 		return is;
@@ -167,23 +182,39 @@ static void add_annotations(struct restoring *r, mailbox_id_t mailbox, uint32_t 
 		buffer_add_u8(&r->command, ')');
 }
 
+/* IDS may be NULL. */
+static bool append_restored(struct restoring *r, const struct mailbox *box, const struct message *m, struct bytes body,
+                            const struct cyrus_ids *ids, struct fault *why)
+{
+	begin(r, "APPEND");
+	add_flags(r, box, m);
+	buffer_add_u8(&r->command, ' ');
+	imap_datetime_write(&r->command, m->internaldate);
+	add_annotations(r, box->id, m->uid);
+	buffer_add_u8(&r->command, ' ');
+	if (ids != NULL)
+		cyrus_ids_write_append(&r->command, ids);
+	buffer_addf(&r->command, "~{%zu+}\r\n", body.n); /* the line ends of a literal8 are kept */
+	buffer_add(&r->command, body);
+	return ask(r, NULL, NULL, why);
+}
+
 static bool add_message(struct restoring *r, const struct mailbox *box, const struct message *m, bool *added_r,
                         struct fault *why)
 {
 	struct buffer body = { 0 };
+	struct bytes structure;
+	struct cyrus_ids ids;
 	bool ok = store_view_body(r->v, m->body, 0, SIZE_MAX, &body, why) == STORE_OK;
+	const bool has_ids = ok && store_view_structure(r->v, m->body, &structure, why) == STORE_OK &&
+	                     mime_blob_cyrus_ids(structure, &ids);
 
 	*added_r = ok && !is_there(r, m, buffer_bytes(&body));
-	if (*added_r) {
-		begin(r, "APPEND");
-		add_flags(r, box, m);
-		buffer_add_u8(&r->command, ' ');
-		imap_datetime_write(&r->command, m->internaldate);
-		add_annotations(r, box->id, m->uid);
-		buffer_add_str(&r->command, " ~"); /* the line ends of a literal8 are kept */
-		add_literal(&r->command, buffer_bytes(&body));
-		ok = ask(r, NULL, NULL, why);
-	}
+	if (*added_r)
+		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
+	/* Older daemons do not know XCYRUSIDS. */
+	if (!ok && has_ids && strstr(why->what, " says: BAD ") != NULL)
+		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
 	buffer_fini(&body);
 	return ok;
 }

@@ -106,4 +106,5 @@ def test_damaged_message_is_named(murder, cyrus):
     [file] = [p for p in pathlib.Path(cyrus.dir, "spool").rglob("1.") if b"damaged" in p.read_bytes()]
     file.write_bytes(b"Subject: short\r\n\r\n")
     cyrus.run("sync_client", "-o", "-u", "dave")
-    assert "user.dave: UID 1 was not sent: its file is lost or damaged" in murder.first.text()
+    # Cyrus 2.4 gives up before it sends the mailbox.
+    assert "user.dave: UID 1 was not sent: its file is lost or damaged" in murder.first.text() or "size mismatch user.dave 1" in cyrus.text()

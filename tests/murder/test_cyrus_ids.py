@@ -1,11 +1,13 @@
 """A message from Cyrus keeps its EMAILID and THREADID, wherever it goes."""
 import contextlib
+import os
 import re
+import subprocess
 
 import pytest
 
 from receiving import Receiving, Sender, guid, mail, mailbox, record
-from roost import FORMAT_LEVEL, Murder, free_port, http, wait_for
+from roost import FORMAT_LEVEL, ROOST, Murder, free_port, http, wait_for
 from test_users import append, must
 
 A, B = mail("in a thread"), mail("alone")
@@ -19,7 +21,7 @@ class TwoServers(Murder):
 
 @pytest.fixture(name="m", scope="module")
 def cluster():
-    m = TwoServers(["ann", "bob", "cleo", "dave"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
+    m = TwoServers(["ann", "bob", "cleo", "dave", "eve"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
     for member in m.members.values():
         member.csync = free_port()
         member.values["csync_listen"] = f"127.0.0.1:{member.csync}"
@@ -66,3 +68,30 @@ def test_failover_and_moves(m):
         m.verb(*command)
         wait_for(m.in_sync_master, "both members are in sync")
         assert ids(c) == IDS
+
+
+@pytest.mark.parametrize("place", ["backenda!fast", "backendb"])
+def test_copy_and_move_to_another_partition_or_server(m, place):
+    user = "cleo" if "!" in place else "dave"
+    c, admin = arrive(m, user), m.raw(m.frontends[0].imap).login("admin")
+    must(admin, f"CREATE for{user} {place}")
+    must(admin, f"SETACL for{user} {user} lrswi")
+    name = f'"Shared Folders/for{user}"'
+    wait_for(lambda: c.cmd(f"COPY 1:2 {name}")[1].startswith("OK"), "the frontend knows the rights")
+    must(c, f"MOVE 1:2 {name}")
+    assert ids(c, name) == IDS * 2
+
+
+def test_restore_adds_only_what_is_missing_with_its_ids(m):
+    c, backup = arrive(m, "eve"), m.dir + "/backup"
+    os.mkdir(backup)
+    subprocess.run([ROOST, "backup", backup, "-C", m.in_sync_master().config], check=True, capture_output=True)
+    must(c, r"STORE 1 +FLAGS (\Deleted)")
+    must(c, "EXPUNGE")
+    assert "1 of 2 messages added" in m.verb("restore", "--from", backup, "--user", "eve")
+    assert ids(c) == IDS[::-1]
+
+
+def test_users_cannot_choose_ids(m):
+    for port in m.frontends[0].imap, m.in_sync_master().imap:
+        assert m.raw(port).login("ann").cmd(f"APPEND INBOX XCYRUSIDS T{THREAD} {{1+}}\r\nx")[1].startswith("BAD XCYRUSIDS is for")

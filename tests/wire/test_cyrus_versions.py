@@ -92,6 +92,12 @@ def test_records_on_indented_lines(murder, s):
     assert uids(murder, "indented") == b"1 2"
 
 
+def test_recent_uid_is_kept(murder, s):
+    s.push("recent", A, B, RECENTUID=1)
+    s.ok("RESTART")
+    assert ok(murder.imap("fred").status("recent", "(RECENT)")) == [b"recent (RECENT 1)"]
+
+
 def test_force_is_accepted_and_overwrites_nothing(murder, s):
     s.ok("APPLY FORCE %()")
     s.push("forced", A, B)

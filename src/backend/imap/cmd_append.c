@@ -26,10 +26,16 @@
 
 #define PACE_CHECK_MS 100 /* how soon a waiting command notices that its session is leaving */
 
+/* How a message is to be stored. */
+struct append_form {
+	bool is_binary, has_cyrus_ids;
+	uint64_t cyrus_thread;
+};
+
 struct appending {
 	struct submission *sub;
 	struct place_message *messages; /* in the submission's arena, as all they point to; the bodies in its buffer */
-	bool *is_binary;                /* of each message; in the same arena */
+	struct append_form *forms;      /* of each message; in the same arena */
 	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
@@ -245,14 +251,18 @@ static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 struct parse_job {
 	struct submission *sub;
 	struct place_message *next, *end;
-	const bool *is_binary; /* of NEXT */
+	const struct append_form *form; /* of NEXT */
 };
 
-static void parse_message(struct submission *sub, struct place_message *m, bool is_binary)
+static void parse_message(struct submission *sub, struct place_message *m, const struct append_form *form)
 {
-	if (!is_binary)
+	if (!form->is_binary)
 		m->body = mime_with_crlf(m->body, &sub->shard->backend->mime_limits, &sub->arena);
-	m->structure = email_structure(sub->shard->backend, m->body, &sub->arena);
+	if (form->has_cyrus_ids)
+		m->structure = email_structure_from_cyrus(sub->shard->backend, m->body, form->cyrus_thread,
+		                                          &sub->arena);
+	else
+		m->structure = email_structure(sub->shard->backend, m->body, &sub->arena);
 }
 
 /* loop_fn on a pool thread. */
@@ -262,7 +272,7 @@ static void parse_some(void *arg)
 	struct parse_job *job = arg;
 
 	do
-		parse_message(job->sub, job->next++, *job->is_binary++);
+		parse_message(job->sub, job->next++, job->form++);
 	while (job->next < job->end && clock_mono_ns() < until);
 }
 
@@ -316,7 +326,7 @@ static enum cmd_step parse_when_due(struct session *s, struct command *cmd)
 		return CMD_WANT_COMMIT;
 	}
 	job = arena_alloc(&ap->sub->arena, sizeof(*job));
-	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count, ap->is_binary };
+	*job = (struct parse_job){ ap->sub, ap->messages, ap->messages + ap->count, ap->forms };
 	ap->sub = NULL;
 	client_work(&s->client, parse_some, parsed_some, job);
 	return CMD_WANT_COMMIT;
@@ -329,7 +339,7 @@ static enum cmd_step parse_messages(struct session *s, struct command *cmd, stru
 
 	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
 		for (size_t i = 0; i < ap->count; i++)
-			parse_message(ap->sub, &ap->messages[i], ap->is_binary[i]);
+			parse_message(ap->sub, &ap->messages[i], &ap->forms[i]);
 		return check_and_submit(s, cmd);
 	}
 	if (!s->identity.is_admin && (s->identity.is_proxy || !auth_is_admin(b->cfg, bytes_of(s->identity.authcid))))
@@ -479,7 +489,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 	size_t most = s->client.backend->limits->frame.messages, at = 0;
 
 	ap->messages = arena_array(&sub->arena, ap->count, sizeof(*ap->messages));
-	ap->is_binary = arena_array(&sub->arena, ap->count, sizeof(*ap->is_binary));
+	ap->forms = arena_array(&sub->arena, ap->count, sizeof(*ap->forms));
 	for (size_t i = 0; i < ap->count; i++) {
 		const struct append_message *from = &cmd->c.messages[i];
 		struct place_message *to = &ap->messages[i];
@@ -489,7 +499,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 		if (!add_bytes(s, cmd, ap, from, most - sub->body.n))
 			return false;
 		to->body.n = sub->body.n - start;
-		ap->is_binary[i] = has_literal8(from);
+		ap->forms[i] = (struct append_form){ has_literal8(from), from->has_cyrus_ids, from->cyrus_thread };
 		set_flags(to, from, rights, &sub->arena);
 		if (from->annotation_count > 0 &&
 		    !annotation_changes(s, cmd, rights, from->annotations, from->annotation_count, &sub->arena,
@@ -546,6 +556,8 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 		return copy_across_replace(s, cmd, NULL, replaced_across);
 	if (cmd->is_repeated)
 		return operation_repeat(s, INTENT_PLACE, placed);
+	if (imap_has_cyrus_ids(&cmd->c) && !s->identity.is_proxy && !s->identity.is_admin)
+		return answer_bad(cmd, "XCYRUSIDS is for administrators");
 	cmd->state = ap;
 	if (b->limits->message_limit > 0 &&
 	    cmd->c.message_count > b->limits->message_limit) /* RFC 9738 section 3.1: all or nothing */

@@ -4,6 +4,7 @@
 
 #include "log.h"
 #include "placement.h"
+#include "recent_record.h"
 
 #define BATCH_RECORDS 1000
 #define BATCH_BYTES (4u << 20)
@@ -170,6 +171,7 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 {
 	const char *uidl = head_has_letter(p->head, "OPTIONS", 'P') ? config_string(p->r->backend->cfg, "uidl_format")
 	                                                            : "uidonly";
+	const uint64_t recent = head_number(p->head, "RECENTUID");
 	/* See struct type_repair. */
 	const bool has_own_mail = p->copy.is_live && mailbox_is_mail(p->copy.acl) &&
 	                          p->copy.uidnext > p->copy.last_uid + 1;
@@ -185,6 +187,9 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 	p->batch.acl = receiver_keep(p->r, &acl);
 	if (names_is_user_root(p->copy.name))
 		change_note(to, IMPORT_UIDL, bytes_of(uidl));
+	if (!p->copy.is_live && recent > 0 && recent <= p->last_uid)
+		change_add(to, BYTES_LIT(RECENT_USER), BYTES_LIT(RECENT_NAME),
+		           bytes_of(arena_printf(&p->r->arena, "%u %u", p->batch.uidvalidity, (uint32_t)recent)));
 	return add_push_metadata(p, p->copy.head, false, to) && add_push_metadata(p, p->head, true, to);
 }
 

@@ -10,6 +10,7 @@
 #include "cyrus_fit.h"
 #include "cyrus_ids.h"
 #include "metadata.h"
+#include "mime.h"
 #include "view_others.h"
 
 #define CYRUS_BATCH_RECORDS 1024

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "cyrus_ids.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
@@ -33,6 +34,9 @@ struct copy {
 	bool lacks_uids;          /* the target has not reported the UID of a copy */
 	struct buffer flags, date, message;
 	bool has_message;
+	bool asks_ids; /* all servers have OBJECTID */
+	bool has_cyrus_ids;
+	struct cyrus_ids ids;    /* only the thread is set */
 	const char *annotations; /* which go along; NULL: not all servers know of them */
 	struct buffer annotated; /* as they stand in APPEND, with a blank behind; or nothing */
 	char limit[64];          /* MOVE: the code that tells that a limit left some out */
@@ -152,7 +156,8 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		buffer_add_str(out, " (MAILBOXID)");
 		break;
 	case COPY_FETCH:
-		buffer_addf(out, "UID FETCH %u (FLAGS INTERNALDATE BODY.PEEK[])", j->uids[j->at]);
+		buffer_addf(out, "UID FETCH %u (FLAGS INTERNALDATE %sBODY.PEEK[])", j->uids[j->at],
+		            j->asks_ids ? "EMAILID THREADID " : "");
 		j->has_message = false;
 		break;
 	case COPY_ANNOTATIONS:
@@ -166,6 +171,8 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		buffer_addf(out, " (%.*s) %.*s ", BYTES_FMT(buffer_bytes(&j->flags)),
 		            BYTES_FMT(buffer_bytes(&j->date)));
 		buffer_add(out, buffer_bytes(&j->annotated));
+		if (j->has_cyrus_ids && s->cmd.link->takes_cyrus_ids)
+			cyrus_ids_write_append(out, &j->ids);
 		if (s->cmd.link->can_resume) /* a Roost backend keeps the line ends of a literal8 */
 			buffer_add_u8(out, '~');
 		imap_write_literal_head(out, j->message.n, true);
@@ -242,7 +249,7 @@ static void note_flags(struct copy *j, struct bytes flags)
 /* "* 3 FETCH (FLAGS (...) INTERNALDATE "..." BODY[] {n}CRLF...)", in whatever order; false: it is something else. */
 static bool note_message(struct copy *j, struct bytes response)
 {
-	struct bytes flags, date;
+	struct bytes flags, date, thread;
 	bool has_literal;
 	uint64_t n;
 	size_t at;
@@ -259,6 +266,9 @@ static bool note_message(struct copy *j, struct bytes response)
 	buffer_clear(&j->date);
 	if (date.n > 0)
 		buffer_addf(&j->date, "\"%.*s\"", BYTES_FMT(bytes_sub(date, 0, bytes_find(date, '"'))));
+	j->has_cyrus_ids = behind(response, at, (size_t)n, BYTES_LIT("EMAILID (M")).n > 0;
+	thread = behind(response, at, (size_t)n, BYTES_LIT("THREADID (T"));
+	j->ids.thread = cyrus_thread_read(bytes_sub(thread, 0, bytes_find(thread, ')')));
 	j->has_message = true;
 	return true;
 }
@@ -445,7 +455,8 @@ static void listed(struct fe_imap *s, const struct imap_response *r)
 		return;
 	}
 	qsort(j->uids, j->count, sizeof(*j->uids), by_value);
-	begin_copy_step(s, j->count > 1 && is_offered(s, "OBJECTID") ? COPY_IDENTIFY : COPY_FETCH);
+	j->asks_ids = is_offered(s, "OBJECTID");
+	begin_copy_step(s, j->count > 1 && j->asks_ids ? COPY_IDENTIFY : COPY_FETCH);
 }
 
 /* MOVE is over. */

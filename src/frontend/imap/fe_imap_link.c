@@ -198,6 +198,7 @@ static void login_stepped(struct imap_link *l, enum imap_login_result result, co
 		capabilities_learn(fe->capabilities, l->server, l->address, buffer_bytes(&l->login.capabilities));
 		l->has_literal_plus = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("LITERAL+"));
 		l->does_once = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XOPERATION"));
+		l->takes_cyrus_ids = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XCYRUSIDS"));
 		l->takes_cause = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XCAUSE"));
 		l->can_retract = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRETRACT"));
 		l->can_resume = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"));

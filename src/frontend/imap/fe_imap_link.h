@@ -40,6 +40,7 @@ struct imap_link {
 
 	/* fe_imap_resume.c: */
 	bool does_once;       /* it does a command once that is sent twice: fe_imap_once.c */
+	bool takes_cyrus_ids; /* its APPEND knows XCYRUSIDS */
 	bool takes_cause;     /* it knows XCAUSE */
 	bool can_retract;     /* it removes copies on request: fe_imap_retract.h */
 	bool can_resume;      /* the backend gives tickets, and takes them */

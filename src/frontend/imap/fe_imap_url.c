@@ -470,5 +470,7 @@ static bool has_urls(const struct imap_command *c)
 /* APPEND, REPLACE. */
 enum fe_step fe_cmd_append(struct fe_imap *s)
 {
+	if (imap_has_cyrus_ids(&s->cmd.c) && !s->is_admin)
+		return fe_imap_reply(s, "BAD", "XCYRUSIDS is for administrators");
 	return has_urls(&s->cmd.c) ? fe_cmd_urls(s) : fe_to_message_target(s);
 }

@@ -143,7 +143,26 @@ static bool is_added_by_roost(struct bytes name)
 	return bytes_has_word(BYTES_LIT("EMAILID MAILBOXID " INVENTORY_SPECIAL_USE), name);
 }
 
-static size_t compare_inventory_fields(const struct inventory_item *source, const struct inventory_item *here)
+static bool is_number_from(struct bytes number, struct bytes least)
+{
+	uint64_t n, limit;
+
+	return bytes_to_u64(number, UINT64_MAX, &n) && bytes_to_u64(least, UINT64_MAX, &limit) && n >= limit;
+}
+
+/* FOLDERS has the source's items by their keys. */
+static bool is_newer_message(const struct inventory_item *item, const struct map *folders)
+{
+	struct bytes key = bytes_of(item->key), uidnext;
+	const struct inventory_item *folder = map_get(folders, take_inventory_part(&key, ':'));
+
+	return folder != NULL && bytes_starts(key, BYTES_LIT(" UID ")) &&
+	       find_inventory_field(folder, BYTES_LIT("UIDNEXT"), &uidnext) &&
+	       is_number_from(bytes_from(key, BYTES_LIT(" UID ").n), uidnext);
+}
+
+static size_t compare_inventory_fields(const struct inventory_item *source, const struct inventory_item *here,
+                                       bool ignores_new)
 {
 	struct bytes fields = bytes_of(source->fields), name, value, other;
 	size_t count = 0;
@@ -154,7 +173,8 @@ static size_t compare_inventory_fields(const struct inventory_item *source, cons
 		else if (!find_inventory_field(here, name, &other))
 			(void)printf("%s: %.*s: \"%.*s\" at the source, none here\n", source->key, BYTES_FMT(name),
 			             BYTES_FMT(value));
-		else if (!bytes_equal(value, other))
+		else if (!bytes_equal(value, other) &&
+		         !(ignores_new && bytes_equal_str(name, "UIDNEXT") && is_number_from(other, value)))
 			(void)printf("%s: %.*s: \"%.*s\" at the source, \"%.*s\" here\n", source->key, BYTES_FMT(name),
 			             BYTES_FMT(value), BYTES_FMT(other));
 		else
@@ -192,15 +212,19 @@ static int order_inventory_items(const void *a, const void *b)
 	return strverscmp(((const struct inventory_item *)a)->key, ((const struct inventory_item *)b)->key);
 }
 
-size_t inventory_compare(struct inventory *source, struct inventory *here)
+size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new)
 {
-	struct map lone = { 0 };
+	struct map lone = { 0 }, folders = { 0 };
 	size_t count = 0;
 
 	if (source->count > 0)
 		qsort(source->items, source->count, sizeof(*source->items), order_inventory_items);
 	if (here->count > 0)
 		qsort(here->items, here->count, sizeof(*here->items), order_inventory_items);
+	for (size_t i = 0; ignores_new && i < source->count; i++) {
+		if (strchr(source->items[i].key, ':') == NULL)
+			(void)map_put(&folders, bytes_of(source->items[i].key), &source->items[i]);
+	}
 	for (size_t s = 0, h = 0; s < source->count || h < here->count;) {
 		const int order = s == source->count ? 1
 		                  : h == here->count ? -1
@@ -208,11 +232,14 @@ size_t inventory_compare(struct inventory *source, struct inventory *here)
 
 		if (order < 0)
 			count += report_lone_item(&source->items[s++], "at the source", &lone);
+		else if (order > 0 && is_newer_message(&here->items[h], &folders))
+			h++;
 		else if (order > 0)
 			count += report_lone_item(&here->items[h++], "here", &lone);
 		else
-			count += compare_inventory_fields(&source->items[s++], &here->items[h++]);
+			count += compare_inventory_fields(&source->items[s++], &here->items[h++], ignores_new);
 	}
 	map_fini(&lone);
+	map_fini(&folders);
 	return count;
 }

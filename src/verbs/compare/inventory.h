@@ -32,7 +32,8 @@ void inventory_add(struct inventory *inv, struct bytes owner, const char *kind, 
 bool inventory_save(const struct inventory *inv, const char *path, const char *subject, struct fault *why);
 bool inventory_load(struct inventory *inv, const char *path, const char *subject, struct fault *why);
 
-/* Print one line for each difference, and return their number. Sorts both inventories. */
-size_t inventory_compare(struct inventory *source, struct inventory *here);
+/* Print one line for each difference, and return their number. Sorts both inventories. IGNORES_NEW: messages above the
+ * source's last UID, and the higher UIDNEXT that they cause, are no difference. */
+size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new);
 
 #endif

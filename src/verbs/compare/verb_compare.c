@@ -18,9 +18,9 @@
 
 #define COMPARE_USAGE \
 	"compare NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE]\n" \
-	"         [--sieve HOST[:PORT] | --no-sieve] [--ca-file FILE | --no-tls]\n" \
+	"         [--sieve HOST[:PORT]] [--ca-file FILE | --no-tls]\n" \
 	"       roost user compare NAME FILE\n" \
-	"       with either: [--shared [--as USER]] [-C FILE | --murder DIR]"
+	"       with either: [--ignore-new] [--no-sieve] [--shared [--as USER]] [-C FILE | --murder DIR]"
 #define COMPARE_PATIENCE_MS 120000
 #define COMPARE_LITERAL_MAX (64u << 20)
 
@@ -29,7 +29,7 @@ struct comparison {
 	struct verb_args args;
 	struct imap_dial dial;
 	const char *master, *password_file, *password, *sieve, *save, *reader;
-	bool skips_scripts;
+	bool skips_scripts, ignores_new;
 	struct bytes root;
 	const char *subject;
 	struct inventory source, here;
@@ -87,6 +87,8 @@ static int read_compare_args(struct comparison *c, int argc, char **argv)
 			c->dial.is_plain = true;
 		else if (strcmp(argv[i], "--no-sieve") == 0)
 			c->skips_scripts = true;
+		else if (strcmp(argv[i], "--ignore-new") == 0)
+			c->ignores_new = true;
 		else if (i + 1 < argc && take_compare_value(c, argv[i], argv[i + 1]))
 			i++;
 		else
@@ -263,7 +265,7 @@ static int compare_sides(struct comparison *c)
 	                (v.home != NULL ||
 	                 fault_set(&c->why, FAULT_CLIENT, "no Roost server serves %.*s", BYTES_FMT(c->root))) &&
 	                read_this_side(c, &v);
-	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here) : 0;
+	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new) : 0;
 
 	if (ok)
 		(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s%s\n", BYTES_FMT(c->root),

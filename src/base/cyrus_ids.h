@@ -1,7 +1,7 @@
 /* cyrus_ids.h - the EMAILID and THREADID that a message had at Cyrus. They are stored in its structure, beside Roost's
  * own hash, because RFC 8474 forbids changing them. Pure. */
-#ifndef ROOST_MIME_CYRUS_IDS_H
-#define ROOST_MIME_CYRUS_IDS_H
+#ifndef ROOST_BASE_CYRUS_IDS_H
+#define ROOST_BASE_CYRUS_IDS_H
 
 #include "buffer.h"
 #include "bytes.h"
@@ -16,14 +16,11 @@ struct cyrus_ids {
 	uint64_t thread; /* 0: it has none */
 };
 
-/* Append IDS to a BLOB (mime.h) that has just been given its own id. */
-void mime_blob_add_cyrus_ids(struct buffer *blob, const struct cyrus_ids *ids);
-/* False: BLOB has none. */
-bool mime_blob_cyrus_ids(struct bytes blob, struct cyrus_ids *ids_r);
-
 /* The ids as IMAP has them. The THREADID is empty if there is none. */
 void cyrus_email_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX]);
 void cyrus_thread_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX]);
+/* Append the XCYRUSIDS argument of an APPEND, and a space. */
+void cyrus_ids_write_append(struct buffer *to, const struct cyrus_ids *ids);
 /* The thread whose number is the 16 hexadecimal digits HEX; 0 for anything else. */
 uint64_t cyrus_thread_read(struct bytes hex);
 

@@ -27,7 +27,7 @@ def seen_by(frontend, user):
     def ask(command):
         lines, done = client.cmd(command)
         assert done.startswith("OK"), (command, done)
-        return [re.sub(r" \\Recent|\\Recent ?", "", line) for line in lines]
+        return [re.sub(r" \\Recent|\\Recent ?", "", line) for line in lines if not line.startswith("* CAPABILITY ")]
     seen = ask('LIST "" * RETURN (SUBSCRIBED SPECIAL-USE)')
     for name in [line.split('"/" ')[1] for line in seen if "\\NonExistent" not in line and "\\Noselect" not in line]:
         seen += ask(f"STATUS {name} (UIDVALIDITY UIDNEXT UNSEEN MAILBOXID)") + ask(f"MYRIGHTS {name}")

@@ -81,7 +81,7 @@ bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t in
 	return ok;
 }
 
-static void examine_mailbox(struct script_watch *w, struct store_view *v, mailbox_id_t id)
+static void examine_for_scripts(struct script_watch *w, struct store_view *v, mailbox_id_t id)
 {
 	struct mailbox m;
 	struct fault why;
@@ -125,7 +125,7 @@ static void examine_changed_mailboxes(struct script_watch *w)
 		struct store_view *v = backend_view(w->backend, &why);
 
 		if (v != NULL)
-			examine_mailbox(w, v, mailbox_of_key(key));
+			examine_for_scripts(w, v, mailbox_of_key(key));
 		store_view_close(&v);
 	}
 	map_fini(&changed);
@@ -192,7 +192,7 @@ static void continue_scan(struct script_watch *w)
 	while (v != NULL && w->is_scanning && clock_mono_ms() < until) {
 		w->scanned = store_view_next_with_attributes(v, w->scanned);
 		if (w->scanned != 0)
-			examine_mailbox(w, v, w->scanned);
+			examine_for_scripts(w, v, w->scanned);
 		else
 			w->is_scanning = false;
 	}

@@ -202,6 +202,12 @@ static void drop(struct capabilities *c, struct known *k)
 
 /* Looking. */
 
+/* It has yet to raise its format level. */
+static bool will_offer_more(const struct known *k)
+{
+	return words_have(buffer_bytes(&k->offered), BYTES_LIT("XUPGRADING"));
+}
+
 static void look_is_over(struct capabilities *c, struct known *k, bool is_known)
 {
 	k->was_looked_at = true;
@@ -286,9 +292,7 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		reach_note(k->owner->fe->reach, k->name, SERVICE_IMAP, l->address, l->is_done ? NULL : failure);
 		k->look = NULL;
 		k->owner->looks--;
-		/* A server that is about to raise its format level will offer more. */
-		look_is_over(k->owner, k,
-		             l->is_done && !words_have(buffer_bytes(&k->offered), BYTES_LIT("XUPGRADING")));
+		look_is_over(k->owner, k, l->is_done && !will_offer_more(k));
 	}
 	imap_login_fini(&l->login);
 	free(l);
@@ -391,9 +395,11 @@ static void take_lesson(void *arg)
 		struct known *k = known_of(c, bytes_of(l->server), true);
 
 		k->was_heard_of = k->was_looked_at = true;
-		timer_stop(k->retry);
 		reach_note(c->fe->reach, k->name, SERVICE_IMAP, address, NULL);
 		set_offered(c, k, buffer_bytes(&l->offered));
+		timer_stop(k->retry);
+		if (will_offer_more(k) && k->look == NULL)
+			timer_start(k->retry, backoff_failed(&k->backoff, loop_now_ms(c->fe->home)), 0);
 		consider_settled(c);
 	}
 	buffer_fini(&l->offered);

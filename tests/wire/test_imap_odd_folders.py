@@ -44,7 +44,7 @@ def test_every_printable_character_is_a_name(session):
 
 def test_a_shared_folder_may_begin_with_a_star(session):
     admin, c = session("admin"), session("fred")
-    ok(admin.cmd('CREATE "** News" backenda!default' if admin.cmd("XSESSIONS LIST")[1].startswith("OK") else 'CREATE "** News"'))
+    ok(admin.cmd('CREATE "** News"'))
     ok(admin.cmd('SETACL "** News" fred lrsi'))
     assert listed(c, "Shared Folders/*News") == {"Shared Folders/** News"}
     ok(append(c, '"Shared Folders/** News"', "x\r\n"))

@@ -74,3 +74,14 @@ def test_the_closest_folder_may_be_on_another_server(site):
     with smtplib.LMTP("127.0.0.1", site.frontends[0].lmtp) as c:
         c.sendmail("a@example.org", ["fred+fAR/away"], MESSAGE)
     assert count(site, "user/fred/Far") == 1
+
+
+def test_addresses_and_scripts_reach_folders_with_wildcards_in_their_names(site):
+    script = 'require ["fileinto", "mailbox"]; fileinto :create "* 5%";'
+    for line in ("CREATE user/odd backenda", 'CREATE "user/odd/9%"', 'SETACL "user/odd/9%" anyone p'):
+        ok(site.admin.cmd(line))
+    with smtplib.LMTP("127.0.0.1", site.frontends[0].lmtp) as c:
+        c.sendmail("a@example.org", ["odd+9%"], MESSAGE)
+        ok(site.admin.cmd(f'XADDSCRIPT user/odd "s" {{{len(script)}+}}\r\n{script} ACTIVE'))
+        c.sendmail("a@example.org", ["odd"], MESSAGE)
+    assert count(site, "user/odd/9%") == count(site, "user/odd/* 5%") == 1

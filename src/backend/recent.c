@@ -41,7 +41,7 @@ void recent_fini(struct recent *r)
 	pthread_mutex_destroy(&r->lock);
 }
 
-static uint32_t stored_claim(struct store_view *v, const struct mailbox *m)
+uint32_t recent_stored(struct store_view *v, const struct mailbox *m)
 {
 	const struct attribute of = { .user = BYTES_LIT(RECENT_USER), .name = BYTES_LIT(RECENT_NAME) };
 	uint64_t uidvalidity, uid;
@@ -64,7 +64,7 @@ static uint32_t higher_claim(const struct recent_row *row, const struct mailbox 
 
 uint32_t recent_claimed(struct recent *r, struct store_view *v, const struct mailbox *m)
 {
-	uint32_t claimed = stored_claim(v, m);
+	uint32_t claimed = recent_stored(v, m);
 
 	pthread_mutex_lock(&r->lock);
 	claimed = higher_claim(map_get_u64(&r->claimed, m->id), m, claimed);
@@ -103,7 +103,7 @@ uint32_t recent_claim(struct client *c, struct store_view *v, const struct mailb
 {
 	const uint64_t now = loop_now_ms(c->shard->loop);
 	struct recent *r = &c->backend->recent;
-	uint32_t before = stored_claim(v, m);
+	uint32_t before = recent_stored(v, m);
 	struct recent_row *row;
 	bool is_due = false;
 
@@ -142,7 +142,7 @@ void recent_leave(struct client *c, mailbox_id_t mailbox)
 	if (!was.is_unstored || (v = backend_view(c->backend, &why)) == NULL)
 		return;
 	if (store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK && m.uidvalidity == was.uidvalidity &&
-	    was.claimed > stored_claim(v, &m))
+	    was.claimed > recent_stored(v, &m))
 		store_claim(c, &m, was.claimed);
 	store_view_close(&v);
 }

@@ -23,6 +23,8 @@ void recent_init(struct recent *r);
 void recent_fini(struct recent *r);
 /* The highest UID of M that has been claimed. Any thread. */
 uint32_t recent_claimed(struct recent *r, struct store_view *v, const struct mailbox *m);
+/* The same as far as it is stored. */
+uint32_t recent_stored(struct store_view *v, const struct mailbox *m);
 /* C claims the messages of M up to the UID LAST. Returns what recent_claimed() was before. The claim is stored now if
  * IS_SELECT, and otherwise at most once a minute. On C's loop. */
 uint32_t recent_claim(struct client *c, struct store_view *v, const struct mailbox *m, uint32_t last, bool is_select);

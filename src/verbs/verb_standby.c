@@ -135,7 +135,7 @@ static bool confirm_adoption(struct standby_run *s)
 	struct visibility v = { .cluster = &s->cluster, .root = s->top };
 	const bool ok = visibility_check(&v, s->config, &s->why);
 
-	map_fini(&v.listed);
+	visibility_fini(&v);
 	return ok && (v.problems == 0 ||
 	              fault_set(&s->why, FAULT_TRANSIENT, "%.*s is not completely visible", BYTES_FMT(s->top)));
 }

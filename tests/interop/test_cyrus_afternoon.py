@@ -254,8 +254,9 @@ def move_in(site, mta):
         site.run("-u $user", USERS[user], user=user)
     for user, backend in USERS.items():
         with mta.aimed_at(user, "user in"):
-            listed = site.run("xfer", backend, user=user)
-            assert "roosta!default" in listed, listed
+            ports = site.backends[backend].ports
+            compared = site.run("xfer", backend, user=user, url=f"imap://127.0.0.1:{ports['imap']}", address=f"127.0.0.1:{ports['sieve']}")
+            assert f"user.{user} on roosta: " in compared and " 0 differences" in compared, compared
     assert_homes(site, dict.fromkeys(USERS | TREES, "roosta"))
 
 

@@ -112,7 +112,7 @@ def test_it_offers_what_cyrus_can(murder, c):
     own = {x.upper() for x in murder.a1.imap("u1").capability()[1][0].decode().split()}
     offered = words(ok(c.cmd("CAPABILITY"))[0])
     assert {"UIDPLUS", "MOVE", "CONDSTORE", "QRESYNC", "ESEARCH", "SORT", "THREAD=REFERENCES", "ACL", "UNSELECT", "IDLE"} <= offered
-    assert "IMAP4rev2" not in offered and "PARTIAL" not in offered
+    assert [x in offered for x in ("IMAP4rev2", "PARTIAL")] == [x in own for x in ("IMAP4REV2", "PARTIAL")]
     by_itself = {"IMAP4REV1", "LITERAL+", "ID", "ENABLE", "SASL-IR", "NAMESPACE", "CHILDREN", "SPECIAL-USE", "LIST-EXTENDED", "LIST-STATUS",
                  "LIST-MYRIGHTS", "COMPRESS=DEFLATE", "UNAUTHENTICATE"}
     assert {x.upper() for x in offered if not x.startswith(("APPENDLIMIT=", "RIGHTS="))} <= own | by_itself
@@ -130,7 +130,8 @@ def test_a_days_work(murder, c):
     assert "* STATUS INBOX/Work (MESSAGES 5)" in found and "* STATUS shared (MESSAGES 0)" in found and "* MYRIGHTS" in found
     ok(c.cmd("SUBSCRIBE INBOX/Work"))
     assert r"\Subscribed" in " ".join(ok(c.cmd('LIST (SUBSCRIBED) "" *')))
-    assert ok(c.cmd("ENABLE QRESYNC IMAP4rev2")) == ["* ENABLED CONDSTORE QRESYNC"]
+    has_rev2 = b"IMAP4rev2" in murder.a1.imap("u1").capability()[1][0]
+    assert ok(c.cmd("ENABLE QRESYNC IMAP4rev2")) == ["* ENABLED CONDSTORE QRESYNC" + " IMAP4rev2" * has_rev2]
     assert "* 5 EXISTS" in ok(c.cmd("SELECT INBOX/Work"))
     assert ok(c.cmd("SORT (REVERSE DATE) UTF-8 ALL")) == ["* SORT 5 4 3 2 1"]
     assert any("ALL 2:3" in x for x in ok(c.cmd("UID SEARCH RETURN (ALL) UID 2:3 FLAGGED")))

@@ -15,7 +15,7 @@ from relay import Relay
 from roost import PASSWORD, ROOST, Murder, Raw, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
-USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn"]
+USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn", "thread"]
 SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "INBOX/Work"; }'
 
 
@@ -277,6 +277,15 @@ def test_cyrus_restarts_while_the_commit_is_on_its_way(m):
     m.to_directory.hold(None)
     ended(move)
     m.assert_moved("late", before)
+
+
+def test_ids_from_cyrus_go_back(m):
+    m.make("thread")
+    m.say("admin", "SETACL user/thread admin lri", "APPEND user/thread XCYRUSIDS T00ab54a98ceb1f0a {17+}\r\nSubject: a\r\n\r\na\r\n")
+    fetch = "EXAMINE INBOX", "FETCH 4 (EMAILID THREADID)"
+    ids = re.search(r"EMAILID \(M\w+\) THREADID \(T00ab54a98ceb1f0a\)", m.say("thread", *fetch))[0]
+    m.move("thread", "backendb")
+    assert ids in m.say("thread", *fetch, at_cyrus=True)
 
 
 def test_a_move_is_taken_back_if_the_copy_is_gone(m):

@@ -69,7 +69,7 @@ class Site:
         """The output of a block of commands, or OSError."""
         at, out = self.backends[backend], ""
         env = {**at.environment(), "PATH": os.path.dirname(ROOST) + ":" + os.environ["PATH"], "conf": at.dir + "/imapd.conf", "backend": backend}
-        for line in self.block(words).splitlines():
+        for line in self.block(words).replace("\\\n", "").splitlines():
             done = subprocess.run(["sh", "-c", TOOLS + line], input=PASSWORD + "\n", stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                   text=True, env=env | variables, timeout=60, start_new_session=True)
             out += done.stdout

@@ -104,6 +104,12 @@ def test_what_cannot_be_read_does_not_pass(murder):
     assert done.returncode == 1 and "user.dave.Gone: not compared: messages: " in done.stdout
 
 
+def test_shared_folder_that_the_reader_does_not_see(murder):
+    run(murder, "admin", "CREATE wall", "CREATE wall/hidden", "SETACL wall bob lrsa", "DELETEACL wall/hidden anyone")
+    done = from_server(murder, "wall", "--shared", "--as", "bob")
+    assert done.returncode == 1 and done.stdout.splitlines()[:-1] == ["wall.hidden: not compared: roost does not list it"]
+
+
 def test_bad_input(murder):
     file = pathlib.Path(saved(murder, "eve"))
     assert "it describes user.eve as seen by eve" in murder.roost("user", "compare", "ann", file).stderr

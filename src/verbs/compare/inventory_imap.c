@@ -143,7 +143,8 @@ static int order_flag_names(const void *a, const void *b)
 	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-static void add_inventory_flags(struct buffer *fields, const struct csync_value *list)
+/* An administrator's \Seen is left out: the two sides have different administrators. */
+static void add_inventory_flags(struct buffer *fields, const struct csync_value *list, bool is_admin)
 {
 	struct arena a = { 0 };
 	struct bytes *flags = arena_array(&a, list->count + 1, sizeof(*flags));
@@ -154,7 +155,7 @@ static void add_inventory_flags(struct buffer *fields, const struct csync_value 
 		uint8_t *lower = arena_alloc(&a, v->text.n + 1);
 
 		bytes_lower(lower, v->text);
-		if (!import_is(v, "\\Recent"))
+		if (!import_is(v, "\\Recent") && !(is_admin && import_is(v, "\\Seen")))
 			flags[count++] = bytes_make(lower, v->text.n);
 	}
 	qsort(flags, count, sizeof(*flags), order_flag_names);
@@ -198,7 +199,7 @@ static void note_inventory_message(void *arg, uint64_t number, const struct csyn
 	if (!import_is(word, "FETCH") || size == NULL || flags == NULL)
 		return;
 	inventory_field(&fields, "size", BYTES_NONE, size->text);
-	add_inventory_flags(&fields, flags);
+	add_inventory_flags(&fields, flags, r->names.is_admin);
 	add_inventory_date(&fields, csync_text(import_item(items, "INTERNALDATE")));
 	add_inventory_id(&fields, items, "EMAILID");
 	add_inventory_id(&fields, items, "THREADID");

@@ -24,7 +24,7 @@
 #define COMPARE_PATIENCE_MS 120000
 #define COMPARE_LITERAL_MAX (64u << 20)
 
-struct comparison {
+struct compare_run {
 	struct arena arena;
 	struct verb_args args;
 	struct imap_dial dial;
@@ -37,7 +37,7 @@ struct comparison {
 	struct fault why;
 };
 
-static bool take_compare_value(struct comparison *c, const char *option, const char *value)
+static bool take_compare_value(struct compare_run *c, const char *option, const char *value)
 {
 	const struct {
 		const char *name, **value;
@@ -59,7 +59,7 @@ static bool take_compare_value(struct comparison *c, const char *option, const c
 	return false;
 }
 
-static bool check_compare_options(struct comparison *c)
+static bool check_compare_options(struct compare_run *c)
 {
 	const char *source = c->args.words[2];
 
@@ -77,7 +77,7 @@ static bool check_compare_options(struct comparison *c)
 }
 
 /* Returns 0, or the exit status after printing why. */
-static int read_compare_args(struct comparison *c, int argc, char **argv)
+static int read_compare_args(struct compare_run *c, int argc, char **argv)
 {
 	char **common = arena_array(&c->arena, (size_t)argc, sizeof(*common));
 	int count = 0, status;
@@ -101,7 +101,7 @@ static int read_compare_args(struct comparison *c, int argc, char **argv)
 	return EXIT_USAGE;
 }
 
-static bool find_compared_tree(struct comparison *c)
+static bool find_compared_tree(struct compare_run *c)
 {
 	const struct names names = names_of(c->args.config, BYTES_NONE, true);
 	struct buffer text = { 0 };
@@ -119,7 +119,7 @@ static bool find_compared_tree(struct comparison *c)
 	return ok;
 }
 
-static struct inventory_reader reader_of_side(const struct comparison *c, struct inventory *side,
+static struct inventory_reader reader_of_side(const struct compare_run *c, struct inventory *side,
                                               struct import_link *link)
 {
 	return (struct inventory_reader){ .inventory = side,
@@ -128,7 +128,7 @@ static struct inventory_reader reader_of_side(const struct comparison *c, struct
 		                          .root = c->root };
 }
 
-static void add_compared_script(const struct comparison *c, struct inventory *side, struct bytes name,
+static void add_compared_script(const struct compare_run *c, struct inventory *side, struct bytes name,
                                 struct bytes text, bool is_active)
 {
 	struct buffer fields = { 0 };
@@ -141,7 +141,7 @@ static void add_compared_script(const struct comparison *c, struct inventory *si
 /* ---- the source ---- */
 
 /* The refusal is not quoted, because a server may repeat what it was sent. */
-static bool log_in_at_source(struct comparison *c, struct import_link *link)
+static bool log_in_at_source(struct compare_run *c, struct import_link *link)
 {
 	struct buffer plain = { 0 };
 
@@ -155,7 +155,7 @@ static bool log_in_at_source(struct comparison *c, struct import_link *link)
 	                 c->master, c->reader != NULL ? c->reader : c->master);
 }
 
-static bool read_source_scripts(struct comparison *c)
+static bool read_source_scripts(struct compare_run *c)
 {
 	const struct bytes imap = bytes_of(c->dial.address);
 	char *address = net_address_with_port(c->sieve != NULL ? bytes_of(c->sieve)
@@ -178,7 +178,7 @@ static bool read_source_scripts(struct comparison *c)
 	return ok || fault_context(&c->why, "cannot read the scripts (see --sieve and --no-sieve)");
 }
 
-static bool read_source_side(struct comparison *c)
+static bool read_source_side(struct compare_run *c)
 {
 	struct import_link link = { .literal_max = COMPARE_LITERAL_MAX, .is_source = true };
 	struct inventory_reader r = reader_of_side(c, &c->source, &link);
@@ -202,7 +202,7 @@ static bool read_source_side(struct comparison *c)
 
 static void note_compared_script(void *arg, uint64_t number, const struct csync_value *word)
 {
-	struct comparison *c = arg;
+	struct compare_run *c = arg;
 
 	(void)number;
 	if (import_is(word, "XSCRIPT"))
@@ -213,7 +213,7 @@ static void note_compared_script(void *arg, uint64_t number, const struct csync_
 		              &(struct buffer){ 0 });
 }
 
-static bool read_scripts_here(struct comparison *c, const struct services *at, struct names names)
+static bool read_scripts_here(struct compare_run *c, const struct services *at, struct names names)
 {
 	struct import_link link = { .asker = imap_asker_new(c->args.config, at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
@@ -232,7 +232,25 @@ static bool read_scripts_here(struct comparison *c, const struct services *at, s
 	return ok;
 }
 
-static bool read_this_side(struct comparison *c, struct visibility *v)
+static void compare_with_directory(const struct inventory_reader *r, struct visibility *v)
+{
+	struct map_iter it = { 0 };
+	struct bytes name;
+	void *value;
+
+	for (size_t i = 0; i < r->folder_count; i++) {
+		name = r->folders[i].internal;
+		(void)map_take(&v->mail, name);
+		if (map_get(&v->listed, name) == NULL) {
+			(void)printf("%.*s: the directory does not have it\n", BYTES_FMT(name));
+			v->problems++;
+		}
+	}
+	for (; map_next(&v->mail, &it, &name, &value); v->problems++)
+		(void)printf("%.*s: " INVENTORY_UNREAD ": %s does not list it\n", BYTES_FMT(name), v->home->server);
+}
+
+static bool read_this_side(struct compare_run *c, struct visibility *v)
 {
 	struct import_link link = { .asker = imap_asker_new(c->args.config, &v->home->at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
@@ -245,18 +263,15 @@ static bool read_this_side(struct comparison *c, struct visibility *v)
 	import_link_close(&link);
 	c->folders = r.folder_count;
 	c->messages = r.message_count;
-	for (size_t i = 0; ok && i < r.folder_count; i++) {
+	for (size_t i = 0; i < r.folder_count; i++)
 		has_root = has_root || bytes_equal(r.folders[i].internal, c->root);
-		if (map_get(&v->listed, r.folders[i].internal) == NULL) {
-			(void)printf("%.*s: the directory does not have it\n", BYTES_FMT(r.folders[i].internal));
-			v->problems++;
-		}
-	}
+	if (ok)
+		compare_with_directory(&r, v);
 	return ok && (c->skips_scripts || !has_root || read_scripts_here(c, &v->home->at, r.names));
 }
 
 /* Returns the exit status. */
-static int compare_sides(struct comparison *c)
+static int compare_sides(struct compare_run *c)
 {
 	struct cluster cluster;
 	struct visibility v = { .cluster = &cluster, .root = c->root };
@@ -267,18 +282,20 @@ static int compare_sides(struct comparison *c)
 	                read_this_side(c, &v);
 	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new) : 0;
 
+	if (ok && v.others > 0)
+		(void)printf("%zu mailboxes are not mail: they are here, but IMAP cannot compare them\n", v.others);
 	if (ok)
 		(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s%s\n", BYTES_FMT(c->root),
 		             v.home->server, c->folders, c->messages, count, count == 1 ? "" : "s",
 		             c->skips_scripts && names_is_user_root(c->root) ? "; scripts were not compared" : "");
-	map_fini(&v.listed);
+	visibility_fini(&v);
 	cluster_fini(&cluster);
 	return ok ? count > 0 : verb_failed("user", &c->why);
 }
 
 int verb_user_compare(int argc, char **argv)
 {
-	struct comparison c = { .arena.is_secret = true };
+	struct compare_run c = { .arena.is_secret = true };
 	int status = read_compare_args(&c, argc, argv);
 
 	(void)signal(SIGPIPE, SIG_IGN);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "location.h"
+#include "mailbox_type.h"
 #include "names.h"
 #include "standby_list.h"
 
@@ -24,15 +25,19 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 	const struct bytes server = location_of(location).server;
 	const struct cluster_node *master;
 
-	(void)acl;
 	if (!bytes_equal(name, v->root) && !names_is_below(name, v->root))
 		return;
 	(void)map_put(&v->listed, name, v);
 	master = roost_master_at(v->cluster, server);
 	if (master != NULL && (v->home == NULL || bytes_equal(name, v->root)))
 		v->home = master;
-	if (master != NULL && is_active)
+	if (master != NULL && is_active) {
+		if (mailbox_is_mail(acl))
+			(void)map_put(&v->mail, name, v);
+		else
+			v->others++;
 		return;
+	}
 	(void)printf("%.*s: the directory has it %s %.*s\n", BYTES_FMT(name), is_active ? "at" : "reserved for",
 	             BYTES_FMT(server));
 	v->problems++;
@@ -56,4 +61,10 @@ bool visibility_check(struct visibility *v, const struct config *config, struct 
 	v->problems += copies.count;
 	arena_fini(&copies.arena);
 	return ok;
+}
+
+void visibility_fini(struct visibility *v)
+{
+	map_fini(&v->mail);
+	map_fini(&v->listed);
 }

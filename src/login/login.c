@@ -292,17 +292,6 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 	return auth_is_privileged(cfg, authzid) || names_check_new_user(&names, authzid, why);
 }
 
-/* One user has one name, whatever capitals it is written with, and whoever is asked about him. */
-static void spell(void *arg, struct bytes name, struct buffer *to)
-{
-	const struct login *l = arg;
-	const struct bytes canonical = login_canonical_of(l, name);
-	struct names n = names_of(l->service->config, canonical, false);
-
-	n.source = l->service->mailboxes;
-	names_spell_user(&n, canonical, to);
-}
-
 /* The name under which AUTHZID has his mailboxes; the caller frees it. */
 static char *stored_name(const struct login *l, struct bytes authzid)
 {
@@ -406,49 +395,27 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 
 static void accept_again(void *arg);
 
-static enum login_result accept_canonical(struct login *l, struct buffer *authcid, struct buffer *authzid)
-{
-	struct buffer by = { 0 }, as = { 0 };
-	struct fault why = { 0 };
-	enum login_result result;
-
-	switch (login_canonical_after_proof(l, authcid, authzid, &why)) {
-	case CANONICAL_WAITS:
-		wait_for(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
-		return LOGIN_WAITS;
-	case CANONICAL_UNAVAILABLE:
-		return unavailable(l, &why);
-	case CANONICAL_REFUSED:
-		return refuse(l, REASON_AUTHORIZATION, &why);
-	case CANONICAL_DONE:
-		break;
-	}
-	spell(l, buffer_bytes(authcid), &by);
-	spell(l, buffer_bytes(authzid), &as);
-	result = accept_as(l, buffer_bytes(&by), buffer_bytes(&as));
-	buffer_fini(&by);
-	buffer_fini(&as);
-	return result;
-}
-
 /* The exchange is over and right. */
 static enum login_result accept(struct login *l)
 {
-	struct bytes authzid = sasl_server_authzid(l->sasl);
 	struct buffer by = { 0 }, as = { 0 };
-	enum login_result result;
+	struct fault why = { 0 };
+	enum login_result result = LOGIN_WAITS;
 
-	buffer_add(&by, sasl_server_authcid(l->sasl));
-	if (is_token_mechanism(l))
-		spell(l, oauth_user_of(l->service->oauth, authzid), &as);
-	/* LDAP gets any other name complete: it may know the address, but not its local part. */
-	if (!is_token_mechanism(l) ||
-	    (login_canonical_applies(l) && !user_name_same(l->service->config, buffer_bytes(&as), buffer_bytes(&by)))) {
-		buffer_clear(&as);
-		buffer_add(&as, authzid);
+	switch (login_canonical_after_proof(l, is_token_mechanism(l), &by, &as, &why)) {
+	case CANONICAL_WAITS:
+		wait_for(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
+		break;
+	case CANONICAL_UNAVAILABLE:
+		result = unavailable(l, &why);
+		break;
+	case CANONICAL_REFUSED:
+		result = refuse(l, REASON_AUTHORIZATION, &why);
+		break;
+	case CANONICAL_DONE:
+		result = accept_as(l, buffer_bytes(&by), buffer_bytes(&as));
+		break;
 	}
-	result = login_canonical_applies(l) ? accept_canonical(l, &by, &as)
-	                                    : accept_as(l, buffer_bytes(&by), buffer_bytes(&as));
 	buffer_fini(&by);
 	buffer_fini(&as);
 	return result;
@@ -630,7 +597,7 @@ static enum login_result enter(struct login *l, bool has_response, struct bytes 
 /* What the names that daemons send stand for is the session's business. */
 static void let_spell(struct login *l, struct sasl_options *o)
 {
-	o->spell = l->class->takes_any_authzid ? NULL : spell;
+	o->spell = l->class->takes_any_authzid ? NULL : login_canonical_spell;
 	o->spell_arg = l;
 }
 

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "login_private.h"
+#include "names.h"
 #include "policy.h"
 #include "user_name.h"
 
@@ -19,7 +20,7 @@ struct login_canonical {
 	uint64_t waits_since_ms; /* 0: no lookup is pending */
 };
 
-bool login_canonical_applies(const struct login *l)
+static bool looks_names_up(const struct login *l)
 {
 	return l->class->has_mailboxes && groups_have_canonical_names(l->service->groups);
 }
@@ -138,7 +139,7 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 	enum canonical_result result = CANONICAL_DONE;
 	struct buffer given = { 0 };
 
-	if (!login_canonical_applies(l) || sasl_server_authcid(l->sasl).n > 0)
+	if (!looks_names_up(l) || sasl_server_authcid(l->sasl).n > 0)
 		return CANONICAL_DONE;
 	if (l->canonical == NULL)
 		sasl_server_peek_authcid(l->sasl, response, &given);
@@ -148,16 +149,29 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 	return result == CANONICAL_REFUSED ? CANONICAL_DONE : result;
 }
 
-static void replace_name(struct buffer *name, const struct buffer *with)
+void login_canonical_spell(void *arg, struct bytes name, struct buffer *to)
+{
+	const struct login *l = arg;
+	const struct login_canonical *c = l->canonical;
+	struct names n;
+
+	if (c != NULL && c->name.n > 0 && user_name_same(l->service->config, name, buffer_bytes(&c->given)))
+		name = buffer_bytes(&c->name);
+	n = names_of(l->service->config, name, false);
+	n.source = l->service->mailboxes;
+	names_spell_user(&n, name, to);
+}
+
+static void replace_name(struct login *l, struct buffer *name, const struct buffer *with)
 {
 	if (with->n == 0)
 		return;
 	buffer_clear(name);
-	buffer_add(name, buffer_bytes(with));
+	login_canonical_spell(l, buffer_bytes(with), name);
 }
 
-enum canonical_result login_canonical_after_proof(struct login *l, struct buffer *authcid, struct buffer *authzid,
-                                                  struct fault *why)
+static enum canonical_result replace_names(struct login *l, struct buffer *authcid, struct buffer *authzid,
+                                           struct fault *why)
 {
 	const struct config *c = l->service->config;
 	enum canonical_result result = resolve_authcid(l, buffer_bytes(authcid), why);
@@ -165,17 +179,37 @@ enum canonical_result login_canonical_after_proof(struct login *l, struct buffer
 
 	if (result != CANONICAL_DONE)
 		return result;
-	replace_name(authcid, &l->canonical->name);
+	replace_name(l, authcid, &l->canonical->name);
 	if (user_name_same(c, buffer_bytes(authzid), login_canonical_given(l)))
-		replace_name(authzid, authcid);
+		replace_name(l, authzid, authcid);
 	/* A frontend has looked its user up already. A second lookup might give another answer. */
 	if (user_name_same(c, buffer_bytes(authzid), buffer_bytes(authcid)) ||
 	    (l->class->daemons != LOGIN_NO_DAEMONS && auth_is_daemon(c, buffer_bytes(authcid))))
 		return CANONICAL_DONE;
 	result = resolve_name(l, buffer_bytes(authzid), auth_is_any_admin(c, buffer_bytes(authcid)), &name, why);
-	replace_name(authzid, &name);
+	replace_name(l, authzid, &name);
 	buffer_fini(&name);
 	return result;
+}
+
+enum canonical_result login_canonical_after_proof(struct login *l, bool is_token, struct buffer *authcid,
+                                                  struct buffer *authzid, struct fault *why)
+{
+	const struct bytes given = sasl_server_authzid(l->sasl);
+
+	buffer_add(authcid, sasl_server_authcid(l->sasl));
+	if (is_token)
+		login_canonical_spell(l, oauth_user_of(l->service->oauth, given), authzid);
+	else
+		buffer_add(authzid, given);
+	if (!looks_names_up(l))
+		return CANONICAL_DONE;
+	/* LDAP gets any other name with oauth_username_domain: it may know the address, but not its local part. */
+	if (!user_name_same(l->service->config, buffer_bytes(authzid), buffer_bytes(authcid))) {
+		buffer_clear(authzid);
+		buffer_add(authzid, given);
+	}
+	return replace_names(l, authcid, authzid, why);
 }
 
 uint64_t login_canonical_poll_ms(const struct login *l)
@@ -188,15 +222,6 @@ uint64_t login_canonical_poll_ms(const struct login *l)
 struct bytes login_canonical_given(const struct login *l)
 {
 	return l->canonical == NULL ? BYTES_NONE : buffer_bytes(&l->canonical->given);
-}
-
-struct bytes login_canonical_of(const struct login *l, struct bytes name)
-{
-	const struct login_canonical *c = l->canonical;
-
-	return c != NULL && c->name.n > 0 && user_name_same(l->service->config, name, buffer_bytes(&c->given))
-	               ? buffer_bytes(&c->name)
-	               : name;
 }
 
 void login_canonical_free(struct login *l)

@@ -15,14 +15,12 @@ enum canonical_result {
 	CANONICAL_REFUSED,     /* WHY is set */
 };
 
-/* Whether names are looked up for L's protocol. */
-bool login_canonical_applies(const struct login *l);
 /* Look up the authentication id if RESPONSE, which the mechanism has not seen yet, gives it. A refusal is kept until
  * the credentials have been checked, so that it does not reveal which names exist. */
 enum canonical_result login_canonical_before_step(struct login *l, struct bytes response, struct fault *why);
-/* The credentials are right: replace both names. */
-enum canonical_result login_canonical_after_proof(struct login *l, struct buffer *authcid, struct buffer *authzid,
-                                                  struct fault *why);
+/* The credentials are right: append the names that count, also where LDAP is not used. */
+enum canonical_result login_canonical_after_proof(struct login *l, bool is_token, struct buffer *authcid,
+                                                  struct buffer *authzid, struct fault *why);
 uint64_t login_canonical_poll_ms(const struct login *l);
 /* For a user whom a command names, and who need not be in LDAP. NAME_R stays empty unless GIVEN is to be replaced.
  * WAITED_MS is the time since the first call. */
@@ -31,8 +29,9 @@ enum canonical_result login_canonical_user(const struct login_service *s, struct
 
 /* The authentication id as the client gave it; empty if it was not looked up. Lent for the attempt. */
 struct bytes login_canonical_given(const struct login *l);
-/* Its canonical form if NAME is that id, else NAME. */
-struct bytes login_canonical_of(const struct login *l, struct bytes name);
+/* As `spell` of struct sasl_options, for the login ARG: one user has one name, whatever its case. That id is replaced.
+ */
+void login_canonical_spell(void *arg, struct bytes name, struct buffer *to);
 /* The attempt is over. */
 void login_canonical_free(struct login *l);
 

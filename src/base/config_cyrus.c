@@ -82,13 +82,14 @@ static void take_synonym(struct arena *a, struct config_line *l, const struct cy
 	}
 }
 
-static void judge_by_group(struct config_line *l, const struct cyrus_group *g, struct bytes harmless)
+static void judge_by_group(struct arena *a, struct config_line *l, const struct cyrus_group *g, struct bytes harmless)
 {
+	struct bytes text = typed_before_remark(bytes_of(l->value));
+	const char *value;
 	bool is_on;
-	const char *value = !config_parse_switch(typed_before_remark(bytes_of(l->value)), &is_on) ? l->value
-	                    : is_on                                                               ? "1"
-	                                                                                          : "0";
 
+	(void)typed_unquote(text, &text);
+	value = !config_parse_switch(text, &is_on) ? arena_str(a, text) : is_on ? "1" : "0";
 	if (g->fate != CYRUS_IGNORED && (value[0] == '\0' || config_name_fits(harmless, value))) {
 		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
 		return;
@@ -97,7 +98,7 @@ static void judge_by_group(struct config_line *l, const struct cyrus_group *g, s
 	l->is_doubtful = g->fate == CYRUS_DOUBTFUL;
 }
 
-static bool judge_by_groups(struct config_line *l)
+static bool judge_by_groups(struct arena *a, struct config_line *l)
 {
 	for (const struct cyrus_group *g = cyrus_groups; g->keys != NULL; g++) {
 		struct bytes rest = bytes_of(g->keys), word;
@@ -107,7 +108,7 @@ static bool judge_by_groups(struct config_line *l)
 			bool may_fit = word.p[0] == '*' || word.p[0] == ascii_lower((uint8_t)l->name[0]);
 
 			if (may_fit && config_name_fits(bytes_sub(word, 0, mark), l->name)) {
-				judge_by_group(l, g, mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0"));
+				judge_by_group(a, l, g, mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0"));
 				return true;
 			}
 		}
@@ -134,7 +135,7 @@ bool config_cyrus_translate(struct arena *a, struct config_line *l)
 	else if (key != NULL)
 		config_line_judge(l, CONFIG_REFUSED, arena_str(a, bytes_of(why.what)));
 	else
-		return judge_by_groups(l);
+		return judge_by_groups(a, l);
 	return true;
 }
 

@@ -148,7 +148,10 @@ static bool judge_for_server(struct judging *j, struct config_line *l)
 	else
 		return false;
 	l->verdict = CONFIG_TRANSLATED;
-	enter_setting(j, l, "Roost has one account for all backends; give it the same name and password on each");
+	config_line_clean(j->a, l, config_key_of(bytes_of(l->name)));
+	if (config_line_is_setting(l))
+		enter_setting(j, l,
+		              "Roost has one account for all backends; give it the same name and password on each");
 	return true;
 }
 

@@ -43,10 +43,14 @@ static struct config_line *append_line(struct config_lines *to, const char *path
 	return to->last = l;
 }
 
+/* An unknown key is printed, so NAME must not be a key, a mistyped separator and the start of a password. */
 static bool could_be_key(struct bytes name)
 {
-	return name.n > 0 && bytes_find(name, ' ') == name.n && bytes_find(name, '\t') == name.n &&
-	       bytes_find(name, '=') == name.n;
+	for (size_t i = 0; i < name.n; i++) {
+		if (typed_blank(bytes_from(name, i)) > 0 || (name.p[i] != 0 && strchr("=;,\"'", name.p[i]) != NULL))
+			return false;
+	}
+	return name.n > 0;
 }
 
 /* A password may end in a backslash, so a line that can stand alone never continues another. */

@@ -13,11 +13,12 @@
 #define PROSE_KEYS "metadata_server|metadata_admin"
 #define KEYS_WITH_HASHES \
 	"autocreate_*_folders|specialuse_*|xlist-|placement-|sieve_list-|ldap_*base|ldap_*filter|ldap_bind_dn|" \
-	"postuser|etcd_prefix|etcd_user|*_authname|oauth_client_id"
+	"postuser|etcd_user|*_authname|oauth_client_id"
 #define NAME_LIST_KEYS \
 	"admins|autocreate_users|lmtp_admins|members-|proxyservers|serverlist|servers|submitservers|sync_remote"
-#define URL_LIST_KEYS "defaultacl|etcd_endpoints|ldap_uri|oauth_audience|oauth_scope"
+#define URL_LIST_KEYS "defaultacl|etcd_endpoints|ldap_*uri|oauth_audience|oauth_scope"
 #define TEXT_LIST_KEYS "*_listen|*_events|defaultpartition|sieve_extensions|status_from"
+#define SERVER_KEYS "mupdate_server|smtp_host|status_from"
 
 static bool key_fits(const struct config_key *key, const char *patterns)
 {
@@ -34,6 +35,30 @@ static void warn_about_secret(struct arena *a, struct config_line *l)
 		config_line_warn(a, l, "a no-break space at its start or end is part of this secret");
 	else if (value.n > 0 && !bytes_ends(bytes_of(l->text), bytes_from(value, value.n - 1)))
 		config_line_warn(a, l, "the blanks at the end of the line are not part of this secret");
+}
+
+/* Whether TEXT includes a line that sets a secret, as after a stray backslash or a lost line end. */
+static bool has_joined_secret(struct bytes text)
+{
+	struct bytes word;
+
+	while (typed_next_word(&text, &word)) {
+		const struct bytes name = bytes_sub(word, 0, bytes_find(word, ':'));
+		const struct config_key *key = config_key_of(bytes_sub(name, 0, bytes_find(name, '=')));
+
+		if (key != NULL && key_fits(key, SECRET_KEYS))
+			return true;
+	}
+	return false;
+}
+
+/* With any other prefix the directory would appear empty. */
+static void warn_about_prefix(struct arena *a, struct config_line *l)
+{
+	struct bytes value = bytes_of(l->value), inner;
+
+	if (typed_unquote(value, &inner) || typed_before_remark(value).n < value.n)
+		config_line_warn(a, l, "quotes and remarks are part of this prefix");
 }
 
 static bool has_same_words(struct bytes a, struct bytes b)
@@ -98,8 +123,18 @@ static void clean_single(struct arena *a, struct config_line *l, const struct co
 
 void config_line_clean(struct arena *a, struct config_line *l, const struct config_key *key)
 {
+	const struct bytes text = typed_before_remark(bytes_of(l->value));
+
 	if (key_fits(key, SECRET_KEYS))
 		warn_about_secret(a, l);
+	else if (has_joined_secret(text))
+		config_line_judge(l, CONFIG_REFUSED,
+		                  "the value contains the key of a secret: put each key on a line of its own");
+	else if (key_fits(key, SERVER_KEYS) && bytes_find(text, '@') < text.n)
+		config_line_judge(l, CONFIG_REFUSED,
+		                  "an address cannot contain a user or password: they have their own keys");
+	else if (key_fits(key, "etcd_prefix"))
+		warn_about_prefix(a, l);
 	else if (key_fits(key, NAME_LIST_KEYS))
 		clean_list(a, l, key, TYPED_NAMES);
 	else if (key_fits(key, URL_LIST_KEYS))

@@ -409,7 +409,8 @@ static bool check_urls(const struct config *c, const char *key, struct fault *wh
 		LDAPURLDesc *url = NULL;
 
 		if (ldap_url_parse(text, &url) != LDAP_URL_SUCCESS)
-			ok = config_fault(c, key, why, "\"%s\" is not a URL such as ldaps://ldap.example.org/", text);
+			ok = config_fault(c, key, why, "entry %zu is not a URL such as ldaps://ldap.example.org/",
+			                  i + 1);
 		ldap_free_urldesc(url);
 	}
 	arena_fini(&a);

@@ -71,6 +71,7 @@ static void print_converted_line(const struct config_line *line, const char *bef
 {
 	struct fault room;
 	const struct config_line l = with_spool_refused(line, &room);
+	const bool is_setting = l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED;
 
 	if (l.reason != NULL && !bytes_ends(bytes_of(before), bytes_of(l.reason)))
 		(void)printf("# %s: %s\n",
@@ -78,9 +79,9 @@ static void print_converted_line(const struct config_line *line, const char *bef
 		             : l.is_doubtful             ? "warning"
 		                                         : "ignored",
 		             l.reason);
-	if (l.verdict == CONFIG_TAKEN && strchr(l.value, '#') != NULL && strcmp(l.name, l.written_name) == 0)
-		(void)printf("%s\n", l.text); /* it may need its quotes */
-	else if (l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED)
+	if (is_setting && strchr(l.value, '#') != NULL)
+		(void)printf("%s%s\n", l.name, strchr(l.text, ':')); /* it may need its quotes */
+	else if (is_setting)
 		(void)printf("%s: %s\n", l.name, l.value);
 	else
 		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);

@@ -102,6 +102,7 @@ def test_an_ambiguous_list_is_refused_without_its_text(site, tmp_path, text, cau
     ("frontend", {"configdirectory": "{dir}/typed/state"}, "Not a directory"),
     ("frontend", {"lmtpsocket": "{dir}/none/lmtp"}, "lmtpsocket: "),
     ("frontend", {"imap_listen": "127.0.0.1:{port}", "pop3_listen": "127.0.0.1:{port}"}, "imap_listen has port"),
+    ("frontend", {"auth_mech": "pts", "ldap_base": "o=a", "ldap_member_attribute": "a", "ldap_uri": "ldap://me:Secret@127.0.0.1"}, "entry 1"),
     ("frontend", {"imap_listen": "192.0.2.77:{port}"}, "does not have that address"),
     ("backend", {"partition-default": "{dir}/typed"}, "Not a directory"),
     ("backend", {"member": "other", "sync_peers": None}, "other"),
@@ -124,6 +125,12 @@ def test_the_check_finds_what_stops_a_daemon(site, tmp_path, role, change, cause
     assert not (tmp_path / "front").exists()
     started = subprocess.run([ROOST, role, "-C", d.config], capture_output=True, text=True, timeout=60, check=False)
     assert started.returncode in (1, 3) and "Secret" not in started.stderr
+
+
+def test_converting_keeps_values_with_a_hash(tmp_path):
+    (tmp_path / "old").write_text('autocreateinboxfolders: "Team # 1"\nsieveusehomedir: "no" # never\n')
+    (tmp_path / "new").write_text(roost("config", "convert", tmp_path / "old"))
+    assert 'autocreate_inbox_folders: "Team # 1"\n' in roost("config", "convert", tmp_path / "new")
 
 
 def test_status_shows_long_names_and_addresses_completely(site):

@@ -151,7 +151,7 @@ bool file_can_make_dir(const char *dir, struct fault *why)
 	/* What is left of a relative path is created in the working directory. */
 	if (err == 0 && !S_ISDIR(st.st_mode))
 		err = ENOTDIR;
-	else if (err == 0 || err == ENOENT)
+	else if (err == 0 || (err == ENOENT && dir[0] != '\0'))
 		err = faccessat(AT_FDCWD, err == 0 ? path : ".", W_OK | X_OK, AT_EACCESS) == 0 ? 0 : errno;
 	free(path);
 	return err == 0 || fault_errno(why, FAULT_OPERATOR, err, "%s: cannot write there", dir);

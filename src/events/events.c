@@ -2,6 +2,7 @@
 #include "events_private.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
@@ -125,7 +126,7 @@ bool events_check_config(const struct config *c, struct fault *why)
 {
 	const char *ca_file = config_string(c, "events_ca_file");
 
-	if (ca_file != NULL && access(ca_file, R_OK) != 0)
+	if (ca_file != NULL && faccessat(AT_FDCWD, ca_file, R_OK, AT_EACCESS) != 0)
 		return config_fault(c, "events_ca_file", why, "%s: %s", ca_file, strerror(errno));
 	return check_receiver(c, &receiver_keys[EVENT_WEBHOOK], why) &&
 	       check_receiver(c, &receiver_keys[EVENT_OTLP], why);

@@ -3,6 +3,7 @@
 #include "ldap_link.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -234,7 +235,8 @@ bool ldap_link_check(const struct config *c, struct fault *why)
 		if (path == NULL)
 			continue;
 		if (tls_settings[i].option == LDAP_OPT_X_TLS_CACERTDIR
-		            ? access(path, R_OK | X_OK) != 0 && !fault_errno(&cause, FAULT_OPERATOR, errno, "%s", path)
+		            ? faccessat(AT_FDCWD, path, R_OK | X_OK, AT_EACCESS) != 0 &&
+		                      !fault_errno(&cause, FAULT_OPERATOR, errno, "%s", path)
 		            : !file_is_readable(path, &cause))
 			return config_fault(c, tls_settings[i].key, why, "%s", cause.what);
 	}

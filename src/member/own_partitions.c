@@ -181,6 +181,17 @@ static bool find_partitions(struct own_partitions *p, const struct config *c, bo
 	return partition_list_read(p->at[0].dir, list_r, why) && check_none_is_missing(p, list_r, why);
 }
 
+/* After a copy made as root, the subdirectories may have another owner than DIR. */
+static bool can_write_partition(const char *dir, struct fault *why)
+{
+	char *journal = must_printf("%s/journal", dir), *index = must_printf("%s/index", dir);
+	const bool ok = file_can_make_dir(dir, why) && file_can_make_dir(journal, why) && file_can_make_dir(index, why);
+
+	free(journal);
+	free(index);
+	return ok;
+}
+
 bool own_partitions_check(const struct config *c, struct fault *why)
 {
 	struct own_partitions *p = must_calloc(1, sizeof(*p));
@@ -189,7 +200,7 @@ bool own_partitions_check(const struct config *c, struct fault *why)
 	bool ok = find_partitions(p, c, is_named, &list, why);
 
 	for (size_t i = 0; ok && i < p->set.count; i++)
-		ok = file_can_make_dir(p->at[i].dir, why) &&
+		ok = can_write_partition(p->at[i].dir, why) &&
 		     store_identity_check(p->at[i].dir, config_string(c, "servername"), config_string(c, "member"),
 		                          why);
 	free(p);

@@ -151,6 +151,7 @@ struct place {
 struct places {
 	struct place at[NET_LISTEN_MAX];
 	size_t count;
+	bool is_trial; /* bind to any free port, and do not listen */
 };
 
 static in_port_t port_of(const struct sockaddr_storage *addr)
@@ -235,11 +236,12 @@ static int listen_at(const struct places *all, const struct place *p, in_port_t 
 
 	if (fd < 0)
 		return -1;
-	set_port(&addr, port);
+	set_port(&addr, all->is_trial ? 0 : port);
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) == 0 &&
 	    (addr.ss_family != AF_INET6 || !has_ipv4_beside(all, p) ||
 	     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one)) == 0) &&
-	    bind_or_inherit(&fd, (const struct sockaddr *)&addr, p->len))
+	    (all->is_trial ? bind(fd, (const struct sockaddr *)&addr, p->len) == 0
+	                   : bind_or_inherit(&fd, (const struct sockaddr *)&addr, p->len)))
 		return fd;
 	rc = errno;
 	(void)close(fd);
@@ -322,10 +324,10 @@ static bool find_places(struct bytes addresses, struct places *to, struct fault 
 	return ok;
 }
 
-size_t net_address_listen(const char *addresses, int fds_r[NET_LISTEN_MAX], struct fault *why)
+static size_t open_places(const char *addresses, bool is_trial, int fds_r[NET_LISTEN_MAX], struct fault *why)
 {
 	struct bytes rest = bytes_of(addresses), word;
-	struct places all = { 0 };
+	struct places all = { .is_trial = is_trial };
 	size_t n = 0, main = 0;
 	int fd;
 
@@ -350,4 +352,44 @@ size_t net_address_listen(const char *addresses, int fds_r[NET_LISTEN_MAX], stru
 	fds_r[main] = fds_r[0];
 	fds_r[0] = fd;
 	return n;
+}
+
+size_t net_address_listen(const char *addresses, int fds_r[NET_LISTEN_MAX], struct fault *why)
+{
+	return open_places(addresses, false, fds_r, why);
+}
+
+bool net_address_try(const char *addresses, struct fault *why)
+{
+	int fds[NET_LISTEN_MAX];
+	const size_t n = open_places(addresses, true, fds, why);
+
+	for (size_t i = 0; i < n; i++)
+		(void)close(fds[i]);
+	return n > 0;
+}
+
+/* Whether listening at P, one of ALL, also takes OTHER. */
+static bool takes_place(const struct places *all, const struct place *p, const struct place *other)
+{
+	if (port_of(&p->addr) != port_of(&other->addr))
+		return false;
+	if (p->addr.ss_family == other->addr.ss_family)
+		return is_any(p) || memcmp(&p->addr, &other->addr, p->len) == 0;
+	return is_any(p) && p->addr.ss_family == AF_INET6 && !has_ipv4_beside(all, p);
+}
+
+unsigned net_address_shared_port(const char *first, const char *second)
+{
+	struct places a = { 0 }, b = { 0 };
+
+	if (!find_places(bytes_of(first), &a, NULL) || !find_places(bytes_of(second), &b, NULL))
+		return 0;
+	for (const struct place *p = a.at; p < a.at + a.count; p++) {
+		for (const struct place *q = b.at; q < b.at + b.count && port_of(&p->addr) != 0; q++) {
+			if (takes_place(&a, p, q) || takes_place(&b, q, p))
+				return ntohs(port_of(&p->addr));
+		}
+	}
+	return 0;
 }

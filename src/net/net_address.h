@@ -41,6 +41,10 @@ bool net_address_is_loopback(struct bytes address);
  * How many there are, at most NET_LISTEN_MAX; 0 with WHY. Resolving a name may take long. */
 #define NET_LISTEN_MAX 32
 size_t net_address_listen(const char *addresses, int fds_r[NET_LISTEN_MAX], struct fault *why);
+/* Whether net_address_listen() could succeed if the ports were free. Opens no port. */
+bool net_address_try(const char *addresses, struct fault *why);
+/* A port that keeps a process from listening at both lists of addresses; 0: there is none, or a list is invalid. */
+unsigned net_address_shared_port(const char *first, const char *second);
 /* The address that FD is bound to. */
 void net_address_of(int fd, char text_r[NET_ADDRESS_MAX]);
 /* The address of this machine that C has. "?": it is not connected. */

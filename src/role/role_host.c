@@ -1,18 +1,18 @@
 /* role_host.c - what a role needs of this host: files, directories and addresses. Each is tried with the function that
  * the daemon uses, where that changes nothing. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#include "alloc.h"
 #include "file.h"
 #include "groups.h"
 #include "login_oauth.h"
-#include "net_cure.h"
+#include "net_address.h"
 #include "reload.h"
 #include "role.h"
-#include "words.h"
-
-#define EXAMINED_ADDRESSES_MAX 256
 
 static bool can_read_configuration(const struct config *c, struct fault *why)
 {
@@ -76,70 +76,45 @@ static bool can_write_state(const struct config *c, struct fault *why)
 	       config_fault(c, "configdirectory", why, "%s", why->what);
 }
 
-struct listening {
-	struct examined_address {
-		const char *key;
-		char host[NET_HOST_MAX];
-		unsigned port;
-	} at[EXAMINED_ADDRESSES_MAX];
-	size_t count;
-};
-
-/* Whether WILDCARD is an address for listening everywhere that includes HOST. */
-static bool covers_host(const char *wildcard, const char *host)
+/* Try the addresses of KEYS[LAST], and compare them with those of the keys before it. */
+static bool can_listen(const struct config *c, const char *const *keys, size_t last, struct fault *why)
 {
-	return strcmp(wildcard, "*") == 0 || (strcmp(wildcard, "0.0.0.0") == 0 && strchr(host, ':') == NULL) ||
-	       (strcmp(wildcard, "::") == 0 && strchr(host, ':') != NULL);
-}
+	const char *addresses = config_string(c, keys[last]);
 
-static bool can_listen(struct listening *all, const char *key, const char *address, struct fault *why)
-{
-	struct examined_address one = { .key = key };
+	if (addresses == NULL)
+		return true;
+	if (!net_address_try(addresses, why))
+		return config_fault(c, keys[last], why, "%s", why->what);
+	for (size_t i = 0; i < last; i++) {
+		const unsigned port = net_address_shared_port(config_string(c, keys[i]), addresses);
 
-	if (!net_address_split(address, one.host, &one.port, why) || !net_address_has_come(address, why))
-		return false;
-	for (size_t i = 0; i < all->count && one.port != 0; i++) {
-		const struct examined_address *other = &all->at[i];
-
-		if (other->port == one.port && other->key != key &&
-		    (strcmp(other->host, one.host) == 0 || covers_host(other->host, one.host) ||
-		     covers_host(one.host, other->host)))
-			return fault_set(why, FAULT_OPERATOR, "%s has port %u, too", other->key, one.port);
+		if (port != 0)
+			return config_fault(c, keys[last], why, "%s has port %u, too", keys[i], port);
 	}
-	if (all->count < EXAMINED_ADDRESSES_MAX)
-		all->at[all->count++] = one;
 	return true;
 }
 
-static void examine_addresses(struct listening *all, const struct config *c, const char *key, struct fault_list *to)
+/* A socket that exists may be the running daemon's, or systemd's in a directory that the daemon cannot change. */
+static bool can_make_socket(const struct config *c, const char *key, struct fault *why)
 {
-	struct bytes rest = bytes_of(config_string(c, key)), word;
-	struct fault why;
+	const char *path = config_string(c, key);
+	struct stat file;
+	char *dir;
+	int err;
 
-	while (words_next(&rest, &word)) {
-		char *address = bytes_to_str(word);
-
-		if (!can_listen(all, key, address, &why) && !config_fault(c, key, &why, "%s", why.what))
-			fault_list_add(to, &why);
-		free(address);
-	}
-}
-
-static void examine_socket(const struct config *c, const char *key, struct fault_list *to)
-{
-	const struct bytes path = bytes_of(config_string(c, key));
-	char *dir = bytes_to_str(bytes_sub(path, 0, bytes_rfind(path, '/') + 1));
-	struct fault why;
-
-	if (path.n > 0 && !(file_is_readable(dir, &why) && file_can_make_dir(dir, &why)) &&
-	    !config_fault(c, key, &why, "%s", why.what))
-		fault_list_add(to, &why);
+	if (path == NULL)
+		return true;
+	if (lstat(path, &file) == 0)
+		return S_ISSOCK(file.st_mode) ||
+		       config_fault(c, key, why, "%s is not a socket: choose another path", path);
+	dir = bytes_to_str(bytes_sub(bytes_of(path), 0, bytes_rfind(bytes_of(path), '/') + 1));
+	err = faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) == 0 ? 0 : errno;
 	free(dir);
+	return err == 0 || config_fault(c, key, why, "%s: cannot be created: %s", path, strerror(err));
 }
 
 void role_examine_host(const struct role_class *class, const struct config *c, struct fault_list *to)
 {
-	struct listening *all = must_calloc(1, sizeof(*all));
 	config_check_fn *const checks[] = {
 		can_read_configuration,
 		can_read_accounts,
@@ -149,6 +124,8 @@ void role_examine_host(const struct role_class *class, const struct config *c, s
 		bytes_has_word(bytes_of(class->needed_keys), BYTES_LIT("configdirectory")) ? can_write_state : NULL,
 		class->check_host,
 	};
+	const char *keys[ROLE_SERVICES_MAX + 2];
+	size_t count = 0;
 	struct fault why;
 
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
@@ -156,13 +133,16 @@ void role_examine_host(const struct role_class *class, const struct config *c, s
 			fault_list_add(to, &why);
 	}
 	for (const struct role_service *s = class->services; s->key != NULL; s++) {
-		if (s->is_local)
-			examine_socket(c, s->key, to);
-		else
-			examine_addresses(all, c, s->key, to);
+		if (!s->is_local)
+			keys[count++] = s->key;
+		else if (!can_make_socket(c, s->key, &why))
+			fault_list_add(to, &why);
 	}
 	if (class->kind == ROSTER_MEMBER)
-		examine_addresses(all, c, "sync_listen", to);
-	examine_addresses(all, c, "admin_listen", to);
-	free(all);
+		keys[count++] = "sync_listen";
+	keys[count++] = "admin_listen";
+	for (size_t i = 0; i < count; i++) {
+		if (!can_listen(c, keys, i, &why))
+			fault_list_add(to, &why);
+	}
 }

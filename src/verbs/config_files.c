@@ -32,6 +32,7 @@ size_t config_files_tell_problems(const struct config *c, const struct config_ro
 	struct fault why;
 	size_t count;
 
+	role->examine(c, &all); /* again, because it reads files, too */
 	role->examine_host(c, &all);
 	if (checks_dates && cert != NULL &&
 	    !tls_server_check(cert, config_string(c, "tls_server_key"), config_string(c, "tls_login_ca_file"), &why))

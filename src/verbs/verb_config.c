@@ -120,6 +120,7 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 	struct fault why;
 	struct config *c = config_examine(path, &why);
 	const char *before = "", *unchecked = "";
+	const bool guesses_role = role == NULL && !is_installed && !converts;
 	size_t problems;
 
 	if (c == NULL)
@@ -136,7 +137,7 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 		config_free(&c);
 		return verb_failed("config", &why);
 	}
-	if (role == NULL && !is_installed && !converts)
+	if (guesses_role)
 		role = role_of_config(roles, c);
 	problems = verb_config_tell_problems("config", c, role);
 	if (role == NULL)
@@ -145,6 +146,8 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 		unchecked = "; files and addresses are not checked, because this host does not have its users_file yet";
 	else if (problems == 0 && !converts)
 		problems = config_files_tell_problems(c, role, is_installed);
+	if (guesses_role && role != NULL && problems > 0)
+		(void)printf("%s: checked with --role %s, which its keys suggest\n", path, role->name);
 	if (!converts)
 		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s", unchecked);
 	config_free(&c);

@@ -164,6 +164,9 @@ def test_the_daemons_user_can_read_what_root_installs(site, tmp_path):
     assert as_root("setup", "install", site / "hosts/f1.test") + as_root("user", "add", "fred") + as_root("config", "check") == ""
     rights = {f.name: (f.stat().st_gid, f.stat().st_mode & 0o777) for f in etc.glob("roost/*")}
     assert rights["users"] == rights["key.pem"] == (986, 0o640) and rights["admin.conf"] == (0, 0o600)
+    with (etc / "roost/frontend.conf").open("a") as config:
+        config.write("events_ca_file: /etc/roost/admin.conf\n")
+    assert "events_ca_file: /etc/roost/admin.conf: Permission denied" in as_root("config", "check")
     os.chown(etc / "roost/key.pem", 0, 0)
     assert "key.pem: cannot open: Permission denied; give the user roost access" in as_root("config", "check")
 

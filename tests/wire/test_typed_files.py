@@ -1,5 +1,6 @@
 """Files as operators type and save them, and what `roost config check` finds before a daemon starts."""
 import pathlib
+import socket
 import subprocess
 
 import pytest
@@ -102,7 +103,11 @@ def test_an_ambiguous_list_is_refused_without_its_text(site, tmp_path, text, cau
     ("frontend", {"configdirectory": "{dir}/typed/state"}, "Not a directory"),
     ("frontend", {"lmtpsocket": "{dir}/none/lmtp"}, "lmtpsocket: "),
     ("frontend", {"imap_listen": "127.0.0.1:{port}", "pop3_listen": "127.0.0.1:{port}"}, "imap_listen has port"),
+    ("frontend", {"lmtpsocket": "{dir}/typed"}, "is not a socket"),
+    ("frontend", {"imap_listen": "127.0.0.1:{port}", "admin_listen": "localhost:{port}"}, "imap_listen has port"),
+    ("frontend", {"pop3_listen": "# off"}, "is not HOST:PORT"),
     ("frontend", {"auth_mech": "pts", "ldap_base": "o=a", "ldap_member_attribute": "a", "ldap_uri": "ldap://me:Secret@127.0.0.1"}, "entry 1"),
+    ("backend", {"partition-more": ""}, "cannot write there"),
     ("frontend", {"imap_listen": "192.0.2.77:{port}"}, "does not have that address"),
     ("backend", {"partition-default": "{dir}/typed"}, "Not a directory"),
     ("backend", {"member": "other", "sync_peers": None}, "other"),
@@ -125,6 +130,16 @@ def test_the_check_finds_what_stops_a_daemon(site, tmp_path, role, change, cause
     assert not (tmp_path / "front").exists()
     started = subprocess.run([ROOST, role, "-C", d.config], capture_output=True, text=True, timeout=60, check=False)
     assert started.returncode in (1, 3) and "Secret" not in started.stderr
+
+
+def test_the_check_accepts_what_a_running_daemon_has(site, tmp_path):
+    port = site.first.values["imap_listen"].split(":")[1]
+    d = Daemon(str(tmp_path), "backend", "backend", {**site.first.values, "lmtpsocket": tmp_path / "lmtp",
+                                                     "imap_listen": f"0.0.0.0:{port} 192.0.2.77:{port}"})
+    d.write()
+    with socket.socket(socket.AF_UNIX) as taken:
+        taken.bind(str(tmp_path / "lmtp"))
+        assert roost("config", "check", d.config).endswith(": 0 problems\n")
 
 
 def test_converting_keeps_values_with_a_hash(tmp_path):

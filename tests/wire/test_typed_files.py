@@ -64,6 +64,7 @@ def test_groups_are_read_as_meant(site):
 @pytest.mark.parametrize("text, login", [
     ("a1,n1, x#1 \r\n,,\r\n", '"a1" " x#1 "'),
     ('\ufeffPassword;User\r"x;""2""";a2\r', r'"a2" "x;\"2\""'),
+    ("password,name\n\n# a remark\n#5,a5\n", '"a5" "#5"'),
     ("a3\u00a0n3\u00a0'x,3' # 4\n", '"a3" "\'x,3\' # 4"'),
     ('old\tnew\tpassword\na 4\tn4\t"x4" \n', r'"a 4" "\"x4\" "'),
 ])
@@ -86,11 +87,23 @@ def test_passwords_of_an_import_arrive_unchanged(site, tmp_path, text, login):
     ("a,b,Secret,1\n", "list:1: there are more than 3 cells"),
     ('a,b,"Secret\n', "list:1: a quote is not closed"),
     ("Secret/% anyone x\n", "list:1: the user needs a new name"),
+    ("Secret,a,a\nSecret,b,b\n", "list:2: the user is named twice"),
+    ("Secret1,a,a\nSecret2,a,a\n", "list:2 have the same new name"),
 ])
 def test_an_ambiguous_list_is_refused_without_its_text(site, tmp_path, text, cause):
     (tmp_path / "list").write_text(text)
     said = roost("import", "imap://127.0.0.1:1", "--no-tls", "--users", tmp_path / "list", "-C", site.tool.config, status=1)
     assert cause in said and "Secret" not in said
+
+
+def test_a_password_in_the_place_of_a_name_is_not_reported(site, tmp_path):
+    source = Source()
+    try:
+        (tmp_path / "list").write_text("Secret,a,a\n")
+        said = roost("import", source.url, "--no-tls", "--users", tmp_path / "list", "--state", tmp_path / "state", "-C", site.tool.config, status=1)
+        assert f"incomplete: {tmp_path}/list:1\n" in said and "Secret" not in said
+    finally:
+        source.close()
 
 
 @pytest.mark.parametrize("role, change, cause", [

@@ -42,12 +42,16 @@ const char *import_secret(struct arena *a, const char *path, struct fault *why)
 	return NULL;
 }
 
-static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS], struct fault *why)
+/* UNTITLED: the file, if the cells come from one without a header row. Its columns may be swapped. */
+static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS], const struct typed_text *untitled,
+                        struct fault *why)
 {
 	const struct bytes old = typed_trim(cells[COLUMN_OLD]), name = typed_trim(cells[COLUMN_NEW]);
 	const struct bytes password = cells[COLUMN_PASSWORD];
 	const struct names names = names_of(j->args.config, BYTES_NONE, false);
 	struct buffer canonical = { 0 };
+	const bool may_be_swapped = untitled != NULL && password.n > 0 && name.n > 0 && !bytes_equal(old, name);
+	const char *old_name = arena_str(&j->arena, old);
 	char *new_name;
 
 	for (size_t i = 0; i < old.n; i++) {
@@ -68,14 +72,15 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 	buffer_fini(&canonical);
 	if (!j->args.is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
 		return fault_set(why, FAULT_CLIENT, "the user needs a new name that a user of Roost can have");
-	/* A name that occurs twice is no misplaced password. */
 	if (map_put(&j->new_names, old, new_name) != NULL)
-		return fault_set(why, FAULT_CLIENT, "%.*s is named twice", BYTES_FMT(old));
+		return fault_set(why, FAULT_CLIENT, "%s is named twice", may_be_swapped ? "the user" : old_name);
 	j->accounts = arena_grow(&j->arena, j->accounts, j->account_count, &j->account_cap, sizeof(*j->accounts));
-	j->accounts[j->account_count++] =
-		(struct import_account){ .old_name = arena_str(&j->arena, old),
-		                         .new_name = new_name,
-		                         .password = password.n > 0 ? arena_str(&j->arena, password) : NULL };
+	j->accounts[j->account_count++] = (struct import_account){
+		.old_name = old_name,
+		.shown = may_be_swapped ? arena_printf(&j->arena, "%s:%u", untitled->path, untitled->line) : old_name,
+		.new_name = new_name,
+		.password = password.n > 0 ? arena_str(&j->arena, password) : NULL
+	};
 	return true;
 }
 
@@ -83,7 +88,7 @@ bool import_accounts_add(struct import_job *j, struct bytes name, struct fault *
 {
 	const struct bytes cells[COLUMNS] = { [COLUMN_OLD] = name };
 
-	return add_account(j, cells, why) || fault_context(why, "%.*s", BYTES_FMT(name));
+	return add_account(j, cells, NULL, why) || fault_context(why, "%.*s", BYTES_FMT(name));
 }
 
 static bool has_separator(struct bytes text)
@@ -153,7 +158,8 @@ static bool is_table(const struct typed_table *table, struct typed_text text)
 static bool read_accounts(struct import_job *j, struct typed_text *text, struct fault *why)
 {
 	static const char *const titles[] = {
-		[COLUMN_OLD] = "old oldname olduser source user username login account email",
+		[COLUMN_OLD] =
+			"old oldname olduser source user username login account email emailaddress mail name uid userid",
 		[COLUMN_NEW] = "new newname newuser target",
 		[COLUMN_PASSWORD] = "password passwd pass",
 		[COLUMNS] = NULL,
@@ -163,11 +169,15 @@ static bool read_accounts(struct import_job *j, struct typed_text *text, struct 
 	bool ok = typed_table_begin(&table, text, titles, why);
 	const bool has_cells = is_table(&table, *text);
 
-	while (ok && typed_text_entry(text, &line)) {
+	while (ok && typed_text_line(text, &line)) {
+		/* A password in the first column may begin with '#'. */
+		if (typed_is_comment(line) && (table.column_at[0] != COLUMN_PASSWORD || typed_trim(line).n == 0 ||
+		                               bytes_find(line, table.separator) == line.n))
+			continue;
 		ok = has_cells ? split_table_row(j, &table, line, cells, why) : split_plain_line(line, cells, why);
 		/* A spreadsheet writes an empty row as separators alone. */
 		if (ok && cells[COLUMN_OLD].n + cells[COLUMN_NEW].n + cells[COLUMN_PASSWORD].n > 0)
-			ok = add_account(j, cells, why);
+			ok = add_account(j, cells, table.has_header ? NULL : text, why);
 	}
 	return ok || fault_context(why, "%s:%u", text->path, text->line);
 }
@@ -183,7 +193,7 @@ static bool check_new_names(struct import_job *j, struct fault *why)
 		if (other != NULL)
 			ok = fault_set(why, FAULT_CLIENT,
 			               "%s and %s have the same new name: to merge them, import one after the other",
-			               other->old_name, j->accounts[i].old_name);
+			               other->shown, j->accounts[i].shown);
 	}
 	map_fini(&seen);
 	return ok;

@@ -58,7 +58,8 @@ bool import_login_refused(struct import_user *u, const struct import_login *l)
 {
 	struct bytes text = bytes_of(u->why.what);
 
-	if (shows_secret(text, bytes_of(l->secret)) || shows_secret(text, bytes_of(l->response)))
+	if (shows_secret(text, bytes_of(l->secret)) || shows_secret(text, bytes_of(l->response)) ||
+	    (u->account->shown != u->account->old_name && shows_secret(text, bytes_of(l->name))))
 		(void)fault_set(&u->why, FAULT_CLIENT, "refused, in words that may hold the secret");
 	return fault_context(&u->why, "login");
 }
@@ -138,5 +139,6 @@ bool import_login(struct import_user *u)
 		if (!import_back_off(u, &u->why))
 			return false;
 	}
+	u->job->accounts[u->account - u->job->accounts].shown = u->account->old_name;
 	return true;
 }

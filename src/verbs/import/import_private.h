@@ -37,6 +37,7 @@ enum import_count {
 
 struct import_account {
 	const char *old_name, *new_name;
+	const char *shown;    /* in messages: OLD_NAME, or its file and line as long as it might be a password */
 	const char *password; /* NULL: the job's secret counts */
 	const char *path;     /* of the user's files */
 	size_t guarded;       /* bytes at its end that the user may control */

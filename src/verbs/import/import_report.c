@@ -9,7 +9,7 @@ void import_note(const struct import_user *u, const struct import_folder *f, con
 	struct buffer line = { 0 };
 	va_list ap;
 
-	buffer_addf(&line, "%s: ", u->account->old_name);
+	buffer_addf(&line, "%s: ", u->account->shown);
 	if (f != NULL)
 		buffer_addf(&line, "%s: ", f->shown);
 	va_start(ap, fmt);
@@ -74,7 +74,7 @@ bool import_report_end(const struct import_job *j)
 		if (j->accounts[i].is_complete)
 			complete++;
 		else
-			(void)printf("incomplete: %s\n", j->accounts[i].old_name);
+			(void)printf("incomplete: %s\n", j->accounts[i].shown);
 	}
 	print_job_counts(stdout, j, complete, "complete");
 	if (complete < j->account_count)

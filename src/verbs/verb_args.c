@@ -11,6 +11,7 @@
 #include "installed.h"
 #include "log.h"
 #include "quantity.h"
+#include "typed_text.h"
 #include "verbs.h"
 
 int verb_failed(const char *verb, const struct fault *why)
@@ -179,6 +180,8 @@ void verb_args_fini(struct verb_args *a)
 bool verb_ask_password(const char *prompt, char line[VERB_PASSWORD_MAX], struct fault *why)
 {
 	struct termios shown, hidden;
+	struct typed_text text;
+	struct bytes password;
 	bool is_terminal = isatty(STDIN_FILENO) && tcgetattr(STDIN_FILENO, &shown) == 0;
 	bool ok;
 
@@ -197,6 +200,11 @@ bool verb_ask_password(const char *prompt, char line[VERB_PASSWORD_MAX], struct 
 		return fault_set(why, FAULT_CLIENT, "no password on standard input");
 	if (strlen(line) == VERB_PASSWORD_MAX - 1 && line[VERB_PASSWORD_MAX - 2] != '\n')
 		return fault_set(why, FAULT_LIMIT, "the password is longer than %d octets", VERB_PASSWORD_MAX - 2);
-	line[strcspn(line, "\r\n")] = '\0';
+	if (!typed_text_open(&text, bytes_of(line), NULL, why))
+		return fault_context(why, "standard input");
+	(void)typed_text_line(&text, &password);
+	if (password.n > 0)
+		memmove(line, password.p, password.n);
+	line[password.n] = '\0';
 	return true;
 }

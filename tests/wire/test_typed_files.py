@@ -40,6 +40,18 @@ def test_accounts_survive_an_editor_and_a_change(site):
     site.imap("fred").logout()
 
 
+def test_a_password_in_utf16_is_not_cut_at_its_first_nul(site):
+    done = subprocess.run([ROOST, "user", "add", "dora", "-C", site.first.config], input="secret\r\n".encode("utf-16"), capture_output=True, check=False)
+    assert done.returncode == 1 and b"UTF-16" in done.stderr
+
+
+def test_a_plan_survives_an_editor(tmp_path):
+    roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "one=b.test", "--frontend", "a.test")
+    (tmp_path / "plan").write_bytes("\ufeffmupdate a.test # ours\rserver\u00a0one=b.test, c.test\r\nfrontend a.test\r".encode())
+    roost("setup", "--dir", tmp_path)
+    assert sorted(path.name for path in tmp_path.glob("hosts/*")) == ["a.test", "b.test", "c.test"]
+
+
 def test_groups_are_read_as_meant(site):
     admin = site.imap("admin")
     admin.create("plans")

@@ -6,6 +6,7 @@
 #include "file.h"
 #include "net_address.h"
 #include "setup_private.h"
+#include "typed_text.h"
 #include "words.h"
 
 #define PLAN_HOST_MAX 200 /* leaves room in a file's name */
@@ -201,28 +202,28 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 	struct bytes word;
 	const char *kind;
 
-	if (!words_next(&line, &word) || word.p[0] == '#')
+	if (!typed_next_word(&line, &word))
 		return true;
 	kind = arena_str(&s->arena, word);
 	if (!setup_plan_takes(kind))
 		return fault_set(why, FAULT_CLIENT,
 		                 "does not begin with mupdate, server, frontend, public-name or writers");
-	return setup_plan_add(s, kind, arena_str(&s->arena, line), why);
+	return setup_plan_add(s, kind, arena_str(&s->arena, typed_trim(line)), why);
 }
 
 bool setup_plan_read(struct setup *s, struct fault *why)
 {
 	const char *path = arena_printf(&s->arena, "%s/plan", s->dir);
-	struct bytes rest = BYTES_NONE;
+	struct bytes content = BYTES_NONE, line;
+	struct typed_text text;
 
-	if (setup_exists(path) && !setup_read(s, path, &rest, why))
+	if (setup_exists(path) && !setup_read(s, path, &content, why))
 		return false;
-	for (unsigned number = 1; rest.n > 0; number++) {
-		size_t end = bytes_find(rest, '\n');
-
-		if (!plan_line(s, bytes_trim(bytes_sub(rest, 0, end)), why))
-			return fault_context(why, "%s: line %u", path, number);
-		rest = bytes_from(rest, end + 1);
+	if (!typed_text_open(&text, content, path, why))
+		return typed_text_fault(&text, why);
+	while (typed_text_line(&text, &line)) {
+		if (!plan_line(s, typed_before_remark(line), why))
+			return typed_text_fault(&text, why);
 	}
 	s->old_hosts = s->hosts.count;
 	s->old_frontends = s->frontends.count;

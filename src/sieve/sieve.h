@@ -79,6 +79,7 @@ struct sieve_input {
 	int zone;                       /* of local time, minutes east of UTC */
 	bool is_imap_event;             /* RFC 6785: there is no envelope, and nobody to answer */
 	struct bytes flags;             /* of the message, at an IMAP event; separated by spaces */
+	bool last_may_not_discard;      /* discard has no effect in the last of sieve_run()'s scripts */
 	const struct sieve_options *options;
 	const struct sieve_host *host;
 	void *arg;

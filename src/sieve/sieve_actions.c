@@ -124,7 +124,7 @@ static bool run_keep(struct sieve_state *r, const struct sieve_node *n)
 
 static bool run_discard(struct sieve_state *r, const struct sieve_node *n)
 {
-	r->is_keep_cancelled = true;
+	r->has_discard = true;
 	return true;
 }
 

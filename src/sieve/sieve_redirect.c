@@ -81,8 +81,10 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	const char *loop = find_loop(r);
 	struct buffer b = { 0 };
 
-	if (loop != NULL)
+	if (loop != NULL) {
+		r->ignores_discard = true; /* the script counts on the redirect to preserve the message */
 		return sieve_log(r, bytes_of(loop)) && (HAS_TAG(n, COPY) || keep_instead(r));
+	}
 	if (!check_added_senders(r))
 		return false;
 	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);

@@ -76,7 +76,7 @@ static void begin_script(struct sieve_state *r, size_t index)
 	r->flow = FLOW_ON;
 	r->earlier_actions = r->action_count;
 	memcpy(r->earlier_count_of, r->count_of, sizeof(r->count_of));
-	r->is_keep_cancelled = r->has_vacation = false;
+	r->is_keep_cancelled = r->has_vacation = r->has_discard = false;
 }
 
 enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
@@ -92,7 +92,9 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 		if (!take_keep_back(&r))
 			break;
 		begin_script(&r, i);
+		r.ignores_discard = in->last_may_not_discard && i == count - 1;
 		sieve_run_script(&r, scripts[i], BYTES_NONE);
+		r.is_keep_cancelled |= r.has_discard && !r.ignores_discard;
 		map_fini(&r.globals);
 		map_fini(&r.included);
 	}

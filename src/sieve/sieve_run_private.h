@@ -73,6 +73,7 @@ struct sieve_state {
 	struct bytes flags;
 
 	bool is_keep_cancelled, has_vacation; /* by the present one of sieve_run()'s scripts */
+	bool has_discard, ignores_discard;    /* likewise */
 	struct sieve_action *actions;
 	size_t action_count, action_cap;
 	size_t earlier_actions; /* how many are of the scripts before the present one */

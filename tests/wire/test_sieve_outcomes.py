@@ -16,7 +16,7 @@ from roost import Murder, wait_for
 
 REQUIRE = 'require ["fileinto", "copy", "imap4flags", "reject", "ereject", "include", "editheader", "envelope", "subaddress"];'
 SITE = {"before": 'if exists "X-Archive" { redirect :copy "archive@example.net"; }',
-        "after": 'if exists "X-Spam" { fileinto "Junk"; }'}
+        "after": 'if exists "X-Spam" { fileinto "Junk"; } elsif exists "X-Virus" { discard; }'}
 USERS = [f"u{i}" for i in range(30)]
 numbers = itertools.count()
 
@@ -112,6 +112,15 @@ def test_a_failure_of_the_last_script_leaves_the_others(m):
     assert (set(flags(m, name)[0].split()), flags(m, name, "A")) == ({"$SieveFailed", "mine"}, [""])
 
 
+def test_the_last_script_does_not_discard_what_the_users_could_not_file(m):
+    name = new_user(m, 'if exists "X-Friend" { fileinto "Full"; }', "Full")
+    fill(m, f"user/{name}/Full")
+    accepted(m, name, header="X-Virus: maybe\r\n")
+    assert not flags(m, name)
+    accepted(m, name, header="X-Virus: maybe\r\nX-Friend: 1\r\n")
+    assert flags(m, name) == ["$SieveFailed"]
+
+
 def test_a_user_cannot_use_up_the_operators_limits(m):
     name = new_user(m, "".join(f'redirect "{to}@example.net";' for to in "xyz"))
     for expected in ["archive", *"xyz"], ["archive", *"xyz"], ["archive"]:
@@ -125,6 +134,15 @@ def test_a_redirect_that_would_loop_leaves_the_other_actions(m):
     assert recipients(m, accepted(m, name), 1) == ["far"]
     accepted(m, name, header=f"X-Roost-Redirected-By: {name}@example.com\r\n")
     assert flags(m, name) == flags(m, name, "A") == ["", ""]
+
+
+@pytest.mark.parametrize("script", ['redirect "far@example.net";', 'redirect :copy "far@example.net"; discard;',
+                                    'discard; redirect :copy "far@example.net";'], ids=["alone", "discard-after", "discard-before"])
+def test_a_message_whose_only_redirect_would_loop_is_kept(m, script):
+    name = new_user(m, script)
+    assert recipients(m, accepted(m, name), 1) == ["far"]
+    accepted(m, name, header="Received: by mx\r\n" * 51)
+    assert flags(m, name) == [""]
 
 
 @pytest.mark.parametrize("reason", ["Здесь больше никого нет.", "A long story.\r\n" * 30 + "The end."], ids=["russian", "long"])

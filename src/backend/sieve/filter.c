@@ -178,6 +178,8 @@ static void complete_input(struct filter *f)
 	f->input.host = &backend_host;
 	f->input.arg = f;
 	f->input.address = address_of_user(f);
+	/* sieve_after would not have seen a message that the user's script had filed. */
+	f->input.last_may_not_discard = f->failures[SCRIPT_OWN] != NULL;
 	if (f->event != NULL) /* RFC 6785 section 3.4 */
 		f->input.sender = f->input.address;
 	f->input.unique = bytes_of(arena_printf(&f->arena, "%.*s@%s", BYTES_FMT(id), f->backend->server));

@@ -81,7 +81,7 @@ def test_users_get_the_answers_for_a_missing_mailbox(daemon, user, name):
 def test_administrators_only_manage_them(daemon):
     c, name = Raw(daemon.imap).login("admin"), "user/ann/#calendars/Default"
     assert c.cmd(f"GETACL {name}")[0][0].endswith(" ann lrswipkxtean9cd anyone 9")
-    for command in f"EXAMINE {name}", f"STATUS {name} (MESSAGES)", f"CREATE {name}/Below":
+    for command in f"EXAMINE {name}", f"STATUS {name} (MESSAGES)", f"CREATE {name}/Below", f"RENAME {name} user/new":
         assert c.cmd(command)[1].startswith("NO"), command
 
 

@@ -31,6 +31,7 @@ struct renaming {
 	size_t count;
 	struct limit_hit limit; /* that is exceeded, if it has a reason */
 	bool has_clash;
+	bool hides_inbox; /* one that is not for mail would become an INBOX */
 	bool is_withheld; /* the user may not give one of them another owner */
 };
 
@@ -82,6 +83,8 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 		r->pairs[r->count].to = arena_copy(&cmd->arena, buffer_bytes(&b));
 		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK) {
 			r->acls[r->count] = arena_copy(&cmd->arena, m.acl);
+			if (!mailbox_is_mail(m.acl) && names_is_user_root(buffer_bytes(&b)))
+				r->hides_inbox = true;
 			if (is_given && !r->is_withheld)
 				r->is_withheld = !may_give(s, cmd, name, &m, from);
 		}
@@ -115,6 +118,8 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 		return answer_no(cmd, "NONEXISTENT", "no such mailbox");
 	if (r->is_withheld)
 		return CMD_DONE; /* answered */
+	if (r->hides_inbox)
+		return answer_no(cmd, "CANNOT", "a mailbox that is not for mail cannot become an INBOX");
 	if (r->has_clash)
 		return answer_no(cmd, "ALREADYEXISTS", "there is a mailbox of the new name");
 	if (!event_script_allows_rename(s, cmd, r->pairs, r->count))

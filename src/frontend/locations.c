@@ -215,7 +215,8 @@ bool locations_is_complete(const struct locations *p)
 }
 
 /* Whether NAME is at or below a "#calendars" that a backend of an earlier version has received as mail. It is known by
- * the right to read free and busy times, which Cyrus gives to anyone and which that version could not set. */
+ * the right to read free and busy times, which Cyrus gives to anyone, in an ACL as Cyrus spells it: SETACL here never
+ * stores the rights c and d. */
 static bool is_unconverted_calendar(struct locations *p, struct bytes name)
 {
 	struct bytes value, location, acl;
@@ -228,7 +229,8 @@ static bool is_unconverted_calendar(struct locations *p, struct bytes name)
 		name = names_above(name);
 	is = t != NULL && kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
 	     locations_decode(value, &generation, &is_active, &location, &acl) && mailbox_is_mail(acl) &&
-	     bytes_search(acl, BYTES_LIT("\tanyone\t9\t")) < acl.n;
+	     bytes_search(acl, BYTES_LIT("\tanyone\t9\t")) < acl.n &&
+	     bytes_search(acl, BYTES_LIT("\tlrswipkxtecda")) < acl.n;
 	kv_end(&t);
 	return is;
 }

@@ -133,6 +133,15 @@ def test_mailboxes_of_cyrus_backends_are_known_by_name(murder):
             directory.ok(f'DELETE "{name}"')
 
 
+def test_no_rights_hide_a_mail_folder(murder):
+    c, name = Raw(murder.frontends[0].imap).login("bob"), "INBOX/#calendars"
+    for command in (f"CREATE {name}", f'SETACL {name} -type:calendar ""', f"SETACL {name} -type:calendar 0", f"SETACL {name} anyone 9",
+                    f"SETACL {name} cat l"):
+        assert c.cmd(command)[1].startswith("OK"), command
+    wait_for(lambda: "user/bob/#calendars" in listed(murder.frontends[0].imap, "cat"), "the frontend shows the folder with its new rights")
+    assert c.cmd(f"DELETE {name}")[1].startswith("OK")
+
+
 def test_dumps_without_a_type(murder):
     undump_user(murder, "dan")
     assert types(murder, "dan") == {"#calendars.Default": "calendar"}

@@ -13,6 +13,7 @@
 #include "imap_writer.h"
 #include "last_logins.h"
 #include "location.h"
+#include "mailbox_type.h"
 #include "map.h"
 #include "names.h"
 #include "verb_args.h"
@@ -169,6 +170,8 @@ struct shown {
 	uint64_t messages, bytes;
 	size_t mailboxes, sessions;
 	struct buffer quotas;
+	struct bytes inbox;   /* its internal name */
+	struct buffer server; /* that of the INBOX, as a prefix of locations */
 };
 
 /* The number behind the word ITEM. */
@@ -248,13 +251,27 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 
 static void print_server(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
-	(void)arg;
+	struct shown *s = arg;
+
 	(void)name;
 	(void)is_active;
 	(void)acl;
+	buffer_addf(&s->server, "%.*s!", BYTES_FMT(location_of(location).server));
 	(void)printf("server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));
 	if (is_partition_shown(location))
 		(void)printf("partition of the INBOX: %.*s\n", BYTES_FMT(location_of(location).partition));
+}
+
+/* IMAP does not show these, so their sizes are not known. */
+static void print_not_mail(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct shown *s = arg;
+
+	(void)location;
+	(void)is_active;
+	if (!mailbox_is_mail(acl) && names_is_below(name, s->inbox))
+		(void)printf("not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
+		             mailbox_type_name(mailbox_type_of(acl)));
 }
 
 static void print_login(void *arg, struct bytes user, struct bytes when)
@@ -282,7 +299,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 {
 	const struct names n = { .virt = bytes_find(s->user, '@') < s->user.n };
 	struct buffer command = { 0 }, inbox = { 0 };
-	struct bytes name;
+	struct bytes server;
 	bool ok;
 
 	buffer_add_str(&command, "GETQUOTAROOT ");
@@ -305,8 +322,10 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 		return false;
 	(void)printf("%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
 	names_inbox(&n, s->user, &inbox);
-	name = buffer_bytes(&inbox);
-	ok = cluster_command(s->config, "FIND", &name, 1, LIST_MS, print_server, NULL, why);
+	s->inbox = buffer_bytes(&inbox);
+	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
+	server = buffer_bytes(&s->server);
+	ok = ok && (server.n == 0 || cluster_command(s->config, "LIST", &server, 1, LIST_MS, print_not_mail, s, why));
 	buffer_fini(&inbox);
 	(void)printf("quota (used, limit): %.*s\nsessions: %zu\n",
 	             BYTES_FMT(s->quotas.n > 0 ? buffer_bytes(&s->quotas) : BYTES_LIT("none")), s->sessions);
@@ -336,6 +355,7 @@ static int show_user(const struct config *config, const char *name)
 	cluster_fini(&c);
 	buffer_fini(&s.root);
 	buffer_fini(&s.quotas);
+	buffer_fini(&s.server);
 	buffer_fini(&spelled);
 	return ok ? 0 : verb_failed("user", &why);
 }

@@ -48,6 +48,7 @@ def at_master(murder, *args):
 
 def test_operators_see_the_types(murder):
     assert types(murder, "ann") == TYPES
+    assert dict(re.findall(r"quota: user\.ann\.(\S+) \((\w+)\)", murder.verb("user", "show", "ann"))) == TYPES
     assert "no difference" in at_master(murder, "mailbox", "check")
     assert set(stored_properties(at_master(murder, "dump"))) == set(PROPERTIES.items())
 

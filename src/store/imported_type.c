@@ -27,6 +27,8 @@ static bool is_dav_resource(struct bytes message)
 	const struct bytes header = mime_header_of(message), type = bytes_trim(mime_field(header, "Content-Type"));
 	const struct bytes disposition = mime_field(header, "Content-Disposition");
 
+	if (mime_field(header, "Received").n > 0) /* an invitation or a card that came by mail */
+		return false;
 	return bytes_starts_nocase(type, BYTES_LIT("text/calendar")) ||
 	       bytes_starts_nocase(type, BYTES_LIT("text/vcard")) ||
 	       bytes_search_lower(disposition, BYTES_LIT("filename")) < disposition.n;
@@ -45,7 +47,8 @@ struct repairing {
 	const struct mailbox *mailbox;
 	struct arena *arena;
 	const struct csync_value *head;
-	struct map sent; /* the names of the head's annotations, each after its user */
+	bool has_foreign_head; /* RENAME of an INBOX copies its attributes to the new folder */
+	struct map sent;       /* the names of the head's annotations, each after its user */
 	struct attribute_change *changes;
 	size_t count, cap;
 };
@@ -88,14 +91,27 @@ static enum mailbox_type type_in_head(const struct repairing *r)
 	return type;
 }
 
-static bool has_added_messages(const struct repairing *r)
+/* Whether a mailbox that has a type, or would get one, is in use as a mail folder. A master of an earlier version lets
+ * mail into one that has a type, and copies the prefix to folders created below it. Salvage adds messages as well, but
+ * those are DAV resources. */
+static bool is_used_for_mail(const struct repairing *r)
 {
+	struct buffer first = { 0 };
 	struct message m;
-	uint64_t last;
+	struct fault why;
+	uint64_t last = 0;
+	const bool is_imported = !r->has_foreign_head &&
+	                         bytes_to_u64(present_value(r, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_LAST_UID)),
+	                                      IMPORT_UID_MAX, &last);
+	bool is;
 
-	return bytes_to_u64(present_value(r, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_LAST_UID)), IMPORT_UID_MAX,
-	                    &last) &&
-	       first_message_from(r, (uint32_t)last + 1, &m);
+	if (!first_message_from(r, (uint32_t)last + 1, &m))
+		return !is_imported;
+	is = mailbox_is_mail(r->mailbox->acl) ||
+	     (store_view_body(r->view, m.body, 0, GUESS_BYTES, &first, &why) == STORE_OK &&
+	      !is_dav_resource(buffer_bytes(&first)));
+	buffer_fini(&first);
+	return is;
 }
 
 /* ---- annotation names ---- */
@@ -201,11 +217,12 @@ static void plan_repair(struct repairing *r, struct type_repair *to)
 	const acl_rights_t of_anyone = acl_get(m->acl, anyone);
 	struct buffer acl = { 0 };
 
-	to->has_own_mail = type != MAILBOX_MAIL && mailbox_is_mail(m->acl) && has_added_messages(r);
+	to->has_own_mail = type != MAILBOX_MAIL && is_used_for_mail(r);
 	if (!to->has_own_mail)
 		acl_write_typed(&acl, type, m->acl);
-	else if (of_anyone != 0 && of_anyone == acl_get(csync_get_text(r->head, "ACL"), anyone))
-		acl_set(&acl, m->acl, anyone, 0);
+	else if (!mailbox_is_mail(m->acl) ||
+	         (of_anyone != 0 && of_anyone == acl_get(csync_get_text(r->head, "ACL"), anyone)))
+		acl_set(&acl, acl_entries(m->acl), anyone, 0);
 	else
 		buffer_add(&acl, m->acl);
 	to->acl = arena_copy(r->arena, buffer_bytes(&acl));
@@ -219,18 +236,22 @@ static void plan_repair(struct repairing *r, struct type_repair *to)
 struct type_repair imported_type_repair(struct store_view *v, const struct mailbox *m, struct arena *a)
 {
 	struct repairing r = { .view = v, .mailbox = m, .arena = a };
-	struct type_repair repair = { .acl = arena_copy(a, m->acl) };
+	const struct type_repair none = { .acl = arena_copy(a, m->acl) };
+	struct type_repair repair = none;
 	struct csync_reader reader = { .max_bytes = 32 * ATTRIBUTE_VALUE_MAX, .reads_answers = true };
 	struct cursor in, end = cursor_of(BYTES_LIT("\n"));
 
-	if (m->object_id.n == 0)
-		return repair;
+	if (m->object_id.n == 0 && mailbox_is_mail(m->acl))
+		return none;
 	in = cursor_of(present_value(&r, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_HEAD)));
 	if (!cursor_at_end(&in) && csync_read(&reader, &in) == CSYNC_MORE && csync_read(&reader, &end) == CSYNC_LINE)
 		r.head = reader.line.first;
-	if (bytes_equal(csync_get_text(r.head, "UNIQUEID"), m->object_id))
+	r.has_foreign_head = r.head != NULL && !bytes_equal(csync_get_text(r.head, "UNIQUEID"), m->object_id);
+	if (r.has_foreign_head)
+		r.head = NULL;
+	if (r.head != NULL || !mailbox_is_mail(m->acl))
 		plan_repair(&r, &repair);
 	map_fini(&r.sent);
 	csync_reader_fini(&reader);
-	return repair;
+	return store_view_has_failed(v) ? none : repair;
 }

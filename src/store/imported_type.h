@@ -23,8 +23,8 @@ enum mailbox_type imported_type_guess(struct bytes name, struct bytes first);
 struct type_repair {
 	struct bytes acl; /* the correct one, with the type; it may be the present one */
 	struct attribute_changes attributes;
-	/* It is not for mail at Cyrus, but a user has added messages here. It remains a mail folder so that they do not
-	 * disappear, and loses the entry for anyone that Cyrus gave it. */
+	/* It is not for mail at Cyrus, but a user has added messages here; or it only inherited its type. It remains or
+	 * becomes a mail folder so that nothing disappears, and loses the entry for anyone that Cyrus gave it. */
 	bool has_own_mail;
 };
 /* The result is allocated in A. Once it is applied, another call finds nothing to change. */

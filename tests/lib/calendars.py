@@ -63,4 +63,4 @@ def undump_user(murder, user):
 
 def cluster():
     """The cluster of tests/released/calendars.tar.xz, not started."""
-    return Receiving(["ann", "bob", "cat", "dan", "eve"], journal_segment_size="128K")
+    return Receiving(["ann", "bob", "cat", "dan", "eve", "fay"], journal_segment_size="128K", expunge_delay=1 << 32)

@@ -1,5 +1,6 @@
 """Calendars that commit 65d68b50 stored as mail (tests/released/calendars.tar.xz) get their types."""
 import os
+import re
 import subprocess
 import tarfile
 
@@ -52,9 +53,16 @@ def test_mail_stays_visible(murder):
     assert listed(murder.first.imap, "bob") == ["INBOX", "INBOX/#calendars"]
     assert listed(murder.first.imap, "dan") == ["INBOX", "INBOX/#addressbooks"]
     assert ok(murder.imap("cat").select("INBOX/#calendars/Attachments")) == [b"2"]
-    wait_for(lambda: "csync.type.left" in murder.first.text(), "the folder with mail is reported")
+    wait_for(lambda: re.search(r"csync\.type\.left .*user\.cat", murder.first.text()), "the folder with mail is reported")
     for owner in "ann", "cat":
         assert "[NONEXISTENT]" in Raw(murder.first.imap).login("bob").cmd(f"EXAMINE user/{owner}/#calendars/Attachments")[1]
+
+
+def test_an_inherited_type_is_removed(murder):
+    wait_for(lambda: types(murder, "fay") == {"Agenda": "calendar"}, "only the calendar has a type")
+    assert listed(murder.first.imap, "fay") == ["INBOX", "INBOX/Agenda/Empty", "INBOX/Agenda/Old"]
+    assert ok(murder.imap("fay").select("INBOX/Agenda/Old")) == [b"1"]
+    assert "[NONEXISTENT]" in Raw(murder.first.imap).login("bob").cmd("EXAMINE user/fay/Agenda/Old")[1]
 
 
 def test_standby_copies_and_deleted_mailboxes_are_converted(murder):

@@ -6,13 +6,14 @@ import subprocess
 import pytest
 
 import released
-from calendars import DAV, EVENT, PROPERTIES, TYPED, listed, push_user, stored_properties, types_of, undump_user
+from calendars import DAV, EVENT, PROPERTIES, TYPED, dump_of, listed, push_user, stored_properties, types_of, undump_user
 from cyrus_murder import ok
 from local import Lmtp
 from managesieve import ManageSieve
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
 from roost import ROOST, Raw, wait_for
+from undumping import xfer
 
 TYPES = {name: row[2] for name, row in TYPED.items()}
 MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
@@ -20,7 +21,8 @@ MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
 
 @pytest.fixture(scope="module")
 def murder():
-    m = Receiving(["ann", "bob", "cat", "dan", "eve", "far"], members=2, partitions=["fast"]).start().wait_receiving()
+    m = Receiving(["ann", "bob", "cat", "dan", "eve", "far"], members=2, partitions=["fast"], lmtp_fuzzy_mailbox_match="yes")
+    m.start().wait_receiving()
     m.verb("mailbox", "give-up", "backendb")
     m.add_frontend({"altnamespace": "no"})
     with contextlib.closing(Sender(m.first)) as s:
@@ -59,6 +61,7 @@ def test_nobody_lists_them(daemon):
     for user in "ann", "bob":
         c = Raw(daemon.imap).login(user)
         for command in ('LIST "" *', 'LIST "" */%', 'LSUB "" *', 'LSUB "" */%', 'LIST (SUBSCRIBED RECURSIVEMATCH) "" *',
+                        'GETMETADATA "*" /shared/comment', 'GETANNOTATION "*" "/comment" "value.shared"',
                         "ESEARCH IN (personal subscribed) ALL", "NOTIFY SET STATUS (personal (MessageNew MessageExpunge))"):
             lines, done = c.cmd(command)
             assert done.startswith("OK") and not re.search("#calendars|#addressbooks|Agenda", str(lines)), (command, lines, done)
@@ -102,7 +105,7 @@ def test_deliveries_go_to_the_inbox(murder, daemon):
     for i, action in enumerate(["keep", 'fileinto "INBOX/Work/Agenda"', 'fileinto :create "INBOX/#calendars/New"',
                                 'if mailboxexists "INBOX/Work/Agenda" { discard; stop; } keep']):
         sieve.put("main", f'require ["fileinto", "mailbox"]; {action};', activate=True)
-        assert lmtp.deliver("a@example.org", ["ann+Work/Agenda"], mail(f"{daemon.name} {i}"))[0][0] == 250
+        assert lmtp.deliver("a@example.org", ["ann+work/agenda" if i == 0 else "ann+Work/Agenda"], mail(f"{daemon.name} {i}"))[0][0] == 250
         assert count() == before + i + 1, action
 
 
@@ -147,6 +150,8 @@ def test_dumps_without_a_type(murder):
     undump_user(murder, "dan")
     assert types(murder, "dan") == {"#calendars.Default": "calendar"}
     assert listed(murder.first.imap, "dan") == ["INBOX", "INBOX/#addressbooks"]
+    assert xfer(murder, {"#calendars": dump_of("shared.dan", b"Received: by example.org\r\n" + EVENT)}) == ""
+    assert ok(murder.imap("admin").select("#calendars")) == [b"1"]
 
 
 def test_scripts_are_known_by_their_type(murder):

@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -112,14 +114,12 @@ static const char *configured_tls(const struct config *c, size_t i)
 
 /* A new TLS context inherits no files from libldap's configuration, so they are copied. Configured CAs replace
  * libldap's. */
-static bool set_tls_options(LDAP *ld, const struct config *c)
+static bool make_tls_context(LDAP *ld, const struct config *c)
 {
 	const bool has_ca = config_string(c, "ldap_ca_file") != NULL || config_string(c, "ldap_ca_dir") != NULL;
 	const int is_server = 0;
 	bool ok = true;
 
-	if (!has_ca && config_string(c, "ldap_client_cert") == NULL)
-		return true;
 	for (size_t i = 0; ok && i < TLS_SETTINGS; i++) {
 		const int option = tls_settings[i].option;
 		const bool is_ca = option == LDAP_OPT_X_TLS_CACERTFILE || option == LDAP_OPT_X_TLS_CACERTDIR;
@@ -133,6 +133,50 @@ static bool set_tls_options(LDAP *ld, const struct config *c)
 		ldap_memfree(inherited);
 	}
 	return ok && ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &is_server) == LDAP_OPT_SUCCESS;
+}
+
+/* Append a text that changes when one of the configured files does. Nothing: there are none. */
+static void add_tls_version(const struct config *c, struct buffer *to)
+{
+	for (size_t i = 0; i < TLS_SETTINGS; i++) {
+		const char *path = configured_tls(c, i);
+		struct stat st = { 0 };
+
+		if (path == NULL)
+			continue;
+		(void)stat(path, &st); /* a missing file is reported when it is loaded */
+		buffer_addf(to, "%zu %s %llu %lld.%ld\n", i, path, (unsigned long long)st.st_ino,
+		            (long long)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
+	}
+}
+
+/* With GnuTLS, libldap leaks the client's key and certificate each time that it loads them. So all connections share
+ * one context, and the files are loaded again only when they change. libldap has no public function that releases a
+ * context, so the previous ones are kept in RETIRED. */
+static bool set_tls_options(LDAP *ld, const struct config *c)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static struct buffer loaded, retired;
+	static void *context;
+	struct buffer version = { 0 };
+	bool ok;
+
+	add_tls_version(c, &version);
+	if (version.n == 0)
+		return true;
+	(void)pthread_mutex_lock(&lock);
+	if (bytes_equal(buffer_bytes(&version), buffer_bytes(&loaded))) {
+		ok = ldap_set_option(ld, LDAP_OPT_X_TLS_CTX, context) == LDAP_OPT_SUCCESS;
+	} else {
+		buffer_add(&retired, bytes_make(&context, context == NULL ? 0 : sizeof(context)));
+		context = NULL;
+		ok = make_tls_context(ld, c) && ldap_get_option(ld, LDAP_OPT_X_TLS_CTX, &context) == LDAP_OPT_SUCCESS;
+		buffer_clear(&loaded);
+		buffer_add(&loaded, ok ? buffer_bytes(&version) : BYTES_NONE);
+	}
+	(void)pthread_mutex_unlock(&lock);
+	buffer_fini(&version);
+	return ok;
 }
 
 static bool set_link_options(struct ldap_link *l)

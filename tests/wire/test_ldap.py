@@ -1,6 +1,7 @@
 """Groups and Sieve lists from LDAP servers that hang, page, refer, limit or want a certificate; and mistakes in the keys."""
 import contextlib
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -95,7 +96,11 @@ class Site:
 @pytest.fixture(scope="module")
 def site():
     s = Site()
-    yield s
+    with open(s.dir + "/leaks", "w") as f:  # libldap never frees a client's key and certificate
+        f.write("leak:libgnutls.so\nleak:libtasn1.so\nleak:libgmp.so\n")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("LSAN_OPTIONS", f"suppressions={s.dir}/leaks", prepend=":")
+        yield s
     s.slapd.stop()
     s.other.stop()
     s.m.stop()
@@ -170,6 +175,14 @@ def test_a_client_certificate(site):
     for url in site.slapd.tls_url, site.slapd.url:
         site.configure(ldap_uri=url, ldap_start_tls="yes", ldap_ca_file=site.ca, ldap_tls_cert=site.cert, ldap_client_key=site.key)
         site.await_rights("bob", "granted", "denied")
+
+
+def test_a_replaced_certificate_is_loaded_without_a_restart(site):
+    path = Authority("wrong").write(site.dir + "/replaced.pem")
+    site.configure(ldap_uri=site.slapd.tls_url, ldap_ca_file=path, ldap_client_cert=site.cert, ldap_client_key=site.key)
+    site.await_failure("bob", "TLS handshake")
+    os.replace(shutil.copy(site.ca, path + ".new"), path)
+    site.await_rights("bob", "granted", "denied")
 
 
 def test_servers_that_hang_are_passed_over(site, peer):

@@ -114,11 +114,12 @@ def test_later_runs_bring_only_changes(site):
 
 
 def test_a_file_with_a_new_name_is_the_same_message(site):
-    write(site.root, {"new/1": lf("a"), "new/2": lf("b")})
+    write(site.root, {"new/1": lf("a"), "new/2": lf("b"), "new/3": lf("a")})
     site.maildir()
-    (site.root / "new/1").rename(site.root / "cur/1,U=5:2,S")
+    for n in 1, 3:
+        (site.root / f"new/{n}").rename(site.root / f"cur/{n},U=5:2,S")
     assert "0 copied" in site.maildir("--keep") and "0 removed" in site.maildir()
-    assert site.flags() == {1: r"a \Seen", 2: "b"}
+    assert site.flags() == {1: r"a \Seen", 2: "b", 3: r"a \Seen"}
 
 
 def test_a_second_export_in_the_same_place(site):
@@ -226,7 +227,13 @@ def test_a_source_that_disappears_removes_nothing(site):
     assert "is missing at the source" in site.maildir()
     shutil.rmtree(site.root / ".Work")
     assert "holds no Maildir" in site.maildir(status=1)
-    assert site.flags() == {1: "a"} and site.flags("Work") == {1: "w"}
+    (site.root / "cur").mkdir()
+    assert "holds no mail" in site.maildir()
+    write(site.root, {"new/2": lf("stray")})
+    assert "it stays here: 1" in site.maildir() and "0 removed" in site.maildir()
+    write(site.root, {"cur/1": lf("a"), ".Work/cur/1": lf("w")})
+    assert "0 copied" in site.maildir()
+    assert site.flags() == {1: "a", 2: "stray"} and site.flags("Work") == {1: "w"} and site.folders("lsub") == {"INBOX", "Work"}
 
 
 def test_a_list_of_users_and_wrong_usage(site, tmp_path):
@@ -302,6 +309,20 @@ def test_an_mbox_that_is_rewritten(site):
         f.truncate(11 * 2**20)
         f.write(b"\n\n" + entry("e"))
     assert "larger than maxmessagesize" in site.mbox(status=1) and list(site.flags().values())[2:] == ["d", "e"]
+
+
+def test_an_mbox_that_is_emptied_appended_to_and_cleared_of_duplicates(site):
+    whole = entry("twin") + entry("twin") + entry("unfinished")[:-2]
+    site.root.write_bytes(whole)
+    site.mbox()
+    c = site.client()
+    c.select()
+    c.store("1", "+FLAGS", r"\Deleted")
+    c.expunge()
+    site.root.write_bytes(b"")
+    assert "it stays here: 2" in site.mbox()
+    site.root.write_bytes(whole.removeprefix(entry("twin")) + b"\n\n" + entry("new"))
+    assert "1 copied" in site.mbox() and site.flags() == {2: "twin", 3: "unfinished", 4: "new"}
 
 
 # ---- the way back ----

@@ -65,9 +65,13 @@ static bool adopt_spare(struct import_pass *p, const struct import_body *b)
 /* Whether B is a message of an earlier run whose file has been given another name. */
 static bool adopt_renamed(struct import_pass *p, struct import_body *b)
 {
-	b->former = map_take(&p->vanished, id_in(&p->vanished, b));
+	const struct bytes id = id_in(&p->vanished, b);
+
+	b->former = map_take(&p->vanished, id);
 	if (b->former == NULL)
 		return false;
+	if (b->former->twin != NULL)
+		(void)map_put(&p->vanished, id, b->former->twin);
 	b->message->here = b->former->here;
 	b->message->is_ours = b->former->is_ours;
 	b->message->old_flags = b->former->old_flags;

@@ -195,8 +195,66 @@ static void note_vanished(struct import_pass *p)
 		struct source_message *m = value;
 
 		if (m->flags == NULL && m->id != NULL)
-			(void)map_put(&p->vanished, bytes_of(m->id), m);
+			m->twin = map_put(&p->vanished, bytes_of(m->id), m);
 	}
+}
+
+/* Identical messages in an mbox differ only in the number behind their hash, so it is always the last one that seems
+ * to be gone. If the first one was removed here, the last one takes its place. Otherwise no copy might remain. */
+static void keep_last_copies(struct import_pass *p)
+{
+	struct map_iter it = { 0 };
+	struct buffer name = { 0 };
+	struct bytes key;
+
+	for (void *value; map_next(&p->messages, &it, &key, &value);) {
+		struct source_message *m = value, *first;
+
+		if (m->here == 0 || map_get(&p->files->by_key, key) != NULL)
+			continue;
+		buffer_clear(&name);
+		buffer_addf(&name, "%.*s.1", (int)bytes_rfind(key, '.'), m->key);
+		first = map_get(&p->messages, buffer_bytes(&name));
+		if (first != NULL && first->here == 0) {
+			const char *first_key = first->key;
+
+			*first = *m;
+			first->key = first_key;
+			m->here = 0;
+		}
+	}
+	buffer_fini(&name);
+}
+
+/* A folder without any message of the earlier runs may have been emptied for the move, or created again where a file
+ * system is not mounted. Its mail stays. Once new mail is there, a later run could not detect this any more, so the
+ * old mail then counts as Roost's own. */
+static void protect_replaced_folder(struct import_pass *p)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	size_t kept = 0;
+	void *value;
+
+	p->user->has_mail |= p->files->count > 0;
+	while (map_next(&p->messages, &it, &key, &value)) {
+		const struct source_message *m = value;
+
+		if (m->flags != NULL && m->old_flags != NULL) {
+			p->user->has_known_mail = true;
+			return;
+		}
+	}
+	for (it = (struct map_iter){ 0 }; map_next(&p->messages, &it, &key, &value);) {
+		struct source_message *m = value;
+
+		kept += m->is_ours && m->here != 0;
+		m->is_ours &= p->files->count == 0;
+	}
+	p->files->is_partial = true;
+	if (kept > 0 && p->folder->path != NULL)
+		import_note(p->user, p->folder, "none of the mail of earlier runs is at the source; it stays here: %zu",
+		            kept);
 }
 
 static bool scan_files(struct import_pass *p)
@@ -205,6 +263,8 @@ static bool scan_files(struct import_pass *p)
 
 	if (p->folder->path == NULL && p->messages.n > 0)
 		import_note(p->user, p->folder, "is missing at the source, and stays here");
+	if (p->user->job->is_mbox)
+		keep_last_copies(p);
 	import_mark_gone(p);
 	p->source.next_uid = first_free_uid(p);
 	for (size_t i = 0; i < f->count; i++) {
@@ -216,6 +276,7 @@ static bool scan_files(struct import_pass *p)
 			number_message(p, f->messages[i]);
 	}
 	note_vanished(p);
+	protect_replaced_folder(p);
 	if (f->is_partial)
 		import_keep_unlisted(p);
 	return true;

@@ -319,6 +319,9 @@ const char *mbox_digest(struct arena *a, struct bytes raw, enum mbox_dialect dia
 	const char *digest;
 
 	convert_mbox_text(&text, raw, dialect, true);
+	/* A program that appends to the file may first add line ends to the last message. */
+	while (text.n > 0 && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+		text.n--;
 	digest = arena_printf(a, "%.32s", import_digest(a, "SHA256", buffer_bytes(&text)));
 	buffer_fini(&text);
 	return digest;

@@ -92,7 +92,8 @@ struct import_user {
 	struct arena arena; /* all texts below, and the values of the maps */
 	struct fault why;
 	const char *name, *inbox, *state;
-	bool is_reset; /* the source's INBOX is not that of the last run */
+	bool is_reset;                 /* the source's INBOX is not that of the last run */
+	bool has_mail, has_known_mail; /* the files hold a message; one that an earlier run has imported */
 	bool has_views, has_qresync, has_subscriptions;
 	unsigned silences;    /* fetches in a row that have timed out */
 	const char *examined; /* the folder that is open at an IMAP source, or NULL */
@@ -122,11 +123,12 @@ struct import_status {
 
 /* A message of the source. Equal flags are the same pointer (import_flags()). */
 struct source_message {
-	uint32_t uid, here;     /* HERE 0: not copied yet, or removed here */
-	const char *old_flags;  /* as last applied; NULL: not in the ledger */
-	const char *flags;      /* NULL: the source has it no more */
-	const char *key, *uidl; /* from files: what identifies it (import_files.h); its POP3 id, or NULL */
-	const char *id;         /* its EMAILID here; only known for messages with a key */
+	uint32_t uid, here;          /* HERE 0: not copied yet, or removed here */
+	const char *old_flags;       /* as last applied; NULL: not in the ledger */
+	const char *flags;           /* NULL: the source has it no more */
+	const char *key, *uidl;      /* from files: what identifies it (import_files.h); its POP3 id, or NULL */
+	const char *id;              /* its EMAILID here; only known for messages with a key */
+	struct source_message *twin; /* the next vanished message with that EMAILID */
 	uint64_t gmail_id;
 	bool is_ours;    /* the import has brought it, and may remove it */
 	bool is_fetched; /* or given up for this run */

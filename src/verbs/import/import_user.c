@@ -30,7 +30,19 @@ static bool import_folders_of_kind(struct import_user *u, enum import_kind kind)
 	return true;
 }
 
-/* A renamed folder is a new one and one that is gone, so this waits until all else has arrived. */
+/* A renamed folder is a new one and one that is gone, so this waits until all else has arrived. Files without any known
+ * message may be an empty mount point. If they hold other mail, the gone folders are forgotten but stay here. */
+static bool may_retire(struct import_user *u)
+{
+	if (u->job->source->has_keys && !u->has_mail) {
+		import_note(u, NULL, "the source holds no mail, so the folders that are gone there stay here");
+		u->has_subscriptions = false;
+		return false;
+	}
+	u->is_reset |= u->job->source->has_keys && !u->has_known_mail;
+	return u->counts[IMPORT_PROBLEMS] == 0 || u->is_reset;
+}
+
 static bool retire_folders(struct import_user *u)
 {
 	struct map listed = { 0 };
@@ -39,8 +51,6 @@ static bool retire_folders(struct import_user *u)
 	size_t known = u->internal_of.n;
 	bool ok = true;
 
-	if (u->counts[IMPORT_PROBLEMS] > 0 && !u->is_reset)
-		return true;
 	for (size_t i = 0; i < u->folder_count; i++)
 		(void)map_put(&listed, bytes_of(u->folders[i].source), u);
 	for (void *internal; ok && map_next(&u->internal_of, &it, &name, &internal);) {
@@ -48,6 +58,8 @@ static bool retire_folders(struct import_user *u)
 
 		if (map_get(&listed, name) != NULL)
 			continue;
+		if (!may_retire(u))
+			break;
 		f.shown = f.source = arena_str(&u->arena, name);
 		f.target = import_names_external(u, internal, false);
 		ok = import_pass_retire(u, &f);

@@ -36,7 +36,7 @@ static const char *path_below(struct export_files *x, const char *dir, const cha
 
 static FILE *create_exported(struct export_files *x, const char *path)
 {
-	FILE *f = export_is_ok(x) ? fopen(path, "wxe") : NULL;
+	FILE *f = export_is_ok(x) ? fopen(path, "w+xe") : NULL;
 
 	check_written(x, f != NULL, path);
 	return f;
@@ -173,6 +173,10 @@ void export_folder_end(struct export_files *x)
 		close_exported(x, &x->out, f->path);
 	close_exported(x, &f->file, f->path);
 	close_exported(x, &f->more_keywords, f->path);
+	if (x->is_mbox && f->count == 0)
+		write_exported(x, arena_printf(&f->arena, "%s/" EXPORT_UIDS_FILE, x->dir, strrchr(f->path, '/') + 1),
+		               bytes_of(arena_printf(&f->arena, "%" PRIu64 " %" PRIu64 "\n", f->uidvalidity,
+		                                     f->uidnext - 1)));
 	for (size_t i = 0; i < f->keyword_count; i++)
 		buffer_addf(&lines, "%zu %.*s\n", i, BYTES_FMT(f->keywords[i]));
 	if (lines.n > 0)
@@ -237,8 +241,8 @@ static void begin_maildir_message(struct export_files *x, const struct export_me
 
 	buffer_addf(&path, "%s/cur/", x->folder.path);
 	start = path.n;
-	buffer_addf(&path, "%" PRId64 ".V%" PRIu64 "Q%" PRIu64 ".roost", m->date < 0 ? 0 : m->date,
-	            x->folder.uidvalidity, x->messages);
+	buffer_addf(&path, "%" PRId64 ".V%" PRIu64 "Q%" PRIu64 "Z%" PRIu64 ".roost", m->date < 0 ? 0 : m->date,
+	            x->folder.uidvalidity, x->messages, m->size);
 	buffer_addf(uidlist, "%" PRIu64 " :%.*s\n", m->uid, BYTES_FMT(bytes_from(buffer_bytes(&path), start)));
 	buffer_add(&more, bytes_from(buffer_bytes(&path), start));
 	name_size = more.n;
@@ -275,8 +279,8 @@ static void begin_mbox_message(struct export_files *x, const struct export_messa
 	char date[64];
 
 	(void)gmtime_r(&seconds, &tm);
-	(void)strftime(date, sizeof(date), "%a %b %e %H:%M:%S %Y", &tm);
-	buffer_addf(head, "From " EXPORT_SENDER " %s\n", date);
+	(void)strftime(date, sizeof(date), "%a %b %e %H:%M:%S", &tm);
+	buffer_addf(head, "From " EXPORT_SENDER " %s %04d\n", date, tm.tm_year + 1900);
 	if (x->folder.count == 0) {
 		buffer_addf(head, "X-IMAPbase: %" PRIu64 " %010" PRIu64, x->folder.uidvalidity, x->folder.uidnext - 1);
 		add_keyword_words(head, m->folder_flags);
@@ -302,7 +306,9 @@ void export_message_begin(struct export_files *x, const struct export_message *m
 	put_exported(x, x->folder.file, buffer_bytes(&text), x->folder.path);
 	buffer_fini(&text);
 	x->date = m->date;
+	x->text_start = x->out != NULL ? ftello(x->out) : 0;
 	x->is_in_header = true;
+	x->is_verbatim = false;
 	x->line = EXPORT_LINE_START;
 	x->folder.count++;
 	x->messages++;
@@ -326,6 +332,30 @@ static void put_text(struct export_files *x, struct bytes text)
 	put_exported(x, x->out, text, x->folder.path);
 }
 
+/* A bare LF could not be distinguished from a converted CRLF, so the text so far gets its CRs back. */
+static void restore_crlf(struct export_files *x)
+{
+	const size_t size = export_is_ok(x) ? (size_t)(ftello(x->out) - x->text_start) : 0;
+	struct buffer written = { 0 };
+	struct bytes rest;
+
+	x->is_verbatim = true;
+	if (size == 0)
+		return;
+	check_written(x,
+	              fseeko(x->out, x->text_start, SEEK_SET) == 0 &&
+	                      fread(buffer_reserve(&written, size), size, 1, x->out) == 1 &&
+	                      fseeko(x->out, x->text_start, SEEK_SET) == 0,
+	              x->folder.path);
+	rest = bytes_make(written.p, export_is_ok(x) ? size : 0);
+	for (size_t n; (n = bytes_find(rest, '\n')) < rest.n; rest = bytes_from(rest, n + 1)) {
+		put_text(x, bytes_sub(rest, 0, n));
+		put_text(x, BYTES_LIT("\r\n"));
+	}
+	put_text(x, rest);
+	buffer_fini(&written);
+}
+
 /* Write the first bytes of REST; returns how many. */
 static size_t convert_some(struct export_files *x, struct bytes rest)
 {
@@ -335,7 +365,9 @@ static size_t convert_some(struct export_files *x, struct bytes rest)
 	if (end > 0) {
 		x->is_in_header = x->is_in_header && x->line != EXPORT_LINE_START;
 		x->line = EXPORT_LINE_START;
-		put_text(x, BYTES_LIT("\n"));
+		if (end == 1 && !x->is_verbatim)
+			restore_crlf(x);
+		put_text(x, x->is_verbatim ? bytes_sub(rest, 0, end) : BYTES_LIT("\n"));
 		return end;
 	}
 	/* A field that has the prefix already gets another, so that the import can always remove one. */
@@ -361,10 +393,10 @@ static size_t convert_some(struct export_files *x, struct bytes rest)
 	return n;
 }
 
-/* An mbox needs a line end that this message lacks. Only now is that known, so the From line is changed in place. */
-static void end_unterminated_message(struct export_files *x)
+/* Add the line end that an mbox needs and that this message may lack, and mark that in place in the From line. */
+static void end_marked_message(struct export_files *x)
 {
-	const struct bytes from = BYTES_LIT("From " EXPORT_UNTERMINATED);
+	const struct bytes from = bytes_of(x->is_verbatim ? "From " EXPORT_VERBATIM : "From " EXPORT_UNTERMINATED);
 
 	put_text(x, BYTES_LIT("\n"));
 	check_written(x, fflush(x->out) == 0 && pwrite(fileno(x->out), from.p, from.n, x->start) == (ssize_t)from.n,
@@ -383,8 +415,8 @@ void export_message_add(struct export_files *x, struct bytes piece, bool is_last
 	if (!is_last || !export_is_ok(x))
 		return;
 	if (x->is_mbox) {
-		if (x->line != EXPORT_LINE_START)
-			end_unterminated_message(x);
+		if (x->is_verbatim || x->line != EXPORT_LINE_START)
+			end_marked_message(x);
 		put_text(x, BYTES_LIT("\n"));
 		return;
 	}

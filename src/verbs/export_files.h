@@ -14,9 +14,11 @@
 /* For `roost import`: what the formats have no place for (docs/reference/formats.md, "Exports"). */
 #define EXPORT_KEYWORDS_FILE "roost-keywords"
 #define EXPORT_NAMES_FILE "roost-names"
+#define EXPORT_UIDS_FILE ".%s.uids" /* for an empty mbox of this name */
 #define EXPORT_FIELD_PREFIX "X-Original-"
 #define EXPORT_SENDER "MAILER-DAEMON"
 #define EXPORT_UNTERMINATED "no-final-crlf" /* replaces EXPORT_SENDER, which has the same length */
+#define EXPORT_VERBATIM "verbatim-text"     /* likewise */
 
 struct export_message {
 	uint64_t uid, size;
@@ -47,8 +49,10 @@ struct export_files {
 	FILE *out;
 	int64_t date;
 	off_t start;        /* of its From line */
+	off_t text_start;   /* in OUT */
 	struct buffer held; /* cannot be converted before more has come */
 	bool is_in_header;
+	bool is_verbatim; /* it has a bare LF, so its CRLFs are kept */
 	enum { EXPORT_LINE_START, EXPORT_LINE_QUOTES, EXPORT_LINE_PREFIXES, EXPORT_LINE_REST } line;
 };
 

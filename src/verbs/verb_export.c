@@ -178,8 +178,8 @@ static int run_export(const struct verb_args *a)
 	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders,
 	             a->export_dir);
 	(void)printf(
-		"%s has no place for: rights, quotas, annotations, special uses, modseqs, what other readers have seen, deleted mail%s\n",
-		a->is_mbox ? "mbox" : "Maildir", a->is_mbox ? ", the UIDVALIDITY of empty folders" : "");
+		"%s has no place for: rights, quotas, annotations, special uses, modseqs, what other readers have seen, deleted mail\n",
+		a->is_mbox ? "mbox" : "Maildir");
 	return 0;
 }
 

@@ -12,11 +12,15 @@ from roost import PASSWORD, ROOST, Murder
 NUMBERS = itertools.count()
 
 
+def write_cli_conf(m):
+    with open(m.dir + "/cli.conf", "w") as f:
+        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+
+
 @pytest.fixture(scope="module")
 def cluster():
     m = Murder(limits={"maxmessagesize": "10M"}).start()
-    with open(m.dir + "/cli.conf", "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_cli_conf(m)
     yield m
     m.stop()
 

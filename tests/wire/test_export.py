@@ -74,7 +74,7 @@ def test_mbox(murder, tmp_path):
 
 def test_a_shared_tree(murder, tmp_path):
     export(murder, "--shared", "news", "--mbox", tmp_path)
-    assert {p.name: len(mailbox.mbox(p)) for p in tmp_path.iterdir()} == {"INBOX.mbox": 0, "old.mbox": 1001}
+    assert {p.name: len(mailbox.mbox(p)) for p in tmp_path.glob("[!.]*")} == {"INBOX.mbox": 0, "old.mbox": 1001}
 
 
 @pytest.mark.parametrize("form", ["--maildir", "--mbox"])

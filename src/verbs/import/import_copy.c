@@ -34,9 +34,11 @@ static const char *content_id(struct arena *a, struct bytes text)
 
 static struct bytes id_in(const struct map *by_id, const struct import_body *b)
 {
-	if (map_get(by_id, bytes_of(b->cyrus_id)) != NULL)
-		return bytes_of(b->cyrus_id);
-	return bytes_of(map_get(by_id, bytes_of(b->id)) != NULL ? b->id : b->raw_id);
+	for (size_t i = 0; i < sizeof(b->other_ids) / sizeof(b->other_ids[0]); i++) {
+		if (map_get(by_id, bytes_of(b->other_ids[i])) != NULL)
+			return bytes_of(b->other_ids[i]);
+	}
+	return bytes_of(b->id);
 }
 
 /* Whether B is here already. A spare stands for one message only: one with B's UID, else the oldest. */
@@ -99,13 +101,46 @@ void import_batch_reject(struct import_batch *b, struct source_message *m)
 	report_message(b->pass, m);
 }
 
+/* The result is TEXT itself if that has none, else in A. */
+static struct bytes without_nul(struct arena *a, struct bytes text)
+{
+	uint8_t *copy;
+
+	if (bytes_find(text, '\0') == text.n)
+		return text;
+	copy = arena_alloc(a, text.n);
+	for (size_t i = 0; i < text.n; i++)
+		copy[i] = text.p[i] == 0 ? 0x80 : text.p[i];
+	return bytes_make(copy, text.n);
+}
+
+static void note_replaced_nul(const struct import_pass *p, const struct source_message *m)
+{
+	import_note(p->user, p->folder, "UID %u: NUL bytes become 0x80", m->uid);
+}
+
+/* APPEND refuses NUL bytes, even those that a push would have kept. */
+static bool append_without_nul(struct import_pass *p, struct import_body b)
+{
+	const uint8_t *original = b.text.p;
+	struct arena a = { 0 };
+	bool ok;
+
+	b.text = without_nul(&a, b.text);
+	if (b.text.p != original)
+		note_replaced_nul(p, b.message);
+	ok = import_target_append(p, &b);
+	arena_fini(&a);
+	return ok;
+}
+
 /* Append B unless it was pushed, and count it. */
 static bool settle_body(struct import_pass *p, const struct import_body *b)
 {
 	struct import_user *u = p->user;
 	struct source_message *m = b->message;
 
-	if (m->here == 0 && !import_target_append(p, b)) {
+	if (m->here == 0 && !append_without_nul(p, *b)) {
 		if (u->own.asker == NULL || import_link_said(&u->own, "UNAVAILABLE") ||
 		    import_link_said(&u->own, "OVERQUOTA"))
 			return false;
@@ -160,20 +195,8 @@ static void store_batch(struct import_batch *c)
 	arena_fini(&c->arena);
 }
 
-static struct bytes copy_without_nul(struct import_batch *c, uint32_t uid, struct bytes text)
-{
-	uint8_t *copy;
-
-	if (bytes_find(text, '\0') == text.n)
-		return arena_copy(&c->arena, text);
-	import_note(c->pass->user, c->pass->folder, "UID %u: NUL bytes become 0x80", uid);
-	copy = arena_alloc(&c->arena, text.n);
-	for (size_t i = 0; i < text.n; i++)
-		copy[i] = text.p[i] == 0 ? 0x80 : text.p[i];
-	return bytes_make(copy, text.n);
-}
-
-void import_batch_add(struct import_batch *c, struct source_message *m, struct bytes text, const int64_t *date)
+void import_batch_add(struct import_batch *c, struct source_message *m, struct bytes text, const int64_t *date,
+                      bool is_exact)
 {
 	struct import_pass *p = c->pass;
 	const struct config *config = p->user->job->args.config;
@@ -182,6 +205,7 @@ void import_batch_add(struct import_batch *c, struct source_message *m, struct b
 		                            .header = config_number(config, "mime_max_header") };
 	const bool has_date = date != NULL && *date >= MIN_DATE && *date <= MAX_DATE;
 	struct import_body b = { .message = m, .date = has_date ? *date : clock_wall_s() };
+	struct bytes clean;
 
 	import_limit_rate(p->user, text.n);
 	if (c->has_failed || c->is_blocked)
@@ -189,13 +213,17 @@ void import_batch_add(struct import_batch *c, struct source_message *m, struct b
 	if (!has_date)
 		import_note(p->user, p->folder, "UID %u: has no valid date of arrival, and gets today's", m->uid);
 	m->is_fetched = true;
-	text = copy_without_nul(c, m->uid, text);
-	b.text = mime_with_crlf(text, &limits, &c->arena);
+	text = arena_copy(&c->arena, text);
+	clean = without_nul(&c->arena, text);
+	if (!is_exact && clean.p != text.p)
+		note_replaced_nul(p, m);
+	b.text = is_exact ? text : mime_with_crlf(clean, &limits, &c->arena);
 	b.id = content_id(&c->arena, b.text);
 	b.guid = import_digest(&c->arena, "SHA1", b.text);
-	b.raw_id = b.text.n == text.n ? b.id : content_id(&c->arena, text);
-	b.cyrus_id = arena_printf(&c->arena, "M%.24s",
-	                          b.text.n == text.n ? b.guid : import_digest(&c->arena, "SHA1", text));
+	b.other_ids[0] = arena_printf(&c->arena, "M%.24s",
+	                              b.text.p == text.p ? b.guid : import_digest(&c->arena, "SHA1", text));
+	b.other_ids[1] = b.text.p == text.p ? b.id : content_id(&c->arena, text);
+	b.other_ids[2] = clean.p == text.p ? b.other_ids[1] : content_id(&c->arena, clean);
 	c->bodies[c->count++] = b;
 	c->bytes += b.text.n;
 	if (c->count == IMPORT_AT_A_TIME || c->bytes >= BATCH_BYTES)

@@ -301,7 +301,8 @@ static bool fetch_file(struct import_batch *b, struct source_message *m, struct 
 		result = format_of(p)->read(p, file, content);
 	}
 	if (result == TREE_OK && content->text.n > 0 && content->text.n <= u->source.literal_max) {
-		import_batch_add(b, m, buffer_bytes(&content->text), content->has_date ? &content->date : NULL);
+		import_batch_add(b, m, buffer_bytes(&content->text), content->has_date ? &content->date : NULL,
+		                 content->is_exact);
 		return true;
 	}
 	if (result == TREE_OK)

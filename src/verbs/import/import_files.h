@@ -40,6 +40,7 @@ struct file_content {
 	struct buffer text; /* with CRLF */
 	int64_t date;
 	bool has_date;
+	bool is_exact; /* it comes from an export */
 };
 
 struct file_format {
@@ -77,6 +78,8 @@ struct mbox_fields {
 /* Whether LINE is a From line with a date, and which. A date without a zone is in local time unless IS_UTC. */
 bool mbox_from_date(struct bytes line, bool is_utc, int64_t *date_r);
 enum mbox_dialect mbox_dialect_of(struct bytes first_raw);
+/* Read the value of X-IMAPbase. A number that is not given is 0. */
+void mbox_read_base(struct bytes words, uint32_t *validity_r, uint32_t *last_uid_r);
 void mbox_read_fields(struct bytes raw, enum mbox_dialect dialect, struct mbox_fields *fields_r);
 /* Append the message as it was before it was put into the file. */
 void mbox_add_text(struct buffer *to, struct bytes raw, enum mbox_dialect dialect);

@@ -135,7 +135,7 @@ static void take_fetched_body(void *arg, uint64_t number, const struct csync_val
 	} else {
 		bool has_date = imap_datetime_parse(csync_text(import_item(word->next, "INTERNALDATE")), &date);
 
-		import_batch_add(f->batch, m, text->text, has_date ? &date : NULL);
+		import_batch_add(f->batch, m, text->text, has_date ? &date : NULL, false);
 	}
 	if (m->is_fetched)
 		p->user->waited_ms = 0;

@@ -316,6 +316,27 @@ static bool expand_message(struct buffer *file, size_t limit, const char *name, 
 	return ok || fault_set(why, FAULT_CLIENT, "%s is compressed, and damaged", name);
 }
 
+/* An export names a file DATE.V...ZSIZE.roost. Returns whether FILE still holds the message of that size, which is then
+ * put into TO. The date in the name counts, as copies of a tree often lose the files' times. */
+static bool read_exported(const struct file_message *m, struct bytes file, struct file_content *to)
+{
+	const struct bytes name = bytes_sub(bytes_of(m->key), 0, bytes_rfind(bytes_of(m->key), '.'));
+	uint64_t size, date;
+
+	if (!is_exported_file(m) || !bytes_to_u64(bytes_from(name, bytes_rfind(name, 'Z') + 1), UINT32_MAX, &size))
+		return false;
+	if (bytes_to_u64(bytes_sub(name, 0, bytes_find(name, '.')), INT64_MAX, &date) && date > 0)
+		to->date = (int64_t)date;
+	if (file.n == size)
+		buffer_add(&to->text, file);
+	else
+		import_add_crlf(&to->text, file, true);
+	if (to->text.n == size)
+		return true;
+	buffer_clear(&to->text);
+	return false;
+}
+
 static enum tree_result read_maildir_message(struct import_pass *p, const struct file_message *m,
                                              struct file_content *to)
 {
@@ -324,12 +345,14 @@ static enum tree_result read_maildir_message(struct import_pass *p, const struct
 	struct stat st;
 	enum tree_result result = read_in_maildir(p, m->path, &file, &st);
 
-	if (result == TREE_OK && !expand_message(&file, u->source.literal_max, m->path, &u->why))
-		result = TREE_REFUSED;
-	if (result == TREE_OK) {
-		import_add_crlf(&to->text, buffer_bytes(&file), is_exported_file(m));
-		to->date = st.st_mtime;
-		to->has_date = true;
+	to->has_date = result == TREE_OK;
+	to->date = to->has_date ? st.st_mtime : 0;
+	to->is_exact = is_exported_file(m);
+	if (result == TREE_OK && !read_exported(m, buffer_bytes(&file), to)) {
+		if (!expand_message(&file, u->source.literal_max, m->path, &u->why))
+			result = TREE_REFUSED;
+		else if (!read_exported(m, buffer_bytes(&file), to))
+			import_add_crlf(&to->text, buffer_bytes(&file), to->is_exact);
 	}
 	buffer_fini(&file);
 	return result;

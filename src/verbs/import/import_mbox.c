@@ -5,9 +5,11 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "import_files.h"
 
+#include "export_files.h"
 #include "file.h"
 #include "mime.h"
 
@@ -269,6 +271,20 @@ static int compare_offsets(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* An empty mbox has no message that could carry X-IMAPbase, so an export writes the two numbers into a file. */
+static bool read_exported_uids(struct mbox_reader *r)
+{
+	struct import_pass *p = r->pass;
+	struct buffer file = { 0 };
+	const bool ok = import_files_table(p->user, p->folder,
+	                                   arena_printf(&p->arena, EXPORT_UIDS_FILE, p->folder->path), LINE_START_BYTES,
+	                                   &file);
+
+	mbox_read_base(buffer_bytes(&file), &r->validity, &r->last_uid);
+	buffer_fini(&file);
+	return ok;
+}
+
 static bool index_mbox(struct import_pass *p)
 {
 	struct folder_files *f = p->files;
@@ -276,6 +292,9 @@ static bool index_mbox(struct import_pass *p)
 	size_t kept = 0;
 
 	if (!list_mbox(p, &r))
+		return false;
+	if (r.size == 0 && bytes_ends(bytes_of(p->folder->path), BYTES_LIT(".mbox")) &&
+	    strchr(p->folder->path, '/') == NULL && !read_exported_uids(&r))
 		return false;
 	for (size_t i = 0; i < f->count; i++) {
 		if (f->messages[i]->listing == f->listing)
@@ -305,6 +324,7 @@ static enum tree_result convert_mbox_message(struct import_pass *p, const struct
 	if (!is_same)
 		return TREE_MISSING;
 	mbox_add_text(&to->text, raw, dialect);
+	to->is_exact = dialect == MBOX_ROOST;
 	to->has_date = mbox_from_date(import_next_line(&rest), dialect == MBOX_ROOST, &to->date) ||
 	               mime_date(mime_field(mime_header_of(rest), "Date"), &to->date, &days);
 	return TREE_OK;

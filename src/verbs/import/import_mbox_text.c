@@ -17,6 +17,7 @@
 struct mbox_parts {
 	struct bytes from, header, rest; /* REST begins with the empty line */
 	bool has_length;                 /* a correct Content-Length, so that "From " needed no quoting */
+	bool is_verbatim;                /* an export has kept its line ends */
 };
 
 static bool is_zone_offset(struct bytes word)
@@ -76,9 +77,9 @@ bool mbox_from_date(struct bytes line, bool is_utc, int64_t *date_r)
 	return false;
 }
 
-static bool is_empty_line(struct bytes text, enum mbox_dialect dialect)
+static bool is_empty_line(struct bytes text, bool allows_crlf)
 {
-	return bytes_starts(text, BYTES_LIT("\n")) || (dialect != MBOX_ROOST && bytes_starts(text, BYTES_LIT("\r\n")));
+	return bytes_starts(text, BYTES_LIT("\n")) || (allows_crlf && bytes_starts(text, BYTES_LIT("\r\n")));
 }
 
 static size_t line_size(struct bytes text)
@@ -92,21 +93,24 @@ static struct mbox_parts split_mbox_message(struct bytes raw, enum mbox_dialect 
 	struct bytes body, behind;
 	uint64_t length;
 	size_t n = 0;
+	bool is_padded;
 
-	while (n < raw.n && !is_empty_line(bytes_from(raw, n), dialect))
+	m.is_verbatim = dialect == MBOX_ROOST && bytes_starts(m.from, BYTES_LIT("From " EXPORT_VERBATIM " "));
+	is_padded = m.is_verbatim ||
+	            (dialect == MBOX_ROOST && bytes_starts(m.from, BYTES_LIT("From " EXPORT_UNTERMINATED " ")));
+	while (n < raw.n && !is_empty_line(bytes_from(raw, n), dialect != MBOX_ROOST || m.is_verbatim))
 		n += line_size(bytes_from(raw, n));
 	body = bytes_from(raw, n + line_size(bytes_from(raw, n)));
 	if (dialect != MBOX_ROOST &&
 	    bytes_to_u64(bytes_trim(mime_field(bytes_sub(raw, 0, n), "Content-Length")), body.n, &length)) {
 		behind = bytes_from(body, length);
-		m.has_length = behind.n == 0 || (is_empty_line(behind, dialect) && line_size(behind) == behind.n);
+		m.has_length = behind.n == 0 || (is_empty_line(behind, true) && line_size(behind) == behind.n);
 	}
 	/* The empty line before the next message is not part of this one. */
 	if (m.has_length)
 		raw.n -= body.n - length;
 	else if (bytes_ends(raw, BYTES_LIT("\n\n")))
-		raw.n -= dialect == MBOX_ROOST && bytes_starts(m.from, BYTES_LIT("From " EXPORT_UNTERMINATED " ")) ? 2
-		                                                                                                   : 1;
+		raw.n -= is_padded ? 2 : 1;
 	else if (bytes_ends(raw, BYTES_LIT("\n\r\n")))
 		raw.n -= 2;
 	m.header = bytes_sub(raw, 0, n);
@@ -121,6 +125,7 @@ enum mbox_dialect mbox_dialect_of(struct bytes first_raw)
 	if (bytes_starts(header, BYTES_LIT("X-IMAPbase: ")) &&
 	    bytes_starts(bytes_from(header, line_size(header)), BYTES_LIT("X-UID: ")) &&
 	    (bytes_starts(first_raw, BYTES_LIT("From " EXPORT_SENDER " ")) ||
+	     bytes_starts(first_raw, BYTES_LIT("From " EXPORT_VERBATIM " ")) ||
 	     bytes_starts(first_raw, BYTES_LIT("From " EXPORT_UNTERMINATED " "))))
 		return MBOX_ROOST;
 	if (mime_field(header, "X-IMAPbase").p != NULL || mime_field(header, "X-IMAP").p != NULL)
@@ -237,17 +242,21 @@ static uint32_t next_number(struct bytes *words, uint32_t max)
 	return words_next(words, &word) && bytes_to_u64(bytes_trim(word), max, &n) ? (uint32_t)n : 0;
 }
 
+void mbox_read_base(struct bytes words, uint32_t *validity_r, uint32_t *last_uid_r)
+{
+	*validity_r = next_number(&words, UINT32_MAX);
+	*last_uid_r = *validity_r != 0 ? next_number(&words, FILES_MAX_UID) : 0;
+}
+
 void mbox_read_fields(struct bytes raw, enum mbox_dialect dialect, struct mbox_fields *f)
 {
 	const struct bytes header = split_mbox_message(raw, dialect).header, pseudo = mime_field(header, "X-IMAP");
-	struct bytes uid = mime_field(header, "X-UID"), base;
+	struct bytes uid = mime_field(header, "X-UID");
 
 	*f = (struct mbox_fields){ .uid = next_number(&uid, FILES_MAX_UID) };
-	f->is_pseudo = pseudo.p != NULL &&
+	f->is_pseudo = dialect != MBOX_ROOST && pseudo.p != NULL &&
 	               bytes_starts(bytes_trim(mime_field(header, "Subject")), BYTES_LIT("DON'T DELETE THIS MESSAGE"));
-	base = f->is_pseudo ? pseudo : mime_field(header, "X-IMAPbase");
-	f->validity = next_number(&base, UINT32_MAX);
-	f->last_uid = f->validity != 0 ? next_number(&base, FILES_MAX_UID) : 0;
+	mbox_read_base(f->is_pseudo ? pseudo : mime_field(header, "X-IMAPbase"), &f->validity, &f->last_uid);
 	if (dialect == MBOX_MOZILLA)
 		read_mozilla_fields(header, f);
 	else if (dialect == MBOX_TAKEOUT)
@@ -276,14 +285,18 @@ static bool is_escaped_field(struct bytes line)
 	return name.n < line.n && export_is_mbox_field(name);
 }
 
-static void add_mbox_line(struct buffer *to, struct bytes line, enum mbox_dialect dialect, bool unquotes)
+static void add_mbox_line(struct buffer *to, struct bytes line, enum mbox_dialect dialect, bool unquotes,
+                          bool is_verbatim)
 {
 	size_t quotes = 0;
 
 	while (unquotes && quotes < line.n && line.p[quotes] == '>')
 		quotes++;
-	import_add_crlf(to, bytes_from(line, quotes > 0 && bytes_starts(bytes_from(line, quotes), BYTES_LIT("From "))),
-	                dialect == MBOX_ROOST);
+	line = bytes_from(line, quotes > 0 && bytes_starts(bytes_from(line, quotes), BYTES_LIT("From ")));
+	if (is_verbatim)
+		buffer_add(to, line);
+	else
+		import_add_crlf(to, line, dialect == MBOX_ROOST);
 }
 
 /* Content-Length may be added to a message later, and by mutt together with Lines. Neither may change the hash. */
@@ -302,10 +315,10 @@ static void convert_mbox_text(struct buffer *to, struct bytes raw, enum mbox_dia
 		if (dialect == MBOX_ROOST && is_escaped_field(line))
 			line = bytes_from(line, sizeof(EXPORT_FIELD_PREFIX) - 1);
 		if (!is_dropped)
-			add_mbox_line(to, line, dialect, unquotes);
+			add_mbox_line(to, line, dialect, unquotes, m.is_verbatim);
 	}
 	for (size_t n; (n = line_size(m.rest)) > 0; m.rest = bytes_from(m.rest, n))
-		add_mbox_line(to, bytes_sub(m.rest, 0, n), dialect, unquotes);
+		add_mbox_line(to, bytes_sub(m.rest, 0, n), dialect, unquotes, m.is_verbatim);
 }
 
 void mbox_add_text(struct buffer *to, struct bytes raw, enum mbox_dialect dialect)

@@ -167,8 +167,8 @@ struct import_body {
 	struct bytes text;
 	int64_t date;
 	const char *id, *guid; /* its EMAILID; its SHA-1 */
-	const char *cyrus_id;  /* its EMAILID if Cyrus has sent it here */
-	const char *raw_id;    /* its EMAILID if it was stored with its bare LFs */
+	const char *
+		other_ids[3]; /* if Cyrus has sent it here; if it is stored unchanged; if only its NULs were replaced */
 };
 
 /* Messages on their way to the backend. */
@@ -300,8 +300,10 @@ bool import_push_counters(struct import_pass *p);
 
 /* import_copy.c. MESSAGES ascend. One that cannot be copied is a problem, and no failure. */
 bool import_copy(struct import_pass *p, struct source_message **messages, size_t count);
-/* TEXT is copied. DATE is NULL if the source has no valid date of arrival. */
-void import_batch_add(struct import_batch *b, struct source_message *m, struct bytes text, const int64_t *date);
+/* TEXT is copied. DATE is NULL if the source has no valid date of arrival. IS_EXACT: Roost has stored TEXT before, so
+ * its line ends and NULs are kept. */
+void import_batch_add(struct import_batch *b, struct source_message *m, struct bytes text, const int64_t *date,
+                      bool is_exact);
 /* Report M as a problem, with the user's WHY. */
 void import_batch_reject(struct import_batch *b, struct source_message *m);
 

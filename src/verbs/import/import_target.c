@@ -9,6 +9,7 @@
 #include "imap_date.h"
 #include "imap_response.h"
 #include "imap_writer.h"
+#include "mime_line_ends.h"
 #include "tree_home.h"
 #include "words.h"
 
@@ -269,6 +270,8 @@ static bool append_with_flags(struct import_pass *p, const struct import_body *b
 	buffer_add_str(&l->command, ") ");
 	imap_datetime_write(&l->command, b->date);
 	buffer_add_u8(&l->command, ' ');
+	if (mime_count_bare_lf(b->text) > 0) /* a literal8 keeps them */
+		buffer_add_u8(&l->command, '~');
 	imap_write_literal_head(&l->command, b->text.n, true);
 	buffer_add(&l->command, b->text);
 	return import_link_run(l, NULL, NULL, &p->user->why);

@@ -190,6 +190,14 @@ def test_only_identical_content_is_not_redirected_again(m):
     assert (flags(m, name), flags(m, name, "A")) == ([], [""])
 
 
+def test_a_refused_redirect_does_not_suppress_the_next(m):
+    name = new_user(m, 'redirect "never@example.net"; redirect "once@example.net";')
+    for count in 1, 2:
+        accepted(m, name, mark="refused")
+        wait_failed(m, name, count)
+    assert (flags(m, name), recipients(m, "refused", 1)) == (["$SieveFailed"] * 2, ["once"])
+
+
 def test_a_folder_address_is_filtered_wherever_the_folder_is(m):
     name = new_user(m, 'if exists "X-Fail" { fileinto "Gone"; } elsif exists "X-Drop" { discard; } addflag "seen-by-script";', "Far backendb")
     admin(m, f"SETACL user/{name}/Far anyone p")

@@ -93,6 +93,8 @@ enum filter_outcome filter_run(struct filter *f, bool may_block);
 bool filter_leave_out(struct filter *f, size_t script);
 /* The name of the global script that the shared FOLDER runs, lent by V. False: it has none. */
 bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r);
+/* The key, in A, of the memory that MESSAGE, as it goes out, was redirected to RECIPIENT. */
+struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message);
 /* The next one whose state has to be changed before another run; NULL: none. */
 struct absent_mailbox *filter_wanted(const struct filter *f);
 

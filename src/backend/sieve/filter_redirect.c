@@ -22,22 +22,29 @@ static struct bytes sha256_in(struct arena *a, struct bytes data)
 	return bytes_make(digest, SHA256_DIGEST_LENGTH);
 }
 
-static struct bytes redirect_key(struct filter *f, const struct sieve_action *action)
+static struct bytes redirect_key(struct arena *a, struct bytes recipient, struct bytes header, struct bytes body_digest)
 {
-	struct bytes header = action->header, name, value, digest;
+	struct bytes name, value, digest;
 	struct buffer all = { 0 };
 
-	buffer_add_bytes32(&all, action->recipients[0]);
-	buffer_add(&all, f->delivery->body_digest);
+	buffer_add_bytes32(&all, recipient);
+	buffer_add(&all, body_digest);
 	while (mime_next_field(&header, &name, &value)) {
 		if (words_have(BYTES_LIT(TRANSIT_FIELDS), name))
 			continue;
 		buffer_add_bytes32(&all, name);
 		buffer_add_bytes32(&all, value);
 	}
-	digest = sha256_in(&f->scratch, buffer_bytes(&all));
+	digest = sha256_in(a, buffer_bytes(&all));
 	buffer_fini(&all);
-	return filter_hex(&f->arena, bytes_sub(digest, 0, REDIRECT_KEY_SIZE));
+	return filter_hex(a, bytes_sub(digest, 0, REDIRECT_KEY_SIZE));
+}
+
+struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message)
+{
+	const struct bytes header = mime_header_of(message);
+
+	return redirect_key(a, recipient, header, sha256_in(a, bytes_from(message, header.n)));
 }
 
 bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r)
@@ -54,7 +61,8 @@ bool filter_redirect_memory(struct filter *f, const struct sieve_action *action,
 			return false;
 		f->delivery->body_digest = sha256_in(f->kept, bytes_from(message, header.n));
 	}
-	*m_r = (struct append_memory){ .key = redirect_key(f, action),
+	*m_r = (struct append_memory){ .key = redirect_key(&f->arena, action->recipients[0], action->header,
+		                                           f->delivery->body_digest),
 		                       .until = f->input.now + (int64_t)seconds,
 		                       .is_new = true,
 		                       .may_repeat = true };

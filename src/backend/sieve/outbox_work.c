@@ -5,6 +5,7 @@
  *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both;
  *    unless the delivery has put the message there. */
 #include "clock.h"
+#include "filter.h"
 #include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
@@ -281,6 +282,23 @@ static bool settle_inbox_job(struct job_work *w, enum attempt result)
 	return result == ATTEMPT_DONE;
 }
 
+/* A redirect that has failed must not suppress the next one. The memory of a user who has moved stays. */
+static void forget_redirect(struct job_work *w)
+{
+	struct store_view *v = store_view_open(w->outbox->backend->stores->stores[w->at->partition], &w->why);
+	struct attribute_change change = { .user = BYTES_LIT(MEMORY_USER) };
+	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute.changes = { &change, 1, 0 } };
+	struct mailbox inbox;
+
+	if (v != NULL && store_view_mailbox_by_id(v, w->job.inbox, &inbox, &w->why) == STORE_OK)
+		in.attribute.name = arena_copy(&w->arena, inbox.name);
+	store_view_close(&v);
+	if (in.attribute.name.n == 0 || w->job.recipient_count == 0)
+		return;
+	change.name = filter_redirect_key(&w->arena, w->job.recipients[0], buffer_bytes(&w->text));
+	(void)outbox_commit(w->outbox, w->at->partition, &in, &w->arena);
+}
+
 /* False: the job waits. */
 static bool settle_job(struct job_work *w, enum attempt result)
 {
@@ -306,6 +324,8 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
 	trace_job(w, TRACE_UNSENT);
+	if (kind == OUTBOX_REDIRECT)
+		forget_redirect(w);
 	if (bytes_equal_str(w->job.fallback, OUTBOX_KEPT))
 		return true;
 	return turn_job_to_inbox(w, BYTES_LIT("$SieveFailed")) && settle_inbox_job(w, attempt_job(w));

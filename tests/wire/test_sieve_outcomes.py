@@ -190,6 +190,15 @@ def test_only_identical_content_is_not_redirected_again(m):
     assert (flags(m, name), flags(m, name, "A")) == ([], [""])
 
 
+def test_two_addresses_with_different_folders_are_redirected_once(m):
+    name = new_user(m, 'redirect :copy "home@example.net";', "A")
+    admin(m, f"SETACL user/{name}/A anyone p")
+    mark = accepted(m, name, name + "+A")
+    recipients(m, mark, 1)
+    wait_for(lambda: status(m.first)["outbox_jobs"] == 0, "the jobs are over")
+    assert (recipients(m, mark, 1), flags(m, name), flags(m, name, "A")) == (["home"], [""], [""])
+
+
 def test_a_refused_redirect_does_not_suppress_the_next(m):
     name = new_user(m, 'redirect "never@example.net"; redirect "once@example.net";')
     for count in 1, 2:

@@ -17,6 +17,7 @@ struct planning {
 	struct filter *filter;
 	struct placement *placements;
 	struct outbox_job *jobs;
+	struct bytes *job_ids; /* empty: a random one */
 	size_t job_count;
 	struct append_memory *memories; /* of the decision */
 };
@@ -140,6 +141,7 @@ static void plan_redirect(struct planning *p, const struct sieve_action *action)
 			return;
 		}
 		p->memories[f->decision.memory_count++] = m;
+		p->job_ids[p->job_count] = filter_redirect_job_id(f, m.key);
 	}
 	(void)add_outbox_job(p, OUTBOX_REDIRECT, action);
 }
@@ -191,6 +193,13 @@ static bool plan_action(struct planning *p, const struct sieve_action *action)
 	return true;
 }
 
+struct bytes filter_delivery_id(struct filter *f)
+{
+	if (f->delivery->id.n == 0)
+		f->delivery->id = filter_random_id(f->kept);
+	return f->delivery->id;
+}
+
 static bool returns_message(const struct outbox_job *job)
 {
 	return job->kind != OUTBOX_REPLY && job->text.n == 0;
@@ -212,10 +221,8 @@ static void plan_fallbacks(const struct planning *p)
 			job->fallback = BYTES_LIT(OUTBOX_KEPT);
 		} else {
 			f->decision.may_return = true;
-			if (count > 1 && f->delivery != NULL && f->delivery->id.n == 0)
-				f->delivery->id = filter_random_id(f->kept);
 			if (count > 1 && f->delivery != NULL)
-				job->fallback = f->delivery->id;
+				job->fallback = filter_delivery_id(f);
 		}
 	}
 }
@@ -234,7 +241,8 @@ static void plan_outbox(const struct planning *p)
 			job->header = mime_header_of(f->input.message);
 		buffer_clear(&value);
 		outbox_job_write(&value, job);
-		at[i] = (struct attribute_change){ .name = filter_random_id(&f->arena),
+		at[i] = (struct attribute_change){ .name = p->job_ids[i].n > 0 ? p->job_ids[i]
+			                                                       : filter_random_id(&f->arena),
 			                           .value = arena_copy(&f->arena, buffer_bytes(&value)),
 			                           .is_set = true };
 	}
@@ -267,6 +275,7 @@ bool filter_plan(struct filter *f)
 	struct planning p = { .filter = f, .jobs = arena_array(&f->scratch, count, sizeof(*p.jobs)) };
 	bool ok = true;
 
+	p.job_ids = arena_array(&f->scratch, count, sizeof(*p.job_ids));
 	f->decision.filings = arena_array(&f->arena, count, sizeof(*f->decision.filings));
 	f->decision.memories = p.memories = arena_array(&f->arena, count + f->result.memory_count, sizeof(*p.memories));
 	f->suppressed = arena_array(&f->arena, count, sizeof(*f->suppressed));

@@ -29,6 +29,10 @@ bool filter_may_search(const struct filter *f);
 bool filter_remembers(struct filter *f, struct bytes key);
 /* The memory by which a repetition of the redirect ACTION is found. False: there is none, or f->wants_pool is set. */
 bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r);
+/* The id of the job for that memory's KEY. It is the same for all of the user's addresses in one delivery. */
+struct bytes filter_redirect_job_id(struct filter *f, struct bytes key);
+/* Requires f->delivery. */
+struct bytes filter_delivery_id(struct filter *f);
 
 /* Make f->decision of f->result. False with f->why. */
 bool filter_plan(struct filter *f);

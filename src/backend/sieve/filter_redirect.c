@@ -9,6 +9,8 @@
 /* Longer than the keys that scripts choose, so that no script can suppress the operator's redirects. */
 #define REDIRECT_KEY_SIZE (SIEVE_KEY_SIZE + 4)
 
+#define JOB_ID_SIZE 16
+
 /* Fields that record the way of one copy. */
 #define TRANSIT_FIELDS \
 	"Received Return-Path Delivered-To Delivery-Date Envelope-To X-Envelope-To X-Original-To Original-Recipient " \
@@ -67,4 +69,12 @@ bool filter_redirect_memory(struct filter *f, const struct sieve_action *action,
 		                       .is_new = true,
 		                       .may_repeat = true };
 	return true;
+}
+
+struct bytes filter_redirect_job_id(struct filter *f, struct bytes key)
+{
+	const char *all = arena_printf(&f->scratch, "%.*s %.*s %.*s", BYTES_FMT(filter_delivery_id(f)), BYTES_FMT(key),
+	                               BYTES_FMT(f->user));
+
+	return filter_hex(&f->arena, bytes_sub(sha256_in(&f->scratch, bytes_of(all)), 0, JOB_ID_SIZE));
 }

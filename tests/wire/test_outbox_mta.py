@@ -11,7 +11,8 @@ from local import Lmtp
 from partitioned import status
 from roost import ROOST, Daemon, Murder, wait_for
 
-SCRIPT = 'require "variables"; if header :matches "X-To" "*" { redirect "${1}"; }'
+SCRIPT = '''require ["variables", "reject"];
+if header "X-To" "nobody" { reject "%s"; } elsif header :matches "X-To" "*" { redirect "${1}"; }''' % ("Too long for a reply. " * 10)
 EXIM = r"""#!/bin/sh
 cd "${0%/*}" || exit 75
 fail() {
@@ -126,6 +127,12 @@ def test_exim_bounces_nothing_at_a_retry_and_loses_nothing(m, tmp_path, target, 
         (tmp_path / "full").unlink()
         wait_for(lambda: "sent" in calls() and status(m.first)["outbox_jobs"] == 0, "it is sent")
     assert (calls().count("bounce"), calls().count("sent"), returned(m)) == (bounces, 1, before + 2)
+
+
+def test_without_an_mta_reject_refuses_in_lmtp(m, tmp_path):
+    with configured(m, smtp_backend="sendmail", sendmail=tmp_path / "missing"), contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as c:
+        [(code, text)] = c.deliver("ann@example.org", ["fred"], b"X-To: nobody\r\n\r\ntext\r\n")
+    assert code == 550 and "Too long for a reply." in str(text)
 
 
 def test_a_reply_that_is_not_smtp_defers_the_job(m):

@@ -7,6 +7,8 @@
 
 /* Whether the keys about the MTA fit together. */
 bool outbox_check(const struct config *c, struct fault *why);
+/* False: the sendmail program cannot be run, so no mail can be sent. */
+bool outbox_has_mta(const struct config *c);
 
 /* Its life, in this order, on the main thread. NULL with WHY: there is no thread. The others allow NULL. */
 struct outbox *outbox_new(struct backend *b, struct fault *why);

@@ -1,6 +1,7 @@
 /* outbox_mta.c - hands one message to the MTA: by its sendmail program, or by SMTP. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "outbox_private.h"
 
@@ -38,6 +39,11 @@ bool outbox_check(const struct config *c, struct fault *why)
 		return config_fault(c, "smtp_helo_name", why,
 		                    "expected a host name in ASCII, or an address in brackets");
 	return true;
+}
+
+bool outbox_has_mta(const struct config *c)
+{
+	return uses_smtp(c) || access(config_string(c, "sendmail"), X_OK) == 0;
 }
 
 static bool is_same_program(const char *known, const char *program)

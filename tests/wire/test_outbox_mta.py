@@ -129,6 +129,15 @@ def test_exim_bounces_nothing_at_a_retry_and_loses_nothing(m, tmp_path, target, 
     assert (calls().count("bounce"), calls().count("sent"), returned(m)) == (bounces, 1, before + 2)
 
 
+def test_a_message_that_is_too_large_for_postfix_returns_at_once(m, tmp_path):
+    program, before = tmp_path / "sendmail", returned(m)
+    program.write_text("#!/bin/sh\necho 'sendmail: fatal: ann@example.org(110): message file too big' >&2\nexit 75\n")
+    program.chmod(0o755)
+    with configured(m, smtp_backend="sendmail", sendmail=program):
+        redirect(m, "large@example.net")
+        wait_for(lambda: returned(m) == before + 1, "the message is in the INBOX")
+
+
 def test_without_an_mta_reject_refuses_in_lmtp(m, tmp_path):
     with configured(m, smtp_backend="sendmail", sendmail=tmp_path / "missing"), contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as c:
         [(code, text)] = c.deliver("ann@example.org", ["fred"], b"X-To: nobody\r\n\r\ntext\r\n")

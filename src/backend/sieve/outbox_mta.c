@@ -1,6 +1,7 @@
 /* outbox_mta.c - hands one message to the MTA: by its sendmail program, or by SMTP. */
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "outbox_private.h"
@@ -117,6 +118,9 @@ static enum attempt send_by_program(struct outbox *o, const struct outgoing *mai
 		return ATTEMPT_LATER;
 	}
 	result = outbox_run_to_end(o, argv, mail->message, &end, why);
+	/* Postfix reports a message over its message_size_limit as a temporary error. */
+	if (end.status == EX_TEMPFAIL && strstr(end.output, ": message file too big") != NULL)
+		return ATTEMPT_REFUSED;
 	if (end.status != EXIT_FAILURE)
 		return result;
 	if (!runs_exim)

@@ -109,6 +109,16 @@ def test_deliveries_go_to_the_inbox(murder, daemon):
         assert count() == before + i + 1, action
 
 
+def test_scripts_for_imap_events_cannot_file_into_them(murder):
+    c = murder.imap("ann")
+    ManageSieve(murder.first.sieve, "ann").put("events", 'require ["imapsieve", "fileinto"]; fileinto "INBOX/Work/Agenda";')
+    ok(c.xatom("SETMETADATA", 'INBOX/Work (/shared/imapsieve/script "events")'))
+    ok(c.append("INBOX/Work", None, None, mail("b")))
+    dump = wait_for(lambda: "event:" not in (text := at_master(murder, "dump")) and text, "the script has run")
+    assert re.search(r"(?m)^mailbox user\.ann\.Work\.Agenda .* exists=1 ", dump)
+    assert re.search(r"(?m)^mailbox user\.ann\.Work .* exists=2 .*deleted=0 ", dump)
+
+
 def test_renaming_a_folder_leaves_them_alone(murder):
     c = murder.imap("ann")
     ok(c.rename("INBOX/Work", "INBOX/Play"))

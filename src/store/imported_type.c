@@ -105,6 +105,9 @@ static bool is_used_for_mail(const struct repairing *r)
 	                                      IMPORT_UID_MAX, &last);
 	bool is;
 
+	/* Such a master also drops digit rights, which can turn ordinary entries into a prefix. */
+	if (r->head != NULL && type_in_head(r) == MAILBOX_MAIL)
+		return true;
 	if (!first_message_from(r, (uint32_t)last + 1, &m))
 		return !is_imported;
 	is = mailbox_is_mail(r->mailbox->acl) ||

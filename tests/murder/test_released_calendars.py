@@ -58,9 +58,9 @@ def test_mail_stays_visible(murder):
         assert "[NONEXISTENT]" in Raw(murder.first.imap).login("bob").cmd(f"EXAMINE user/{owner}/#calendars/Attachments")[1]
 
 
-def test_an_inherited_type_is_removed(murder):
+def test_an_inherited_or_forged_type_is_removed(murder):
     wait_for(lambda: types(murder, "fay") == {"Agenda": "calendar"}, "only the calendar has a type")
-    assert listed(murder.first.imap, "fay") == ["INBOX", "INBOX/Agenda/Empty", "INBOX/Agenda/Old"]
+    assert listed(murder.first.imap, "fay") == ["INBOX", "INBOX/Agenda/Empty", "INBOX/Agenda/Old", "INBOX/Forged"]
     assert ok(murder.imap("fay").select("INBOX/Agenda/Old")) == [b"1"]
     assert "[NONEXISTENT]" in Raw(murder.first.imap).login("bob").cmd("EXAMINE user/fay/Agenda/Old")[1]
 

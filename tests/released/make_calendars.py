@@ -2,8 +2,9 @@
 """make_calendars.py EXECUTABLE: write calendars.tar.xz with the executable of commit 65d68b50, which stored Cyrus's calendars as mail.
 
 ann came by replication. bob has a folder "#calendars" of his own. cat has put mail into one calendar and deleted another. dan came by
-UNDUMP. eve is a standby copy. fay has created folders below a calendar that already had its type, as after a failover to this version.
-The archive has the stopped cluster and a backup, for tests/murder/test_released_calendars.py."""
+UNDUMP. eve is a standby copy. fay has created folders below a calendar that already had its type, as after a failover to this version,
+and has made a prefix of ordinary entries. The archive has the stopped cluster and a backup, for
+tests/murder/test_released_calendars.py."""
 import os
 import subprocess
 import sys
@@ -29,7 +30,9 @@ try:
         sender.ok(f'APPLY ANNOTATION %(MBOXNAME "user.ann.#calendars" ENTRY "{calendars.DAV}{entry}" USERID "" VALUE separate)')
     sender.push("user.fay", mail("a"), ACL='"fay\tlrswipkxtean\t"')
     sender.push("user.fay.Agenda", calendars.EVENT, MBOXTYPE="c", ACL=f'"-type:calendar\t\t-anyone\tlrswipkxtean\t{calendars.acl_of("fay", "r")}"')
+    sender.push("user.fay.Forged", mail("a"), ACL='"-type:calendar\t0\t-anyone\tlrswipkxtean\tfay\tlrswipkxtean\t"')
     sender.ok("EXIT")
+    ok(m.imap("fay").setacl("INBOX/Forged", "eve", "l"))
     ok(m.imap("fay").create("INBOX/Agenda/Empty"))
     ok(m.imap("fay").rename("INBOX", "INBOX/Agenda/Old"))
     calendars.undump_user(m, "dan")

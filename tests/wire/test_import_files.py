@@ -188,6 +188,13 @@ def test_bad_files_are_reported_and_the_rest_arrives(site):
     assert "\x1b" not in out and sorted(site.flags().values()) == [r"copy \Seen", "good", "other"] and len(site.folders()) == 3
 
 
+def test_scripts_cannot_fill_the_memory(site):
+    write(site.root, {f"sieve/{n}.sieve": "" for n in range(10, 28)})
+    for path in (site.root / "sieve").iterdir():
+        os.truncate(path, 10**6)
+    assert "27.sieve: the user has more than 16 MiB" in site.maildir(status=1)
+
+
 def test_links_never_lead_out_of_the_tree(site, tmp_path):
     other = tmp_path / "other"
     write(other, {"cur/1": lf("secret"), "box": entry("secret"), "list": "0 secret\n"})
@@ -217,7 +224,13 @@ def test_root_does_not_trust_the_links_of_a_user(site, tmp_path):
     for path in site.root, tmp_path / "link":
         os.lchown(path, 12345, 12345)
     assert "name the real path" in site.run(site.user, "--maildir", tmp_path / "link", status=1)
+    os.chown(site.root / "cur", 12345, 12345)
+    os.chown(site.root, 0, 0)
     assert "hard link" in site.maildir(status=1) and site.flags() == {1: "own"}
+    write(tmp_path, {"spool/other": entry("secret")})
+    os.link(tmp_path / "spool/other", tmp_path / "spool" / site.user)
+    (tmp_path / "spool").chmod(0o1777)
+    assert "hard link" in site.run(site.user, "--mbox", tmp_path / "spool/%u", status=1) and site.flags() == {1: "own"}
 
 
 def test_a_source_that_disappears_removes_nothing(site):

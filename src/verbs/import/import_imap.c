@@ -7,9 +7,8 @@
 #include "mime.h"
 
 #define SILENCES_MAX 3
-#define LIMITED_FETCH \
-	10 /* messages in one command under a rate limit, since the source sends them all at full speed \
-	    */
+/* Messages in one command under a rate limit, since the source sends them all at full speed. */
+#define LIMITED_FETCH 10
 
 struct body_fetch {
 	struct import_batch *batch;

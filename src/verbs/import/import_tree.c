@@ -42,11 +42,10 @@ static const char *link_target(int dir, const char *name, struct arena *a)
 	return n > 0 ? arena_str(a, bytes_make(target, (size_t)n)) : "";
 }
 
-static void enter_directory(struct import_tree *t, int *fd, const struct stat *st)
+static void enter_directory(struct import_tree *t, int *fd)
 {
 	file_close(&t->fd);
 	t->fd = *fd;
-	t->owner = st->st_uid;
 	*fd = -1;
 }
 
@@ -72,7 +71,7 @@ struct import_tree *import_tree_new(struct arena *a, const char *path, size_t gu
 		if (fd < 0 || links > MAX_LINKS) {
 			ok = fault_errno(why, FAULT_OPERATOR, fd < 0 ? errno : ELOOP, "cannot open %s", path);
 		} else if (S_ISDIR(st.st_mode)) {
-			enter_directory(t, &fd, &st);
+			enter_directory(t, &fd);
 		} else if (!S_ISLNK(st.st_mode)) {
 			t->file = name;
 			ok = rest.n == 0 || fault_errno(why, FAULT_OPERATOR, ENOTDIR, "cannot open %s", path);
@@ -99,16 +98,25 @@ static enum tree_result tree_error(int err, const char *path, struct fault *why)
 	return err == ENOENT ? TREE_MISSING : TREE_FAILED;
 }
 
-static enum tree_result check_file_type(const struct import_tree *t, const struct stat *st, mode_t type,
-                                        const char *path, struct fault *why)
+/* Whether somebody other than the file's owner and root may have linked it into the directory DIR. */
+static bool is_foreign_link(int dir, const struct stat *file)
+{
+	struct stat st;
+
+	return file->st_nlink > 1 &&
+	       (fstat(dir, &st) != 0 || (st.st_mode & S_IWOTH) != 0 || (st.st_uid != 0 && st.st_uid != file->st_uid));
+}
+
+static enum tree_result check_file_type(int dir, const struct stat *st, mode_t type, const char *path,
+                                        struct fault *why)
 {
 	if (S_ISLNK(st->st_mode))
 		(void)fault_set(why, FAULT_CLIENT, "%s: symbolic links are not followed", path);
 	else if ((st->st_mode & S_IFMT) != type)
 		(void)fault_set(why, FAULT_CLIENT, "%s: not a %s", path,
 		                type == S_IFDIR ? "directory" : "regular file");
-	else if (type == S_IFREG && st->st_nlink > 1 && t->owner != 0 && st->st_uid != t->owner)
-		(void)fault_set(why, FAULT_CLIENT, "%s: a hard link to a file of another owner", path);
+	else if (type == S_IFREG && is_foreign_link(dir, st))
+		(void)fault_set(why, FAULT_CLIENT, "%s: a hard link that another user may have made", path);
 	else
 		return TREE_OK;
 	return TREE_REFUSED;
@@ -140,10 +148,10 @@ static enum tree_result open_in_tree(const struct import_tree *t, const char *pa
 
 		if (fstatat(dir, name, st_r, AT_SYMLINK_NOFOLLOW) != 0)
 			result = tree_error(errno, path, why);
-		else if ((result = check_file_type(t, st_r, wanted, path, why)) == TREE_OK)
+		else if ((result = check_file_type(dir, st_r, wanted, path, why)) == TREE_OK)
 			result = (fd = open_quietly(dir, name)) < 0 || fstat(fd, st_r) != 0
 			                 ? tree_error(errno, path, why)
-			                 : check_file_type(t, st_r, wanted, path, why);
+			                 : check_file_type(dir, st_r, wanted, path, why);
 		if (result == TREE_REFUSED && rest.n > 0)
 			result = TREE_FAILED;
 		file_close(fd_r);

@@ -11,8 +11,7 @@
 #include "fault.h"
 
 struct import_tree {
-	int fd; /* of the top directory */
-	uid_t owner;
+	int fd;           /* of the top directory */
 	const char *file; /* if the tree is a single file, its name in that directory; otherwise NULL */
 };
 

@@ -18,13 +18,14 @@
 
 #define MAX_WALK_DEPTH 100
 #define MAX_WALKED_DIRECTORIES 100000
+#define MAX_SCRIPT_BYTES (16u << 20) /* of all scripts, which stay in memory */
 
 struct tree_walk {
 	struct import_user *user;
 	bool is_export;                /* of mbox files */
 	struct map long_names;         /* by the short name that an export has given them */
 	struct map by_file, by_levels; /* index + 1 of a folder */
-	size_t directories;
+	size_t directories, script_bytes;
 };
 
 static const char *below_path(struct arena *a, const char *path, const char *name)
@@ -145,7 +146,12 @@ static void add_script(struct tree_walk *w, const char *path, const char *file)
 	struct buffer text = { 0 };
 	struct stat st;
 
-	if (import_tree_read(u->tree, path, SCRIPT_TEXT_MAX, &text, &st, &u->why) == TREE_OK) {
+	if (w->script_bytes >= MAX_SCRIPT_BYTES) {
+		(void)fault_set(&u->why, FAULT_LIMIT, "%s: the user has more than %u MiB of Sieve scripts", path,
+		                MAX_SCRIPT_BYTES >> 20);
+		import_problem(u, NULL);
+	} else if (import_tree_read(u->tree, path, SCRIPT_TEXT_MAX, &text, &st, &u->why) == TREE_OK) {
+		w->script_bytes += text.n;
 		script.text = arena_copy(&u->arena, buffer_bytes(&text));
 		script.is_active = strcmp(import_tree_link(u->tree, "active.sieve", &u->arena), path) == 0 ||
 		                   strcmp(import_tree_link(u->tree, ".dovecot.sieve", &u->arena), path) == 0;

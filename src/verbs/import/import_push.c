@@ -22,6 +22,7 @@ struct folder_push {
 	uint64_t last_uid, modseq; /* there */
 	const struct import_body *bodies;
 	size_t count;
+	bool clamps_dates; /* to 1970 */
 };
 
 static void begin_push(struct folder_push *f, const char *words)
@@ -98,7 +99,7 @@ static void put_pushed_record(struct folder_push *f, const struct import_body *b
 	while (words_next(&flags, &flag))
 		csync_put_flag(&f->w, flag);
 	csync_close(&f->w);
-	(void)snprintf(date, sizeof(date), "%lld", (long long)b->date);
+	(void)snprintf(date, sizeof(date), "%lld", f->clamps_dates && b->date < 0 ? 0 : (long long)b->date);
 	csync_put_text(&f->w, "INTERNALDATE", bytes_of(date));
 	csync_put_number(&f->w, "SIZE", b->text.n);
 	csync_put_text(&f->w, "GUID", bytes_of(b->guid));
@@ -255,6 +256,21 @@ static uint64_t last_uid_after_push(const struct folder_push *f, bool has_late)
 	return last;
 }
 
+/* A backend of an earlier version refuses dates before 1970. The folder's UIDs matter more than those. */
+static bool apply_bodies(struct folder_push *f, uint64_t last_uid)
+{
+	const uint64_t modseq = f->modseq;
+
+	if (apply_pushed_folder(f, last_uid))
+		return true;
+	if (!push_answer_has(f->pass->user, " INTERNALDATE "))
+		return false;
+	import_note(f->pass->user, f->pass->folder, "dates before 1970 become 1970, as the backend is not upgraded");
+	f->clamps_dates = true;
+	f->modseq = modseq;
+	return apply_pushed_folder(f, last_uid);
+}
+
 bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count)
 {
 	struct folder_push f = { .pass = p, .bodies = bodies, .count = count };
@@ -268,7 +284,7 @@ bool import_push_messages(struct import_pass *p, const struct import_body *bodie
 		f.bodies++;
 	last = last_uid_after_push(&f, f.count < count);
 	if (ok && f.there != NULL && last > f.last_uid)
-		ok = (f.count == 0 || upload_bodies(&f)) && apply_pushed_folder(&f, last);
+		ok = (f.count == 0 || upload_bodies(&f)) && apply_bodies(&f, last);
 	return finish_push(&f, ok) && (f.count == 0 || confirm_push(&f));
 }
 

@@ -115,10 +115,18 @@ static void clean_single(struct arena *a, struct config_line *l, const struct co
 	if (bytes_equal_str(value, l->value))
 		return;
 	/* Earlier versions created the directory with remark and all, and it may hold mail. */
-	if (key->type == CONFIG_STRING && access(l->value, F_OK) == 0)
+	if (key->type == CONFIG_STRING && access(l->value, F_OK) == 0) {
 		config_line_warn(a, l, "the whole text is taken as the path, because a file of that name exists");
-	else
-		l->value = arena_str(a, value);
+		return;
+	}
+	l->value = arena_str(a, value);
+	if (key_fits(key, "defaultdomain|member|servername"))
+		config_line_warn(
+			a, l,
+			arena_printf(
+				a,
+				"this means \"%s\", but older daemons take the whole text, and may have stored mail under it",
+				l->value));
 }
 
 void config_line_clean(struct arena *a, struct config_line *l, const struct config_key *key)

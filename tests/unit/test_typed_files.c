@@ -45,7 +45,7 @@ static void values_are_taken_as_meant(void **state)
 		{ "virtdomains: \"userid\" #x", "userid", NULL },
 		{ "timeout: 1h # of Cyrus", "3600", NULL },
 		{ "users_file: “/no/such file” # x", "/no/such file", NULL },
-		{ "defaultdomain: example.org # ours", "example.org", NULL },
+		{ "defaultdomain: example.org # ours", "example.org", "older daemons" },
 		{ "oauth_issuer: https://a.test/#x", "https://a.test/#x", NULL },
 		{ "metadata_server: \"Room\" # 5", "\"Room\" # 5", NULL },
 		{ "specialuse_sent: \"Sent # 1\"", "Sent # 1", NULL },

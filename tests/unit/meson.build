@@ -33,6 +33,7 @@ unit_tests = {
   'imap_threads': ['base', 'imap'],
   'imap_url': ['base', 'imap'],
   'kv': ['base', 'kv'],
+  'imap_event': ['base', 'mime', 'imap', 'kv', 'store'],
   'journal': ['base', 'mime', 'imap', 'kv', 'store'],
   'modseq': ['base', 'mime', 'imap', 'kv', 'store'],
   'level': ['base', 'mime', 'imap', 'kv', 'store'],

@@ -108,8 +108,7 @@ def test_each_command_has_its_cause(world):
          "FETCH 2 BODY.PEEK[]", "FETCH 2 BODY[]", "FETCH 2 BODY[]", r"STORE 1 FLAGS (work \Draft)", "MOVE 3 INBOX")
     wanted = [("APPEND", "")] * 3 + [("COPY", ""), ("COPY", ""), ("APPEND", ""), ("FLAG", r"\Flagged work"), ("FLAG", r"\Seen"), ("FLAG", r"\Flagged \Draft")]
     events = u.events()
-    # The third message may have left before its script ran.
-    assert [(e[0], e[2]) for e in events] in (wanted, wanted[1:])
+    assert [(e[0], e[2]) for e in events] == wanted
     assert {e[1:2] + e[3:] for e in events} == {("Box", u.name, f"{u.name}@example.com", "MS", "post")}
     assert "X-Event" not in u.fetch("Box", "BODY.PEEK[]")
 

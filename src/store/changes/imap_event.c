@@ -47,13 +47,18 @@ static bool seek_event(struct kv_txn *t, mailbox_id_t mailbox, modseq_t from, mo
 
 /* ---- reading ---- */
 
-bool store_view_has_events(struct store_view *v, mailbox_id_t mailbox)
+bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox)
 {
 	struct bytes value;
 	modseq_t modseq;
 
+	return seek_event(t, mailbox, 0, &modseq, &value);
+}
+
+bool store_view_has_events(struct store_view *v, mailbox_id_t mailbox)
+{
 	v = view_part(v, &mailbox);
-	return seek_event(v->txn, mailbox, 0, &modseq, &value);
+	return imap_events_wait(v->txn, mailbox);
 }
 
 enum store_result store_view_event(struct store_view *v, mailbox_id_t mailbox, modseq_t from, struct arena *a,

@@ -39,11 +39,16 @@ bool store_view_has_events(struct store_view *v, mailbox_id_t mailbox);
 bool imap_event_next(struct imap_event *e, uint32_t after);
 /* The name of the attribute, in A. */
 struct bytes imap_event_name(modseq_t modseq, struct arena *a);
-/* The message UID, even if it has been expunged and is only kept for `roost undelete`. NO_MAILBOX: it is gone. */
+/* The message UID, even if it has left the mailbox since. NO_MAILBOX: it is gone. */
 enum store_result store_view_event_message(struct store_view *v, mailbox_id_t mailbox, uint32_t uid,
                                            struct message *m_r, struct fault *why);
 
 /* ---- for store/ ---- */
+
+/* A message that leaves a mailbox with waiting events is kept like an expunged one, with this as its time. It cannot be
+ * restored, and is reclaimed once no event of the mailbox waits. */
+#define KEPT_FOR_EVENTS 1
+bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox);
 
 /* The mailbox and modseq of the event that E may carry. False: it cannot carry one. */
 bool imap_event_place(const struct entry *e, mailbox_id_t *mailbox_r, modseq_t *modseq_r);

@@ -1,8 +1,10 @@
 /* ops_expunged.c - messages that were expunged and are kept: letting go of them, and having them back. */
 #include "clock.h"
+#include "imap_event.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "intent_row.h"
+#include "names.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
@@ -10,13 +12,39 @@
 #include "store_room.h"
 #include "store_turn.h"
 
+/* The events of a mailbox that is being moved here arrive after its messages. */
+static bool is_needed_by_events(struct kv_txn *t, mailbox_id_t id)
+{
+	struct mailbox m;
+
+	return imap_events_wait(t, id) || (index_mailbox(t, id, &m) == KV_OK && names_is_moving(m.name));
+}
+
+/* Advance *C, which is at *KEY in the order of time, past the messages that events still need. False: no more are due.
+ * A full disk asks with a time in the future and gets those too, since no script can run until there is room. */
+static bool find_reclaimable(struct kv_txn *t, int64_t before, struct kv_cursor **c, struct bytes *key)
+{
+	while (*c != NULL && key_read_u64(*key, 0) == KEPT_FOR_EVENTS) {
+		const mailbox_id_t id = key_read_u64(*key, 8);
+		uint8_t next[16];
+		struct bytes value;
+
+		if (before > clock_wall_s() || !is_needed_by_events(t, id))
+			return true;
+		(void)key_u64(next + key_u64(next, KEPT_FOR_EVENTS), id + 1);
+		kv_cursor_end(c);
+		*c = kv_seek(t, T_EXPUNGED_ORDER, bytes_make(next, sizeof(next)), key, &value);
+	}
+	return *c != NULL && (int64_t)key_read_u64(*key, 0) < before;
+}
+
 bool store_has_reclaimable(struct store *s, int64_t before)
 {
 	struct fault ignored;
 	struct kv_txn *t = kv_read(s->kv, &ignored);
 	struct bytes key, value;
 	struct kv_cursor *c = t == NULL ? NULL : kv_seek(t, T_EXPUNGED_ORDER, BYTES_NONE, &key, &value);
-	bool has = c != NULL && (int64_t)key_read_u64(key, 0) < before;
+	bool has = find_reclaimable(t, before, &c, &key);
 
 	kv_cursor_end(&c);
 	kv_end(&t);
@@ -33,7 +61,7 @@ static enum store_result run_reclaim(struct store *s, struct intent *intent, str
 
 	e.mailboxes = arena_array(a, in->most, sizeof(*e.mailboxes));
 	e.uids = arena_array(a, in->most, sizeof(*e.uids));
-	for (; has && e.count < in->most && (int64_t)key_read_u64(key, 0) < in->before;
+	for (; has && e.count < in->most && find_reclaimable(s->turn.txn, in->before, &c, &key);
 	     has = kv_next(c, &key, &value)) {
 		e.mailboxes[e.count] = key_read_u64(key, 8);
 		e.uids[e.count++] = key_read_u32(key, 16);
@@ -51,7 +79,7 @@ static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t ti
 
 	for (size_t i = 0; i < in->uid_count && !is; i++)
 		is = in->uids[i].first <= uid && uid <= in->uids[i].last;
-	return is && time >= in->since;
+	return is && time >= in->since && time != KEPT_FOR_EVENTS;
 }
 
 /* What of mailbox M is wanted, as copies that get the next UIDs. */

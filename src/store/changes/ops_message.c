@@ -6,6 +6,7 @@
 
 #include "arena_grow.h"
 #include "clock.h"
+#include "imap_event.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "index_quota.h"
@@ -248,6 +249,10 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 	}
 	if (e.type == ENTRY_RETAIN)
 		e.value = (uint64_t)clock_wall_s();
+	if (e.type == ENTRY_EXPUNGE && imap_events_wait(s->turn.txn, m.id)) {
+		e.type = ENTRY_RETAIN;
+		e.value = KEPT_FOR_EVENTS;
+	}
 	e.modseq = out->modseq = m.highestmodseq + 1;
 	out->uids = gone.at;
 	out->uid_count = gone.count;

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "cursor.h"
 #include "file.h"
+#include "imap_event.h"
 #include "index.h"
 #include "store_reader.h"
 #include "utc.h"
@@ -188,6 +189,8 @@ bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, 
 
 		if (!index_decode_kept(key, value, &m, &time))
 			break;
+		if (time == KEPT_FOR_EVENTS)
+			continue;
 		(void)fprintf(out, "uid %u size %u expunged ", m.uid, m.size);
 		print_time(out, time);
 		(void)fputs(" received ", out);

@@ -4,6 +4,7 @@
  * mailbox yet; one message may go for them, and be kept. */
 #include "apply_private.h"
 #include "entry_row.h"
+#include "imap_event.h"
 #include "index_seen.h"
 #include "salvage_private.h"
 
@@ -126,13 +127,15 @@ static uint32_t next_leaving(const void *arg, size_t at)
 static enum kv_result apply_leaving(struct kv_txn *t, const struct entry *e, struct arena *a,
                                     struct store_changes *changes)
 {
-	const int64_t kept = (int64_t)e->value; /* of a COPY always 0: its messages are still there */
+	int64_t kept = (int64_t)e->value; /* of a COPY always 0: its messages are still there */
 	uint32_t *uids = arena_array(a, leaving_count(e), sizeof(*uids));
 	struct mailbox m;
 	enum kv_result r = apply_read_mailbox(t, e->source, a, &m);
 
 	for (size_t i = 0; i < leaving_count(e); i++)
 		uids[i] = leaving_uid(e, i);
+	if (kept == 0 && imap_events_wait(t, e->source))
+		kept = KEPT_FOR_EVENTS;
 	if (r == KV_OK)
 		r = apply_remove_messages(t, &m, uids, leaving_count(e), &e->source_modseq, kept != 0 ? &kept : NULL,
 		                          changes);

@@ -153,6 +153,27 @@ static void a_repeated_command_has_one_event(void **state)
 	assert_int_equal(next_event(junk, modseq + 1), 0);
 }
 
+static void progress_is_stored_by_id_however_many_events_wait(void **state)
+{
+	const struct attribute_change progress = { .user = BYTES_LIT(SCRIPTS_USER),
+		                                   .name = BYTES_LIT(SCRIPT_PROGRESS),
+		                                   .value = BYTES_LIT("1"),
+		                                   .is_set = true };
+	const struct attribute of = { .user = progress.user, .name = progress.name };
+	struct store_view *v;
+	struct bytes value;
+	struct fault why;
+
+	(void)must_run(moving(inbox, 1, 1, "user.fred.Junk", EVENT_COPY));
+	(void)must_run((struct intent){ .op = INTENT_ATTRIBUTE,
+	                                .attribute = { .mailbox = junk,
+	                                               .is_of_mailbox = true,
+	                                               .changes = { .at = &progress, .count = 1, .most = 1 } } });
+	v = store_view_open(store, &why);
+	assert_int_equal(store_view_attribute(v, junk, &of, &value, &why), STORE_OK);
+	store_view_close(&v);
+}
+
 /* Whether a change of COUNT scattered messages of Junk at MODSEQ would get an event. */
 static bool gets_event(modseq_t modseq, uint32_t count)
 {
@@ -188,6 +209,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(messages_that_leave_are_kept_while_events_wait, begin, end),
 		cmocka_unit_test_setup_teardown(a_full_disk_takes_them_back, begin, end),
 		cmocka_unit_test_setup_teardown(a_repeated_command_has_one_event, begin, end),
+		cmocka_unit_test_setup_teardown(progress_is_stored_by_id_however_many_events_wait, begin, end),
 		cmocka_unit_test_setup_teardown(events_are_dropped_if_too_many_wait, begin, end),
 	};
 

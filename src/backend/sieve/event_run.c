@@ -363,7 +363,7 @@ static enum event_slice handle_events(struct slice *s)
 
 static bool commit_slice_progress(struct slice *s)
 {
-	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute.name = s->mailbox.name };
+	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .mailbox = s->id, .is_of_mailbox = true } };
 	struct buffer value = { 0 };
 	bool ok;
 

@@ -47,6 +47,12 @@ static bool seek_event(struct kv_txn *t, mailbox_id_t mailbox, modseq_t from, mo
 
 /* ---- reading ---- */
 
+bool imap_event_is_attribute(const struct attribute *of)
+{
+	return bytes_equal_str(of->user, SCRIPTS_USER) &&
+	       (bytes_starts(of->name, BYTES_LIT(SCRIPT_EVENT)) || bytes_equal_str(of->name, SCRIPT_PROGRESS));
+}
+
 bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox)
 {
 	struct bytes value;

@@ -323,7 +323,8 @@ struct intent_attribute {
 	bool is_conditional;
 	modseq_t unchanged_since;
 	struct attribute_changes changes;
-	bool only_new; /* an attribute that is there already is left as it is */
+	bool only_new;      /* an attribute that is there already is left as it is */
+	bool is_of_mailbox; /* it is about MAILBOX itself, whatever its name is by now */
 };
 
 enum script_change {

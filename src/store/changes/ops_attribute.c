@@ -243,7 +243,8 @@ static enum store_result rows_of(struct rows *r, uint32_t uid)
 	for (size_t k = 0; result == STORE_OK && k < 2; k++) {
 		size_t count;
 
-		if (newest[k] == NULL)
+		/* Scripts and events have their own limits, and must not block each other. */
+		if (newest[k] == NULL || bytes_equal_str(newest[k]->user, SCRIPTS_USER))
 			continue;
 		r->out->at = (size_t)(newest[k] - r->in->changes.at);
 		if (index_count_attributes(r->s->turn.txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
@@ -288,6 +289,7 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 		          .refused = { .a = a },
 		          .out = out,
 		          .result = STORE_OK };
+	const bool is_of_messages = in->mailbox > 0 && !in->is_of_mailbox;
 	struct mailbox m = { 0 };
 	enum store_result result = find_object(s, in, &m);
 
@@ -299,7 +301,7 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
 	note_last(&r);
-	if (in->mailbox > 0)
+	if (is_of_messages)
 		index_each(s->turn.txn, m.id, in->uids, in->uid_count, false, each_message, &r);
 	else
 		r.result = rows_of(&r, 0);
@@ -315,7 +317,7 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 	out->message_count = r.changed.uids;
 	if (r.e.count == 0)
 		return STORE_OK;
-	if (in->mailbox > 0)
+	if (is_of_messages)
 		r.e.modseq = out->modseq = m.highestmodseq + 1;
 	return turn_entry(s, &r.e);
 }
@@ -428,7 +430,8 @@ static uint64_t cost_of_attribute(const struct intent *in)
 {
 	const struct intent_attribute *t = &in->attribute;
 
-	return ((t->mailbox == 0) + intent_count_uids(t->uids, t->uid_count)) * attributes_cost(&t->changes);
+	return ((t->mailbox == 0 || t->is_of_mailbox) + intent_count_uids(t->uids, t->uid_count)) *
+	       attributes_cost(&t->changes);
 }
 
 const struct intent_row intent_attribute = { INTENT_GROWS, cost_of_attribute, run_attribute };

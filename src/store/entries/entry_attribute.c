@@ -1,6 +1,7 @@
 /* entry_attribute.c - ATTRIBUTE: named values of the server, of a mailbox or of its messages are set or removed. */
 #include "apply_private.h"
 #include "entry_row.h"
+#include "imap_event.h"
 #include "index_attribute.h"
 #include "index_modseq.h"
 #include "salvage_private.h"
@@ -111,7 +112,8 @@ static bool salvage_attribute(struct salvage *s, const struct entry *e, struct f
 
 		if (t->of.uid > 0 && (m == NULL || m->gone_lsn != 0))
 			return salvage_unfit(why, e, "it changes a message that is not there");
-		salvage_set_value(s, e, b, m, &t->of, t->is_set);
+		if (!imap_event_is_attribute(&t->of)) /* the next master has made its own progress */
+			salvage_set_value(s, e, b, m, &t->of, t->is_set);
 	}
 	return true;
 }

@@ -72,10 +72,10 @@ static bool check_includes_in(struct include_check *c, const struct sieve_node *
 	return true;
 }
 
-bool sieve_check(struct bytes name, sieve_find_fn *find, void *arg, struct fault *why)
+bool sieve_check(struct bytes name, bool is_global, sieve_find_fn *find, void *arg, struct fault *why)
 {
 	struct include_check c = { .find = find, .arg = arg, .why = why };
-	const bool ok = check_named_script(&c, name, 0);
+	const bool ok = check_named_script(&c, name, is_global ? TAG(GLOBAL) : 0);
 
 	map_fini(&c.scripts);
 	arena_fini(&c.arena);

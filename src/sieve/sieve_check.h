@@ -10,9 +10,9 @@
 /* As `script` of struct sieve_host. The result must stay valid until the check ends. */
 typedef const struct sieve_script *sieve_find_fn(void *arg, struct bytes name, bool is_global, struct fault *why);
 
-/* Check the personal script NAME and every script that it may include, under whatever condition. FIND is called once
+/* Check the script NAME and every script that it may include, under whatever condition. FIND is called once
  * for each. False with WHY, which names script, line and cause: one is missing, does not compile, includes itself, or
  * exceeds a limit. */
-bool sieve_check(struct bytes name, sieve_find_fn *find, void *arg, struct fault *why);
+bool sieve_check(struct bytes name, bool is_global, sieve_find_fn *find, void *arg, struct fault *why);
 
 #endif

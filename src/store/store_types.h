@@ -113,6 +113,8 @@ enum store_change_bit {
 	STORE_CHANGE_ACL = 1u << 4,
 	STORE_CHANGE_ATTRIBUTES = 1u << 5,    /* of the mailbox itself, or of the server */
 	STORE_CHANGE_SUBSCRIPTIONS = 1u << 6, /* of a user */
+	STORE_CHANGE_SCRIPTS = 1u << 7,       /* Sieve scripts, or shared entries, which may name one */
+	STORE_CHANGE_EVENTS = 1u << 8,        /* an IMAP event was added */
 };
 /* What no mailbox is, and changes: numbers that none has. Users are told apart in this process only, and not always. */
 #define STORE_CHANGE_OF_SERVER (1ull << 62)

@@ -146,7 +146,7 @@ static bool audit_user(struct audit *a, struct bytes user, struct fault *why)
 
 	u.own = sieve_remote_open(&a->server, user, &u.arena, why);
 	u.is_unread = u.own == NULL || !sieve_remote_active(u.own, &active, why);
-	is_good = !u.is_unread && (active.n == 0 || sieve_check(active, fetch_audited_script, &u, why));
+	is_good = !u.is_unread && (active.n == 0 || sieve_check(active, false, fetch_audited_script, &u, why));
 	arena_fini(&u.arena);
 	if (u.is_unread && why->kind != FAULT_CLIENT)
 		return false;

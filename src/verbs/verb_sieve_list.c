@@ -133,6 +133,7 @@ struct failing_users {
 	struct arena arena;
 	struct bytes *at;
 	size_t count, cap;
+	size_t entries;          /* that name a script which cannot run */
 	struct bytes incomplete; /* why some may be missing */
 };
 
@@ -143,6 +144,10 @@ static void note_failing_user(void *arg, struct bytes line)
 
 	if (read_script_response(line, "* XINCOMPLETE ", &f->arena, &text))
 		f->incomplete = text;
+	if (read_script_response(line, "* XFAILINGENTRY ", &f->arena, &text)) {
+		(void)printf("%.*s\n", BYTES_FMT(text));
+		f->entries++;
+	}
 	if (!read_script_response(line, "* XFAILING ", &f->arena, &text))
 		return;
 	f->at = arena_grow(&f->arena, f->at, f->count, &f->cap, sizeof(*f->at));
@@ -161,6 +166,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 	struct imap_asker *asker = imap_asker_new(config, master, why);
 	bool ok = asker != NULL && imap_asker_send(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
+	*count += f.entries;
 	if (f.count > 0)
 		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
 	for (size_t i = 0; ok && i < f.count; i++) {

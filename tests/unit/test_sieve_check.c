@@ -42,7 +42,7 @@ static const char *check(const char *name)
 {
 	static struct fault why;
 
-	return sieve_check(bytes_of(name), find, NULL, &why) ? "" : why.what;
+	return sieve_check(bytes_of(name), false, find, NULL, &why) ? "" : why.what;
 }
 
 static int end(void **state)

@@ -237,3 +237,22 @@ def test_a_shared_folder_runs_a_global_script_with_the_rights_of_anyone(world):
     assert [u.flags(f'"Shared Folders/{name}"') for name in ("desk", "open", "closed")] == [["done", ""], [""], []]
     mail = wait_for(lambda: [mail for mail in world.smtp.mails() if mail.recipients == ["desk@example.org"]], "it is redirected")[0]
     assert mail.sender == "+desk@example.com"
+
+
+def test_scripts_that_metadata_names_are_listed_if_they_cannot_run(world):
+    def expect(*lines):
+        wait_for(lambda: sorted(re.findall(r'XFAILINGENTRY "(.*?)" (?=\*|OK)', ok(master, 'XSCRIPTS ""'))) == list(lines), lines)
+
+    master = world.m.raw(world.m.first.imap).login("admin")
+    u = User(world, 'require "include"; include "part";')
+    missing = r'script \"events\": line 2: script \"part\" does not exist'
+    expect(f"mailbox user/{u.name}/Box: {missing}")
+    store_script(world, u.name, "keep;", "part")
+    expect()
+    store_script(world, "admin", 'require "include"; include "personal"; include :global "lost";', "broken")
+    for command in "CREATE news backenda", 'SETMETADATA news (/shared/vendor/cmu/cyrus-imapd/sieve "gone")', f'SETMETADATA "" ({ENTRY} "broken")':
+        ok(world.admin, command)
+    expect(r'mailbox news: global script \"gone\" does not exist', r'server backenda: global script \"broken\": line 1: global script \"lost\" does not exist')
+    for command in "DELETE news", f'SETMETADATA "" ({ENTRY} NIL)':
+        ok(world.admin, command)
+    expect()

@@ -39,22 +39,46 @@ static enum store_result report_scripts(struct script_report *r, struct store_vi
 	return view_scripts_end(&it);
 }
 
+/* M is NULL for the server. */
+static void report_failing_entry(struct script_report *r, struct store_view *v, const struct mailbox *m)
+{
+	const struct names names = backend_names(r->backend, BYTES_NONE, true);
+	struct buffer text = { 0 };
+	struct fault why;
+
+	if (script_watch_check_entries(r->backend, v, m, &why))
+		return;
+	if (m != NULL) {
+		buffer_add_str(&text, "mailbox ");
+		names_to_external(&names, m->name, &text);
+	} else {
+		buffer_addf(&text, "server %s", r->backend->server);
+	}
+	buffer_addf(&text, ": %s", why.what);
+	buffer_add_str(&r->out, "* XFAILINGENTRY ");
+	imap_write_string(&r->out, buffer_bytes(&text), false);
+	buffer_add_str(&r->out, "\r\n");
+	buffer_fini(&text);
+}
+
 static enum store_result report_failing_users(struct script_report *r, struct store_view *v)
 {
 	struct script_watch *w = r->backend->script_watch;
 	const struct names names = backend_names(r->backend, BYTES_NONE, false);
-	mailbox_id_t *inboxes = must_calloc(FAILING_LISTED_MAX, sizeof(*inboxes));
+	mailbox_id_t *failing = must_calloc(FAILING_LISTED_MAX, sizeof(*failing));
 	const bool is_scanning = script_watch_is_scanning(w);
-	const size_t count = script_watch_list(w, inboxes, FAILING_LISTED_MAX);
+	const size_t count = script_watch_list(w, failing, FAILING_LISTED_MAX);
 	struct buffer user = { 0 };
 
 	for (size_t i = 0; i < count; i++) {
 		struct mailbox m;
 		struct fault why;
 
+		if (failing[i] != 0 && store_view_mailbox_by_id(v, failing[i], &m, &why) != STORE_OK)
+			continue;
+		report_failing_entry(r, v, failing[i] != 0 ? &m : NULL);
 		buffer_clear(&user);
-		if (store_view_mailbox_by_id(v, inboxes[i], &m, &why) != STORE_OK ||
-		    !names_owner(&names, m.name, &user))
+		if (failing[i] == 0 || !names_is_user_root(m.name) || !names_owner(&names, m.name, &user))
 			continue;
 		buffer_add_str(&r->out, "* XFAILING ");
 		imap_write_string(&r->out, buffer_bytes(&user), false);
@@ -63,9 +87,9 @@ static enum store_result report_failing_users(struct script_report *r, struct st
 	if (is_scanning)
 		buffer_add_str(&r->out, "* XINCOMPLETE \"it is still checking its scripts\"\r\n");
 	else if (count == FAILING_LISTED_MAX)
-		buffer_addf(&r->out, "* XINCOMPLETE \"it lists at most %d users\"\r\n", FAILING_LISTED_MAX);
+		buffer_addf(&r->out, "* XINCOMPLETE \"it lists at most %d scripts\"\r\n", FAILING_LISTED_MAX);
 	buffer_fini(&user);
-	free(inboxes);
+	free(failing);
 	return STORE_OK;
 }
 

@@ -23,7 +23,7 @@ struct event_script event_script_of(struct backend *b, struct store_view *v, con
 
 	if (result == STORE_NO_MAILBOX) {
 		result = read_script_entry(v, 0, &script.name);
-		script.is_global = true;
+		script.is_global = script.is_inherited = true;
 	}
 	if (result != STORE_OK || !sieve_extensions_have(scripts_config(b)->extensions, "imapsieve"))
 		return (struct event_script){ .name = BYTES_NONE };

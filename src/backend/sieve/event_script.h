@@ -10,6 +10,7 @@
 struct event_script {
 	struct bytes name; /* lent by the view; empty: there is none */
 	bool is_global;
+	bool is_inherited; /* from the server */
 };
 
 /* Any thread. A missing script is not an error, but NAME is empty if the index cannot be read, too. */

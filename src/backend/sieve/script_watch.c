@@ -7,6 +7,8 @@
 #include "alloc.h"
 #include "clock.h"
 #include "event_queue.h"
+#include "event_script.h"
+#include "filter.h"
 #include "imap_event.h"
 #include "scripts.h"
 #include "sieve_check.h"
@@ -34,15 +36,27 @@ struct script_watch {
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t woken;
-	struct map changed, failing; /* sets of mailboxes */
+	struct map changed; /* mailbox -> enum store_change_bit */
+	struct map failing; /* a set of mailboxes; 0 is the server */
 };
 
-/* ---- one user ---- */
+static void note_changed_mailbox(struct script_watch *w, mailbox_id_t mailbox, uint32_t what)
+{
+	const struct bytes key = bytes_make(&mailbox, sizeof(mailbox));
+
+	(void)pthread_mutex_lock(&w->lock);
+	(void)map_put(&w->changed, key, (void *)((uintptr_t)map_get(&w->changed, key) | what));
+	(void)pthread_cond_signal(&w->woken);
+	(void)pthread_mutex_unlock(&w->lock);
+}
+
+/* ---- one mailbox ---- */
 
 struct script_source {
 	struct backend *backend;
 	struct store_view *view;
 	mailbox_id_t inbox;
+	bool is_for_any_user; /* then personal scripts count as empty */
 	struct arena arena;
 };
 
@@ -57,8 +71,11 @@ static const struct sieve_script *compile_stored_script(void *arg, struct bytes 
 {
 	struct script_source *s = arg;
 	struct sieve_script *script;
-	struct bytes record;
-	const enum store_result result = scripts_record(s->view, is_global ? 0 : s->inbox, name, &record, why);
+	struct bytes record = BYTES_LIT("");
+	const enum store_result result = !is_global && s->is_for_any_user
+	                                         ? STORE_OK
+	                                         : scripts_record(s->view, is_global ? 0 : s->inbox, name, &record,
+	                                                          why);
 
 	if (result == STORE_NO_MAILBOX)
 		why->kind = FAULT_NONE;
@@ -75,28 +92,92 @@ bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t in
 	struct bytes name;
 	const enum store_result result = scripts_active(v, inbox, &name, why);
 	const bool ok = result == STORE_NO_MAILBOX ||
-	                (result == STORE_OK && sieve_check(name, compile_stored_script, &source, why));
+	                (result == STORE_OK && sieve_check(name, false, compile_stored_script, &source, why));
 
 	arena_fini(&source.arena);
 	return ok;
 }
 
-static void examine_for_scripts(struct script_watch *w, struct store_view *v, mailbox_id_t id)
+/* M is NULL for the server. An entry that names no script is not an error (RFC 6785 section 2.3.1). */
+static bool check_event_script(struct script_source *s, const struct mailbox *m, struct fault *why)
 {
-	struct mailbox m;
-	struct fault why;
-	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
-	                       !names_is_deleted(m.name, NULL, NULL);
-	const bool fails = is_served && names_is_user_root(m.name) && !script_watch_check(w->backend, v, id, &why);
+	const struct event_script script = event_script_of(s->backend, s->view,
+	                                                   m != NULL ? m : &(struct mailbox){ .id = 0 });
+	struct mailbox inbox;
+	struct bytes record;
+	size_t offset;
 
-	if (is_served && store_view_has_events(v, id))
-		event_queue_add(w->backend->event_queue, id, m.name);
+	if (script.name.n == 0 || script.is_inherited)
+		return true;
+	if (m != NULL && !script.is_global) {
+		const struct bytes owner = names_owner_level(m->name, &offset);
+
+		if (store_view_mailbox(s->view, bytes_sub(m->name, 0, offset + owner.n), &inbox, why) != STORE_OK)
+			return fault_set(why, FAULT_CLIENT, "the owner's INBOX is not on this server");
+		s->inbox = inbox.id;
+	}
+	s->is_for_any_user = m == NULL;
+	return scripts_record(s->view, script.is_global ? 0 : s->inbox, script.name, &record, why) ==
+	               STORE_NO_MAILBOX ||
+	       sieve_check(script.name, script.is_global, compile_stored_script, s, why);
+}
+
+bool script_watch_check_entries(struct backend *b, struct store_view *v, const struct mailbox *m, struct fault *why)
+{
+	struct script_source source = { .backend = b, .view = v, .inbox = m != NULL ? m->id : 0 };
+	struct bytes name;
+	size_t offset;
+	bool ok = true;
+
+	if (m != NULL && names_owner_level(m->name, &offset).n == 0 && filter_folder_script(b, v, m->id, &name))
+		ok = sieve_check(name, true, compile_stored_script, &source, why);
+	ok = ok && check_event_script(&source, m, why);
+	arena_fini(&source.arena);
+	return ok;
+}
+
+static void set_failing(struct script_watch *w, mailbox_id_t id, bool fails)
+{
 	(void)pthread_mutex_lock(&w->lock);
 	if (fails)
 		(void)map_put(&w->failing, bytes_make(&id, sizeof(id)), w);
 	else
 		(void)map_take(&w->failing, bytes_make(&id, sizeof(id)));
 	(void)pthread_mutex_unlock(&w->lock);
+}
+
+/* The folders of a user may name the scripts of INBOX. */
+static void examine_folders_later(struct script_watch *w, struct store_view *v, struct bytes inbox)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+
+	for (store_view_names(v, inbox, &it); view_names_next(&it, &name, &id);) {
+		if (names_is_below(name, inbox))
+			note_changed_mailbox(w, id, STORE_CHANGE_NAME);
+	}
+	view_names_end(&it);
+}
+
+/* WHAT has changed; 0: it is not known. */
+static void examine_for_scripts(struct script_watch *w, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct mailbox m;
+	struct fault why;
+	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
+	                       !names_is_deleted(m.name, NULL, NULL);
+	const bool is_inbox = is_served && names_is_user_root(m.name);
+
+	if (is_served && store_view_has_events(v, id))
+		event_queue_add(w->backend->event_queue, id, m.name);
+	if (what == STORE_CHANGE_EVENTS)
+		return;
+	set_failing(w, id,
+	            (is_inbox && !script_watch_check(w->backend, v, id, &why)) ||
+	                    (is_served && !script_watch_check_entries(w->backend, v, &m, &why)));
+	if (is_inbox && (what & STORE_CHANGE_SCRIPTS) != 0)
+		examine_folders_later(w, v, m.name);
 }
 
 /* ---- the thread ---- */
@@ -125,7 +206,7 @@ static void examine_changed_mailboxes(struct script_watch *w)
 		struct store_view *v = backend_view(w->backend, &why);
 
 		if (v != NULL)
-			examine_for_scripts(w, v, mailbox_of_key(key));
+			examine_for_scripts(w, v, mailbox_of_key(key), (uint32_t)(uintptr_t)value);
 		store_view_close(&v);
 	}
 	map_fini(&changed);
@@ -159,6 +240,8 @@ static bool read_scan_basis(struct script_watch *w, struct scan_basis *basis_r)
 		basis_r->epochs += store_view_epoch(v);
 		if (hashes)
 			basis_r->global_scripts = hash_of_global_scripts(v);
+		if (hashes || (i == 0 && basis_r->extensions != w->basis.extensions))
+			set_failing(w, 0, !script_watch_check_entries(w->backend, v, NULL, &why));
 		store_view_close(&v);
 	}
 	return true;
@@ -192,7 +275,7 @@ static void continue_scan(struct script_watch *w)
 	while (v != NULL && w->is_scanning && clock_mono_ms() < until) {
 		w->scanned = store_view_next_with_attributes(v, w->scanned);
 		if (w->scanned != 0)
-			examine_for_scripts(w, v, w->scanned);
+			examine_for_scripts(w, v, w->scanned, 0);
 		else
 			w->is_scanning = false;
 	}
@@ -271,22 +354,21 @@ void script_watch_free(struct script_watch **w)
 
 void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox)
 {
-	(void)pthread_mutex_lock(&w->lock);
-	(void)map_put(&w->changed, bytes_make(&mailbox, sizeof(mailbox)), w);
-	(void)pthread_cond_signal(&w->woken);
-	(void)pthread_mutex_unlock(&w->lock);
+	note_changed_mailbox(w, mailbox, STORE_CHANGE_EVENTS);
 }
 
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
 {
 	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
-	                          STORE_CHANGE_ATTRIBUTES;
+	                          STORE_CHANGE_SCRIPTS | STORE_CHANGE_EVENTS;
 
 	for (const struct store_change *c = changes->of; c != NULL && c < changes->of + changes->n; c++) {
+		if ((c->what & relevant) == 0)
+			continue;
 		if (c->mailbox == STORE_CHANGE_OF_SERVER)
 			w->has_server_changed = true;
-		else if ((c->what & relevant) != 0)
-			script_watch_examine(w, tagged(partition, c->mailbox));
+		else
+			note_changed_mailbox(w, tagged(partition, c->mailbox), c->what & relevant);
 	}
 }
 

@@ -246,6 +246,6 @@ bool imap_event_apply(struct kv_txn *t, const struct entry *e, struct store_chan
 	if (!imap_event_place(e, &mailbox, &modseq))
 		return false;
 	of.name = format_event_name(name, modseq);
-	changes_note(changes, mailbox, STORE_CHANGE_ATTRIBUTES);
+	changes_note(changes, mailbox, STORE_CHANGE_EVENTS);
 	return index_put_attribute(t, mailbox, &of, true) == KV_OK;
 }

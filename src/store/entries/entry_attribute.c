@@ -73,6 +73,15 @@ static enum kv_result touch_message(struct kv_txn *t, const struct entry *e, str
 	return r == KV_OK ? index_put_modseq(t, m->id, e->modseq, uid, false) : r;
 }
 
+static uint32_t change_of_attribute(const struct attribute *of)
+{
+	if (of->uid > 0)
+		return STORE_CHANGE_MESSAGES;
+	if (of->user.n == 0 || (bytes_equal_str(of->user, SCRIPTS_USER) && !imap_event_is_attribute(of)))
+		return STORE_CHANGE_ATTRIBUTES | STORE_CHANGE_SCRIPTS;
+	return STORE_CHANGE_ATTRIBUTES;
+}
+
 static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, struct arena *a,
                                       struct store_changes *changes)
 {
@@ -87,11 +96,7 @@ static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, s
 		if (r == KV_OK && of->uid > 0)
 			r = touch_message(t, e, &m, of->uid);
 		is_touched = is_touched || of->uid > 0;
-		if (e->mailbox == 0)
-			changes_note(changes, STORE_CHANGE_OF_SERVER, STORE_CHANGE_ATTRIBUTES);
-		else
-			changes_note(changes, e->mailbox,
-			             of->uid > 0 ? STORE_CHANGE_MESSAGES : STORE_CHANGE_ATTRIBUTES);
+		changes_note(changes, e->mailbox == 0 ? STORE_CHANGE_OF_SERVER : e->mailbox, change_of_attribute(of));
 	}
 	if (r != KV_OK || !is_touched)
 		return r;

@@ -17,6 +17,7 @@ layer_sources = files(
   'imap/fe_imap_link.c',
   'imap/fe_imap_list.c',
   'imap/fe_imap_lost.c',
+  'imap/fe_imap_event_script.c',
   'imap/fe_imap_metadata.c',
   'imap/fe_imap_moved.c',
   'imap/fe_imap_notify.c',

@@ -42,3 +42,12 @@ bool metadata_may_change(const struct imap_command *c, acl_rights_t rights)
 	}
 	return access_allows(c->verb, ACCESS_NAMED, rights, NULL);
 }
+
+const struct metadata_entry *metadata_event_script(const struct imap_command *c)
+{
+	for (size_t i = c->metadata->count; i > 0; i--) {
+		if (bytes_equal_str(c->metadata->entries[i - 1].name, METADATA_EVENT_SCRIPT))
+			return &c->metadata->entries[i - 1];
+	}
+	return NULL;
+}

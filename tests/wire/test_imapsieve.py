@@ -26,7 +26,7 @@ def start():
     smtp = mta.Smtp()
     m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, partitions=["two"], sieve=True,
                limits={"smtp_backend": "host", "smtp_host": smtp.address, "defaultdomain": "example.com", "sieve_max_sent_per_hour": 3,
-                       "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
+                       "metadata_server": "backenda", "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
     front = m.add_frontend()
     yield types.SimpleNamespace(m=m, front=front, smtp=smtp, names=iter(USERS), admin=m.raw(front.imap).login("admin"))
     m.stop()
@@ -60,9 +60,9 @@ def settle(world):
 class User:
     """The folder Box has SCRIPT."""
 
-    def __init__(self, world, script=None, *folders):
+    def __init__(self, world, script=None, *folders, home="backenda"):
         self.world, self.name = world, next(world.names)
-        for folder in " backenda", "/Box", *(f"/{name}" for name in folders):
+        for folder in f" {home}", "/Box", *(f"/{name}" for name in folders):
             ok(world.admin, f"CREATE user/{self.name}{folder}")
         self.imap = world.m.raw(world.front.imap).login(self.name)
         if script:
@@ -215,13 +215,19 @@ def test_the_servers_entry_applies_where_a_mailbox_has_none(world):
     u = User(world, None, "Empty", "Missing")
     store_script(world, "admin", REQUIRE + 'addflag "site";', "site")
     u.ok(f'SETMETADATA Empty ({ENTRY} "")', f'SETMETADATA Missing ({ENTRY} "site")')
-    ok(world.admin, f'SETMETADATA "" ({ENTRY} "site")')
+    far = User(world, home="backendb")
+    ok(world.admin, f'SETMETADATA "" (/shared/comment "both" {ENTRY} "site")')
     try:
         u.ok(*(f"APPEND {box} {message()}" for box in ("Box", "Empty", "Missing")))
+        far.ok(f"APPEND Box {message()}")
         settle(world)
     finally:
         ok(world.admin, f'SETMETADATA "" ({ENTRY} NIL)')
+    far.ok(f"APPEND Box {message()}")
+    settle(world)
     assert [u.flags(box) for box in ("Box", "Empty", "Missing")] == [["site"], [""], [""]]
+    assert far.flags() == ["site", ""]
+    assert "both" in u.ok('GETMETADATA "" /shared/comment')
 
 
 def test_a_shared_folder_runs_a_global_script_with_the_rights_of_anyone(world):

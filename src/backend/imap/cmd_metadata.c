@@ -111,7 +111,8 @@ static bool is_kept_here(struct session *s, struct command *cmd)
 {
 	const char *home = config_string(s->client.backend->cfg, "metadata_server");
 
-	if (home == NULL || bytes_equal_nocase_str(bytes_of(home), s->client.backend->server))
+	if (home == NULL || bytes_equal_nocase_str(bytes_of(home), s->client.backend->server) ||
+	    (cmd->c.metadata->count == 1 && metadata_event_script(&cmd->c) != NULL))
 		return true;
 	(void)answer_no(cmd, "CANNOT", "the entries of the server are kept by another one: ask a frontend");
 	return false;

@@ -4,6 +4,7 @@
 
 #include "answer.h"
 #include "managesieve_front.h"
+#include "metadata_pattern.h"
 #include "policy.h"
 #include "scripts.h"
 
@@ -78,12 +79,7 @@ static bool may_choose_script(const struct session *s, struct bytes internal)
 
 bool event_script_allows_entries(struct session *s, struct command *cmd, struct bytes internal)
 {
-	const struct metadata_args *args = cmd->c.metadata;
-	bool names_script = false;
-
-	for (size_t i = 0; i < args->count; i++)
-		names_script = names_script || bytes_equal_str(args->entries[i].name, METADATA_EVENT_SCRIPT);
-	if (internal.n == 0 || !names_script || may_choose_script(s, internal))
+	if (internal.n == 0 || metadata_event_script(&cmd->c) == NULL || may_choose_script(s, internal))
 		return true;
 	(void)answer_no(cmd, "NOPERM", "only the owner and administrators may change " METADATA_EVENT_SCRIPT);
 	return false;

@@ -112,6 +112,8 @@ bool fe_imap_has_unknown_groups(const struct fe_imap *s, struct bytes acl);
 
 /* fe_imap_metadata.c: the handler of metadata commands whose mailbox contains a wildcard. */
 fe_handler fe_cmd_metadata_pattern;
+/* The command changes the server's script for IMAP events, and perhaps other entries, which HOME keeps. */
+enum fe_step fe_event_script_begin(struct fe_imap *s, const char *home);
 
 /* fe_imap_selected.c */
 static inline bool fe_has_selected(const struct fe_imap *s)

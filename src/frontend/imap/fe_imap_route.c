@@ -140,11 +140,13 @@ enum fe_step fe_to_metadata(struct fe_imap *s)
 		return fe_imap_refresh_then(s, fe_cmd_metadata_pattern);
 	if (s->cmd.c.mailbox.n > 0)
 		return fe_to_mailbox(s);
-	if (home != NULL)
-		return fe_imap_choose(s, home);
-	if (locations_first_server(fe_imap_locations(s), server))
-		return fe_imap_choose(s, server);
-	return fe_imap_reply(s, "NO", "[UNAVAILABLE] no server is known");
+	if (home == NULL && locations_first_server(fe_imap_locations(s), server))
+		home = server;
+	if (home == NULL)
+		return fe_imap_reply(s, "NO", "[UNAVAILABLE] no server is known");
+	if (metadata_is_change(&s->cmd.c) && metadata_event_script(&s->cmd.c) != NULL)
+		return fe_event_script_begin(s, home);
+	return fe_imap_choose(s, home);
 }
 
 /* Send the command with PARTITION, which may be empty, as its last argument: "server!" before it is for frontends. */

@@ -22,8 +22,6 @@
 /* IMAP events are journaled from this format level on. The numbers of their causes are stored. */
 #define STORE_LEVEL_EVENTS 6
 enum event_cause { EVENT_NONE, EVENT_APPEND, EVENT_COPY, EVENT_FLAG };
-/* The metadata entry of a mailbox or of the server that names the script for IMAP events. */
-#define METADATA_EVENT_SCRIPT "/shared/imapsieve/script"
 
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */

@@ -262,3 +262,10 @@ def test_scripts_that_metadata_names_are_listed_if_they_cannot_run(world):
     for command in "DELETE news", f'SETMETADATA "" ({ENTRY} NIL)':
         ok(world.admin, command)
     expect()
+
+
+def test_a_failed_redirect_returns_only_a_message_that_was_not_kept(world):
+    u = User(world, 'redirect "never@example.org"; if header :is "subject" "kept" { keep; }')
+    u.ok(f"APPEND Box {message('kept')} {message('gone')}")
+    wait_for(lambda: len(re.findall(rf"outbox.job.failed .*user={u.name} ", world.m.first.text())) == 2 and u.flags("INBOX"), "both fail")
+    assert re.findall(r"Subject: (\w+)", u.fetch("INBOX", "BODY.PEEK[]")) == ["gone"]

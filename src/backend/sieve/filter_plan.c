@@ -1,5 +1,6 @@
 /* filter_plan.c - actions become one entry, which has one message. It is filed where that can be done at once: on the
  * partition of the INBOX. All else becomes a job of the outbox, as does a message with another header or text. */
+#include "filter_event.h"
 #include "filter_private.h"
 #include "outbox_file.h"
 #include "outbox_job.h"
@@ -209,7 +210,7 @@ static bool returns_message(const struct outbox_job *job)
 static void plan_fallbacks(const struct planning *p)
 {
 	struct filter *f = p->filter;
-	const bool is_kept = find_placement(p, f->decision.inbox) != NULL;
+	const bool is_kept = find_placement(p, f->decision.inbox) != NULL || (f->event != NULL && f->event->is_kept);
 	size_t count = 0;
 
 	for (size_t i = 0; i < p->job_count; i++)

@@ -29,7 +29,8 @@ struct sieve_remote {
 	struct bytes active, text;
 };
 
-typedef void remote_line_fn(struct sieve_remote *r, struct bytes line);
+/* False: LINE is malformed. */
+typedef bool remote_line_fn(struct sieve_remote *r, struct bytes line);
 
 static void close_remote(void *arg)
 {
@@ -112,8 +113,8 @@ static bool ask_remote(struct sieve_remote *r, struct bytes command, remote_line
 		if (managesieve_read_response(line).status != MANAGESIEVE_DATA)
 			return fault_set(why, FAULT_CLIENT, "%s answers: %.*s", r->server->address,
 			                 BYTES_FMT(bytes_trim(line)));
-		if (take != NULL)
-			take(r, line);
+		if (take != NULL && !take(r, line))
+			return fault_set(why, FAULT_CLIENT, "%s sends a malformed response", r->server->address);
 	}
 	return fault_set(why, FAULT_TRANSIENT, "%s sends a response without an end", r->server->address);
 }
@@ -167,6 +168,9 @@ static bool log_in_at_remote(struct sieve_remote *r, struct bytes user, struct f
 	buffer_addf(&command, "AUTHENTICATE \"PLAIN\" {%zu+}\r\n%.*s\r\n", encoded.n,
 	            BYTES_FMT(buffer_bytes(&encoded)));
 	ok = ask_remote(r, buffer_bytes(&command), NULL, why);
+	/* A server may quote what it has not understood. */
+	if (!ok && strstr(why->what, arena_str(r->arena, bytes_sub(buffer_bytes(&encoded), 0, 8))) != NULL)
+		(void)fault_set(why, FAULT_CLIENT, "%s refuses the login", r->server->address);
 	buffer_fini(&plain);
 	buffer_fini(&encoded);
 	buffer_fini(&command);
@@ -186,16 +190,18 @@ struct sieve_remote *sieve_remote_open(const struct sieve_server *server, struct
 	               : NULL;
 }
 
-static void take_remote_name(struct sieve_remote *r, struct bytes line)
+static bool take_remote_name(struct sieve_remote *r, struct bytes line)
 {
 	struct cursor c = cursor_of(line);
 	struct bytes name;
 
 	if (!managesieve_take_string(&c, r->arena, &name))
-		return;
+		return false;
 	(void)map_put(&r->scripts, name, r);
-	if (bytes_equal_nocase_str(bytes_trim(cursor_rest(&c)), "ACTIVE"))
-		r->active = arena_copy(r->arena, name);
+	if (!bytes_equal_nocase_str(bytes_trim(cursor_rest(&c)), "ACTIVE"))
+		return bytes_trim(cursor_rest(&c)).n == 0;
+	r->active = arena_copy(r->arena, name);
+	return name.n > 0;
 }
 
 bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fault *why)
@@ -210,13 +216,15 @@ const struct map *sieve_remote_names(const struct sieve_remote *r)
 	return &r->scripts;
 }
 
-static void take_remote_text(struct sieve_remote *r, struct bytes line)
+static bool take_remote_text(struct sieve_remote *r, struct bytes line)
 {
 	struct cursor c = cursor_of(line);
 	struct bytes text;
 
-	if (managesieve_take_string(&c, r->arena, &text))
-		r->text = bytes_make(arena_str(r->arena, text), text.n);
+	if (r->text.p != NULL || !managesieve_take_string(&c, r->arena, &text))
+		return bytes_trim(line).n == 0;
+	r->text = bytes_make(arena_str(r->arena, text), text.n);
+	return true;
 }
 
 /* Cyrus's refusal of a missing script has no response code, so the list decides whether it exists. */
@@ -229,7 +237,8 @@ bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *t
 	r->text = BYTES_NONE;
 	if (ok && map_get(&r->scripts, name) != NULL) {
 		buffer_addf(&command, "GETSCRIPT {%zu+}\r\n%.*s\r\n", name.n, BYTES_FMT(name));
-		ok = ask_remote(r, buffer_bytes(&command), take_remote_text, why);
+		ok = ask_remote(r, buffer_bytes(&command), take_remote_text, why) &&
+		     (r->text.p != NULL || fault_set(why, FAULT_CLIENT, "%s sends no text", r->server->address));
 	}
 	buffer_fini(&command);
 	*text_r = r->text;

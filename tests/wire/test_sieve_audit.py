@@ -1,5 +1,9 @@
 """`roost sieve audit` protects the master's password, and never reports a user as fine whom it has not checked."""
+import base64
+import re
+import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -21,7 +25,8 @@ def start(tmp_path_factory):
     install(m.first.sieve, "fred", "keep;\n" * 200)
 
     def audit(*words, at=f"127.0.0.1:{m.first.sieve}", password="password", ca_file="ca"):
-        done = subprocess.run([ROOST, "sieve", "audit", at, *words, "--master", "admin", "--password-file", password, "--ca-file", ca_file],
+        tls = ["--ca-file", ca_file] if ca_file else ["--no-tls"]
+        done = subprocess.run([ROOST, "sieve", "audit", at, *words, "--master", "admin", "--password-file", password, *tls],
                               cwd=directory, capture_output=True, text=True, timeout=60, check=False)
         return done.returncode, done.stdout + done.stderr
 
@@ -56,3 +61,23 @@ def test_a_list_with_passwords_is_refused_without_printing_them(site, line):
     (site.directory / "list").write_text(f"bob\n{line}\n")
     status, text = site("--users", "list")
     assert status == 1 and "list: line 2:" in text and "hush" not in text
+
+
+SECRET = base64.b64encode(f"fred\0admin\0{PASSWORD}".encode()).decode()
+INCLUDING = 'OK\r\n"main" ACTIVE\r\n"part"\r\nOK\r\n{44}\r\nrequire "include"; include :optional "part";\r\nOK\r\n'
+
+
+@pytest.mark.parametrize("answers, cause", [
+    ("OK\r\nmain ACTIVE\r\nOK\r\n", "malformed"), ('OK\r\n"main" ACTIVE DEFAULT\r\nOK\r\n', "malformed"),
+    (INCLUDING + "OK\r\n", "no text"), (f'NO "What is {SECRET}?"\r\n', "refuses the login")])
+def test_answers_that_cannot_be_read_fail_the_audit(site, answers, cause):
+    def serve():
+        with listener.accept()[0] as c:
+            c.sendall(f"OK\r\n{answers}".encode())
+            while c.recv(4096):
+                pass
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        status, text = site("fred", at=f"127.0.0.1:{listener.getsockname()[1]}", ca_file=None)
+    assert status == 1 and re.search(f"fred: not checked: .*{cause}", text) and SECRET not in text

@@ -190,6 +190,7 @@ static void status_json(void *arg, struct buffer *to)
 		outbox_problems_json(b->outbox, to);
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
+		receiver_status_json(b, to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count(b->script_watch));
 		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}

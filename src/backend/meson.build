@@ -125,6 +125,7 @@ layer_sources = files(
   'receive/receive_seen.c',
   'receive/receive_settings.c',
   'receive/receive_sieve.c',
+  'receive/receive_xfer.c',
   'receive/receiver.c',
   'receive/spool.c',
   'receive/type_conversion.c',

@@ -237,6 +237,7 @@ static void judge_master(struct health *h, struct health_server *s)
 	long long contested = health_number(page, "contested"), jobs = health_number(page, "outbox_jobs");
 	int64_t oldest_s = health_number(page, "outbox_oldest_s");
 	long long failing = health_number(page, "sieve_failing_scripts");
+	long long xfers = health_number(page, "unfinished_xfers");
 
 	if (contested > 0)
 		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
@@ -248,6 +249,13 @@ static void judge_master(struct health *h, struct health_server *s)
 		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
 		                               jobs, health_duration(h, oldest_s)),
 		                    "The master's log says why. Check the MTA that takes redirects and replies.");
+	if (xfers > 0)
+		health_blame_server(
+			h, s, HEALTH_WARNING, "xfer_unfinished",
+			health_say(h, "%s has invisible mailboxes from %lld unfinished %s, such as those of %s",
+		                   s->name, xfers, xfers == 1 ? "XFER" : "XFERs",
+		                   health_string(page, "first_unfinished_xfer")),
+			"If Cyrus has deleted them, run roost standby adopt NAME. If it still serves them, repeat the XFER.");
 	if (failing > 0)
 		health_blame_server(
 			h, s, HEALTH_WARNING, "scripts_failing",

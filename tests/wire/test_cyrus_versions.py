@@ -1,11 +1,13 @@
 """What the senders of Cyrus 2.4 to 3.12 do differently, from a scripted sender."""
 import contextlib
+import json
 
 import pytest
 
 from cyrus_murder import ok, records
 from mupdate import Mupdate
 from receiving import Receiving, Sender, guid, mail, mailbox, record
+from roost import http, wait_for
 
 A, B = mail("a"), mail("bb")
 HERE = ("MAILBOX", "roost!default")
@@ -46,6 +48,7 @@ def test_xfer_takes_mailboxes_that_cyrus_has_activated_again(murder, s, user, ag
     for name in names[:4]:
         s.push(name, A)
     at_cyrus(murder, "DEACTIVATE", *names)
+    s.ok(f"GET ANNOTATION {names[0]}")
     at_cyrus(murder, "ACTIVATE", *(names[i] for i in again))
     for name in names[::step]:
         s.ok(f'MUPDATEPUSH "{name.replace(".", "/")}"')
@@ -59,6 +62,7 @@ def test_xfer_of_one_folder_leaves_the_others(murder, s):
     at_cyrus(murder, "ACTIVATE", *names)
     for name in names:
         s.push(name, A)
+    at_cyrus(murder, "DEACTIVATE", names[1])
     s.ok("MUPDATEPUSH user/part/Sent")
     assert [name for name, home in homes(murder, "part").items() if home == HERE] == ["user.part.Sent"]
 
@@ -66,6 +70,8 @@ def test_xfer_of_one_folder_leaves_the_others(murder, s):
 def test_an_active_user_is_not_taken_outside_an_xfer(murder, s):
     at_cyrus(murder, "ACTIVATE", "user.stays")
     s.push("user.stays", A)
+    s.ok("GET ANNOTATION user.stays")
+    assert "is active at another server" in s.ask("MUPDATEPUSH user/stays")
     s.ok("RESTART")
     with contextlib.closing(Sender(murder.first)) as other:
         for _ in range(2):
@@ -81,8 +87,63 @@ def test_xfer_is_not_confirmed_while_a_folder_is_invisible(murder, s):
     s.push("user.split", A)
     s.push("user.split.Far", A)
     at_cyrus(murder, "DEACTIVATE", "user.split")
+    assert "user.split.Far is active at third, and would not move" in s.ask("GET ANNOTATION user.split")
     assert "user.split.Far is still a standby copy" in s.ask("MUPDATEPUSH user/split")
+    assert "is active at another server" in s.ask("MUPDATEPUSH user/split/Far")
     assert homes(murder, "split") == {"user.split": HERE, "user.split.Far": ("MAILBOX", "third!default")}
+    s.ok("RESTART")
+    assert unfinished(murder) == 1
+    s.ok("APPLY XDROP user.split")
+    s.push("user.split.Far", A)
+    s.ok("RESTART")
+    assert unfinished(murder) == 0
+
+
+def unfinished(murder):
+    return json.loads(http(f"127.0.0.1:{murder.first.admin}", "/status.json")[1])["unfinished_xfers"]
+
+
+def last_pass(murder, s, *names):
+    at_cyrus(murder, "ACTIVATE", *names)
+    for name in names:
+        s.push(name, A)
+    at_cyrus(murder, "DEACTIVATE", *names)
+    return s.ask(f"GET ANNOTATION {names[0]}")
+
+
+@pytest.mark.parametrize("user, then", [("back1", "RESTART"), ("back2", "GET USER back2")])
+def test_an_xfer_that_was_backed_out_gives_no_right_to_the_user(murder, s, user, then):
+    assert last_pass(murder, s, f"user.{user}").startswith("OK")
+    at_cyrus(murder, "ACTIVATE", f"user.{user}")
+    s.ok(then)
+    assert "is active at another server" in s.ask(f"MUPDATEPUSH user/{user}")
+    s.ok("RESTART")
+    assert unfinished(murder) == 0
+
+
+def test_an_incomplete_copy_is_refused_while_cyrus_has_the_user(murder, s):
+    s.upload(A)
+    assert s.ask(mailbox("user.rest.Gone", 1001, [record(uid, A) for uid in range(1, 1001)] + [record(1001, B)])).startswith("NO")
+    assert "user.rest.Gone is incomplete; run roost standby drop" in last_pass(murder, s, "user.rest")
+    s.ok("RESTART")
+
+
+def test_a_user_moves_although_cyrus_has_another_separator(murder, s):
+    assert last_pass(murder, s, "user.dots", "user.dots.Sent").startswith("OK")
+    s.ask("MUPDATEPUSH user.dots.Sent")
+    assert homes(murder, "dots") == dict.fromkeys(["user.dots", "user.dots.Sent"], HERE)
+
+
+def test_an_xfer_that_breaks_off_is_in_the_status_and_its_mail_is_kept(murder, s):
+    with contextlib.closing(Sender(murder.first)) as broken:
+        assert last_pass(murder, broken, "user.cut", "user.cut.Sent").startswith("OK")
+        assert unfinished(murder) == 0
+        at_cyrus(murder, "ACTIVATE", "user.cut.Sent")
+    wait_for(lambda: unfinished(murder) == 1, "the connection has ended")
+    assert "invisible mailboxes from 1 unfinished XFER, such as those of user.cut" in murder.roost("status").stdout
+    assert "may be its only copy" in s.ask("APPLY UNMAILBOX user.cut.Sent")
+    murder.verb("standby", "adopt", "user.cut")
+    assert uids(murder, "user/cut/Sent") == b"1" and unfinished(murder) == 0
 
 
 def test_records_on_indented_lines(murder, s):

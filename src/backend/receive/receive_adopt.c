@@ -3,14 +3,12 @@
  * last step (member/mailbox_list.c). */
 #include "receiver_private.h"
 
-#include <string.h>
-
 #include "log.h"
 
 #define STANDBY_LISTED_MOST 1000
 #define COPY_ELSEWHERE "elsewhere" /* an attribute of IMPORT_USER */
 
-static bool is_complete_copy(const struct copy *c)
+bool copy_is_complete(const struct copy *c)
 {
 	return c->head != NULL && c->last_uid == head_number(c->head, "LAST_UID");
 }
@@ -95,7 +93,7 @@ static bool register_root(struct receiver *r, struct bytes root)
 		if (copy_attribute(r, c.id, BYTES_LIT(IMPORT_USER), BYTES_LIT(COPY_ELSEWHERE)).n > 0)
 			return true;
 		/* A user's folders wait for his INBOX. One that was made here may be another person's. */
-		if (!is_complete_copy(&c) || (top.head == NULL && !names_is_deleted(c.name, NULL, NULL)))
+		if (!copy_is_complete(&c) || (top.head == NULL && !names_is_deleted(c.name, NULL, NULL)))
 			return true;
 		if (!receiver_locate(r, c.name, &where))
 			return false;
@@ -113,7 +111,9 @@ bool receive_end_push(struct receiver *r)
 	struct bytes root;
 	void *value;
 
-	while (!r->has_refused && map_next(&r->held, &it, &root, &value) && register_root(r, root))
+	(void)xfer_end(r);
+	while (!r->has_refused && map_next(&r->held, &it, &root, &value) && register_root(r, root) &&
+	       xfer_drop_stale_marker(r, root))
 		continue;
 	hold_release(r);
 	dumps_clear(r);
@@ -141,7 +141,7 @@ static bool take_root_over(struct receiver *r, struct bytes root)
 			return false;
 		if (where == ACTIVE_ELSEWHERE || (of_root == ACTIVE_ELSEWHERE && where == NOT_ELSEWHERE))
 			continue;
-		if (!c.is_live && !is_complete_copy(&c))
+		if (!c.is_live && !copy_is_complete(&c))
 			return receiver_refuse(r, NO_MISSING, "%.*s is incomplete; send it again", BYTES_FMT(c.name));
 		all.at[count++] = c;
 	}
@@ -190,18 +190,13 @@ static bool is_folder_with_at(struct receiver *r, struct bytes text, struct byte
 	return copy_find(r, name, &c) && c.id == 0 && copy_find(r, name_from_external(r, text, false), &c) && c.id != 0;
 }
 
-/* The internal form of TEXT. The capitals in a user's name are not known while the user is a standby copy, so they are
- * taken from the last push. */
-static bool read_pushed_name(struct receiver *r, struct bytes text, struct bytes pushed_root, struct bytes *name_r)
+static bool read_pushed_name(struct receiver *r, struct bytes text, struct bytes *name_r)
 {
 	const struct names names = backend_names(r->backend, BYTES_NONE, true);
 	struct buffer internal = { 0 };
 	struct fault why;
 	const bool ok = names_to_internal(&names, text, &internal, &why);
-	const struct bytes root = name_root(buffer_bytes(&internal));
 
-	if (names_is_user_root(pushed_root) && bytes_equal_nocase(root, pushed_root))
-		memcpy(internal.p + (root.p - internal.p), pushed_root.p, root.n);
 	*name_r = receiver_keep(r, &internal);
 	if (!is_folder_with_at(r, text, *name_r))
 		return ok || receiver_refuse(r, NO_BAD, "%.*s: %s", BYTES_FMT(text), why.what);
@@ -209,44 +204,21 @@ static bool read_pushed_name(struct receiver *r, struct bytes text, struct bytes
 	return true;
 }
 
-/* If SOURCE is not empty, a record of another server stays as it is. */
-static bool deactivate_at_source(struct receiver *r, struct bytes name, struct bytes source)
+/* Without a known XFER, TEXT chooses among the users of this push. The capitals in a user's name are not known while
+ * the user is a standby copy. */
+static bool take_pushed_root_over(struct receiver *r, struct bytes text)
 {
-	enum elsewhere where;
-	struct bytes server;
+	struct map_iter it = { 0 };
+	struct bytes name, root;
+	void *value;
 
-	return receiver_locate_server(r, name, &where, &server) &&
-	       (where != ACTIVE_ELSEWHERE || (source.n > 0 && !bytes_equal_nocase(server, source)) ||
-	        receiver_deactivate_at(r, name, server) || fault_context(&r->why, "run roost user adopt"));
-}
-
-/* Cyrus 3.12 activates a mailbox with metadata again while it deletes its copy, just before it sends MUPDATEPUSH. Undo
- * that for NAME, and for all folders if the user is moving. Without a sign of an XFER, an active record is respected.
- */
-static bool undo_reactivations(struct receiver *r, struct bytes name, bool was_pushed)
-{
-	const struct bytes root = name_root(name);
-	enum elsewhere of_root;
-	struct bytes source;
-	struct copies all;
-	struct copy c;
-
-	if (!copy_open(r, name, &c) || !receiver_locate_server(r, root, &of_root, &source))
+	if (r->xfer.root.n > 0)
+		return xfer_undo_activations(r) && take_root_over(r, xfer_root(r));
+	if (!read_pushed_name(r, text, &name))
 		return false;
-	if (!was_pushed && of_root != RESERVED_ELSEWHERE)
-		return true;
-	if (copy_is_of_scripts(r, &c) || names_is_deleted(name, NULL, NULL))
-		return deactivate_at_source(r, name_for_cyrus(r, name), source);
-	if (c.is_live || !is_complete_copy(&c))
-		return true;
-	if (of_root != RESERVED_ELSEWHERE && !(of_root == ACTIVE_ELSEWHERE && bytes_equal(name, root)))
-		return deactivate_at_source(r, name, BYTES_NONE);
-	if (!copy_list(r, root, &all))
-		return false;
-	for (size_t i = 0; i < all.count; i++) {
-		if (!all.at[i].is_live && is_complete_copy(&all.at[i]) &&
-		    !deactivate_at_source(r, all.at[i].name, source))
-			return false;
+	while (map_next(&r->held, &it, &root, &value)) {
+		if (names_is_user_root(root) && bytes_equal_nocase(root, name_root(name)))
+			return xfer_detect(r, root) && xfer_undo_activations(r) && take_root_over(r, root);
 	}
 	return true;
 }
@@ -258,7 +230,7 @@ static bool check_user_is_visible(struct receiver *r, struct bytes inbox)
 	if (!copy_list(r, inbox, &all))
 		return false;
 	for (size_t i = 0; i < all.count; i++) {
-		if (!all.at[i].is_live)
+		if (!all.at[i].is_live && !names_is_deleted(all.at[i].name, NULL, NULL))
 			return receiver_refuse(r, NO_CONFLICT, "%.*s is still a standby copy; see roost standby",
 			                       BYTES_FMT(all.at[i].name));
 	}
@@ -267,18 +239,11 @@ static bool check_user_is_visible(struct receiver *r, struct bytes inbox)
 
 bool receive_mupdatepush(struct receiver *r, const struct csync_value *arg)
 {
-	const struct bytes pushed_root = arena_copy(&r->arena, buffer_bytes(&r->last_root));
 	struct bytes name;
-	const bool ok = read_pushed_name(r, csync_text(arg), pushed_root, &name) &&
-	                undo_reactivations(r, name, bytes_equal(name_root(name), pushed_root)) && adopt_name(r, name) &&
-	                receive_end_push(r) && (!names_is_user_root(name) || check_user_is_visible(r, name));
 
-	/* A refused attempt must not count as a push for the next one. */
-	if (!ok) {
-		buffer_clear(&r->last_root);
-		buffer_add(&r->last_root, pushed_root);
-	}
-	return ok;
+	return take_pushed_root_over(r, csync_text(arg)) && read_pushed_name(r, csync_text(arg), &name) &&
+	       adopt_name(r, name) && receive_end_push(r) &&
+	       (!names_is_user_root(name) || check_user_is_visible(r, name));
 }
 
 static void say_standby(struct receiver *r, const struct copy *c)
@@ -288,7 +253,7 @@ static void say_standby(struct receiver *r, const struct copy *c)
 	csync_put_text(&r->writer, NULL, name_for_cyrus(r, c->name));
 	csync_put_text(&r->writer, NULL, name_root(c->name));
 	csync_put_number(&r->writer, NULL, c->exists);
-	csync_put_words(&r->writer, !c->is_live && is_complete_copy(c) ? "complete" : "incomplete");
+	csync_put_words(&r->writer, !c->is_live && copy_is_complete(c) ? "complete" : "incomplete");
 	csync_end_line(&r->writer);
 }
 

@@ -54,8 +54,7 @@ static const struct receive_row {
 	{ "GET", "UNIQUEIDS", receive_get_unique_ids, false },
 	{ "GET", "FULLMAILBOX", receive_get_full, false },
 	{ "GET", "QUOTA", receive_get_quota, false },
-	/* At the end of an XFER Cyrus finds none of its own, and would remove all that it is told of. */
-	{ "GET", "ANNOTATION", receive_nothing, false },
+	{ "GET", "ANNOTATION", receive_get_annotation, false },
 	{ "GET", "XSTANDBY", receive_get_standby, false },
 	{ "APPLY", "CAPABILITIES", receive_capabilities, false },
 	/* Sent by sync_client -O. Nothing is ever copied back, and conflicts are still refused. */
@@ -97,7 +96,8 @@ static bool begins_push(const struct receive_row *row)
 static bool run_and_release(struct receiver *r, const struct receive_row *row, const struct csync_value *arg)
 {
 	const bool stands_alone = r->held.n == 0 && !begins_push(row);
-	const bool ok = row->run(r, arg);
+	const bool sends_again = row->noun != NULL && begins_push(row);
+	const bool ok = (!sends_again || xfer_end(r)) && row->run(r, arg);
 
 	if (stands_alone)
 		hold_release(r);
@@ -111,6 +111,8 @@ static bool run_receive_row(struct receiver *r, const struct receive_row *row)
 	if ((row->noun != NULL && arg == NULL) || (!row->reads_on && r->event != CSYNC_LINE))
 		return receiver_refuse(r, NO_BAD, "%s has the wrong arguments",
 		                       row->noun != NULL ? row->noun : row->verb);
+	if (row->run == receive_mupdatepush)
+		r->xfer.is_deleted_at_source = true;
 	if (!backend_may_serve(r->backend))
 		return receiver_refuse(r, NO_FAILED, "this member is not the master");
 	if (store_set_level(r->backend->stores) < STORE_LEVEL_IMPORT && row->run != receive_get_standby)

@@ -17,8 +17,6 @@ bool hold_root(struct receiver *r, struct bytes root)
 	struct timespec until;
 	bool is_free;
 
-	buffer_clear(&r->last_root);
-	buffer_add(&r->last_root, root);
 	if (map_get(&r->held, root) != NULL)
 		return true;
 	store_view_close(&r->view);
@@ -35,6 +33,16 @@ bool hold_root(struct receiver *r, struct bytes root)
 	}
 	(void)pthread_mutex_unlock(&holds_lock);
 	return is_free || receiver_refuse(r, NO_LOCKED, "%.*s is being sent on another connection", BYTES_FMT(root));
+}
+
+bool hold_is_taken(struct bytes root)
+{
+	bool is_taken;
+
+	(void)pthread_mutex_lock(&holds_lock);
+	is_taken = map_get(&holders, root) != NULL;
+	(void)pthread_mutex_unlock(&holds_lock);
+	return is_taken;
 }
 
 void hold_release(struct receiver *r)

@@ -289,6 +289,8 @@ bool receive_mailbox(struct receiver *r, const struct csync_value *arg)
 		return false;
 	if (p.type == MAILBOX_SIEVE)
 		return receive_script_mailbox(r, name, arg);
+	if (p.copy.id == 0 && !xfer_drop_stale_marker(r, name_root(name)))
+		return false;
 	if (!place_push(&p) || !make_way(&p) || !head_follows(r, name, arg, p.copy.head, &p.batch.is_complete_list) ||
 	    !claim_unique_id(&p) || !plan_push_settings(&p, &settings))
 		return false;

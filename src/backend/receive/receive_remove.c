@@ -101,7 +101,7 @@ static bool remove_copy(struct receiver *r, const struct copy *c)
 	if (c->is_adopted)
 		return receiver_warn(c->name, "the source has deleted it; it was adopted, and stays");
 	if (!c->is_live)
-		return receive_discard(r, c);
+		return xfer_check_may_delete(r, c->name) && receive_discard(r, c);
 	if (!copy_check_pushed(r, c))
 		return false;
 	names_add_deleted(c->name, clock_wall_s(), &name);

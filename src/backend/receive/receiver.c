@@ -246,7 +246,8 @@ void receiver_free(struct receiver **rp)
 	spool_clear(&r->spool);
 	buffer_fini(&r->input);
 	buffer_fini(&r->doubted);
-	buffer_fini(&r->last_root);
+	buffer_fini(&r->xfer.root);
+	buffer_fini(&r->xfer.source);
 	(void)sem_destroy(&r->woken);
 	free(r);
 }

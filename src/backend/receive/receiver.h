@@ -23,6 +23,9 @@ bool receiver_has_dumps(const struct receiver *r);
 /* There may be input. False: no command runs, and it is the session's. NULL is allowed. */
 bool receiver_takes_input(struct receiver *r);
 
+/* Add to a master's status the XFERs that have left standby copies. Any thread. */
+void receiver_status_json(struct backend *b, struct buffer *to);
+
 /* listener_fn of `csync_listen`; ARG is the struct backend. */
 void csync_session_accept(struct conn *conn, void *arg);
 

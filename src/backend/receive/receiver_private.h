@@ -62,7 +62,13 @@ struct receiver {
 	bool lacks_files;      /* the sender could not read a message file */
 	bool expects_all;      /* the sender was told to list all its messages */
 
-	struct buffer last_root; /* the root that was held last, even if its push has ended */
+	/* Of an XFER that is about to end. */
+	struct {
+		struct buffer root;   /* empty: none is known */
+		struct buffer source; /* the server that had reserved it */
+		bool has_new_marker;
+		bool is_deleted_at_source; /* MUPDATEPUSH has come */
+	} xfer;
 
 	/* Of an XFER by UNDUMP (undump.h). */
 	struct map dumps; /* name -> struct dump */
@@ -166,11 +172,28 @@ bool head_follows(struct receiver *r, struct bytes name, const struct csync_valu
 bool hold_root(struct receiver *r, struct bytes root);
 /* Any thread. */
 void hold_release(struct receiver *r);
+bool hold_is_taken(struct bytes root);
 
 /* receive_adopt.c */
+bool copy_is_complete(const struct copy *c);
 /* Register what no other server has, and let go of all. */
 bool receive_end_push(struct receiver *r);
 receive_fn receive_mupdatepush, receive_adopt, receive_get_standby;
+
+/* receive_xfer.c */
+/* Cyrus asks for the annotations of each mailbox after its last pass, and for those of the root last. */
+receive_fn receive_get_annotation;
+/* NAME has been sent. If it is a root in an XFER, refuse what would stay invisible, while Cyrus can still back out. */
+bool xfer_prepare(struct receiver *r, struct bytes name);
+/* If another server has reserved ROOT, which is held, it becomes the XFER's root. None may be known yet. */
+bool xfer_detect(struct receiver *r, struct bytes root);
+struct bytes xfer_root(struct receiver *r);
+/* Cyrus 3.12 activates mailboxes with metadata again while it deletes them. Deactivate those of the known XFER. */
+bool xfer_undo_activations(struct receiver *r);
+/* Forget the known XFER. Its marker stays if Cyrus has deleted its copy. */
+bool xfer_end(struct receiver *r);
+bool xfer_drop_stale_marker(struct receiver *r, struct bytes root);
+bool xfer_check_may_delete(struct receiver *r, struct bytes name);
 
 /* receive_get.c */
 receive_fn receive_get_user, receive_get_meta, receive_get_mailboxes, receive_get_unique_ids, receive_get_full,

@@ -140,7 +140,8 @@ bool receive_undump(struct receiver *r, const struct csync_value *arg)
 	if (d->has_come)
 		return dump_refuse(r, d, "it was sent twice");
 	d->has_come = true;
-	ok = dump_read(r, d) && find_dump_type(r, d) && place_dump(r, d) && store_dump_or_wait(r, d);
+	ok = dump_read(r, d) && find_dump_type(r, d) && place_dump(r, d) && store_dump_or_wait(r, d) &&
+	     xfer_prepare(r, d->name);
 	if (!d->is_waiting)
 		dump_drop_files(d);
 	if (!is_any_dump_waiting(r))

@@ -1,11 +1,12 @@
-/* cyrus_index.c - cyrus.index and cyrus.expunge: a head, and records of one size. Up to version 19 both grew at their
- * ends; version 20 has wider fields in another order. */
+/* cyrus_index.c - cyrus.index and cyrus.expunge: a head, and records of one size. Up to version 18 both grew at their
+ * ends. Version 19 moves some fields of the head, and version 20 has wider fields in another order. */
 #include "cyrus_files.h"
 
 #include <stdlib.h>
 
 #define INDEX_OLDEST 6
 #define INDEX_SUMMED 12
+#define INDEX_ALIGNED 19
 #define INDEX_WIDE 20
 #define INDEX_NS 1000000000
 
@@ -71,14 +72,14 @@ static bool open_index_file(struct bytes file, struct index_file *f, struct faul
 
 static void read_index_head(const struct index_file *f, struct cyrus_index *x)
 {
-	const bool is_wide = f->version == INDEX_WIDE;
+	const bool is_wide = f->version == INDEX_WIDE, is_aligned = f->version >= INDEX_ALIGNED;
 
 	*x = (struct cyrus_index){ .version = f->version,
 		                   .last_uid = index_word(f->head, is_wide ? 88 : 28),
 		                   .uidvalidity = index_word(f->head, is_wide ? 92 : 44),
-		                   .options = index_word(f->head, is_wide ? 64 : 60) };
+		                   .options = index_word(f->head, is_aligned ? 64 : 60) };
 	if (f->version >= 8)
-		x->highestmodseq = cyrus_number(f->head, is_wide ? 72 : 68, 8);
+		x->highestmodseq = cyrus_number(f->head, is_aligned ? 72 : 68, 8);
 	if (f->version >= 13) {
 		x->pop3_show_after = cyrus_number(f->head, 112, is_wide ? 8 : 4);
 		x->annotation_bytes = is_wide ? cyrus_number(f->head, 152, 8) : index_word(f->head, 116);

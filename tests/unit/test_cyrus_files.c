@@ -46,6 +46,8 @@ static void check_index(uint32_t version, uint32_t head, uint32_t record, size_t
 	put(b + 16, record);
 	put(b + 20, 1);
 	put(b + (version == 20 ? 88 : 28), 9);
+	put(b + (version >= 19 ? 64 : 60), CYRUS_OPTION_SHARED_SEEN);
+	put(b + (version >= 19 ? 76 : 72), 56);
 	put(b + head, 7);
 	put(b + head + modseq_at + 4, 55);
 	if (version >= 12) {
@@ -55,6 +57,8 @@ static void check_index(uint32_t version, uint32_t head, uint32_t record, size_t
 	assert_true(cyrus_index_read(file, BYTES_NONE, &arena, &x, &why));
 	assert_true(x.count == 1 && x.last_uid == 9 && x.records[0].uid == 7);
 	assert_int_equal(x.records[0].modseq, version >= 8 ? 55 : 0);
+	assert_int_equal(x.highestmodseq, version >= 8 ? 56 : 0);
+	assert_int_equal(x.options, CYRUS_OPTION_SHARED_SEEN);
 	assert_true(version >= 12 || !cyrus_index_read(file, file, &arena, &x, &why));
 	for (size_t n = 0; n < file.n; n++) {
 		assert_false(cyrus_index_read(bytes_make(b, n), BYTES_NONE, &arena, &x, &why));
@@ -72,6 +76,7 @@ static void an_index_is_read_only_if_intact(void **state)
 	check_index(10, 96, 88, 80);
 	check_index(12, 128, 96, 80);
 	check_index(17, 160, 112, 80);
+	check_index(19, 160, 112, 80);
 	check_index(20, 192, 144, 80);
 }
 

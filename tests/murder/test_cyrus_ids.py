@@ -62,6 +62,16 @@ def test_fetch_search_and_copy(m):
     assert ids(c, "Kept") == IDS
 
 
+@pytest.mark.parametrize("tag, fields, letter", [("I1", {"SYNC_CRC": 0}, "M"), ("S1", {}, "S")])
+def test_the_checksum_tells_cyrus_from_an_import(m, tag, fields, letter):
+    c = m.raw(m.in_sync_master().imap).login("admin")
+    for command in f"APPLY MESSAGE (%{{default {guid(A)} {len(A)}}}\r\n{A.decode()})", mailbox(tag, 1, [record(1, A)], **fields), "RESTART":
+        c.send(f"{tag} SYNC{command}\r\n".encode())
+        assert c.line().startswith(f"{tag} OK")
+    must(c, f"SELECT {tag}")
+    assert f"EMAILID ({letter}" in str(must(c, "FETCH 1 EMAILID"))
+
+
 def test_failover_and_moves(m):
     c = arrive(m, "bob")
     for command in ["failover", "backenda"], ["user", "move", "bob", "backenda!fast"], ["user", "move", "bob", "backendb"]:

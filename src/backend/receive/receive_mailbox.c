@@ -193,6 +193,15 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 	return add_push_metadata(p, p->copy.head, false, to) && add_push_metadata(p, p->head, true, to);
 }
 
+/* Roost's import and restore also push, to the IMAP port, and look their messages up by Roost's own EMAILID. They
+ * cannot compute a mailbox's checksum, which Cyrus always sends. */
+static bool is_pushed_by_cyrus(const struct push *p)
+{
+	const bool is_at_csync_port = !p->r->is_tagged, is_dump = p->r->replay != NULL;
+
+	return is_at_csync_port || is_dump || csync_get(p->head, "SYNC_CRC") != NULL;
+}
+
 static bool fill_batch(struct push *p, struct arena *a)
 {
 	struct import_message *messages = arena_array(a, BATCH_RECORDS, sizeof(*messages));
@@ -208,7 +217,7 @@ static bool fill_batch(struct push *p, struct arena *a)
 	     (void)receiver_read(r)) {
 		struct import_message *m = &messages[b->count++];
 
-		if (!receive_record(r, a, m))
+		if (!receive_record(r, a, is_pushed_by_cyrus(p), m))
 			return fault_context(&r->why, "%.*s", BYTES_FMT(p->copy.name));
 		if (m->of.uid <= b->last_uid || m->of.uid > p->last_uid)
 			return receiver_refuse(r, NO_BAD, "%.*s: UID %u is out of order or above LAST_UID",

@@ -93,14 +93,8 @@ static bool read_record_annotations(struct receiver *r, struct arena *a, struct 
 	return true;
 }
 
-/* `roost import` uses this protocol too, and finds its messages again by Roost's own EMAILID. In all its versions its
- * tags begin with 'I', which those of Cyrus never do. */
-static bool is_sent_by_import(const struct receiver *r)
-{
-	return r->is_tagged && bytes_starts(csync_text(r->reader.line.first), BYTES_LIT("I"));
-}
-
-static bool read_record_body(struct receiver *r, struct arena *a, struct import_message *p, uint64_t thread)
+static bool read_record_body(struct receiver *r, struct arena *a, struct import_message *p, bool keeps_ids,
+                             uint64_t thread)
 {
 	const struct spooled *m = spool_find(&r->spool, csync_get_text(r->reader.record, "GUID"));
 	struct fault why;
@@ -113,8 +107,8 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
 	if (!spool_read(&r->spool, m, a, &p->body, &why))
 		return receiver_refuse(r, NO_FAILED, "%s", why.what);
 	p->has_body = true;
-	p->structure = is_sent_by_import(r) ? email_structure(r->backend, p->body, a)
-	                                    : email_structure_from_cyrus(r->backend, p->body, thread, a);
+	p->structure = keeps_ids ? email_structure_from_cyrus(r->backend, p->body, thread, a)
+	                         : email_structure(r->backend, p->body, a);
 	return true;
 }
 
@@ -131,7 +125,7 @@ static bool read_record_date(const struct csync_value *map, int64_t *date_r)
 	return true;
 }
 
-bool receive_record(struct receiver *r, struct arena *a, struct import_message *p)
+bool receive_record(struct receiver *r, struct arena *a, bool keeps_ids, struct import_message *p)
 {
 	const struct csync_value *map = r->reader.record, *flags = csync_get(map, "FLAGS");
 	uint64_t uid, modseq, size, thread = 0;
@@ -149,5 +143,5 @@ bool receive_record(struct receiver *r, struct arena *a, struct import_message *
 		.uid = (uint32_t)uid, .modseq = modseq > 0 ? modseq : 1, .internaldate = date, .size = (uint32_t)size
 	};
 	read_record_flags(flags, a, p);
-	return read_record_annotations(r, a, p, &thread) && read_record_body(r, a, p, thread);
+	return read_record_annotations(r, a, p, &thread) && read_record_body(r, a, p, keeps_ids, thread);
 }

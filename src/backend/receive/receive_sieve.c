@@ -252,7 +252,7 @@ static void plan_script_records(struct script_push *p, bool lists_all)
 		struct import_message m;
 		struct arena a = { 0 };
 
-		if (receive_record(p->r, &a, &m) && plan_script_record(p, &m))
+		if (receive_record(p->r, &a, false, &m) && plan_script_record(p, &m))
 			(void)receiver_read(p->r);
 		arena_fini(&a);
 	}

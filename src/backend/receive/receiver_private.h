@@ -200,8 +200,8 @@ receive_fn receive_get_user, receive_get_meta, receive_get_mailboxes, receive_ge
 	receive_get_quota;
 
 /* receive_record.c */
-/* The record at hand, with its message if that was sent; all lives in A. */
-bool receive_record(struct receiver *r, struct arena *a, struct import_message *p_r);
+/* The record at hand, with its message if that was sent; all lives in A. KEEPS_IDS: those of Cyrus. */
+bool receive_record(struct receiver *r, struct arena *a, bool keeps_ids, struct import_message *p_r);
 /* Add an annotation of a mailbox of TYPE, or of the server; unless IS_SET its removal. */
 bool receive_metadata(struct receiver *r, const struct csync_value *map, enum mailbox_type type, bool is_set,
                       struct change_list *to);

@@ -64,9 +64,16 @@ static bool has(void *arg, struct bytes group, struct bytes user)
 	return is_member_or(arg, group, user, false);
 }
 
+/* Nothing waits for the groups of special accounts, or of "anyone", whose rights a shared folder's script has. */
 static bool may_have(void *arg, struct bytes group, struct bytes user)
 {
-	return is_member_or(arg, group, user, true);
+	static const char *const special[] = { "admins", "lmtp_admins", "proxyservers", "servers" };
+	struct groups *g = arg;
+	bool is_person = !bytes_equal_str(user, "anyone");
+
+	for (size_t i = 0; is_person && i < sizeof(special) / sizeof(special[0]); i++)
+		is_person = !user_name_is_listed(g->config, special[i], user);
+	return is_member_or(g, group, user, is_person);
 }
 
 bool groups_have_canonical_names(const struct groups *g)

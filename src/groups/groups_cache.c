@@ -166,11 +166,11 @@ static void note_failure(struct groups_cache *c, struct cache_entry *e, struct b
 	free(e->error);
 	e->error = must_strdup(why->what);
 	e->retry_ms = clock_mono_ms() + groups_retry_delay_ms(e->failures);
-	/* Such an error lasts, and an old answer would hide a new membership for as long. */
+	/* Such an error lasts. An old answer would hide a new membership, and mail that waited would expire. */
 	if (why->kind == FAULT_OPERATOR) {
-		e->is_known = bytes_ends(partial, BYTES_LIT(GROUPS_PARTIAL));
+		e->is_known = !c->source->is_for_logins;
 		buffer_clear(&e->answer);
-		buffer_add(&e->answer, partial);
+		buffer_add(&e->answer, partial.n > 0 ? partial : BYTES_LIT(GROUPS_PARTIAL));
 	}
 }
 

@@ -12,6 +12,7 @@ import scratch
 from issuer import Authority
 from ldap_peer import Half, LdapPeer, done, found, reference, silent_server
 from local import Lmtp
+from managesieve import install
 from roost import PASSWORD, ROOST, Daemon, Murder, http, wait_for
 from slapd import Slapd, entry, person
 from test_imap_session import ok
@@ -54,7 +55,7 @@ class Site:
         self.m = Murder(users=USERS, limits={
             "auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_member_method": "filter",
             "ldap_member_base": "ou=groups,dc=example", "ldap_bind_dn": "uid=pager,dc=example", "ldap_password": PASSWORD,
-            "sieve_default": self.dir + "/script"}).start()
+            "sieve_default": self.dir + "/script"}, sieve=True).start()
         self.backend, self.usual = self.m.first, dict(self.m.first.values)
         with contextlib.closing(self.m.raw().login("admin")) as c:
             for command in ("CREATE user/bob", "CREATE granted", "SETACL granted anyone l", "SETACL granted group:staff r",
@@ -129,6 +130,21 @@ def test_an_error_belongs_to_one_user(site):
     assert site.readable("cleo") == []
     assert "groups.source.failed" not in site.log() and site.failed_lookups()["count"] == 2
     assert "lookup_failed" in [kind for kind, _ in problems(site.backend)]
+
+
+def test_unknown_groups_stop_neither_mail_nor_special_accounts(site):
+    with open(site.dir + "/filing", "w") as f:
+        f.write('require "fileinto"; fileinto "Shared Folders/granted";')
+    site.configure(ldap_base="ou=typo,dc=example", sieve_default=site.dir + "/filing")
+    assert site.readable("frontend") == ["denied"]
+    with contextlib.closing(site.m.raw().login("admin")) as c, contextlib.closing(Lmtp(f"127.0.0.1:{site.backend.lmtp}")) as lmtp:
+        for command in "CREATE desk", "CREATE desk/sub", "SETACL desk anyone p", "SETACL desk/sub anyone lp", "SETACL desk/sub -group:banned lp", \
+                'SETMETADATA desk (/shared/vendor/cmu/cyrus-imapd/sieve "desk")', "SETACL granted group:staff rp":
+            ok(c.cmd(command))
+        install(site.backend.sieve, "admin", 'require "fileinto"; fileinto "Shared Folders/desk/sub";', "desk")
+        assert lmtp.deliver("a@example.org", ["+desk"], b"A: b\r\n\r\n")[0][0] == 250
+        assert "MESSAGES 1" in ok(c.cmd("STATUS desk/sub (MESSAGES)"))[0]
+    assert not site.is_listed("a@example.org"), "mail that a group's right would have filed goes to the INBOX"
 
 
 def test_a_missing_base_is_an_error_until_it_exists(site):

@@ -79,10 +79,9 @@ static bool find_entry(struct user_lookup *u, const char *filter, struct bytes u
 	return ok || (u->why->kind != FAULT_TRANSIENT && fault_context(u->why, "ldap_base"));
 }
 
-static bool find_by_canonical_name(struct user_lookup *u, struct bytes user, const char *attribute)
+static const char *canonical_filter(struct user_lookup *u)
 {
-	return find_entry(u, arena_printf(&u->arena, "(%s=%%u)", config_string(u->config, "ldap_user_attribute")), user,
-	                  attribute);
+	return arena_printf(&u->arena, "(%s=%%u)", config_string(u->config, "ldap_user_attribute"));
 }
 
 /* ---- groups ---- */
@@ -143,7 +142,8 @@ static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *
 	if (attribute == NULL)
 		attribute = "memberOf";
 	/* ldap_filter is written for login names, and need not match the canonical one. */
-	if (config_string(u->config, "ldap_user_attribute") != NULL && !find_by_canonical_name(u, user, attribute))
+	if (config_string(u->config, "ldap_user_attribute") != NULL &&
+	    !find_entry(u, canonical_filter(u), user, attribute))
 		return false;
 	if (u->found.dn == NULL && !find_entry(u, filter, user, attribute))
 		return false;
@@ -176,6 +176,23 @@ static bool find_groups(void *client, struct bytes user, struct buffer *names, s
 
 /* ---- canonical names ---- */
 
+/* Set *IS_TAKEN if an entry other than DN has NAME, with or without the default domain, as its canonical name. */
+static bool find_other_holder(struct user_lookup *u, struct bytes name, const char *dn, bool *is_taken)
+{
+	const struct ldap_query q = { config_string(u->config, "ldap_base"), scope_of(u->config, "ldap_scope"),
+		                      canonical_filter(u), LDAP_NO_ATTRS };
+	struct buffer other = { 0 };
+	const int forms = user_name_other_form(u->config, name, &other) ? 2 : 1;
+	bool ok = true;
+
+	for (int i = 0; ok && !*is_taken && i < forms; i++) {
+		ok = search_for(u, q, i == 0 ? name : buffer_bytes(&other), NULL) || lacks_only_own_base(u, q.base);
+		*is_taken = u->found.has_several || (u->found.dn != NULL && strcmp(u->found.dn, dn) != 0);
+	}
+	buffer_fini(&other);
+	return ok;
+}
+
 static bool add_canonical_name(struct user_lookup *u, struct bytes login, struct buffer *to)
 {
 	const char *filter = config_string(u->config, "ldap_filter");
@@ -188,13 +205,13 @@ static bool add_canonical_name(struct user_lookup *u, struct bytes login, struct
 	name = arena_copy(&u->arena, buffer_bytes(&u->found.values));
 	name.n -= name.n > 0;
 	is_ambiguous = u->found.has_several || bytes_find(name, '\t') < name.n;
-	/* One user's alias must not hide another user's canonical name. */
+	/* An alias must not hide another user's canonical name, nor may an entry claim one: a token proves only LOGIN.
+	 */
 	if (!is_ambiguous && name.n > 0 && !user_name_same(u->config, name, login)) {
 		const char *dn = arena_str(&u->arena, bytes_of(u->found.dn));
 
-		if (!find_by_canonical_name(u, login, LDAP_NO_ATTRS))
+		if (!find_other_holder(u, login, dn, &is_ambiguous) || !find_other_holder(u, name, dn, &is_ambiguous))
 			return false;
-		is_ambiguous = u->found.has_several || (u->found.dn != NULL && strcmp(u->found.dn, dn) != 0);
 	}
 	if (is_ambiguous)
 		log_event(LOG_WARNING, "groups.user.ambiguous", LOG_BYTES("user", login),

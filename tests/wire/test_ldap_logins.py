@@ -30,6 +30,7 @@ class Site:
         self.slapd = Slapd(entries=[
             person("doe", mail="John.Doe@example.org", cn=["doe", "jd@example.org", "shared", "later"]),
             person("mary", mail=MARY, cn=["mary", "shared"]), person("two", mail=["a@example.org", "b@example.org"]),
+            person("boss", mail="boss@example.org"), person("claimer", mail="Boss@example.org"),
             person("climber", mail="admin"), person("thief", mail="thief@example.org", cn=["thief", MARY]),
             entry("cn=staff,dc=example", "groupOfNames", member="uid=doe,dc=example")])
         keys = {"auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_user_attribute": "mail",
@@ -103,6 +104,7 @@ def test_no_name_gets_a_second_inbox(site):
         assert c.auth("PLAIN", f"doe\0webmail\0{PASSWORD}".encode())[0] == "ok" and is_john(c)
     with site.client(context=site.tls) as c:
         assert c.auth("XOAUTH2", site.bearer("stranger", "stranger"))[0] == "no"
+        assert c.auth("XOAUTH2", site.bearer("claimer", "claimer"))[0] == "no", "two entries have this canonical name"
     assert site.login("webmail", authzid="stranger") == "no"
     for name in "shared", "two", "climber", MARY:
         assert site.login(name) == "no", name

@@ -17,8 +17,9 @@
 #define SCAN_MS 1000 /* how often failed entries are checked for a due retry */
 #define END_MS 500
 #define UNKNOWN_LOGIN_MS 10000 /* a new account must work soon, even if it was tried too early */
-/* Above this number, entries that have been idle for IDLE_MS are dropped. Logins that nobody has verified yet are
- * dropped however recent they are. */
+#define ABANDONED_MS 1000      /* a client that waits for its name asks far more often */
+/* Above this number, entries that have been idle for IDLE_MS are dropped. Anybody can cause an entry for a login, so
+ * those are dropped however recent they are, beginning with names that were not found and that no client waits for. */
 #define MAX_ENTRIES 20000
 #define IDLE_MS 3600000
 
@@ -41,7 +42,8 @@ struct groups_cache {
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t changed;
 	struct map entries; /* by user */
-	struct list urgent, background, by_use, failed;
+	struct list urgent, background, failed;
+	struct list by_use, unfound; /* each entry is in one of them, least recently used first */
 	struct cache_entry *current; /* the thread is looking it up */
 	uint64_t scan_ms;
 	struct fault outage;
@@ -78,17 +80,23 @@ static void drop_entry(struct groups_cache *c, struct cache_entry *e)
 	free(e);
 }
 
-static void make_room(struct groups_cache *c, uint64_t now)
+static void make_room(struct groups_cache *c, struct list *entries, uint64_t idle_ms, uint64_t now)
 {
-	LIST_EACH(link, &c->by_use)
+	LIST_EACH(link, entries)
 	{
 		struct cache_entry *e = LIST_OBJECT(link, struct cache_entry, by_use);
 
-		if (c->entries.n < MAX_ENTRIES || (!c->source->is_for_logins && now - e->used_ms < IDLE_MS))
+		if (c->entries.n < MAX_ENTRIES || now - e->used_ms < idle_ms)
 			return;
 		if (e != c->current)
 			drop_entry(c, e);
 	}
+}
+
+static void file_by_use(struct groups_cache *c, struct cache_entry *e)
+{
+	list_remove(&e->by_use);
+	list_push(c->source->is_for_logins && e->answer.n == 0 ? &c->unfound : &c->by_use, &e->by_use);
 }
 
 static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, uint64_t now)
@@ -102,7 +110,8 @@ static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, 
 		e = map_get(&c->entries, bytes_of(name));
 	}
 	if (e == NULL) {
-		make_room(c, now);
+		make_room(c, &c->unfound, ABANDONED_MS, now);
+		make_room(c, &c->by_use, c->source->is_for_logins ? 0 : IDLE_MS, now);
 		e = must_calloc(1, sizeof(*e));
 		e->user = must_strdup(name);
 		list_init(&e->in_queue);
@@ -112,8 +121,7 @@ static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, 
 	}
 	free(name);
 	e->used_ms = now;
-	list_remove(&e->by_use);
-	list_push(&c->by_use, &e->by_use);
+	file_by_use(c, e);
 	return e;
 }
 
@@ -150,6 +158,7 @@ static void note_answer(struct groups_cache *c, struct cache_entry *e, struct by
 	clear_failures(c, e);
 	buffer_fini(&e->answer);
 	buffer_add(&e->answer, answer);
+	file_by_use(c, e);
 	e->is_known = true;
 	e->expires_ms = clock_mono_ms() +
 	                (is_unknown_login && c->timeout_ms > UNKNOWN_LOGIN_MS ? UNKNOWN_LOGIN_MS : c->timeout_ms);
@@ -214,6 +223,9 @@ static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 	struct fault why;
 	bool ok, was_down;
 
+	/* Clients that name somebody and hang up must not delay those that wait. */
+	if (c->source->is_for_logins && e->failures == 0 && clock_mono_ms() - e->used_ms > ABANDONED_MS)
+		return;
 	c->current = e;
 	(void)pthread_mutex_unlock(&c->lock);
 	ok = c->source->find(own, bytes_of(e->user), &answer, &why);
@@ -221,7 +233,7 @@ static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 	was_down = !ok && why.kind == FAULT_TRANSIENT && c->source->is_up != NULL && sit_out_outage(c, own, &why);
 	c->current = NULL;
 	if (was_down)
-		enqueue(c, e, !e->is_known);
+		enqueue(c, e, !e->is_known || c->source->is_for_logins);
 	else if (ok)
 		note_answer(c, e, buffer_bytes(&answer));
 	else if (!c->is_stopping)
@@ -282,6 +294,8 @@ static void free_cache(struct groups_cache *c)
 {
 	LIST_EACH(link, &c->by_use)
 	drop_entry(c, LIST_OBJECT(link, struct cache_entry, by_use));
+	LIST_EACH(link, &c->unfound)
+	drop_entry(c, LIST_OBJECT(link, struct cache_entry, by_use));
 	map_fini(&c->entries);
 	(void)pthread_cond_destroy(&c->changed);
 	(void)pthread_mutex_destroy(&c->lock);
@@ -301,6 +315,7 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
 	list_init(&c->urgent);
 	list_init(&c->background);
 	list_init(&c->by_use);
+	list_init(&c->unfound);
 	list_init(&c->failed);
 	(void)pthread_mutex_init(&c->lock, NULL);
 	(void)pthread_condattr_init(&attr);

@@ -21,6 +21,7 @@ unit_tests = {
   'expunged': ['base', 'mime', 'imap', 'kv', 'store'],
   'fulltext': ['base', 'fulltext'],
   'grants': ['base', 'mime', 'imap', 'kv', 'store'],
+  'groups_cache': ['base', 'imap', 'groups'],
   'health': ['base', 'health', 'net', 'admin'],
   'histories': ['base', 'mime', 'imap', 'kv', 'store', 'replica', 'directory'],
   'imap_again': ['base', 'imap', 'frontend'],
@@ -77,6 +78,7 @@ unit_tests = {
 }
 # Functions in whose place a test has its own, "__wrap_" before the name.
 unit_wraps = {
+  'groups_cache': ['clock_mono_ms'],
   'journal': ['fallocate64'],
   'kv': ['mdb_version', 'file_read_all'],
 }

@@ -86,11 +86,14 @@ static void copy_answer(void *to, struct bytes answer)
 	buffer_add(to, answer);
 }
 
-enum groups_name groups_canonical_name(struct groups *g, struct bytes login, struct buffer *name_r, struct fault *why)
+enum groups_name groups_canonical_name(struct groups *g, struct bytes login, bool is_proven, struct buffer *name_r,
+                                       struct fault *why)
 {
 	enum cache_state state;
 
 	buffer_clear(name_r);
+	if (is_proven && groups_cache_renews_alias(g->names, login))
+		return GROUPS_NAME_PENDING;
 	state = groups_cache_get(g->names, login, copy_answer, name_r, why);
 	if (state != CACHE_KNOWN)
 		return state == CACHE_PENDING ? GROUPS_NAME_PENDING : GROUPS_NAME_UNAVAILABLE;

@@ -44,8 +44,10 @@ enum groups_name {
 };
 /* Whether `ldap_user_attribute` is set. G may be NULL. */
 bool groups_have_canonical_names(const struct groups *g);
-/* If so: set NAME_R to that attribute of LOGIN's entry. Answers older than `ptscache_timeout` are not used. */
-enum groups_name groups_canonical_name(struct groups *g, struct bytes login, struct buffer *name_r, struct fault *why);
+/* If so: set NAME_R to that attribute of LOGIN's entry. Answers older than `ptscache_timeout` are not used.
+ * With IS_PROVEN no password of that name will be checked, so an alias is verified again while LDAP is up. */
+enum groups_name groups_canonical_name(struct groups *g, struct bytes login, bool is_proven, struct buffer *name_r,
+                                       struct fault *why);
 
 /* The values of one search in LDAP. */
 #define GROUPS_MAX_RESULT_BYTES (4u << 20)

@@ -12,12 +12,14 @@
 #include "list.h"
 #include "log.h"
 #include "map.h"
+#include "user_name.h"
 
 #define PROBE_MS 2000
 #define SCAN_MS 1000 /* how often failed entries are checked for a due retry */
 #define END_MS 500
 #define UNKNOWN_LOGIN_MS 10000 /* a new account must work soon, even if it was tried too early */
-#define ABANDONED_MS 1000      /* a client that waits for its name asks far more often */
+#define RECENT_MS 5000
+#define ABANDONED_MS 1000 /* a client that waits for its name asks far more often */
 /* Above this number, entries that have been idle for IDLE_MS are dropped. Anybody can cause an entry for a login, so
  * those are dropped however recent they are, beginning with names that were not found and that no client waits for. */
 #define MAX_ENTRIES 20000
@@ -28,7 +30,7 @@ struct cache_entry {
 	char *user;
 	struct buffer answer;
 	bool is_known;
-	uint64_t expires_ms, used_ms, retry_ms;
+	uint64_t answered_ms, expires_ms, used_ms, retry_ms;
 	unsigned failures; /* in a row */
 	char *error;       /* owned; NULL without failures */
 };
@@ -149,6 +151,21 @@ enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, gro
 	return state;
 }
 
+bool groups_cache_renews_alias(struct groups_cache *c, struct bytes login)
+{
+	struct cache_entry *e;
+	bool renews;
+
+	(void)pthread_mutex_lock(&c->lock);
+	e = use_entry(c, login, clock_mono_ms());
+	renews = e->answer.n > 0 && !user_name_same(c->config, buffer_bytes(&e->answer), login) &&
+	         e->used_ms - e->answered_ms > RECENT_MS && !c->is_down && e->failures == 0;
+	if (renews)
+		enqueue(c, e, true);
+	(void)pthread_mutex_unlock(&c->lock);
+	return renews;
+}
+
 /* ---- the thread; each function is called with the lock held ---- */
 
 static void note_answer(struct groups_cache *c, struct cache_entry *e, struct bytes answer)
@@ -160,7 +177,8 @@ static void note_answer(struct groups_cache *c, struct cache_entry *e, struct by
 	buffer_add(&e->answer, answer);
 	file_by_use(c, e);
 	e->is_known = true;
-	e->expires_ms = clock_mono_ms() +
+	e->answered_ms = clock_mono_ms();
+	e->expires_ms = e->answered_ms +
 	                (is_unknown_login && c->timeout_ms > UNKNOWN_LOGIN_MS ? UNKNOWN_LOGIN_MS : c->timeout_ms);
 }
 
@@ -178,6 +196,7 @@ static void note_failure(struct groups_cache *c, struct cache_entry *e, struct b
 	/* Such an error lasts. An old answer would hide a new membership, and mail that waited would expire. */
 	if (why->kind == FAULT_OPERATOR) {
 		e->is_known = !c->source->is_for_logins;
+		e->expires_ms = 0;
 		buffer_clear(&e->answer);
 		buffer_add(&e->answer, partial.n > 0 ? partial : BYTES_LIT(GROUPS_PARTIAL));
 	}

@@ -26,5 +26,8 @@ void groups_cache_close(struct groups_cache **c);
 /* With CACHE_KNOWN, USE has been called; with CACHE_FAILED, WHY is set. Both may be NULL. */
 enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, groups_cache_fn *use, void *arg,
                                   struct fault *why);
+/* If LOGIN's answer is another name, and older than a few seconds, look it up again. True until that has ended, unless
+ * the source is down. */
+bool groups_cache_renews_alias(struct groups_cache *c, struct bytes login);
 
 #endif

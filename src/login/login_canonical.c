@@ -13,6 +13,12 @@
 
 #define MAX_POLL_MS 100
 
+enum name_use {
+	NAME_FOR_PASSWORD, /* the password of the canonical name is checked afterwards */
+	NAME_PROVEN,       /* by a token or a certificate, or given by a client that has logged in */
+	NAME_OF_ANYBODY,   /* the same, and LDAP need not know it */
+};
+
 struct login_canonical {
 	struct buffer given, name; /* the authentication id; NAME is empty unless LDAP has replaced it */
 	enum canonical_result result;
@@ -67,14 +73,14 @@ static bool check_found_name(const struct config *c, struct bytes name, struct f
 }
 
 /* NAME_R is empty unless GIVEN is to be replaced. */
-static enum canonical_result look_name_up(const struct login_service *s, struct bytes given, bool may_be_unknown,
+static enum canonical_result look_name_up(const struct login_service *s, struct bytes given, enum name_use use,
                                           uint64_t waited_ms, struct buffer *name_r, struct fault *why)
 {
 	const struct config *c = s->config;
 
 	if (is_special_account(c, given))
 		return CANONICAL_DONE;
-	switch (groups_canonical_name(s->groups, user_name_short(c, given), name_r, why)) {
+	switch (groups_canonical_name(s->groups, user_name_short(c, given), use != NAME_FOR_PASSWORD, name_r, why)) {
 	case GROUPS_NAME_PENDING:
 		return keep_waiting(s, waited_ms, why);
 	case GROUPS_NAME_UNAVAILABLE:
@@ -85,7 +91,7 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 			return CANONICAL_DONE;
 		break;
 	case GROUPS_NAME_NONE:
-		if (may_be_unknown || is_local_account(s, given))
+		if (use == NAME_OF_ANYBODY || is_local_account(s, given))
 			return CANONICAL_DONE;
 		(void)fault_set(why, FAULT_CLIENT, "ldap_filter finds no entry with ldap_user_attribute for %.*s",
 		                BYTES_FMT(given));
@@ -102,24 +108,23 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 enum canonical_result login_canonical_user(const struct login_service *s, struct bytes given, uint64_t waited_ms,
                                            struct buffer *name_r, struct fault *why)
 {
-	return groups_have_canonical_names(s->groups) ? look_name_up(s, given, true, waited_ms, name_r, why)
+	return groups_have_canonical_names(s->groups) ? look_name_up(s, given, NAME_OF_ANYBODY, waited_ms, name_r, why)
 	                                              : CANONICAL_DONE;
 }
 
-static enum canonical_result resolve_name(struct login *l, struct bytes given, bool may_be_unknown,
-                                          struct buffer *name_r, struct fault *why)
+static enum canonical_result resolve_name(struct login *l, struct bytes given, enum name_use use, struct buffer *name_r,
+                                          struct fault *why)
 {
 	const uint64_t now = clock_mono_ms();
 	const uint64_t since_ms = l->canonical->waits_since_ms != 0 ? l->canonical->waits_since_ms : now;
-	const enum canonical_result result = look_name_up(l->service, given, may_be_unknown, now - since_ms, name_r,
-	                                                  why);
+	const enum canonical_result result = look_name_up(l->service, given, use, now - since_ms, name_r, why);
 
 	l->canonical->waits_since_ms = result == CANONICAL_WAITS ? since_ms : 0;
 	return result;
 }
 
 /* GIVEN counts at the first call only. */
-static enum canonical_result resolve_authcid(struct login *l, struct bytes given, struct fault *why)
+static enum canonical_result resolve_authcid(struct login *l, struct bytes given, enum name_use use, struct fault *why)
 {
 	struct login_canonical *c = l->canonical;
 
@@ -129,13 +134,14 @@ static enum canonical_result resolve_authcid(struct login *l, struct bytes given
 		buffer_add(&c->given, given);
 	}
 	if (c->result == CANONICAL_WAITS)
-		c->result = resolve_name(l, buffer_bytes(&c->given), false, &c->name, &c->why);
+		c->result = resolve_name(l, buffer_bytes(&c->given), use, &c->name, &c->why);
 	*why = c->why;
 	return c->result;
 }
 
 enum canonical_result login_canonical_before_step(struct login *l, struct bytes response, struct fault *why)
 {
+	const bool is_certified = bytes_equal_str(bytes_of(sasl_server_mechanism(l->sasl)), "EXTERNAL");
 	enum canonical_result result = CANONICAL_DONE;
 	struct buffer given = { 0 };
 
@@ -144,7 +150,7 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 	if (l->canonical == NULL)
 		sasl_server_peek_authcid(l->sasl, response, &given);
 	if (l->canonical != NULL || given.n > 0)
-		result = resolve_authcid(l, buffer_bytes(&given), why);
+		result = resolve_authcid(l, buffer_bytes(&given), is_certified ? NAME_PROVEN : NAME_FOR_PASSWORD, why);
 	buffer_fini(&given);
 	return result == CANONICAL_REFUSED ? CANONICAL_DONE : result;
 }
@@ -174,7 +180,7 @@ static enum canonical_result replace_names(struct login *l, struct buffer *authc
                                            struct fault *why)
 {
 	const struct config *c = l->service->config;
-	enum canonical_result result = resolve_authcid(l, buffer_bytes(authcid), why);
+	enum canonical_result result = resolve_authcid(l, buffer_bytes(authcid), NAME_PROVEN, why);
 	struct buffer name = { 0 };
 
 	if (result != CANONICAL_DONE)
@@ -186,7 +192,8 @@ static enum canonical_result replace_names(struct login *l, struct buffer *authc
 	if (user_name_same(c, buffer_bytes(authzid), buffer_bytes(authcid)) ||
 	    (l->class->daemons != LOGIN_NO_DAEMONS && auth_is_daemon(c, buffer_bytes(authcid))))
 		return CANONICAL_DONE;
-	result = resolve_name(l, buffer_bytes(authzid), auth_is_any_admin(c, buffer_bytes(authcid)), &name, why);
+	result = resolve_name(l, buffer_bytes(authzid),
+	                      auth_is_any_admin(c, buffer_bytes(authcid)) ? NAME_OF_ANYBODY : NAME_PROVEN, &name, why);
 	replace_name(l, authzid, &name);
 	buffer_fini(&name);
 	return result;

@@ -90,6 +90,22 @@ static void names_of_clients_that_left_neither_delay_nor_displace_users(void **s
 	groups_cache_close(&c);
 }
 
+static void an_old_alias_is_verified_again(void **state)
+{
+	struct groups_cache *c = open_cache(true);
+
+	(void)state;
+	assert_int_equal(await_answer(c, "doe"), CACHE_KNOWN);
+	assert_int_equal(await_answer(c, "john"), CACHE_KNOWN);
+	assert_false(groups_cache_renews_alias(c, BYTES_LIT("doe")));
+	now_ms += 6000;
+	assert_false(groups_cache_renews_alias(c, BYTES_LIT("john")));
+	while (groups_cache_renews_alias(c, BYTES_LIT("doe")))
+		(void)usleep(1000);
+	assert_int_equal(lookups, 3);
+	groups_cache_close(&c);
+}
+
 static int read_config(void **state)
 {
 	struct fault why;
@@ -110,6 +126,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_of_clients_that_left_neither_delay_nor_displace_users),
+		cmocka_unit_test(an_old_alias_is_verified_again),
 	};
 
 	return cmocka_run_group_tests(tests, read_config, free_config);

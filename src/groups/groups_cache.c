@@ -50,6 +50,7 @@ struct groups_cache {
 	uint64_t scan_ms;
 	struct fault outage;
 	bool is_down, is_stopping, has_ended;
+	bool is_reported; /* groups.source.failed was logged, and groups.source.back is still to come */
 };
 
 static void enqueue(struct groups_cache *c, struct cache_entry *e, bool is_urgent)
@@ -168,10 +169,25 @@ bool groups_cache_renews_alias(struct groups_cache *c, struct bytes login)
 
 /* ---- the thread; each function is called with the lock held ---- */
 
+static void report_failure(struct groups_cache *c, const struct fault *why)
+{
+	if (!c->is_reported)
+		log_event(LOG_WARNING, "groups.source.failed", LOG_STR("source", c->source->name), LOG_FAULT(why));
+	c->is_reported = true;
+}
+
+static void report_recovery(struct groups_cache *c)
+{
+	if (c->is_reported)
+		log_event(LOG_INFO, "groups.source.back", LOG_STR("source", c->source->name));
+	c->is_reported = false;
+}
+
 static void note_answer(struct groups_cache *c, struct cache_entry *e, struct bytes answer)
 {
 	const bool is_unknown_login = c->source->is_for_logins && answer.n == 0;
 
+	report_recovery(c);
 	clear_failures(c, e);
 	buffer_fini(&e->answer);
 	buffer_add(&e->answer, answer);
@@ -188,6 +204,9 @@ static void note_failure(struct groups_cache *c, struct cache_entry *e, struct b
 		log_event(LOG_WARNING, "groups.lookup.failed", LOG_STR("source", c->source->name),
 		          LOG_STR("user", e->user), LOG_FAULT(why));
 		list_push(&c->failed, &e->in_failed);
+		/* The system cannot be probed, and an LDAP server may pass the probe while its database hangs. */
+		if (why->kind == FAULT_TRANSIENT)
+			report_failure(c, why);
 	}
 	groups_problem_set(c->source->name, bytes_of(e->user), why, false);
 	free(e->error);
@@ -221,7 +240,7 @@ static bool sit_out_outage(struct groups_cache *c, void *own, const struct fault
 		c->is_down = false;
 		return c->is_stopping;
 	}
-	log_event(LOG_WARNING, "groups.source.failed", LOG_STR("source", c->source->name), LOG_FAULT(why));
+	report_failure(c, why);
 	do {
 		const struct timespec until = clock_deadline(PROBE_MS);
 
@@ -232,7 +251,7 @@ static bool sit_out_outage(struct groups_cache *c, void *own, const struct fault
 	c->is_down = false;
 	groups_problem_clear(c->source->name, BYTES_NONE);
 	if (!c->is_stopping)
-		log_event(LOG_INFO, "groups.source.back", LOG_STR("source", c->source->name));
+		report_recovery(c);
 	return true;
 }
 

@@ -21,6 +21,8 @@
 #define MAX_HOPS 5
 #define ANY_ENTRY "(objectClass=*)"
 
+static const struct ldap_query root_dse = { "", LDAP_SCOPE_BASE, ANY_ENTRY, LDAP_NO_ATTRS };
+
 /* New connections begin with the server that answered last, on whichever thread. */
 static atomic_size_t last_good_server;
 
@@ -31,6 +33,7 @@ struct ldap_search {
 	struct arena arena;
 	uint64_t deadline_ms;
 	unsigned requests, hops;
+	bool is_probe;
 	int rc; /* of the last request */
 };
 
@@ -61,7 +64,9 @@ static bool fail_request(struct ldap_search *s)
 		                 ldap_err2string(rc));
 	if (rc == LDAP_TIMELIMIT_EXCEEDED)
 		return fault_set(s->why, FAULT_LIMIT, "%s", ldap_err2string(rc));
-	if ((rc < 0 && rc != LDAP_FILTER_ERROR) || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE)
+	/* Another server may do better. But one that refuses only its root DSE must pass the probe. */
+	if ((rc < 0 && rc != LDAP_FILTER_ERROR) || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE ||
+	    (!s->is_probe && (rc == LDAP_OTHER || rc == LDAP_OPERATIONS_ERROR || rc == LDAP_UNWILLING_TO_PERFORM)))
 		return fault_set(s->why, FAULT_TRANSIENT, "%s", ldap_err2string(rc));
 	return fault_set(s->why, FAULT_OPERATOR, "%s", ldap_err2string(rc));
 }
@@ -354,7 +359,7 @@ static bool search_server(struct ldap_search *s, struct ldap_client *c, const st
 
 bool ldap_client_search(struct ldap_client *c, const struct ldap_query *q, struct ldap_found *found, struct fault *why)
 {
-	struct ldap_search s = { .config = c->config, .found = found, .why = why };
+	struct ldap_search s = { .config = c->config, .found = found, .why = why, .is_probe = q == &root_dse };
 	size_t count = 0, next = last_good_server;
 	bool ok = false;
 
@@ -378,10 +383,9 @@ bool ldap_client_search(struct ldap_client *c, const struct ldap_query *q, struc
 
 bool ldap_client_is_up(struct ldap_client *c)
 {
-	const struct ldap_query root = { "", LDAP_SCOPE_BASE, ANY_ENTRY, LDAP_NO_ATTRS };
 	struct ldap_found found = { 0 };
 	struct fault why;
-	const bool is_up = ldap_client_search(c, &root, &found, &why) || why.kind != FAULT_TRANSIENT;
+	const bool is_up = ldap_client_search(c, &root_dse, &found, &why) || why.kind != FAULT_TRANSIENT;
 
 	ldap_found_fini(&found);
 	return is_up;

@@ -12,10 +12,11 @@
 #include <cmocka.h>
 
 #include "groups_cache.h"
+#include "log.h"
 
 static struct config *cfg;
 static _Atomic uint64_t now_ms = 1;
-static atomic_uint lookups;
+static atomic_uint lookups, outages, recoveries;
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER; /* a test that holds it makes the source hang */
 
 uint64_t __wrap_clock_mono_ms(void);
@@ -37,10 +38,12 @@ static void close_source(void *own)
 
 static bool find(void *own, struct bytes user, struct buffer *to, struct fault *why)
 {
-	(void)own, (void)why;
+	(void)own;
 	lookups++;
 	(void)pthread_mutex_lock(&gate);
 	(void)pthread_mutex_unlock(&gate);
+	if (bytes_starts(user, BYTES_LIT("unlucky")))
+		return fault_set(why, FAULT_TRANSIENT, "the name service is down");
 	if (!bytes_starts(user, BYTES_LIT("stranger")))
 		buffer_add_str(to, "john");
 	return true;
@@ -106,6 +109,27 @@ static void an_old_alias_is_verified_again(void **state)
 	groups_cache_close(&c);
 }
 
+static void count_event(enum log_level level, const char *name, const struct log_field *fields)
+{
+	(void)level, (void)fields;
+	outages += strcmp(name, "groups.source.failed") == 0;
+	recoveries += strcmp(name, "groups.source.back") == 0;
+}
+
+static void an_outage_of_a_source_without_a_probe_is_logged_once(void **state)
+{
+	struct groups_cache *c = open_cache(false);
+
+	(void)state;
+	log_listen(LOG_INFO, count_event);
+	assert_int_equal(await_answer(c, "unlucky1"), CACHE_FAILED);
+	assert_int_equal(await_answer(c, "unlucky2"), CACHE_FAILED);
+	assert_true(outages == 1 && recoveries == 0);
+	assert_int_equal(await_answer(c, "doe"), CACHE_KNOWN);
+	assert_true(outages == 1 && recoveries == 1);
+	groups_cache_close(&c);
+}
+
 static int read_config(void **state)
 {
 	struct fault why;
@@ -127,6 +151,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_of_clients_that_left_neither_delay_nor_displace_users),
 		cmocka_unit_test(an_old_alias_is_verified_again),
+		cmocka_unit_test(an_outage_of_a_source_without_a_probe_is_logged_once),
 	};
 
 	return cmocka_run_group_tests(tests, read_config, free_config);

@@ -209,6 +209,15 @@ def test_servers_that_hang_are_passed_over(site, peer):
         site.await_rights("bob", "granted", "denied")
 
 
+def test_a_server_with_an_internal_error_is_passed_over(site, peer):
+    peer.answer = lambda *search: [done(80)]
+    site.configure(ldap_uri=peer.url)
+    site.await_failure("bob", "Other")
+    assert "groups.source.failed" in site.log()
+    site.configure(ldap_uri=f"{peer.url} {site.slapd.url}")
+    site.await_rights("bob", "granted", "denied")
+
+
 def test_what_active_directory_and_broken_servers_send(site, peer):
     groups = [f"CN=g{i},DC=example" for i in range(3200)] + ["CN=staff,DC=example"]
 

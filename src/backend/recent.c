@@ -7,13 +7,12 @@
 #include "backend_private.h"
 #include "recent_record.h"
 
-#define STORE_INTERVAL_MS 60000
+#define STORE_INTERVAL_MS 1000
 
 struct recent_row {
-	uint32_t claimed; /* highest UID that is nobody's recent any more */
+	mailbox_id_t mailbox; /* never changes, so it is read without the lock */
+	uint32_t claimed;     /* highest UID that is nobody's recent any more */
 	uint32_t uidvalidity;
-	bool is_unstored;
-	uint64_t stored_ms;
 };
 
 struct recent_write {
@@ -38,6 +37,7 @@ void recent_fini(struct recent *r)
 	while (map_next(&r->claimed, &it, &key, &row))
 		free(row);
 	map_fini(&r->claimed);
+	map_fini(&r->unstored);
 	pthread_mutex_destroy(&r->lock);
 }
 
@@ -81,13 +81,10 @@ static void free_write(void *arg)
 	free(w);
 }
 
-static void store_claim(struct client *c, const struct mailbox *m, uint32_t uid)
+static void store_claim(struct backend *b, const struct mailbox *m, uint32_t uid)
 {
-	struct recent_write *w;
+	struct recent_write *w = must_calloc(1, sizeof(*w));
 
-	if (c->shard->is_ending || !backend_may_serve(c->backend))
-		return;
-	w = must_calloc(1, sizeof(*w));
 	w->change = (struct attribute_change){ .user = BYTES_LIT(RECENT_USER),
 		                               .name = BYTES_LIT(RECENT_NAME),
 		                               .value = bytes_of(arena_printf(&w->arena, "%u %u", m->uidvalidity, uid)),
@@ -96,13 +93,49 @@ static void store_claim(struct client *c, const struct mailbox *m, uint32_t uid)
 		                     .attribute = { .name = arena_copy(&w->arena, m->name),
 		                                    .changes = { .at = &w->change, .count = 1 } } };
 	w->request = (struct member_request){ .intent = &w->intent, .arena = &w->arena, .done = free_write, .arg = w };
-	backend_submit(c->backend, &w->request);
+	backend_submit(b, &w->request);
 }
 
-uint32_t recent_claim(struct client *c, struct store_view *v, const struct mailbox *m, uint32_t last, bool is_select)
+void recent_store(struct backend *b)
 {
-	const uint64_t now = loop_now_ms(c->shard->loop);
-	struct recent *r = &c->backend->recent;
+	struct recent *r = &b->recent;
+	struct fault why;
+	struct store_view *v = backend_may_serve(b) ? backend_view(b, &why) : NULL;
+	struct map_iter it = { 0 };
+	struct map rows;
+	struct mailbox m;
+	struct bytes key;
+	void *row;
+
+	pthread_mutex_lock(&r->lock);
+	rows = r->unstored;
+	r->unstored = (struct map){ 0 };
+	pthread_mutex_unlock(&r->lock);
+	while (v != NULL && map_next(&rows, &it, &key, &row)) {
+		if (store_view_mailbox_by_id(v, ((const struct recent_row *)row)->mailbox, &m, &why) == STORE_OK)
+			store_claim(b, &m, recent_claimed(r, v, &m));
+	}
+	store_view_close(&v);
+	map_fini(&rows);
+}
+
+static void store_or_rest(void *arg)
+{
+	struct backend *b = arg;
+	bool is_quiet;
+
+	pthread_mutex_lock(&b->recent.lock);
+	is_quiet = b->recent.unstored.n == 0;
+	if (is_quiet)
+		timer_free(&b->recent.timer);
+	pthread_mutex_unlock(&b->recent.lock);
+	if (!is_quiet)
+		recent_store(b);
+}
+
+uint32_t recent_claim(struct shard *shard, struct store_view *v, const struct mailbox *m, uint32_t last)
+{
+	struct recent *r = &shard->backend->recent;
 	uint32_t before = recent_stored(v, m);
 	struct recent_row *row;
 	bool is_due = false;
@@ -111,38 +144,34 @@ uint32_t recent_claim(struct client *c, struct store_view *v, const struct mailb
 	row = map_get_u64(&r->claimed, m->id);
 	before = higher_claim(row, m, before);
 	if (last > before) {
-		is_due = is_select || row == NULL || now >= row->stored_ms + STORE_INTERVAL_MS;
 		if (row == NULL) {
 			row = must_alloc(sizeof(*row));
+			row->mailbox = m->id;
 			(void)map_put_u64(&r->claimed, m->id, row);
 		}
-		*row = (struct recent_row){ last, m->uidvalidity, !is_due, is_due ? now : row->stored_ms };
+		row->claimed = last;
+		row->uidvalidity = m->uidvalidity;
+		(void)map_put_u64(&r->unstored, m->id, row);
+		is_due = r->timer == NULL && !shard->is_ending;
+	}
+	if (is_due) {
+		r->shard = shard;
+		r->timer = timer_new(shard->loop, store_or_rest, shard->backend);
+		timer_start(r->timer, STORE_INTERVAL_MS, STORE_INTERVAL_MS);
 	}
 	pthread_mutex_unlock(&r->lock);
 	if (is_due)
-		store_claim(c, m, last);
+		recent_store(shard->backend);
 	return before;
 }
 
-void recent_leave(struct client *c, mailbox_id_t mailbox)
+void recent_stop(struct shard *shard)
 {
-	struct recent *r = &c->backend->recent;
-	struct recent_row *row, was = { 0 };
-	struct store_view *v;
-	struct mailbox m;
-	struct fault why;
+	struct recent *r = &shard->backend->recent;
 
 	pthread_mutex_lock(&r->lock);
-	row = map_get_u64(&r->claimed, mailbox);
-	if (row != NULL) {
-		was = *row;
-		row->is_unstored = false;
-	}
+	if (r->shard == shard)
+		timer_free(&r->timer);
 	pthread_mutex_unlock(&r->lock);
-	if (!was.is_unstored || (v = backend_view(c->backend, &why)) == NULL)
-		return;
-	if (store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK && m.uidvalidity == was.uidvalidity &&
-	    was.claimed > recent_stored(v, &m))
-		store_claim(c, &m, was.claimed);
-	store_view_close(&v);
+	recent_store(shard->backend);
 }

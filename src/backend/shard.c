@@ -34,8 +34,10 @@ static void notice_here(void *arg)
 	struct bytes key;
 	void *client;
 
-	if (m->why == NOTICE_STOPPING)
+	if (m->why == NOTICE_STOPPING) {
+		recent_stop(m->shard);
 		m->shard->is_ending = true;
+	}
 	/* A shutdown notice closes a connection; the client leaves only when on_closed comes from the loop. */
 	while (map_next(&m->shard->clients, &it, &key, &client)) {
 		struct client *c = client;

@@ -1,5 +1,8 @@
 """\\Recent across changes of master and of server: mail that no session has seen stays recent, and other mail does not become so again."""
+import re
 import smtplib
+import time
+from pathlib import Path
 
 import pytest
 
@@ -57,3 +60,20 @@ def test_recent_survives_a_failover_a_move_and_a_restart(m):
     m.members["backendb1"].start()
     wait_for(lambda: reader.cmd("STATUS INBOX (RECENT)")[0] == ["* STATUS INBOX (RECENT 1)"], "the server is back")
     assert recent("SELECT") == ["4"] and recent("SELECT") == []
+
+
+def test_claims_share_commits():
+    m = Murder(users=["fred"], limits={"journal_segment_size": "1M"}).start()
+    try:
+        m.create_user("fred")
+        c, rounds = m.raw().login("fred"), 40
+        first, began = wait_for(m.first.applied, "the index is read"), time.monotonic()
+        for _ in range(rounds):
+            must(c, "APPEND INBOX {3+}\r\nx\r\n")
+            must(c, "SELECT INBOX")
+        # One claim a second is allowed, however slow the machine is. The rest is for entries of the server itself.
+        assert wait_for(m.first.applied, "the index is read") - first <= rounds + (time.monotonic() - began) + 5
+        claim = re.search(r"UIDVALIDITY (\d+)", must(c, "STATUS INBOX (UIDVALIDITY)")[0])[1] + f" {rounds}"
+        wait_for(lambda: any(claim.encode() in path.read_bytes() for path in Path(m.dir).rglob("*.seg")), "the last claim is in the journal")
+    finally:
+        m.stop()

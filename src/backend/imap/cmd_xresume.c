@@ -262,7 +262,7 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 	selected->is_examine = (t->how & 1) != 0;
 	(void)selected_take_rights(selected, rights);
 	if (!selected->is_readonly && (s->features & IMAP_F_REV2) == 0)
-		(void)recent_claim(&s->client, v, &m, selected->last_uid, false);
+		(void)recent_claim(s->client.shard, v, &m, selected->last_uid);
 	return selected;
 }
 

@@ -37,7 +37,6 @@ void session_enter(struct session *s, enum session_state state)
 	assert(edges[s->state] & 1u << state);
 	if (s->state == SESSION_SELECTED) {
 		client_watch(&s->client, 0);
-		recent_leave(&s->client, s->selected->id);
 		selected_free(&s->selected);
 	}
 	s->state = state;
@@ -290,8 +289,6 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	if (why != NULL)
 		log_event(LOG_DEBUG, "imap.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
-	if (s->selected != NULL)
-		recent_leave(&s->client, s->selected->id);
 	notify_free(&s->notify);
 	receiver_free(&s->receiver);
 	client_leave(&s->client);

@@ -139,13 +139,12 @@ size_t selected_recent_count(const struct selected *selected)
 }
 
 /* The messages up to the last UID are known now: which of them are this session's recent ones? */
-static void claim(struct session *s, struct selected *selected, struct store_view *v, const struct mailbox *m,
-                  bool is_select)
+static void claim(struct session *s, struct selected *selected, struct store_view *v, const struct mailbox *m)
 {
 	const uint32_t last = selected->last_uid;
 	bool is_rev2 = (s->features & IMAP_F_REV2) != 0;
 	uint32_t above = selected->is_readonly || is_rev2 ? recent_claimed(&s->client.backend->recent, v, m)
-	                                                  : recent_claim(&s->client, v, m, last, is_select);
+	                                                  : recent_claim(s->client.shard, v, m, last);
 
 	if (above >= last || is_rev2)
 		return;
@@ -169,7 +168,7 @@ enum store_result selected_take_new(struct session *s, struct selected *selected
 	view_messages_end(&it);
 	if (m->uidnext - 1 > selected->last_uid) {
 		selected->last_uid = m->uidnext - 1;
-		claim(s, selected, v, m, false);
+		claim(s, selected, v, m);
 	}
 	return it.result;
 }
@@ -246,7 +245,7 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	selected->last_uid = all->last_uid;
 	*first_unseen_r = first_unseen(selected, v, m, all);
 	column_release(&all);
-	claim(s, selected, v, m, true);
+	claim(s, selected, v, m);
 	*selected_r = selected;
 	return STORE_OK;
 }

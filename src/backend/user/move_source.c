@@ -93,8 +93,10 @@ void leaving_set(struct leaving *l, enum leaving_state state)
 		return;
 	if (l->state == LEAVING_FROZEN)
 		atomic_fetch_sub(&l->moves->frozen, 1);
-	if (state == LEAVING_FROZEN)
+	if (state == LEAVING_FROZEN) {
 		atomic_fetch_add(&l->moves->frozen, 1);
+		recent_store(l->moves->backend);
+	}
 	l->state = state;
 	log_event(LOG_INFO,
 	          state == LEAVING_FROZEN  ? "backend.move.frozen"

@@ -161,12 +161,14 @@ def test_a_user_arrives_with_all_that_he_has(m):
           'STORE 1 ANNOTATION (/comment (value.priv "noted"))', r"STORE 2,5 +FLAGS (\Deleted)", "EXPUNGE")
     m.say("bob", "SELECT user/fred/Work", r"STORE 2 +FLAGS (\Seen)")
     m.say("fred", "SELECT INBOX/Work", r"STORE 1 +FLAGS (\Seen \Answered)")
+    m.say("fred", append("INBOX", "old"), "SELECT INBOX", "UNSELECT", append("INBOX", "new"))
     before, bobs = m.picture("fred"), m.picture("bob", pattern="user/fred/Work")
     checked = m.move("fred", "backendb", "--check")
     assert "could bring back: 2" in checked and 'left out: the script "parts"' in checked
     assert m.servers_of("fred") == {"backenda"}
     assert 'left out: the script "parts"' in m.move("fred", "backendb")
     assert m.picture("bob", True, "user/fred/Work") == bobs
+    assert "RECENT 1" in m.say("fred", "STATUS INBOX (RECENT)", at_cyrus=True)
     told = m.say("fred", "ENABLE QRESYNC", 'LSUB "" *', 'LIST (SPECIAL-USE) "" *', "GETQUOTAROOT INBOX", "GETACL INBOX/Work",
                  "GETMETADATA INBOX/Work (/private/comment /shared/comment)", "EXAMINE INBOX/Work",
                  "FETCH 1 (ANNOTATION (/comment value.priv))", "UID FETCH 1:5 FLAGS (CHANGEDSINCE 6 VANISHED)", at_cyrus=True)
@@ -186,6 +188,11 @@ def test_a_shared_tree_moves_by_xfer(m):
     assert records(m)["newsroom"][1].startswith("backenda")
     m.say("admin", "CREATE user/bob", "XFER user/bob backendb")
     assert m.picture("bob", True, "news*") == before, "the reader has followed"
+
+
+def test_a_shared_tree_with_a_substitute_in_its_name_moves(m):
+    m.say("admin", 'CREATE "x^2"', 'CREATE "x^2/sub"', append('"x^2/sub"', "a"), 'XFER "x^2" backendb!default')
+    assert "MESSAGES 1" in m.say("cyrus", 'STATUS "x&,dE-2/sub" (MESSAGES)', at_cyrus=True)
 
 
 def test_a_user_goes_back_and_forth(m):

@@ -200,8 +200,7 @@ static void send_change(struct cyrus_copy *c, struct csync_writer *records, stru
 static void apply_local_mailbox(struct cyrus_copy *c, struct copied_mailbox *k, const struct mailbox *m,
                                 struct bytes records)
 {
-	const uint32_t claimed = recent_stored(c->view, m);
-
+	k->recent_uid = recent_stored(c->view, m);
 	cyrus_command(c, "SYNCAPPLY LOCAL_MAILBOX",
 	              bytes_of(arena_printf(&c->batch, "%.*s on its partition %.*s", BYTES_FMT(k->name),
 	                                    BYTES_FMT(c->partition))));
@@ -214,7 +213,7 @@ static void apply_local_mailbox(struct cyrus_copy *c, struct copied_mailbox *k, 
 	csync_put_text(&c->w, "ACL", acl_entries(k->acl));
 	csync_put_number(&c->w, "UIDVALIDITY", k->uidvalidity);
 	csync_put_number(&c->w, "LAST_UID", k->last_uid);
-	csync_put_number(&c->w, "RECENTUID", claimed < k->last_uid ? claimed : k->last_uid);
+	csync_put_number(&c->w, "RECENTUID", k->recent_uid < k->last_uid ? k->recent_uid : k->last_uid);
 	csync_put_number(&c->w, "HIGHESTMODSEQ", m->highestmodseq);
 	csync_put_number(&c->w, "LAST_APPENDDATE", CYRUS_UNTOUCHED);
 	/* A FOLDERMODSEQ that grows has the effect of a new ACL: see drop_outdated(). */
@@ -301,8 +300,9 @@ bool cyrus_send_mailboxes(struct cyrus_copy *c)
 			create_at_cyrus(c, k, &m);
 	} else if (k->state == COPIED_RECORDS) {
 		send_some_changes(c, k, &m);
-	} else if (k->state == COPIED_WAITS && (k->modseq != m.highestmodseq || k->last_uid + 1 != m.uidnext ||
-	                                        k->annotations_hash != hash_annotations(c, k))) {
+	} else if (k->state == COPIED_WAITS &&
+	           (k->modseq != m.highestmodseq || k->last_uid + 1 != m.uidnext ||
+	            k->recent_uid != recent_stored(c->view, &m) || k->annotations_hash != hash_annotations(c, k))) {
 		collect_changes(c, k, &m);
 	} else if (cyrus_send_readers(c, k, &m)) {
 		k->state = COPIED_WAITS;

@@ -21,6 +21,7 @@ struct copied_mailbox {
 	uint32_t last_uid, exists;
 	modseq_t modseq; /* all changes up to this one, but for those in CHANGES */
 	uint64_t annotations_hash, quota_hash;
+	uint32_t recent_uid;    /* the claim on recent messages that was sent last */
 	struct buffer messages; /* struct copied_message, by UID */
 	struct map readers;     /* a modseq_t in ARENA, by user */
 

@@ -2,6 +2,7 @@
 #include "cyrus_copy_private.h"
 
 #include "imap_writer.h"
+#include "names_escape.h"
 
 struct remote_mailbox {
 	struct bytes unique_id;
@@ -66,7 +67,10 @@ bool cyrus_ask_names(struct cyrus_copy *c)
 		cyrus_say(c, "SYNCGET USER", c->user, true);
 		return true;
 	}
-	names_to_external(&names, c->root, &pattern);
+	/* Cyrus shows substitutes as they are stored, so the pattern ends before them. */
+	names_to_external(&names,
+	                  bytes_sub(c->root, 0, names_has_substitute(c->root) ? bytes_find(c->root, '&') : c->root.n),
+	                  &pattern);
 	pattern.n = bytes_find(buffer_bytes(&pattern), '@');
 	buffer_add_u8(&pattern, '*');
 	cyrus_command(c, "LIST \"\" ", c->root);

@@ -71,7 +71,11 @@ def test_a_level_is_renamed_with_the_rights_in_all_below_it(session):
     ok(c.cmd("SETACL Top bob lk"))
     no(bob.cmd(rename)[1], "NONEXISTENT")
     ok(c.cmd("SETACL Top/New/a bob lx"))
-    no(bob.cmd(rename)[1], "NOPERM")
+    refusal = no(bob.cmd(rename)[1], "NOPERM")
+    ok(c.cmd("CREATE Top/New"))
+    ok(c.cmd("DELETEACL Top/New bob"))
+    assert no(bob.cmd(rename)[1], "NOPERM") == refusal, "a hidden mailbox looks like a level"
+    ok(c.cmd("DELETE Top/New"))
     ok(c.cmd("SETACL Top/New/b/c bob lx"))
     ok(bob.cmd(rename))
     for box in ("Top/Bobs/a", "Top/Bobs/b/c", "Top/Older", "Top"):
@@ -118,6 +122,11 @@ def test_bare_lfs_become_crlf_outside_of_binary_content(fronted, ann):
     ok(ann.cmd("NOOP"))
     assert [body(ann, "*").endswith(want + "\r\n"), *(body(ann, n) for n in (1, 2, 3))] == [True, want, want, message]
     no(append(ann, "INBOX", "\n" * 600000)[1], "TOOBIG")
+
+
+def test_lmtp_counts_the_crs_that_it_adds(fronted):
+    with smtplib.LMTP("127.0.0.1", fronted.first.lmtp) as lmtp, pytest.raises(smtplib.SMTPDataError, match="552.*maxmessagesize"):
+        lmtp.sendmail("a@example.org", ["ann"], b"\n" * 600000)
 
 
 def test_stored_bare_lfs_are_copied_and_counted(fronted, team):

@@ -307,3 +307,8 @@ def test_pop3_has_the_inbox(world, at):
     p.ok("USER eve" if world.virt else "USER nobody")
     p.err(f"PASS {PASSWORD}")
     p.close()
+
+
+def test_the_users_of_a_domain_are_not_a_level_to_rename(world, at):
+    if world.virt:
+        no(at("admin").cmd("RENAME user@example.com user@example.net")[1], "one at a time")

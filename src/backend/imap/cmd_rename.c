@@ -131,10 +131,12 @@ static enum cmd_step rename_tree(struct session *s, struct command *cmd, const s
 }
 
 /* Whether the user may rename what is below LEVEL, which is no mailbox. LIST must show it to them, and without a parent
- * that speaks for the tree they need the right in every mailbox. False: answered. */
-static bool may_take_level(struct session *s, struct command *cmd, struct store_view *v, struct bytes level)
+ * that speaks for the tree they need the right in every mailbox. A mailbox that IS_HIDDEN from them is refused like a
+ * level in which they lack that right. False: answered. */
+static bool may_take_level(struct session *s, struct command *cmd, struct store_view *v, struct bytes level,
+                           bool is_hidden)
 {
-	bool is_listed = false, has_all_rights = true;
+	bool is_listed = false, has_all_rights = !is_hidden;
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
@@ -143,15 +145,16 @@ static bool may_take_level(struct session *s, struct command *cmd, struct store_
 	size_t count = 0;
 
 	store_view_names(v, bytes_of(arena_printf(&cmd->arena, "%.*s.", BYTES_FMT(level))), &it);
-	while (count++ <= RENAME_MAX && view_names_next(&it, &name, &id)) {
-		const acl_rights_t rights = names_is_below(name, level) &&
-		                                            store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK
-		                                    ? session_rights(s, name, m.acl)
-		                                    : 0;
+	while (count <= RENAME_MAX && view_names_next(&it, &name, &id)) {
+		acl_rights_t rights = 0;
 
+		if (!names_is_below(name, level))
+			continue;
+		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
+			rights = session_rights(s, name, m.acl);
 		is_listed = is_listed || access_allows(IMAP_LIST, ACCESS_FOUND, rights, NULL);
-		has_all_rights = has_all_rights && (!names_is_below(name, level) ||
-		                                    access_allows(IMAP_RENAME, ACCESS_NAMED, rights, NULL));
+		has_all_rights = has_all_rights && access_allows(IMAP_RENAME, ACCESS_NAMED, rights, NULL);
+		count++;
 	}
 	view_names_end(&it);
 	return (is_listed && has_all_rights) || session_allows(cmd, ACCESS_NAMED, is_listed ? ACL_LOOKUP : 0);
@@ -165,12 +168,16 @@ static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 	struct store_view *v = session_view(s, cmd);
 	struct mailbox m;
 	struct fault why;
+	enum store_result result;
 	acl_rights_t rights;
 
 	if (v == NULL)
 		return false;
-	if (store_view_mailbox(v, from, &m, &why) == STORE_NO_MAILBOX)
-		may = is_own || may_take_level(s, cmd, v, from);
+	result = store_view_mailbox(v, from, &m, &why);
+	if (result == STORE_NO_MAILBOX)
+		may = is_own || may_take_level(s, cmd, v, from, false);
+	else if (result == STORE_OK && access_hides(IMAP_RENAME, session_rights(s, from, m.acl)))
+		may = may_take_level(s, cmd, v, from, true);
 	else
 		may = session_mailbox(s, cmd, v, from, ACCESS_NAMED, &m, &rights);
 	store_view_close(&v);
@@ -261,6 +268,8 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another partition, not both at once");
 	if (names_is_below(to, from) && !names_is_inbox(&s->names, from, bytes_of(s->identity.user)))
 		return answer_no(cmd, "CANNOT", "a mailbox cannot go below itself");
+	if (bytes_ends(from, BYTES_LIT("!user"))) /* its mailboxes would move without the users' other data */
+		return answer_no(cmd, "CANNOT", "the users of a domain are renamed one at a time");
 	if (names_is_user_root(to) && !names_check_new_owner(&s->names, to, &why))
 		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
 	return user_command(s, cmd, from, to, rename_mailboxes);

@@ -25,7 +25,7 @@ void lmtp_drop_body(struct lmtp_session *s)
 	buffer_fini(&s->body);
 	(void)inflight_set(&s->client.backend->inflight, &s->share, 0);
 	s->data = (struct lmtp_data){ 0 };
-	s->body_start = 0;
+	s->body_start = s->bare_lfs = 0;
 	s->is_over = s->is_tight = s->is_refused = false;
 }
 
@@ -215,14 +215,27 @@ struct unparsed_delivery {
 	struct bytes sender;
 };
 
+/* The result replaces the original, since the share of max_inflight covers only one of them. */
+static void convert_line_ends(struct submission *sub)
+{
+	struct arena a = { 0 };
+	const struct bytes converted = mime_with_crlf(buffer_bytes(&sub->body), &sub->shard->backend->mime_limits, &a);
+
+	if (converted.p != sub->body.p) {
+		buffer_fini(&sub->body);
+		buffer_add(&sub->body, converted);
+		sub->intent.append.body = buffer_bytes(&sub->body);
+	}
+	arena_fini(&a);
+}
+
 /* loop_fn on any thread. */
 static void parse_delivery(void *arg)
 {
 	struct submission *sub = ((struct unparsed_delivery *)arg)->sub;
 	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
 
-	sub->intent.append.body = mime_with_crlf(sub->intent.append.body, &sub->shard->backend->mime_limits,
-	                                         &sub->arena);
+	convert_line_ends(sub);
 	sub->intent.append.structure = email_structure(sub->shard->backend, sub->intent.append.body, &sub->arena);
 	crash_leave(outer);
 }
@@ -337,19 +350,29 @@ static void keep_header_only(struct lmtp_session *s)
 	s->body = kept;
 }
 
+/* The bare LFs of the body from the offset FROM on. The trace lines come first, so a byte precedes it. */
+static size_t count_new_bare_lfs(const struct lmtp_session *s, size_t from)
+{
+	return mime_count_bare_lf(bytes_from(buffer_bytes(&s->body), from - 1)) - (s->body.p[from - 1] == '\n');
+}
+
 bool lmtp_take_body(struct lmtp_session *s)
 {
 	struct backend *b = s->client.backend;
 	struct bytes in = conn_input(s->client.conn);
 	bool keeps = !s->is_over && !s->is_tight && !s->is_refused;
+	const size_t before = s->body.n, limit = s->body_start + (size_t)b->limits->max_message;
 	size_t used;
 	enum lmtp_data_result result;
 
-	result = lmtp_data_take(&s->data, in, &s->body, keeps ? s->body_start + (size_t)b->limits->max_message : 0,
-	                        &s->is_over, &used);
+	result = lmtp_data_take(&s->data, in, &s->body, keeps ? limit : 0, &s->is_over, &used);
+	if (keeps) {
+		s->bare_lfs += count_new_bare_lfs(s, before);
+		s->is_over = s->is_over || s->body.n + s->bare_lfs > limit;
+	}
 	if (s->is_over && keeps)
 		keep_header_only(s);
-	if (keeps && !inflight_set(&b->inflight, &s->share, s->body.n)) {
+	if (keeps && !inflight_set(&b->inflight, &s->share, s->body.n + (s->is_over ? 0 : s->bare_lfs))) {
 		s->is_tight = true;
 		buffer_fini(&s->body);
 		(void)inflight_set(&b->inflight, &s->share, 0);

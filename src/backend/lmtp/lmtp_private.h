@@ -43,6 +43,7 @@ struct lmtp_session {
 	struct lmtp_data data;
 	struct buffer body; /* trace lines, then what came */
 	size_t body_start;  /* where what came begins */
+	size_t bare_lfs;    /* in BODY; each counts as the two bytes that it will become */
 	struct inflight_share share;
 	bool is_over;    /* over maxmessagesize */
 	bool is_tight;   /* over max_inflight */

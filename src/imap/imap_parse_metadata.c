@@ -65,11 +65,15 @@ static bool check_entry(struct imap_parser *p, struct bytes name, bool is_top)
 static bool add_wildcard(struct imap_parser *p, struct bytes pattern)
 {
 	struct metadata_args *m = p->cmd->metadata;
+	size_t total = pattern.n;
 
 	if (!bytes_starts(pattern, BYTES_LIT("/private")) && !bytes_starts(pattern, BYTES_LIT("/shared")))
 		return bad_entry(p, "begins with /private or /shared");
-	if (pattern.n > LIST_PATTERN_MAX)
-		return fault_set(p->why, FAULT_LIMIT, "an entry with wildcards has more than %d bytes",
+	/* Each byte is matched against every entry of a mailbox without a pause. */
+	for (size_t i = 0; i < m->wildcard_count; i++)
+		total += m->wildcards[i].n;
+	if (total > LIST_PATTERN_MAX)
+		return fault_set(p->why, FAULT_LIMIT, "the entries with wildcards have more than %d bytes in all",
 		                 LIST_PATTERN_MAX);
 	if (m->wildcard_count == METADATA_WILDCARDS_MAX)
 		return fault_set(p->why, FAULT_LIMIT, "more than %d entries with wildcards", METADATA_WILDCARDS_MAX);

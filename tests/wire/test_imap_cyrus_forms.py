@@ -1,8 +1,10 @@
 """Forms that tools for Cyrus and Kolab send: patterns in metadata commands, ANNOTATEMORE, -1 as a quota, long chains of NOT."""
+import contextlib
 import re
 
 import pytest
 
+from mupdate import Mupdate
 from test_imap_metadata import entries
 from test_imap_session import no, ok
 
@@ -40,6 +42,7 @@ def test_wildcards_in_entries(c):
     assert entries(c.cmd('GETMETADATA "K/%" ("/shared/vendor/kolab/*" "/private/%")')) == {"K/Calendar": {"/shared" + TYPE: "event"}}
     assert not entries(c.cmd('GETMETADATA K/Calendar "/shared/%"'))
     no(c.cmd("GETMETADATA INBOX (" + " ".join(f'"/shared/{i}*"' for i in range(33)) + ")")[1], "more than 32")
+    no(c.cmd("GETMETADATA INBOX (" + " ".join(['"/shared/' + "*" * 600 + '"'] * 2) + ")")[1], "bytes in all")
     no(c.cmd('SETMETADATA INBOX ("/shared/*" NIL)')[1], "wildcard")
 
 
@@ -82,6 +85,21 @@ def test_a_pattern_spans_servers(fronted, team):
     assert (servers.count("backenda"), servers.count("backendb")) == (2, 58)
     for box in boxes:
         ok(team.cmd(f"DELETE {box}"))
+
+
+def test_a_folder_that_its_owner_cannot_name_does_not_fail_a_pattern(c, session):
+    admin = session("admin")
+    ok(admin.cmd('CREATE "user/fred/Other Users"'))
+    assert "K/Mail" in values(c, "*")
+    ok(admin.cmd('DELETE "user/fred/Other Users"'))
+
+
+def test_the_name_of_a_mailbox_on_its_way_is_no_pattern(fronted, team):
+    with contextlib.closing(Mupdate(fronted, "admin")) as directory:
+        directory.ok('RESERVE "tea*" "elsewhere!default"')
+        no(team.cmd('SETMETADATA "tea*" (/shared/comment "x")')[1])
+        directory.ok('DELETE "tea*"')
+    assert values(team, "team", "/shared/comment") == {"team": None}
 
 
 def test_minus_one_is_no_limit(session):

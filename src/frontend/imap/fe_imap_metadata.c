@@ -73,6 +73,20 @@ static const char *change_refusal(struct fe_imap *s, acl_rights_t rights, struct
 	return NULL;
 }
 
+/* Administrators and other servers can create a folder such as "Other Users", which LIST shows and no command opens. */
+static bool is_usable_name(const struct fe_imap *s, struct bytes external)
+{
+	struct names names = s->names;
+	struct buffer internal = { 0 };
+	struct fault why;
+	bool is_usable;
+
+	names.source = NULL; /* the mailbox list is being read already */
+	is_usable = names_to_internal(&names, external, &internal, &why);
+	buffer_fini(&internal);
+	return is_usable;
+}
+
 /* locations_each_fn */
 static bool collect_target(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
@@ -80,7 +94,8 @@ static bool collect_target(void *arg, struct bytes name, struct bytes location, 
 	struct metadata_walk *j = walk_of(s);
 	const acl_rights_t rights = fe_imap_rights(s, name, acl);
 
-	if (metadata_pattern_selects(&s->cmd.c, &s->names, name, rights, &j->external)) {
+	if (metadata_pattern_selects(&s->cmd.c, &s->names, name, rights, &j->external) &&
+	    is_usable_name(s, buffer_bytes(&j->external))) {
 		if (metadata_is_change(&s->cmd.c) && (j->failure = change_refusal(s, rights, acl)) != NULL)
 			return false;
 		j->targets = arena_grow(&j->batch, j->targets, j->count, &j->cap, sizeof(*j->targets));
@@ -214,7 +229,8 @@ static void walk_lost(struct fe_imap *s, const char *why)
 	fe_imap_end(s, "NO", "[UNAVAILABLE] a server cannot be reached now; not all mailboxes were handled");
 }
 
-/* Whether the user can see a mailbox whose name is the pattern. */
+/* Whether the user can see a mailbox whose name is the pattern. One that is being created or moved has no ACL, and
+ * counts. */
 static bool is_mailbox_name(struct fe_imap *s)
 {
 	struct buffer internal = { 0 };
@@ -223,8 +239,8 @@ static bool is_mailbox_name(struct fe_imap *s)
 	const bool is_name = names_to_internal(&s->names, s->cmd.c.mailbox, &internal, &why) &&
 	                     locations_find(fe_imap_locations(s), buffer_bytes(&internal), &s->cmd.arena, &place) ==
 	                             LOCATIONS_FOUND &&
-	                     place.is_active &&
-	                     !access_hides(s->cmd.c.verb, fe_imap_rights(s, buffer_bytes(&internal), place.acl));
+	                     (!place.is_active ||
+	                      !access_hides(s->cmd.c.verb, fe_imap_rights(s, buffer_bytes(&internal), place.acl)));
 
 	buffer_fini(&internal);
 	return is_name;

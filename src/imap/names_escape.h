@@ -1,13 +1,15 @@
 /* names_escape.h - printable characters that IMAP allows in a mailbox name and an internal name cannot hold.
  *
  * Internally '%' and '^' stand for other characters and a leading '*' marks a standby copy; Cyrus refuses '"',
- * backslash and
- * '/'. Each is stored as a Unicode noncharacter from U+FDD0 on. Such an internal name is ordinary modified UTF-7, so
- * Cyrus and earlier versions of Roost store and serve it, showing the substitute. Pure. */
+ * backslash and '/'. Each is stored as a Unicode noncharacter from U+FDD0 on. Such an internal name is ordinary
+ * modified UTF-7, so Cyrus and earlier versions of Roost store and serve it, showing the substitute. Pure. */
 #ifndef ROOST_IMAP_NAMES_ESCAPE_H
 #define ROOST_IMAP_NAMES_ESCAPE_H
 
 #include "names.h"
+
+/* From this format level on, every member accepts these characters, and '*', from clients. */
+#define STORE_LEVEL_ANY_NAME 6
 
 /* EXTERNAL (modified UTF-7) with the substitutes in it; WITH_STAR: also for its first '*'. The result is the argument,
  * or is lent by SCRATCH. A name that is not in its shortest form is returned unchanged. */

@@ -14,6 +14,7 @@
 #include "member_join.h"
 #include "member_private.h"
 #include "member_term.h"
+#include "names_escape.h"
 #include "option_words.h"
 #include "store_view.h"
 
@@ -255,6 +256,14 @@ static void send_command(void *arg)
 	if (r->verb == MEMBER_RESERVE && bytes_find(r->name, '%') < r->name.n &&
 	    (level < 2 || store_set_level(&m->o.partitions->set) == 0)) {
 		command_answered(r, MUPDATE_OUTCOME_NO, BYTES_LIT(MUPDATE_NAME_TOO_NEW));
+		return;
+	}
+	/* An older member that became the master would list such a mailbox, but refuse to open it. */
+	if (r->verb == MEMBER_RESERVE && store_set_level(&m->o.partitions->set) < STORE_LEVEL_ANY_NAME &&
+	    (bytes_find(r->name, '*') < r->name.n || names_has_substitute(r->name))) {
+		command_answered(
+			r, MUPDATE_OUTCOME_NO,
+			BYTES_LIT("[INUSE] that name is possible only when all members of the server are upgraded"));
 		return;
 	}
 	/* Before it has this member on record as the master it would refuse, which says nothing of the mailbox. */

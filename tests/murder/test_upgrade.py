@@ -161,6 +161,14 @@ class Upgraded:
         finally:
             c.logout()
 
+    def create_odd_folders(self):
+        """The released version cannot open these."""
+        c = self.m.imap("fred", member=self.frontends[1])
+        try:
+            return [c.create(name)[0] for name in ('"* Urgent"', '"5%"')]
+        finally:
+            c.logout()
+
     def dumps_equal(self):
         def dump(name):
             return subprocess.run([ROOST, "dump", "-C", self.m.members[name].config], capture_output=True, check=True).stdout
@@ -184,6 +192,7 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
             # Only a master knows who holds it back, and only a new one says so.
             held = [s for s in USERS.values() if u.master(s).executable == ROOST]
             wait_for(lambda held=held: u.status().count("at format level 0: ") == len(held), f"the status names who holds back {held}")
+            assert u.create_odd_folders() == ["NO", "NO"]
             for s in USERS.values():
                 u.replace_replica(s)
             u.fail_over()
@@ -194,6 +203,7 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
         u.upgrade(*(d for d in u.m.members.values() if d.executable == old))
         wait_for(lambda: u.levels() == [FORMAT_LEVEL, FORMAT_LEVEL], "the format level is raised")
         wait_for(lambda: "format level" not in u.status(), "nobody holds it back")
+        assert u.create_odd_folders() == ["OK", "OK"]
         u.use()
         after = u.emailids()
         assert after[:len(before)] == before and {i[:1] for i in after[len(before):]} == {b"S"}

@@ -96,6 +96,8 @@ static bool ask_server(struct search *s, const struct config *config, struct fau
 		name = bytes_from(name, bytes_find(name, '!') + 1);
 	buffer_addf(&external, "DELETED%c", s->names.sep);
 	names_to_external(&s->names, name, &external);
+	/* After "DELETED" a leading '*' is shown as its substitute, which also changes the encoding of what follows. */
+	external.n = bytes_find(buffer_bytes(&external), '*');
 	buffer_add_u8(&external, '*');
 	buffer_add_str(&command, "LIST \"\" ");
 	imap_write_string(&command, buffer_bytes(&external), true);

@@ -108,6 +108,18 @@ def test_shared_tree(murder, cyrus):
     check_equal(compare(murder, cyrus, "news", "--shared"), "news", 2, 2)
 
 
+def test_folder_whose_name_is_a_pattern(murder, cyrus):
+    furnish(cyrus, "eve")
+    c = cyrus.imap("eve")
+    if c.create('"INBOX/*"')[0] != "OK":
+        pytest.skip("this Cyrus allows no '*' in a name")
+    ok(c.create("INBOX/other"))
+    ok(c.xatom("SETMETADATA", 'INBOX/other (/shared/comment "other")'))
+    sync_client(cyrus, "-u", "eve")
+    murder.verb("user", "adopt", "eve")
+    check_equal(compare(murder, cyrus, "eve"), "user.eve", 6)
+
+
 def test_damaged_message_is_named(murder, cyrus):
     ok(cyrus.imap().create("user/dave"))
     ok(cyrus.imap("dave").append("INBOX", None, None, message("damaged")))

@@ -116,6 +116,13 @@ def test_name_that_is_taken_gets_an_end(world):
     assert count_of(fred, "Old/Plans") == "1"
 
 
+def test_shared_folder_that_begins_with_a_star_comes_back(world):
+    must(world.admin, 'CREATE "*&AOQ-"')
+    must(world.admin, 'DELETE "*&AOQ-"')
+    assert world.undelete("&,dUA5A-") == "&,dUA5A- is back, with 0 messages\n"
+    must(world.admin, 'SETACL "*&AOQ-" anyone ""')
+
+
 def test_deleted_user_comes_back(world):
     w = world
     bob = w.at("bob")

@@ -5,6 +5,7 @@
 
 #include "arena_grow.h"
 #include "imap_date.h"
+#include "metadata_pattern.h"
 
 #define INVENTORY_WINDOW 1000 /* messages in one FETCH; no MESSAGELIMIT is lower */
 #define CYRUS_ENTRIES "/vendor/cmu/cyrus-imapd/"
@@ -274,6 +275,9 @@ static void note_inventory_setting(void *arg, uint64_t number, const struct csyn
 	} else if (import_is(word, "ACL")) {
 		for (; v != NULL; v = import_behind(v, 2))
 			add_inventory_rights(&r->fields, v->text, csync_text(v->next));
+	} else if (metadata_has_wildcard(r->folder->external) &&
+	           !bytes_equal(csync_text(word->next), r->folder->external)) {
+		/* The name was taken for a pattern, and this response is about another folder. */
 	} else if (import_is(word, "METADATA")) {
 		for (v = import_first(v); v != NULL; v = import_behind(v, 2))
 			add_inventory_annotation(&r->fields, "", v->text, v->next);

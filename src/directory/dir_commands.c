@@ -252,7 +252,9 @@ static bool cmd_below(struct dir_session *s, const struct mupdate_line *line)
 		record_cursor_open(t, buffer_bytes(&prefix), false, &c);
 		for (; out.n == 0 && record_cursor_get(&c, &name, &record) && bytes_starts(name, buffer_bytes(&prefix));
 		     record_cursor_next(&c)) {
+			/* "example.com!news" is not below "example". */
 			if (record.state == RECORD_ACTIVE &&
+			    bytes_find(bytes_from(name, prefix.n), '!') == name.n - prefix.n &&
 			    !location_same_server(location_of(record.location).server, line->args[1]))
 				dir_write_record(&out, line->tag, name, &record);
 		}

@@ -1,10 +1,12 @@
 """Folders as users really have them: any printable character in a name, levels that are no mailbox, mail with bare LFs."""
+import contextlib
 import poplib
 import re
 import smtplib
 
 import pytest
 
+from mupdate import Mupdate
 from roost import PASSWORD
 from test_imap_metadata import entries
 from test_imap_session import no, ok
@@ -89,6 +91,14 @@ def test_a_level_on_two_servers_is_refused_as_a_whole(team):
     ok(team.cmd("DELETE team/level/b"))
     ok(team.cmd("RENAME team/level team/other"))
     ok(team.cmd("DELETE team/other/a"))
+
+
+def test_a_domain_is_not_below_a_level_that_it_begins_with(fronted, team):
+    with contextlib.closing(Mupdate(fronted, "admin")) as directory:
+        directory.ok('ACTIVATE "example.com!user.x" "elsewhere!default" ""')
+        for line in ("CREATE example/a backenda", "RENAME example sample", "DELETE sample/a"):
+            ok(team.cmd(line))
+        directory.ok('DELETE "example.com!user.x"')
 
 
 MIXED = "Content-Type: multipart/mixed; boundary=b\n\n--b\n\ntext\r\nmore\n--b\nContent-Transfer-Encoding: binary\n\n@\n--b--\n"

@@ -382,6 +382,7 @@ enum fe_step fe_to_message_target(struct fe_imap *s)
 
 struct elsewhere {
 	struct fe_imap *s;
+	struct bytes parent;
 	const char *server;
 	struct buffer why; /* empty: nothing is on another one */
 };
@@ -392,7 +393,7 @@ static bool look_elsewhere(void *arg, struct bytes name, struct bytes location, 
 	struct bytes server = fe_server_of(location);
 	struct buffer external = { 0 };
 
-	if (bytes_equal_nocase_str(server, e->server))
+	if (bytes_equal_nocase_str(server, e->server) || !names_is_below(name, e->parent))
 		return true;
 	if (access_allows(IMAP_LIST, ACCESS_FOUND, fe_imap_rights(e->s, name, acl), NULL))
 		names_to_external(&e->s->names, name, &external);
@@ -420,7 +421,7 @@ static bool is_of_user(struct fe_imap *s, const struct found *f)
  * user deleted with all that he has. NULL: it is. */
 static const char *is_split(struct fe_imap *s, const struct found *f)
 {
-	struct elsewhere e = { .s = s, .server = f->place.server };
+	struct elsewhere e = { .s = s, .parent = f->internal, .server = f->place.server };
 	const char *below, *text = NULL;
 
 	if (is_of_user(s, f))

@@ -7,6 +7,7 @@ import pytest
 from cyrus_murder import available, message, ok
 from managesieve import install
 from receiving import Receiving, cyrus_sender, sync_client
+from roost import wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
 USERS = ["ann", "bob", "cleo", "dave", "eve"]
@@ -77,7 +78,8 @@ def test_sync_client_and_adopt(murder, cyrus):
     ok(c.expunge())
     ok(c.append("INBOX", None, None, message("late")))
     c.logout()
-    sync_client(cyrus, "-u", "bob")
+    # Cyrus 2.5 may give a renamed folder a new UIDVALIDITY, which takes another run.
+    wait_for(lambda: cyrus.run("sync_client", "-o", "-u", "bob").returncode == 0, "the changes are sent")
     murder.verb("user", "adopt", "bob")
     check_equal(compare(murder, cyrus, "bob"), "user.bob")
     c = murder.imap("bob", mailbox="INBOX")

@@ -1,6 +1,7 @@
 """`roost user compare` reports each kind of difference. The source is the same server at an earlier time."""
 import contextlib
 import pathlib
+import re
 
 import pytest
 
@@ -12,7 +13,7 @@ from roost import PASSWORD
 
 @pytest.fixture(scope="module")
 def murder():
-    m = Receiving(["ann", "bob", "cleo", "dave", "eve"]).start().wait_receiving()
+    m = Receiving(["ann", "bob", "cleo", "dave", "eve", "fay", "gus"]).start().wait_receiving()
     pathlib.Path(m.dir, "secret").write_text(PASSWORD + "\n")
     yield m
     m.stop()
@@ -82,6 +83,20 @@ def test_new_mail_can_be_ignored(murder):
     run(murder, "bob", append("INBOX"), append("INBOX/Work"))
     assert len(differences(murder, "bob", file)) == 4
     assert differences(murder, "bob", file, "--ignore-new") == []
+
+
+def test_a_modseq_that_went_back(murder):
+    file = pathlib.Path(saved(murder, "fay"))
+    file.write_text(re.sub(r"(?m)^(user\.fay\.Gone.*MODSEQ=)", r"\g<1>99", file.read_text()))
+    assert [line.split(': "')[0] for line in differences(murder, "fay", file)] == ["user.fay.Gone: HIGHESTMODSEQ", "user.fay.Gone: UID 1: MODSEQ"]
+
+
+def test_the_summary_names_calendars_as_not_compared(murder):
+    file = saved(murder, "gus")
+    with contextlib.closing(Sender(murder.first)) as s:
+        s.push("user.gus.#calendars.Default", mail("a"), MBOXTYPE="c")
+        s.ok("APPLY XADOPT user.gus.#calendars.Default")
+    assert "0 differences; calendars and the like (1) were not compared" in murder.verb("user", "compare", "gus", file)
 
 
 def test_mailboxes_that_clients_cannot_reach(murder):

@@ -140,7 +140,7 @@ static bool find_inventory_field(const struct inventory_item *item, struct bytes
 /* Roost has these even if the source has not. It derives a special use from a folder's name. */
 static bool is_added_by_roost(struct bytes name)
 {
-	return bytes_has_word(BYTES_LIT("EMAILID MAILBOXID " INVENTORY_SPECIAL_USE), name);
+	return bytes_has_word(BYTES_LIT("EMAILID MAILBOXID HIGHESTMODSEQ MODSEQ " INVENTORY_SPECIAL_USE), name);
 }
 
 static bool is_number_from(struct bytes number, struct bytes least)
@@ -148,6 +148,13 @@ static bool is_number_from(struct bytes number, struct bytes least)
 	uint64_t n, limit;
 
 	return bytes_to_u64(number, UINT64_MAX, &n) && bytes_to_u64(least, UINT64_MAX, &limit) && n >= limit;
+}
+
+/* Clients miss changes if a modseq goes back, but not if it advances. */
+static bool may_be_higher(struct bytes name, bool ignores_new)
+{
+	return bytes_has_word(BYTES_LIT("HIGHESTMODSEQ MODSEQ"), name) ||
+	       (ignores_new && bytes_equal_str(name, "UIDNEXT"));
 }
 
 /* FOLDERS has the source's items by their keys. */
@@ -174,7 +181,7 @@ static size_t compare_inventory_fields(const struct inventory_item *source, cons
 			(void)printf("%s: %.*s: \"%.*s\" at the source, none here\n", source->key, BYTES_FMT(name),
 			             BYTES_FMT(value));
 		else if (!bytes_equal(value, other) &&
-		         !(ignores_new && bytes_equal_str(name, "UIDNEXT") && is_number_from(other, value)))
+		         !(may_be_higher(name, ignores_new) && is_number_from(other, value)))
 			(void)printf("%s: %.*s: \"%.*s\" at the source, \"%.*s\" here\n", source->key, BYTES_FMT(name),
 			             BYTES_FMT(value), BYTES_FMT(other));
 		else

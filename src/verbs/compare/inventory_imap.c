@@ -202,6 +202,7 @@ static void note_inventory_message(void *arg, uint64_t number, const struct csyn
 	inventory_field(&fields, "size", BYTES_NONE, size->text);
 	add_inventory_flags(&fields, flags, r->names.is_admin);
 	add_inventory_date(&fields, csync_text(import_item(items, "INTERNALDATE")));
+	add_inventory_id(&fields, items, "MODSEQ");
 	add_inventory_id(&fields, items, "EMAILID");
 	add_inventory_id(&fields, items, "THREADID");
 	for (const struct csync_value *v = import_first(import_item(items, "ANNOTATION")); v != NULL;
@@ -214,10 +215,11 @@ static void note_inventory_message(void *arg, uint64_t number, const struct csyn
 static bool read_inventory_messages(struct inventory_reader *r, struct fault *why)
 {
 	for (uint64_t done = 0; done < r->exists; done += INVENTORY_WINDOW) {
-		import_link_begin(r->link, "FETCH %llu:%llu (UID FLAGS INTERNALDATE RFC822.SIZE%s%s)",
+		import_link_begin(r->link, "FETCH %llu:%llu (UID FLAGS INTERNALDATE RFC822.SIZE%s%s%s)",
 		                  (unsigned long long)done + 1,
 		                  (unsigned long long)(r->exists - done > INVENTORY_WINDOW ? done + INVENTORY_WINDOW
 		                                                                           : r->exists),
+		                  inventory_offers(r, "CONDSTORE") ? " MODSEQ" : "",
 		                  inventory_offers(r, "OBJECTID") ? " EMAILID THREADID" : "",
 		                  inventory_offers(r, "ANNOTATE-EXPERIMENT-1")
 		                          ? " ANNOTATION (/* (value.priv value.shared))"
@@ -266,7 +268,8 @@ static void note_inventory_setting(void *arg, uint64_t number, const struct csyn
 
 	if (import_is(word, "EXISTS")) {
 		r->exists = number;
-	} else if (import_is(word, "OK") && (import_is(code, "UIDVALIDITY") || import_is(code, "UIDNEXT"))) {
+	} else if (import_is(word, "OK") &&
+	           (import_is(code, "UIDVALIDITY") || import_is(code, "UIDNEXT") || import_is(code, "HIGHESTMODSEQ"))) {
 		inventory_field(&r->fields, "", code->text, csync_text(code->next));
 	} else if (import_is(word, "OK")) {
 		add_inventory_id(&r->fields, word->next, "MAILBOXID");

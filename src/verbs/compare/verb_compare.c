@@ -270,6 +270,17 @@ static bool read_this_side(struct compare_run *c, struct visibility *v)
 	return ok && (c->skips_scripts || !has_root || read_scripts_here(c, &v->home->at, r.names));
 }
 
+static void print_compare_summary(const struct compare_run *c, const struct visibility *v, size_t count)
+{
+	(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s", BYTES_FMT(c->root), v->home->server,
+	             c->folders, c->messages, count, count == 1 ? "" : "s");
+	if (c->skips_scripts && names_is_user_root(c->root))
+		(void)printf("; scripts were not compared");
+	if (v->others > 0)
+		(void)printf("; calendars and the like (%zu) were not compared", v->others);
+	(void)printf("\n");
+}
+
 /* Returns the exit status. */
 static int compare_sides(struct compare_run *c)
 {
@@ -282,12 +293,8 @@ static int compare_sides(struct compare_run *c)
 	                read_this_side(c, &v);
 	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new) : 0;
 
-	if (ok && v.others > 0)
-		(void)printf("%zu mailboxes are not mail: they are here, but IMAP cannot compare them\n", v.others);
 	if (ok)
-		(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s%s\n", BYTES_FMT(c->root),
-		             v.home->server, c->folders, c->messages, count, count == 1 ? "" : "s",
-		             c->skips_scripts && names_is_user_root(c->root) ? "; scripts were not compared" : "");
+		print_compare_summary(c, &v, count);
 	visibility_fini(&v);
 	cluster_fini(&cluster);
 	return ok ? count > 0 : verb_failed("user", &c->why);

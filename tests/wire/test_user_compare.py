@@ -103,6 +103,7 @@ def test_mailboxes_that_clients_cannot_reach(murder):
     file = saved(murder, "cleo")
     with contextlib.closing(Mupdate(murder, "admin")) as c:
         c.ok('ACTIVATE "user.cleo.Sent" "backendb!default" ""')
+        c.ok('ACTIVATE "user.cleo.#sieve" "backendb!default" ""')
         c.ok('DEACTIVATE "user.cleo.Work" "roost!default"')
         c.ok('DELETE "user.cleo.Gone"')
     with contextlib.closing(Sender(murder.first)) as s:

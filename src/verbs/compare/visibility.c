@@ -38,6 +38,9 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 			v->others++;
 		return;
 	}
+	/* Cyrus creates this at a ManageSieve login, even at that of the comparison. Roost has no such mailbox. */
+	if (master == NULL && names_is_user_root(v->root) && bytes_equal_str(bytes_from(name, v->root.n), ".#sieve"))
+		return;
 	(void)printf("%.*s: the directory has it %s %.*s\n", BYTES_FMT(name), is_active ? "at" : "reserved for",
 	             BYTES_FMT(server));
 	v->problems++;

@@ -30,7 +30,7 @@ void recent_fini(struct recent *r);
 uint32_t recent_claimed(struct recent *r, struct store_view *v, const struct mailbox *m);
 /* The same as far as it is stored. */
 uint32_t recent_stored(struct store_view *v, const struct mailbox *m);
-/* A session of SHARD claims the messages of M up to the UID LAST. Returns what recent_claimed() was before. On SHARD's
+/* A session on SHARD claims the messages of M up to the UID LAST. Returns what recent_claimed() was before. On SHARD's
  * loop. */
 uint32_t recent_claim(struct shard *shard, struct store_view *v, const struct mailbox *m, uint32_t last);
 /* Submit all claims that are only in memory, so that they share a commit. On any loop. */

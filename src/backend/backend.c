@@ -315,7 +315,7 @@ static bool begin(void *arg, struct fault *why)
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_init(&b->shards[i], b, b->loops.at[i]);
 	b->move_gate = move_gate_new(b);
-	b->lists = lists_new();
+	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
 	b->server_addresses = server_addresses_new();
 	b->user_jobs = user_jobs_new(b);
@@ -502,7 +502,11 @@ void backend_examine(const struct config *config, struct fault_list *to)
 
 void backend_examine_host(const struct config *config, struct fault_list *to)
 {
+	struct fault why;
+
 	role_examine_host(&backend_class, config, to);
+	if (!lists_check_searches(config, &why))
+		fault_list_add(to, &why);
 }
 
 bool backend_run(const struct config *config, struct fault *why)

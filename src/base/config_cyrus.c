@@ -116,6 +116,18 @@ static bool judge_by_groups(struct arena *a, struct config_line *l)
 	return false;
 }
 
+/* Released versions ignore these keys if they change nothing, so such lines must still be accepted. */
+static bool is_unused_ldap_key(const struct config_line *l)
+{
+	const struct bytes name = bytes_of(l->name), value = bytes_of(l->value);
+	bool is_on;
+
+	if (bytes_equal_nocase_str(name, "ldap_user_attribute") && config_parse_switch(value, &is_on))
+		return !is_on;
+	return value.n == 0 &&
+	       words_have(BYTES_LIT("ldap_scope ldap_member_scope ldap_referrals ldap_user_attribute"), name);
+}
+
 bool config_cyrus_translate(struct arena *a, struct config_line *l)
 {
 	const struct config_key *key = config_key_of(bytes_of(l->name));
@@ -126,6 +138,10 @@ bool config_cyrus_translate(struct arena *a, struct config_line *l)
 		config_line_clean(a, l, key != NULL ? key : config_key_of(bytes_of(s->ours)));
 	if (l->verdict == CONFIG_REFUSED)
 		return true;
+	if (is_unused_ldap_key(l)) {
+		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
+		return true;
+	}
 	if (key != NULL)
 		config_line_convert_unit(a, l, key);
 	if (key != NULL && config_check_value(key, bytes_of(l->value), &why))

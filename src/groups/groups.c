@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "groups_cache.h"
+#include "log.h"
 #include "user_name.h"
 
 struct groups {
@@ -145,6 +146,8 @@ bool groups_check_source(const struct config *c, struct fault *why)
 
 static bool open_caches(struct groups *g, const struct groups_source *source, struct fault *why)
 {
+	if (!groups_check_source(g->config, why))
+		log_event(LOG_WARNING, "groups.config.wrong", LOG_FAULT(why));
 	g->cache = groups_cache_open(g->config, source, why);
 	if (g->cache == NULL || source->names == NULL || config_string(g->config, "ldap_user_attribute") == NULL)
 		return g->cache != NULL;

@@ -19,7 +19,8 @@ struct groups;
 
 /* Whether groups can be had by CONFIG. */
 bool groups_check(const struct config *config, struct fault *why);
-/* Whether the keys of the source are well formed and its files are readable. Makes no connection. */
+/* Whether the keys of the source are well formed and its files are readable. Makes no connection. A daemon starts
+ * nevertheless, with a warning: most mail does not depend on them. */
 bool groups_check_source(const struct config *config, struct fault *why);
 /* NULL with WHY: the file cannot be read, no thread can be started. *NONE_R: NULL since the configuration has none. */
 struct groups *groups_open(const struct config *config, bool *none_r, struct fault *why);

@@ -323,13 +323,16 @@ static bool check_ldap_keys(const struct config *c, struct fault *why)
 		{ "ldap_user_attribute", check_attribute, false },
 	};
 	struct arena a = { 0 };
+	const bool by_filter = strcmp(config_string(c, "ldap_member_method"), "filter") == 0;
 	struct fault cause;
 	bool ok = ldap_client_check(c, why);
 
 	for (size_t i = 0; ok && i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const char *value = config_string(c, rows[i].key);
 
-		if (value != NULL && !rows[i].check(&a, value, rows[i].has_dn, &cause))
+		/* The keys that may contain %D are used by one method only. */
+		if (value != NULL && (by_filter || !rows[i].has_dn) &&
+		    !rows[i].check(&a, value, rows[i].has_dn, &cause))
 			ok = config_fault(c, rows[i].key, why, "%s", cause.what);
 	}
 	arena_fini(&a);

@@ -403,7 +403,7 @@ void ldap_found_fini(struct ldap_found *found)
 	*found = (struct ldap_found){ 0 };
 }
 
-static bool check_urls(const struct config *c, const char *key, struct fault *why)
+static bool check_urls(const struct config *c, const char *key, bool *uses_tls, struct fault *why)
 {
 	struct arena a = { 0 };
 	const char *text;
@@ -415,6 +415,7 @@ static bool check_urls(const struct config *c, const char *key, struct fault *wh
 		if (ldap_url_parse(text, &url) != LDAP_URL_SUCCESS)
 			ok = config_fault(c, key, why, "entry %zu is not a URL such as ldaps://ldap.example.org/",
 			                  i + 1);
+		*uses_tls = *uses_tls || ldap_is_ldaps_url(text);
 		ldap_free_urldesc(url);
 	}
 	arena_fini(&a);
@@ -423,5 +424,8 @@ static bool check_urls(const struct config *c, const char *key, struct fault *wh
 
 bool ldap_client_check(const struct config *c, struct fault *why)
 {
-	return check_urls(c, "ldap_uri", why) && check_urls(c, "ldap_referral_uri", why) && ldap_link_check(c, why);
+	bool uses_tls = config_switch(c, "ldap_start_tls");
+
+	return check_urls(c, "ldap_uri", &uses_tls, why) && check_urls(c, "ldap_referral_uri", &uses_tls, why) &&
+	       (!uses_tls || ldap_link_check(c, why));
 }

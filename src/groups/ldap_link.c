@@ -107,23 +107,46 @@ static int end_operation(const struct ldap_link *l, int rc)
 	return rc < 0 && clock_mono_ms() >= l->deadline_ms ? LDAP_TIMEOUT : rc;
 }
 
-static const char *configured_tls(const struct config *c, size_t i)
+static const char *tls_path(const struct config *c, const char *key)
 {
-	return tls_settings[i].key == NULL ? NULL : config_string(c, tls_settings[i].key);
+	const char *path = config_string(c, key);
+
+	return path == NULL || path[0] == '\0' ? NULL : path;
 }
 
-/* A new TLS context inherits no files from libldap's configuration, so they are copied. Configured CAs replace
- * libldap's. */
+static const char *configured_tls(const struct config *c, size_t i)
+{
+	return tls_settings[i].key == NULL ? NULL : tls_path(c, tls_settings[i].key);
+}
+
+static bool can_read_tls(const struct config *c, const char *key)
+{
+	return tls_path(c, key) != NULL && faccessat(AT_FDCWD, tls_path(c, key), R_OK, AT_EACCESS) == 0;
+}
+
+/* Files that only Cyrus's account can read are left out: the server may not need them. */
+static const char *usable_tls(const struct config *c, size_t i)
+{
+	const int option = tls_settings[i].option;
+
+	if ((option == LDAP_OPT_X_TLS_CERTFILE || option == LDAP_OPT_X_TLS_KEYFILE) &&
+	    !(can_read_tls(c, "ldap_client_cert") && can_read_tls(c, "ldap_client_key")))
+		return NULL;
+	return option == LDAP_OPT_X_TLS_CACERTDIR && !can_read_tls(c, "ldap_ca_dir") ? NULL : configured_tls(c, i);
+}
+
+/* A new TLS context inherits no files from libldap's configuration, so they are copied. `ldap_ca_file` replaces
+ * libldap's CAs. */
 static bool make_tls_context(LDAP *ld, const struct config *c)
 {
-	const bool has_ca = config_string(c, "ldap_ca_file") != NULL || config_string(c, "ldap_ca_dir") != NULL;
+	const bool has_ca = tls_path(c, "ldap_ca_file") != NULL;
 	const int is_server = 0;
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < TLS_SETTINGS; i++) {
 		const int option = tls_settings[i].option;
 		const bool is_ca = option == LDAP_OPT_X_TLS_CACERTFILE || option == LDAP_OPT_X_TLS_CACERTDIR;
-		const char *value = configured_tls(c, i);
+		const char *value = usable_tls(c, i);
 		char *inherited = NULL;
 
 		if (value == NULL && !(is_ca && has_ca) &&
@@ -139,7 +162,7 @@ static bool make_tls_context(LDAP *ld, const struct config *c)
 static void add_tls_version(const struct config *c, struct buffer *to)
 {
 	for (size_t i = 0; i < TLS_SETTINGS; i++) {
-		const char *path = configured_tls(c, i);
+		const char *path = usable_tls(c, i);
 		struct stat st = { 0 };
 
 		if (path == NULL)
@@ -265,12 +288,12 @@ int ldap_link_search(struct ldap_link *l, const char *base, int scope, const cha
 
 bool ldap_link_check(const struct config *c, struct fault *why)
 {
-	const bool has_cert = config_string(c, "ldap_client_cert") != NULL;
+	const bool has_cert = tls_path(c, "ldap_client_cert") != NULL;
 	struct fault cause;
 	LDAP *ld = NULL;
 	bool ok;
 
-	if (has_cert != (config_string(c, "ldap_client_key") != NULL))
+	if (has_cert != (tls_path(c, "ldap_client_key") != NULL))
 		return config_fault(c, has_cert ? "ldap_client_cert" : "ldap_client_key", why, "needs %s",
 		                    has_cert ? "ldap_client_key" : "ldap_client_cert");
 	for (size_t i = 0; i < TLS_SETTINGS; i++) {

@@ -278,11 +278,6 @@ bool login_service_check(const struct config *c, struct fault *why)
 	return ok;
 }
 
-bool login_service_check_groups(const struct config *c, struct fault *why)
-{
-	return groups_check_source(c, why);
-}
-
 static void take_config(struct login_service *s)
 {
 	const struct config *c = s->config;

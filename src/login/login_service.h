@@ -16,8 +16,6 @@ struct names_source;
 
 /* Whether logins can go by CONFIG. */
 bool login_service_check(const struct config *config, struct fault *why);
-/* The same for what only daemons that serve people use: the keys and files of the source of groups. */
-bool login_service_check_groups(const struct config *config, struct fault *why);
 /* FOR_PEOPLE: tokens and saslauthd are of use here; else daemons log in, whom the users_file knows. CONFIG and USERS
  * are lent. NULL with WHY: a key's value is wrong, a file cannot be read. */
 struct login_service *login_service_open(const struct config *config, struct users *users, bool for_people,

@@ -90,8 +90,7 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 {
 	static config_check_fn *const of_all[] = { check_certificate, check_advertised, login_service_check,
 		                                   events_check_config, NULL };
-	static config_check_fn *const for_people[] = { oauth_check_config, login_service_check_groups, balancers_check,
-		                                       NULL };
+	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },

@@ -50,7 +50,7 @@ static bool can_read_groups(const struct config *c, struct fault *why)
 	bool has_none, ok;
 
 	if (!config_is_set(c, "groups_file"))
-		return true;
+		return groups_check_source(c, why);
 	groups = groups_open(c, &has_none, why);
 	ok = groups != NULL;
 	groups_close(&groups);

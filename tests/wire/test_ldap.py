@@ -258,7 +258,18 @@ def test_what_active_directory_and_broken_servers_send(site, peer):
     ({"sieve_list-a": "tag:a ldap:dc=example?mail?(uid=%x)"}, "sieve_list-a: unknown placeholder %x"),
 ])
 def test_mistakes_are_found_without_a_connection(site, keys, message):
-    d = Daemon(site.dir, "backend", "wrong", {**site.usual, **{k: v.format(dir=site.dir) for k, v in keys.items()}})
+    d = Daemon(site.dir, "backend", "wrong", {**site.usual, "ldap_start_tls": "yes", **{k: v.format(dir=site.dir) for k, v in keys.items()}})
     d.write()
     r = subprocess.run([ROOST, "config", "check", d.config, "--role", "backend"], capture_output=True, text=True)
     assert r.returncode != 0 and message in r.stdout + r.stderr
+
+
+def test_keys_that_used_to_be_ignored_stop_nothing(site):
+    site.configure(ldap_member_method="attribute", ldap_member_filter="(%x", ldap_tls_key="/nonexistent", ldap_scope="", ldap_referrals="",
+                   ldap_user_attribute="", ldap_ca_file="")
+    site.await_rights("bob", "denied")
+    assert "groups.config.wrong" not in site.log()
+    site.configure(ldap_uri=site.slapd.tls_url, ldap_ca_file=site.ca, ldap_ca_dir="/nonexistent", ldap_client_cert=site.cert, ldap_client_key=site.key,
+                   ldap_filter="(|(uid=%u)(cn=%s))", **{"sieve_list-a": "tag:a ldap:dc=example?mail?(uid=%x)"})
+    site.await_rights("bob", "granted", "denied")
+    wait_for(lambda: site.log().count("groups.config.wrong") == 2, "both mistakes are logged")

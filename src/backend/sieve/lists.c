@@ -71,7 +71,7 @@ static bool read_list_search(struct bytes source, struct arena *a, struct groups
 	return true;
 }
 
-bool lists_check(const struct config *c, struct fault *why)
+static bool check_lists(const struct config *c, bool checks_searches, struct fault *why)
 {
 	struct groups_search search;
 	struct arena a = { 0 };
@@ -83,13 +83,23 @@ bool lists_check(const struct config *c, struct fault *why)
 		const char *key = arena_printf(&a, "sieve_list-%s", label);
 
 		if (read_list_search(source, &a, &search))
-			ok = groups_search_check(c, key, &search, why);
+			ok = !checks_searches || groups_search_check(c, key, &search, why);
 		else if (!bytes_starts(source, BYTES_LIT("/")))
 			ok = config_fault(c, key, why,
 			                  "expected a list's name, then /PATH or ldap:BASE?ATTRIBUTE?(FILTER)");
 	}
 	arena_fini(&a);
 	return ok;
+}
+
+bool lists_check(const struct config *c, struct fault *why)
+{
+	return check_lists(c, false, why);
+}
+
+bool lists_check_searches(const struct config *c, struct fault *why)
+{
+	return check_lists(c, true, why);
 }
 
 static void add_list_member(struct buffer *to, struct bytes member)
@@ -300,10 +310,13 @@ bool lists_members(struct backend *b, struct bytes user, struct bytes name, stru
 	return bytes_equal_nocase_str(short_list_name(name), ":addrbook:default"); /* everybody has that one */
 }
 
-struct lists *lists_new(void)
+struct lists *lists_new(const struct config *c)
 {
 	struct lists *l = must_calloc(1, sizeof(*l));
+	struct fault why;
 
+	if (!lists_check_searches(c, &why))
+		log_event(LOG_WARNING, "groups.config.wrong", LOG_FAULT(&why));
 	(void)pthread_mutex_init(&l->lock, NULL);
 	list_init(&l->by_age);
 	return l;

@@ -6,8 +6,10 @@
 
 /* Whether the keys sieve_list-* are well formed. */
 bool lists_check(const struct config *c, struct fault *why);
+/* The same, and whether their searches in LDAP are. A mistake in those does not stop the start. */
+bool lists_check_searches(const struct config *c, struct fault *why);
 /* The backend's cache. lists_free() sets *L to NULL; NULL is allowed. */
-struct lists *lists_new(void);
+struct lists *lists_new(const struct config *c);
 void lists_free(struct lists **l);
 
 /* As `list` of struct sieve_host, for USER; *MEMBERS_R lives as long as A. It may block for a bounded time: a pool

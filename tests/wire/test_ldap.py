@@ -209,6 +209,17 @@ def test_servers_that_hang_are_passed_over(site, peer):
         site.await_rights("bob", "granted", "denied")
 
 
+def test_a_list_that_hangs_does_not_pause_the_others(site, peer):
+    peer.answer = lambda base, search, attribute: [] if base == "ou=slow" else [found("cn=x", "mail", ["a@example.org"]), done()]
+    with open(site.dir + "/two", "w") as f:
+        f.write('require "extlists"; if anyof (address :list "From" ":addrbook:default", address :list "From" "tag:slow") { discard; }')
+    site.configure(ldap_uri=peer.url, ldap_timeout=1, sieve_default=site.dir + "/two", sieve_list_cache_s=0, **{
+        "sieve_list-own": ":addrbook:default ldap:ou=quick?mail?(mail=*)", "sieve_list-slow": "tag:slow ldap:ou=slow?mail?(uid=%u)"})
+    assert not site.is_listed("b@example.org") and not site.is_listed("b@example.org")
+    bases = [base for base, _, _ in peer.searches]
+    assert bases[:3] == ["ou=quick", "ou=slow", "ou=quick"] and bases.count("ou=slow") == 1
+
+
 def test_a_server_with_an_internal_error_is_passed_over(site, peer):
     peer.answer = lambda *search: [done(80)]
     site.configure(ldap_uri=peer.url)

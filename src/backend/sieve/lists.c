@@ -33,7 +33,6 @@ struct lists {
 	struct map cached;    /* search and user -> struct cached_list, owned */
 	struct list by_age;
 	size_t bytes;
-	uint64_t rests_until_ms;
 	bool is_down;
 };
 
@@ -233,15 +232,24 @@ static void note_ldap_state(struct lists *l, bool is_down, const struct fault *w
 	l->is_down = is_down;
 }
 
-/* Under the lock, which is released while LDAP is asked. */
-static void refresh_list(struct backend *b, const struct groups_search *search, struct bytes user, struct bytes key,
-                         struct fault *why)
+/* The pause is for all users of this list, and is kept under the list's SOURCE. Other lists may be quick. */
+static void pause_list(struct lists *l, struct bytes source)
 {
+	struct cached_list *c = map_get(&l->cached, source);
+
+	(c != NULL ? c : cache_list(l, source, BYTES_NONE))->retry_ms = clock_mono_ms() + LISTS_LDAP_REST_MS;
+}
+
+/* Under the lock, which is released while LDAP is asked. */
+static void refresh_list(struct backend *b, struct bytes source, const struct groups_search *search, struct bytes user,
+                         struct bytes key, struct fault *why)
+{
+	const struct cached_list *paused = map_get(&b->lists->cached, source);
 	const uint64_t began_ms = clock_mono_ms();
 	struct buffer values = { 0 };
 	bool ok;
 
-	if (began_ms < b->lists->rests_until_ms) {
+	if (paused != NULL && began_ms < paused->retry_ms) {
 		(void)fault_set(why, FAULT_TRANSIENT, "LDAP does not answer");
 		return;
 	}
@@ -255,7 +263,7 @@ static void refresh_list(struct backend *b, const struct groups_search *search, 
 	} else if (why->kind != FAULT_TRANSIENT) {
 		note_list_failure(b->lists, key, user, why);
 	} else if (clock_mono_ms() - began_ms > 500) {
-		b->lists->rests_until_ms = clock_mono_ms() + LISTS_LDAP_REST_MS;
+		pause_list(b->lists, source);
 	}
 	buffer_fini(&values);
 }
@@ -278,7 +286,7 @@ static bool read_list(struct backend *b, struct bytes source, struct bytes user,
 		(void)fault_set(why, FAULT_TRANSIENT, "its last search in LDAP has failed");
 	else if (c == NULL || !c->is_known ||
 	         clock_mono_ms() - c->made_ms >= config_number(b->cfg, "sieve_list_cache_s") * 1000)
-		refresh_list(b, &search, user, key, why);
+		refresh_list(b, source, &search, user, key, why);
 	c = map_get(&b->lists->cached, key);
 	is_known = c != NULL && c->is_known;
 	if (is_known)

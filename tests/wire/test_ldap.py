@@ -29,7 +29,7 @@ def group(name, *members, below="ou=groups,dc=example"):
 
 
 class Site:
-    """A backend with the shared mailboxes "granted", for the group staff, and "denied", for everybody but the group banned."""
+    """A backend with the shared mailboxes "granted", for the group staff, and "denied", for all but the 20,000 members of banned."""
 
     def __init__(self):
         self.dir, ca = scratch.directory("roost-ldap."), Authority()
@@ -47,7 +47,8 @@ class Site:
                                *(person(u, userPassword=PASSWORD) for u in ("bob", "cleo", "many", "twin", "pager", "unpaged")),
                                person("twin", "ou=test,dc=example"),
                                entry("ou=far,ou=split,dc=example", ["referral", "extensibleObject"], ref=self.other.url + "ou=far,dc=example"),
-                               *(group(f"g{i}", "many") for i in range(600)), group("staff", "bob", "many"), group("banned", "cleo"),
+                               *(group(f"g{i}", "many") for i in range(600)), group("staff", "bob", "many"),
+                               group("banned", *(f"u{i}" for i in range(19999)), "cleo"),
                                *(person(f"l{i}", "ou=list,dc=example", mail=[f"m{i}.{j}@example.org" for j in range(16)]) for i in range(1250))],
                            tls=True)
         with open(self.dir + "/script", "w") as f:
@@ -118,6 +119,7 @@ def test_large_results_are_paged(site):
     site.configure(**{"sieve_list-own": ":addrbook:default ldap:ou=list,dc=example?mail?(mail=*)"})
     site.await_rights("many", "granted", "denied")
     site.await_rights("cleo")
+    assert site.failed_lookups() == {}, "cleo is denied as a member, not because her groups are unknown"
     assert [site.is_listed(f"m{i}@example.org") for i in ("0.0", "1249.15", "1250.0")] == [True, True, False]
     assert site.failed_lookups() == {}
 

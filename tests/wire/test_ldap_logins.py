@@ -105,7 +105,8 @@ def test_no_name_gets_a_second_inbox(site):
     with site.client(context=site.tls) as c:
         assert c.auth("XOAUTH2", site.bearer("stranger", "stranger"))[0] == "no"
         assert c.auth("XOAUTH2", site.bearer("claimer", "claimer"))[0] == "no", "two entries have this canonical name"
-    assert site.login("webmail", authzid="stranger") == "no"
+    for name in "stranger", "do*", "x)(uid=doe", "do\\65":
+        assert site.login("webmail", authzid=name) == "no", name
     for name in "shared", "two", "climber", MARY:
         assert site.login(name) == "no", name
     assert site.login("doe", "another") == "no", "only the password of the canonical account opens it"

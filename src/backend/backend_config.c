@@ -27,6 +27,22 @@ static bool check_imap_listen(const struct config *c, struct fault *why)
 	       config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");
 }
 
+/* The letters for one of cyradm's words, else TEXT. Read as letters, "read" would include the right to delete. */
+static struct bytes letters_of_rights(struct bytes text)
+{
+	static const char *const words[][2] = {
+		{ "none", "" },          { "read", "lrs" },         { "post", "lrsp" },
+		{ "append", "lrsip" },   { "write", "lrswipkxte" }, { "delete", "lrxte" },
+		{ "all", "lrswipkxtea" }
+	};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (bytes_equal_str(text, words[i][0]))
+			return bytes_of(words[i][1]);
+	}
+	return text;
+}
+
 bool backend_default_acl(const struct config *c, struct buffer *acl_r)
 {
 	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
@@ -39,7 +55,7 @@ bool backend_default_acl(const struct config *c, struct buffer *acl_r)
 		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
 		if (!words_next(&rest, &letters))
 			return bytes_equal_str(identifier, "none");
-		if (!bytes_equal_str(letters, "none") && !acl_rights_parse(letters, &rights))
+		if (!acl_rights_parse(letters_of_rights(letters), &rights))
 			return false;
 		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
 		buffer_fini(acl_r);

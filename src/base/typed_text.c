@@ -202,6 +202,9 @@ static bool check_member(struct bytes member, enum typed_list_kind kind, struct 
 	if (kind == TYPED_NAMES && bytes_find(word, ';') < word.n)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "';' may separate names or begin a remark: use a comma or \" #\" instead");
+	if (kind == TYPED_NAMES && word.n > 0 && bytes_has_word(BYTES_LIT("- -- – —"), word))
+		return fault_set(why, FAULT_OPERATOR,
+		                 "a dash may separate names or begin a remark: use a comma or \" #\" instead");
 	if (kind == TYPED_NAMES && bytes_starts(word, BYTES_LIT("[")))
 		return fault_set(why, FAULT_OPERATOR, "a list has no brackets: remove them");
 	return true;

@@ -101,6 +101,7 @@ static void ambiguous_values_are_refused_with_their_line(void **state)
 		{ "admins: \"john smith\"", "one name or several" },
 		{ "admins: \"john smith", "not closed" },
 		{ "admins: a; b is away", "remark" },
+		{ "admins: a - b has left", "a dash" },
 		{ "proxyservers: [a, b]", "brackets" },
 		{ "loops: 4 ldap_password: Secret", "a line of its own" },
 		{ "member: a \\\r ldap_password=Secret", "a line of its own" },

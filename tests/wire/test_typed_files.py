@@ -23,6 +23,7 @@ def site():
     m.groups = pathlib.Path(m.dir, "groups")
     m.groups.touch()
     m.first.values["groups_file"] = m.groups
+    m.first.values["defaultacl"] = "anyone read"
     accounts = pathlib.Path(m.users)
     accounts.write_bytes(("\ufeff" + scram_line("carol", " x#y ").strip() + "  # new\r" + accounts.read_text().replace("\n", "\r\n")).encode())
     m.start()
@@ -50,6 +51,12 @@ def test_a_plan_survives_an_editor(tmp_path):
     (tmp_path / "plan").write_bytes("\ufeffmupdate a.test # ours\rserver\u00a0one=b.test, c.test\r\nfrontend a.test\r".encode())
     roost("setup", "--dir", tmp_path)
     assert sorted(path.name for path in tmp_path.glob("hosts/*")) == ["a.test", "b.test", "c.test"]
+
+
+def test_rights_may_be_words_of_cyradm(site):
+    with site.imap("admin") as admin:
+        admin.create("news")
+        assert admin.getacl("news")[1][0].split()[1:] == [b"anyone", b"lrs"]
 
 
 def test_groups_are_read_as_meant(site):

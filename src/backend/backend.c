@@ -305,6 +305,14 @@ static bool open_disk(void *arg, struct role *r, struct fault *why)
 	return b->scripts != NULL && open_partitions(b, why);
 }
 
+static bool is_known_server(void *arg, const char *name)
+{
+	struct backend *b = arg;
+	char address[SERVICE_ADDRESS_MAX + 1];
+
+	return server_addresses_find(b->server_addresses, name, address);
+}
+
 static bool begin(void *arg, struct fault *why)
 {
 	struct backend *b = arg;
@@ -318,6 +326,7 @@ static bool begin(void *arg, struct fault *why)
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
 	b->server_addresses = server_addresses_new();
+	login_service_know_servers(b->login_service, is_known_server, b);
 	b->user_jobs = user_jobs_new(b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);

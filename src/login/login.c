@@ -335,7 +335,7 @@ static enum login_result let_in(struct login *l)
 {
 	struct bytes user = bytes_of(l->identity->user);
 
-	if (l->class->takes_any_authzid || auth_is_privileged(l->service->config, user) || has_known_groups(l)) {
+	if (l->class->takes_any_authzid || login_is_privileged(l->service, user) || has_known_groups(l)) {
 		end_attempt(l);
 		return LOGIN_OK;
 	}
@@ -351,7 +351,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	struct identity *id = l->identity;
 	struct fault why = { 0 };
 
-	if (is_token_mechanism(l) && auth_is_privileged(cfg, authcid)) {
+	if (is_token_mechanism(l) && login_is_privileged(l->service, authcid)) {
 		(void)fault_set(&why, FAULT_CLIENT, "an administrator or a daemon, for whom no token is taken");
 		return refuse(l, REASON_AUTHORIZATION, &why);
 	}

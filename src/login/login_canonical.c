@@ -31,9 +31,9 @@ static bool looks_names_up(const struct login *l)
 	return l->class->has_mailboxes && groups_have_canonical_names(l->service->groups);
 }
 
-static bool is_special_account(const struct config *c, struct bytes name)
+static bool is_special_account(const struct login_service *s, struct bytes name)
 {
-	return auth_is_privileged(c, name) || user_name_is_listed(c, "submitservers", name);
+	return login_is_privileged(s, name) || user_name_is_listed(s->config, "submitservers", name);
 }
 
 static bool is_local_account(const struct login_service *s, struct bytes name)
@@ -63,12 +63,12 @@ static enum canonical_result keep_waiting(const struct login_service *s, uint64_
 	return CANONICAL_UNAVAILABLE;
 }
 
-static bool check_found_name(const struct config *c, struct bytes name, struct fault *why)
+static bool check_found_name(const struct login_service *s, struct bytes name, struct fault *why)
 {
 	if (!is_usable_name(name))
 		return fault_set(why, FAULT_CLIENT, "the value of ldap_user_attribute cannot be a user's name");
 	/* Users can often edit their own entries. */
-	return !is_special_account(c, name) ||
+	return !is_special_account(s, name) ||
 	       fault_set(why, FAULT_CLIENT, "%.*s has special rights, and must log in by that name", BYTES_FMT(name));
 }
 
@@ -78,7 +78,7 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 {
 	const struct config *c = s->config;
 
-	if (is_special_account(c, given))
+	if (is_special_account(s, given))
 		return CANONICAL_DONE;
 	switch (groups_canonical_name(s->groups, user_name_short(c, given), use != NAME_FOR_PASSWORD, name_r, why)) {
 	case GROUPS_NAME_PENDING:
@@ -87,7 +87,7 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 		(void)fault_context(why, "cannot look the name up in LDAP");
 		return CANONICAL_UNAVAILABLE;
 	case GROUPS_NAME_FOUND:
-		if (check_found_name(c, buffer_bytes(name_r), why))
+		if (check_found_name(s, buffer_bytes(name_r), why))
 			return CANONICAL_DONE;
 		break;
 	case GROUPS_NAME_NONE:

@@ -24,8 +24,10 @@ enum login_reason {
 struct login_service {
 	const struct config *config;
 	struct users *users;
-	const struct names_source *mailboxes; /* NULL: there are none here */
-	struct groups *groups;                /* NULL: there are none */
+	const struct names_source *mailboxes;           /* NULL: there are none here */
+	bool (*is_server)(void *arg, const char *name); /* may be NULL */
+	void *servers_arg;
+	struct groups *groups; /* NULL: there are none */
 	struct throttle *throttle;
 	struct conn_tally *by_address, *by_user;
 	atomic_uint_fast64_t user_logins; /* by users themselves, not by daemons or administrators */
@@ -49,5 +51,7 @@ enum check_result { CHECK_RIGHT, CHECK_WRONG, CHECK_EXPIRED, CHECK_SCOPE, CHECK_
 enum check_result login_check(struct login *l, const struct sasl_question *q, struct buffer *name_r, struct fault *why);
 void login_checked(struct login *l, enum check_result result, struct bytes name, struct fault *why);
 void login_check_drop(struct login *l);
+/* Whether NAME is the account of an administrator, a daemon or another server. */
+bool login_is_privileged(const struct login_service *s, struct bytes name);
 
 #endif

@@ -325,6 +325,22 @@ void login_service_know_mailboxes(struct login_service *s, const struct names_so
 	s->mailboxes = source;
 }
 
+void login_service_know_servers(struct login_service *s, bool (*is_server)(void *arg, const char *name), void *arg)
+{
+	s->is_server = is_server;
+	s->servers_arg = arg;
+}
+
+bool login_is_privileged(const struct login_service *s, struct bytes name)
+{
+	char *text = bytes_to_str(user_name_short(s->config, name));
+	const bool is = auth_is_privileged(s->config, name) ||
+	                (s->is_server != NULL && s->is_server(s->servers_arg, text));
+
+	free(text);
+	return is;
+}
+
 void login_service_stop(struct login_service *s)
 {
 	if (s == NULL)

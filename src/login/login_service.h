@@ -23,6 +23,9 @@ struct login_service *login_service_open(const struct config *config, struct use
 /* Users who have mailboxes in SOURCE are called as these are (names_spell_user()). Lent for the life of S; before there
  * are logins. */
 void login_service_know_mailboxes(struct login_service *s, const struct names_source *source);
+/* Other servers log in here under their names, which need not be in the configuration. IS_SERVER recognizes them, on
+ * any thread. Before there are logins. */
+void login_service_know_servers(struct login_service *s, bool (*is_server)(void *arg, const char *name), void *arg);
 /* Who is in which group; NULL: there are no groups. Lent for the life of S. */
 const struct acl_groups *login_service_groups(const struct login_service *s);
 /* As groups_are_cached(), for a user who has not logged in. */

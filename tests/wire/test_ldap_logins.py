@@ -30,7 +30,7 @@ class Site:
         self.slapd = Slapd(entries=[
             person("doe", mail="John.Doe@example.org", cn=["doe", "jd@example.org", "shared", "later"]),
             person("mary", mail=MARY, cn=["mary", "shared"]), person("two", mail=["a@example.org", "b@example.org"]),
-            person("boss", mail="boss@example.org"), person("claimer", mail="Boss@example.org"),
+            person("server", mail="backendb"), person("boss", mail="boss@example.org"), person("claimer", mail="Boss@example.org"),
             person("climber", mail="admin"), person("thief", mail="thief@example.org", cn=["thief", MARY]),
             entry("cn=staff,dc=example", "groupOfNames", member="uid=doe,dc=example")])
         keys = {"auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_user_attribute": "mail",
@@ -39,7 +39,8 @@ class Site:
                 "proxyservers": "frontend webmail", "login_delay_max_ms": 10, "tls_server_cert": cert, "tls_server_key": key,
                 "tls_client_ca_file": directory + "/ca.pem", "tls_login_ca_file": directory + "/ca.pem",
                 "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": directory + "/jwks"}
-        self.m = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True)
+        self.m = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True,
+                        backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
         with open(self.m.users, "a") as f:
             f.write(scram_line("doe", "another"))
         self.m.mupdate.values["virtdomains"] = "userid"
@@ -60,6 +61,7 @@ class Site:
 @pytest.fixture(scope="module")
 def site():
     s = Site()
+    s.m.create_user(JOHN)
     with contextlib.closing(s.m.raw(s.m.frontends[0].imap).login("doe")) as c:
         ok(c.cmd("APPEND INBOX {7+}\r\nA: b\r\n\n"))
         ok(c.cmd("CREATE Box"))
@@ -117,9 +119,15 @@ def test_no_name_gets_a_second_inbox(site):
     assert site.login("local") == site.login("admin", authzid="gone") == "ok"
 
 
+def test_no_token_leads_to_a_servers_account(site):
+    with site.client("backend-imap", context=site.tls) as c:
+        for name in "backendb", "server":
+            assert c.auth("XOAUTH2", site.bearer(name, name))[0] == "no", name
+
+
 def test_rights_use_canonical_names(site):
     with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("admin")) as c:
-        for command in "CREATE team@example.org", "SETACL team@example.org group:staff lrw", "SETACL team@example.org -doe w":
+        for command in "CREATE team@example.org backenda", "SETACL team@example.org group:staff lrw", "SETACL team@example.org -doe w":
             ok(c.cmd(command))
         assert f"-{JOHN} w" in ok(c.cmd("GETACL team@example.org"))[0]
         with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("doe")) as john:
@@ -136,6 +144,7 @@ def test_while_ldap_is_down(site):
         for where in PORTS:
             assert site.login("later", where=where) == "busy", where
         assert site.login("doe") == site.login("admin") == site.login("frontend", authzid=MARY, where="backend-imap") == "ok"
+        assert site.login("backendb", where="backend-imap") == "ok", "moves and filing on another server need this"
         with contextlib.closing(site.m.raw().login("admin")) as c:
             assert c.cmd(f"SETACL user/{JOHN} later l")[1].startswith("NO [UNAVAILABLE]")
         wait_for(lambda: ("lookup_failed", "frontend1") in problems(site.m.frontends[0]), "the status shows it")

@@ -48,6 +48,8 @@ struct groups_cache {
 	struct list by_use, unfound; /* each entry is in one of them, least recently used first */
 	struct cache_entry *current; /* the thread is looking it up */
 	uint64_t scan_ms;
+	bool has_answered;
+	unsigned failed_users; /* since the last answer */
 	struct fault outage;
 	bool is_down, is_stopping, has_ended;
 	bool is_reported; /* groups.source.failed was logged, and groups.source.back is still to come */
@@ -187,6 +189,8 @@ static void note_answer(struct groups_cache *c, struct cache_entry *e, struct by
 {
 	const bool is_unknown_login = c->source->is_for_logins && answer.n == 0;
 
+	c->has_answered = true;
+	c->failed_users = 0;
 	report_recovery(c);
 	clear_failures(c, e);
 	buffer_fini(&e->answer);
@@ -204,11 +208,14 @@ static void note_failure(struct groups_cache *c, struct cache_entry *e, struct b
 		log_event(LOG_WARNING, "groups.lookup.failed", LOG_STR("source", c->source->name),
 		          LOG_STR("user", e->user), LOG_FAULT(why));
 		list_push(&c->failed, &e->in_failed);
+		c->failed_users++;
 		/* The system cannot be probed, and an LDAP server may pass the probe while its database hangs. */
 		if (why->kind == FAULT_TRANSIENT)
 			report_failure(c, why);
 	}
-	groups_problem_set(c->source->name, bytes_of(e->user), why, false);
+	/* If no lookup succeeds, the cause is likely to affect everybody, as a mistyped base does. */
+	groups_problem_set(c->source->name, bytes_of(e->user), why,
+	                   c->source->is_for_logins && (!c->has_answered || c->failed_users > 1));
 	free(e->error);
 	e->error = must_strdup(why->what);
 	e->retry_ms = clock_mono_ms() + groups_retry_delay_ms(e->failures);

@@ -121,13 +121,14 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 	const bool refuses_logins = health_flag(failed, "refuses_logins");
 
 	if (health_number(failed, "count") > 0)
-		health_blame(h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
-		             health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
-		                        health_string(failed, "source"), health_string(failed, "why")),
-		             refuses_logins
-		                     ? "Users who are not cached cannot log in. Check the servers in ldap_uri."
-		                     : "Users may lack their groups' rights or their Sieve lists. The daemon's log "
-		                       "has the details, in events that begin with \"groups.\".");
+		health_blame(
+			h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
+			health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
+		                   health_string(failed, "source"), health_string(failed, "why")),
+			refuses_logins
+				? "Users who are not cached cannot log in. Check ldap_base and the servers in ldap_uri."
+				: "Some users may lack their groups' rights or Sieve lists, or be unable to log in. The daemon's log "
+				  "has the details, in events that begin with \"groups.\".");
 }
 
 static void judge_ports(struct health *h, struct health_daemon *d)

@@ -1,5 +1,6 @@
 """Login names are made canonical by LDAP (ldap_user_attribute), as at a Kolab site."""
 import contextlib
+import json
 import shutil
 import ssl
 
@@ -8,7 +9,7 @@ import pytest
 import scratch
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
-from roost import PASSWORD, Murder, scram_line, wait_for
+from roost import PASSWORD, Murder, http, scram_line, wait_for
 from slapd import Slapd, entry, person
 from test_imap_session import no, ok
 from watched import problems
@@ -151,3 +152,13 @@ def test_while_ldap_is_down(site):
     finally:
         site.slapd.start()
     wait_for(lambda: site.login("later") == "ok", "logins work again")
+
+
+def test_a_mistyped_base_is_critical(site):
+    frontend = site.m.frontends[0]
+    assert frontend.stop() == 0
+    frontend.values["ldap_base"] = "ou=typo,dc=example"
+    frontend.start()
+    wait_for(lambda: http(f"127.0.0.1:{frontend.admin}", "/readyz")[0] == 200, "the frontend serves")
+    assert site.login("doe") == "busy"
+    assert json.loads(http(f"127.0.0.1:{frontend.admin}", "/status.json")[1])["failed_lookups"]["refuses_logins"]

@@ -47,7 +47,7 @@ static void print_session(void *arg, struct bytes line)
 }
 
 /* Ask each frontend that is up. Those that cannot be asked are named, and the others are asked all the same. */
-static int ask_frontends(const struct config *config, const char *command)
+static int ask_frontends(const struct config *config, const char *command, bool is_end)
 {
 	struct session_list l = { 0 };
 	struct cluster c;
@@ -63,6 +63,9 @@ static int ask_frontends(const struct config *config, const char *command)
 		if (f->is_up && !imap_ask(config, &f->at, command, ASK_MS, print_session, &l, &why))
 			status = verb_failed("session", &why);
 	}
+	if (status == 0 && is_end && l.count == 0)
+		(void)fprintf(stderr,
+		              "roost session: found no session to end; `roost session list` shows the users' names\n");
 	cluster_fini(&c);
 	return status;
 }
@@ -85,7 +88,7 @@ int verb_session(int argc, char **argv)
 			imap_write_string(&command, bytes_of(a.words[1]), true);
 		}
 		buffer_add_u8(&command, '\0');
-		status = ask_frontends(a.config, (const char *)command.p);
+		status = ask_frontends(a.config, (const char *)command.p, is_end);
 	}
 	buffer_fini(&command);
 	verb_args_fini(&a);

@@ -63,6 +63,11 @@ def test_each_session_is_listed_with_what_it_does(m):
     wait_for(lambda: session(m, "list").stdout == "", "they are gone")
 
 
+def test_ending_no_session_is_reported(m):
+    r = session(m, "end", "nobody")
+    assert r.returncode == 0 and r.stdout == "" and "found no session" in r.stderr, r
+
+
 def test_a_users_sessions_end_and_nobody_elses(m):
     freds, ann = [imap(m, "fred", i) for i in (0, 1, 1)], imap(m, "ann.lee")
     r = session(m, "end", "fred")

@@ -42,6 +42,19 @@ const char *import_secret(struct arena *a, const char *path, struct fault *why)
 	return NULL;
 }
 
+static bool check_not_remark(struct bytes name, struct fault *why)
+{
+	struct bytes word;
+
+	if (!typed_next_word(&name, &word))
+		return true;
+	if (word.p[0] != '(' && word.p[0] != ';' && !bytes_starts(word, BYTES_LIT("//")) && !bytes_equal_str(word, "-"))
+		return true;
+	return fault_set(
+		why, FAULT_CLIENT,
+		"the new name begins like a remark, with '(', ';', '//' or '-': put remarks on lines that begin with '#'");
+}
+
 /* UNTITLED: the file, if the cells come from one without a header row. Its columns may be swapped. */
 static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS], const struct typed_text *untitled,
                         struct fault *why)
@@ -120,6 +133,8 @@ static bool split_plain_line(struct bytes line, struct bytes cells[COLUMNS], str
 	while (!has_tabs && bytes_starts(line, BYTES_LIT(" ")))
 		line = bytes_from(line, 1);
 	cells[COLUMN_PASSWORD] = line;
+	if (!check_not_remark(cells[COLUMN_NEW], why))
+		return false;
 	if (has_separator(cells[cells[COLUMN_NEW].n > 0 ? COLUMN_NEW : COLUMN_OLD]))
 		return fault_set(
 			why, FAULT_CLIENT,
@@ -130,7 +145,15 @@ static bool split_plain_line(struct bytes line, struct bytes cells[COLUMNS], str
 static bool split_table_row(struct import_job *j, const struct typed_table *table, struct bytes line,
                             struct bytes cells[COLUMNS], struct fault *why)
 {
-	if (!typed_table_row(table, &j->arena, line, cells, why))
+	const struct bytes first = bytes_sub(line, 0, bytes_find(line, ';'));
+
+	/* In "fred ; left", the semicolon may be no separator. */
+	if (table->separator == ';' && !table->has_header && first.n < line.n && typed_trim(first).n > 0 &&
+	    typed_blank(bytes_from(first, first.n - 1)) > 0)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"a ';' after a blank may begin a remark: remove the blank, or put remarks on lines that begin with '#'");
+	if (!typed_table_row(table, &j->arena, line, cells, why) || !check_not_remark(cells[COLUMN_NEW], why))
 		return false;
 	if (typed_blank(cells[COLUMN_PASSWORD]) > 0 &&
 	    (typed_blank(cells[COLUMN_OLD]) > 0 || typed_blank(cells[COLUMN_NEW]) > 0))

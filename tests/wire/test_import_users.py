@@ -1,0 +1,30 @@
+"""`roost import` and the user it writes to: odd names, mail that came first, reused names and renames."""
+import pytest
+
+from imap_source import mail
+from importing import Importer, cluster  # noqa: F401
+
+
+@pytest.fixture
+def site(cluster, tmp_path):  # noqa: F811
+    s = Importer(cluster, tmp_path)
+    s.root, s.user = tmp_path / "mail", "n" + s.user
+    write(s, {"cur/1:2,": mail("a"), "cur/2:2,": mail("b")})
+    return s
+
+
+def write(site, files):
+    for name, content in files.items():
+        (site.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (site.root / name).write_bytes(content)
+
+
+def run_list(site, line, **how):
+    (site.root.parent / "list").write_text(line + "\n")
+    return site.run("--maildir", site.root, "--users", site.root.parent / "list", **how)
+
+
+@pytest.mark.parametrize("line", ["a (Fred)", "a\t(Fred, sales)", "a ; Fred", "a ;Fred", "a\t; Fred", "a // Fred", "a - Fred", "a,(Fred)", "a,- Fred"])
+def test_a_remark_is_no_new_name(site, line):
+    out = run_list(site, "# users\n" + line, status=1)
+    assert "list:2: " in out and "remark" in out and "Fred" not in out

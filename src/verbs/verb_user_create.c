@@ -26,6 +26,13 @@ static bool check_new_user(const struct verb_args *a, const struct cluster *c, s
 	return names_check_new_user(&names, user, why);
 }
 
+const char *verb_user_name_warning(const struct config *config, const char *name)
+{
+	if (strchr(name, '@') == NULL || names_of(config, BYTES_NONE, true).virt)
+		return NULL;
+	return "a name with a domain gets mail only if backends and frontends have `virtdomains: userid`";
+}
+
 /* Logged in at the first frontend that answers. NULL with WHY. */
 static struct imap_asker *reach_a_frontend(const struct config *config, const struct cluster *c, char *separator_r,
                                            struct fault *why)
@@ -85,6 +92,7 @@ static void write_create_inbox(const struct verb_args *a, char separator, struct
 
 static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *to, char separator, struct fault *why)
 {
+	const char *warning = verb_user_name_warning(a->config, a->words[1]);
 	struct buffer command = { 0 };
 	bool is_new;
 
@@ -94,9 +102,8 @@ static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *t
 	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
 		return fault_context(why, "the INBOX was not created");
 	(void)printf("%s: %s\n", a->words[1], is_new ? "INBOX created" : "has an INBOX already");
-	if (strchr(a->words[1], '@') != NULL && !names_of(a->config, BYTES_NONE, true).virt)
-		(void)printf(
-			"note: a name with a domain gets mail only if backends and frontends have `virtdomains: userid`\n");
+	if (warning != NULL)
+		(void)printf("note: %s\n", warning);
 	return true;
 }
 

@@ -28,3 +28,8 @@ def run_list(site, line, **how):
 def test_a_remark_is_no_new_name(site, line):
     out = run_list(site, "# users\n" + line, status=1)
     assert "list:2: " in out and "remark" in out and "Fred" not in out
+
+
+def test_a_name_with_a_domain_gets_the_warning_of_user_create(site):
+    assert "gets mail only if" in run_list(site, "a L12@Example.org")
+    assert "gets mail only if" not in run_list(site, f"a {site.user}")

@@ -5,6 +5,8 @@
 
 #include "import_private.h"
 
+#include "verb_user.h"
+
 #define USER_ATTEMPTS 6 /* the pauses between them double, and add up to 15 s */
 #define FIRST_PAUSE_MS 500
 
@@ -101,7 +103,10 @@ static bool import_with_retries(struct import_user *u)
 bool import_user_run(struct import_job *j, const struct import_account *account)
 {
 	struct import_user u = { .job = j, .account = account, .source.is_source = true };
+	const char *warning = j->args.is_shared ? NULL : verb_user_name_warning(j->args.config, account->new_name);
 
+	if (warning != NULL)
+		import_note(&u, NULL, "note: %s", warning);
 	u.source.literal_max = u.own.literal_max = u.admin.literal_max = (uint64_t)config_number(j->args.config,
 	                                                                                         "maxmessagesize");
 	if (!import_state_lock(&u) || !j->source->open(&u) || !j->source->list(&u) || !import_with_retries(&u))

@@ -33,3 +33,17 @@ def test_a_remark_is_no_new_name(site, line):
 def test_a_name_with_a_domain_gets_the_warning_of_user_create(site):
     assert "gets mail only if" in run_list(site, "a L12@Example.org")
     assert "gets mail only if" not in run_list(site, f"a {site.user}")
+
+
+def test_mail_in_the_inbox_does_not_cost_other_folders_their_uids(site):
+    write(site, {".Work.Old/dovecot-uidlist": b"3 V77 N7\n5 :5\n6 :6\n", ".Work.Old/cur/5:2,": mail("c"), ".Work.Old/cur/6:2,": mail("d")})
+    with site.client("admin") as c:
+        assert c.create(f"user/{site.user}")[0] == "OK"
+    with site.client() as c:
+        assert c.append("INBOX", None, None, mail("first"))[0] == c.setacl("INBOX", "bob", "lr")[0] == "OK"
+    site.run(site.user, "--maildir", site.root)
+    assert site.flags("Work/Old") == {5: "c", 6: "d"} and len(site.flags()) == 3
+    with site.client() as c:
+        assert b"UIDVALIDITY 77" in c.status("Work/Old", "(UIDVALIDITY)")[1][0] and b"bob" not in c.getacl("Work/Old")[1][0]
+    assert site.user not in site.run("list", command="standby")
+    assert site.folders() == {"INBOX", "Work/Old"}

@@ -294,9 +294,11 @@ bool import_target_append(struct import_pass *p, const struct import_body *body)
 /* import_push.c: the backend, by replication. A conflict is no failure: the caller looks at what has come
  * of it. Create the folder with the source's UIDVALIDITY, or give it that; add BODIES, which ascend, under their UIDs;
  * raise UIDNEXT and HIGHESTMODSEQ to the source's. */
-bool import_push_folder(struct import_pass *p);
+bool import_push_folder(struct import_pass *p, bool keeps_rights);
 bool import_push_messages(struct import_pass *p, const struct import_body *bodies, size_t count);
 bool import_push_counters(struct import_pass *p);
+/* Whether the INBOX has ever been pushed, by an import or by Cyrus. */
+bool import_push_knows_inbox(struct import_user *u, bool *knows_r);
 
 /* import_copy.c. MESSAGES ascend. One that cannot be copied is a problem, and no failure. */
 bool import_copy(struct import_pass *p, struct source_message **messages, size_t count);

@@ -187,14 +187,24 @@ static void take_present_rights(void *arg, uint64_t number, const struct csync_v
 		buffer_addf(acl, "%.*s\t", BYTES_FMT(v->text));
 }
 
-bool import_push_folder(struct import_pass *p)
+bool import_push_knows_inbox(struct import_user *u, bool *knows_r)
+{
+	struct import_pass p = { .user = u, .folder = &u->folders[0] };
+	struct folder_push f = { .pass = &p };
+	const bool ok = read_pushed_folder(&f);
+
+	*knows_r = f.there != NULL;
+	return finish_push(&f, ok);
+}
+
+bool import_push_folder(struct import_pass *p, bool keeps_rights)
 {
 	struct folder_push f = { .pass = p };
 	struct import_user *u = p->user;
 	struct bytes type;
 	bool ok = true;
 
-	if (p->folder->is_here) {
+	if (keeps_rights) {
 		import_link_begin(&u->own, "GETACL");
 		import_link_add(&u->own, bytes_of(p->folder->target));
 		ok = import_link_run(&u->own, take_present_rights, &f.acl, &u->why);

@@ -164,12 +164,20 @@ static bool create_if_missing(struct import_pass *p)
 
 bool import_target_create(struct import_pass *p)
 {
+	struct import_user *u = p->user;
+	const bool is_top_or_shared = p->folder->kind == IMPORT_INBOX || u->job->args.is_shared;
+	const bool keeps_rights = is_top_or_shared || p->folder->is_here;
+	bool can_push_new = true;
+
+	/* Below an INBOX that was made here, a folder that a push creates would remain a standby copy. */
+	if (!keeps_rights && !import_push_knows_inbox(u, &can_push_new))
+		return false;
 	/* This settles the user's server in one step. A push that is cut short would leave a copy that no later run
 	 * finds. A shared folder gets its rights this way. */
-	if ((p->folder->kind == IMPORT_INBOX || p->user->job->args.is_shared) && !create_if_missing(p))
+	if ((is_top_or_shared || !can_push_new) && !create_if_missing(p))
 		return false;
 	/* A folder that was deleted here must not come back under the same UIDVALIDITY. */
-	if (p->old_target_validity == 0 && !(import_push_folder(p) && import_target_examine(p)))
+	if (p->old_target_validity == 0 && !(import_push_folder(p, keeps_rights) && import_target_examine(p)))
 		return false;
 	return create_if_missing(p) && import_ledger_save(p);
 }

@@ -3,6 +3,7 @@ import pytest
 
 from imap_source import mail
 from importing import Importer, cluster  # noqa: F401
+from receiving import guid, mailbox, record
 
 
 @pytest.fixture
@@ -47,3 +48,27 @@ def test_mail_in_the_inbox_does_not_cost_other_folders_their_uids(site):
         assert b"UIDVALIDITY 77" in c.status("Work/Old", "(UIDVALIDITY)")[1][0] and b"bob" not in c.getacl("Work/Old")[1][0]
     assert site.user not in site.run("list", command="standby")
     assert site.folders() == {"INBOX", "Work/Old"}
+
+
+def leave_standby_folder(site, *bodies):
+    """A folder that is pushed without its INBOX stays a standby copy."""
+    with site.client("admin") as c:
+        for body in bodies:
+            assert c.xatom("SYNCAPPLY", b"MESSAGE (%%{default %s %d}\r\n%s)" % (guid(body).encode(), len(body), body))[0] == "OK"
+        push = mailbox(f"user.{site.user}.Work", len(bodies), [record(uid, body) for uid, body in enumerate(bodies, 1)])
+        assert c.xatom("SYNCAPPLY", push.removeprefix("APPLY "))[0] == "OK"
+    assert site.user in site.run("list", command="standby")
+
+
+def test_an_empty_standby_folder_is_not_inherited(site):
+    leave_standby_folder(site)
+    site.run(site.user, "--maildir", site.root)
+    assert site.folders() == {"INBOX"} and site.user not in site.run("list", command="standby")
+
+
+def test_standby_mail_is_neither_inherited_nor_dropped(site):
+    leave_standby_folder(site, mail("private"))
+    assert "roost standby drop" in site.run(site.user, "--maildir", site.root, status=1)
+    site.run("drop", f"user.{site.user}", command="standby")
+    site.run(site.user, "--maildir", site.root)
+    assert site.folders() == {"INBOX"}

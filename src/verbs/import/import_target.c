@@ -10,6 +10,7 @@
 #include "imap_response.h"
 #include "imap_writer.h"
 #include "mime_line_ends.h"
+#include "standby_list.h"
 #include "tree_home.h"
 #include "words.h"
 
@@ -162,6 +163,32 @@ static bool create_if_missing(struct import_pass *p)
 	return import_link_run(l, NULL, NULL, &u->why) && import_target_examine(p) && p->folder->is_here;
 }
 
+/* Pushing an INBOX makes the standby copies below it visible, and they may be from an earlier owner of the name. Empty
+ * folders are dropped: earlier versions of the import left them behind, and Cyrus would send them again. */
+static bool clear_standby_copies(struct import_user *u)
+{
+	char server[] = "the backend";
+	const struct cluster_node master = { .server = server, .at = u->at };
+	struct standby_list l = { 0 };
+	bool ok = standby_list_read(&l, u->job->args.config, &master, bytes_of(u->inbox), &u->why);
+
+	if (!ok)
+		import_link_close(&u->admin);
+	for (size_t i = 0; ok && i < l.count; i++) {
+		if (l.at[i].messages > 0 || bytes_equal_str(l.at[i].name, u->inbox))
+			ok = fault_set(&u->why, FAULT_CLIENT,
+			               "%s has a standby copy: use `roost standby adopt` or `roost standby drop` first",
+			               u->inbox);
+	}
+	if (ok && l.count > 0) {
+		import_link_begin(&u->admin, "SYNCAPPLY XDROP");
+		import_link_add(&u->admin, bytes_of(u->inbox));
+		ok = import_link_run(&u->admin, NULL, NULL, &u->why);
+	}
+	arena_fini(&l.arena);
+	return ok;
+}
+
 bool import_target_create(struct import_pass *p)
 {
 	struct import_user *u = p->user;
@@ -169,6 +196,8 @@ bool import_target_create(struct import_pass *p)
 	const bool keeps_rights = is_top_or_shared || p->folder->is_here;
 	bool can_push_new = true;
 
+	if (p->folder->kind == IMPORT_INBOX && !u->job->args.is_shared && !clear_standby_copies(u))
+		return false;
 	/* Below an INBOX that was made here, a folder that a push creates would remain a standby copy. */
 	if (!keeps_rights && !import_push_knows_inbox(u, &can_push_new))
 		return false;

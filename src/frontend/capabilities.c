@@ -118,6 +118,7 @@ static void merge(struct capabilities *c)
 			of[n++] = buffer_bytes(&k->offered);
 	}
 	capabilities_merge(of, n, c->fe->max_message, &outside, &inside, &features);
+	atomic_store(&c->features, features);
 	atomic_store(&c->has_imapsieve, capabilities_all_have_imapsieve(of, n));
 	free(of);
 	(void)pthread_mutex_lock(&c->lock);
@@ -130,7 +131,6 @@ static void merge(struct capabilities *c)
 		old = c->outside;
 		c->outside = outside;
 		outside = old;
-		atomic_store(&c->features, features);
 		(void)atomic_fetch_add(&c->version, 1);
 	}
 	(void)pthread_mutex_unlock(&c->lock);

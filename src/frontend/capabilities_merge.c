@@ -97,6 +97,8 @@ void capabilities_merge(const struct bytes *of, size_t count, uint64_t max_messa
 	*features_r = 0;
 	add_offered(of, count, BYTES_LIT(OUTSIDE " " IMAP_CAPABILITIES_EARLY), outside, features_r);
 	add_offered(of, count, BYTES_LIT(INSIDE), inside, features_r);
+	if (all_have(of, count, BYTES_LIT("XOWNERSEEN"))) /* not advertised, as it is for administrators */
+		*features_r |= IMAP_F_OWNER_SEEN;
 	add_limit(of, count, "APPENDLIMIT=", max_message, inside);
 	add_limit(of, count, "MESSAGELIMIT=", 0, inside);
 }

@@ -8,7 +8,7 @@ static const struct {
 	{ "CONDSTORE", IMAP_F_CONDSTORE, 0 }, { "QRESYNC", IMAP_F_QRESYNC, IMAP_F_CONDSTORE },
 	{ "IMAP4rev2", IMAP_F_REV2, 0 },      { "UTF8=ACCEPT", IMAP_F_UTF8, 0 },
 	{ "UIDONLY", IMAP_F_UIDONLY, 0 },     { "XRESUME", IMAP_F_RESUME, 0 },
-	{ "XLOGIN", IMAP_F_LOGIN, 0 },
+	{ "XLOGIN", IMAP_F_LOGIN, 0 },        { "XOWNERSEEN", IMAP_F_OWNER_SEEN, 0 },
 };
 
 unsigned imap_feature_of(struct bytes name)

@@ -19,13 +19,14 @@
 #define IMAP_CAPABILITIES_EARLY "METADATA ANNOTATEMORE LIST-EXTENDED SPECIAL-USE CREATE-SPECIAL-USE"
 
 enum imap_feature {
-	IMAP_F_CONDSTORE = 1 << 0, /* RFC 7162; the client is told modseqs */
-	IMAP_F_QRESYNC = 1 << 1,   /* the same RFC; VANISHED instead of EXPUNGE */
-	IMAP_F_REV2 = 1 << 2,      /* RFC 9051: no \Recent, ESEARCH instead of SEARCH, names in UTF-8 */
-	IMAP_F_UTF8 = 1 << 3,      /* RFC 6855: names in UTF-8 */
-	IMAP_F_UIDONLY = 1 << 4,   /* RFC 9586: no message numbers, neither way */
-	IMAP_F_RESUME = 1 << 5,    /* of frontends: they put sessions back (XRESUME), for which they need tickets */
-	IMAP_F_LOGIN = 1 << 6,     /* of frontends: the user has just logged in himself (XLOGIN) */
+	IMAP_F_CONDSTORE = 1 << 0,  /* RFC 7162; the client is told modseqs */
+	IMAP_F_QRESYNC = 1 << 1,    /* the same RFC; VANISHED instead of EXPUNGE */
+	IMAP_F_REV2 = 1 << 2,       /* RFC 9051: no \Recent, ESEARCH instead of SEARCH, names in UTF-8 */
+	IMAP_F_UTF8 = 1 << 3,       /* RFC 6855: names in UTF-8 */
+	IMAP_F_UIDONLY = 1 << 4,    /* RFC 9586: no message numbers, neither way */
+	IMAP_F_RESUME = 1 << 5,     /* of frontends: they put sessions back (XRESUME), for which they need tickets */
+	IMAP_F_LOGIN = 1 << 6,      /* of frontends: the user has just logged in himself (XLOGIN) */
+	IMAP_F_OWNER_SEEN = 1 << 7, /* of administrators: \Seen is the owner's, not their own (XOWNERSEEN) */
 };
 
 /* The bits of NAME, in any case; 0: not one that is known. What a feature includes is with it: QRESYNC enables

@@ -231,6 +231,18 @@ bool imap_asker_separator(struct imap_asker *k, char *separator_r, struct fault 
 	        fault_set(why, FAULT_TRANSIENT, "%s does not tell how levels of names are separated", k->address));
 }
 
+static void note_owner_seen(void *arg, struct bytes line)
+{
+	if (bytes_equal_str(line, "* ENABLED XOWNERSEEN"))
+		*(bool *)arg = true;
+}
+
+bool imap_asker_use_owner_seen(struct imap_asker *k, bool *is_certain_r, struct fault *why)
+{
+	*is_certain_r = false;
+	return imap_asker_send(k, BYTES_LIT("ENABLE XOWNERSEEN"), note_owner_seen, is_certain_r, why);
+}
+
 void imap_asker_act_as(struct imap_asker *k, const char *user)
 {
 	(void)curl_easy_setopt(k->curl, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");

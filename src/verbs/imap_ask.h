@@ -26,6 +26,9 @@ struct imap_asker *imap_asker_new(const struct config *config, const struct serv
 bool imap_asker_send(struct imap_asker *a, struct bytes command, imap_ask_fn *answered, void *arg, struct fault *why);
 /* What separates the levels of mailbox names there. */
 bool imap_asker_separator(struct imap_asker *a, char *separator_r, struct fault *why);
+/* From now on \Seen is that of each mailbox's owner, not the administrator's. *IS_CERTAIN_R is false if a daemon
+ * cannot do that. */
+bool imap_asker_use_owner_seen(struct imap_asker *a, bool *is_certain_r, struct fault *why);
 /* Log in for USER, with his rights and names. Before the first command. */
 void imap_asker_act_as(struct imap_asker *a, const char *user);
 

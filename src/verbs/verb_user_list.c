@@ -166,6 +166,7 @@ struct shown {
 	struct imap_asker *frontend;
 	struct bytes user;
 	char separator;
+	bool has_owner_seen;
 	struct buffer root; /* the INBOX as administrators name it */
 	uint64_t messages, bytes;
 	size_t mailboxes, sessions;
@@ -232,7 +233,8 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	struct buffer command = { 0 }, below = { 0 };
 	bool ok;
 
-	if (!imap_asker_separator(s->frontend, &s->separator, why))
+	if (!imap_asker_separator(s->frontend, &s->separator, why) ||
+	    !imap_asker_use_owner_seen(s->frontend, &s->has_owner_seen, why))
 		return false;
 	buffer_addf(&s->root, "user%c", s->separator);
 	names_encode_user(s->user, &s->root);
@@ -321,6 +323,8 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	if (!ok)
 		return false;
 	(void)printf("%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
+	if (!s->has_owner_seen)
+		(void)printf("UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version\n");
 	names_inbox(&n, s->user, &inbox);
 	s->inbox = buffer_bytes(&inbox);
 	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);

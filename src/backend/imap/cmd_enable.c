@@ -12,6 +12,8 @@ enum cmd_step cmd_enable(struct session *s, struct command *cmd)
 		features |= imap_feature_of(cmd->c.words[i]);
 	if (!s->identity.is_proxy)
 		features &= ~(unsigned)(IMAP_F_RESUME | IMAP_F_LOGIN);
+	if (!s->identity.is_admin || s->selected != NULL)
+		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
 	if ((features & ~s->features & IMAP_F_LOGIN) != 0)
 		last_login_note(s->client.backend, bytes_of(s->identity.user));
 	buffer_add_str(&line, "* ENABLED");

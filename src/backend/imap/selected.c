@@ -224,7 +224,8 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	/* What is kept is for all who select it. */
 	store_view_as(v, NULL);
 	all = uid_list_take(&s->client.backend->columns, v, m, why);
-	store_view_as(v, &s->names);
+	if ((s->features & IMAP_F_OWNER_SEEN) == 0)
+		store_view_as(v, &s->names);
 	*selected_r = NULL;
 	if (all == NULL)
 		return STORE_FAILED;

@@ -39,6 +39,8 @@ struct bytes session_reader(struct session *s, struct bytes internal)
 {
 	struct bytes user = bytes_of(s->identity.user);
 
+	if ((s->features & IMAP_F_OWNER_SEEN) != 0)
+		return BYTES_NONE;
 	return names_is_owner(&s->names, internal, user) ? BYTES_NONE : user;
 }
 
@@ -46,7 +48,7 @@ struct store_view *session_open_view(struct session *s, struct fault *why)
 {
 	struct store_view *v = backend_view(s->client.backend, why);
 
-	if (v != NULL)
+	if (v != NULL && (s->features & IMAP_F_OWNER_SEEN) == 0)
 		store_view_as(v, &s->names);
 	return v;
 }

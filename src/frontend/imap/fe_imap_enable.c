@@ -10,7 +10,9 @@ static unsigned features_of(const struct fe_imap *s)
 
 	for (size_t i = 0; i < s->cmd.c.word_count; i++)
 		features |= imap_feature_of(s->cmd.c.words[i]);
-	return features & capabilities_features(fe_imap_frontend(s)->capabilities);
+	if (!s->is_admin || s->selected.link != NULL)
+		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
+	return features & (capabilities_features(fe_imap_frontend(s)->capabilities) | IMAP_F_OWNER_SEEN);
 }
 
 static void enable(struct fe_imap *s, unsigned features)
@@ -26,7 +28,8 @@ static enum fe_step enable_here(struct fe_imap *s)
 	unsigned features = features_of(s);
 
 	buffer_add_str(&out, "* ENABLED");
-	imap_write_features(&out, features & ~s->features);
+	/* XOWNERSEEN takes effect on every server that has it, but is confirmed only if all do. */
+	imap_write_features(&out, features & ~s->features & capabilities_features(fe_imap_frontend(s)->capabilities));
 	buffer_add_str(&out, "\r\n");
 	conn_write(s->conn, buffer_bytes(&out));
 	buffer_fini(&out);

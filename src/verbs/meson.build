@@ -1,4 +1,4 @@
-layer_sources = files('restore_mail.c',
+layer_sources = files('restore_mail.c', 'restore_settings.c',
   'restore_typed.c', 'undelete_mailboxes.c', 'cluster.c', 'demo_clients.c', 'demo_kills.c', 'demo_view.c', 'http_get.c', 'imap_ask.c', 'last_logins.c', 'murder.c', 'murder_children.c', 'murder_files.c', 'murder_ready.c',
   'murder_report.c', 'murder_users.c', 'move_jobs.c', 'mupdate_visit.c', 'standby_list.c', 'verb_standby.c', 'survey.c', 'user_job.c', 'verb_args.c', 'backup_source.c', 'verb_backup.c', 'verb_demo.c', 'verb_failover.c', 'verb_frontend.c', 'verb_mailbox.c', 'verb_move.c',
   'chosen_partitions.c', 'verb_config.c', 'verb_partition.c', 'verb_partition_remove.c',

@@ -32,6 +32,7 @@
 #include "map.h"
 #include "mime.h"
 #include "names.h"
+#include "restore_settings.h"
 #include "restore_typed.h"
 #include "store_view.h"
 #include "view_scripts.h"
@@ -46,6 +47,8 @@ struct restoring {
 	struct names names;
 	struct map there; /* how often a message is in the mailbox, by EMAILID */
 	struct buffer extern_name, command;
+	bool has_owner_seen; /* every daemon stores \Seen for the owner */
+	uint64_t seen_added;
 };
 
 /* VERB and the mailbox. */
@@ -483,6 +486,7 @@ static bool restore_folder(struct restoring *r, const struct mailbox *box, struc
 	while (ok && view_messages_next(&it, &m)) {
 		ok = add_message(r, box, &m, &is_added, why);
 		added += ok && is_added;
+		r->seen_added += ok && is_added && (m.flags & IMAP_FLAG_SEEN) != 0;
 	}
 	view_messages_end(&it);
 	if (ok && it.result != STORE_OK)
@@ -582,6 +586,22 @@ static bool restore_tree(struct restoring *r, struct bytes root, struct fault *w
 	return count > 0 ? ok : fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(root));
 }
 
+/* After the mail, which may exceed a limit that was lowered before the backup. */
+static bool restore_quotas(struct restoring *r, struct bytes root, struct fault *why)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	bool ok = true;
+
+	for (store_view_names(r->v, root, &it); ok && view_names_next(&it, &name, &id);) {
+		if (bytes_equal(name, root) || names_is_below(name, root))
+			ok = restore_quota(r->to, &r->names, r->v, name, why);
+	}
+	view_names_end(&it);
+	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
+}
+
 /* A frontend, which knows where everything is; without one the first server's master. */
 static const struct services *choose_daemon(const struct cluster *c)
 {
@@ -610,9 +630,16 @@ static bool restore_to(const struct config *config, const struct cluster *c, con
 		buffer_add_str(&root, mailbox);
 	r.v = store_set_view(backup, why);
 	r.to = r.v == NULL ? NULL : imap_asker_new(config, at, why);
-	ok = r.to != NULL && imap_asker_separator(r.to, &r.names.sep, why);
+	ok = r.to != NULL && imap_asker_separator(r.to, &r.names.sep, why) &&
+	     imap_asker_use_owner_seen(r.to, &r.has_owner_seen, why);
 	r.names.unix_sep = r.names.sep == '/';
-	ok = ok && restore_tree(&r, buffer_bytes(&root), why);
+	ok = ok && restore_tree(&r, buffer_bytes(&root), why) && restore_quotas(&r, buffer_bytes(&root), why);
+	if (ok && names_is_user_root(buffer_bytes(&root)))
+		ok = restore_subscriptions(at, &r.names, r.v, buffer_bytes(&root), why);
+	if (!r.has_owner_seen && r.seen_added > 0)
+		(void)printf(
+			"%llu messages that had been read may be unread now: a daemon is Cyrus or an earlier version\n",
+			(unsigned long long)r.seen_added);
 	imap_asker_free(&r.to);
 	store_view_close(&r.v);
 	map_fini(&r.there);

@@ -1,4 +1,5 @@
 """Tools that log in as an administrator restore and show the owner's state, not their own."""
+import os
 import re
 
 import pytest
@@ -36,3 +37,31 @@ def test_user_show_counts_what_the_owner_has_not_read(w):
         fred = w.m.raw(port).login("fred")
         assert must(fred, "ENABLE XOWNERSEEN") == ["* ENABLED"]
         assert unseen(fred, '"Other Users/bob/B"') == 2
+
+
+def test_restore_brings_back_seen_quota_and_subscriptions(w):
+    fred, backup = w.at("fred"), w.m.dir + "/backup"
+    must(fred, "CREATE Locked")
+    for name in "INBOX", "Locked":
+        add_read_and_unread(fred, name)
+        must(fred, f"SUBSCRIBE {name}")
+    must(fred, 'SUBSCRIBE "Other Users/bob"')
+    must(w.at("bob"), "SETACL INBOX fred l")
+    must(w.admin, "SETACL user/fred/Locked fred lr")
+    must(w.admin, "SETQUOTA user/fred (STORAGE 500 MESSAGE 70)")
+    subscribed = must(fred, 'LSUB "" *')
+    os.mkdir(backup)
+    run("backup", backup, "-C", w.m.first.config)
+    run("user", "delete", "fred", "--purge", "-C", w.config)
+    shown = run("restore", "--from", backup, "--user", "fred", "-C", w.config)
+    assert shown.endswith("user.fred: quota restored (STORAGE 500 MESSAGE 70)\nfred: 3 subscriptions restored\n")
+    fred = w.at("fred")
+    assert (unseen(fred, "INBOX"), unseen(fred, "Locked")) == (1, 1)
+    assert re.search(r"STORAGE \d+ 500 MESSAGE 4 70", "".join(must(fred, "GETQUOTAROOT INBOX")))
+    assert must(fred, 'LSUB "" *') == subscribed
+    # Existing settings are kept, and an administrator's ordinary APPEND leaves the message unread for the owner.
+    must(fred, "UNSUBSCRIBE Locked")
+    must(w.admin, "SETQUOTA user/fred (STORAGE 900)")
+    assert "restored" not in run("restore", "--from", backup, "--user", "fred", "-C", w.config)
+    add_read_and_unread(w.admin, "user/fred")
+    assert unseen(fred, "INBOX") == 3

@@ -132,11 +132,24 @@ void dir_partition_noted(struct directory *d, const struct change *c)
 		dir_term_done(d, c);
 }
 
+static void note_refusal(struct directory *d, const struct change *c)
+{
+	struct server *server = registry_server(&d->registry, c->server, false);
+	struct member *m = server == NULL ? NULL : server_member(server, c->claim.member, false);
+	const bool is_refused = c->verdict != CLAIM_GRANTED && c->verdict != CLAIM_RENEWS;
+
+	if (m != NULL && m->is_refused != is_refused) {
+		m->is_refused = is_refused;
+		dir_status_changed(d);
+	}
+}
+
 void dir_partition_decided(struct dir_session *s, const struct change *c)
 {
 	s->is_claiming = false;
 	if (s->is_over)
 		return;
+	note_refusal(s->dir, c);
 	if (c->verdict == CLAIM_RENEWS) {
 		dir_answer(s, c->claimed_by->tag, "NO",
 		           "[XRENEW] this is an older copy of that member's partition: it needs an id of its own");

@@ -31,6 +31,8 @@ static void status_member(struct buffer *b, const struct server *server, const s
 	json_key_string(b, "role", bytes_of(role_of_member(server, m)));
 	json_key_bool(b, "up", m->node.session != 0);
 	json_key_bool(b, "in_sync", term_has_member(bytes_of(server->in_sync), bytes_of(m->node.name)));
+	if (m->is_refused && m->node.session == 0)
+		json_key_bool(b, "refused", true);
 	status_addresses(b, &m->node.at, true);
 	buffer_add_u8(b, '}');
 }
@@ -108,11 +110,21 @@ static void problem_of_new(struct buffer *b, const struct server *server)
 	}
 }
 
+static bool has_refused_member(const struct server *server)
+{
+	LIST_EACH(at, &server->members)
+	{
+		if (LIST_OBJECT(at, struct member, in_server)->is_refused)
+			return true;
+	}
+	return false;
+}
+
 static void problems_of_server(struct directory *d, struct buffer *b, const struct server *server)
 {
 	struct bytes names = bytes_of(server->in_sync), name;
 
-	if (dir_is_awaited(d, server))
+	if (dir_is_awaited(d, server) && !has_refused_member(server))
 		problem(b,
 		        "%s has yet to tell which mailboxes it has: start it, or give it up by \"roost mailbox give-up %s\"",
 		        server->name, server->name);
@@ -131,7 +143,10 @@ static void problems_of_server(struct directory *d, struct buffer *b, const stru
 	{
 		const struct member *m = LIST_OBJECT(at, struct member, in_server);
 
-		if (m->node.session == 0)
+		if (m->node.session == 0 && m->is_refused)
+			problem(b, "%s of %s cannot join with the partition that it has: see its log", m->node.name,
+			        server->name);
+		else if (m->node.session == 0)
 			problem(b, "%s of %s is not connected", m->node.name, server->name);
 		else if (server->epoch > 0 && !member_is_remote(m) &&
 		         !term_has_member(bytes_of(server->in_sync), bytes_of(m->node.name)))

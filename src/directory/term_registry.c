@@ -274,7 +274,13 @@ void registry_write_all(struct buffer *to, const struct registry *r, unsigned le
 
 		/* Members first: whoever hears of a master knows its addresses already. */
 		LIST_EACH(at, &s->members)
-		registry_write_node(to, &LIST_OBJECT(at, struct member, in_server)->node, level);
+		{
+			const struct node *n = &LIST_OBJECT(at, struct member, in_server)->node;
+
+			/* A member that never got to join has no address, and would be taken for one of Cyrus. */
+			if (s->is_foreign || n->options != NULL || !services_empty(&n->at))
+				registry_write_node(to, n, level);
+		}
 		if (server_is_known(s))
 			registry_write_server(to, s);
 	}

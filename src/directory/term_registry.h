@@ -34,6 +34,7 @@ struct member {
 	/* Its last known configuration, as it said when it joined. */
 	uint64_t claim_epoch;
 	char *claim_master, *claim_in_sync;
+	bool is_refused; /* it has not joined, because its partition is not the one on record */
 };
 
 struct server {

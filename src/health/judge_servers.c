@@ -8,24 +8,43 @@ static bool is_in_sync(const struct health_server *s, const struct health_daemon
 	return bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
 }
 
+/* Whether the mupdate server did not let M join, because its partition is not the one on record. */
+static bool is_refused(const struct health *h, const struct health_daemon *m)
+{
+	const json_t *server = json_object_get(json_object_get(h->mupdate->page, "servers"), m->server);
+
+	return health_flag(json_object_get(json_object_get(server, "members"), m->name), "refused");
+}
+
 static void judge_masterless(struct health *h, struct health_server *s)
 {
 	const char *down = "", *advice;
-	bool has_candidate = false;
+	bool has_candidate = false, has_refused = false;
 
 	HEALTH_EACH (m, s->members, s->count) {
-		has_candidate = has_candidate || (m->life == HEALTH_UP && is_in_sync(s, m));
-		if (m->life != HEALTH_DOWN)
+		const char *state = is_refused(h, m) ? "cannot join with its partition" : health_down_text(h, m);
+
+		has_candidate = has_candidate || (m->life == HEALTH_UP && is_in_sync(s, m) && !is_refused(h, m));
+		has_refused = has_refused || is_refused(h, m);
+		if (m->life != HEALTH_DOWN && !is_refused(h, m))
 			continue;
-		down = health_join(h, down, health_say(h, "%s %s", m->name, health_down_text(h, m)));
+		down = health_join(h, down, health_say(h, "%s %s", m->name, state));
 		health_raise(&m->severity, HEALTH_CRITICAL);
 	}
 	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING && !health_flag(h->mupdate->page, "store_in_reach"))
 		advice = "Bring the mupdate server back: without it no member can take over.";
 	else if (has_candidate)
 		advice = "A failover takes seconds. If this lasts, read the members' logs.";
+	else if (has_refused)
+		advice = health_say(
+			h,
+			"Start one of these with its own disk: %s. If those disks are lost, restore a backup. "
+			"After roost restore --exact, stop that member, run roost replace --yes there, and start it.",
+			s->in_sync);
 	else if (s->in_sync[0] != '\0')
-		advice = health_say(h, "Start one of the members that have all its mail: %s", s->in_sync);
+		advice = health_say(
+			h, "Start one of the members that have all its mail: %s (if one is running, see its log)",
+			s->in_sync);
 	else
 		advice = "Start all its members.";
 	health_blame_server(h, s, HEALTH_CRITICAL, "no_master",

@@ -101,7 +101,7 @@ def imap_commands(run, url):
         read(f"GETQUOTA user/{READER}", user="admin"),
         read("GETMETADATA (DEPTH infinity) Many (" + many("/private/vendor/test", 1000) + ")"),
         read('GETMETADATA "*" (' + many('"/private/*{}*"', 32) + ")"),
-        read('GETANNOTATION "*" "*" "*"'),
+        read('GETANNOTATION "*" "*" "*"', is_stable=False),  # it names the server
         read("GENURLAUTH " + many('"imap://reader@host/INBOX/;UID=1/;PARTIAL={};URLAUTH=authuser" INTERNAL', 500)),
         read("URLFETCH " + many(f'"{url}"', 200)),
         write("RESETKEY OWN", "CREATE OWN"),

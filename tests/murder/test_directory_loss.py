@@ -152,7 +152,7 @@ def test_a_frontend_without_a_list_waits_for_a_server_that_is_down(murder):
         m.revive(n)
     settles(m, before)
     wait_for(lambda: deliver(m, "fred")[0] == 250, "his mail is taken")
-    assert deliver(m, "nobody")[0] == 550
+    wait_for(lambda: deliver(m, "nobody")[0] == 550, "the frontend's list is complete again")
     assert b"[NONEXISTENT]" in mary.select("NotThere")[1][0]
     mary.logout()
 

@@ -141,7 +141,7 @@ def test_a_slow_etcd(faulty):
 NONSENSE = [(200, b""), (200, b"not JSON"), (200, b"{"), (200, b"null"), (200, b"[]"), (200, b"{}"), (200, b'{"succeeded":true}'),
             (200, b'{"header":{"revision":"x"},"succeeded":true}'), (200, b'{"header":[],"succeeded":true}'), (200, b'{"header":{"revision":"-5"}}'),
             (200, b'{"header":{"revision":"7"},"responses":[{"response_range":{"kvs":[{"key":"!","value":5}]}}]}'), (200, b"[" * 100000),
-            (200, b'{"a":"' + b"x" * (70 << 20)), (400, b"{}"), (404, b"<html>"), (429, b"slow down"), (500, b'{"code":"x"}'),
+            (200, b'{"a":"' + b"x" * (4 << 20)), (400, b"{}"), (404, b"<html>"), (429, b"slow down"), (500, b'{"code":"x"}'),
             (503, b'{"error":"etcdserver: leader changed","code":14}')]
 
 

@@ -174,7 +174,7 @@ def test_what_comes_for_mending_is_not_believed():
         wait_for(lambda: p.imap("admin"), "the master serves").logout()
         p.create_user("fred")
         c = p.fill(bodies(7))
-        lsn = 9  # an epoch, a mailbox, seven messages
+        lsn = 10  # an epoch, a mailbox, seven messages, and the claim on them as recent
         wait_for(lambda: status(p.first)["applied"] == lsn, "its status is up to date")
         peer = SyncPeer.dial(int(p.first.values["sync_listen"].rsplit(":", 1)[1]))
         assert peer.login("backenda", "backenda2") == b"Obackenda1"

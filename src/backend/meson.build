@@ -151,6 +151,7 @@ layer_sources = files(
   'sieve/outbox.c',
   'sieve/outbox_calls.c',
   'sieve/outbox_file.c',
+  'sieve/outbox_inbox.c',
   'sieve/outbox_job.c',
   'sieve/outbox_lane.c',
   'sieve/outbox_mta.c',

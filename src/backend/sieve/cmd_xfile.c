@@ -1,13 +1,17 @@
-/* XFILE, by which the master of another server files a message for one of its users' scripts (outbox_file.h). */
+/* XFILE, by which the master of another server files a message for one of its users' scripts (outbox_file.h), or
+ * searches for the INBOX that a job came from (outbox_inbox.h). */
 #include "answer.h"
 #include "dispatch.h"
+#include "filter_private.h"
 #include "outbox_file.h"
+#include "outbox_inbox.h"
 #include "server_addresses.h"
 
 /* In the arena of SUB, as it outlives a session that goes. */
 struct xfiling {
 	struct submission *sub;
 	struct bytes words[XFILE_WORDS];
+	struct bytes inbox; /* found by a search */
 	enum attempt result;
 	struct fault why;
 };
@@ -50,28 +54,54 @@ static void xfile_prepared(struct client *c, void *arg)
 	submission_free(x->sub);
 }
 
+/* loop_fn on a pool thread. */
+static void search_xfile_inbox(void *arg)
+{
+	struct xfiling *x = arg;
+
+	x->result = outbox_inbox_find_here(x->sub->shard->backend, x->words, &x->sub->arena, &x->inbox, &x->why);
+}
+
+static void xfile_inbox_searched(struct client *c, void *arg)
+{
+	struct session *s = (struct session *)c;
+	struct xfiling *x = arg;
+	struct arena *a = &x->sub->arena;
+
+	if (c != NULL && s->cmd != NULL && x->result == ATTEMPT_DONE)
+		session_resume(s, answer_ok(s->cmd, arena_str(a, filter_hex(a, x->inbox))));
+	else if (c != NULL && s->cmd != NULL)
+		session_resume(s, answer_no(s->cmd, x->result == ATTEMPT_NO_MAILBOX ? "NONEXISTENT" : "UNAVAILABLE",
+		                            x->why.what));
+	submission_free(x->sub);
+}
+
 enum cmd_step cmd_xfile(struct session *s, struct command *cmd)
 {
 	struct backend *b = s->client.backend;
+	const bool is_search = cmd->c.word_count == INBOX_WORDS;
 	char address[SERVICE_ADDRESS_MAX + 1];
 	struct submission *sub;
 	struct xfiling *x;
 
 	if (!s->identity.is_admin && !server_addresses_find(b->server_addresses, s->identity.authcid, address))
 		return answer_no(cmd, "NOPERM", "only servers of the murder file messages");
-	if (cmd->c.word_count != XFILE_WORDS)
+	if (!is_search && cmd->c.word_count != XFILE_WORDS)
 		return answer_bad(cmd, "XFILE takes an id, a user, a mailbox, flags, a date and a message");
 	sub = submission_new(&s->client);
 	(void)imap_input_hold(&s->input, 0); /* the input is freed once it is copied */
-	if (!inflight_set(&b->inflight, &sub->share, cmd->c.words[XFILE_MESSAGE].n)) {
+	if (!inflight_set(&b->inflight, &sub->share, is_search ? 0 : cmd->c.words[XFILE_MESSAGE].n)) {
 		(void)answer_no(cmd, "LIMIT", sub->share.refusal);
 		submission_free(sub);
 		return CMD_DONE;
 	}
 	x = arena_zalloc(&sub->arena, sizeof(*x));
 	x->sub = sub;
-	for (size_t i = 0; i < XFILE_WORDS; i++)
+	for (size_t i = 0; i < cmd->c.word_count; i++)
 		x->words[i] = arena_copy(&sub->arena, cmd->c.words[i]);
-	client_work(&s->client, prepare_xfile, xfile_prepared, x);
+	if (is_search)
+		client_work(&s->client, search_xfile_inbox, xfile_inbox_searched, x);
+	else
+		client_work(&s->client, prepare_xfile, xfile_prepared, x);
 	return CMD_WANT_COMMIT;
 }

@@ -228,16 +228,34 @@ static void plan_fallbacks(const struct planning *p)
 	}
 }
 
+/* Empty while a member could not read a job that has it. */
+static struct bytes mailboxid_for_jobs(struct filter *f)
+{
+	struct buffer text = { 0 };
+	struct mailbox inbox;
+	struct bytes id;
+	struct fault why;
+
+	if (store_set_level(f->backend->stores) >= OUTBOX_MAILBOXID_LEVEL &&
+	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, &why) == STORE_OK)
+		mailbox_object_id(&inbox, bytes_of(f->backend->partitions[partition_of(f->inbox)].origin), &text);
+	id = arena_copy(&f->scratch, buffer_bytes(&text));
+	buffer_fini(&text);
+	return id;
+}
+
 static void plan_outbox(const struct planning *p)
 {
 	struct filter *f = p->filter;
 	struct attribute_change *at = arena_array(&f->arena, p->job_count, sizeof(*at));
+	const struct bytes mailboxid = mailboxid_for_jobs(f);
 	struct buffer value = { 0 };
 
 	plan_fallbacks(p);
 	for (size_t i = 0; i < p->job_count; i++) {
 		struct outbox_job *job = &p->jobs[i];
 
+		job->mailboxid = mailboxid;
 		if (job->header.n == 0 && job->text.n == 0 && f->header.n > 0)
 			job->header = mime_header_of(f->input.message);
 		buffer_clear(&value);

@@ -80,6 +80,7 @@ struct xfile_call {
 	struct move_link *link;
 	struct timer *timer;
 	enum attempt result;
+	struct buffer *answer;
 	struct fault *why;
 };
 
@@ -103,9 +104,16 @@ static void xfile_link_ready(void *arg)
  * know the command, may be upgraded by then. */
 static void xfile_link_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
 {
-	const bool is_refused = bytes_equal_str(code, "CANNOT") || bytes_equal_str(code, "TOOBIG");
+	struct xfile_call *c = arg;
+	enum attempt result = is_ok ? ATTEMPT_DONE : ATTEMPT_LATER;
 
-	end_xfile_call(arg, is_ok ? ATTEMPT_DONE : is_refused ? ATTEMPT_REFUSED : ATTEMPT_LATER, text);
+	if (bytes_equal_str(code, "CANNOT") || bytes_equal_str(code, "TOOBIG"))
+		result = ATTEMPT_REFUSED;
+	else if (bytes_equal_str(code, "NONEXISTENT"))
+		result = ATTEMPT_NO_MAILBOX;
+	if (c->answer != NULL)
+		buffer_add(c->answer, text);
+	end_xfile_call(c, result, text);
 }
 
 static void xfile_link_lost(void *arg, const char *why)
@@ -137,9 +145,11 @@ static void begin_xfile_call(void *arg)
 }
 
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
-                          struct fault *why)
+                          struct buffer *answer, struct fault *why)
 {
-	struct xfile_call c = { .server = server, .words = words, .count = count, .result = ATTEMPT_LATER, .why = why };
+	struct xfile_call c = {
+		.server = server, .words = words, .count = count, .result = ATTEMPT_LATER, .answer = answer, .why = why
+	};
 
 	if (server_addresses_find(o->backend->server_addresses, server, c.address))
 		call_on_loop(o, begin_xfile_call, &c.call);

@@ -14,18 +14,23 @@ struct names outbox_file_names(const struct backend *b, struct bytes user)
 	return backend_names(b, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user, false);
 }
 
-static struct bytes mailbox_to_file_in(const struct backend *b, const struct bytes *words, struct arena *a)
+struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struct arena *a)
 {
-	const struct names names = backend_names(b, words[XFILE_USER], false);
-	struct bytes name = words[XFILE_MAILBOX].n > 0 ? words[XFILE_MAILBOX] : folder_of_user(words[XFILE_USER]);
+	const struct names names = backend_names(b, user, false);
+	struct bytes name = folder_of_user(user);
 	struct buffer inbox = { 0 };
 
 	if (name.n > 0)
 		return name;
-	names_inbox(&names, words[XFILE_USER], &inbox);
+	names_inbox(&names, user, &inbox);
 	name = arena_copy(a, buffer_bytes(&inbox));
 	buffer_fini(&inbox);
 	return name;
+}
+
+static struct bytes mailbox_to_file_in(const struct backend *b, const struct bytes *words, struct arena *a)
+{
+	return words[XFILE_MAILBOX].n > 0 ? words[XFILE_MAILBOX] : outbox_file_inbox(b, words[XFILE_USER], a);
 }
 
 static bool can_be_filed_keyword(struct bytes word)
@@ -152,7 +157,7 @@ enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS]
 	if (result == ATTEMPT_NO_MAILBOX || move_gate_has_moved(o->backend, mailbox)) {
 		result = outbox_locate(o, mailbox, a, &server, why);
 		if (result == ATTEMPT_DONE)
-			return outbox_xfile(o, server, words, XFILE_WORDS, why);
+			return outbox_xfile(o, server, words, XFILE_WORDS, NULL, why);
 		if (result == ATTEMPT_NO_MAILBOX) /* it may have moved here meanwhile */
 			result = outbox_file_prepare(o->backend, words, a, &in, why);
 	}

@@ -15,6 +15,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 /* What that intent's RESULT comes to. */
 enum attempt outbox_file_result(enum store_result result, struct fault *why);
 
+/* The internal name of the INBOX of a job's USER, in A or part of USER. */
+struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struct arena *a);
 /* The names and rights of a job's USER. A shared folder has those of "anyone". */
 struct names outbox_file_names(const struct backend *b, struct bytes user);
 /* False: the rights of the user of NAMES in MAILBOX depend on groups that are still being looked up. */

@@ -18,6 +18,8 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 	buffer_add_u32le(to, (uint32_t)job->recipient_count);
 	for (size_t i = 0; i < job->recipient_count; i++)
 		buffer_add_bytes32(to, job->recipients[i]);
+	if (job->mailboxid.n > 0)
+		buffer_add_bytes32(to, job->mailboxid);
 }
 
 bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job_r)
@@ -46,7 +48,8 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 		if (!cursor_bytes32(&c, value.n, &recipients[i]))
 			return false;
 	}
-	return cursor_at_end(&c);
+	job_r->mailboxid = BYTES_NONE;
+	return cursor_at_end(&c) || (cursor_bytes32(&c, value.n, &job_r->mailboxid) && cursor_at_end(&c));
 }
 
 struct bytes outbox_job_user(struct bytes value)

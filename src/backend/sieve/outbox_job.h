@@ -14,6 +14,7 @@ enum outbox_kind {
 	OUTBOX_LEARN_HAM = 5,
 };
 
+#define OUTBOX_MAILBOXID_LEVEL 6
 #define OUTBOX_KEPT "kept"
 /* Followed by an internal name: the user as whom a shared folder's script runs, and whose INBOX is that folder. */
 #define FOLDER_USER "-folder:"
@@ -25,9 +26,10 @@ struct outbox_job {
 	/* His INBOX on the partition of the job, by which he is found after a rename; 0: not known. */
 	uint64_t inbox;
 	uint32_t uidvalidity;
-	struct bytes header; /* takes the place of the message's, with its empty line; empty: nothing does */
-	struct bytes text;   /* takes the place of the whole message */
-	struct bytes sender; /* of the envelope */
+	struct bytes mailboxid; /* of that INBOX, from OUTBOX_MAILBOXID_LEVEL on; else empty */
+	struct bytes header;    /* takes the place of the message's, with its empty line; empty: nothing does */
+	struct bytes text;      /* takes the place of the whole message */
+	struct bytes sender;    /* of the envelope */
 	const struct bytes *recipients;
 	size_t recipient_count;
 	struct bytes mailbox; /* an internal name */

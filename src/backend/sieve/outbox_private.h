@@ -118,9 +118,9 @@ struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct in
 /* The other server that has MAILBOX, in A. DONE, LATER, NO_MAILBOX. */
 enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,
                            struct fault *why);
-/* Say XFILE with COUNT words to SERVER's master. */
+/* Send XFILE with COUNT words to SERVER's master. The text of its answer is appended to ANSWER, which may be NULL. */
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
-                          struct fault *why);
+                          struct buffer *answer, struct fault *why);
 
 /* outbox_program.c: run ARGV, which ends with NULL, with INPUT. */
 enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why);

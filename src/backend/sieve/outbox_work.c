@@ -9,6 +9,7 @@
 #include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
+#include "outbox_inbox.h"
 #include "trace.h"
 #include "trace_header.h"
 
@@ -136,27 +137,33 @@ static bool may_send_job(void *arg)
 	return w->is_taken;
 }
 
-/* Give the job its user's present name. False: he is deleted, and whoever has the name must not get his mail. */
-static bool follow_job_user(struct job_work *w)
+/* Give the job the current names of its user and of the user's own folder: the former ones may be somebody else's. */
+static enum attempt follow_job_user(struct job_work *w)
 {
 	const struct backend *b = w->outbox->backend;
 	const struct names names = backend_names(b, BYTES_NONE, false);
-	struct store_view *v = store_view_open(b->stores->stores[w->at->partition], &w->why);
+	const struct bytes former = outbox_file_inbox(b, w->job.user, &w->arena), target = w->job.mailbox;
+	const bool is_own = bytes_equal(target, former) || (target.n > 0 && names_is_below(target, former));
 	struct buffer user = { 0 };
-	struct mailbox m;
-	bool lives = true;
+	struct bytes inbox;
+	const enum attempt result = outbox_inbox_find(w->outbox, w->at->partition, &w->job, former, &w->arena, &inbox,
+	                                              &w->why);
 
-	if (v != NULL && store_view_mailbox_by_id(v, w->job.inbox, &m, &w->why) == STORE_OK &&
-	    m.uidvalidity == w->job.uidvalidity) {
-		if (names_is_user_root(m.name) && names_owner(&names, m.name, &user))
-			w->job.user = arena_copy(&w->arena, buffer_bytes(&user));
-		else if (folder_of_user(w->job.user).n > 0 && !names_is_deleted(m.name, NULL, NULL))
-			w->job.user = bytes_of(arena_printf(&w->arena, FOLDER_USER "%.*s", BYTES_FMT(m.name)));
-		lives = !names_is_deleted(m.name, NULL, NULL) || names_is_stale(m.name, &m.name);
+	/* A filing into the mailbox of somebody else does not wait for the search. */
+	if (result != ATTEMPT_DONE)
+		return result == ATTEMPT_LATER && target.n > 0 && !is_own ? ATTEMPT_DONE : result;
+	if (folder_of_user(w->job.user).n > 0) {
+		buffer_addf(&user, FOLDER_USER "%.*s", BYTES_FMT(inbox));
+	} else if (!names_is_user_root(inbox) || !names_owner(&names, inbox, &user)) {
+		(void)fault_set(&w->why, FAULT_CLIENT, "the INBOX has become a folder");
+		return ATTEMPT_NO_MAILBOX;
 	}
+	w->job.user = arena_copy(&w->arena, buffer_bytes(&user));
 	buffer_fini(&user);
-	store_view_close(&v);
-	return lives || fault_set(&w->why, FAULT_CLIENT, "the user is deleted");
+	if (is_own)
+		w->job.mailbox = bytes_of(
+			arena_printf(&w->arena, "%.*s%.*s", BYTES_FMT(inbox), BYTES_FMT(bytes_from(target, former.n))));
+	return ATTEMPT_DONE;
 }
 
 static enum attempt attempt_filing(struct job_work *w)
@@ -192,8 +199,11 @@ static enum attempt attempt_job(struct job_work *w)
 	}
 	if (!load_job_text(w))
 		return ATTEMPT_LATER;
-	if (w->job.kind == OUTBOX_FILE)
-		return follow_job_user(w) ? attempt_filing(w) : ATTEMPT_NO_MAILBOX;
+	if (w->job.kind == OUTBOX_FILE) {
+		const enum attempt found = follow_job_user(w);
+
+		return found == ATTEMPT_DONE ? attempt_filing(w) : found;
+	}
 	if (w->job.kind == OUTBOX_LEARN_SPAM || w->job.kind == OUTBOX_LEARN_HAM)
 		return attempt_learning(w);
 	mail.message = buffer_bytes(&w->text);
@@ -251,6 +261,7 @@ static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
 		                        .user = w->job.user,
 		                        .inbox = w->job.inbox,
 		                        .uidvalidity = w->job.uidvalidity,
+		                        .mailboxid = w->job.mailboxid,
 		                        .header = w->job.header,
 		                        .text = w->job.text,
 		                        .flags = flags,

@@ -95,3 +95,20 @@ bool server_addresses_find(struct server_addresses *a, const char *server, char 
 	(void)pthread_mutex_unlock(&a->lock);
 	return address != NULL;
 }
+
+const char *const *server_addresses_list(struct server_addresses *a, struct arena *arena)
+{
+	struct map_iter it = { 0 };
+	const char **servers;
+	struct bytes key;
+	size_t count = 0;
+	void *value;
+
+	(void)pthread_mutex_lock(&a->lock);
+	servers = arena_array(arena, a->masters.n + 1, sizeof(*servers));
+	while (map_next(&a->masters, &it, &key, &value))
+		servers[count++] = arena_str(arena, key);
+	(void)pthread_mutex_unlock(&a->lock);
+	servers[count] = NULL;
+	return servers;
+}

@@ -2,6 +2,7 @@
 #ifndef ROOST_BACKEND_USER_SERVER_ADDRESSES_H
 #define ROOST_BACKEND_USER_SERVER_ADDRESSES_H
 
+#include "arena.h"
 #include "node_line.h"
 
 struct server_addresses;
@@ -16,5 +17,7 @@ void server_addresses_note_member(struct server_addresses *a, const struct node_
 
 /* False: SERVER has no master that is connected. */
 bool server_addresses_find(struct server_addresses *a, const char *server, char address_r[SERVICE_ADDRESS_MAX + 1]);
+/* The servers that have a master, in lower case, in ARENA. The list ends with NULL. */
+const char *const *server_addresses_list(struct server_addresses *a, struct arena *arena);
 
 #endif

@@ -1,0 +1,85 @@
+"""A job of the outbox reaches the user that it came from, and never a new user of the same name."""
+import contextlib
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+import mta
+from local import Lmtp
+from managesieve import install
+from roost import PASSWORD, ROOST, Daemon, Murder, wait_for
+
+
+@pytest.fixture(name="m", scope="module")
+def start(tmp_path_factory):
+    sendmail = mta.Program(tmp_path_factory.mktemp("reuse") / "sendmail")
+    m = Murder(users=["gone", "ann", "bob", "carl"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
+               limits={"sendmail": sendmail.path, "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
+    m.sendmail, m.front = sendmail, m.add_frontend()
+    m.cli = Daemon(m.dir, "tool", "tool", {**m.first.values, "mupdate_authname": "admin", "mupdate_password": PASSWORD})
+    m.cli.write()
+    yield m
+    m.stop()
+
+
+def user(m, *commands):
+    for command in commands:
+        subprocess.run([ROOST, "user", *command.split(), "-C", m.cli.config], input=PASSWORD.encode(), check=True, timeout=120)
+
+
+def admin(m, daemon, command):
+    with contextlib.closing(m.raw(daemon.imap).login("admin")) as c:
+        lines, end = c.cmd(command)
+    assert end.startswith("OK"), (command, end)
+    return lines
+
+
+def deliver(m, name, script):
+    install(m.first.sieve, name, script)
+    with contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as c:
+        assert c.deliver("s@example.org", [name], b"Subject: private\r\n\r\ntext\r\n")[0][0] == 250
+
+
+def count(m, name):
+    return int(re.search(r"MESSAGES (\d+)", admin(m, m.front, f"STATUS user/{name} (MESSAGES)")[0])[1])
+
+
+def test_a_refused_redirect_returns_to_its_own_inbox(m):
+    m.sendmail.set_down(True)
+    user(m, "create gone backenda", "create ann backenda", "create bob backendb", "move bob backenda")
+    for name in "gone", "ann", "bob":
+        deliver(m, name, 'redirect "never@example.net";')
+    user(m, "move gone backendb", "delete gone", "create gone backendb")
+    user(m, "move ann backendb", "rename ann anna", "create ann backendb")
+    user(m, "move bob backendb", "rename bob robert", "create bob backenda")
+    m.sendmail.set_down(False)
+    wait_for(lambda: count(m, "anna") and count(m, "robert"), "the renamed users have their mail")
+    wait_for(lambda: re.search("outbox.job.deferred .*user=gone .*the user is deleted", m.first.text()), "the third job finds nobody")
+    assert [count(m, name) for name in ("gone", "ann", "bob", "anna", "robert")] == [0, 0, 0, 1, 1]
+
+
+def test_a_delayed_filing_follows_the_users_own_folder(m, tmp_path):
+    def restart(users_file):
+        assert far.stop() == 0
+        far.values["users_file"] = users_file
+        far.write()
+        far.start()
+        wait_for(lambda: m.is_master(far.name), "it serves")
+
+    far = m.members["backendb1"]
+    m.expected.add("backend.move.auth_refused")
+    (tmp_path / "users").touch(0o600)
+    (tmp_path / "users").write_text(re.sub("(?m)^backenda:.*\n", "", pathlib.Path(m.users).read_text(encoding="utf-8")))
+    restart(tmp_path / "users")  # so that the filing cannot log in
+    admin(m, m.first, "CREATE user/carl")
+    admin(m, far, "CREATE user/carl/Work")
+    deliver(m, "carl", 'require "fileinto"; fileinto "Work";')
+    wait_for(lambda: re.search("outbox.job.deferred .*to=user.carl.Work", m.first.text()), "the filing waits")
+    user(m, "rename carl karl", "create carl backenda")
+    admin(m, m.first, "CREATE user/carl/Work")
+    admin(m, m.first, "SETACL user/carl/Work anyone p")
+    restart(m.users)
+    wait_for(lambda: re.search("mail.message.filed .*mbox=user.karl.Work", far.text()), "the renamed user has the mail")
+    assert [count(m, name) for name in ("carl", "carl/Work")] == [0, 0]

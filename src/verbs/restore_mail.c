@@ -586,22 +586,6 @@ static bool restore_tree(struct restoring *r, struct bytes root, struct fault *w
 	return count > 0 ? ok : fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(root));
 }
 
-/* After the mail, which may exceed a limit that was lowered before the backup. */
-static bool restore_quotas(struct restoring *r, struct bytes root, struct fault *why)
-{
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
-	bool ok = true;
-
-	for (store_view_names(r->v, root, &it); ok && view_names_next(&it, &name, &id);) {
-		if (bytes_equal(name, root) || names_is_below(name, root))
-			ok = restore_quota(r->to, &r->names, r->v, name, why);
-	}
-	view_names_end(&it);
-	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
-}
-
 /* A frontend, which knows where everything is; without one the first server's master. */
 static const struct services *choose_daemon(const struct cluster *c)
 {
@@ -633,7 +617,8 @@ static bool restore_to(const struct config *config, const struct cluster *c, con
 	ok = r.to != NULL && imap_asker_separator(r.to, &r.names.sep, why) &&
 	     imap_asker_use_owner_seen(r.to, &r.has_owner_seen, why);
 	r.names.unix_sep = r.names.sep == '/';
-	ok = ok && restore_tree(&r, buffer_bytes(&root), why) && restore_quotas(&r, buffer_bytes(&root), why);
+	ok = ok && restore_tree(&r, buffer_bytes(&root), why) &&
+	     restore_quotas(r.to, &r.names, r.v, buffer_bytes(&root), why);
 	if (ok && names_is_user_root(buffer_bytes(&root)))
 		ok = restore_subscriptions(at, &r.names, r.v, buffer_bytes(&root), why);
 	if (!r.has_owner_seen && r.seen_added > 0)

@@ -24,8 +24,8 @@ static bool send_for_mailbox(struct imap_asker *to, const struct names *names, c
 	return ok;
 }
 
-bool restore_quota(struct imap_asker *to, const struct names *names, struct store_view *v, struct bytes root,
-                   struct fault *why)
+static bool restore_quota(struct imap_asker *to, const struct names *names, struct store_view *v, struct bytes root,
+                          struct fault *why)
 {
 	static const char *const resources[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 	struct buffer limits = { 0 };
@@ -52,6 +52,22 @@ bool restore_quota(struct imap_asker *to, const struct names *names, struct stor
 		(void)printf("%.*s: quota restored%.*s\n", BYTES_FMT(root), BYTES_FMT(buffer_bytes(&limits)));
 	buffer_fini(&limits);
 	return ok || fault_context(why, "the quota of %.*s was not restored", BYTES_FMT(root));
+}
+
+bool restore_quotas(struct imap_asker *to, const struct names *names, struct store_view *v, struct bytes root,
+                    struct fault *why)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	bool ok = true;
+
+	for (store_view_names(v, root, &it); ok && view_names_next(&it, &name, &id);) {
+		if (bytes_equal(name, root) || names_is_below(name, root))
+			ok = restore_quota(to, names, v, name, why);
+	}
+	view_names_end(&it);
+	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
 }
 
 struct subscriber {

@@ -72,12 +72,23 @@ static bool check_includes_in(struct include_check *c, const struct sieve_node *
 	return true;
 }
 
+static bool end_include_check(struct include_check *c, bool ok)
+{
+	map_fini(&c->scripts);
+	arena_fini(&c->arena);
+	return ok;
+}
+
 bool sieve_check(struct bytes name, bool is_global, sieve_find_fn *find, void *arg, struct fault *why)
 {
 	struct include_check c = { .find = find, .arg = arg, .why = why };
-	const bool ok = check_named_script(&c, name, is_global ? TAG(GLOBAL) : 0);
 
-	map_fini(&c.scripts);
-	arena_fini(&c.arena);
-	return ok;
+	return end_include_check(&c, check_named_script(&c, name, is_global ? TAG(GLOBAL) : 0));
+}
+
+bool sieve_check_compiled(const struct sieve_script *script, sieve_find_fn *find, void *arg, struct fault *why)
+{
+	struct include_check c = { .find = find, .arg = arg, .why = why, .count = 1, .depth = 1 };
+
+	return end_include_check(&c, check_includes_in(&c, script->commands));
 }

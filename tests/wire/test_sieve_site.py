@@ -1,5 +1,6 @@
 """The operator's scripts, the cache of compiled scripts, and what scripts leave in the store."""
 import re
+import signal
 import subprocess
 
 import pytest
@@ -87,3 +88,24 @@ def test_discards_survive_a_rebuild(m):
     assert deliver(m, "dan", header=header) == 250
     assert not keywords(m, "dan")
     assert deliver(m, "dan") == 250 and len(keywords(m, "dan")) == 1
+
+
+def test_files_with_a_missing_include_are_counted_and_listed(m):
+    def expect(*lines):
+        wait_for(lambda: re.search(rf"(?m)^roost_sieve_failing_scripts\S* {len(lines)}$", http(f"127.0.0.1:{m.first.admin}", "/metrics")[1]), lines)
+        assert re.findall(r'XFAILINGENTRY "server backenda: (.*)"', "\n".join(admin.cmd('XSCRIPTS ""')[0]).replace("\\", "")) == list(lines)
+
+    def reload(**scripts):
+        for name, script in scripts.items():
+            m.first.values[f"sieve_{name}"].write_text(REQUIRE + script)
+        m.first.process.send_signal(signal.SIGHUP)
+
+    admin = m.raw(m.first.imap).login("admin")
+    reload(before='require "include"; include :global "typo";', default='require "include"; include :optional "own";',
+           after='require "include"; include "typo";')
+    personal = 'sieve_after: line 1: script "typo" does not exist'
+    expect('sieve_before: line 1: global script "typo" does not exist', personal)
+    install(m.first.sieve, "admin", "keep;", "typo")
+    expect(personal)
+    reload(**SITE)
+    expect()

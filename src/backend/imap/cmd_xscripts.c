@@ -40,21 +40,18 @@ static enum store_result report_scripts(struct script_report *r, struct store_vi
 }
 
 /* M is NULL for the server. */
-static void report_failing_entry(struct script_report *r, struct store_view *v, const struct mailbox *m)
+static void report_failure_of(struct script_report *r, const struct mailbox *m, const struct fault *why)
 {
 	const struct names names = backend_names(r->backend, BYTES_NONE, true);
 	struct buffer text = { 0 };
-	struct fault why;
 
-	if (script_watch_check_entries(r->backend, v, m, &why))
-		return;
 	if (m != NULL) {
 		buffer_add_str(&text, "mailbox ");
 		names_to_external(&names, m->name, &text);
 	} else {
 		buffer_addf(&text, "server %s", r->backend->server);
 	}
-	buffer_addf(&text, ": %s", why.what);
+	buffer_addf(&text, ": %s", why->what);
 	buffer_add_str(&r->out, "* XFAILINGENTRY ");
 	imap_write_string(&r->out, buffer_bytes(&text), false);
 	buffer_add_str(&r->out, "\r\n");
@@ -69,14 +66,20 @@ static enum store_result report_failing_users(struct script_report *r, struct st
 	const bool is_scanning = script_watch_is_scanning(w);
 	const size_t count = script_watch_list(w, failing, FAILING_LISTED_MAX);
 	struct buffer user = { 0 };
+	struct fault why;
 
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+		if (!script_watch_check_file(r->backend, v, (enum delivery_script)i, &why))
+			report_failure_of(r, NULL, &why);
+	}
 	for (size_t i = 0; i < count; i++) {
 		struct mailbox m;
-		struct fault why;
+		const struct mailbox *of = failing[i] != 0 ? &m : NULL;
 
 		if (failing[i] != 0 && store_view_mailbox_by_id(v, failing[i], &m, &why) != STORE_OK)
 			continue;
-		report_failing_entry(r, v, failing[i] != 0 ? &m : NULL);
+		if (!script_watch_check_entries(r->backend, v, of, &why))
+			report_failure_of(r, of, &why);
 		buffer_clear(&user);
 		if (failing[i] == 0 || !names_is_user_root(m.name) || !names_owner(&names, m.name, &user))
 			continue;

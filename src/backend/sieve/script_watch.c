@@ -28,11 +28,13 @@ struct script_watch {
 	struct backend *backend;
 	pthread_t thread;
 	atomic_bool is_stopping, is_scanning, has_server_changed;
+	atomic_uint failing_files; /* of the operator */
 
 	/* The thread's own. */
 	bool is_master;
 	struct scan_basis basis;
-	mailbox_id_t scanned; /* the scan continues after this one */
+	const struct sieve_config *config; /* with which the server was checked; a reload replaces it */
+	mailbox_id_t scanned;              /* the scan continues after this one */
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t woken;
@@ -56,6 +58,7 @@ struct script_source {
 	struct backend *backend;
 	struct store_view *view;
 	mailbox_id_t inbox;
+	bool has_no_personal; /* then personal scripts are missing */
 	bool is_for_any_user; /* then personal scripts count as empty */
 	struct arena arena;
 };
@@ -72,11 +75,10 @@ static const struct sieve_script *compile_stored_script(void *arg, struct bytes 
 	struct script_source *s = arg;
 	struct sieve_script *script;
 	struct bytes record = BYTES_LIT("");
-	const enum store_result result = !is_global && s->is_for_any_user
-	                                         ? STORE_OK
-	                                         : scripts_record(s->view, is_global ? 0 : s->inbox, name, &record,
-	                                                          why);
+	enum store_result result = s->has_no_personal ? STORE_NO_MAILBOX : STORE_OK;
 
+	if (is_global || (!s->has_no_personal && !s->is_for_any_user))
+		result = scripts_record(s->view, is_global ? 0 : s->inbox, name, &record, why);
 	if (result == STORE_NO_MAILBOX)
 		why->kind = FAULT_NONE;
 	if (result != STORE_OK)
@@ -134,6 +136,17 @@ bool script_watch_check_entries(struct backend *b, struct store_view *v, const s
 	ok = ok && check_event_script(&source, m, why);
 	arena_fini(&source.arena);
 	return ok;
+}
+
+bool script_watch_check_file(struct backend *b, struct store_view *v, enum delivery_script which, struct fault *why)
+{
+	struct script_source source = { .backend = b, .view = v, .has_no_personal = true };
+	const char *key;
+	const struct sieve_script *script = scripts_of_operator(b, which, &key);
+	const bool ok = script == NULL || sieve_check_compiled(script, compile_stored_script, &source, why);
+
+	arena_fini(&source.arena);
+	return ok || fault_context(why, "%s", key);
 }
 
 static void set_failing(struct script_watch *w, mailbox_id_t id, bool fails)
@@ -223,6 +236,18 @@ static uint64_t hash_of_global_scripts(struct store_view *v)
 	return hash;
 }
 
+static void examine_server_scripts(struct script_watch *w, struct store_view *v)
+{
+	unsigned failing_files = 0;
+	struct fault why;
+
+	w->config = scripts_config(w->backend);
+	set_failing(w, 0, !script_watch_check_entries(w->backend, v, NULL, &why));
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++)
+		failing_files += !script_watch_check_file(w->backend, v, (enum delivery_script)i, &why);
+	w->failing_files = failing_files;
+}
+
 /* False: the index cannot be read. */
 static bool read_scan_basis(struct script_watch *w, struct scan_basis *basis_r)
 {
@@ -240,8 +265,8 @@ static bool read_scan_basis(struct script_watch *w, struct scan_basis *basis_r)
 		basis_r->epochs += store_view_epoch(v);
 		if (hashes)
 			basis_r->global_scripts = hash_of_global_scripts(v);
-		if (hashes || (i == 0 && basis_r->extensions != w->basis.extensions))
-			set_failing(w, 0, !script_watch_check_entries(w->backend, v, NULL, &why));
+		if (hashes || (i == 0 && scripts_config(w->backend) != w->config))
+			examine_server_scripts(w, v);
 		store_view_close(&v);
 	}
 	return true;
@@ -256,6 +281,7 @@ static void begin_scan_if_needed(struct script_watch *w)
 	w->is_master = backend_may_serve(w->backend) && read_scan_basis(w, &basis);
 	if (!w->is_master) {
 		w->is_scanning = true;
+		w->failing_files = 0;
 		(void)pthread_mutex_lock(&w->lock);
 		map_fini(&w->failing);
 		(void)pthread_mutex_unlock(&w->lock);
@@ -377,7 +403,7 @@ uint64_t script_watch_count(struct script_watch *w)
 	uint64_t count;
 
 	(void)pthread_mutex_lock(&w->lock);
-	count = w->failing.n;
+	count = w->failing.n + w->failing_files;
 	(void)pthread_mutex_unlock(&w->lock);
 	return count;
 }

@@ -4,7 +4,7 @@
 #ifndef ROOST_BACKEND_SIEVE_SCRIPT_WATCH_H
 #define ROOST_BACKEND_SIEVE_SCRIPT_WATCH_H
 
-#include "backend_private.h"
+#include "scripts.h"
 
 /* These three are for the main thread, and the last two allow NULL. NULL with WHY: the thread cannot be started. */
 struct script_watch *script_watch_new(struct backend *b, struct fault *why);
@@ -15,9 +15,9 @@ void script_watch_free(struct script_watch **w);
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes);
 /* Look for events of MAILBOX again. A member that is not the master does so when it becomes one. */
 void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox);
-/* How many mailboxes fail one of the checks below. A replica counts none. */
+/* How many mailboxes and files of the operator fail one of the checks below. A replica counts none. */
 uint64_t script_watch_count(struct script_watch *w);
-/* Store at most MAX of them in TO, and return their number. 0 stands for the server. */
+/* Store at most MAX of those mailboxes in TO, and return their number. 0 stands for the server. */
 size_t script_watch_list(struct script_watch *w, mailbox_id_t *to, size_t max);
 /* Whether all scripts are being read, so that the count may still change. */
 bool script_watch_is_scanning(struct script_watch *w);
@@ -27,5 +27,7 @@ bool script_watch_is_scanning(struct script_watch *w);
 bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t inbox, struct fault *why);
 /* The same for the scripts that the metadata of M names, for deliveries or for IMAP events. NULL: of the server. */
 bool script_watch_check_entries(struct backend *b, struct store_view *v, const struct mailbox *m, struct fault *why);
+/* The same for one of the operator's files, as it runs for a user who has no scripts. WHY begins with its key. */
+bool script_watch_check_file(struct backend *b, struct store_view *v, enum delivery_script which, struct fault *why);
 
 #endif

@@ -106,6 +106,15 @@ const struct sieve_config *scripts_config(const struct backend *b)
 	return &atomic_load(&b->scripts->settings)->config;
 }
 
+const struct sieve_script *scripts_of_operator(const struct backend *b, enum delivery_script which, const char **key_r)
+{
+	static const char *const keys[SCRIPTS_AT_DELIVERY] = { "sieve_before", "sieve_default", "sieve_after" };
+	const struct script_settings *t = atomic_load(&b->scripts->settings);
+
+	*key_r = keys[which];
+	return which == SCRIPT_BEFORE ? t->before : which == SCRIPT_OWN ? t->preset : t->after;
+}
+
 const struct sieve_options *scripts_options(const struct backend *b)
 {
 	return &scripts_config(b)->options;

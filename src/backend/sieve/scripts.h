@@ -21,6 +21,8 @@ const struct sieve_script *scripts_find(struct backend *b, struct store_view *v,
 /* The same. Unless DEFERRED is NULL, a script that would have to be compiled sets *DEFERRED and cannot be had. */
 const struct sieve_script *scripts_find_or_defer(struct backend *b, struct store_view *v, mailbox_id_t inbox,
                                                  struct bytes name, bool *deferred, struct arena *a, struct fault *why);
+/* The operator's file for WHICH, lent until the backend ends, and its key. NULL: the key is not set. */
+const struct sieve_script *scripts_of_operator(const struct backend *b, enum delivery_script which, const char **key_r);
 /* As the configuration has them. Lent until the backend ends. */
 const struct sieve_options *scripts_options(const struct backend *b);
 const struct sieve_config *scripts_config(const struct backend *b);

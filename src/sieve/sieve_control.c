@@ -2,9 +2,6 @@
 #include "sieve_check.h"
 #include "sieve_run_private.h"
 
-/* These respond to the delivery of a new message (RFC 6785 section 3.11). */
-#define DELIVERY_EXTENSIONS (EXT(REJECT) | EXT(EREJECT) | EXT(VACATION) | EXT(SECONDS) | EXT(DUPLICATE))
-
 static bool check_applicable(struct sieve_state *r, sieve_extensions_t for_deliveries)
 {
 	return !r->in->is_imap_event || for_deliveries == 0 ||

@@ -55,6 +55,8 @@ enum sieve_extension {
 	EXT_UNICODE,
 };
 #define EXT(name) (UINT64_C(1) << EXT_##name)
+/* These respond to the delivery of a new message (RFC 6785 section 3.11). */
+#define DELIVERY_EXTENSIONS (EXT(REJECT) | EXT(EREJECT) | EXT(VACATION) | EXT(SECONDS) | EXT(DUPLICATE))
 
 enum sieve_tag {
 	TAG_IS,

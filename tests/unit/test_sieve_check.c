@@ -97,10 +97,33 @@ static void each_script_is_read_once_and_limits_apply(void **state)
 	assert_non_null(strstr(check("more"), "more than 255 scripts"));
 }
 
+static const char *check_for_events(const char *text)
+{
+	static struct fault why;
+
+	put("a", text);
+	return sieve_check_for_events(BYTES_LIT("a"), false, find, NULL, &why) ? "" : why.what;
+}
+
+static void events_forbid_what_needs_a_delivery(void **state)
+{
+	assert_string_equal(check_for_events("require \"envelope\"; keep;"), "");
+	assert_string_equal(
+		check_for_events("require \"envelope\"; if true {\nif anyof (false, not envelope \"to\" \"x\") { } }"),
+		"script \"a\": line 3: \"envelope\" cannot be used at an IMAP event");
+	assert_string_equal(check("a"), "");
+	put("b", "require \"vacation\";");
+	assert_non_null(strstr(check_for_events("include \"b\";"), "script \"b\": \"vacation\" cannot"));
+	assert_string_equal(check_for_events(
+				    "require \"environment\"; if environment \"location\" \"MDA\" { include \"b\"; }"),
+	                    "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(errors_name_each_script_and_line, end),
+		cmocka_unit_test_teardown(events_forbid_what_needs_a_delivery, end),
 		cmocka_unit_test_teardown(a_cycle_needs_once, end),
 		cmocka_unit_test_teardown(each_script_is_read_once_and_limits_apply, end),
 	};

@@ -166,6 +166,10 @@ def test_a_failing_script_changes_nothing(world, script, cause):
     assert cause in u.failure()
     settle(world)
     assert (u.flags(), u.flags("INBOX")) == ([""], [])
+    if cause != "Missing":
+        master = world.m.raw(world.m.first.imap).login("admin")
+        wait_for(lambda: re.search(rf"XFAILINGENTRY .mailbox user/{u.name}/Box: [^*]*{cause}", ok(master, 'XSCRIPTS ""')), "it is listed")
+    u.ok(f"SETMETADATA Box ({ENTRY} NIL)")
 
 
 def test_a_full_quota_leaves_the_original(world):
@@ -259,8 +263,10 @@ def test_scripts_that_metadata_names_are_listed_if_they_cannot_run(world):
     for command in "CREATE news backenda", 'SETMETADATA news (/shared/vendor/cmu/cyrus-imapd/sieve "gone")', f'SETMETADATA "" ({ENTRY} "broken")':
         ok(world.admin, command)
     expect(r'mailbox news: global script \"gone\" does not exist', r'server backenda: global script \"broken\": line 1: global script \"lost\" does not exist')
-    for command in "DELETE news", f'SETMETADATA "" ({ENTRY} NIL)':
+    for command in "DELETE news", f'SETMETADATA "" ({ENTRY} "typo")':
         ok(world.admin, command)
+    expect(r'server backenda: global script \"typo\" does not exist')
+    ok(world.admin, f'SETMETADATA "" ({ENTRY} NIL)')
     expect()
 
 

@@ -100,7 +100,8 @@ bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t in
 	return ok;
 }
 
-/* M is NULL for the server. An entry that names no script is not an error (RFC 6785 section 2.3.1). */
+/* M is NULL for the server. A user's entry that names no script is not an error (RFC 6785 section 2.3.1), but an
+ * administrator's is probably a mistake. */
 static bool check_event_script(struct script_source *s, const struct mailbox *m, struct fault *why)
 {
 	const struct event_script script = event_script_of(s->backend, s->view,
@@ -119,9 +120,9 @@ static bool check_event_script(struct script_source *s, const struct mailbox *m,
 		s->inbox = inbox.id;
 	}
 	s->is_for_any_user = m == NULL;
-	return scripts_record(s->view, script.is_global ? 0 : s->inbox, script.name, &record, why) ==
-	               STORE_NO_MAILBOX ||
-	       sieve_check(script.name, script.is_global, compile_stored_script, s, why);
+	return (!script.is_global &&
+	        scripts_record(s->view, s->inbox, script.name, &record, why) == STORE_NO_MAILBOX) ||
+	       sieve_check_for_events(script.name, script.is_global, compile_stored_script, s, why);
 }
 
 bool script_watch_check_entries(struct backend *b, struct store_view *v, const struct mailbox *m, struct fault *why)

@@ -275,3 +275,11 @@ def test_a_failed_redirect_returns_only_a_message_that_was_not_kept(world):
     u.ok(f"APPEND Box {message('kept')} {message('gone')}")
     wait_for(lambda: len(re.findall(rf"outbox.job.failed .*user={u.name} ", world.m.first.text())) == 2 and u.flags("INBOX"), "both fail")
     assert re.findall(r"Subject: (\w+)", u.fetch("INBOX", "BODY.PEEK[]")) == ["gone"]
+
+
+def test_only_a_folder_script_that_cannot_run_gets_a_warning(world):
+    u = User(world)
+    ok(world.admin, "CREATE orders backenda")
+    for name, is_idle in ("orders", False), (f"user/{u.name}/Box", True):
+        assert ("without effect" in ok(world.admin, f'SETMETADATA {name} (/shared/vendor/cmu/cyrus-imapd/sieve "x")')) == is_idle
+    ok(world.admin, "DELETE orders")

@@ -202,10 +202,12 @@ enum cmd_step cmd_getmetadata(struct session *s, struct command *cmd)
 }
 
 /* An untagged NO is a warning (RFC 3501 section 7.1.2). */
-static void warn_of_idle_entries(struct session *s, const struct attribute_changes *changes)
+static void warn_of_idle_entries(struct session *s, struct bytes internal, const struct attribute_changes *changes)
 {
 	for (size_t i = 0; i < changes->count; i++) {
-		const char *advice = changes->at[i].is_set ? metadata_cyrus_advice(changes->at[i].name) : NULL;
+		const char *advice = changes->at[i].is_set
+		                             ? metadata_cyrus_advice(s->client.backend, internal, changes->at[i].name)
+		                             : NULL;
 
 		if (advice != NULL)
 			session_write_str(s, arena_printf(&s->cmd->arena, "* NO it is stored without effect: %s\r\n",
@@ -222,7 +224,7 @@ static void ended(struct client *c, struct submission *sub)
 	enum store_result result = sub->request.answer.result;
 
 	if (result == STORE_OK && j->done == 0)
-		warn_of_idle_entries(s, &sub->intent.attribute.changes);
+		warn_of_idle_entries(s, sub->intent.attribute.name, &sub->intent.attribute.changes);
 	if (result == STORE_NO_MAILBOX && j->count > 1) /* it was deleted since the pattern selected it */
 		result = STORE_OK;
 	if (result == STORE_OK && ++j->done < j->count)

@@ -1,5 +1,7 @@
-/* metadata_cyrus.c - some of Cyrus's entries are computed. Those that make Cyrus act are only stored. */
+/* metadata_cyrus.c - some of Cyrus's entries are computed. Most that make Cyrus act are only stored. */
 #include "metadata_cyrus.h"
+
+#include "filter.h"
 
 #define CYRUS_ENTRY "/shared/vendor/cmu/cyrus-imapd/"
 
@@ -19,8 +21,7 @@ static const struct {
 	{ CYRUS_ENTRY "news2mail", "Roost serves no news" },
 	{ CYRUS_ENTRY "pop3showafter", "POP3 shows the whole INBOX: move old mail to a folder" },
 	{ CYRUS_ENTRY "shutdown", "stop the daemon, or use roost failover or roost session end" },
-	{ CYRUS_ENTRY "sieve",
-	  "a mailbox has no script for deliveries: deliver to a user whose script files the mail" },
+	{ CYRUS_ENTRY "sieve", "only a shared folder runs this script: activate a user's script with ManageSieve" },
 	{ CYRUS_ENTRY "squat", "search_index decides for all mailboxes whether they are indexed" },
 };
 
@@ -59,8 +60,14 @@ bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t 
 	return true;
 }
 
-const char *metadata_cyrus_advice(struct bytes name)
+const char *metadata_cyrus_advice(const struct backend *b, struct bytes internal, struct bytes name)
 {
+	size_t offset;
+
+	if (bytes_equal_str(name, FOLDER_SCRIPT_ENTRY) && internal.n > 0 && names_owner_level(internal, &offset).n == 0)
+		return store_set_level(b->stores) < FOLDER_SCRIPT_LEVEL
+		               ? "the script will run once all members of this server are upgraded"
+		               : NULL;
 	for (size_t i = 0; i < sizeof(idle_entries) / sizeof(idle_entries[0]); i++) {
 		if (bytes_equal_str(name, idle_entries[i].name))
 			return idle_entries[i].instead;

@@ -10,7 +10,7 @@ const char *metadata_cyrus_name(size_t i);
 bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes name,
                           struct buffer *to);
 bool metadata_cyrus_is_computed(struct bytes name);
-/* What to do instead, where NAME has no effect here; else NULL. */
-const char *metadata_cyrus_advice(struct bytes name);
+/* What to do instead, where the entry NAME of the mailbox INTERNAL (empty: the server) has no effect; else NULL. */
+const char *metadata_cyrus_advice(const struct backend *b, struct bytes internal, struct bytes name);
 
 #endif

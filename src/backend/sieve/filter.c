@@ -13,8 +13,6 @@
 #include "version.h"
 
 #define STEPS_ON_A_LOOP 50000 /* half a millisecond */
-#define FOLDER_SCRIPT_ENTRY "/shared/vendor/cmu/cyrus-imapd/sieve"
-#define FOLDER_SCRIPT_LEVEL 6 /* older members cannot return the mail of a folder's failed job */
 
 struct bytes filter_hex(struct arena *a, struct bytes bytes)
 {

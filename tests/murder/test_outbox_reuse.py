@@ -1,4 +1,4 @@
-"""A job of the outbox reaches the user that it came from, and never a new user of the same name."""
+"""A job of the outbox reaches the user that it came from, and never a new user of the same name. The users have no domain."""
 import contextlib
 import pathlib
 import re
@@ -15,7 +15,7 @@ from roost import PASSWORD, ROOST, Daemon, Murder, wait_for
 @pytest.fixture(name="m", scope="module")
 def start(tmp_path_factory):
     sendmail = mta.Program(tmp_path_factory.mktemp("reuse") / "sendmail")
-    m = Murder(users=["gone", "ann", "bob", "carl"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
+    m = Murder(users=["gone", "ann", "bob", "carl", "dora"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
                limits={"sendmail": sendmail.path, "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
     m.sendmail, m.front = sendmail, m.add_frontend()
     m.cli = Daemon(m.dir, "tool", "tool", {**m.first.values, "mupdate_authname": "admin", "mupdate_password": PASSWORD})
@@ -83,3 +83,12 @@ def test_a_delayed_filing_follows_the_users_own_folder(m, tmp_path):
     restart(m.users)
     wait_for(lambda: re.search("mail.message.filed .*mbox=user.karl.Work", far.text()), "the renamed user has the mail")
     assert [count(m, name) for name in ("carl", "carl/Work")] == [0, 0]
+
+
+def test_an_event_redirects_with_the_null_sender_if_no_domain_is_known(m):
+    admin(m, m.first, "CREATE user/dora")
+    install(m.first.sieve, "dora", 'redirect "away@example.net";')
+    with contextlib.closing(m.raw(m.first.imap).login("dora")) as c:
+        for command in 'SETMETADATA INBOX (/shared/imapsieve/script "main")', "APPEND INBOX {14+}\r\nSubject: x\r\n\r\n":
+            assert c.cmd(command)[1].startswith("OK")
+    assert [mail.sender for mail in wait_for(m.sendmail.mails, "it is redirected")] == ["<>"]

@@ -162,6 +162,17 @@ static struct bytes address_of_user(struct filter *f)
 	return bytes_of(arena_printf(&f->arena, "%.*s@%.*s", BYTES_FMT(user), BYTES_FMT(domain)));
 }
 
+/* RFC 6785 section 3.4 asks for the owner's address. The server's name is not a mail domain, and an MTA may refuse
+ * such a sender, so an owner without a domain gets the null sender. */
+static struct bytes sender_at_event(const struct filter *f)
+{
+	const struct bytes owner = folder_of_user(f->user).n > 0 ? f->input.recipient : f->user;
+
+	return bytes_find(owner, '@') < owner.n || bytes_of(config_string(f->backend->cfg, "defaultdomain")).n > 0
+	               ? f->input.address
+	               : BYTES_LIT("");
+}
+
 static void complete_input(struct filter *f)
 {
 	struct sieve_options *options = arena_alloc(&f->arena, sizeof(*options));
@@ -178,8 +189,8 @@ static void complete_input(struct filter *f)
 	f->input.address = address_of_user(f);
 	/* sieve_after would not have seen a message that the user's script had filed. */
 	f->input.last_may_not_discard = f->failures[SCRIPT_OWN] != NULL;
-	if (f->event != NULL) /* RFC 6785 section 3.4 */
-		f->input.sender = f->input.address;
+	if (f->event != NULL)
+		f->input.sender = sender_at_event(f);
 	f->input.unique = bytes_of(arena_printf(&f->arena, "%.*s@%s", BYTES_FMT(id), f->backend->server));
 	f->input.zone = localtime_r(&now, &local) == NULL ? 0 : (int)(local.tm_gmtoff / 60);
 }

@@ -15,7 +15,8 @@ layer_sources += files('import/import_accounts.c', 'import/import_copy.c', 'impo
   'import/import_report.c', 'import/import_scan.c', 'import/import_settings.c', 'import/import_state.c', 'import/import_target.c',
   'import/import_uidls.c', 'import/import_user.c', 'import/verb_import.c')
 layer_sources += files('import/import_files.c', 'import/import_imap.c', 'import/import_maildir.c', 'import/import_mbox.c',
-  'import/import_mbox_text.c', 'import/import_pause.c', 'import/import_scripts.c', 'import/import_tree.c', 'import/import_walk.c')
+  'import/import_mbox_text.c', 'import/import_pause.c', 'import/import_rename.c', 'import/import_scripts.c', 'import/import_tree.c',
+  'import/import_walk.c')
 layer_deps += [dep_ssl]
 layer_dirs += ['setup']
 layer_sources += files('config_files.c', 'installed.c', 'verb_user_create.c', 'setup/setup_ask.c', 'setup/setup_certificates.c', 'setup/setup_configs.c',

@@ -209,7 +209,7 @@ def test_a_killed_import_goes_on(site):
             assert "another import of this user" in site.run(status=1)
         finally:
             p.kill()
-    ledger, = site.path.glob("state/*/*/*")
+    ledger, = site.path.glob("state/*/*/" + "?" * 32)
     ledger.write_bytes(ledger.read_bytes()[:-3])
     site.inbox.quirks = {}
     assert ": 10 copied" in site.run() and len(site.fetched) == 11

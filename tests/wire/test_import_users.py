@@ -1,9 +1,14 @@
 """`roost import` and the user it writes to: odd names, mail that came first, reused names and renames."""
+import fcntl
+import os
+import subprocess
+
 import pytest
 
-from imap_source import mail
+from imap_source import SECRET, Source, mail
 from importing import Importer, cluster  # noqa: F401
 from receiving import guid, mailbox, record
+from roost import wait_for
 
 
 @pytest.fixture
@@ -72,3 +77,82 @@ def test_standby_mail_is_neither_inherited_nor_dropped(site):
     site.run("drop", f"user.{site.user}", command="standby")
     site.run(site.user, "--maildir", site.root)
     assert site.folders() == {"INBOX"}
+
+
+def rename(site, new):
+    old, site.user = site.user, new
+    site.run("rename", old, new, command="user")
+    return old
+
+
+def has_inbox(site, user):
+    with site.client("admin") as c:
+        return c.status(f"user/{user}", "(MESSAGES)")[0] == "OK"
+
+
+def test_the_state_follows_a_renamed_user(site):
+    write(site, {".Work/cur/3:2,": mail("c")})
+    site.run(site.user, "--maildir", site.root)
+    with site.client() as c:
+        c.select()
+        c.store("1", "+FLAGS", r"\Deleted")
+        c.store("2", "+FLAGS", r"\Seen")
+        c.expunge()
+    first = site.user
+    names = [first + "x", "v" + first, first]
+    for new in names:
+        old = rename(site, new)
+        assert f"renamed to {new} " in run_list(site, f"{first} {old}", status=1) and not has_inbox(site, old)
+        write(site, {f".Work/cur/4{new}:2,": mail(new)})
+        assert "1 copied" in run_list(site, f"{first} {new}")
+        assert "was renamed" in run_list(site, f"{first} {old}", status=1)
+    assert site.flags() == {2: r"b \Seen"} and list(site.flags("Work").values()) == ["c", *names]
+    assert site.folders() == {"INBOX", "Work"}
+
+
+def test_the_next_owner_of_the_old_name_gets_nothing(site):
+    site.run(site.user, "--maildir", site.root)
+    old = rename(site, site.user + "x")
+    with site.client("admin") as c:
+        assert c.create(f"user/{old}")[0] == "OK"
+    assert "was renamed" in site.run(old, "--maildir", site.root, status=1) and site.bodies(user=old) == {}
+
+
+def test_a_deleted_user_is_imported_from_the_start(site):
+    site.run(site.user, "--maildir", site.root)
+    site.run("delete", site.user, command="user")
+    assert "2 copied" in site.run(site.user, "--maildir", site.root)
+
+
+def test_a_rename_during_a_run_ends_it(site):
+    """The note about the NUL byte meets a full pipe, which holds the import at its first message."""
+    write(site, {"cur/1:2,": mail("a") + b"\0"})
+    out, into = os.pipe()
+    os.write(into, b"\n" * fcntl.fcntl(into, fcntl.F_SETPIPE_SZ, 4096))
+    with subprocess.Popen(site.argv("import", site.user, "--maildir", site.root), stdout=into) as p, open(out) as report:
+        os.close(into)
+        try:
+            wait_for(lambda: list(site.state.glob("*/*/owner")), "the INBOX is recorded")
+            old = rename(site, site.user + "x")
+        finally:
+            text = report.read()
+    assert p.returncode == 1 and "was renamed" in text and not has_inbox(site, old), text
+    run_list(site, f"{old} {site.user}")
+    assert list(site.flags()) == [1, 2] and old not in site.run("list", command="standby")
+
+
+def test_a_quota_that_was_changed_here_survives_a_rename(site):
+    source = Source()
+    try:
+        source.capabilities, source.inbox.bodies = "QUOTA", {1: mail("a")}
+        write(site, {"list": f"a {site.user} {SECRET}".encode()})
+        site.run(source.url, "--no-tls", "--users", site.root / "list")
+        rename(site, site.user + "x")
+        with site.client("admin") as c:
+            assert c.setquota(f"user/{site.user}", "(STORAGE 7777)")[0] == "OK"
+        write(site, {"list": f"a {site.user} {SECRET}".encode()})
+        assert "0 copied" in site.run(source.url, "--no-tls", "--users", site.root / "list")
+        with site.client() as c:
+            assert "7777" in str(c.getquotaroot("INBOX"))
+    finally:
+        source.close()

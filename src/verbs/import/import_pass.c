@@ -143,6 +143,8 @@ static bool open_both_sides(struct import_pass *p)
 
 	if (!import_ledger_load(p) || !u->job->source->examine(p) || !import_target_examine(p))
 		return false;
+	if (p->folder->kind == IMPORT_INBOX && !import_rename_check_kept(u, p->folder->is_here))
+		return false;
 	if (p->folder->kind == IMPORT_INBOX && p->old_validity != 0 && p->target.validity != p->old_target_validity) {
 		/* The user was deleted here, so the import starts over. */
 		map_fini(&p->messages);
@@ -155,6 +157,8 @@ static bool open_both_sides(struct import_pass *p)
 	p->is_changed = p->old_validity != p->source.validity;
 	if (p->old_target_validity == 0 && p->folder->kind <= IMPORT_FOLDER && p->target.next_uid <= 1 &&
 	    !import_target_create(p))
+		return false;
+	if (p->folder->kind == IMPORT_INBOX && !import_rename_remember(u))
 		return false;
 	return import_target_list(p) && u->job->source->scan(p);
 }

@@ -15,6 +15,7 @@
 #include "import_link.h"
 
 #include "arena.h"
+#include "cluster.h"
 #include "cursor.h"
 #include "map.h"
 #include "names.h"
@@ -61,6 +62,8 @@ struct import_job {
 	struct import_account *accounts;
 	size_t account_count, account_cap;
 	struct map new_names; /* by old name */
+	struct map inbox_ids; /* the MAILBOXIDs of all INBOXes; import_rename.c lists and guards them */
+	bool has_inbox_ids;
 	atomic_size_t next, done, placed;
 	_Atomic uint64_t counts[IMPORT_COUNTS];
 };
@@ -101,6 +104,7 @@ struct import_user {
 	uint64_t waited_ms; /* for the source, since it last made progress */
 	uint64_t noop_ms;   /* when the backend's connections were last kept alive */
 	bool has_given_up;  /* the source has asked for too long a pause */
+	bool has_had_inbox; /* in Roost, at some time in this run */
 	struct services at;
 	struct names names;
 	struct import_link source, own, admin;
@@ -265,9 +269,26 @@ bool import_state_lock(struct import_user *u);
 bool import_state_forget(struct import_user *u);
 bool import_table_load(struct import_user *u, const char *name, struct map *table);
 bool import_table_save(struct import_user *u, const char *name, const struct map *table);
+/* The INBOX that the state describes: its MAILBOXID and its internal name. Both are empty if that is not recorded. */
+struct import_owner {
+	const char *id, *inbox;
+	const char *moved_id; /* instead of ID, if the state has followed that INBOX to another name */
+};
+bool import_owner_load(struct import_user *u, struct import_owner *owner_r);
+bool import_owner_save(struct import_user *u, const char *id);
+/* If the INBOX with this ID has a state for the same source under another name, that replaces the user's. */
+bool import_state_take_over(struct import_user *u, const char *id);
 bool import_ledger_load(struct import_pass *p);
 bool import_ledger_save(struct import_pass *p);
 bool import_ledger_add(struct import_pass *p, const struct import_body *bodies, size_t count);
+
+/* import_rename.c. Before anything is written: fail if the user of the last run has another name now, and fetch the
+ * state of a user who had another name then. */
+bool import_rename_follow(struct import_user *u);
+/* Record the INBOX in the state. Its first push changes its MAILBOXID, so call this after that. */
+bool import_rename_remember(struct import_user *u);
+/* Fail if the INBOX has disappeared during this run. */
+bool import_rename_check_kept(struct import_user *u, bool has_inbox);
 
 /* import_scan.c: what the source's folder has. */
 bool import_examine(struct import_link *l, const char *name, struct import_status *status_r, struct fault *why);
@@ -280,6 +301,8 @@ bool import_scan(struct import_pass *p);
 
 /* import_target.c: the backend, by IMAP. */
 bool import_target_find(struct import_user *u);
+/* cluster_read(), for one thread at a time. */
+bool import_target_cluster(struct import_user *u, struct cluster *c);
 bool import_target_login(struct import_user *u);
 /* The target's validity is 0 afterwards if the folder is missing. */
 bool import_target_examine(struct import_pass *p);

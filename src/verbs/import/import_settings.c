@@ -142,11 +142,36 @@ static void leave_as_applied(struct import_wishes *w, const struct import_folder
 	}
 }
 
+static const char *quoted_quota_root(struct import_user *u)
+{
+	return quote_setting(&u->arena, bytes_of(import_names_external(u, u->inbox, true)));
+}
+
+/* The quota's commands name the user, who may have been renamed since they were applied. */
+static void update_applied_quota(struct import_wishes *w)
+{
+	struct arena *a = &w->user->arena;
+	const char *root = quoted_quota_root(w->user);
+	struct map_iter it = { 0 };
+	struct bytes undo;
+
+	for (void *command; map_next(&w->applied, &it, &undo, &command);) {
+		const char *limits = strrchr(command, '(');
+
+		if (!bytes_starts(undo, BYTES_LIT("SETQUOTA ")) || limits == NULL)
+			continue;
+		(void)map_take(&w->applied, arena_copy(a, undo));
+		(void)map_put(&w->applied, bytes_of(arena_printf(a, "SETQUOTA %s ()", root)),
+		              arena_printf(a, "SETQUOTA %s %s", root, limits));
+		return;
+	}
+}
+
 static bool wish_for_quota(struct import_wishes *w)
 {
 	struct import_user *u = w->user;
 	struct arena *a = &u->arena;
-	const char *root = quote_setting(a, bytes_of(import_names_external(u, u->inbox, true)));
+	const char *root = quoted_quota_root(u);
 	struct buffer limits = { 0 };
 
 	if (!ask_for_setting(w, "GETQUOTAROOT", &u->folders[0], take_source_quota))
@@ -210,6 +235,7 @@ bool import_settings(struct import_user *u)
 	bool ok = u->is_reset ? import_table_save(u, "settings", &w.applied)
 	                      : import_table_load(u, "settings", &w.applied);
 
+	update_applied_quota(&w);
 	u->examined = NULL;
 	for (const struct import_folder *f = u->folders; ok && f < u->folders + u->folder_count; f++) {
 		if (f->is_here)

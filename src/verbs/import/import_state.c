@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -43,24 +44,39 @@ static const char *name_of_murder(struct import_user *u)
 	return config_word(u->job->args.config, "mupdate_server", 0, &first) ? arena_str(&u->arena, first) : "";
 }
 
-bool import_state_lock(struct import_user *u)
+static const char *state_key(struct import_user *u, const char *text)
 {
-	const struct import_job *j = u->job;
-	struct arena *a = &u->arena;
-	const char *target = arena_printf(a, "%s\n%s", name_of_murder(u), u->account->new_name);
-	const char *source = j->source->origin(u);
-	const char *dir = arena_printf(a, "%s/%.32s", j->state, import_digest(a, "SHA256", bytes_of(target)));
-	int *fd = arena_alloc(a, sizeof(*fd));
+	return arena_printf(&u->arena, "%.32s", import_digest(&u->arena, "SHA256", bytes_of(text)));
+}
 
-	u->state = arena_printf(a, "%s/%.32s", dir, import_digest(a, "SHA256", bytes_of(source)));
-	if (!file_make_dirs(u->state, 0700, &u->why) || (*fd = file_open(dir, O_RDONLY, 0, &u->why)) < 0)
+/* The directory with the states of the user NAME, one for each source. */
+static const char *states_of(struct import_user *u, const char *name)
+{
+	return arena_printf(&u->arena, "%s/%s", u->job->state,
+	                    state_key(u, arena_printf(&u->arena, "%s\n%s", name_of_murder(u), name)));
+}
+
+/* The lock lasts as long as the user's arena. */
+static bool lock_states(struct import_user *u, const char *dir)
+{
+	int *fd = arena_alloc(&u->arena, sizeof(*fd));
+
+	if ((*fd = file_open(dir, O_RDONLY, 0, &u->why)) < 0)
 		return false;
-	arena_on_free(a, unlock_state, fd);
+	arena_on_free(&u->arena, unlock_state, fd);
 	if (flock(*fd, LOCK_EX | LOCK_NB) == 0)
 		return true;
 	if (errno == EWOULDBLOCK)
 		return fault_set(&u->why, FAULT_CLIENT, "another import of this user is running");
 	return fault_errno(&u->why, FAULT_OPERATOR, errno, "%s cannot be locked", dir);
+}
+
+bool import_state_lock(struct import_user *u)
+{
+	const char *dir = states_of(u, u->account->new_name);
+
+	u->state = arena_printf(&u->arena, "%s/%s", dir, state_key(u, u->job->source->origin(u)));
+	return file_make_dirs(u->state, 0700, &u->why) && lock_states(u, dir);
 }
 
 bool import_state_forget(struct import_user *u)
@@ -92,12 +108,12 @@ static bool read_state_file(const char *path, struct buffer *content, struct cur
 	       fault_set(why, FAULT_OPERATOR, "%s is damaged, or of another version: remove it", path);
 }
 
-bool import_table_load(struct import_user *u, const char *name, struct map *table)
+static bool read_state_table(struct import_user *u, const char *path, struct map *table)
 {
 	struct buffer content = { 0 };
 	struct bytes key, value;
 	struct cursor c;
-	bool ok = read_state_file(arena_printf(&u->arena, "%s/%s", u->state, name), &content, &c, &u->why);
+	bool ok = read_state_file(path, &content, &c, &u->why);
 
 	while (ok && cursor_bytes32(&c, SIZE_MAX, &key) && cursor_bytes32(&c, SIZE_MAX, &value))
 		(void)map_put(table, key, arena_str(&u->arena, value));
@@ -105,7 +121,7 @@ bool import_table_load(struct import_user *u, const char *name, struct map *tabl
 	return ok;
 }
 
-bool import_table_save(struct import_user *u, const char *name, const struct map *table)
+static bool write_state_table(struct import_user *u, const char *path, const struct map *table)
 {
 	struct buffer content = { 0 };
 	struct map_iter it = { 0 };
@@ -118,9 +134,95 @@ bool import_table_save(struct import_user *u, const char *name, const struct map
 		buffer_add_bytes32(&content, key);
 		buffer_add_bytes32(&content, bytes_of(value));
 	}
-	ok = file_replace(arena_printf(&u->arena, "%s/%s", u->state, name), buffer_bytes(&content), 0600, &u->why);
+	ok = file_replace(path, buffer_bytes(&content), 0600, &u->why);
 	buffer_fini(&content);
 	return ok;
+}
+
+bool import_table_load(struct import_user *u, const char *name, struct map *table)
+{
+	return read_state_table(u, arena_printf(&u->arena, "%s/%s", u->state, name), table);
+}
+
+bool import_table_save(struct import_user *u, const char *name, const struct map *table)
+{
+	return write_state_table(u, arena_printf(&u->arena, "%s/%s", u->state, name), table);
+}
+
+/* *VALUE_R is empty if the table or its KEY is missing. */
+static bool read_state_value(struct import_user *u, const char *path, const char *key, const char **value_r)
+{
+	struct map table = { 0 };
+	const bool ok = read_state_table(u, path, &table);
+	const char *value = map_get(&table, bytes_of(key));
+
+	*value_r = value != NULL ? value : "";
+	map_fini(&table);
+	return ok;
+}
+
+/* The file that leads from an INBOX to the name under which its state for this source is kept. */
+static const char *owner_link_path(struct import_user *u, const char *id)
+{
+	const char *text = arena_printf(&u->arena, "%s\n%s\n%s", name_of_murder(u), id, strrchr(u->state, '/') + 1);
+
+	return arena_printf(&u->arena, "%s/%s.owner", u->job->state, state_key(u, text));
+}
+
+bool import_owner_load(struct import_user *u, struct import_owner *owner_r)
+{
+	const char *path = arena_printf(&u->arena, "%s/owner", u->state);
+
+	return read_state_value(u, path, "id", &owner_r->id) && read_state_value(u, path, "inbox", &owner_r->inbox) &&
+	       read_state_value(u, path, "moved", &owner_r->moved_id);
+}
+
+bool import_owner_save(struct import_user *u, const char *id)
+{
+	struct map table = { 0 };
+	bool ok;
+
+	(void)map_put(&table, BYTES_LIT("id"), arena_str(&u->arena, bytes_of(id)));
+	(void)map_put(&table, BYTES_LIT("inbox"), arena_str(&u->arena, bytes_of(u->inbox)));
+	(void)map_put(&table, BYTES_LIT("name"), arena_str(&u->arena, bytes_of(u->account->new_name)));
+	ok = write_state_table(u, owner_link_path(u, id), &table) && import_table_save(u, "owner", &table);
+	map_fini(&table);
+	return ok;
+}
+
+/* A later run under the old name must still be able to detect the rename. */
+static bool mark_state_moved(struct import_user *u, const char *state, const char *id)
+{
+	struct map table = { 0 };
+	bool ok;
+
+	(void)map_put(&table, BYTES_LIT("moved"), arena_str(&u->arena, bytes_of(id)));
+	ok = file_make_dirs(state, 0700, &u->why) &&
+	     write_state_table(u, arena_printf(&u->arena, "%s/owner", state), &table);
+	map_fini(&table);
+	return ok;
+}
+
+bool import_state_take_over(struct import_user *u, const char *id)
+{
+	const char *name, *dir, *state, *its_id;
+
+	if (!read_state_value(u, owner_link_path(u, id), "name", &name))
+		return false;
+	if (name[0] == '\0' || strcmp(name, u->account->new_name) == 0)
+		return true;
+	dir = states_of(u, name);
+	state = arena_printf(&u->arena, "%s%s", dir, strrchr(u->state, '/'));
+	if (!read_state_value(u, arena_printf(&u->arena, "%s/owner", state), "id", &its_id))
+		return false;
+	if (strcmp(its_id, id) != 0)
+		return true;
+	if (!lock_states(u, dir) || !import_state_forget(u))
+		return false;
+	if (rename(state, u->state) != 0)
+		return fault_errno(&u->why, FAULT_OPERATOR, errno, "%s cannot be renamed", state);
+	import_note(u, NULL, "was called %s in Roost at the last run", name);
+	return mark_state_moved(u, state, id);
 }
 
 static bool read_ledger_row(struct import_pass *p, struct cursor *c)

@@ -97,9 +97,20 @@ static bool ask_for_home(struct import_user *u)
 	return ok;
 }
 
+static pthread_mutex_t one_visit = PTHREAD_MUTEX_INITIALIZER;
+
+bool import_target_cluster(struct import_user *u, struct cluster *c)
+{
+	bool ok;
+
+	(void)pthread_mutex_lock(&one_visit);
+	ok = cluster_read(u->job->args.config, c, &u->why);
+	(void)pthread_mutex_unlock(&one_visit);
+	return ok;
+}
+
 bool import_target_find(struct import_user *u)
 {
-	static pthread_mutex_t one_visit = PTHREAD_MUTEX_INITIALIZER;
 	bool ok;
 
 	(void)pthread_mutex_lock(&one_visit);

@@ -73,7 +73,7 @@ static bool retire_folders(struct import_user *u)
 
 static bool import_into_backend(struct import_user *u)
 {
-	if (!import_target_find(u) || !import_target_login(u))
+	if (!import_target_find(u) || !import_rename_follow(u) || !import_target_login(u))
 		return false;
 	u->folders[0].internal = u->inbox;
 	u->folders[0].target = u->job->args.is_shared ? import_names_external(u, u->inbox, true) : "INBOX";

@@ -79,6 +79,7 @@ int verb_import(int argc, char **argv)
 		status = 1;
 	map_fini(&j.skipped);
 	map_fini(&j.new_names);
+	map_fini(&j.inbox_ids);
 	verb_args_fini(&j.args);
 	arena_fini(&j.arena);
 	return status;

@@ -170,7 +170,7 @@ def test_it_goes_for_good_when_its_time_is_over(mode, delay):
         if delay == 2:
             assert deleted(a)
             wait_for(lambda: not deleted(a), "all are gone")
-            assert "driver.deleted.purged" in m.first.text()
+            wait_for(lambda: "driver.deleted.purged" in m.first.text(), "it is logged")
         else:
             assert not deleted(a)
         c.close()

@@ -50,7 +50,8 @@ def test_long_lists_of_alternatives(c):
     for keys in "OR 3 " * 1999 + "1", "or " * 1999 + "3 " * 1999 + "1", "(OR (3) " * 1000 + "SUBJECT y" + ")" * 1000:
         assert must(c, "SEARCH " + keys).endswith(" 3")
     assert "nested more than 2000 deep" in c.cmd("SEARCH " + "OR 3 " * 2001 + "1")[1]
-    assert "nested more than 50 deep" in c.cmd("SEARCH " + "OR 3 NOT " * 51 + "1")[1]
+    assert must(c, "SEARCH " + "OR 3 NOT " * 51 + "1").endswith(" 3")
+    assert "nested more than 50 deep" in c.cmd("SEARCH " + "(1 " * 51 + "1" + ")" * 51)[1]
 
 
 def test_what_is_meant_is_done(c):

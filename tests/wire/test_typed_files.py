@@ -138,7 +138,6 @@ def test_a_password_in_the_place_of_a_name_is_not_reported(site, tmp_path):
     ("frontend", {"lmtpsocket": "{dir}/typed"}, "is not a socket"),
     ("frontend", {"imap_listen": "127.0.0.1:{port}", "admin_listen": "localhost:{port}"}, "imap_listen has port"),
     ("frontend", {"pop3_listen": "# off"}, "is not HOST:PORT"),
-    ("frontend", {"auth_mech": "pts", "ldap_base": "o=a", "ldap_member_attribute": "a", "ldap_uri": "ldap://me:Secret@127.0.0.1"}, "entry 1"),
     ("backend", {"partition-more": ""}, "cannot write there"),
     ("frontend", {"imap_listen": "192.0.2.77:{port}"}, "does not have that address"),
     ("backend", {"partition-default": "{dir}/typed"}, "Not a directory"),
@@ -162,6 +161,15 @@ def test_the_check_finds_what_stops_a_daemon(site, tmp_path, role, change, cause
     assert not (tmp_path / "front").exists()
     started = subprocess.run([ROOST, role, "-C", d.config], capture_output=True, text=True, timeout=60, check=False)
     assert started.returncode in (1, 3) and "Secret" not in started.stderr
+
+
+def test_a_password_in_an_ldap_url_is_not_printed(site, tmp_path):
+    d = Daemon(str(tmp_path), "backend", "backend", {**site.first.values, "auth_mech": "pts", "ldap_base": "o=a",
+                                                     "ldap_uri": "ldap://me:Secret@127.0.0.1"})
+    del d.values["groups_file"]
+    d.write()
+    said = roost("config", "check", d.config, status=1)
+    assert "entry 1 is not a URL" in said and "Secret" not in said
 
 
 def test_the_check_accepts_what_a_running_daemon_has(site, tmp_path):

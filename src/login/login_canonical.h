@@ -1,8 +1,8 @@
 /* login_canonical.h - replaces the names in a login with their canonical forms from LDAP (`ldap_user_attribute`).
  *
- * Accounts with special rights are never looked up, nor is the user whom a frontend names to a backend. A name that
+ * Accounts with special rights are never looked up, nor is the user that a frontend acts for. A name that
  * LDAP does not know is kept if users_file has it, or if an administrator acts as it. Any other is refused, because it
- * could be a second name of somebody whom saslauthd or a token's issuer knows. All on the login's loop. */
+ * could be a second name of somebody known to saslauthd or a token's issuer. All on the login's loop. */
 #ifndef ROOST_LOGIN_LOGIN_CANONICAL_H
 #define ROOST_LOGIN_LOGIN_CANONICAL_H
 
@@ -22,7 +22,7 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 enum canonical_result login_canonical_after_proof(struct login *l, bool is_token, struct buffer *authcid,
                                                   struct buffer *authzid, struct fault *why);
 uint64_t login_canonical_poll_ms(const struct login *l);
-/* For a user whom a command names, and who need not be in LDAP. NAME_R stays empty unless GIVEN is to be replaced.
+/* For a user named in a command, who need not be in LDAP. NAME_R stays empty unless GIVEN is to be replaced.
  * WAITED_MS is the time since the first call. */
 enum canonical_result login_canonical_user(const struct login_service *s, struct bytes given, uint64_t waited_ms,
                                            struct buffer *name_r, struct fault *why);

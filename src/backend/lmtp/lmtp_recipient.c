@@ -9,7 +9,7 @@
 #include "scripts.h"
 #include "store_view.h"
 
-/* Scripts are those of the mailbox's owner, where his INBOX is here. A shared folder may name one of its own. */
+/* Scripts are those of the mailbox's owner, if the INBOX is here. A shared folder may name one of its own. */
 static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
                          struct lmtp_recipient *r)
 {

@@ -16,7 +16,7 @@ enum outbox_kind {
 
 #define OUTBOX_MAILBOXID_LEVEL 6
 #define OUTBOX_KEPT "kept"
-/* Followed by an internal name: the user as whom a shared folder's script runs, and whose INBOX is that folder. */
+/* Followed by an internal name: the user that a shared folder's script runs as. Its INBOX is that folder. */
 #define FOLDER_USER "-folder:"
 
 /* Its attribute's name is its id: 32 hexadecimal digits that no other job has. */

@@ -2,16 +2,14 @@
 #include "arena_grow.h"
 #include "imap_parse_private.h"
 
-static const struct {
-	const char *name;
-	unsigned attributes;
-} attributes[] = {
+const struct annotation_attribute_row annotation_attributes[] = {
 	{ "value", ANNOTATION_VALUE_PRIV | ANNOTATION_VALUE_SHARED },
 	{ "value.priv", ANNOTATION_VALUE_PRIV },
 	{ "value.shared", ANNOTATION_VALUE_SHARED },
 	{ "size", ANNOTATION_SIZE_PRIV | ANNOTATION_SIZE_SHARED },
 	{ "size.priv", ANNOTATION_SIZE_PRIV },
 	{ "size.shared", ANNOTATION_SIZE_SHARED },
+	{ NULL, 0 },
 };
 
 static bool bad_entry(struct imap_parser *p, const char *what)
@@ -70,9 +68,9 @@ static bool take_attribute(struct imap_parser *p, unsigned *set_r)
 
 	if (!imap_take_astring(&p->c, p->a, &word, p->why))
 		return false;
-	for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
-		if (bytes_equal_str(word, attributes[i].name)) {
-			*set_r |= attributes[i].attributes;
+	for (const struct annotation_attribute_row *a = annotation_attributes; a->name != NULL; a++) {
+		if (bytes_equal_str(word, a->name)) {
+			*set_r |= a->bits;
 			return true;
 		}
 	}

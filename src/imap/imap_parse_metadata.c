@@ -270,23 +270,11 @@ static bool take_patterns(struct imap_parser *p, struct bytes_list *list)
 /* The attributes that PATTERN selects. Others of the draft, such as content-type, have no values here or in Cyrus. */
 static unsigned attributes_matching(struct bytes pattern)
 {
-	static const struct {
-		const char *name;
-		unsigned bits;
-	} attributes[] = {
-		{ "value", ANNOTATION_VALUE_PRIV | ANNOTATION_VALUE_SHARED },
-		{ "value.priv", ANNOTATION_VALUE_PRIV },
-		{ "value.shared", ANNOTATION_VALUE_SHARED },
-		{ "size", ANNOTATION_SIZE_PRIV | ANNOTATION_SIZE_SHARED },
-		{ "size.priv", ANNOTATION_SIZE_PRIV },
-		{ "size.shared", ANNOTATION_SIZE_SHARED },
-	};
 	unsigned bits = 0;
 
-	for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
-		if (bytes_equal_nocase_str(pattern, attributes[i].name) ||
-		    list_match(pattern, bytes_of(attributes[i].name), '.'))
-			bits |= attributes[i].bits;
+	for (const struct annotation_attribute_row *a = annotation_attributes; a->name != NULL; a++) {
+		if (bytes_equal_nocase_str(pattern, a->name) || list_match(pattern, bytes_of(a->name), '.'))
+			bits |= a->bits;
 	}
 	return bits;
 }

@@ -41,6 +41,11 @@ bool imap_parse_thread(struct imap_parser *p);
 /* "1:500" or "-1:-100" (RFC 9394): to cmd->partial_from and partial_to. */
 bool imap_take_partial(struct imap_parser *p);
 bool imap_parse_setquota(struct imap_parser *p);
+/* The attributes of an annotation, such as "value.priv". The last row has no name. */
+extern const struct annotation_attribute_row {
+	const char *name;
+	unsigned bits;
+} annotation_attributes[];
 /* imap_parse_annotate.c, each behind the word ANNOTATION and the blank behind that: "(entries attributes)", "(entry
  * (attribute value ...) ...)", "entry value.priv string", "entry value.priv". */
 bool imap_take_annotation_item(struct imap_parser *p, struct fetch_item *item);

@@ -6,7 +6,6 @@
 #include "clock.h"
 #include "email_id.h"
 #include "mailbox_op.h"
-#include "metadata.h"
 #include "outbox_private.h"
 #include "send_limit.h"
 
@@ -67,16 +66,9 @@ static void create_for_event(struct absent_call *c)
 	const struct filter *f = c->filter;
 	struct absent_mailbox *a = c->absent;
 	struct client absent = { .class = &no_class, .backend = f->backend, .shard = &f->backend->shards[0] };
-	struct attribute_change use = { f->user, BYTES_LIT(METADATA_SPECIAL_USE), BYTES_NONE, true, f->decision.inbox };
 	struct mailbox_op *op = mailbox_op_new(&absent, NULL);
-	struct buffer uses = { 0 };
 
-	a->state = ABSENT_CREATED;
-	special_use_write(&uses, a->uses);
-	use.value = buffer_bytes(&uses);
-	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
-	                       true, f->user);
-	buffer_fini(&uses);
+	filter_add_creation(f, a, op);
 	c->creation = op;
 	arena_on_free(&op->arena, absent_call_created, c);
 	mailbox_op_start(op);

@@ -9,6 +9,8 @@
 #include "backend_private.h"
 #include "scripts.h"
 
+struct mailbox_op;
+
 #define FILTER_FAILED_KEYWORD "$SieveFailed"
 #define FOLDER_SCRIPT_ENTRY "/shared/vendor/cmu/cyrus-imapd/sieve"
 #define FOLDER_SCRIPT_LEVEL 6 /* older members cannot return the mail of a folder's failed job */
@@ -99,5 +101,7 @@ bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t 
 struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message);
 /* The next one whose state has to be changed before another run; NULL: none. */
 struct absent_mailbox *filter_wanted(const struct filter *f);
+/* Add the creation of A, with its special uses, to OP. A counts as created from now on. */
+void filter_add_creation(const struct filter *f, struct absent_mailbox *a, struct mailbox_op *op);
 
 #endif

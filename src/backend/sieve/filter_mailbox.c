@@ -1,6 +1,7 @@
 /* filter_mailbox.c - the mailbox that a script means. By name it may be anywhere; by id or special use it is one of the
  * user's own on this server. */
 #include "filter_private.h"
+#include "mailbox_op.h"
 #include "metadata.h"
 #include "outbox_file.h"
 #include "special_use.h"
@@ -16,6 +17,19 @@ struct absent_mailbox *filter_wanted(const struct filter *f)
 	while (a != NULL && a->state != ABSENT_TO_ASK && a->state != ABSENT_TO_CREATE)
 		a = a->next;
 	return a;
+}
+
+void filter_add_creation(const struct filter *f, struct absent_mailbox *a, struct mailbox_op *op)
+{
+	struct attribute_change use = { f->user, BYTES_LIT(METADATA_SPECIAL_USE), BYTES_NONE, true, f->decision.inbox };
+	struct buffer uses = { 0 };
+
+	a->state = ABSENT_CREATED;
+	special_use_write(&uses, a->uses);
+	use.value = buffer_bytes(&uses);
+	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
+	                       true, f->user);
+	buffer_fini(&uses);
 }
 
 static struct absent_mailbox *note_absent(struct filter *f, struct bytes internal)

@@ -9,12 +9,10 @@
 #include "filter.h"
 #include "log.h"
 #include "mailbox_op.h"
-#include "metadata.h"
 #include "outbox.h"
 #include "outbox_job.h"
 #include "pool.h"
 #include "send_limit.h"
-#include "special_use.h"
 #include "trace.h"
 
 #define RUNS_MOST 16     /* for one recipient */
@@ -142,16 +140,9 @@ static void creation_freed(void *arg)
 static void create_absent(struct filtering *x, const struct filter *f, struct absent_mailbox *a)
 {
 	struct client *c = map_get_u64(&x->sub->shard->clients, x->sub->client);
-	struct attribute_change use = { f->user, BYTES_LIT(METADATA_SPECIAL_USE), BYTES_NONE, true, f->decision.inbox };
 	struct mailbox_op *op = mailbox_op_new(c, creation_ended);
-	struct buffer uses = { 0 };
 
-	a->state = ABSENT_CREATED;
-	special_use_write(&uses, a->uses);
-	use.value = buffer_bytes(&uses);
-	mailbox_op_also_create(op, a->name, a->acl, &(struct attribute_changes){ .at = &use, .count = a->uses != 0 },
-	                       true, f->user);
-	buffer_fini(&uses);
+	filter_add_creation(f, a, op);
 	x->asked = a;
 	x->creation = op;
 	arena_on_free(&op->arena, creation_freed, x); /* also if the client is gone by then */

@@ -1,41 +1,42 @@
-# The layers. A folder is a static library that is given only the include directories of the layers it may use, so that
-# an upward include does not compile. Order: from the ground up.
+# The layers, from the ground up. Each is a static library that gets only the include directories of the layers it may use, so an
+# upward include does not compile. A layer's name is the last part of its path.
 #
-# Each folder's meson.build sets layer_sources and, where it needs them, layer_deps (vendor libraries) and layer_dirs
-# (its own sub-folders).
+# Each folder's meson.build adds its files to layer_sources. A layer's own meson.build also sets layer_deps (external libraries) and
+# layer_dirs (its sub-folders) where it needs them.
 layer_uses = {
   'base': [],
-  'mime': ['base'],
-  'imap': ['base', 'mime'],
-  'sieve': ['base', 'mime'],
-  'trace': ['base', 'mime'],
-  'lmtp': ['base'],
-  'pop3': ['base'],
-  'managesieve': ['base'],
-  'mupdate': ['base'],
-  'csync': ['base'],
-  'replica': ['base'],
-  'health': ['base'],
-  'kv': ['base'],
-  'fulltext': ['base'],
-  'grants': ['base', 'imap', 'kv'],
-  'net': ['base'],
-  'auth': ['base'],
-  'admin': ['base', 'health', 'net'],
-  'etcd': ['base'],
-  'events': ['base', 'imap', 'net'],
-  'groups': ['base', 'imap'],
-  'login': ['base', 'imap', 'net', 'auth', 'groups'],
-  'session': ['base', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
-  'store': ['base', 'mime', 'imap', 'csync', 'kv', 'grants'],
-  'peer': ['base', 'imap', 'mupdate', 'net', 'auth'],
-  'role': ['base', 'trace', 'health', 'imap', 'mupdate', 'net', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin'],
+  'protocol/mime': ['base'],
+  'protocol/names': ['base'],
+  'protocol/imap': ['base', 'mime', 'names'],
+  'protocol/sieve': ['base', 'mime'],
+  'protocol/lmtp': ['base'],
+  'protocol/pop3': ['base'],
+  'protocol/managesieve': ['base'],
+  'protocol/mupdate': ['base'],
+  'protocol/csync': ['base'],
+  'io/net': ['base'],
+  'io/kv': ['base'],
+  'io/fulltext': ['base'],
+  'io/etcd': ['base'],
+  'access/auth': ['base'],
+  'access/groups': ['base', 'names'],
+  'access/grants': ['base', 'names', 'kv'],
+  'access/login': ['base', 'names', 'net', 'auth', 'groups'],
+  'observe/health': ['base'],
+  'observe/trace': ['base', 'mime'],
+  'observe/events': ['base', 'names', 'net'],
+  'observe/admin': ['base', 'health', 'net'],
+  'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'auth'],
+  'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
+  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin'],
+  'engine/replica': ['base'],
+  'engine/store': ['base', 'mime', 'names', 'imap', 'csync', 'kv', 'grants'],
+  'engine/member': ['base', 'mime', 'trace', 'names', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
+  'engine/indexer': ['base', 'mime', 'fulltext', 'store'],
+  'backend': ['base', 'trace', 'mime', 'names', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
+  'frontend': ['base', 'trace', 'names', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
   'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
-  'member': ['base', 'mime', 'trace', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
-  'indexer': ['base', 'mime', 'fulltext', 'store'],
-  'backend': ['base', 'trace', 'mime', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer'],
-  'frontend': ['base', 'trace', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
-  'verbs': ['base', 'trace', 'health', 'admin', 'mime', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
+  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'auth', 'store', 'peer'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8
@@ -43,16 +44,18 @@ if meson.get_compiler('c').sizeof('size_t') < 8
 endif
 
 layer_dirs_of = {}
-layer_lib_of = {}
+layer_visible_dirs_of = {}
 layer_dep_of = {}
-foreach name, uses : layer_uses
+foreach path, uses : layer_uses
+  name = path.split('/')[-1]
   layer_sources = []
   layer_deps = []
   layer_dirs = []
-  subdir(name)
-  dirs = [include_directories(name)]
+  subdir(path)
+  dirs = [include_directories(path)]
   foreach d : layer_dirs
-    dirs += include_directories(name / d)
+    subdir(path / d)
+    dirs += include_directories(path / d)
   endforeach
   layer_dirs_of += { name: dirs }
   used_deps = []
@@ -70,17 +73,17 @@ foreach name, uses : layer_uses
     # Every octet passes through these small layers, so they are worth optimizing even in a quick build.
     override_options: get_option('grouped') and get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace'] ? ['optimization=1'] : [],
     dependencies: layer_deps + used_deps + [dep_threads])
-  layer_lib_of += { name: lib }
+  layer_visible_dirs_of += { name: dirs + used_dirs }
   # What a user of this layer links with; include directories are not passed on.
   layer_dep_of += { name: declare_dependency(link_with: lib, dependencies: layer_deps + used_deps + [dep_threads]) }
 endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'net', 'peer', 'directory', 'backend', 'frontend', 'verbs']
+foreach name : ['base', 'net', 'peer', 'directory', 'backend', 'frontend', 'cli']
   role_dirs += layer_dirs_of[name]
 endforeach
-foreach name : ['directory', 'backend', 'frontend', 'verbs']
+foreach name : ['directory', 'backend', 'frontend', 'cli']
   role_deps += layer_dep_of[name]
 endforeach
 executable('roost', 'main.c', include_directories: role_dirs, dependencies: role_deps, install: true)

@@ -1,4 +1,4 @@
-layer_sources = files(
+layer_sources += files(
   'alloc.c',
   'arena.c',
   'arena_grow.c',
@@ -17,7 +17,8 @@ layer_sources = files(
   'config_lists.c',
   'config_typed.c',
   'config_value.c',
-  'cursor.c', 'cyrus_ids.c',
+  'cursor.c',
+  'cyrus_ids.c',
   'ending.c',
   'fault.c',
   'file.c',

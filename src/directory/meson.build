@@ -1,4 +1,4 @@
-layer_sources = files(
+layer_sources += files(
   'dir_awaited.c',
   'dir_change.c',
   'dir_change_job.c',
@@ -12,8 +12,8 @@ layer_sources = files(
   'dir_export.c',
   'dir_first.c',
   'dir_follow.c',
-  'dir_hold.c',
   'dir_frontends.c',
+  'dir_hold.c',
   'dir_import.c',
   'dir_jobs.c',
   'dir_lmdb.c',

@@ -38,14 +38,14 @@ fuzz_targets = {
   'token': ['base', 'auth'],
   'users_line': ['base', 'auth'],
 }
-fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_dirs_of['base'])
+fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 fuzz_before = get_option('fuzz') ? ['-runs=0'] : []
 foreach name, layers : fuzz_targets
   dirs = []
   deps = []
   foreach f : layers
-    dirs += layer_dirs_of[f]
+    dirs += layer_visible_dirs_of[f]
     deps += layer_dep_of[f]
   endforeach
   test(name, executable('fuzz_' + name, 'fuzz_' + name + '.c', link_with: fuzz_main, include_directories: dirs,

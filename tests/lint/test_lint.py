@@ -28,7 +28,7 @@ BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
 VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "store"}
 # By which layers a pure one is known: no socket, no clock, no file.
-PURE = ["mime", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
+PURE = ["mime", "names", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
                   "clock.h", "file.h", "log.h", "poll.h", "netdb.h"}
 
@@ -81,24 +81,31 @@ def fail_on(found):
     assert not found, "\n" + "\n".join(found)
 
 
-def layers():
-    """The table layer_uses of src/meson.build, and the sub-folders that each layer names."""
-    text = read("src/meson.build")
-    table = re.search(r"^layer_uses = \{(.*?)^\}", text, re.M | re.S)
+def layer_rows():
+    """The table layer_uses of src/meson.build: each layer's path, and the names of the layers that it uses."""
+    table = re.search(r"^layer_uses = \{(.*?)^\}", read("src/meson.build"), re.M | re.S)
     assert table, "src/meson.build has no layer_uses"
-    uses = {}
-    for m in re.finditer(r"'([\w-]+)': \[([^\]]*)\]", table.group(1)):
-        uses[m.group(1)] = re.findall(r"'([\w-]+)'", m.group(2))
-    assert "base" in uses
-    return uses
+    return {m[1]: re.findall(r"'([\w-]+)'", m[2]) for m in re.finditer(r"'([\w/-]+)': \[([^\]]*)\]", table[1])}
+
+
+LAYER_ROWS = layer_rows()
+
+
+def layers():
+    return {os.path.basename(path): used for path, used in LAYER_ROWS.items()}
+
+
+def layer_of(name):
+    """The name of the innermost layer that holds the file, or None."""
+    paths = [path for path in LAYER_ROWS if name.startswith(f"src/{path}/")]
+    return os.path.basename(max(paths, key=len)) if paths else None
 
 
 def headers_by_layer(uses):
     where = {}
     for name in c_files("src"):
-        parts = name.split("/")
-        if name.endswith(".h") and len(parts) > 2 and parts[1] in uses:
-            where.setdefault(parts[-1], set()).add(parts[1])
+        if name.endswith(".h") and layer_of(name) in uses:
+            where.setdefault(os.path.basename(name), set()).add(layer_of(name))
     return where
 
 
@@ -112,12 +119,11 @@ def test_includes_respect_the_layers():
             if u not in order or order.index(u) >= order.index(layer):
                 found.append(f"src/meson.build: {layer} uses {u}, which does not stand below it")
     for name in c_files("src"):
-        parts = name.split("/")
-        if len(parts) < 3:
+        if os.path.dirname(name) == "src":
             continue
-        layer = parts[1]
+        layer = layer_of(name)
         if layer not in uses:
-            found.append(f"{name}: {layer} is no layer of src/meson.build")
+            found.append(f"{name}: is in no layer of src/meson.build")
             continue
         for line, is_own, header in includes(name):
             if not is_own:
@@ -141,15 +147,15 @@ def test_vendor_headers_have_one_home():
     for name in c_files("src"):
         for line, _, header in includes(name):
             home = VENDORS.get(header)
-            if home and name.split("/")[1] != home:
-                found.append(f"{name}:{line}: {header} belongs to src/{home}")
+            if home and layer_of(name) != home:
+                found.append(f"{name}:{line}: {header} belongs to the layer {home}")
     fail_on(found)
 
 
 def test_pure_layers_include_nothing_that_acts():
     found = []
-    for layer in PURE:
-        for name in c_files("src/" + layer):
+    for name in c_files("src"):
+        if layer_of(name) in PURE:
             for line, _, header in includes(name):
                 if header in IMPURE_HEADERS:
                     found.append(f"{name}:{line}: {header} in a pure layer")
@@ -186,8 +192,8 @@ def logged_events():
             for n in names:
                 events.setdefault(n, at)
                 levels.setdefault(n, set()).update(re.findall(r"LOG_(\w+)", text[m.end():commas[0]]) or [None])
-    for n in re.findall(r'"(mail\.[a-z.]+)"', read("src/trace/trace_line.c")):
-        events[n], levels[n] = "src/trace/trace_line.c", {"INFO"}
+    for n in re.findall(r'"(mail\.[a-z.]+)"', read("src/observe/trace/trace_line.c")):
+        events[n], levels[n] = "src/observe/trace/trace_line.c", {"INFO"}
     return events, levels, odd
 
 
@@ -342,9 +348,9 @@ def test_headers_are_guarded_by_their_path():
 def test_each_capability_has_its_row():
     """In the table of RFCs."""
     page = "docs/reference/rfcs.md"
-    words = re.search(r"#define IMAP_CAPABILITIES((?:\s*\\?\n?\s*\"[^\"]*\")+)", read("src/imap/imap_feature.h"))[1]
+    words = re.search(r"#define IMAP_CAPABILITIES((?:\s*\\?\n?\s*\"[^\"]*\")+)", read("src/protocol/imap/imap_feature.h"))[1]
     rows = [line for line in read(page).split("\n") if line.startswith("| ") and line.count("|") == 5]
-    fail_on([f"src/imap/imap_feature.h: {word} has no row in {page}" for word in re.sub(r'[\\"\n]', " ", words).split()
+    fail_on([f"src/protocol/imap/imap_feature.h: {word} has no row in {page}" for word in re.sub(r'[\\"\n]', " ", words).split()
              if not any(f"`{word}`" in row.split("|")[3] for row in rows)])
 
 

@@ -1,6 +1,6 @@
 sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', 'sim_client.c', 'sim_disk.c', 'sim_faults.c',
   'sim_link.c', 'sim_machines.c', 'sim_member.c', 'sim_turn.c', 'sim_world.c',
-  include_directories: [layer_dirs_of['base'], layer_dirs_of['replica'], layer_dirs_of['directory'], include_directories('.')],
+  include_directories: [layer_visible_dirs_of['base'], layer_visible_dirs_of['replica'], layer_visible_dirs_of['directory'], include_directories('.')],
   dependencies: [layer_dep_of['replica'], layer_dep_of['directory'], dep_threads])
 # Not among what runs by default (tests/meson.build); make simulate names it.
 test('sim', find_program('run'), args: ['--seeds', '1001..6000'], env: ['SIM=' + sim.full_path()], depends: sim,
@@ -14,14 +14,14 @@ else # some schedules show what is done to memory
   test('sim_fixed', sim, args: ['--seeds', '1..60', '--quiet'], suite: 'sim', timeout: 300)
 endif
 
-cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_dirs_of['base'], layer_dirs_of['replica']],
+cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_visible_dirs_of['base'], layer_visible_dirs_of['replica']],
   dependencies: [layer_dep_of['replica'], dep_threads])
 test('sim_cores', cores, args: ['1', get_option('b_sanitize') == 'none' ? '300' : '10'], suite: 'sim', timeout: 300)
 if get_option('b_sanitize') == 'none'
   test('sim_cores_weakened', cores, args: ['--weakened'], suite: 'sim', timeout: 300)
 endif
 
-# Whole members: what the daemon gets from src/net, src/peer, src/auth and the system is put in its place here, at link time. A sanitizer
+# Whole members: what the daemon gets from src/io/net, src/daemon/peer, src/access/auth and the system is put in its place here, at link time. A sanitizer
 # knows nothing of coroutines.
 if get_option('b_sanitize') != 'none'
   subdir_done()
@@ -34,7 +34,7 @@ foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_con
 endforeach
 whole_dirs = []
 foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', 'net', 'auth', 'kv', 'store', 'peer', 'directory', 'member', 'indexer', 'backend']
-  whole_dirs += layer_dirs_of[name]
+  whole_dirs += layer_visible_dirs_of[name]
 endforeach
 whole = executable('whole', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c', 'whole/numbers.c', 'whole/threads.c',
   'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],

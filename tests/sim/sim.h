@@ -1,7 +1,7 @@
 /* sim.h - a server's members, their arbiter, their clients and the network between them, simulated: one seed, one
  * story.
  *
- * Real are the replication core (src/replica) and the arbiter's rules (src/directory/term). What stands around them in
+ * Real are the replication core (src/engine/replica) and the arbiter's rules (src/directory/term). What stands around them in
  * a daemon is imitated: the member (src/backend/member*) in sim_member.c and sim_link.c, the journal's file with its
  * page cache, sectors and recovery in sim_disk.c, the directory's order of things in sim_arbiter.c, the LMTP frontend
  * in sim_client.c. The imitation is what makes a schedule cost milliseconds: tens of thousands can be run where the
@@ -393,7 +393,7 @@ bool machine_may_start(struct member *m);
 /* Everybody has the right disk again. */
 void machine_correct(struct sim *s);
 
-/* sim_turn.c: the journal's side of the member, as src/member/partition/turn.c */
+/* sim_turn.c: the journal's side of the member, as src/engine/member/partition/turn.c */
 void turn_begin(struct member *m);
 void turn_start_flush(struct member *m);
 void turn_finish_flush(struct member *m);
@@ -407,7 +407,7 @@ void turn_save(struct member *m, uint64_t lsn);
 void turn_take(struct member *m);
 void turn_submit(struct member *m, const struct packet *p);
 
-/* sim_link.c: connections with other members, as src/member/peers/links.c */
+/* sim_link.c: connections with other members, as src/engine/member/peers/links.c */
 void link_connect(struct member *m, int peer);
 void link_disconnect(struct member *m, size_t peer);
 void link_send(struct member *m, size_t peer, const struct peer_message *message);

@@ -1,4 +1,4 @@
-/* sim_link.c - a member's connections with the others, as src/member/peers/links.c has them.
+/* sim_link.c - a member's connections with the others, as src/engine/member/peers/links.c has them.
  *
  * A follower dials; both ends know each other only after an authentication of two exchanges, so that a connection which
  * the dialler has given up meanwhile never becomes one. The newer connection of a member replaces the older. */

@@ -90,7 +90,7 @@ foreach name, layers : unit_tests
     wraps += '-Wl,--wrap=' + f
   endforeach
   foreach f : layers
-    dirs += layer_dirs_of[f]
+    dirs += layer_visible_dirs_of[f]
     deps += layer_dep_of[f]
   endforeach
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: dirs, link_args: wraps,
@@ -100,7 +100,7 @@ endforeach
 dirs = []
 deps = []
 foreach f : ['base', 'mime', 'imap', 'kv', 'store']
-  dirs += layer_dirs_of[f]
+  dirs += layer_visible_dirs_of[f]
   deps += layer_dep_of[f]
 endforeach
 test('salvage', executable('test_salvage', 'test_salvage.c', include_directories: dirs,

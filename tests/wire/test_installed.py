@@ -46,7 +46,7 @@ def test_each_verb_and_its_options_have_a_page():
 
 def test_the_pages_have_the_options_of_the_source():
     """Also those that no usage line has."""
-    source = "".join(path.read_text() for path in TOP.glob("src/verbs/**/*.c"))
+    source = "".join(path.read_text() for path in TOP.glob("src/cli/**/*.c"))
     documented = set().union(*(page.options for page in PAGES))
     assert set(re.findall(r'"(--[a-z][\w-]*)"', source)) <= documented <= set(MANUALS["OPTION"].findall(source))
 

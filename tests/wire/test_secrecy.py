@@ -128,7 +128,7 @@ def answers(c, user, name):
 
 
 def test_the_forms_cover_the_command_table():
-    with open(f"{ROOT}/src/imap/imap_command.c") as f:
+    with open(f"{ROOT}/src/protocol/imap/imap_command.c") as f:
         commands = set(re.findall(r'\] = \{ "(\w+)", IMAP_', f.read()))
     assert commands == {form.split()[0] for form in FORMS} | {*NO_MAILBOX, *DAEMONS_ONLY}
 

@@ -1,4 +1,4 @@
-/* net.c - loops, timers, connections and listeners in place of src/net, for members that are called by the world.
+/* net.c - loops, timers, connections and listeners in place of src/io/net, for members that are called by the world.
  *
  * A turn of a member's loop is: one event (bytes, a timer, the end of a thread's work), then what was posted, then what
  * was written leaves, one packet for each connection. */

@@ -1,0 +1,5 @@
+layer_sources += files(
+  'grants.c',
+  'grants_scope.c',
+  'grants_walk.c',
+)

@@ -1,4 +1,0 @@
-layer_sources = files('admin.c', 'gather.c', 'overview.c', 'page_parts.c', 'status_page.c')
-layer_sources += configure_file(input: ['status.css', 'status.js'], output: 'page_files.c', capture: true,
-  command: [find_program('embed-files'), '@INPUT@'])
-layer_deps = [dep_microhttpd, dep_curl]

@@ -1,2 +1,0 @@
-layer_sources = files('jwks.c', 'jwt.c', 'oauth_message.c', 'policy.c', 'sasl_client.c', 'sasl_name.c', 'sasl_oauth.c', 'sasl_scram.c', 'sasl_server.c', 'url_token.c', 'users.c', 'users_file.c')
-layer_deps = [dep_gsasl, dep_ssl, dep_jansson]

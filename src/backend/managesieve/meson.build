@@ -1,0 +1,4 @@
+layer_sources += files(
+  'managesieve_scripts.c',
+  'managesieve_session.c',
+)

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'placement.c',
+  'routing.c',
+)

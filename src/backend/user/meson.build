@@ -1,0 +1,17 @@
+layer_sources += files(
+  'cmd_xcarry.c',
+  'move_gate.c',
+  'move_leftovers.c',
+  'move_link.c',
+  'move_partition.c',
+  'move_purge.c',
+  'move_removal.c',
+  'move_source.c',
+  'move_target.c',
+  'move_target_end.c',
+  'server_addresses.c',
+  'user_command.c',
+  'user_jobs.c',
+  'user_part.c',
+  'user_plan.c',
+)

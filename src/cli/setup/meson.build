@@ -1,0 +1,11 @@
+layer_sources += files(
+  'setup_ask.c',
+  'setup_certificates.c',
+  'setup_configs.c',
+  'setup_folder.c',
+  'setup_install.c',
+  'setup_plan.c',
+  'setup_secrets.c',
+  'setup_writers.c',
+  'verb_setup.c',
+)

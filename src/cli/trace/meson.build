@@ -1,0 +1,6 @@
+layer_sources += files(
+  'story_follow.c',
+  'story_hosts.c',
+  'story_print.c',
+  'verb_trace.c',
+)

@@ -1,0 +1,17 @@
+layer_sources += files(
+  'await_network.c',
+  'deferrals.c',
+  'drain.c',
+  'monitoring.c',
+  'role.c',
+  'role_config.c',
+  'role_facts.c',
+  'role_host.c',
+  'stop.c',
+  'successor.c',
+  'supervisor.c',
+  'takeover.c',
+  'trace_port.c',
+  'traffic.c',
+  'watchdog.c',
+)

@@ -1,0 +1,6 @@
+layer_sources += files(
+  'indexer.c',
+  'indexer_ask.c',
+  'indexer_batch.c',
+  'indexer_files.c',
+)

@@ -1,0 +1,18 @@
+layer_sources += files(
+  'deleted_mailboxes.c',
+  'disk_space.c',
+  'entry_repair.c',
+  'expunged_mail.c',
+  'flusher.c',
+  'follower.c',
+  'journal_gap.c',
+  'maintenance.c',
+  'member_partition.c',
+  'salvage_merge.c',
+  'salvager.c',
+  'scrub.c',
+  'snapshot_receive.c',
+  'snapshot_send.c',
+  'turn.c',
+  'turn_trace.c',
+)

@@ -1,0 +1,9 @@
+layer_sources += files(
+  'copy_rate.c',
+  'entry_stream.c',
+  'format_level.c',
+  'link.c',
+  'link_login.c',
+  'links.c',
+  'process_end.c',
+)

@@ -1,0 +1,11 @@
+layer_sources += files(
+  'ahead.c',
+  'ballot.c',
+  'history.c',
+  'message.c',
+  'on_directory.c',
+  'on_local.c',
+  'on_peer.c',
+  'on_tick.c',
+  'replica.c',
+)

@@ -1,0 +1,18 @@
+layer_sources += files(
+  'backup_base.c',
+  'backup_cut.c',
+  'backup_manifest.c',
+  'backup_reader.c',
+  'backup_set.c',
+  'backup_verify.c',
+  'parcel_form.c',
+  'parcel_mailbox.c',
+  'parcel_source.c',
+  'parcel_target.c',
+  'restore_marker.c',
+  'store_backup.c',
+  'store_compact.c',
+  'store_incoming.c',
+  'store_restore.c',
+  'store_restored.c',
+)

@@ -1,2 +1,0 @@
-layer_sources = files('event_json.c', 'event_post.c', 'event_sender.c', 'events.c')
-layer_deps = [dep_curl, dep_jansson]

@@ -1,0 +1,7 @@
+layer_sources += files(
+  'fe_lmtp_check.c',
+  'fe_lmtp_delivery.c',
+  'fe_lmtp_link.c',
+  'fe_lmtp_route.c',
+  'fe_lmtp_session.c',
+)

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'fe_managesieve.c',
+  'sieve_link.c',
+)

@@ -1,1 +1,0 @@
-layer_sources = files('grants.c', 'grants_scope.c', 'grants_walk.c')

@@ -1,3 +1,0 @@
-layer_sources = files('access.c', 'acl.c', 'imap_args.c', 'imap_command.c', 'imap_date.c', 'imap_envelope.c', 'imap_feature.c', 'imap_framer.c', 'imap_lex.c', 'imap_parse_annotate.c', 'imap_parse_append.c', 'imap_parse_esearch.c', 'imap_parse_fetch.c',
-  'imap_parse_metadata.c', 'imap_parse_notify.c', 'imap_parse_quota.c', 'imap_parse_search.c', 'imap_parse_urlauth.c', 'imap_response.c', 'imap_url.c', 'imap_writer.c', 'list_pattern.c', 'lister.c', 'mailbox_filter.c', 'metadata_pattern.c', 'names.c', 'names_deleted.c', 'names_encoding.c', 'names_escape.c', 'names_fuzzy.c', 'names_spelling.c', 'names_user.c', 'names_utf8.c', 'seqset.c', 'special_use.c', 'threads.c')
-layer_deps = [dep_idn2]

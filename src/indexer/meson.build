@@ -1,6 +1,0 @@
-layer_sources = files(
-  'indexer.c',
-  'indexer_ask.c',
-  'indexer_batch.c',
-  'indexer_files.c',
-)

@@ -1,1 +1,0 @@
-layer_sources = files('managesieve_command.c', 'managesieve_wire.c')

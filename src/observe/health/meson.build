@@ -1,0 +1,11 @@
+layer_sources += files(
+  'health.c',
+  'health_facts.c',
+  'health_figures.c',
+  'health_report.c',
+  'health_words.c',
+  'judge_hosts.c',
+  'judge_routes.c',
+  'judge_servers.c',
+)
+layer_deps = [dep_jansson]

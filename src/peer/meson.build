@@ -1,2 +1,0 @@
-layer_sources = files('advertised.c', 'config_advice.c', 'imap_login.c', 'instance.c', 'mupdate_client.c', 'mupdate_follow.c', 'mupdate_login.c', 'peer_link.c', 'reload.c')
-layer_sources += files('roster.c')

@@ -1,0 +1,5 @@
+layer_sources += files(
+  'lmtp_command.c',
+  'lmtp_data.c',
+  'lmtp_reply.c',
+)

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'managesieve_command.c',
+  'managesieve_wire.c',
+)

@@ -1,0 +1,21 @@
+layer_sources += files(
+  'charset.c',
+  'charset_fold.c',
+  'charset_labels.c',
+  'mime_address.c',
+  'mime_blob.c',
+  'mime_date.c',
+  'mime_decode.c',
+  'mime_fuzzy.c',
+  'mime_header.c',
+  'mime_html.c',
+  'mime_line_ends.c',
+  'mime_params.c',
+  'mime_parse.c',
+  'mime_preview.c',
+  'mime_readable.c',
+  'mime_subject.c',
+  'mime_text.c',
+  'mime_write.c',
+)
+layer_deps = [dep_utf8proc]

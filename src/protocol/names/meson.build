@@ -1,0 +1,14 @@
+layer_sources += files(
+  'acl.c',
+  'list_pattern.c',
+  'names.c',
+  'names_deleted.c',
+  'names_encoding.c',
+  'names_escape.c',
+  'names_fuzzy.c',
+  'names_spelling.c',
+  'names_user.c',
+  'names_utf8.c',
+  'special_use.c',
+)
+layer_deps = [dep_idn2]

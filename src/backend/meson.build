@@ -5,7 +5,6 @@ layer_sources += files(
   'client_origin.c',
   'crash.c',
   'email_id.c',
-  'last_login.c',
   'member_calls.c',
   'number_list.c',
   'recent.c',
@@ -17,4 +16,4 @@ layer_sources += files(
   'wind_down.c',
 )
 layer_deps = [dep_curl]
-layer_dirs = ['imap', 'lmtp', 'managesieve', 'partitions', 'pop3', 'receive', 'sieve', 'to_cyrus', 'user']
+layer_dirs = ['accounts', 'cyrus', 'cyrus/receive', 'cyrus/send', 'delivery', 'imap', 'imap/commands', 'lmtp', 'managesieve', 'move', 'outbox', 'partitions', 'pop3']

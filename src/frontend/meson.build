@@ -14,4 +14,4 @@ layer_sources += files(
   'probe.c',
   'reach.c',
 )
-layer_dirs = ['imap', 'lmtp', 'managesieve', 'pop3']
+layer_dirs = ['imap', 'imap/operations', 'lmtp', 'managesieve', 'pop3']

@@ -169,7 +169,7 @@ def logged_events():
     """Event names by where they are logged, and their levels (None: not fixed text); and calls whose name is no fixed text."""
     events, levels, odd = {}, {}, []
     for name in c_files("src"):
-        if name in ("src/base/log.h", "src/base/log_private.h"):
+        if name in ("src/base/log/log.h", "src/base/log/log_private.h"):
             continue
         text = code_of(read(name), keep_strings=True)
         for m in re.finditer(r"\blog_(?:event|fields|compose)\s*\(", text):
@@ -187,7 +187,7 @@ def logged_events():
             argument = text[commas[0] + 1:commas[1] if len(commas) > 1 else end - 1]
             names = re.findall(r'"((?:\\.|[^"\\])*)"', argument)
             at = f"{name}:{line_of(text, m.start())}"
-            if not names and name != "src/base/log.c":
+            if not names and name != "src/base/log/log.c":
                 odd.append(f"{at}: the event's name is not fixed text")
             for n in names:
                 events.setdefault(n, at)
@@ -227,7 +227,7 @@ def metric_names(text):
 
 def test_metrics_are_documented():
     """The names in the code's strings, the table and the page agree, and alerts and dashboard use no others."""
-    page, table = "docs/reference/metrics.md", "src/base/metric_table.c"
+    page, table = "docs/reference/metrics.md", "src/base/metrics/metric_table.c"
     told = {m: (kind, re.sub(r"\]\([^)]*\)|[`[]", "", text))
             for m, kind, text in re.findall(r"(?m)^\| `(\w+)` \| (gauge|counter|histogram) \| (.*) \|$", read(page))}
     rows = {m: (kind, text) for m, kind, text in re.findall(r'\{ "(\w+)",\s*"(\w+)",\s*"([^"]*)" \}', read(table))}
@@ -243,7 +243,7 @@ def test_metrics_are_documented():
 
 
 def config_keys():
-    text = code_of(read("src/base/config_keys.c"), keep_strings=True)
+    text = code_of(read("src/base/config/config_keys.c"), keep_strings=True)
     return re.findall(r"\{\s*\"([\w-]+)\",\s*\"[MBFT]+\",\s*CONFIG_", text)
 
 
@@ -268,13 +268,13 @@ def test_cyrus_keys_are_documented():
 
 
 def test_keys_that_need_a_restart_are_documented():
-    listed = re.search(r"config_keys_of_start\[\] =(.*?);", read("src/base/config_keys.c"), re.S)[1]
+    listed = re.search(r"config_keys_of_start\[\] =(.*?);", read("src/base/config/config_keys.c"), re.S)[1]
     keys = " ".join(re.findall(r'"([^"]*)"', listed)).split()
     assert sorted(key for key, fields in documented_keys().items() if fields[3] == "yes") == sorted(keys)
 
 
 def test_configuration_keys_have_help_and_are_unique():
-    text = read("src/base/config_keys.c")
+    text = read("src/base/config/config_keys.c")
     keys = config_keys()
     found = [f"{k}: twice in the table" for k in sorted(set(k for k in keys if keys.count(k) > 1))]
     for m in re.finditer(r"\{ \"([\w-]+)\", \"[MBFT]+\", CONFIG_.*?\},\n", text, re.S):
@@ -287,7 +287,7 @@ def test_configuration_keys_are_used():
     """A key that nothing asks for is a promise that nobody keeps."""
     asked = "\n".join(read(n) for n in c_files("src") if not n.startswith("src/base/config"))
     one_choice = {"directory_store"}
-    fail_on([f"src/base/config_keys.c: nothing asks for {k}" for k in config_keys()
+    fail_on([f"src/base/config/config_keys.c: nothing asks for {k}" for k in config_keys()
              if f'"{k}"' not in asked and k not in one_choice])
 
 

@@ -53,7 +53,7 @@ def test_the_pages_have_the_options_of_the_source():
 
 def test_each_key_is_in_the_page_of_the_configuration(root):
     page = (root / "usr/share/man/man5/roost.conf.5").read_text().replace("\\-", "-")
-    keys = re.findall(r'\{ "([\w-]+)", "[MBFT]+"', (TOP / "src/base/config_keys.c").read_text())
+    keys = re.findall(r'\{ "([\w-]+)", "[MBFT]+"', (TOP / "src/base/config/config_keys.c").read_text())
     assert keys == re.findall(r"\.TP\n\\&\\fB([a-z0-9_-]+)", page)
 
 

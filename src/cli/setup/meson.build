@@ -1,4 +1,5 @@
 layer_sources += files(
+  'config_files.c',
   'setup_ask.c',
   'setup_certificates.c',
   'setup_configs.c',
@@ -7,5 +8,6 @@ layer_sources += files(
   'setup_plan.c',
   'setup_secrets.c',
   'setup_writers.c',
+  'verb_config.c',
   'verb_setup.c',
 )

@@ -1,6 +1,5 @@
 layer_sources += files(
   'adopt_imported.c',
-  'cmd_xfercheck.c',
   'cyrus_copy.c',
   'cyrus_copy_mailbox.c',
   'cyrus_copy_remote.c',

@@ -1,5 +1,4 @@
 layer_sources += files(
-  'cmd_xcarry.c',
   'move_gate.c',
   'move_leftovers.c',
   'move_link.c',
@@ -9,9 +8,4 @@ layer_sources += files(
   'move_source.c',
   'move_target.c',
   'move_target_end.c',
-  'server_addresses.c',
-  'user_command.c',
-  'user_jobs.c',
-  'user_part.c',
-  'user_plan.c',
 )

@@ -1,0 +1,7 @@
+layer_sources += files(
+  'last_login.c',
+  'server_addresses.c',
+  'user_jobs.c',
+  'user_part.c',
+  'user_plan.c',
+)

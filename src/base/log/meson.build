@@ -1,0 +1,5 @@
+layer_sources += files(
+  'log.c',
+  'log_out.c',
+  'log_target.c',
+)

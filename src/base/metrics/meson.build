@@ -1,0 +1,6 @@
+layer_sources += files(
+  'histogram.c',
+  'metric.c',
+  'metric_page.c',
+  'metric_table.c',
+)

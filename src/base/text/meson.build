@@ -1,0 +1,11 @@
+layer_sources += files(
+  'base64.c',
+  'charset_iconv.c',
+  'json.c',
+  'quantity.c',
+  'terminal.c',
+  'typed_table.c',
+  'typed_text.c',
+  'utf8.c',
+  'words.c',
+)

@@ -1,0 +1,12 @@
+layer_sources += files(
+  'demo_clients.c',
+  'demo_kills.c',
+  'demo_view.c',
+  'murder.c',
+  'murder_children.c',
+  'murder_files.c',
+  'murder_ready.c',
+  'murder_report.c',
+  'murder_users.c',
+  'verb_demo.c',
+)

@@ -1,0 +1,7 @@
+layer_sources += files(
+  'cluster.c',
+  'http_get.c',
+  'imap_ask.c',
+  'mupdate_visit.c',
+  'tree_home.c',
+)

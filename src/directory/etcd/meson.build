@@ -1,0 +1,6 @@
+layer_sources += files(
+  'dir_etcd.c',
+  'dir_etcd_lease.c',
+  'dir_etcd_watch.c',
+  'dir_etcd_write.c',
+)

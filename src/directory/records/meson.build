@@ -1,0 +1,16 @@
+layer_sources += files(
+  'dir_change.c',
+  'dir_export.c',
+  'dir_import.c',
+  'dir_lmdb.c',
+  'dir_members.c',
+  'dir_mirror.c',
+  'dir_writer.c',
+  'frontend_list.c',
+  'partition_claim.c',
+  'record.c',
+  'record_codec.c',
+  'record_store.c',
+  'term.c',
+  'term_registry.c',
+)

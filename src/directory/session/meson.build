@@ -1,0 +1,10 @@
+layer_sources += files(
+  'dir_claim.c',
+  'dir_commands.c',
+  'dir_frontends.c',
+  'dir_nodes.c',
+  'dir_rival.c',
+  'dir_session.c',
+  'dir_stream.c',
+  'dir_terms.c',
+)

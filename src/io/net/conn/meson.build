@@ -1,0 +1,17 @@
+layer_sources += files(
+  'conn.c',
+  'conn_bio.c',
+  'conn_budget.c',
+  'conn_compress.c',
+  'conn_dial.c',
+  'conn_input.c',
+  'conn_life.c',
+  'conn_limits.c',
+  'conn_move.c',
+  'conn_output.c',
+  'conn_queue.c',
+  'conn_timer.c',
+  'conn_tls.c',
+  'deflater.c',
+  'inflater.c',
+)

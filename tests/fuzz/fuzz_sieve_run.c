@@ -2,7 +2,7 @@
  *
  * Input: a byte that chooses the steps, a script without its `require`, and, behind a '~', a
  * message. */
-#include "../unit/sieve_lib.h"
+#include "../unit/protocol/sieve_lib.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

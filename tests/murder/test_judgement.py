@@ -1,4 +1,4 @@
-"""The page, the verbs, /metrics and /readyz tell the same of a murder that is hurt. tests/unit/test_health.c has the rules."""
+"""The page, the verbs, /metrics and /readyz tell the same of a murder that is hurt. tests/unit/observe/test_health.c has the rules."""
 import contextlib
 import http.server
 import json

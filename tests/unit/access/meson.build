@@ -1,0 +1,7 @@
+unit_tests = {
+  'auth': ['auth'],
+  'grants': ['store'],
+  'groups_cache': ['imap', 'groups'],
+  'login': ['login'],
+  'token': ['auth'],
+}

@@ -1,0 +1,6 @@
+unit_tests = {
+  'column': ['backend'],
+  'cyrus_fit': ['backend'],
+  'uid_list': ['backend'],
+  'upload_pace': ['backend'],
+}

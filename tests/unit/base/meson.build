@@ -1,0 +1,11 @@
+unit_tests = {
+  'backoff': ['base'],
+  'base_bytes': ['base'],
+  'config': ['base'],
+  'log': ['base'],
+  'mailbox_type': ['imap'],
+  'metric': ['base'],
+  'plain_text': ['base'],
+  'services': ['base'],
+  'typed_files': ['base'],
+}

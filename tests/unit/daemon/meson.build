@@ -1,0 +1,4 @@
+unit_tests = {
+  'advertised': ['peer'],
+  'peer_link': ['peer'],
+}

@@ -1,0 +1,10 @@
+unit_tests = {
+  'address': ['net'],
+  'compress': ['net'],
+  'fulltext': ['fulltext'],
+  'kv': ['kv'],
+  'listener': ['net'],
+  'loop_watch': ['net'],
+  'net': ['net'],
+  'proxy_header': ['net'],
+}

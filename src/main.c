@@ -17,7 +17,7 @@
 #include "reload.h"
 #include "terminal.h"
 #include "verb_args.h"
-#include "verb_config.h"
+#include "cmd_config.h"
 #include "verbs.h"
 #include "version.h"
 

@@ -1,6 +1,6 @@
 layer_sources += files(
+  'cmd_compare.c',
   'inventory.c',
   'inventory_imap.c',
-  'verb_compare.c',
   'visibility.c',
 )

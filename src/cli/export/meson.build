@@ -1,5 +1,5 @@
 layer_sources += files(
+  'cmd_export.c',
   'export_fetch.c',
   'export_files.c',
-  'verb_export.c',
 )

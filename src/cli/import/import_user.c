@@ -5,7 +5,7 @@
 
 #include "import_private.h"
 
-#include "verb_user.h"
+#include "cmd_user.h"
 
 #define USER_ATTEMPTS 6 /* the pauses between them double, and add up to 15 s */
 #define FIRST_PAUSE_MS 500

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'cmd_import.c',
   'import_accounts.c',
   'import_copy.c',
   'import_files.c',
@@ -25,5 +26,4 @@ layer_sources += files(
   'import_uidls.c',
   'import_user.c',
   'import_walk.c',
-  'verb_import.c',
 )

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'cmd_demo.c',
   'demo_clients.c',
   'demo_kills.c',
   'demo_view.c',
@@ -8,5 +9,4 @@ layer_sources += files(
   'murder_ready.c',
   'murder_report.c',
   'murder_users.c',
-  'verb_demo.c',
 )

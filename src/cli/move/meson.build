@@ -1,7 +1,7 @@
 layer_sources += files(
+  'cmd_move.c',
+  'cmd_partition.c',
   'move_check.c',
   'move_jobs.c',
   'survey.c',
-  'verb_move.c',
-  'verb_partition.c',
 )

@@ -1,10 +1,10 @@
 layer_sources += files(
+  'cmd_failover.c',
+  'cmd_frontend.c',
+  'cmd_mailbox.c',
+  'cmd_replace.c',
+  'cmd_resync.c',
+  'cmd_server.c',
+  'cmd_standby.c',
   'standby_list.c',
-  'verb_failover.c',
-  'verb_frontend.c',
-  'verb_mailbox.c',
-  'verb_replace.c',
-  'verb_resync.c',
-  'verb_server.c',
-  'verb_standby.c',
 )

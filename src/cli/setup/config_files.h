@@ -2,7 +2,7 @@
 #ifndef ROOST_VERBS_CONFIG_FILES_H
 #define ROOST_VERBS_CONFIG_FILES_H
 
-#include "verb_config.h"
+#include "cmd_config.h"
 
 /* Whether C is a sample, or meant for another host: it names accounts in /etc/roost that are not there, and is not in
  * that directory itself. */

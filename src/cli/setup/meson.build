@@ -1,4 +1,6 @@
 layer_sources += files(
+  'cmd_config.c',
+  'cmd_setup.c',
   'config_files.c',
   'setup_ask.c',
   'setup_certificates.c',
@@ -8,6 +10,4 @@ layer_sources += files(
   'setup_plan.c',
   'setup_secrets.c',
   'setup_writers.c',
-  'verb_config.c',
-  'verb_setup.c',
 )

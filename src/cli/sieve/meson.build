@@ -1,6 +1,6 @@
 layer_sources += files(
+  'cmd_sieve.c',
+  'cmd_sieve_audit.c',
+  'cmd_sieve_list.c',
   'sieve_remote.c',
-  'verb_sieve.c',
-  'verb_sieve_audit.c',
-  'verb_sieve_list.c',
 )

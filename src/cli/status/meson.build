@@ -1,8 +1,8 @@
 layer_sources += files(
+  'cmd_session.c',
+  'cmd_status.c',
+  'cmd_top.c',
+  'cmd_wait.c',
   'murder_health.c',
   'top_screen.c',
-  'verb_session.c',
-  'verb_status.c',
-  'verb_top.c',
-  'verb_wait.c',
 )

@@ -1,7 +1,7 @@
 layer_sources += files(
   'chosen_partitions.c',
-  'verb_partition_remove.c',
-  'verb_reindex.c',
-  'verb_salvage.c',
-  'verb_store.c',
+  'cmd_partition_remove.c',
+  'cmd_reindex.c',
+  'cmd_salvage.c',
+  'cmd_store.c',
 )

@@ -1,0 +1,322 @@
+/* cmd_compare.c - `roost user compare`: the differences between a user at Cyrus and the same user here.
+ *
+ * Both sides are read as the user's client would read them. XFER deletes the source, so its inventory can be saved
+ * beforehand. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base64.h"
+#include "import_private.h"
+#include "inventory_imap.h"
+#include "net_address.h"
+#include "sieve_remote.h"
+#include "tree_home.h"
+#include "verbs.h"
+#include "visibility.h"
+
+#define COMPARE_USAGE \
+	"compare NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE]\n" \
+	"         [--sieve HOST[:PORT]] [--ca-file FILE | --no-tls]\n" \
+	"       roost user compare NAME FILE\n" \
+	"       with either: [--ignore-new] [--no-sieve] [--shared [--as USER]] [-C FILE | --murder DIR]"
+#define COMPARE_PATIENCE_MS 120000
+#define COMPARE_LITERAL_MAX (64u << 20)
+
+struct compare_run {
+	struct arena arena;
+	struct verb_args args;
+	struct imap_dial dial;
+	const char *master, *password_file, *password, *sieve, *save, *reader;
+	bool skips_scripts, ignores_new;
+	struct bytes root;
+	const char *subject;
+	struct inventory source, here;
+	size_t folders, messages; /* at the side that was read last */
+	struct fault why;
+};
+
+static bool take_compare_value(struct compare_run *c, const char *option, const char *value)
+{
+	const struct {
+		const char *name, **value;
+	} options[] = {
+		{ "--master", &c->master },
+		{ "--password-file", &c->password_file },
+		{ "--ca-file", &c->dial.ca_file },
+		{ "--sieve", &c->sieve },
+		{ "--save", &c->save },
+		{ "--as", &c->reader },
+	};
+
+	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+		if (strcmp(option, options[i].name) == 0 && value[0] != '\0') {
+			*options[i].value = value;
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool check_compare_options(struct compare_run *c)
+{
+	const char *source = c->args.words[2];
+
+	if (c->reader != NULL && !c->args.is_shared)
+		return fault_set(&c->why, FAULT_CLIENT, "--as needs --shared");
+	if (strstr(source, "://") == NULL)
+		return (c->master == NULL && c->save == NULL) ||
+		       fault_set(&c->why, FAULT_CLIENT,
+		                 "--master and --save need a source of the form imap[s]://HOST[:PORT]");
+	if (c->master == NULL || c->password_file == NULL)
+		return fault_set(&c->why, FAULT_CLIENT,
+		                 "name an administrator of the source with --master and --password-file");
+	c->dial.patience_ms = COMPARE_PATIENCE_MS;
+	return import_read_url(&c->arena, source, "imap", (unsigned[]){ 143, 993 }, &c->dial, &c->why);
+}
+
+/* Returns 0, or the exit status after printing why. */
+static int read_compare_args(struct compare_run *c, int argc, char **argv)
+{
+	char **common = arena_array(&c->arena, (size_t)argc, sizeof(*common));
+	int count = 0, status;
+
+	for (int i = 0; i < argc; i++) {
+		if (strcmp(argv[i], "--no-tls") == 0)
+			c->dial.is_plain = true;
+		else if (strcmp(argv[i], "--no-sieve") == 0)
+			c->skips_scripts = true;
+		else if (strcmp(argv[i], "--ignore-new") == 0)
+			c->ignores_new = true;
+		else if (i + 1 < argc && take_compare_value(c, argv[i], argv[i + 1]))
+			i++;
+		else
+			common[count++] = argv[i];
+	}
+	status = verb_args_read(&c->args, count, common, VERB_CONFIG | VERB_MURDER | VERB_SHARED, 3, 3, COMPARE_USAGE);
+	if (status != 0 || check_compare_options(c))
+		return status;
+	(void)verb_failed("user", &c->why);
+	return EXIT_USAGE;
+}
+
+static bool find_compared_tree(struct compare_run *c)
+{
+	const struct names names = names_of(c->args.config, BYTES_NONE, true);
+	struct buffer text = { 0 };
+	const bool ok = tree_home_root(&c->args, c->args.words[1], &text, &c->why);
+
+	c->root = arena_copy(&c->arena, buffer_bytes(&text));
+	buffer_clear(&text);
+	if (ok && c->reader == NULL && names_owner(&names, c->root, &text))
+		c->reader = arena_str(&c->arena, buffer_bytes(&text));
+	c->skips_scripts = c->skips_scripts || !names_is_user_root(c->root);
+	c->subject = arena_printf(&c->arena, "%.*s as seen by %s, %s scripts", BYTES_FMT(c->root),
+	                          c->reader != NULL ? c->reader : "an administrator",
+	                          c->skips_scripts ? "without" : "with");
+	buffer_fini(&text);
+	return ok;
+}
+
+static struct inventory_reader reader_of_side(const struct compare_run *c, struct inventory *side,
+                                              struct import_link *link)
+{
+	return (struct inventory_reader){ .inventory = side,
+		                          .link = link,
+		                          .names = names_of(c->args.config, bytes_of(c->reader), c->reader == NULL),
+		                          .root = c->root };
+}
+
+static void add_compared_script(const struct compare_run *c, struct inventory *side, struct bytes name,
+                                struct bytes text, bool is_active)
+{
+	struct buffer fields = { 0 };
+
+	inventory_field(&fields, "text", BYTES_NONE, text);
+	inventory_field(&fields, "active", BYTES_NONE, bytes_of(is_active ? "yes" : "no"));
+	inventory_add(side, c->root, "script", name, &fields);
+}
+
+/* ---- the source ---- */
+
+/* The refusal is not quoted, because a server may repeat what it was sent. */
+static bool log_in_at_source(struct compare_run *c, struct import_link *link)
+{
+	struct buffer plain = { 0 };
+
+	buffer_addf(&plain, "%s%c%s%c%s", c->reader != NULL ? c->reader : "", '\0', c->master, '\0', c->password);
+	base64_encode(&link->sasl, buffer_bytes(&plain));
+	explicit_bzero(plain.p, plain.n);
+	buffer_fini(&plain);
+	import_link_begin(link, "AUTHENTICATE PLAIN");
+	return import_link_run(link, NULL, NULL, &c->why) ||
+	       fault_set(&c->why, FAULT_CLIENT, "%s does not let %s log in for %s with SASL PLAIN", c->dial.address,
+	                 c->master, c->reader != NULL ? c->reader : c->master);
+}
+
+static bool read_source_scripts(struct compare_run *c)
+{
+	const struct bytes imap = bytes_of(c->dial.address);
+	char *address = net_address_with_port(c->sieve != NULL ? bytes_of(c->sieve)
+	                                                       : bytes_sub(imap, 0, bytes_rfind(imap, ':')),
+	                                      4190);
+	const struct sieve_server server = { address, c->dial.ca_file, c->dial.is_plain, c->master, c->password };
+	struct arena a = { 0 };
+	struct sieve_remote *remote = sieve_remote_open(&server, bytes_of(c->reader), &a, &c->why);
+	struct bytes active, name, text;
+	struct map_iter it = { 0 };
+	void *value;
+	bool ok = remote != NULL && sieve_remote_active(remote, &active, &c->why);
+
+	while (ok && map_next(sieve_remote_names(remote), &it, &name, &value)) {
+		ok = sieve_remote_get(remote, name, &text, &c->why);
+		add_compared_script(c, &c->source, name, text, bytes_equal(name, active));
+	}
+	arena_fini(&a);
+	free(address);
+	return ok || fault_context(&c->why, "cannot read the scripts (see --sieve and --no-sieve)");
+}
+
+static bool read_source_side(struct compare_run *c)
+{
+	struct import_link link = { .literal_max = COMPARE_LITERAL_MAX, .is_source = true };
+	struct inventory_reader r = reader_of_side(c, &c->source, &link);
+	bool ok;
+
+	if (c->dial.address == NULL)
+		return inventory_load(&c->source, c->args.words[2], c->subject, &c->why);
+	ok = (c->password = import_secret(&c->arena, c->password_file, &c->why)) != NULL &&
+	     (link.asker = imap_asker_dial(&c->dial, &c->why)) != NULL && log_in_at_source(c, &link) &&
+	     inventory_read_imap(&r, &c->why);
+	import_link_close(&link);
+	c->folders = r.folder_count;
+	c->messages = r.message_count;
+	if (ok && r.folder_count == 0)
+		return fault_set(&c->why, FAULT_CLIENT, "the source does not show %.*s; before an XFER use --save",
+		                 BYTES_FMT(c->root));
+	return ok && (c->skips_scripts || read_source_scripts(c));
+}
+
+/* ---- this side ---- */
+
+static void note_compared_script(void *arg, uint64_t number, const struct csync_value *word)
+{
+	struct compare_run *c = arg;
+
+	(void)number;
+	if (import_is(word, "XSCRIPT"))
+		add_compared_script(c, &c->here, csync_text(word->next), csync_text(import_behind(word, 2)),
+		                    import_is(import_behind(word, 3), "ACTIVE"));
+	else if (import_is(word, "XCANNOTRUN"))
+		inventory_add(&c->here, c->root, "the active script cannot run:", csync_text(word->next),
+		              &(struct buffer){ 0 });
+}
+
+static bool read_scripts_here(struct compare_run *c, const struct services *at, struct names names)
+{
+	struct import_link link = { .asker = imap_asker_new(c->args.config, at, &c->why),
+		                    .literal_max = COMPARE_LITERAL_MAX };
+	struct buffer inbox = { 0 };
+	bool ok;
+
+	names.alt = false;
+	names.is_admin = true;
+	names.user = BYTES_NONE;
+	names_to_external(&names, c->root, &inbox);
+	import_link_begin(&link, "XSCRIPTS");
+	import_link_add(&link, buffer_bytes(&inbox));
+	ok = link.asker != NULL && import_link_run(&link, note_compared_script, c, &c->why);
+	import_link_close(&link);
+	buffer_fini(&inbox);
+	return ok;
+}
+
+static void compare_with_directory(const struct inventory_reader *r, struct visibility *v)
+{
+	struct map_iter it = { 0 };
+	struct bytes name;
+	void *value;
+
+	for (size_t i = 0; i < r->folder_count; i++) {
+		name = r->folders[i].internal;
+		(void)map_take(&v->mail, name);
+		if (map_get(&v->listed, name) == NULL) {
+			(void)printf("%.*s: the directory does not have it\n", BYTES_FMT(name));
+			v->problems++;
+		}
+	}
+	for (; map_next(&v->mail, &it, &name, &value); v->problems++)
+		(void)printf("%.*s: " INVENTORY_UNREAD ": %s does not list it\n", BYTES_FMT(name), v->home->server);
+}
+
+static bool read_this_side(struct compare_run *c, struct visibility *v)
+{
+	struct import_link link = { .asker = imap_asker_new(c->args.config, &v->home->at, &c->why),
+		                    .literal_max = COMPARE_LITERAL_MAX };
+	struct inventory_reader r = reader_of_side(c, &c->here, &link);
+	bool ok = link.asker != NULL, has_root = false;
+
+	if (ok && c->reader != NULL)
+		imap_asker_act_as(link.asker, c->reader);
+	ok = ok && inventory_read_imap(&r, &c->why);
+	import_link_close(&link);
+	c->folders = r.folder_count;
+	c->messages = r.message_count;
+	for (size_t i = 0; i < r.folder_count; i++)
+		has_root = has_root || bytes_equal(r.folders[i].internal, c->root);
+	if (ok)
+		compare_with_directory(&r, v);
+	return ok && (c->skips_scripts || !has_root || read_scripts_here(c, &v->home->at, r.names));
+}
+
+static void print_compare_summary(const struct compare_run *c, const struct visibility *v, size_t count)
+{
+	(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s", BYTES_FMT(c->root), v->home->server,
+	             c->folders, c->messages, count, count == 1 ? "" : "s");
+	if (c->skips_scripts && names_is_user_root(c->root))
+		(void)printf("; scripts were not compared");
+	if (v->others > 0)
+		(void)printf("; calendars and the like (%zu) were not compared", v->others);
+	(void)printf("\n");
+}
+
+/* Returns the exit status. */
+static int compare_sides(struct compare_run *c)
+{
+	struct cluster cluster;
+	struct visibility v = { .cluster = &cluster, .root = c->root };
+	const bool ok = cluster_read(c->args.config, &cluster, &c->why) &&
+	                visibility_check(&v, c->args.config, &c->why) &&
+	                (v.home != NULL ||
+	                 fault_set(&c->why, FAULT_CLIENT, "no Roost server serves %.*s", BYTES_FMT(c->root))) &&
+	                read_this_side(c, &v);
+	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new) : 0;
+
+	if (ok)
+		print_compare_summary(c, &v, count);
+	visibility_fini(&v);
+	cluster_fini(&cluster);
+	return ok ? count > 0 : verb_failed("user", &c->why);
+}
+
+int verb_user_compare(int argc, char **argv)
+{
+	struct compare_run c = { .arena.is_secret = true };
+	int status = read_compare_args(&c, argc, argv);
+
+	(void)signal(SIGPIPE, SIG_IGN);
+	if (status == 0 && (!find_compared_tree(&c) || !read_source_side(&c) ||
+	                    (c.save != NULL && !inventory_save(&c.source, c.save, c.subject, &c.why))))
+		status = verb_failed("user", &c.why);
+	else if (status == 0 && c.save != NULL)
+		(void)printf("%.*s: %zu folders and %zu messages are recorded in %s\n", BYTES_FMT(c.root), c.folders,
+		             c.messages, c.save);
+	else if (status == 0)
+		status = compare_sides(&c);
+	arena_fini(&c.source.arena);
+	arena_fini(&c.here.arena);
+	arena_fini(&c.arena);
+	verb_args_fini(&c.args);
+	return status;
+}

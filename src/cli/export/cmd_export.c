@@ -1,0 +1,196 @@
+/* cmd_export.c - `roost export`: a user, or a shared tree, as files. A user's mail is read in his name, since \Seen
+ * and subscriptions are his own. */
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+
+#include "export_fetch.h"
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "names.h"
+#include "tree_home.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+#define EXPORT_USAGE "(USER | --shared MAILBOX) (--maildir DIR | --mbox DIR)   [-C FILE | --murder DIR]"
+
+struct exporting {
+	struct export_files files;
+	struct arena arena;
+	struct names names;      /* with the server's separator and namespace */
+	struct bytes top;        /* "INBOX", or the shared tree's name */
+	struct bytes domain;     /* "@example.org" behind each name of a shared tree; not part of TOP */
+	struct buffer mailboxes; /* each as of buffer_add_bytes32() */
+	struct buffer subscriptions;
+};
+
+static bool is_at_or_below(const struct exporting *e, struct bytes name, struct bytes top)
+{
+	return bytes_starts(name, top) && (name.n == top.n || name.p[top.n] == (uint8_t)e->names.sep);
+}
+
+static bool is_exported(const struct exporting *e, struct bytes name)
+{
+	if (!e->names.alt)
+		return bytes_ends(name, e->domain) &&
+		       is_at_or_below(e, bytes_sub(name, 0, name.n - e->domain.n), e->top);
+	return !is_at_or_below(e, name, bytes_of(names_others_prefix(&e->names))) &&
+	       !is_at_or_below(e, name, bytes_of(names_shared_prefix(&e->names)));
+}
+
+static const char *exported_name(struct exporting *e, struct bytes name)
+{
+	name.n -= e->domain.n;
+	if (bytes_equal(name, e->top))
+		return "";
+	return export_file_name(&e->files, &e->arena, e->names.alt ? name : bytes_from(name, e->top.n + 1),
+	                        e->names.sep);
+}
+
+static void note_namespace(void *arg, struct bytes line)
+{
+	if (bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ((\"\" ")))
+		((struct exporting *)arg)->names.alt = true;
+}
+
+static void note_subscribed(struct exporting *e, struct bytes name)
+{
+	if (is_exported(e, name))
+		buffer_addf(&e->subscriptions, "%s\n", bytes_equal(name, e->top) ? "INBOX" : exported_name(e, name));
+	else
+		(void)printf("left out: the subscription to %.*s\n", BYTES_FMT(name));
+}
+
+static void note_exported_name(void *arg, struct bytes line)
+{
+	struct exporting *e = arg;
+	const struct bytes head = bytes_sub(line, 0, bytes_find(line, ')'));
+	const bool is_lsub = bytes_starts_nocase(line, BYTES_LIT("* LSUB "));
+	struct cursor c = cursor_of(bytes_from(line, head.n + 2));
+	struct bytes name;
+
+	if ((!is_lsub && !bytes_starts_nocase(line, BYTES_LIT("* LIST "))) ||
+	    !imap_take_nstring(&c, &e->arena, &name, &e->files.why) || !imap_take_space(&c, &e->files.why) ||
+	    !imap_take_astring(&c, &e->arena, &name, &e->files.why))
+		return;
+	if (is_lsub)
+		note_subscribed(e, name);
+	else if (is_exported(e, name) && bytes_search_lower(head, BYTES_LIT("\\noselect")) == head.n &&
+	         bytes_search_lower(head, BYTES_LIT("\\nonexistent")) == head.n)
+		buffer_add_bytes32(&e->mailboxes, name);
+}
+
+static void note_exported_script(void *arg, struct bytes line)
+{
+	struct exporting *e = arg;
+	struct cursor c = cursor_of(line);
+	struct bytes name, text;
+
+	if (cursor_take_nocase(&c, BYTES_LIT("* XSCRIPT ")) && imap_take_astring(&c, &e->arena, &name, &e->files.why) &&
+	    imap_take_space(&c, &e->files.why) && imap_take_astring(&c, &e->arena, &text, &e->files.why))
+		export_script(&e->files, name, text, bytes_equal_str(cursor_rest(&c), " ACTIVE"));
+}
+
+/* Send VERB, and ARGUMENT unless that is empty. */
+static void ask_for_export(struct exporting *e, struct imap_asker *k, const char *verb, struct bytes argument,
+                           imap_ask_fn *fn)
+{
+	struct buffer command = { 0 };
+
+	buffer_add_str(&command, verb);
+	if (argument.n > 0)
+		imap_write_string(&command, argument, true);
+	if (export_is_ok(&e->files))
+		(void)imap_asker_send(k, buffer_bytes(&command), fn, e, &e->files.why);
+	buffer_fini(&command);
+}
+
+static void export_mailboxes(struct exporting *e, struct imap_asker *k, const char *pattern)
+{
+	struct bytes name;
+	struct cursor c;
+
+	ask_for_export(e, k, "LIST \"\" ", bytes_of(pattern), note_exported_name);
+	if (export_is_ok(&e->files) && e->mailboxes.n == 0)
+		(void)fault_set(&e->files.why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(e->top));
+	c = cursor_of(buffer_bytes(&e->mailboxes));
+	while (export_is_ok(&e->files) && cursor_bytes32(&c, UINT32_MAX, &name))
+		export_fetch(&e->files, k, name, exported_name(e, name));
+}
+
+static void export_user(struct exporting *e, const struct tree_home *home, const char *user)
+{
+	struct imap_asker *k = imap_asker_new(e->names.config, home->at, &e->files.why);
+
+	if (k == NULL)
+		return;
+	imap_asker_act_as(k, user);
+	e->top = BYTES_LIT("INBOX");
+	ask_for_export(e, home->asker, "XSCRIPTS ", buffer_bytes(&home->name), note_exported_script);
+	ask_for_export(e, k, "NAMESPACE", BYTES_NONE, note_namespace);
+	ask_for_export(e, k, "LSUB \"\" *", BYTES_NONE, note_exported_name);
+	export_subscriptions(&e->files, buffer_bytes(&e->subscriptions));
+	export_mailboxes(e, k, "*");
+	imap_asker_free(&k);
+}
+
+static void export_shared(struct exporting *e, const struct tree_home *home, bool has_domain)
+{
+	e->top = buffer_bytes(&home->name);
+	if (has_domain)
+		e->domain = bytes_from(e->top, bytes_rfind(e->top, '@'));
+	e->top.n -= e->domain.n;
+	export_mailboxes(e, home->asker, arena_printf(&e->arena, "%.*s*", BYTES_FMT(e->top)));
+}
+
+static void export_tree(struct exporting *e, const struct verb_args *a)
+{
+	struct tree_home home = { 0 };
+	struct buffer root = { 0 };
+
+	if (tree_home_root(a, a->words[0], &root, &e->files.why) &&
+	    tree_home_open(&home, a->config, buffer_bytes(&root), &e->files.why)) {
+		e->names.sep = home.separator;
+		export_begin(&e->files);
+		(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home.not_mail)));
+		if (a->is_shared)
+			export_shared(e, &home, bytes_find(buffer_bytes(&root), '!') < root.n);
+		else
+			export_user(e, &home, a->words[0]);
+		export_end(&e->files);
+	}
+	tree_home_close(&home);
+	buffer_fini(&root);
+}
+
+static int run_export(const struct verb_args *a)
+{
+	struct exporting e = { .files = { .dir = a->export_dir, .is_mbox = a->is_mbox },
+		               .names = { .config = a->config } };
+
+	(void)signal(SIGXFSZ, SIG_IGN); /* so that it is reported as a full disk is */
+	export_tree(&e, a);
+	buffer_fini(&e.mailboxes);
+	buffer_fini(&e.subscriptions);
+	arena_fini(&e.arena);
+	if (!export_is_ok(&e.files))
+		return verb_failed("export", &e.files.why);
+	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders,
+	             a->export_dir);
+	(void)printf(
+		"%s has no place for: rights, quotas, annotations, special uses, modseqs, what other readers have seen, deleted mail\n",
+		a->is_mbox ? "mbox" : "Maildir");
+	return 0;
+}
+
+int verb_export(int argc, char **argv)
+{
+	struct verb_args a;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_EXPORT | VERB_SHARED, 1, 1,
+	                            EXPORT_USAGE);
+
+	if (status == 0)
+		status = run_export(&a);
+	verb_args_fini(&a);
+	return status;
+}

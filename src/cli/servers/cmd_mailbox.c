@@ -1,0 +1,270 @@
+/* cmd_mailbox.c - `roost mailbox list [SERVER]|find NAME|check|give-up SERVER`: the directory as seen from here. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "chosen_partitions.h"
+#include "cluster.h"
+#include "location.h"
+#include "map.h"
+#include "names.h"
+#include "store_tool.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+#define LIST_MS 600000
+#define ASK_MS 10000
+#define LOOKUPS_MAX 1000 /* names that are looked up one by one */
+#define USAGE "list [SERVER] | find NAME | check | give-up SERVER   [-C FILE | --murder DIR]"
+
+static void print_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	size_t *count = arg;
+
+	(*count)++;
+	(void)printf("%.*s\t%.*s\t%s\t%.*s\n", BYTES_FMT(name), BYTES_FMT(location), is_active ? "active" : "reserved",
+	             BYTES_FMT(acl));
+}
+
+static int list_mailboxes(const struct verb_args *a)
+{
+	struct bytes args[1] = { a->count > 1 ? bytes_of(a->words[1]) : BYTES_NONE };
+	size_t count = 0;
+	struct fault why;
+
+	if (!cluster_command(a->config, "LIST", args, a->count > 1 ? 1 : 0, LIST_MS, print_record, &count, &why))
+		return verb_failed("mailbox", &why);
+	return 0;
+}
+
+/* The same for a mailbox of a user whose name is written with capitals. */
+static bool find_canonical(const struct config *config, struct bytes name, size_t *count, struct fault *why)
+{
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer canonical = { 0 };
+	struct bytes arg;
+	bool ok = true;
+
+	buffer_add(&canonical, name);
+	names_spell_internal(&names, &canonical, 0);
+	arg = buffer_bytes(&canonical);
+	if (!bytes_equal(arg, name))
+		ok = cluster_command(config, "FIND", &arg, 1, LIST_MS, print_record, count, why);
+	buffer_fini(&canonical);
+	return ok;
+}
+
+static int find_mailbox_server(const struct verb_args *a)
+{
+	struct bytes args[1] = { bytes_of(a->words[1]) };
+	size_t count = 0;
+	struct fault why;
+
+	if (!cluster_command(a->config, "FIND", args, 1, LIST_MS, print_record, &count, &why))
+		return verb_failed("mailbox", &why);
+	if (count == 0 && !find_canonical(a->config, args[0], &count, &why))
+		return verb_failed("mailbox", &why);
+	if (count > 0)
+		return 0;
+	(void)fault_set(&why, FAULT_CLIENT,
+	                "the directory has no mailbox %s (the name is the internal one: user.fred.Sent)", a->words[1]);
+	return verb_failed("mailbox", &why);
+}
+
+static char *record_text(struct bytes location, bool is_active, struct bytes acl)
+{
+	return must_printf("%s %.*s %.*s", is_active ? "active" : "reserved", BYTES_FMT(location), BYTES_FMT(acl));
+}
+
+struct comparison {
+	const struct config *config;
+	const char *server;
+	struct map *records;   /* what the directory holds for the server: texts by name; those met are taken out */
+	const char *partition; /* that is being read; NULL: there is only one */
+	struct map met;        /* the partition of each name */
+	size_t differences, twice, lookups;
+};
+
+static void keep_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct comparison *c = arg;
+
+	/* The filter is a prefix: another server's name may begin like this one's. */
+	if (location_same_server(location_of(location).server, bytes_of(c->server)))
+		free(map_put(c->records, name, record_text(location, is_active, acl)));
+}
+
+static void keep_text(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	char **text = arg;
+
+	(void)name;
+	free(*text);
+	*text = record_text(location, is_active, acl);
+}
+
+/* What the directory holds for NAME, which it has not at this server; NULL: nothing. */
+static char *look_up(struct comparison *c, struct bytes name)
+{
+	char *text = NULL;
+	struct fault why;
+
+	if (c->lookups++ < LOOKUPS_MAX &&
+	    !cluster_command(c->config, "FIND", &name, 1, LIST_MS, keep_text, &text, &why))
+		text = must_printf("what cannot be asked now: %s", why.what);
+	return text;
+}
+
+/* Two INBOXes whose names differ in capitals only are one user's. */
+static void compare_capitals(struct comparison *c, struct bytes name)
+{
+	const struct names names = names_of(c->config, BYTES_NONE, true);
+	struct buffer canonical = { 0 };
+	char *other = NULL;
+
+	if (!names_is_user_root(name))
+		return;
+	buffer_add(&canonical, name);
+	names_spell_internal(&names, &canonical, 0);
+	if (!bytes_equal(buffer_bytes(&canonical), name))
+		other = look_up(c, buffer_bytes(&canonical));
+	if (other != NULL) {
+		(void)printf("%.*s: there is %.*s, too (%s): move the mail of one to the other, and delete what is "
+		             "empty\n",
+		             BYTES_FMT(name), BYTES_FMT(buffer_bytes(&canonical)), other);
+		c->differences++;
+	}
+	free(other);
+	buffer_fini(&canonical);
+}
+
+static bool is_second_copy(struct comparison *c, struct bytes name)
+{
+	const char *other = c->partition == NULL ? NULL : map_put(&c->met, name, (void *)(uintptr_t)c->partition);
+
+	if (other == NULL)
+		return false;
+	(void)printf("%.*s: here twice, on the partitions %s and %s\n", BYTES_FMT(name), other, c->partition);
+	c->twice++;
+	return true;
+}
+
+static void compare_one(void *arg, struct bytes name, struct bytes partition, struct bytes acl)
+{
+	struct comparison *c = arg;
+	char *here, *there;
+
+	if (names_is_deleted(name, NULL, NULL)) /* it is kept; the directory does not know it */
+		return;
+	if (is_second_copy(c, name))
+		return;
+	here = must_printf("active %s!%.*s %.*s", c->server, BYTES_FMT(partition), BYTES_FMT(acl));
+	there = map_take(c->records, name);
+
+	if (there == NULL)
+		there = look_up(c, name);
+	if (there == NULL || strcasecmp(here, there) != 0) {
+		(void)printf("%.*s: here %s; in the directory %s\n", BYTES_FMT(name), here,
+		             there == NULL ? "nothing" : there);
+		c->differences++;
+	}
+	free(here);
+	free(there);
+	compare_capitals(c, name);
+}
+
+static size_t print_left(struct map *records)
+{
+	struct map_iter it = { 0 };
+	struct bytes name;
+	void *value;
+	size_t n = 0;
+
+	while (map_next(records, &it, &name, &value)) {
+		(void)printf("%.*s: here nothing; in the directory %s\n", BYTES_FMT(name), (char *)value);
+		free(value);
+		n++;
+	}
+	return n;
+}
+
+static bool check_against(const struct config *config, const char *server, const struct partition_options *all,
+                          struct fault *why)
+{
+	struct bytes args[1] = { bytes_of(server) };
+	struct map records = { 0 };
+	struct comparison c = { .config = config, .server = server, .records = &records };
+	bool ok = cluster_command(config, "LIST", args, 1, LIST_MS, keep_record, &c, why);
+
+	for (size_t i = 0; ok && i < all->count; i++) {
+		c.partition = all->count > 1 ? all->names[i] : NULL;
+		ok = store_each_mailbox(&all->at[i], compare_one, &c, why);
+	}
+	map_fini(&c.met);
+	c.differences += ok ? print_left(&records) : 0;
+	map_fini(&records);
+	if (ok && c.twice > 0)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%zu mailboxes are here twice; unless they are being moved, see docs/partitions.md",
+		                 c.twice);
+	return ok &&
+	       (c.differences == 0 ||
+	        fault_set(
+			why, FAULT_OPERATOR,
+			"%zu differences; a master repairs them by itself, except where another server has the mailbox",
+			c.differences));
+}
+
+static int check_mailboxes(const struct verb_args *a)
+{
+	const char *server = config_string(a->config, "servername"), *name, *dir;
+	struct chosen_partitions p;
+	struct fault why;
+
+	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir)) {
+		(void)config_fault(a->config, "servername", &why,
+		                   "is missing; give -C the configuration of a backend to check");
+		return verb_failed("mailbox", &why);
+	}
+	if (!chosen_partitions_read(a, &p, &why) || !check_against(a->config, server, &p.all, &why))
+		return verb_failed("mailbox", &why);
+	(void)printf("no difference\n");
+	return 0;
+}
+
+/* What SERVER has yet to tell a directory that was lost is not waited for. */
+static int give_up(const struct verb_args *a)
+{
+	const struct bytes server = bytes_of(a->words[1]);
+	struct fault why;
+
+	if (!cluster_command(a->config, "XTOLD", &server, 1, ASK_MS, NULL, NULL, &why))
+		return verb_failed("mailbox", &why);
+	(void)printf("%s is not waited for: mailboxes of it that the directory does not have are unknown from now on\n",
+	             a->words[1]);
+	return 0;
+}
+
+int verb_mailbox(int argc, char **argv)
+{
+	struct verb_args a;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 2, USAGE);
+
+	if (status == 0) {
+		if (strcmp(a.words[0], "list") == 0)
+			status = list_mailboxes(&a);
+		else if (strcmp(a.words[0], "find") == 0 && a.count == 2)
+			status = find_mailbox_server(&a);
+		else if (strcmp(a.words[0], "check") == 0 && a.count == 1)
+			status = check_mailboxes(&a);
+		else if (strcmp(a.words[0], "give-up") == 0 && a.count == 2)
+			status = give_up(&a);
+		else {
+			(void)fprintf(stderr, "usage: roost mailbox %s\n", USAGE);
+			status = EXIT_USAGE;
+		}
+	}
+	verb_args_fini(&a);
+	return status;
+}

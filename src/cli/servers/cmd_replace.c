@@ -1,0 +1,113 @@
+/* cmd_replace.c - `roost replace -C FILE [--yes]`: the machine that FILE configures takes the place of the one that
+ * its member was, with what its partition holds: nothing, another member's copy, or an old one.
+ *
+ * The others of the in-sync set have all that was acknowledged, and the new machine gets it from them. Where there are
+ * none the old machine's disk is the only one, and what only that has is given up: so that needs --yes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chosen_partitions.h"
+#include "cluster.h"
+#include "store_identity.h"
+#include "store_tool.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+struct replacement {
+	const char *server, *member, *dir;
+	bool is_meant;    /* --yes */
+	bool is_only;     /* nobody else is in sync */
+	bool has_several; /* partitions */
+};
+
+static bool is_up(const struct cluster *c, const struct replacement *r)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		const struct cluster_node *m = &c->members[i];
+
+		if (strcasecmp(m->server, r->server) == 0 && strcmp(m->name, r->member) == 0)
+			return m->is_up;
+	}
+	return false;
+}
+
+/* Whether the member is down, and what is lost with its old disk is meant to be. */
+static bool check_replacement(struct replacement *r, const struct cluster *c, struct fault *why)
+{
+	if (is_up(c, r))
+		return fault_set(why, FAULT_OPERATOR, "member %s of %s runs: stop it first", r->member, r->server);
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (strcasecmp(c->servers[i].name, r->server) == 0)
+			r->is_only = strcmp(c->servers[i].in_sync, r->member) == 0;
+	}
+	if (r->is_only && !r->is_meant && r->has_several && !store_has_journal(r->dir))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"nothing was changed. Only %s has all that was acknowledged, and %s is empty: use its own disk, or restore a "
+			"backup there. With --yes %s goes on without the mail of the empty partitions",
+			r->member, r->dir, r->server);
+	if (r->is_only && !r->is_meant && !store_has_journal(r->dir))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"nothing was changed. Only %s has all that was acknowledged, and %s is empty: use its own disk, restore a backup there (roost "
+			"restore), or copy another member's partition there. With --yes %s begins again without any mail, and its members drop what they have",
+			r->member, r->dir, r->server);
+	if (r->is_only && !r->is_meant)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"nothing was changed. Only %s has all that was acknowledged: use its own disk if it can be had. With --yes %s goes on "
+			"with what is in %s, and the rest is gone",
+			r->member, r->server, r->dir);
+	return true;
+}
+
+static bool replace(const struct verb_args *a, struct fault *why)
+{
+	struct replacement r = { config_string(a->config, "servername"),
+		                 config_string(a->config, "member"),
+		                 NULL,
+		                 a->is_meant,
+		                 false,
+		                 false };
+	struct chosen_partitions p;
+	struct cluster c;
+	bool ok;
+
+	if (r.server == NULL || r.member == NULL)
+		return config_fault(a->config, "member", why,
+		                    "or servername is missing; use the configuration of a backend");
+	if (!chosen_partitions_read(a, &p, why))
+		return false;
+	r.dir = p.all.at[p.first].dir;
+	/* An empty one is what the operator has to hear of. */
+	for (size_t i = p.first; i < p.end; i++) {
+		if (!store_has_journal(p.all.at[i].dir))
+			r.dir = p.all.at[i].dir;
+	}
+	r.has_several = p.all.count > 1;
+	if (!cluster_read(a->config, &c, why))
+		return fault_context(why, "whether the member runs elsewhere cannot be told");
+	ok = check_replacement(&r, &c, why);
+	cluster_fini(&c);
+	for (size_t i = p.first; ok && i < p.end; i++) {
+		ok = store_identity_replace(p.all.at[i].dir, r.server, r.member, r.is_meant, why);
+		if (ok)
+			(void)printf("%s is the partition of member %s of %s from now on.%s\n", p.all.at[i].dir,
+			             r.member, r.server,
+			             i + 1 < p.end ? "" : " Start the member: `roost status` shows how far it is.");
+	}
+	return ok;
+}
+
+int verb_replace(int argc, char **argv)
+{
+	struct verb_args a;
+	struct fault why;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES | VERB_PARTITION, 0, 0,
+	                            "-C FILE [--yes] [--partition NAME]");
+
+	if (status == 0 && !replace(&a, &why))
+		status = verb_failed(argv[0], &why);
+	verb_args_fini(&a);
+	return status;
+}

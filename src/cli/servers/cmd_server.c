@@ -1,0 +1,113 @@
+/* cmd_server.c - `roost server forget SERVER --yes`: the directory forgets the mailboxes of a server that is lost for
+ * good, so that their users can have new ones, or restored ones, on others. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "cluster.h"
+#include "location.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+#define LIST_MS 600000
+#define ASK_MS 60000
+#define USAGE "forget SERVER [--yes]   [-C FILE | --murder DIR]"
+
+struct mailboxes {
+	struct bytes server;
+	char **names;
+	size_t count, room, next;
+};
+
+static void keep_name(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct mailboxes *m = arg;
+
+	(void)is_active;
+	(void)acl;
+	/* The filter is a prefix: another server's name may begin like this one's. */
+	if (!location_same_server(location_of(location).server, m->server))
+		return;
+	if (m->count == m->room) {
+		m->room = m->room * 2 + 1024;
+		m->names = must_realloc(m->names, m->room, sizeof(*m->names));
+	}
+	m->names[m->count++] = bytes_to_str(name);
+}
+
+static bool next_name(void *arg, struct bytes *next_r)
+{
+	struct mailboxes *m = arg;
+
+	if (m->next == m->count)
+		return false;
+	*next_r = bytes_of(m->names[m->next++]);
+	return true;
+}
+
+/* A server that lives would tell the directory of its mailboxes again. */
+static bool is_lost(const struct config *config, struct bytes server, struct fault *why)
+{
+	struct cluster c;
+	bool ok = true, is_known = false;
+
+	if (!cluster_read(config, &c, why))
+		return false;
+	for (size_t i = 0; i < c.server_count; i++)
+		is_known = is_known || location_same_server(bytes_of(c.servers[i].name), server);
+	for (size_t i = 0; ok && i < c.member_count; i++) {
+		if (c.members[i].is_up && location_same_server(bytes_of(c.members[i].server), server))
+			ok = fault_set(why, FAULT_CLIENT,
+			               "%s of %.*s is connected: only a server whose members are all down can be "
+			               "forgotten; stop them first",
+			               c.members[i].name, BYTES_FMT(server));
+	}
+	cluster_fini(&c);
+	if (ok && !is_known)
+		ok = fault_set(why, FAULT_CLIENT, "the directory knows no server %.*s", BYTES_FMT(server));
+	return ok;
+}
+
+static bool forget(const struct verb_args *a, struct mailboxes *m, struct fault *why)
+{
+	size_t refused;
+
+	if (!is_lost(a->config, m->server, why) ||
+	    !cluster_command(a->config, "LIST", &m->server, 1, LIST_MS, keep_name, m, why))
+		return false;
+	if (!a->is_meant) {
+		(void)printf("%zu mailboxes of %s would be forgotten; with --yes they are\n", m->count, a->words[1]);
+		return true;
+	}
+	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
+		return false;
+	/* What it has yet to tell is not waited for. */
+	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why))
+		return false;
+	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->words[1]);
+	return true;
+}
+
+int verb_server(int argc, char **argv)
+{
+	struct verb_args a;
+	struct mailboxes m = { 0 };
+	struct fault why;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_YES, 2, 2, USAGE);
+
+	if (status == 0 && strcmp(a.words[0], "forget") != 0) {
+		(void)fprintf(stderr, "usage: roost server %s\n", USAGE);
+		status = EXIT_USAGE;
+	}
+	if (status == 0) {
+		m.server = bytes_of(a.words[1]);
+		if (!forget(&a, &m, &why))
+			status = verb_failed("server", &why);
+	}
+	for (size_t i = 0; i < m.count; i++)
+		free(m.names[i]);
+	free(m.names);
+	verb_args_fini(&a);
+	return status;
+}

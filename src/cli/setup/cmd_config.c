@@ -1,0 +1,206 @@
+/* cmd_config.c - only `convert` prints texts of the file, and only to standard output: they may be secrets. */
+#include "cmd_config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "config_files.h"
+#include "config_lines.h"
+#include "cyrus_spool.h"
+#include "installed.h"
+#include "verb_args.h"
+#include "verbs.h"
+#include "words.h"
+
+/* L, refused if it names a spool of Cyrus. The reason is lent of ROOM then. */
+static struct config_line with_spool_refused(const struct config_line *l, struct fault *room)
+{
+	struct config_line judged = *l;
+
+	if (l->verdict == CONFIG_TAKEN && bytes_starts_nocase(bytes_of(l->name), BYTES_LIT("partition-")) &&
+	    !cyrus_spool_check_dir(l->value, room)) {
+		judged.verdict = CONFIG_REFUSED;
+		judged.reason = room->what;
+	}
+	return judged;
+}
+
+size_t verb_config_tell_problems(const char *verb, const struct config *c, const struct config_role *role)
+{
+	struct fault_list all = { 0 };
+	struct fault why, room;
+	size_t count;
+
+	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
+		struct config_line judged = role == NULL || role->has_partitions ? with_spool_refused(l, &room) : *l;
+
+		if (judged.verdict == CONFIG_REFUSED) {
+			config_line_fault(&judged, &why);
+			fault_list_add(&all, &why);
+		}
+	}
+	if (role != NULL)
+		role->examine(c, &all);
+	for (size_t i = 0; i < all.count; i++)
+		(void)verb_failed(verb, &all.at[i]);
+	if (all.dropped > 0)
+		(void)fprintf(stderr, "roost %s: and %zu more problems\n", verb, all.dropped);
+	count = all.count + all.dropped;
+	fault_list_fini(&all);
+	return count;
+}
+
+static void print_line_notice(const struct config_line *l)
+{
+	struct fault text; /* for its treatment of control characters */
+
+	if (l->is_doubtful || l->verdict == CONFIG_IGNORED)
+		(void)fault_set(&text, FAULT_NONE, "%s: %s: %s", l->written_name,
+		                l->is_doubtful ? "warning" : "ignored", l->reason);
+	else if (l->verdict == CONFIG_TRANSLATED)
+		(void)fault_set(&text, FAULT_NONE, "%s: taken as %s", l->written_name, l->name);
+	else
+		return;
+	(void)printf("%s: line %u: %s\n", l->path, l->number, text.what);
+}
+
+/* BEFORE: the text of the previous line, which may be this one's warning from an earlier conversion. */
+static void print_converted_line(const struct config_line *line, const char *before)
+{
+	struct fault room;
+	const struct config_line l = with_spool_refused(line, &room);
+	const bool is_setting = l.verdict == CONFIG_TAKEN || l.verdict == CONFIG_TRANSLATED;
+
+	if (l.reason != NULL && !bytes_ends(bytes_of(before), bytes_of(l.reason)))
+		(void)printf("# %s: %s\n",
+		             l.verdict == CONFIG_REFUSED ? "REFUSED"
+		             : l.is_doubtful             ? "warning"
+		                                         : "ignored",
+		             l.reason);
+	if (is_setting && strchr(l.value, '#') != NULL)
+		(void)printf("%s%s\n", l.name, strchr(l.text, ':')); /* it may need its quotes */
+	else if (is_setting)
+		(void)printf("%s: %s\n", l.name, l.value);
+	else
+		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);
+}
+
+const struct config_role *verb_config_role(const struct config_role *roles, const char *name)
+{
+	while (roles->name != NULL && strcmp(roles->name, name) != 0)
+		roles++;
+	return roles->name != NULL ? roles : NULL;
+}
+
+/* The first of ROLES whose keys C sets; NULL: none. */
+static const struct config_role *role_of_config(const struct config_role *roles, const struct config *c)
+{
+	for (; roles->name != NULL; roles++) {
+		struct bytes rest = bytes_of(roles->keys), word;
+		bool has_all = true;
+
+		while (has_all && words_next(&rest, &word)) {
+			char *key = bytes_to_str(word);
+
+			has_all = config_is_set(c, key);
+			free(key);
+		}
+		if (has_all)
+			return roles;
+	}
+	return NULL;
+}
+
+/* ROLE: NULL if the operator has named none. */
+static int show_config_file(const char *path, const struct config_role *roles, const struct config_role *role,
+                            bool converts, bool is_installed)
+{
+	struct fault why;
+	struct config *c = config_examine(path, &why);
+	const char *before = "", *unchecked = "";
+	const bool guesses_role = role == NULL && !is_installed && !converts;
+	size_t problems;
+
+	if (c == NULL)
+		return verb_failed("config", &why);
+	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
+		if (converts)
+			print_converted_line(l, before);
+		else
+			print_line_notice(l);
+		before = l->text;
+	}
+	if (fflush(stdout) != 0 || ferror(stdout)) {
+		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
+		config_free(&c);
+		return verb_failed("config", &why);
+	}
+	if (guesses_role)
+		role = role_of_config(roles, c);
+	problems = verb_config_tell_problems("config", c, role);
+	if (role == NULL)
+		unchecked = is_installed ? "" : "; --role also checks what a daemon needs";
+	else if (problems == 0 && !is_installed && config_files_are_elsewhere(c))
+		unchecked = "; files and addresses are not checked, because this host does not have its users_file yet";
+	else if (problems == 0 && !converts)
+		problems = config_files_tell_problems(c, role, is_installed);
+	if (guesses_role && role != NULL && problems > 0)
+		(void)printf("%s: checked with --role %s, which its keys suggest\n", path, role->name);
+	if (!converts)
+		(void)printf("%s: %zu problem%s%s\n", path, problems, problems == 1 ? "" : "s", unchecked);
+	config_free(&c);
+	return problems > 0;
+}
+
+/* All configurations of this host, or those of the role ONLY. */
+static int check_installed(const struct config_role *roles, const struct config_role *only)
+{
+	struct arena a = { 0 };
+	struct installed_file *f;
+	struct fault why;
+	bool has_any = false;
+	int status = 0;
+
+	if (!installed_list(&a, installed_dir(), &f, &why))
+		return verb_failed("config", &why);
+	for (; f != NULL; f = f->next) {
+		const struct config_role *role = verb_config_role(roles, f->role);
+
+		if (only != NULL && role != only)
+			continue;
+		has_any = true;
+		status |= show_config_file(f->path, roles, role, false, true);
+	}
+	arena_fini(&a);
+	if (has_any)
+		return status;
+	(void)fault_set(&why, FAULT_CLIENT, "%s has no configuration%s; `roost setup` writes them, or name a file",
+	                installed_dir(), only != NULL ? " of that role" : "");
+	return verb_failed("config", &why);
+}
+
+int verb_config(int argc, char **argv, const struct config_role *roles)
+{
+	const struct config_role *role = NULL;
+	const char *path = NULL;
+	bool converts = argc > 1 && strcmp(argv[1], "convert") == 0;
+	bool ok = converts || (argc > 1 && strcmp(argv[1], "check") == 0);
+
+	for (int i = 2; ok && i < argc; i++) {
+		if (strcmp(argv[i], "--role") == 0 && i + 1 < argc) {
+			role = verb_config_role(roles, argv[++i]);
+			ok = role != NULL;
+		} else {
+			ok = path == NULL && argv[i][0] != '-';
+			path = argv[i];
+		}
+	}
+	if (ok && path != NULL)
+		return show_config_file(path, roles, role, converts, false);
+	if (ok && !converts)
+		return check_installed(roles, role);
+	(void)fprintf(stderr, "usage: roost config check [FILE] | convert FILE   [--role backend|frontend|mupdate]\n");
+	return EXIT_USAGE;
+}

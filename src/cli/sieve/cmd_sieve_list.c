@@ -1,0 +1,229 @@
+/* cmd_sieve_list.c - `roost sieve list` and `roost sieve failing`. They ask by IMAP, so ManageSieve need not be
+ * served.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "cluster.h"
+#include "imap_ask.h"
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "names.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+struct script_listing {
+	const char *only; /* whose text is printed; NULL: all are listed */
+	size_t count;
+	struct fault failure; /* why the active script cannot run */
+};
+
+/* The string behind START, in A. False: LINE is another response. */
+static bool read_script_response(struct bytes line, const char *start, struct arena *a, struct bytes *text_r)
+{
+	struct cursor c = cursor_of(line);
+	struct fault why;
+
+	if (!cursor_take_nocase(&c, bytes_of(start)) || !imap_take_astring(&c, a, text_r, &why))
+		return false;
+	*text_r = arena_copy(a, *text_r);
+	return true;
+}
+
+static void note_script_failure(void *arg, struct bytes line)
+{
+	struct script_listing *l = arg;
+	struct arena a = { 0 };
+	struct bytes text;
+
+	if (read_script_response(line, "* XCANNOTRUN ", &a, &text))
+		(void)fault_set(&l->failure, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
+	arena_fini(&a);
+}
+
+static void print_script(void *arg, struct bytes line)
+{
+	struct script_listing *l = arg;
+	struct cursor c = cursor_of(line);
+	struct bytes state, name, text;
+	struct arena a = { 0 };
+	struct fault why;
+	bool ok = cursor_take_nocase(&c, BYTES_LIT("* XSCRIPT ")) && imap_take_astring(&c, &a, &name, &why) &&
+	          cursor_take(&c, ' ') && imap_take_astring(&c, &a, &text, &why) && cursor_take(&c, ' ') &&
+	          imap_take_atom(&c, &state, &why);
+
+	note_script_failure(l, line);
+	if (ok && l->only == NULL) {
+		const char *active = l->failure.kind != FAULT_NONE ? "fails" : "yes";
+
+		if (l->count++ == 0)
+			(void)printf("%-6s %8s  %s\n", "ACTIVE", "BYTES", "SCRIPT");
+		(void)printf("%-6s %8zu  %.*s\n", bytes_equal_str(state, "ACTIVE") ? active : "no", text.n,
+		             BYTES_FMT(name));
+	} else if (ok && bytes_equal_str(name, l->only)) {
+		l->count++;
+		(void)printf("%.*s", BYTES_FMT(text));
+	}
+	arena_fini(&a);
+}
+
+static bool ask_for_scripts(struct imap_asker *asker, struct bytes user, imap_ask_fn *answered,
+                            struct script_listing *l, struct fault *why)
+{
+	struct buffer inbox = { 0 }, command = { 0 };
+	char separator;
+	bool ok = imap_asker_separator(asker, &separator, why);
+
+	if (ok) {
+		buffer_addf(&inbox, "user%c", separator);
+		names_encode_user(user, &inbox);
+		buffer_add_str(&command, "XSCRIPTS ");
+		imap_write_string(&command, buffer_bytes(&inbox), true);
+		ok = imap_asker_send(asker, buffer_bytes(&command), answered, l, why);
+	}
+	buffer_fini(&inbox);
+	buffer_fini(&command);
+	return ok;
+}
+
+static bool list_scripts(const struct config *config, const char *user, const char *only, struct fault *why)
+{
+	struct script_listing l = { .only = only };
+	struct imap_asker *asker = NULL;
+	struct cluster c;
+	size_t i = 0;
+	bool ok;
+
+	if (!cluster_read(config, &c, why))
+		return false;
+	while (i < c.front_count && !c.fronts[i].is_up)
+		i++;
+	ok = i < c.front_count ? (asker = imap_asker_new(config, &c.fronts[i].at, why)) != NULL &&
+	                                 ask_for_scripts(asker, bytes_of(user), print_script, &l, why)
+	                       : fault_set(why, FAULT_TRANSIENT, "no frontend is up");
+	imap_asker_free(&asker);
+	cluster_fini(&c);
+	if (ok && l.count == 0 && only != NULL)
+		return fault_set(why, FAULT_CLIENT, "%s has no script \"%s\"", user, only);
+	if (ok && l.count == 0)
+		(void)printf("%s has no scripts\n", user);
+	if (ok && only == NULL && l.failure.kind != FAULT_NONE)
+		(void)printf("The active script cannot run: %s\n", l.failure.what);
+	return ok;
+}
+
+int verb_sieve_list(int argc, char **argv)
+{
+	struct verb_args a;
+	struct fault why;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 3,
+	                            "list USER [SCRIPT]   [-C FILE | --murder DIR]");
+
+	if (status == 0 && !list_scripts(a.config, a.words[1], a.count > 2 ? a.words[2] : NULL, &why))
+		status = verb_failed("sieve", &why);
+	verb_args_fini(&a);
+	return status;
+}
+
+/* ---- roost sieve failing ---- */
+
+struct failing_users {
+	struct arena arena;
+	struct bytes *at;
+	size_t count, cap;
+	size_t entries;          /* that name a script which cannot run */
+	struct bytes incomplete; /* why some may be missing */
+};
+
+static void note_failing_user(void *arg, struct bytes line)
+{
+	struct failing_users *f = arg;
+	struct bytes text;
+
+	if (read_script_response(line, "* XINCOMPLETE ", &f->arena, &text))
+		f->incomplete = text;
+	if (read_script_response(line, "* XFAILINGENTRY ", &f->arena, &text)) {
+		(void)printf("%.*s\n", BYTES_FMT(text));
+		f->entries++;
+	}
+	if (!read_script_response(line, "* XFAILING ", &f->arena, &text))
+		return;
+	f->at = arena_grow(&f->arena, f->at, f->count, &f->cap, sizeof(*f->at));
+	f->at[f->count++] = text;
+}
+
+static int compare_failing_users(const void *a, const void *b)
+{
+	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+static bool print_failing_users(const struct config *config, const struct services *master, size_t *count,
+                                struct fault *why)
+{
+	struct failing_users f = { .count = 0 };
+	struct imap_asker *asker = imap_asker_new(config, master, why);
+	bool ok = asker != NULL && imap_asker_send(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
+
+	*count += f.entries;
+	if (f.count > 0)
+		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
+	for (size_t i = 0; ok && i < f.count; i++) {
+		struct script_listing l = { .count = 0 };
+
+		/* A refusal means that the user has just been moved or deleted. */
+		ok = ask_for_scripts(asker, f.at[i], note_script_failure, &l, why) || why->kind == FAULT_CLIENT;
+		if (l.failure.kind != FAULT_NONE) {
+			(void)printf("%.*s: %s\n", BYTES_FMT(f.at[i]), l.failure.what);
+			++*count;
+		}
+	}
+	if (ok && f.incomplete.n > 0)
+		ok = fault_set(why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(f.incomplete));
+	imap_asker_free(&asker);
+	arena_fini(&f.arena);
+	return ok;
+}
+
+static int list_failing_users(const struct config *config, const struct cluster *c)
+{
+	size_t count = 0;
+	int status = 0;
+
+	for (const struct cluster_server *s = c->servers; s < c->servers + c->server_count; s++) {
+		const struct services *master = NULL;
+		struct fault why;
+
+		for (const struct cluster_node *m = c->members; m < c->members + c->member_count; m++) {
+			if (m->is_up && strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0)
+				master = &m->at;
+		}
+		if (master != NULL ? print_failing_users(config, master, &count, &why)
+		                   : fault_set(&why, FAULT_TRANSIENT, "it has no master"))
+			continue;
+		(void)fault_context(&why, "the list of %s is incomplete", s->name);
+		status = verb_failed("sieve", &why);
+	}
+	if (status == 0 && count == 0)
+		(void)puts("All active scripts can run.");
+	return count > 0 ? 1 : status;
+}
+
+int verb_sieve_failing(int argc, char **argv)
+{
+	struct verb_args a;
+	struct cluster c;
+	struct fault why;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1,
+	                            "failing   [-C FILE | --murder DIR]");
+
+	if (status == 0 && !cluster_read(a.config, &c, &why)) {
+		status = verb_failed("sieve", &why);
+	} else if (status == 0) {
+		status = list_failing_users(a.config, &c);
+		cluster_fini(&c);
+	}
+	verb_args_fini(&a);
+	return status;
+}

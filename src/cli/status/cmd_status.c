@@ -1,0 +1,389 @@
+/* cmd_status.c - `roost status`: what the mupdate server knows, and what each daemon says of itself on admin_listen.
+ */
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "health_report.h"
+#include "murder_health.h"
+#include "node_line.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+/* Exit statuses of --check, as monitoring plugins have them. */
+enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
+
+/* Without the mupdate server its last word on D is out of date. */
+static bool is_shown_up(const struct health *h, const struct health_daemon *d)
+{
+	return h->mupdate->is_joined ? d->is_joined : d->life != HEALTH_DOWN;
+}
+
+/* Add D's addresses by the services' names, and what it says of itself. Returns TO. */
+static json_t *with_details(json_t *to, const struct health_daemon *d)
+{
+	struct services at;
+
+	if (!services_parse(bytes_of(d->at), &at))
+		at = (struct services){ 0 };
+	for (size_t i = 0; i < SERVICE_COUNT; i++) {
+		if (node_shows(&at, d->role == HEALTH_MEMBER, (enum service)i))
+			(void)json_object_set_new(to, service_name((enum service)i), json_string(at.at[i]));
+	}
+	(void)json_object_set_new(to, "status", d->page != NULL ? json_incref(d->page) : json_object());
+	return to;
+}
+
+static json_t *members_json(const struct health *h, const struct health_server *s)
+{
+	json_t *members = json_array(), *one;
+
+	HEALTH_EACH (m, s->members, s->count) {
+		const char *role = json_string_value(json_object_get(m->page, "role"));
+		bool is_master = strcmp(s->master, m->name) == 0;
+		bool is_in_sync = bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
+
+		if (!m->is_listed && !is_in_sync)
+			continue;
+		if (role == NULL)
+			role = !m->is_cyrus ? "unknown" : is_master ? "master" : "replica";
+		one = json_pack("{s:s, s:s, s:b, s:b, s:b, s:b}", "name", m->name, "role", role, "joins", !m->is_cyrus,
+		                "up", is_shown_up(h, m), "named_master", is_master, "in_sync", is_in_sync);
+		(void)json_array_append_new(members, with_details(one, m));
+	}
+	return members;
+}
+
+/* Whether a member serves as master; null: one is up that does not say what it does. */
+static json_t *is_served(const json_t *members)
+{
+	bool is_known = true;
+	size_t i;
+	json_t *m;
+
+	json_array_foreach(members, i, m)
+	{
+		const char *role = json_string_value(json_object_get(m, "role"));
+
+		if (strcmp(role, "master") == 0)
+			return json_true();
+		is_known = is_known && (strcmp(role, "unknown") != 0 || !json_is_true(json_object_get(m, "up")));
+	}
+	return is_known ? json_false() : json_null();
+}
+
+static json_t *server_json(const struct health *h, const struct health_server *s)
+{
+	json_t *members = members_json(h, s);
+
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
+	                 "master", s->master, "in_sync", s->in_sync, "served", is_served(members), "awaited",
+	                 s->is_awaited, "members", members);
+}
+
+static json_t *collect_status(const struct config *config, const struct health *h)
+{
+	json_t *servers = json_array(), *fronts = json_array();
+	struct bytes host = BYTES_LIT("");
+
+	(void)config_word(config, "mupdate_server", 0, &host);
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (s->is_listed || s->epoch > 0)
+			(void)json_array_append_new(servers, server_json(h, s));
+	}
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		json_t *one = json_pack("{s:s, s:b}", "name", f->name, "up", is_shown_up(h, f));
+
+		(void)json_array_append_new(fronts, with_details(one, f));
+	}
+	return json_pack("{s:{s:s%, s:i}, s:o, s:o, s:o}", "directory", "server",
+	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
+	                 (int)config_number(config, "mupdate_port"), "servers", servers, "frontends", fronts, "health",
+	                 health_report_json(h));
+}
+
+static json_int_t json_number(const json_t *j, const char *key)
+{
+	return json_integer_value(json_object_get(j, key));
+}
+
+static const char *json_text(const json_t *j, const char *key)
+{
+	const char *s = json_string_value(json_object_get(j, key));
+
+	return s != NULL ? s : "";
+}
+
+static bool is_set(const json_t *j, const char *key)
+{
+	return json_is_true(json_object_get(j, key));
+}
+
+/* What member M says of PARTITION; NULL: of its only one. */
+static const json_t *partition_page(const json_t *m, const char *partition)
+{
+	const json_t *own = json_object_get(m, "status");
+
+	return partition == NULL ? own : json_object_get(json_object_get(own, "partitions"), partition);
+}
+
+/* S: the server of member M. */
+typedef void partition_print_fn(const json_t *s, const json_t *m, const char *partition);
+
+/* For each partition that the member OF tells of. */
+static void print_partitions(const json_t *s, const json_t *m, const json_t *of, partition_print_fn *print)
+{
+	json_t *all = json_object_get(partition_page(of, NULL), "partitions"), *page;
+	const char *name;
+
+	if (all == NULL)
+		print(s, m, NULL);
+	json_object_foreach(all, name, page) print(s, m, name);
+}
+
+static json_int_t page_number(const json_t *page, const char *peer, const char *key)
+{
+	return json_number(peer == NULL ? page : json_object_get(json_object_get(page, "peers"), peer), key);
+}
+
+/* The sum over M's partitions of what it says of PEER; NULL: of itself. */
+static json_int_t member_sum(const json_t *m, const char *peer, const char *key)
+{
+	json_t *all = json_object_get(partition_page(m, NULL), "partitions"), *page;
+	json_int_t sum = 0;
+	const char *name;
+
+	json_object_foreach(all, name, page) sum += page_number(page, peer, key);
+	return all != NULL ? sum : page_number(partition_page(m, NULL), peer, key);
+}
+
+/* How far a member is behind the master, as the master sees it; "-" where nobody can tell. */
+static void lag_text(const json_t *members, const char *name, char *to, size_t size)
+{
+	size_t i;
+	json_t *m;
+
+	(void)snprintf(to, size, "-");
+	json_array_foreach(members, i, m)
+	{
+		json_t *peer = json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name);
+
+		if (strcmp(json_text(m, "role"), "master") == 0 && peer != NULL)
+			(void)snprintf(to, size, "%" JSON_INTEGER_FORMAT, member_sum(m, name, "lag"));
+		else if (is_set(m, "joins") && strcmp(json_text(m, "role"), "master") == 0 &&
+		         strcmp(json_text(m, "name"), name) == 0)
+			(void)snprintf(to, size, "0");
+	}
+}
+
+/* Of one that does not join nobody knows. */
+static const char *state_text(const json_t *m)
+{
+	if (!is_set(m, "joins"))
+		return "-";
+	return !is_set(m, "up") ? "down" : is_set(m, "in_sync") ? "in-sync" : "behind";
+}
+
+/* NULL: nobody says that he is master. */
+static const json_t *serving_master(const json_t *members)
+{
+	size_t i;
+	json_t *m;
+
+	json_array_foreach(members, i, m)
+	{
+		if (strcmp(json_text(m, "role"), "master") == 0)
+			return m;
+	}
+	return NULL;
+}
+
+static void size_text(json_int_t bytes, char *to, size_t size)
+{
+	static const char units[] = "KMGTP";
+	double n = (double)bytes / 1024;
+	size_t i = 0;
+
+	for (; n >= 1000 && units[i + 1] != '\0'; i++)
+		n /= 1024;
+	(void)snprintf(to, size, "%.1f%c", n, units[i]);
+}
+
+/* "1h 20m", "3m 05s", "12s"; empty: nobody knows. */
+static void time_text(const json_t *p, char *to, size_t size)
+{
+	json_int_t s = json_number(p, "seconds_left");
+
+	if (json_object_get(p, "seconds_left") == NULL)
+		(void)snprintf(to, size, "time left unknown");
+	else if (s >= 3600)
+		(void)snprintf(to, size, "%lldh %lldm left", (long long)s / 3600, (long long)s / 60 % 60);
+	else if (s >= 60)
+		(void)snprintf(to, size, "%lldm %02llds left", (long long)s / 60, (long long)s % 60);
+	else
+		(void)snprintf(to, size, "%llds left", (long long)s);
+}
+
+/* Below a member that is not there yet: how far it is. */
+static void print_progress(const json_t *s, const json_t *m, const char *partition)
+{
+	const json_t *master = partition_page(serving_master(json_object_get(s, "members")), partition);
+	const json_t *seen = json_object_get(json_object_get(master, "peers"), json_text(m, "name"));
+	const json_t *copy = json_object_get(partition_page(m, partition), "copy"),
+		     *lag = json_object_get(seen, "catching_up");
+	char total[24], rate[24], left[48];
+
+	if (copy == NULL)
+		copy = json_object_get(seen, "copy");
+	if (copy != NULL || lag != NULL)
+		(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
+	if (copy != NULL) {
+		size_text(json_number(copy, "total"), total, sizeof(total));
+		size_text(json_number(copy, "rate"), rate, sizeof(rate));
+		time_text(copy, left, sizeof(left));
+		(void)printf("copy, %.10s: %lld%% of %s, %s/s, %s\n", json_text(copy, "state"),
+		             (long long)json_number(copy, "percent"), total, rate, left);
+	} else if (lag != NULL) {
+		time_text(lag, left, sizeof(left));
+		(void)printf("catches up: %lld%% of %lld entries, %lld/s, %s\n", (long long)json_number(lag, "percent"),
+		             (long long)json_number(lag, "total"), (long long)json_number(lag, "rate"), left);
+	}
+}
+
+/* WIDTH, or the length of the longest name in LIST if that is more. */
+static int name_width(const json_t *list, int width)
+{
+	size_t i;
+	json_t *one;
+
+	json_array_foreach(list, i, one)
+	{
+		if ((int)strlen(json_text(one, "name")) > width)
+			width = (int)strlen(json_text(one, "name"));
+	}
+	return width;
+}
+
+static void print_server(const json_t *s, int server_width, int member_width)
+{
+	json_t *members = json_object_get(s, "members"), *m;
+	size_t i;
+
+	json_array_foreach(members, i, m)
+	{
+		char lag[24];
+
+		lag_text(members, json_text(m, "name"), lag, sizeof(lag));
+		(void)printf("%-*s %5" JSON_INTEGER_FORMAT " %-*s %-7s %-7s %7s %10" JSON_INTEGER_FORMAT
+		             " %9" JSON_INTEGER_FORMAT " %s\n",
+		             server_width, json_text(s, "name"), json_number(s, "epoch"), member_width,
+		             json_text(m, "name"), json_text(m, "role"), state_text(m), lag,
+		             member_sum(m, NULL, "applied"), member_sum(m, NULL, "mailboxes"), json_text(m, "imap"));
+		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
+	}
+}
+
+/* What a reader of the table has to know. */
+static void print_notes(const json_t *s)
+{
+	json_t *members = json_object_get(s, "members"), *m;
+	size_t i;
+
+	if (is_set(s, "awaited"))
+		(void)printf("%s has yet to tell the mupdate server which mailboxes it has\n", json_text(s, "name"));
+	json_array_foreach(members, i, m)
+	{
+		json_t *own = json_object_get(m, "status");
+
+		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)
+			(void)printf("%s is asynchronous: the master's disk alone has what the others lag behind\n",
+			             json_text(s, "name"));
+	}
+}
+
+static void print_all(const json_t *all)
+{
+	json_t *servers = json_object_get(all, "servers"), *fronts = json_object_get(all, "frontends");
+	json_t *directory = json_object_get(all, "directory"), *at;
+	const int server_width = name_width(servers, 12), front_width = name_width(fronts, 15);
+	int member_width = 13;
+	size_t i;
+
+	json_array_foreach(servers, i, at) member_width = name_width(json_object_get(at, "members"), member_width);
+	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
+	             json_number(directory, "port"));
+	(void)printf("%-*s %5s %-*s %-7s %-7s %7s %10s %9s %s\n", server_width, "SERVER", "EPOCH", member_width,
+	             "MEMBER", "ROLE", "STATE", "LAG", "LSN", "MAILBOXES", "IMAP");
+	json_array_foreach(servers, i, at) print_server(at, server_width, member_width);
+	json_array_foreach(servers, i, at) print_notes(at);
+	(void)printf("\n%-*s %-5s %8s %9s %9s  %s\n", front_width, "FRONTEND", "STATE", "SESSIONS", "DELIVERED",
+	             "MAILBOXES", "IMAP, LMTP");
+	json_array_foreach(fronts, i, at)
+	{
+		json_t *own = json_object_get(at, "status");
+
+		(void)printf("%-*s %-5s %8" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT
+		             "  %s, %s\n",
+		             front_width, json_text(at, "name"), is_set(at, "up") ? "up" : "down",
+		             json_number(own, "imap_sessions"), json_number(own, "accepted"),
+		             json_number(own, "mailboxes"), json_text(at, "imap"), json_text(at, "lmtp"));
+	}
+}
+
+static void print_status(const struct verb_args *a, const struct health *h)
+{
+	json_t *all = collect_status(a->config, h);
+	struct buffer problems = { 0 };
+
+	if (a->is_json) {
+		(void)json_dumpf(all, stdout, JSON_INDENT(2));
+		(void)putchar('\n');
+	} else {
+		if (!a->is_check) {
+			print_all(all);
+			(void)putchar('\n');
+		}
+		health_report_text(h, &problems);
+		(void)fwrite(problems.p, 1, problems.n, stdout);
+	}
+	buffer_fini(&problems);
+	json_decref(all);
+}
+
+static int run_status(const struct verb_args *a)
+{
+	struct health h;
+	struct fault why;
+	enum murder_health_result result = murder_health(a->config, NULL, &h, &why);
+	enum health_severity severity = HEALTH_OK;
+	int status;
+
+	if (result != MURDER_UNSEEN) {
+		print_status(a, &h);
+		severity = h.severity;
+		health_fini(&h);
+	} else if (a->is_check && !a->is_json) {
+		(void)puts("UNKNOWN: no daemon answers");
+	}
+	status = result == MURDER_SEEN ? 0 : verb_failed("status", &why);
+	if (!a->is_check)
+		return status;
+	if (result == MURDER_UNSEEN)
+		return CHECK_UNKNOWN;
+	return severity == HEALTH_CRITICAL ? CHECK_CRITICAL : severity == HEALTH_WARNING ? CHECK_WARNING : CHECK_OK;
+}
+
+int verb_status(int argc, char **argv)
+{
+	struct verb_args a;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_JSON | VERB_CHECK, 0, 0,
+	                            "[-C FILE | --murder DIR] [--json] [--check]");
+
+	if (status == 0)
+		status = run_status(&a);
+	else if (a.is_check)
+		status = CHECK_UNKNOWN;
+	verb_args_fini(&a);
+	return status;
+}

@@ -1,0 +1,135 @@
+/* cmd_user_create.c - `roost user create NAME [SERVER]`: an account and an INBOX. What is there already stays, so the
+ * command can be repeated after a failure. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster.h"
+#include "imap_ask.h"
+#include "imap_writer.h"
+#include "names.h"
+#include "users.h"
+#include "verb_args.h"
+#include "cmd_user.h"
+#include "verbs.h"
+
+static bool check_new_user(const struct verb_args *a, const struct cluster *c, struct fault *why)
+{
+	const struct bytes user = bytes_of(a->words[1]);
+	const struct names names = names_of(a->config, user, false);
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (bytes_equal_nocase_str(user, c->servers[i].name))
+			return fault_set(why, FAULT_CLIENT, "%s is a server's account; choose another name",
+			                 a->words[1]);
+	}
+	return names_check_new_user(&names, user, why);
+}
+
+const char *verb_user_name_warning(const struct config *config, const char *name)
+{
+	if (strchr(name, '@') == NULL || names_of(config, BYTES_NONE, true).virt)
+		return NULL;
+	return "a name with a domain gets mail only if backends and frontends have `virtdomains: userid`";
+}
+
+/* Logged in at the first frontend that answers. NULL with WHY. */
+static struct imap_asker *reach_a_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+                                           struct fault *why)
+{
+	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	for (size_t i = 0; i < c->front_count; i++) {
+		struct imap_asker *to = c->fronts[i].is_up ? imap_asker_new(config, &c->fronts[i].at, why) : NULL;
+
+		if (to != NULL && imap_asker_separator(to, separator_r, why))
+			return to;
+		imap_asker_free(&to);
+	}
+	return NULL;
+}
+
+static bool create_login(const struct verb_args *a, const struct cluster *c, struct fault *why)
+{
+	const char *file = config_string(a->config, "users_file");
+	bool exists = false, ok;
+	char *name;
+
+	if (file == NULL) {
+		(void)printf(
+			"login: none is kept here; run `roost user add` on the frontends, unless they ask LDAP or the like\n");
+		return true;
+	}
+	name = users_spell(file, a->config, bytes_of(a->words[1]), why);
+	ok = name != NULL && users_exists(file, bytes_of(name), &exists, why) &&
+	     (exists || verb_user_set_password(file, name, true, why));
+	if (ok && exists)
+		(void)printf("%s: has %s already; the password stays\n", file, name);
+	else if (ok)
+		(void)printf("%s: added %s%s\n", file, name,
+		             c->front_count > 1 ? "; copy the file to frontends that have their own" : "");
+	free(name);
+	return ok;
+}
+
+static void write_create_inbox(const struct verb_args *a, char separator, struct buffer *command)
+{
+	struct names names = names_of(a->config, BYTES_NONE, true);
+	struct buffer internal = { 0 }, external = { 0 };
+
+	names.virt = strchr(a->words[1], '@') != NULL;
+	names.unix_sep = separator == '/';
+	names_inbox(&names, bytes_of(a->words[1]), &internal);
+	names_to_external(&names, buffer_bytes(&internal), &external);
+	buffer_add_str(command, "CREATE ");
+	imap_write_astring(command, buffer_bytes(&external), true);
+	if (a->count > 2) {
+		buffer_add_u8(command, ' ');
+		imap_write_astring(command, bytes_of(a->words[2]), true);
+	}
+	buffer_fini(&internal);
+	buffer_fini(&external);
+}
+
+static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *to, char separator, struct fault *why)
+{
+	const char *warning = verb_user_name_warning(a->config, a->words[1]);
+	struct buffer command = { 0 };
+	bool is_new;
+
+	write_create_inbox(a, separator, &command);
+	is_new = imap_asker_send(to, buffer_bytes(&command), NULL, NULL, why);
+	buffer_fini(&command);
+	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
+		return fault_context(why, "the INBOX was not created");
+	(void)printf("%s: %s\n", a->words[1], is_new ? "INBOX created" : "has an INBOX already");
+	if (warning != NULL)
+		(void)printf("note: %s\n", warning);
+	return true;
+}
+
+static bool create_user(const struct verb_args *a, struct fault *why)
+{
+	struct imap_asker *to = NULL;
+	struct cluster c;
+	char separator = '/';
+	bool ok = cluster_read(a->config, &c, why) && check_new_user(a, &c, why) &&
+	          (to = reach_a_frontend(a->config, &c, &separator, why)) != NULL && create_login(a, &c, why) &&
+	          create_first_mailbox(a, to, separator, why);
+
+	imap_asker_free(&to);
+	cluster_fini(&c);
+	return ok;
+}
+
+int verb_user_create(int argc, char **argv)
+{
+	struct verb_args a;
+	struct fault why;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 3,
+	                            "create NAME [SERVER]   [-C FILE | --murder DIR]");
+
+	if (status == 0 && !create_user(&a, &why))
+		status = verb_failed("user", &why);
+	verb_args_fini(&a);
+	return status;
+}

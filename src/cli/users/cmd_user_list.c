@@ -1,0 +1,388 @@
+/* cmd_user_list.c - `roost user list` and `roost user show NAME`: who has mailboxes, where, and how much is in them.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "arena.h"
+#include "cluster.h"
+#include "imap_ask.h"
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "last_logins.h"
+#include "location.h"
+#include "mailbox_type.h"
+#include "map.h"
+#include "names.h"
+#include "verb_args.h"
+#include "verbs.h"
+
+#define LIST_MS 600000
+#define ASK_MS 60000L
+#define UNKNOWN "-"
+
+/* One that is up, to be asked; NULL: there is none. */
+static const struct services *find_frontend(const struct cluster *c)
+{
+	const struct services *at = NULL;
+
+	for (size_t i = 0; i < c->front_count; i++) {
+		if (c->fronts[i].is_up)
+			at = &c->fronts[i].at;
+	}
+	return at;
+}
+
+/* A murder that does not use partitions is not told of them. */
+static bool is_partition_shown(struct bytes location)
+{
+	struct bytes partition = location_of(location).partition;
+
+	return partition.n > 0 && !bytes_equal_str(partition, "default");
+}
+
+/* ---- list ---- */
+
+struct user {
+	char *name, *server; /* SERVER: of the INBOX; NULL: there is none */
+	char *partition;     /* likewise */
+	char *last_login;    /* NULL: it is not known */
+	size_t mailboxes, elsewhere;
+};
+
+struct user_list {
+	struct map by_name; /* place in AT plus 1, as a pointer */
+	struct user *at;
+	size_t count, room;
+	bool shows_partitions;
+};
+
+static struct user *user_of(struct user_list *l, struct bytes name)
+{
+	size_t i = (size_t)(uintptr_t)map_get(&l->by_name, name);
+
+	if (i > 0)
+		return &l->at[i - 1];
+	if (l->count == l->room) {
+		l->room = l->room * 2 + 256;
+		l->at = must_realloc(l->at, l->room, sizeof(*l->at));
+	}
+	l->at[l->count++] = (struct user){ .name = bytes_to_str(name) };
+	(void)map_put(&l->by_name, name, (void *)(uintptr_t)l->count);
+	return &l->at[l->count - 1];
+}
+
+static void count_mailbox(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct names n = { .virt = true };
+	struct buffer owner = { 0 }, decoded = { 0 };
+	struct user_list *l = arg;
+	struct user *u;
+
+	(void)is_active;
+	(void)acl;
+	if (names_owner(&n, names_decode_owner(name, &decoded), &owner)) {
+		u = user_of(l, buffer_bytes(&owner));
+		l->shows_partitions = l->shows_partitions || is_partition_shown(location);
+		if (u->mailboxes++ == 0)
+			u->partition = bytes_to_str(location_of(location).partition);
+		/* In the directory's order an INBOX comes before what is below it. */
+		if (u->server == NULL)
+			u->server = bytes_to_str(location_of(location).server);
+		else if (!location_same_server(location_of(location).server, bytes_of(u->server)))
+			u->elsewhere++;
+	}
+	buffer_fini(&owner);
+	buffer_fini(&decoded);
+}
+
+static void note_login(void *arg, struct bytes user, struct bytes when)
+{
+	struct user_list *l = arg;
+	size_t i = (size_t)(uintptr_t)map_get(&l->by_name, user);
+
+	if (i > 0 && l->at[i - 1].last_login == NULL)
+		l->at[i - 1].last_login = bytes_to_str(when);
+}
+
+/* The rest is shown without, too: where there is no frontend, or Cyrus's mupdate server, which names none. */
+static void read_logins(const struct config *config, struct user_list *l)
+{
+	struct imap_asker *frontend = NULL;
+	const struct services *at = NULL;
+	struct cluster c;
+	struct fault why;
+
+	if (cluster_read(config, &c, &why))
+		at = find_frontend(&c);
+	if (at != NULL && ((frontend = imap_asker_new(config, at, &why)) == NULL ||
+	                   !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
+		(void)verb_failed("user", &why);
+	imap_asker_free(&frontend);
+	cluster_fini(&c);
+}
+
+static void print_user(const struct user *u, bool with_partition)
+{
+	const char *login = u->last_login != NULL ? u->last_login : UNKNOWN;
+
+	(void)printf("%-24s %-12s %9zu %9zu ", u->name, u->server, u->mailboxes, u->elsewhere);
+	if (with_partition)
+		(void)printf("%-20s %s\n", login, u->partition);
+	else
+		(void)printf("%s\n", login);
+}
+
+static int list_users(const struct config *config)
+{
+	struct user_list l = { 0 };
+	struct fault why;
+	bool ok = cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
+
+	if (ok && l.count > 0) {
+		read_logins(config, &l);
+		(void)printf("%-24s %-12s %9s %s %s\n", "USER", "SERVER", "MAILBOXES", "ELSEWHERE",
+		             l.shows_partitions ? "LAST-LOGIN           PARTITION" : "LAST-LOGIN");
+	}
+	for (size_t i = 0; i < l.count; i++) {
+		if (ok)
+			print_user(&l.at[i], l.shows_partitions);
+		free(l.at[i].partition);
+		free(l.at[i].name);
+		free(l.at[i].server);
+		free(l.at[i].last_login);
+	}
+	free(l.at);
+	map_fini(&l.by_name);
+	return ok ? 0 : verb_failed("user", &why);
+}
+
+/* ---- show ---- */
+
+struct shown {
+	const struct config *config;
+	struct imap_asker *frontend;
+	struct bytes user;
+	char separator;
+	bool has_owner_seen;
+	struct buffer root; /* the INBOX as administrators name it */
+	uint64_t messages, bytes;
+	size_t mailboxes, sessions;
+	struct buffer quotas;
+	struct bytes inbox;   /* its internal name */
+	struct buffer server; /* that of the INBOX, as a prefix of locations */
+};
+
+/* The number behind the word ITEM. */
+static uint64_t status_item(struct bytes line, const char *item)
+{
+	struct cursor c = cursor_of(bytes_from(line, bytes_search(line, bytes_of(item)) + strlen(item)));
+	struct fault why;
+	uint64_t n;
+
+	return imap_take_number(&c, UINT64_MAX, &n, &why) ? n : 0;
+}
+
+/* * STATUS name (MESSAGES 3 UNSEEN 1 SIZE 1234) */
+static void hear_status(void *arg, struct bytes line)
+{
+	struct shown *s = arg;
+	struct cursor c = cursor_of(line);
+	struct arena a = { 0 };
+	struct buffer text = { 0 };
+	struct bytes name, rest;
+	struct fault why;
+
+	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" STATUS ")) &&
+	    imap_take_astring(&c, &a, &name, &why)) {
+		if (s->mailboxes++ == 0)
+			(void)printf("%9s %9s %14s  %s\n", "MESSAGES", "UNSEEN", "BYTES", "MAILBOX");
+		/* Not what stands in the name. */
+		rest = cursor_rest(&c);
+		s->messages += status_item(rest, "MESSAGES ");
+		s->bytes += status_item(rest, "SIZE ");
+		names_mutf7_to_utf8(name, &text);
+		(void)printf("%9" PRIu64 " %9" PRIu64 " %14" PRIu64 "  %.*s\n", status_item(rest, "MESSAGES "),
+		             status_item(rest, "UNSEEN "), status_item(rest, "SIZE "), BYTES_FMT(buffer_bytes(&text)));
+	}
+	buffer_fini(&text);
+	arena_fini(&a);
+}
+
+/* * QUOTA root (STORAGE 12 1048576 MESSAGE 3 100000) */
+static void hear_quota(void *arg, struct bytes line)
+{
+	struct shown *s = arg;
+	size_t at = bytes_rfind(line, '(');
+
+	if (bytes_starts(line, BYTES_LIT("* QUOTA ")) && at < line.n && line.n > at + 2)
+		buffer_add(&s->quotas, bytes_sub(line, at + 1, line.n - at - 2));
+}
+
+static void hear_session(void *arg, struct bytes line)
+{
+	struct shown *s = arg;
+
+	s->sessions += bytes_starts(line, BYTES_LIT("* XSESSION "));
+}
+
+static bool show_mailboxes(struct shown *s, struct fault *why)
+{
+	struct buffer command = { 0 }, below = { 0 };
+	bool ok;
+
+	if (!imap_asker_separator(s->frontend, &s->separator, why) ||
+	    !imap_asker_use_owner_seen(s->frontend, &s->has_owner_seen, why))
+		return false;
+	buffer_addf(&s->root, "user%c", s->separator);
+	names_encode_user(s->user, &s->root);
+	buffer_add(&below, buffer_bytes(&s->root));
+	buffer_addf(&below, "%c*", s->separator);
+	buffer_add_str(&command, "LIST \"\" (");
+	imap_write_string(&command, buffer_bytes(&s->root), true);
+	buffer_add_u8(&command, ' ');
+	imap_write_string(&command, buffer_bytes(&below), true);
+	buffer_fini(&below);
+	buffer_add_str(&command, ") RETURN (STATUS (MESSAGES UNSEEN SIZE))");
+	ok = imap_asker_send(s->frontend, buffer_bytes(&command), hear_status, s, why);
+	buffer_fini(&command);
+	return ok && (s->mailboxes > 0 || fault_set(why, FAULT_CLIENT, "%.*s has no mailbox", BYTES_FMT(s->user)));
+}
+
+static void print_server(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct shown *s = arg;
+
+	(void)name;
+	(void)is_active;
+	(void)acl;
+	buffer_addf(&s->server, "%.*s!", BYTES_FMT(location_of(location).server));
+	(void)printf("server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));
+	if (is_partition_shown(location))
+		(void)printf("partition of the INBOX: %.*s\n", BYTES_FMT(location_of(location).partition));
+}
+
+/* IMAP does not show these, so their sizes are not known. */
+static void print_not_mail(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct shown *s = arg;
+
+	(void)location;
+	(void)is_active;
+	if (!mailbox_is_mail(acl) && names_is_below(name, s->inbox))
+		(void)printf("not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
+		             mailbox_type_name(mailbox_type_of(acl)));
+}
+
+static void print_login(void *arg, struct bytes user, struct bytes when)
+{
+	bool *is_known = arg;
+
+	(void)user;
+	if (!*is_known)
+		(void)printf("last login: %.*s\n", BYTES_FMT(when));
+	*is_known = true;
+}
+
+static void show_login(struct shown *s)
+{
+	bool is_known = false;
+	struct fault why;
+
+	if (!last_logins_ask(s->frontend, s->user, print_login, &is_known, &why))
+		(void)verb_failed("user", &why);
+	if (!is_known)
+		(void)printf("last login: " UNKNOWN "\n");
+}
+
+static bool show_rest(struct shown *s, const struct cluster *c, struct fault *why)
+{
+	const struct names n = { .virt = bytes_find(s->user, '@') < s->user.n };
+	struct buffer command = { 0 }, inbox = { 0 };
+	struct bytes server;
+	bool ok;
+
+	buffer_add_str(&command, "GETQUOTAROOT ");
+	imap_write_string(&command, buffer_bytes(&s->root), true);
+	ok = imap_asker_send(s->frontend, buffer_bytes(&command), hear_quota, s, why);
+	buffer_clear(&command);
+	buffer_add_str(&command, "XSESSIONS \"LIST\" ");
+	imap_write_string(&command, s->user, true);
+	buffer_add_u8(&command, '\0');
+	for (size_t i = 0; ok && i < c->front_count; i++) {
+		struct fault one;
+
+		/* One of an earlier version does not know the command: the rest is shown all the same. */
+		if (c->fronts[i].is_up &&
+		    !imap_ask(s->config, &c->fronts[i].at, (const char *)command.p, ASK_MS, hear_session, s, &one))
+			(void)verb_failed("user", &one);
+	}
+	buffer_fini(&command);
+	if (!ok)
+		return false;
+	(void)printf("%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
+	if (!s->has_owner_seen)
+		(void)printf("UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version\n");
+	names_inbox(&n, s->user, &inbox);
+	s->inbox = buffer_bytes(&inbox);
+	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
+	server = buffer_bytes(&s->server);
+	ok = ok && (server.n == 0 || cluster_command(s->config, "LIST", &server, 1, LIST_MS, print_not_mail, s, why));
+	buffer_fini(&inbox);
+	(void)printf("quota (used, limit): %.*s\nsessions: %zu\n",
+	             BYTES_FMT(s->quotas.n > 0 ? buffer_bytes(&s->quotas) : BYTES_LIT("none")), s->sessions);
+	show_login(s);
+	return ok;
+}
+
+static int show_user(const struct config *config, const char *name)
+{
+	struct buffer spelled = { 0 };
+	struct shown s = { .config = config };
+	const struct services *at = NULL;
+	struct cluster c;
+	struct fault why;
+	bool ok = cluster_read(config, &c, &why);
+
+	if (ok)
+		cluster_spell_user(config, bytes_of(name), &spelled);
+	s.user = buffer_bytes(&spelled);
+	if (ok)
+		at = find_frontend(&c);
+	if (ok && at == NULL)
+		ok = fault_set(&why, FAULT_TRANSIENT, "no frontend is up");
+	ok = ok && (s.frontend = imap_asker_new(config, at, &why)) != NULL && show_mailboxes(&s, &why) &&
+	     show_rest(&s, &c, &why);
+	imap_asker_free(&s.frontend);
+	cluster_fini(&c);
+	buffer_fini(&s.root);
+	buffer_fini(&s.quotas);
+	buffer_fini(&s.server);
+	buffer_fini(&spelled);
+	return ok ? 0 : verb_failed("user", &why);
+}
+
+int verb_user_list(int argc, char **argv)
+{
+	struct verb_args a;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1, "list   [-C FILE | --murder DIR]");
+
+	if (status == 0)
+		status = list_users(a.config);
+	verb_args_fini(&a);
+	return status;
+}
+
+int verb_user_show(int argc, char **argv)
+{
+	struct verb_args a;
+	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 2,
+	                            "show NAME   [-C FILE | --murder DIR]");
+
+	if (status == 0)
+		status = show_user(a.config, a.words[1]);
+	verb_args_fini(&a);
+	return status;
+}

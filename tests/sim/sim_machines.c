@@ -1,6 +1,6 @@
 /* sim_machines.c - the operators' mistakes: two machines of one member, by turns, and disks that were exchanged.
  *
- * Each disk knows whose it is, and by its runs how new it is (src/engine/store/store_identity.h). A member does not start with
+ * Each disk knows whose it is, and by its runs how new it is (store_identity.h). A member does not start with
  * another's; whether it may join with a copy of its own is for the arbiter, by the real rule. Whoever is kept out stays
  * so until somebody has corrected the mistake: at the latest when all faults end. */
 #include <stdlib.h>

@@ -1,5 +1,4 @@
 layer_sources += files(
-  'imap_event.c',
   'intent.c',
   'intent_answer.c',
   'ops_append.c',
@@ -16,8 +15,9 @@ layer_sources += files(
   'ops_message.c',
   'ops_place.c',
   'ops_quota.c',
+  'ops_salvage.c',
   'ops_script.c',
   'ops_seen.c',
-  'store_room.c',
-  'undelete.c',
+  'salvage_item.c',
+  'store_turn.c',
 )

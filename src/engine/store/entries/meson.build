@@ -1,6 +1,5 @@
 layer_sources += files(
   'apply.c',
-  'compressed_body.c',
   'entry.c',
   'entry_acl.c',
   'entry_append.c',
@@ -25,4 +24,6 @@ layer_sources += files(
   'entry_seen.c',
   'entry_subscribe.c',
   'entry_user.c',
+  'parcel_form.c',
+  'salvage.c',
 )

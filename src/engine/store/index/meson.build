@@ -10,8 +10,4 @@ layer_sources += files(
   'index_quota.c',
   'index_seen.c',
   'index_usage.c',
-  'quota.c',
-  'store_checkpoint.c',
-  'store_digest.c',
-  'store_index.c',
 )

@@ -11,9 +11,4 @@ layer_sources += files(
   'segment_guard.c',
   'segment_scan.c',
   'sparse.c',
-  'store_entry.c',
-  'store_follow.c',
-  'store_gap.c',
-  'store_level.c',
-  'store_repair.c',
 )

@@ -1,0 +1,10 @@
+layer_sources += files(
+  'backup_base.c',
+  'backup_cut.c',
+  'backup_manifest.c',
+  'backup_reader.c',
+  'backup_set.c',
+  'backup_verify.c',
+  'store_backup.c',
+  'store_restore.c',
+)

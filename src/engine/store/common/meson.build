@@ -1,0 +1,6 @@
+layer_sources += files(
+  'compressed_body.c',
+  'partition_files.c',
+  'quota.c',
+  'store_types.c',
+)

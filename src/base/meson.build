@@ -17,6 +17,7 @@ layer_sources += files(
   'pace.c',
   'radix.c',
   'services.c',
+  'thread.c',
   'user_name.c',
   'utc.c',
   'writers.c',

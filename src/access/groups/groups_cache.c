@@ -12,6 +12,7 @@
 #include "list.h"
 #include "log.h"
 #include "map.h"
+#include "thread.h"
 #include "user_name.h"
 
 #define PROBE_MS 2000
@@ -352,7 +353,6 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
 {
 	struct groups_cache *c = must_calloc(1, sizeof(*c));
 	pthread_condattr_t attr;
-	int rc;
 
 	c->config = config;
 	c->source = source;
@@ -367,11 +367,9 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
 	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	(void)pthread_cond_init(&c->changed, &attr);
 	(void)pthread_condattr_destroy(&attr);
-	rc = pthread_create(&c->thread, NULL, run_cache, c);
-	if (rc == 0)
+	if (thread_start(&c->thread, "groups", run_cache, c, why))
 		return c;
 	free_cache(c);
-	(void)fault_errno(why, FAULT_OPERATOR, rc, "cannot start the thread that asks for groups");
 	return NULL;
 }
 

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "thread.h"
 
 struct worker {
 	struct workers *of;
@@ -74,16 +75,11 @@ struct workers *workers_start(size_t count, size_t max_waiting, struct fault *wh
 	(void)pthread_mutex_init(&ws->lock, NULL);
 	(void)pthread_cond_init(&ws->come, NULL);
 	for (size_t i = 0; i < count; i++) {
-		int rc;
-
 		ws->threads[i].of = ws;
-		rc = pthread_create(&ws->threads[i].thread, NULL, work, &ws->threads[i]);
-		if (rc != 0) {
-			(void)fault_errno(why, FAULT_OPERATOR, rc, "cannot start a thread");
+		if (!thread_start(&ws->threads[i].thread, "login", work, &ws->threads[i], why)) {
 			workers_free(&ws);
 			return NULL;
 		}
-		(void)pthread_setname_np(ws->threads[i].thread, "login");
 		ws->count++;
 	}
 	return ws;

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "event_run.h"
+#include "thread.h"
 
 #define EVENT_WORKERS 2
 #define EVENT_RETRY_MS 500
@@ -91,7 +92,6 @@ static void *work_on_events(void *arg)
 {
 	struct event_queue *q = arg;
 
-	(void)pthread_setname_np(pthread_self(), "imapsieve");
 	(void)pthread_mutex_lock(&q->lock);
 	while (!q->is_stopping) {
 		const struct timespec until = clock_deadline(EVENT_RETRY_MS);
@@ -131,7 +131,7 @@ void event_queue_add(struct event_queue *q, mailbox_id_t mailbox, struct bytes n
 
 	/* If a thread cannot be started, the next event tries again. */
 	while (q->worker_count < EVENT_WORKERS &&
-	       pthread_create(&q->workers[q->worker_count], NULL, work_on_events, q) == 0)
+	       thread_start(&q->workers[q->worker_count], "imapsieve", work_on_events, q, NULL))
 		q->worker_count++;
 	(void)pthread_mutex_lock(&q->lock);
 	m = map_get_u64(&q->mailboxes, mailbox);

@@ -12,6 +12,7 @@
 #include "imap_event.h"
 #include "scripts.h"
 #include "sieve_check.h"
+#include "thread.h"
 #include "view_scripts.h"
 
 #define WATCH_IDLE_MS 500
@@ -314,7 +315,6 @@ static void *watch_scripts(void *arg)
 	struct script_watch *w = arg;
 	uint64_t next_step_ms = 0;
 
-	(void)pthread_setname_np(pthread_self(), "script-watch");
 	while (!w->is_stopping) {
 		struct timespec until;
 
@@ -337,7 +337,6 @@ struct script_watch *script_watch_new(struct backend *b, struct fault *why)
 {
 	struct script_watch *w = must_calloc(1, sizeof(*w));
 	pthread_condattr_t monotonic;
-	int error;
 
 	w->backend = b;
 	w->is_scanning = true;
@@ -346,11 +345,8 @@ struct script_watch *script_watch_new(struct backend *b, struct fault *why)
 	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	(void)pthread_cond_init(&w->woken, &monotonic);
 	(void)pthread_condattr_destroy(&monotonic);
-	error = pthread_create(&w->thread, NULL, watch_scripts, w);
-	if (error != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot start the thread that checks Sieve scripts");
+	if (!thread_start(&w->thread, "script-watch", watch_scripts, w, why))
 		script_watch_free(&w);
-	}
 	return w;
 }
 

@@ -7,6 +7,7 @@
 #include "metric.h"
 #include "outbox_private.h"
 #include "send_limit.h"
+#include "thread.h"
 #include "trace.h"
 
 #define OUTBOX_IDLE_MS 1000
@@ -80,7 +81,6 @@ static void *watch_outboxes(void *arg)
 {
 	struct outbox *o = arg;
 
-	(void)pthread_setname_np(pthread_self(), "outbox");
 	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
 		for (size_t i = 0; i < o->backend->stores->count; i++)
 			count_outbox(o, i);
@@ -94,7 +94,6 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 {
 	struct outbox *o = must_calloc(1, sizeof(*o));
 	pthread_condattr_t monotonic;
-	int error;
 
 	o->backend = b;
 	list_init(&o->arrivals);
@@ -106,11 +105,8 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 	for (size_t i = 0; i < LANE_KINDS; i++)
 		lane_init(&o->lanes[i], o, (enum lane_kind)i);
 	o->send_limit = send_limit_new();
-	error = pthread_create(&o->thread, NULL, watch_outboxes, o);
-	if (error != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot start the outbox's thread");
+	if (!thread_start(&o->thread, "outbox", watch_outboxes, o, why))
 		outbox_free(&o);
-	}
 	return o;
 }
 

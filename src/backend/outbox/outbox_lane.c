@@ -6,6 +6,7 @@
 
 #include "clock.h"
 #include "outbox_private.h"
+#include "thread.h"
 
 #define LANE_LOOK_MS 250
 #define RETRY_PAUSE_MAX_S 256
@@ -355,7 +356,7 @@ void lane_start(struct lane *l)
 		struct lane_worker *w = &l->workers[l->worker_count];
 
 		w->lane = l;
-		if (pthread_create(&w->thread, NULL, work_in_lane, w) != 0)
+		if (!thread_start(&w->thread, "outbox", work_in_lane, w, NULL))
 			return; /* the next count tries again */
 	}
 }

@@ -31,6 +31,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "list.h"
+#include "thread.h"
 
 #define LOG_QUEUE_MAX (512u * 1024)
 
@@ -179,7 +180,6 @@ static bool write_all(struct bytes text)
 static void *run(void *arg)
 {
 	(void)arg;
-	(void)pthread_setname_np(pthread_self(), "log");
 	(void)pthread_mutex_lock(&lock);
 	for (;;) {
 		struct list *m = list_shift(&queue);
@@ -232,8 +232,6 @@ static void find_way(void)
 void log_detach(void)
 {
 	pthread_condattr_t monotonic;
-	pthread_t thread;
-	sigset_t all, before;
 
 	if (atomic_load(&is_detached))
 		return;
@@ -243,14 +241,10 @@ void log_detach(void)
 	(void)pthread_cond_init(&line_went, &monotonic);
 	(void)pthread_condattr_destroy(&monotonic);
 	find_way();
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&thread, NULL, run, NULL) == 0) {
-		(void)pthread_detach(thread);
+	if (thread_start(NULL, "log", run, NULL, NULL)) {
 		(void)signal(SIGABRT, on_abort);
 		atomic_store(&is_detached, true);
 	}
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 void log_drain(void)

@@ -11,6 +11,7 @@
 
 #include "clock.h"
 #include "cluster.h"
+#include "thread.h"
 #include "verbs.h"
 
 #define IMPORT_AT_ONCE_DEFAULT 4
@@ -46,12 +47,11 @@ static bool run_importers(struct import_job *j, struct fault *why)
 	size_t wanted = j->args.at_once > 0 ? (size_t)j->args.at_once : IMPORT_AT_ONCE_DEFAULT, count = 0;
 	pthread_t *threads = arena_array(&j->arena, wanted, sizeof(*threads));
 	uint64_t told_ms = clock_mono_ms();
-	int err = 0;
 
-	while (count < wanted && (err = pthread_create(&threads[count], NULL, import_users, j)) == 0)
+	while (count < wanted && thread_start(&threads[count], "import", import_users, j, why))
 		count++;
 	if (count == 0)
-		return fault_errno(why, FAULT_OPERATOR, err, "no thread can be started");
+		return false;
 	while (j->done < j->account_count) {
 		(void)poll(NULL, 0, 20);
 		if (clock_mono_ms() - told_ms >= IMPORT_PROGRESS_MS) {

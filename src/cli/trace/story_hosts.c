@@ -3,6 +3,7 @@
 
 #include "arena_grow.h"
 #include "imap_ask.h"
+#include "thread.h"
 
 #define TRACE_CONNECT_MS 5000
 #define TRACE_ANSWER_MAX (16u << 20)
@@ -107,7 +108,7 @@ void story_ask(struct story *s)
 	buffer_add_str(&s->terms, "SEARCH\r\n");
 	for (struct story_host *h = s->hosts; h < s->hosts + s->host_count; h++) {
 		h->story = s;
-		h->has_thread = pthread_create(&h->thread, NULL, ask_story_host, h) == 0;
+		h->has_thread = thread_start(&h->thread, "trace", ask_story_host, h, NULL);
 	}
 	for (struct story_host *h = s->hosts; h < s->hosts + s->host_count; h++) {
 		if (h->has_thread)

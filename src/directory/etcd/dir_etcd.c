@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "dir_etcd_private.h"
 #include "log.h"
+#include "thread.h"
 
 #define CALL_MS 2000
 
@@ -228,20 +229,15 @@ bool dir_etcd_check(const struct config *c, struct fault *why)
 
 static bool open_all(struct dir_etcd *e, struct fault *why)
 {
-	int rc;
-
 	e->writing = dir_etcd_client(e->config, why);
 	e->watching = e->writing == NULL ? NULL : dir_etcd_client(e->config, why);
 	e->leasing = e->watching == NULL ? NULL : dir_etcd_client(e->config, why);
 	if (e->leasing == NULL)
 		return false;
-	rc = pthread_create(&e->watcher, NULL, dir_etcd_watcher, e);
-	e->has_watcher = rc == 0;
-	if (rc == 0) {
-		rc = pthread_create(&e->lease_thread, NULL, dir_etcd_hold_lease, e);
-		e->has_maintenance = rc == 0;
-	}
-	return rc == 0 || fault_errno(why, FAULT_OPERATOR, rc, "a thread for etcd");
+	e->has_watcher = thread_start(&e->watcher, "etcd-watch", dir_etcd_watcher, e, why);
+	e->has_maintenance = e->has_watcher &&
+	                     thread_start(&e->lease_thread, "etcd-lease", dir_etcd_hold_lease, e, why);
+	return e->has_maintenance;
 }
 
 struct dir_etcd *dir_etcd_start(const struct config *c, struct kv *copy, struct loop *l,

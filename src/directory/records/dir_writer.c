@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "list.h"
+#include "thread.h"
 
 #define BATCH_MAX 4096
 
@@ -100,7 +101,6 @@ struct dir_writer *dir_writer_start(write_batch_fn *batch, void *batch_arg, stru
                                     void *arg, struct fault *why)
 {
 	struct dir_writer *w = must_calloc(1, sizeof(*w));
-	int rc;
 
 	w->batch = batch;
 	w->batch_arg = batch_arg;
@@ -111,9 +111,7 @@ struct dir_writer *dir_writer_start(write_batch_fn *batch, void *batch_arg, stru
 	list_init(&w->undelivered);
 	(void)pthread_mutex_init(&w->lock, NULL);
 	(void)pthread_cond_init(&w->wake, NULL);
-	rc = pthread_create(&w->thread, NULL, run, w);
-	if (rc != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, rc, "the writer's thread");
+	if (!thread_start(&w->thread, "committer", run, w, why)) {
 		free(w);
 		return NULL;
 	}

@@ -9,8 +9,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -19,6 +17,7 @@
 #include "json.h"
 #include "log.h"
 #include "metric.h"
+#include "thread.h"
 
 /* Commits that come together are taken together. */
 #define GATHER_MS 200
@@ -28,9 +27,6 @@
 #define DIRTY_MAX 100000
 /* Names read through one view. */
 #define NAMES_PIECE 200
-#define NICE 15
-#define IOPRIO_IDLE (3 << 13)
-#define IOPRIO_WHO_PROCESS 1
 
 /* More texts than this many times what is alive: the file is rebuilt. */
 #define GONE_FACTOR 2
@@ -218,10 +214,7 @@ static void *indexer_main(void *arg)
 	char *request = must_printf("%s/anew", ix->dir);
 	uint64_t ms;
 
-	(void)pthread_setname_np(pthread_self(), "indexer");
-	/* Of this thread alone. What cannot be had is done without. */
-	(void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICE);
-	(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE);
+	thread_set_priority(THREAD_IDLE);
 	while (!atomic_load(&ix->is_ending)) {
 		const bool works = has_work(ix, &ms) || access(request, F_OK) == 0;
 
@@ -250,7 +243,6 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
 {
 	struct indexer *ix = must_calloc(1, sizeof(*ix));
 	pthread_condattr_t monotonic;
-	int rc;
 
 	ix->store = store;
 	ix->limits = limits;
@@ -266,10 +258,8 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
 	files_open(ix);
 	if (ix->text != NULL && !is_of_this_history(ix))
 		files_rebuild(ix, false);
-	rc = pthread_create(&ix->thread, NULL, indexer_main, ix);
-	if (rc == 0)
+	if (thread_start(&ix->thread, "indexer", indexer_main, ix, why))
 		return ix;
-	(void)fault_errno(why, FAULT_OPERATOR, rc, "the indexer's thread");
 	ix->is_stopping = true;
 	indexer_stop(&ix);
 	return NULL;

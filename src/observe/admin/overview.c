@@ -13,6 +13,7 @@
 #include "gather.h"
 #include "health_report.h"
 #include "status_page.h"
+#include "thread.h"
 
 #define FRESH_MS 1000     /* readers within this time share one round */
 #define ROUND_MS 10000    /* between rounds for metrics, */
@@ -133,7 +134,7 @@ static bool wake_thread(struct overview *o)
 {
 	if (o->gather == NULL && !o->is_stopped) {
 		o->gather = gather_new();
-		if (pthread_create(&o->thread, NULL, make_rounds, o) != 0)
+		if (!thread_start(&o->thread, "overview", make_rounds, o, NULL))
 			gather_free(&o->gather);
 	}
 	(void)pthread_cond_signal(&o->wake);

@@ -4,13 +4,13 @@
  * Meanwhile the queue fills up, and then new events are lost. Every loss is counted and logged. */
 #include "events_private.h"
 
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "backoff.h"
 #include "clock.h"
+#include "thread.h"
 
 #define BATCH_BYTES (256u * 1024)
 #define BATCH_GATHER_MS 100
@@ -201,36 +201,21 @@ void event_sender_init(struct event_sender *s, const char *name, const struct ev
 	(void)pthread_condattr_destroy(&monotonic);
 }
 
-/* Signals stay the main thread's. 0, or an errno. */
-static int start_thread(struct event_sender *s)
-{
-	sigset_t all, before;
-	int error;
-
-	s->end_ms = UINT64_MAX;
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&s->thread, NULL, send_batches, s);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (error == 0)
-		(void)pthread_setname_np(s->thread, s->name);
-	return error;
-}
-
 void event_sender_run(struct event_sender *s, const struct event_receiver *to)
 {
-	int error;
+	struct fault why = { 0 };
 
 	(void)pthread_mutex_lock(&s->lock);
 	s->receiver = *to;
 	s->has_new_receiver = true;
-	error = s->is_running ? 0 : start_thread(s);
-	s->is_running = error == 0;
+	if (!s->is_running) {
+		s->end_ms = UINT64_MAX;
+		s->is_running = thread_start(&s->thread, s->name, send_batches, s, &why);
+	}
 	(void)pthread_cond_signal(&s->changed);
 	(void)pthread_mutex_unlock(&s->lock);
-	if (error != 0)
-		log_event(LOG_ERROR, "forward.thread.failed", LOG_STR("receiver", s->name),
-		          LOG_STR("why", strerror(error)));
+	if (why.kind != FAULT_NONE)
+		log_event(LOG_ERROR, "forward.thread.failed", LOG_STR("receiver", s->name), LOG_STR("why", why.what));
 }
 
 void event_sender_end(struct event_sender *s, uint64_t patience_ms)

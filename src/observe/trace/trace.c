@@ -6,7 +6,6 @@
 #include "trace.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
+#include "thread.h"
 #include "trace_files.h"
 
 #define TRACE_WAITING_MAX (32u << 20)
@@ -108,7 +108,6 @@ static void write_waiting(struct buffer *lines)
 static void *run_tracer(void *arg)
 {
 	(void)arg;
-	(void)pthread_setname_np(pthread_self(), "trace");
 	log_set_bulk();
 	for (bool is_last = false; !is_last;) {
 		struct buffer lines;
@@ -137,8 +136,6 @@ bool trace_start(const struct config *config, const char *fallback_dir, struct f
 {
 	const char *dir = config_string(config, "configdirectory");
 	pthread_condattr_t monotonic;
-	sigset_t all, before;
-	int error;
 
 	(void)pthread_condattr_init(&monotonic);
 	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -147,12 +144,8 @@ bool trace_start(const struct config *config, const char *fallback_dir, struct f
 	(void)pthread_condattr_destroy(&monotonic);
 	/* Daemons of one host may share the directory. */
 	tracer.dir = must_printf("%s/trace-%s", dir != NULL ? dir : fallback_dir, config_string(config, "member"));
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&tracer.thread, NULL, run_tracer, NULL);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (error != 0)
-		return fault_set(why, FAULT_OPERATOR, "the trace thread cannot start: %s", strerror(error));
+	if (!thread_start(&tracer.thread, "trace", run_tracer, NULL, why))
+		return false;
 	tracer.config = config;
 	return true;
 }

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "log.h"
+#include "thread.h"
 
 static void wake_receiver(void *arg)
 {
@@ -291,7 +292,7 @@ void receiver_begin(struct receiver *r)
 {
 	r->running = timer_new(r->loop, keep_receiving, r);
 	timer_start(r->running, UINT32_MAX, UINT32_MAX);
-	if (pthread_create(&r->thread, NULL, run_receiver, r) == 0)
+	if (thread_start(&r->thread, "receiver", run_receiver, r, NULL))
 		return;
 	buffer_add_str(&r->output, "* BYE too many senders at once\r\n");
 	r->is_over = true;

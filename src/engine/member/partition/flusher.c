@@ -8,6 +8,7 @@
 #include "core_events.h"
 #include "entry_stream.h"
 #include "log.h"
+#include "thread.h"
 #include "turn.h"
 #include "writer.h"
 
@@ -36,7 +37,6 @@ static void *flusher_main(void *arg)
 	struct writer *w = p->writer;
 	struct flusher *f = p->flusher;
 
-	(void)pthread_setname_np(pthread_self(), "flusher");
 	(void)pthread_mutex_lock(&f->lock);
 	for (;;) {
 		while (!f->is_asked && !f->is_stopping)
@@ -82,9 +82,7 @@ void flusher_free(struct member_partition *p)
 
 bool flusher_start(struct member_partition *p, struct fault *why)
 {
-	int rc = pthread_create(&p->flusher->thread, NULL, flusher_main, p);
-
-	return rc == 0 || fault_errno(why, FAULT_OPERATOR, rc, "the flusher's thread");
+	return thread_start(&p->flusher->thread, "flusher", flusher_main, p, why);
 }
 
 void flusher_stop(struct member_partition *p)

@@ -13,6 +13,7 @@
 #include "snapshot_send.h"
 #include "store_compact.h"
 #include "store_copy.h"
+#include "thread.h"
 #include "writer.h"
 
 /* After a job that failed; what made it fail (a full disk) may be repaired by then. */
@@ -48,7 +49,6 @@ static void *maintenance_main(void *arg)
 	struct maintenance *t = p->maintenance;
 	enum maintenance_job job;
 
-	(void)pthread_setname_np(pthread_self(), "maintenance");
 	(void)pthread_mutex_lock(&t->lock);
 	for (;;) {
 		while (t->job == MAINTENANCE_IDLE && !t->is_stopping)
@@ -100,9 +100,7 @@ void maintenance_want_checkpoint(struct member_partition *p)
 
 bool maintenance_start(struct member_partition *p, struct fault *why)
 {
-	int rc = pthread_create(&p->maintenance->thread, NULL, maintenance_main, p);
-
-	return rc == 0 || fault_errno(why, FAULT_OPERATOR, rc, "the keeper's thread");
+	return thread_start(&p->maintenance->thread, "maintenance", maintenance_main, p, why);
 }
 
 /* On the loop, which begins the jobs: so none is begun that nobody would run. */

@@ -11,18 +11,15 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "deflater.h"
+#include "liveness.h"
 #include "loop_private.h"
 #include "loop_step.h"
-#include "liveness.h"
-
-#define PREFERRED_NICE (-10)
+#include "thread.h"
 
 struct post {
 	loop_fn *fn;
@@ -309,42 +306,21 @@ static void *thread_main(void *arg)
 {
 	struct loop *l = arg;
 
-	(void)pthread_setname_np(pthread_self(), l->name);
 	liveness_watch(l->name, nudge_loop, l);
 	loop_run(l);
 	liveness_unwatch();
 	return NULL;
 }
 
-int loop_create_thread(pthread_t *thread_r, void *(*run)(void *arg), void *arg)
-{
-	static const int faults[] = { SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV };
-	sigset_t all, old;
-	int rc;
-
-	/* Signals are the main thread's, but those that a thread's own fault raises: blocked, they would end the
-	 * process before their handler can report the damaged file or the command that was running. */
-	(void)sigfillset(&all);
-	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
-		(void)sigdelset(&all, faults[i]);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	rc = pthread_create(thread_r, NULL, run, arg);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-	return rc;
-}
-
 struct loop *loop_start(const char *name, struct fault *why)
 {
 	struct loop *l = loop_new(why);
-	int rc;
 
 	if (l == NULL)
 		return NULL;
 	for (size_t i = 0; name[i] != '\0' && i + 1 < sizeof(l->name); i++)
 		l->name[i] = name[i];
-	rc = loop_create_thread(&l->thread, thread_main, l);
-	if (rc != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, rc, "thread %s", name);
+	if (!thread_start(&l->thread, l->name, thread_main, l, why)) {
 		loop_stop(l);
 		loop_run(l);
 		loop_join(&l);
@@ -485,7 +461,7 @@ static void start_pool(void *arg)
 static void raise_priority(void *arg)
 {
 	(void)arg;
-	(void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), PREFERRED_NICE);
+	thread_set_priority(THREAD_URGENT);
 }
 
 void loop_prefer(struct loop *l)

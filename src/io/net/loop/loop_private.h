@@ -14,8 +14,6 @@
 uv_loop_t *loop_uv(struct loop *l);
 /* The thread of a loop that loop_start() made. Any thread. */
 pthread_t loop_thread(const struct loop *l);
-/* pthread_create() for a thread that receives only the signals of its own faults. Any thread. */
-int loop_create_thread(pthread_t *thread_r, void *(*run)(void *arg), void *arg);
 /* Between these calls L does not end, so a message that is posted to it is certain to run. */
 void loop_hold(struct loop *l);
 void loop_release(struct loop *l);

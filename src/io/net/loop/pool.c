@@ -2,17 +2,15 @@
 #include "pool.h"
 
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "fair_queue.h"
 #include "loop_private.h"
+#include "thread.h"
 
 #define MIN_THREADS_PER_USER 2
 #define USERS_TO_FILL 4 /* how many users it takes to occupy every thread */
-
-#define POOL_NICE 5 /* loops and writers, for which many clients wait, come first */
 
 struct pool_job {
 	struct fair_item item;
@@ -55,8 +53,7 @@ static void run_job(struct pool_job *job)
 static void *pool_main(void *arg)
 {
 	(void)arg;
-	(void)pthread_setname_np(pthread_self(), "user-pool");
-	(void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)getpid()) + POOL_NICE);
+	thread_set_priority(THREAD_BULK);
 	(void)pthread_mutex_lock(&pool_lock);
 	for (;;) {
 		struct fair_item *item = fair_queue_take(&jobs);
@@ -80,13 +77,9 @@ static void run_without_turns(void *arg)
 /* With the lock. If the system refuses a thread, the existing ones do the work. */
 static void add_thread_if_needed(void)
 {
-	pthread_t thread;
-
-	if (thread_count >= running_count + queued_count || thread_count >= jobs.max_active * USERS_TO_FILL ||
-	    loop_create_thread(&thread, pool_main, NULL) != 0)
-		return;
-	(void)pthread_detach(thread);
-	thread_count++;
+	if (thread_count < running_count + queued_count && thread_count < jobs.max_active * USERS_TO_FILL &&
+	    thread_start(NULL, "user-pool", pool_main, NULL, NULL))
+		thread_count++;
 }
 
 struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,

@@ -1,0 +1,93 @@
+/* thread.c - see thread.h. A new thread sets its own name, because a detached one may have ended by the time
+ * pthread_create() returns. */
+#include "thread.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "alloc.h"
+
+#define MIN_STACK_SIZE ((size_t)8 << 20)
+
+#define URGENT_NICE (-10)
+#define BULK_NICE_INCREMENT 5 /* added to the main thread's value */
+#define IDLE_NICE 15
+#define IOPRIO_IDLE (3 << 13)
+#define IOPRIO_WHO_PROCESS 1
+
+struct thread_launch {
+	char name[16];
+	void *(*run)(void *arg);
+	void *arg;
+};
+
+static void *launch_thread(void *arg)
+{
+	const struct thread_launch launch = *(struct thread_launch *)arg;
+
+	free(arg);
+	(void)pthread_setname_np(pthread_self(), launch.name);
+	return launch.run(launch.arg);
+}
+
+/* A blocked fault signal would end the process before its handler can report the damaged file or the command that was
+ * running. */
+static void block_process_signals(sigset_t *previous_r)
+{
+	static const int faults[] = { SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV };
+	sigset_t blocked;
+
+	(void)sigfillset(&blocked);
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+		(void)sigdelset(&blocked, faults[i]);
+	(void)pthread_sigmask(SIG_SETMASK, &blocked, previous_r);
+}
+
+bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg), void *arg, struct fault *why)
+{
+	struct thread_launch *launch = must_alloc(sizeof(*launch));
+	pthread_attr_t attributes;
+	pthread_t detached;
+	size_t stack_size = 0;
+	sigset_t mask;
+	int error;
+
+	*launch = (struct thread_launch){ .run = run, .arg = arg };
+	(void)snprintf(launch->name, sizeof(launch->name), "%s", name);
+	(void)pthread_attr_init(&attributes);
+	(void)pthread_attr_getstacksize(&attributes, &stack_size);
+	if (stack_size < MIN_STACK_SIZE)
+		(void)pthread_attr_setstacksize(&attributes, MIN_STACK_SIZE);
+	if (thread_r == NULL)
+		(void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+	block_process_signals(&mask); /* the new thread inherits the mask */
+	error = pthread_create(thread_r != NULL ? thread_r : &detached, &attributes, launch_thread, launch);
+	(void)pthread_sigmask(SIG_SETMASK, &mask, NULL);
+	(void)pthread_attr_destroy(&attributes);
+	if (error == 0)
+		return true;
+	free(launch);
+	return fault_errno(why, FAULT_OPERATOR, error, "cannot start the thread \"%s\"", name);
+}
+
+void thread_set_priority(enum thread_priority priority)
+{
+	const id_t self = (id_t)gettid();
+
+	switch (priority) {
+	case THREAD_URGENT:
+		(void)setpriority(PRIO_PROCESS, self, URGENT_NICE);
+		break;
+	case THREAD_BULK:
+		(void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, (id_t)getpid()) + BULK_NICE_INCREMENT);
+		break;
+	case THREAD_IDLE:
+		(void)setpriority(PRIO_PROCESS, self, IDLE_NICE);
+		(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE);
+		break;
+	}
+}

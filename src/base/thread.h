@@ -1,0 +1,30 @@
+/* thread.h - the one place that starts threads, and sets their name, signal mask, stack and priority. */
+#ifndef ROOST_BASE_THREAD_H
+#define ROOST_BASE_THREAD_H
+
+#include <pthread.h>
+
+#include "fault.h"
+
+/* Start a thread that calls RUN(ARG). Any thread.
+ *
+ * The new thread blocks every signal except those that its own faults raise, so signals sent to the process reach the
+ * main thread. Its stack has at least 8 MiB, whatever `ulimit -s` is. It inherits the caller's priority.
+ *
+ * thread_r  for pthread_join(); NULL starts a detached thread
+ * name      shown by ps and top; copied, and cut to 15 bytes
+ *
+ * Returns false, with a FAULT_OPERATOR in WHY (which may be NULL), if the system refuses. RUN is then not called. */
+bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg), void *arg, struct fault *why);
+
+enum thread_priority {
+	THREAD_URGENT, /* work with a deadline; needs CAP_SYS_NICE or RLIMIT_NICE */
+	THREAD_BULK,   /* long work for one user, which yields to the event loops */
+	THREAD_IDLE,   /* background work that nobody waits for; it also gets the disk last */
+};
+
+/* Set the priority of the calling thread, and of the threads that it starts later. If the system does not permit the
+ * change, the priority stays as it is. */
+void thread_set_priority(enum thread_priority priority);
+
+#endif

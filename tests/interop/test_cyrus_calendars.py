@@ -6,8 +6,8 @@ import pytest
 
 from calendars import DAV, listed, types_of
 from cyrus_murder import available
+from mixed_cluster import mixed  # noqa: F401
 from roost import ROOST, wait_for
-from test_move_to_cyrus import mixed  # noqa: F401
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
 EVENT = ('Content-Type: text/calendar\r\nContent-Disposition: attachment; filename="e.ics"\r\n\r\nBEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\n'

@@ -7,10 +7,9 @@ import zlib
 
 import pytest
 
-from cyrus_murder import CyrusMurder, Follower, available
+from cyrus_murder import CyrusMurder, Directory as CyrusDirectory, Follower, available, ok
 from mupdate import Directory, Mupdate, state
 from roost import PASSWORD, wait_for
-from test_cyrus_murder import Directory as CyrusDirectory, ok
 
 MUPDATETEST = "/usr/lib/cyrus/bin/mupdatetest"
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")

@@ -12,11 +12,10 @@ import pytest
 
 from local import LocalMurder, password_of
 from mail import Source
+from mbsync import Sync, add, address
 from model_faults import Faults
+from offlineimap_client import Offline, add as append, all_marks, content
 from roost import wait_for
-from test_clients import Sync, add, address
-from test_sync_clients import Offline, all_marks, content
-from test_sync_clients import add as append
 
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 

@@ -7,6 +7,7 @@ import urllib.error
 import urllib.request
 
 import scratch
+from mupdate import Mupdate
 from roost import PASSWORD, Daemon, free_port, scram_line, send_signal, wait_for
 
 
@@ -123,3 +124,14 @@ class Directories:
         for d in self.daemons:
             text = d.text()
             assert "Sanitizer" not in text and "runtime error" not in text, d.tail(60)
+
+
+class At:
+    """What the helpers of mupdate.py need of a server."""
+
+    def __init__(self, port):
+        self.mupdate_port = port
+
+
+def session(d, i, who="admin", timeout=20):
+    return Mupdate(At(d.ports[i]), who, timeout=timeout)

@@ -1,5 +1,7 @@
 """An etcd that misbehaves: a proxy in front of a real one, which does to a request what the test says."""
+import base64
 import http.client
+import re
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -97,3 +99,22 @@ class EtcdProxy:
                     self.wfile.write(b"%x\r\n%s\r\n" % (len(more), more))
                 self.close_connection = True
         return Handler
+
+
+def writes(path, body, name):
+    """Whether this is the transaction that writes the record NAME."""
+    key = f'/mailbox/{name}"'
+    return path == "/v3/kv/txn" and b"requestPut" in body and any(
+        (base64.b64decode(k) + b'"').endswith(key.encode()) for k in re.findall(rb'"key":"([^"]*)"', body))
+
+
+def once(name, what):
+    """A fault for the first transaction that writes NAME."""
+    met = []
+
+    def fault(path, body):
+        if body is None or not writes(path, body, name) or met:
+            return None
+        met.append(1)
+        return what
+    return fault, met

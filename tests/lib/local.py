@@ -14,7 +14,7 @@ import socket
 import subprocess
 
 import scratch
-from roost import ROOST, agreed_master, http, ports, send_signal, wait_for
+from roost import ROOST, Raw, agreed_master, http, ports, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -307,3 +307,20 @@ class Lmtp:
 
 class Refused(Exception):
     pass
+
+
+def connect(m, user="fred"):
+    host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
+    return Raw(int(port), timeout=60).login(user, ADMIN if user == "admin" else "pw-" + user)
+
+
+def take_over(m):
+    old = m.wait_in_sync("backenda")
+    m.kill(old)
+    wait_for(lambda: m.master("backenda") not in (None, old), "the partner takes over", 30)
+    return old
+
+
+def partition_of(m, name):
+    with open(m.daemon(name)["config"]) as f:
+        return re.search(r"(?m)^partition-\S+: (\S+)", f.read()).group(1)

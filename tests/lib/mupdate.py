@@ -162,3 +162,8 @@ class Directory(Murder):
 def is_plain():
     """Whether the executable has no sanitizer in it, so that what it takes of memory and time is what it takes."""
     return not re.search("asan|tsan", os.environ.get("ROOST", ""))
+
+
+def join(server, account, member, name="backenda", epoch="0", master="", in_sync=""):
+    c = Mupdate(server, account, member)
+    return c, c.do("XJOIN", name, member, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4", epoch, master, in_sync)

@@ -9,7 +9,8 @@ import threading
 
 import disk
 from local import Lmtp, Refused
-from roost import Murder, agreed_master, http, wait_for
+from roost import Daemon, Murder, agreed_master, http, wait_for
+from tools import run_on
 
 HOMES = {"fred": "default", "bob": "two", "mary": "three"}
 
@@ -157,3 +158,14 @@ class Server(Murder):
         assert "driver.serving.began" not in said(d)
         self.expected.update(re.findall(r"(?m)^\S+ error (\S+)", said(d)))
         return said(d)
+
+
+def admin(s, *words, status=0):
+    """With a member's configuration and the administrator's account."""
+    tool = Daemon(s.dir, "backend", "admin", {**s.first.values, "mupdate_authname": "admin"})
+    tool.write()
+    return run_on(tool, *words, status=status)
+
+
+def homes(s):
+    return dict(re.findall(r"(?m)^(\w+) +backenda .* (default\S*)$", admin(s, "user", "list")))

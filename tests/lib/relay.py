@@ -134,3 +134,22 @@ class Relay:
             self.moved.notify_all()
         self.listener.close()
         self.cut()
+
+
+class Gate(Relay):
+    """A relay that swallows what is said while it is shut, as a network that has gone does."""
+    is_shut = False
+
+    def pump(self, source, to, heard):
+        try:
+            while data := source.recv(65536):
+                if not self.is_shut:
+                    to.sendall(data)
+        except OSError:
+            pass
+        if not self.is_shut:
+            super().pump(source, to, heard)
+
+    def open_again(self):
+        self.is_shut = False
+        self.cut()

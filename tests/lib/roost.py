@@ -422,3 +422,26 @@ class Raw:
     def close(self):
         self.f.close()
         self.s.close()
+
+
+def reload(daemon, **values):
+    """Change VALUES in DAEMON's file (None: take it out) and send SIGHUP; what it logs."""
+    daemon.values.update(values)
+    for key in [key for key, value in daemon.values.items() if value is None]:
+        del daemon.values[key]
+    daemon.write()
+    before = len(daemon.text())
+    daemon.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: ".role.reloaded" in daemon.text()[before:], "it is read again")
+    return daemon.text()[before:]
+
+
+def wait_for_level(m):
+    """Until then a server only renames mailboxes."""
+    for d in m.members.values():
+        wait_for(lambda d=d: "driver.level.raised" in d.text() and f"level={FORMAT_LEVEL}" in d.text(), "the format level is in force")
+
+
+def status(daemon):
+    code, body = http(f"127.0.0.1:{daemon.admin}", "/status.json")
+    return json.loads(body) if code == 200 else {}

@@ -7,7 +7,8 @@ import os
 import socket
 import struct
 
-from roost import PASSWORD
+from mupdate import Mupdate
+from roost import PASSWORD, Murder, status, wait_for
 
 MAGIC = b"ROOSTSY1"
 HELLO, WELCOME, REFUSE, ENTRIES, ACK, BEACON, BEACON_ACK = range(1, 8)
@@ -166,3 +167,49 @@ class SyncPeer:
 
     def close(self):
         self.s.close()
+
+
+def port(daemon):
+    return int(daemon.values["sync_listen"].rsplit(":", 1)[1])
+
+
+class FakeMaster:
+    """backenda2, which reigns, is the test; backenda1, the daemon with LIMITS, follows it."""
+
+    def __init__(self, **limits):
+        self.m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 2, **limits})
+        self.m.mupdate.start()
+        self.fake, self.real = self.m.members["backenda2"], self.m.first
+        self.listener = socket.create_server(("127.0.0.1", port(self.fake)))
+        self.listener.settimeout(20)
+        self.directory = wait_for(lambda: Mupdate(self.m, "backenda", "backenda2"), "the directory is up")
+        self.directory.ok("XJOIN", "backenda", "backenda2", *[f"127.0.0.1:{p}" for p in (1, 2, port(self.fake), 3)], "0", "", "")
+        self.epoch = 1
+        self.real.start()
+
+    def accept(self, **kw):
+        s, _ = self.listener.accept()
+        peer = SyncPeer(s)
+        assert peer.accept_login(**kw) == "backenda1"
+        return peer
+
+    def follow(self):
+        """Up to the HELLO: the connection, and how far it is."""
+        peer = self.accept()
+        peer.frame(b"Obackenda2")
+        hello = peer.hear(HELLO)
+        return peer, hello[2]
+
+    def give(self, *entries, committed=0, epoch=None):
+        """Welcome the daemon with all it has, and send ENTRIES. The connection."""
+        peer, last = self.follow()
+        peer.say(WELCOME, self.epoch, last, committed)
+        peer.say(ENTRIES, self.epoch if epoch is None else epoch, 0, committed, 0, b"".join(entries))
+        return peer
+
+    def lsn(self):
+        return status(self.real)["lsn"]
+
+    def stop(self):
+        self.listener.close()
+        self.m.stop()

@@ -2,9 +2,9 @@
 import select
 import subprocess
 
+from imap_commands import must
 from managesieve import literal
 from roost import ROOST, Murder, wait_for
-from test_users import must
 
 APPEND = "APPEND INBOX " + literal("Subject: large\r\n\r\n" + "some ordinary words\r\n" * 15_000)
 

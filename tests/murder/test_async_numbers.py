@@ -1,9 +1,8 @@
 """Asynchronous pairs: what clients were told by a master that is lost (UIDs, modseqs, MAILBOXIDs, UIDVALIDITYs) never means anything else."""
 import re
 
+from async_pair import Pair, message
 from roost import wait_for
-from test_async import Pair, message
-
 
 
 def selected(c, name, extra=""):

@@ -4,19 +4,8 @@ import re
 import shutil
 import time
 
-from local import ADMIN, LocalMurder
-from roost import Raw, wait_for
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), answer
-    return lines
-
-
-def connect(m, user="fred"):
-    host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
-    return Raw(int(port), timeout=60).login(user, ADMIN if user == "admin" else "pw-" + user)
+from imap_commands import ok
+from local import LocalMurder, connect, partition_of, take_over
 
 
 def value(c, mailbox, name):
@@ -32,18 +21,6 @@ def uses(c):
         if mine:
             found[m.group(2)] = mine
     return found
-
-
-def take_over(m):
-    old = m.wait_in_sync("backenda")
-    m.kill(old)
-    wait_for(lambda: m.master("backenda") not in (None, old), "the partner takes over", 30)
-    return old
-
-
-def partition_of(m, name):
-    with open(m.daemon(name)["config"]) as f:
-        return re.search(r"(?m)^partition-\S+: (\S+)", f.read()).group(1)
 
 
 def test_what_is_set_survives():

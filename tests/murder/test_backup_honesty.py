@@ -5,14 +5,15 @@ import random
 import re
 import shutil
 import signal
-import subprocess
 from pathlib import Path
 
 import pytest
 
 from disk import Disk
-from roost import ROOST, Daemon, wait_for
-from test_undelete_folders import World, count_of, fill, master, must
+from imap_commands import must, rights
+from restoring import World, count_of, fill, master
+from roost import Daemon, wait_for
+from tools import roost
 
 
 @pytest.fixture(name="w", scope="module")
@@ -22,13 +23,6 @@ def world():
     assert master(w) is w.a1
     yield w
     w.m.stop()
-
-
-def roost(*words, status=0, env=None):
-    words = [x for word in words for x in (("-C", word.config) if isinstance(word, Daemon) else (str(word),))]
-    r = subprocess.run([ROOST, *words], capture_output=True, text=True, timeout=120, check=False, env=env)
-    assert r.returncode == status, r.stdout + r.stderr
-    return r.stdout + r.stderr
 
 
 def add_mail(c, mailbox, count):
@@ -108,11 +102,6 @@ def limit_metadata(w, size):
     w.b.process.send_signal(signal.SIGHUP)
     wait_for(lambda: f"MAXSIZE {size}" in w.admin.cmd(f'SETMETADATA "user/bob" (/shared/comment {{4000+}}\r\n{"x" * 4000})')[1],
              "the limit is in force")
-
-
-def rights(c, mailbox):
-    words = must(c, f"GETACL {mailbox}")[0].split()[3:]
-    return dict(zip(words[::2], words[1::2]))
 
 
 def test_an_interrupted_user_restore_shares_nothing_and_is_finished_by_the_next(w, tmp_path):

@@ -13,9 +13,9 @@ import pytest
 
 import scratch
 from afternoon import HAPROXY
+from certificates import certificate
 from event_receiver import reconfigure
 from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, wait_for
-from test_tls import certificate
 
 BALANCER, CLIENT = "127.0.0.41", "127.0.0.77"
 PORTS = {"143": "imap", "993": "imaps", "110": "pop3", "995": "pop3s", "24": "lmtp", "4190": "sieve", "8080": "admin"}

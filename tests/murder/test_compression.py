@@ -9,10 +9,9 @@ import subprocess
 import pytest
 
 from local import Lmtp
+from move_workload import start
 from receiving import Receiving, Sender
-from roost import PASSWORD, ROOST, wait_for
-from test_move import start
-from test_outbox import reload
+from roost import PASSWORD, ROOST, reload, wait_for
 
 PAIRS = {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}
 

@@ -6,10 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from move_workload import login, start
 from operation import Proxy, literal, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, mail, numbers, said, status
 from roost import wait_for
-from test_move import login, start
 
 COUNT = 24  # batches: enough for a test to act between the first and the last
 ALL = list(range(COUNT))

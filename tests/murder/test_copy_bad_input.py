@@ -5,11 +5,11 @@ import pytest
 
 import sync_peer as sync
 from load import USERS
-from roost import kill_together, wait_for
+from roost import kill_together, status, wait_for
 from server import Server
-from sync_peer import SyncPeer
-from test_copy import LIMITS, fill
-from test_sync_bad_input import FakeMaster, dump, port, status
+from snapshots import LIMITS, fill
+from sync_peer import FakeMaster, SyncPeer, port
+from tools import dump
 
 
 @pytest.fixture(scope="module")

@@ -8,9 +8,9 @@ import struct
 import pytest
 
 import released
+from imap_commands import append, must, refused
 from relay import Relay
 from roost import PASSWORD, Murder, wait_for
-from test_users import append, must, refused
 
 SERVERS = "backenda", "backendb", "backendc"  # the source, the target, and a target that runs the released version
 NUMBERS = itertools.count()

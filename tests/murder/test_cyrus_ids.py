@@ -6,9 +6,9 @@ import subprocess
 
 import pytest
 
+from imap_commands import append, must
 from receiving import Receiving, Sender, guid, mail, mailbox, record
 from roost import FORMAT_LEVEL, ROOST, Murder, free_port, http, wait_for
-from test_users import append, must
 
 A, B = mail("in a thread"), mail("alone")
 THREAD = "00ab54a98ceb1f0a"

@@ -3,9 +3,9 @@ import struct
 import subprocess
 
 import sync_peer as sync
-from roost import ROOST, http, wait_for
-from test_mending import Pair, bodies, status
-from test_sync_bad_input import FakeMaster
+from repair import Pair, bodies
+from roost import ROOST, http, status, wait_for
+from sync_peer import FakeMaster
 
 
 def test_a_pair_compares_and_finds_nothing():

@@ -3,8 +3,8 @@ import os
 import subprocess
 
 import scratch
-from roost import http, wait_for
-from test_mending import Pair, status
+from repair import Pair
+from roost import http, status, wait_for
 
 # Once a thread beside it has opened a port the first thread gets no processor for a while, as on a machine that has much else to do.
 LATE_MAIN = r"""

@@ -9,22 +9,11 @@ import time
 
 import pytest
 
-from etcd import Directories, Etcd
+from etcd import At, Directories, Etcd, session
 from mupdate import Mupdate, serves, state
 from roost import Daemon, Murder, free_port, send_signal, wait_for
 
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
-
-
-class At:
-    """What the helpers of mupdate.py need of a server."""
-
-    def __init__(self, port):
-        self.mupdate_port = port
-
-
-def session(d, i, who="admin", timeout=20):
-    return Mupdate(At(d.ports[i]), who, timeout=timeout)
 
 
 @pytest.fixture(scope="module")

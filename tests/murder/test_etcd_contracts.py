@@ -7,12 +7,10 @@ import time
 
 import pytest
 
-from etcd import Directories, Etcd
-from etcd_proxy import EtcdProxy
+from etcd import Directories, Etcd, session
+from etcd_proxy import EtcdProxy, once
 from mupdate import state
-from roost import wait_for, send_signal
-from test_etcd import session
-from test_etcd_faults import once
+from roost import send_signal, wait_for
 
 A = "backenda!default"
 

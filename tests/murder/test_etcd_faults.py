@@ -1,17 +1,14 @@
 """An etcd that is slow, hangs, loses answers, delivers late or answers nonsense: clients of the mupdate servers are answered in
 bounded time, nothing is granted that is not so, and nothing is done twice."""
-import base64
-import re
 import threading
 import time
 
 import pytest
 
-from etcd import Directories, Etcd
-from etcd_proxy import EtcdProxy
+from etcd import At, Directories, Etcd
+from etcd_proxy import EtcdProxy, once, writes
 from mupdate import Mupdate, state
 from roost import wait_for
-from test_etcd import At
 
 A, B = "backenda!default", "backendb!default"
 PATIENCE_S = 14  # within which every command is answered, or the connection is closed
@@ -41,25 +38,6 @@ def faulty(etcd, request):
 
 def session(d, i, who="admin"):
     return Mupdate(At(d.ports[i]), who, timeout=PATIENCE_S + 6)
-
-
-def writes(path, body, name):
-    """Whether this is the transaction that writes the record NAME."""
-    key = f'/mailbox/{name}"'
-    return path == "/v3/kv/txn" and b"requestPut" in body and any(
-        (base64.b64decode(k) + b'"').endswith(key.encode()) for k in re.findall(rb'"key":"([^"]*)"', body))
-
-
-def once(name, what):
-    """A fault for the first transaction that writes NAME."""
-    met = []
-
-    def fault(path, body):
-        if body is None or not writes(path, body, name) or met:
-            return None
-        met.append(1)
-        return what
-    return fault, met
 
 
 def timed(c, *args):

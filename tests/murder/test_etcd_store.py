@@ -4,11 +4,10 @@ import subprocess
 
 import pytest
 
-from etcd import Directories, Etcd
+from certificates import certificate
+from etcd import At, Directories, Etcd, session
 from mupdate import Directory, Mupdate, state
 from roost import ROOST, wait_for
-from test_etcd import At, session
-from test_tls import certificate
 
 
 @pytest.fixture(scope="module")

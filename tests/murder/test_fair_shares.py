@@ -6,8 +6,9 @@ import time
 
 import pytest
 
+from imap_commands import ok
 from roost import Murder, wait_for
-from test_fatal_commands import SLOW_SEARCH, fill_mailboxes, ok, ticks, wait_until_busy
+from slow_commands import SLOW_SEARCH, fill_mailboxes, ticks, wait_until_busy
 
 SESSIONS = 2 * os.cpu_count() + 8  # more than the pool has threads
 

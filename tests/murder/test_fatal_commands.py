@@ -8,15 +8,16 @@ import subprocess
 
 import pytest
 
+from imap_commands import ok
 from local import Lmtp
 from pop3 import Pop3
 from relay import Relay
 from roost import ROOST, Murder, Raw, wait_for
+from slow_commands import SLOW_SEARCH, fill_mailboxes, wait_until_busy
 from threads import stopped, threads
 
 PROTOCOLS = ("imap", "lmtp", "pop3")
 NUMBERS = itertools.count()
-SLOW_SEARCH = "SEARCH " + " ".join(f"NOT BODY q{n}" for n in range(300))
 
 
 class Filter(Relay):
@@ -88,17 +89,6 @@ class Pair:
             f.word = None
 
 
-def fill_mailboxes(c):
-    """SLOW_SEARCH takes very long in both: on the loop in Small, and on the pool in Large."""
-    for mailbox, size, doublings in ("Small", 100_000, 9), ("Large", 2_000_000, 6):
-        text = "Subject: x\r\n\r\n" + "some ordinary words\r\n" * (size // 21)
-        ok(c.cmd(f"CREATE {mailbox}"))
-        ok(c.cmd(f"APPEND {mailbox} {{{len(text)}+}}\r\n{text}"))
-        ok(c.cmd(f"SELECT {mailbox}"))
-        for _ in range(doublings):
-            ok(c.cmd(f"COPY 1:* {mailbox}"))
-
-
 @pytest.fixture(scope="module")
 def pair():
     p = Pair()
@@ -111,11 +101,6 @@ def pair():
     p.m.stop()
     for relay in p.directory, *p.filters.values():
         relay.close()
-
-
-def ok(answer):
-    assert answer[1].startswith("OK"), answer
-    return answer[0]
 
 
 def begin_delivery(mta, user, message):
@@ -163,17 +148,6 @@ def test_only_two_deaths_in_a_row_end_a_command(pair, hows, is_refused):
     assert copies(pair, subject) == 1
     for c in imap, pop3, mta:
         c.close()
-
-
-def ticks(pid, name):
-    """The processor time of the threads with that name."""
-    stats = (pathlib.Path(f"/proc/{pid}/task/{t}/stat").read_text().rpartition(") ")[2].split() for t in threads(pid, name))
-    return sum(int(fields[11]) + int(fields[12]) for fields in stats)
-
-
-def wait_until_busy(pid, name):
-    before = ticks(pid, name)
-    wait_for(lambda: ticks(pid, name) > before + 5, "the command is running")
 
 
 def crash_reports(member):

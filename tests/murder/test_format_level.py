@@ -4,9 +4,8 @@ import struct
 import pytest
 
 import sync_peer as sync
-from roost import FORMAT_LEVEL, Murder, wait_for
-from sync_peer import SyncPeer
-from test_sync_bad_input import FakeMaster, status
+from roost import FORMAT_LEVEL, Murder, status, wait_for
+from sync_peer import FakeMaster, SyncPeer
 
 LEVEL = 19
 

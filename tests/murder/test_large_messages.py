@@ -7,8 +7,8 @@ import pytest
 
 import damage
 from partitioned import metric
+from repair import Pair
 from roost import ROOST, Murder, wait_for
-from test_mending import Pair
 
 MB = 1 << 20
 # Far more than the system buffers between a master and a client.

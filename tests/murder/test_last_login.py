@@ -10,6 +10,7 @@ import pytest
 import scratch
 from pop3 import Pop3
 from roost import PASSWORD, ROOST, Murder, wait_for
+from tools import dump
 
 # A clock that is AHEAD seconds fast.
 FAST_CLOCK = r"""
@@ -84,10 +85,6 @@ def log_in(m, user, port=None):
 def is_noted(m, user):
     wait_for(lambda: shown(m)[user] != "-", "the login is noted")
     assert is_now(shown(m)[user])
-
-
-def dump(member):
-    return subprocess.run([ROOST, "dump", "-C", member.config], capture_output=True, text=True, timeout=60, check=True).stdout
 
 
 def master_of(m):

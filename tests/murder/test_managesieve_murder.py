@@ -4,10 +4,11 @@ import signal
 
 import pytest
 
+from imap_commands import must
 from managesieve import ManageSieve
-from roost import wait_for, send_signal
-from test_restore_mail import run
-from test_undelete_folders import World, must
+from restoring import World
+from roost import send_signal, wait_for
+from tools import run
 
 
 @pytest.fixture(scope="module")

@@ -1,66 +1,14 @@
 """A pair whose disks spoil what is in their journals: it is fetched from the other member and put back, whoever finds it."""
-import json
 import os
-import subprocess
 
 import pytest
 
 import damage
 import sync_peer as sync
 from pop3 import Pop3
-from roost import ROOST, Murder, agreed_master, http, wait_for
+from repair import Pair, bodies
+from roost import http, status, wait_for
 from sync_peer import SyncPeer
-
-
-def status(daemon):
-    code, body = http(f"127.0.0.1:{daemon.admin}", "/status.json")
-    return json.loads(body) if code == 200 else {}
-
-
-class Pair(Murder):
-    def __init__(self, **limits):
-        super().__init__(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
-                         limits={"journal_segment_size": "64K", "verify_rate": 0, **limits})
-        for event in ("driver.entry.damaged", "imap.command.failed"):
-            self.expect_event(event)
-
-    def start(self):
-        self.mupdate.start()
-        for m in self.members.values():
-            m.start()
-        self.first = self.wait_in_sync()
-        self.create_user("fred")
-        return self
-
-    def wait_in_sync(self):
-        """Returns the master."""
-        return self.members[wait_for(lambda: agreed_master([status(m) for m in self.members.values()], 2), "both are in sync", 60)]
-
-    @property
-    def master(self):
-        return next((m for m in self.members.values() if http(f"127.0.0.1:{m.admin}", "/role")[0] == 200), None)
-
-    @property
-    def replica(self):
-        master = wait_for(lambda: self.master, "one is master")
-        return next(m for m in self.members.values() if m is not master)
-
-    def committed(self, member):
-        """What MEMBER knows to be committed: in its index, not in its status, which is a tick behind."""
-        r = subprocess.run([ROOST, "dump", "-C", member.config], capture_output=True, text=True, check=True)
-        return int(r.stdout.splitlines()[1].split()[1])
-
-    def fill(self, bodies):
-        """Append BODIES, until the replica knows, too, that they are committed: before that it gives none of them to anybody."""
-        c = self.imap("fred")
-        for b in bodies:
-            assert c.append("INBOX", None, None, b)[0] == "OK"
-        c.select("INBOX")
-        wait_for(lambda: len({self.committed(m) for m in self.members.values() if m.process}) == 1, "both have it")
-        return c
-
-    def is_whole(self, member):
-        return subprocess.run([ROOST, "verify", "--rate", "0", "-C", member.config], capture_output=True, text=True).returncode == 0
 
 
 @pytest.fixture
@@ -73,10 +21,6 @@ def pair():
     yield make
     for p in pairs:
         p.stop()
-
-
-def bodies(n):
-    return [b"Subject: number %d\r\n\r\nbegin%d\r\n" % (i, i) + b"mail%d " % i * 300 + b"\r\n" for i in range(1, n + 1)]
 
 
 def test_a_reader_meets_damage_and_is_answered_all_the_same(pair):

@@ -8,9 +8,9 @@ import threading
 import pytest
 
 import sync_peer as sync
-from roost import kill_together, wait_for
+from repair import Pair, bodies
+from roost import kill_together, status, wait_for
 from sync_peer import SyncPeer
-from test_mending import Pair, bodies, status
 
 
 def segments(member):

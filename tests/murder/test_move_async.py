@@ -1,9 +1,9 @@
 """A user who has moved to an asynchronous pair is complete there also if its master is lost at once."""
 import re
 
+from imap_commands import append, must
 from relay import Relay
 from roost import FORMAT_LEVEL, Murder, http, wait_for
-from test_users import append, must
 
 RATE = 1_000_000  # octets a second from the master to its replica
 MAILS = 60

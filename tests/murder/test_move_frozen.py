@@ -3,10 +3,11 @@ import threading
 
 import pytest
 
+from imap_commands import append, must, rights
 from relay import Relay
-from roost import Murder, wait_for
-from test_user_kills import command
-from test_users import append, must, rights, tool, wait_for_level
+from retrying import command
+from roost import Murder, wait_for, wait_for_level
+from tools import tool
 
 
 @pytest.fixture(name="m", scope="module")

@@ -4,9 +4,10 @@ import threading
 
 import pytest
 
+from imap_commands import append, must
 from relay import Relay
-from roost import Murder, wait_for
-from test_users import append, must, tool, wait_for_level
+from roost import Murder, wait_for, wait_for_level
+from tools import tool
 
 USERS = [f"u{i}" for i in range(24)]
 UNUSED = iter(USERS)

@@ -5,11 +5,11 @@ import threading
 
 import pytest
 
+from async_pair import Pair as AsyncPair
 from mupdate import Mupdate
 from operation import COMMANDS, MAIL, Proxy, literal, messages, session_id, state
 from relay import Relay
 from roost import Murder, wait_for
-from test_async import Pair as AsyncPair
 
 
 class Line(Relay):

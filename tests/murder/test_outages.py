@@ -3,21 +3,9 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from local import LocalMurder, Lmtp
+from local import Lmtp, LocalMurder
+from outages import MESSAGE, deliver, server_of
 from roost import wait_for
-
-MESSAGE = b"From: a@example.org\r\nSubject: x\r\n\r\nbody\r\n"
-
-
-def deliver(m, user, timeout=60):
-    c = m.lmtp(timeout=timeout)
-    code, text = c.deliver("s@example.org", [user], MESSAGE)[0]
-    c.close()
-    return code, text
-
-
-def server_of(m, user):
-    return m.roost("mailbox", "find", "user." + user, "--murder", m.dir).stdout.split("\t")[1].split("!")[0]
 
 
 def messages(m, user):

@@ -3,17 +3,16 @@ import contextlib
 import os
 import pathlib
 import shutil
-import signal
 
 import pytest
 
 import mta
+from async_pair import Pair
 from local import Lmtp
 from partitioned import metric, status
-from roost import PASSWORD, Daemon, Murder, wait_for
+from roost import PASSWORD, Daemon, Murder, reload, wait_for
 from slapd import Slapd
-from test_async import Pair
-from test_partition_tools import roost
+from tools import run_on
 
 SCRIPT = r"""require ["variables", "vacation", "fileinto", "imap4flags", "extlists", "editheader"];
 if exists "X-Edit" { addheader "X-Edited" "yes"; }
@@ -51,14 +50,6 @@ def m():
     yield m
     m.smtp.close()
     m.stop()
-
-
-def reload(d, **values):
-    before = d.text().count("backend.role.reloaded")
-    d.values.update(values)
-    d.write()
-    d.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: d.text().count("backend.role.reloaded") > before, "it has the keys")
 
 
 def send(m, user, sender="s@example.org", lines=1, **fields):
@@ -210,17 +201,17 @@ def test_the_learner(m):
 
 
 def check_tools_with_waiting_jobs(m):
-    assert roost(m.a, "mailbox", "check") == "no difference\n"
-    roost(m.a, "verify")
-    roost(m.a, "backup", m.dir + "/backup")
+    assert run_on(m.a, "mailbox", "check") == "no difference\n"
+    run_on(m.a, "verify")
+    run_on(m.a, "backup", m.dir + "/backup")
     copy = Daemon(m.dir, "backend", "copy", {k: f"{v}.copy" if k.startswith("partition-") else v for k, v in m.a.values.items()})
     copy.write()
-    roost(copy, "restore", "--from", m.dir + "/backup")
-    assert all(".outbox" in roost(copy, "dump", "--partition", p) for p in ("default", "two"))
-    assert "jobs wait in the outbox of backenda" in roost(m.cli, "server", "drain", "backenda", status=1)
+    run_on(copy, "restore", "--from", m.dir + "/backup")
+    assert all(".outbox" in run_on(copy, "dump", "--partition", p) for p in ("default", "two"))
+    assert "jobs wait in the outbox of backenda" in run_on(m.cli, "server", "drain", "backenda", status=1)
     m.homes.update(fred=m.b, mary=m.b)
     assert m.a.stop() == 0
-    assert "jobs wait in its outbox" in roost(m.a, "partition", "remove", "two", status=1)
+    assert "jobs wait in its outbox" in run_on(m.a, "partition", "remove", "two", status=1)
 
 
 def test_jobs_outlast_an_outage_a_drain_and_a_restart(m):

@@ -5,13 +5,14 @@ import re
 
 import pytest
 
+from imap_commands import refused
+from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
 from operation import Proxy, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, numbers, said, status
 from pop3 import Pop3
-from roost import Murder, wait_for
-from test_move import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
-from test_user_kills import retried
-from test_users import refused, tool, wait_for_level
+from retrying import retried
+from roost import Murder, wait_for, wait_for_level
+from tools import tool
 
 
 @pytest.fixture(name="m", scope="module")

@@ -2,24 +2,16 @@
 import os
 import re
 import shutil
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from roost import PASSWORD, ROOST, Daemon, Murder, wait_for
-from test_users import append, must
+from imap_commands import append, must
+from roost import PASSWORD, Daemon, Murder, wait_for
+from tools import headings, run_on
 
 NAMES = ["default", "fast", "slow"]
-
-
-def roost(daemon, *words, status=0):
-    """All that it says, with DAEMON's configuration. STATUS None: any."""
-    r = subprocess.run([ROOST, *words, "-C", daemon.config], capture_output=True, text=True, timeout=60, check=False)
-    print("$ roost", *words, "\n" + r.stdout[:1500] + r.stderr)
-    assert status in (None, r.returncode)
-    return r.stdout + r.stderr
 
 
 def master(m):
@@ -52,11 +44,7 @@ def spare(m, name, partitions=NAMES):
 
 
 def places(daemon, mailbox):
-    return [p for p in NAMES if re.search(rf'^mailbox "?{mailbox}"? ', roost(daemon, "dump", "--partition", p), re.M)]
-
-
-def headings(text):
-    return re.findall(r"^partition (\S+)$", text, re.M)
+    return [p for p in NAMES if re.search(rf'^mailbox "?{mailbox}"? ', run_on(daemon, "dump", "--partition", p), re.M)]
 
 
 def stop_replica(m):
@@ -80,21 +68,21 @@ def murder():
 
 
 def test_lists_show_the_partition(m):
-    assert re.search(r"^bob +backenda +1 +0 - +fast$", roost(m.cli, "user", "list"), re.M)
-    assert "partition of the INBOX: fast\n" in roost(m.cli, "user", "show", "bob")
-    assert re.search(r"backenda!fast +1 +1\nbackenda!slow +0 +0\n", roost(m.cli, "partition", "list"))
-    wait_for(lambda: re.search(r"master +in-sync +0 +\d+ +2 ", roost(m.cli, "status")), "mailboxes of all partitions are counted")
+    assert re.search(r"^bob +backenda +1 +0 - +fast$", run_on(m.cli, "user", "list"), re.M)
+    assert "partition of the INBOX: fast\n" in run_on(m.cli, "user", "show", "bob")
+    assert re.search(r"backenda!fast +1 +1\nbackenda!slow +0 +0\n", run_on(m.cli, "partition", "list"))
+    wait_for(lambda: re.search(r"master +in-sync +0 +\d+ +2 ", run_on(m.cli, "status")), "mailboxes of all partitions are counted")
 
 
 def test_tools_take_all_partitions_or_one(m):
     d = master(m)
     for words in (["dump"], ["verify"], ["salvage", "list"]):
-        assert headings(roost(d, *words)) == NAMES
+        assert headings(run_on(d, *words)) == NAMES
     assert places(d, "user.bob") == ["fast"]
-    assert "no partition-none" in roost(d, "verify", "--partition", "none", status=1)
-    assert "give --partition" in roost(d, "salvage", "discard", "1-2/0", status=1)
-    assert 'is the partition "fast"' in roost(d, "salvage", "take", replica(m).values["partition-fast"], "--partition", "slow", status=1)
-    assert roost(d, "mailbox", "check") == "no difference\n"
+    assert "no partition-none" in run_on(d, "verify", "--partition", "none", status=1)
+    assert "give --partition" in run_on(d, "salvage", "discard", "1-2/0", status=1)
+    assert 'is the partition "fast"' in run_on(d, "salvage", "take", replica(m).values["partition-fast"], "--partition", "slow", status=1)
+    assert run_on(d, "mailbox", "check") == "no difference\n"
 
 
 def test_mail_comes_back_from_any_partition(m):
@@ -102,59 +90,59 @@ def test_mail_comes_back_from_any_partition(m):
     must(login(m, "admin"), "CREATE user/ann/Old slow")
     c, backup = login(m, "ann"), m.dir + "/ann.backup"
     append(c, "Old", "old")
-    roost(master(m), "backup", backup)
+    run_on(master(m), "backup", backup)
     for command in ("SELECT INBOX", "STORE 1 +FLAGS (\\Deleted)", "CLOSE", "SELECT Old", "STORE 1 +FLAGS (\\Deleted)", "CLOSE"):
         must(c, command)
-    roost(master(m), "undelete", "user.ann")
-    wait_for(lambda: "user/ann/Old" in roost(m.cli, "user", "show", "ann", status=None), "the frontend knows the folder")
+    run_on(master(m), "undelete", "user.ann")
+    wait_for(lambda: "user/ann/Old" in run_on(m.cli, "user", "show", "ann", status=None), "the frontend knows the folder")
     restore = ("restore", "--from", backup, "--user", "ann")
-    assert roost(m.cli, *restore) == "user.ann: 0 of 1 messages added\nuser.ann.Old: 1 of 1 messages added\n"
-    assert roost(m.cli, *restore, "--partition", "slow") == "user.ann.Old: 0 of 1 messages added\n"
-    assert "several partitions" in roost(m.cli, "user", "move", "ann", "backenda!default", status=1)
-    assert "user.ann is on backenda!fast" in roost(m.cli, "user", "move", "ann", "--partition", "fast")
-    assert "partition none" in roost(m.cli, "user", "move", "ann", "backenda!none", status=1)
-    roost(m.cli, "user", "move", "ann", "backenda!slow", "--partition", "fast", status=2)
+    assert run_on(m.cli, *restore) == "user.ann: 0 of 1 messages added\nuser.ann.Old: 1 of 1 messages added\n"
+    assert run_on(m.cli, *restore, "--partition", "slow") == "user.ann.Old: 0 of 1 messages added\n"
+    assert "several partitions" in run_on(m.cli, "user", "move", "ann", "backenda!default", status=1)
+    assert "user.ann is on backenda!fast" in run_on(m.cli, "user", "move", "ann", "--partition", "fast")
+    assert "partition none" in run_on(m.cli, "user", "move", "ann", "backenda!none", status=1)
+    run_on(m.cli, "user", "move", "ann", "backenda!slow", "--partition", "fast", status=2)
 
 
 def test_a_backup_that_is_broken_off_is_restored_as_the_one_before(m):
     make_user(m, "eve", "slow")
     backup = m.dir + "/eve.backup"
-    roost(master(m), "backup", backup)
-    assert headings(roost(m.cli, "backup", "--verify", backup)) == NAMES
-    roost(m.cli, "user", "move", "eve", "backenda!default")
+    run_on(master(m), "backup", backup)
+    assert headings(run_on(m.cli, "backup", "--verify", backup)) == NAMES
+    run_on(m.cli, "user", "move", "eve", "backenda!default")
     lock = Path(backup, "partitions/slow/lock")
     lock.unlink()
     lock.mkdir()
-    assert "repeat it" in roost(master(m), "backup", backup, status=1)
+    assert "repeat it" in run_on(master(m), "backup", backup, status=1)
     together, each = spare(m, "together"), spare(m, "each")
-    roost(together, "restore", "--from", backup)
+    run_on(together, "restore", "--from", backup)
     assert places(together, "user.eve") == ["slow"]
     assert Path(together.values["partition-slow"], "name").read_text() == "slow\n"
     for name in NAMES:
-        roost(each, "restore", "--from", backup, "--partition", name)
-    assert "user.eve: here twice, on the partitions default and slow" in roost(each, "mailbox", "check", status=1)
-    assert "user.eve is on the partitions default and slow" in roost(each, "backup", m.dir + "/twice", status=1)
+        run_on(each, "restore", "--from", backup, "--partition", name)
+    assert "user.eve: here twice, on the partitions default and slow" in run_on(each, "mailbox", "check", status=1)
+    assert "user.eve is on the partitions default and slow" in run_on(each, "backup", m.dir + "/twice", status=1)
     few = spare(m, "few", NAMES[:2])
-    assert "was completed" in roost(few, "restore", "--from", m.dir + "/twice", status=1)
-    assert "give partition-slow" in roost(few, "restore", "--from", backup, status=1)
-    assert "needs --partition" in roost(few, "restore", "--from", backup, "--lsn", "3", status=1)
+    assert "was completed" in run_on(few, "restore", "--from", m.dir + "/twice", status=1)
+    assert "give partition-slow" in run_on(few, "restore", "--from", backup, status=1)
+    assert "needs --partition" in run_on(few, "restore", "--from", backup, "--lsn", "3", status=1)
     assert not os.path.exists(m.dir + "/few")
     shutil.rmtree(backup + "/partitions/fast")
-    assert "1 problems" in roost(m.cli, "backup", "--verify", backup, status=1)
+    assert "1 problems" in run_on(m.cli, "backup", "--verify", backup, status=1)
 
 
 def test_a_user_who_moves_during_backups_is_restored_once(m):
     make_user(m, "joe", "fast")
     wait_for(lambda: places(replica(m), "user.joe"), "the replica has him")
     with ThreadPoolExecutor() as pool:
-        moves = pool.submit(lambda: [roost(m.cli, "user", "move", "joe", "--partition", p) for p in NAMES])
+        moves = pool.submit(lambda: [run_on(m.cli, "user", "move", "joe", "--partition", p) for p in NAMES])
         is_over = False
         while not is_over:
             is_over = moves.done()
             for d in m.members.values():
                 to, backup = spare(m, "joe"), f"{m.dir}/{d.name}.backup"
-                roost(d, "backup", backup)
-                roost(to, "restore", "--from", backup)
+                run_on(d, "backup", backup)
+                run_on(to, "restore", "--from", backup)
                 assert len(places(to, "user.joe")) == 1
                 shutil.rmtree(m.dir + "/joe")
         moves.result()
@@ -162,12 +150,12 @@ def test_a_user_who_moves_during_backups_is_restored_once(m):
 
 def test_a_stopped_member_is_rebuilt_and_resynced(m):
     d = stop_replica(m)
-    assert roost(d, "rebuild").count("rebuilt: ") == 3
-    roost(d, "reindex")
+    assert run_on(d, "rebuild").count("rebuilt: ") == 3
+    run_on(d, "reindex")
     assert os.path.exists(d.values["partition-slow"] + "/search/anew")
-    wait_for(lambda: "what was here" in roost(d, "resync", "--yes", "--partition", "fast", status=None), "one is set aside")
-    assert roost(d, "resync", "--yes").count("what was here") == 2
-    wait_for(lambda: roost(d, "replace", status=None).count("from now on") == 3, "all get a new identity")
+    wait_for(lambda: "what was here" in run_on(d, "resync", "--yes", "--partition", "fast", status=None), "one is set aside")
+    assert run_on(d, "resync", "--yes").count("what was here") == 2
+    wait_for(lambda: run_on(d, "replace", status=None).count("from now on") == 3, "all get a new identity")
     d.start()
     master(m)
     wait_for(lambda: places(d, "user.bob") == ["fast"], "it has the mail again")
@@ -175,18 +163,18 @@ def test_a_stopped_member_is_rebuilt_and_resynced(m):
 
 def test_a_partition_is_drained_and_removed(m):
     make_user(m, "kim", "slow")
-    assert "stop the member" in roost(master(m), "partition", "remove", "slow", status=1)
-    assert "names no partition" in roost(m.cli, "partition", "drain", "backenda", "backenda!fast", status=1)
-    assert "backenda!slow has no mailboxes" in roost(m.cli, "partition", "drain", "backenda!slow", "backenda!fast")
-    wait_for(lambda: roost(replica(m), "mailbox", "check", status=None) == "no difference\n", "the replica has applied it")
+    assert "stop the member" in run_on(master(m), "partition", "remove", "slow", status=1)
+    assert "names no partition" in run_on(m.cli, "partition", "drain", "backenda", "backenda!fast", status=1)
+    assert "backenda!slow has no mailboxes" in run_on(m.cli, "partition", "drain", "backenda!slow", "backenda!fast")
+    wait_for(lambda: run_on(replica(m), "mailbox", "check", status=None) == "no difference\n", "the replica has applied it")
     one, two = master(m), stop_replica(m)
     assert one.stop() == 0
-    assert "mailboxes, which" in roost(one, "partition", "remove", "fast", status=1)
-    assert "first partition" in roost(one, "partition", "remove", "default", "--yes", status=1)
-    roost(one, "partition", "remove", "slow")
+    assert "mailboxes, which" in run_on(one, "partition", "remove", "fast", status=1)
+    assert "first partition" in run_on(one, "partition", "remove", "default", "--yes", status=1)
+    run_on(one, "partition", "remove", "slow")
     shutil.rmtree(two.values["partition-slow"])
-    assert "not the disk" in roost(two, "partition", "remove", "slow", status=1)
-    roost(two, "partition", "remove", "slow", "--yes")
+    assert "not the disk" in run_on(two, "partition", "remove", "slow", status=1)
+    run_on(two, "partition", "remove", "slow", "--yes")
     for d in (one, two):
         del d.values["partition-slow"]
         d.start()
@@ -195,11 +183,11 @@ def test_a_partition_is_drained_and_removed(m):
 
 def test_a_lost_server_is_restored(m):
     one, two = master(m), stop_replica(m)
-    roost(one, "backup", m.dir + "/all")
+    run_on(one, "backup", m.dir + "/all")
     one.kill()
     for d in (one, two):
         shutil.rmtree(d.values["configdirectory"])
-    roost(one, "restore", "--from", m.dir + "/all")
+    run_on(one, "restore", "--from", m.dir + "/all")
     one.start()
     wait_for(lambda: m.is_master(one.name), "it serves")
     two.start()

@@ -6,10 +6,10 @@ import threading
 import pytest
 
 import released
+from certificates import certificate
 from partitioned import HOMES, Server, metric, put_disk, said, start_on_faulty_disk, status, take_disk
+from relay import Gate
 from roost import ROOST, kill_together, wait_for
-from test_async import Gate
-from test_tls import certificate
 
 
 @pytest.fixture(scope="module")

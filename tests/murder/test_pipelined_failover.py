@@ -7,12 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from operation import Proxy
-from partitioned import Server, metric
+from partitioned import Server, admin, homes, metric
 from partitions import status
 from pipelined import answers, append, appends, send_aside, subjects, uids
 from relay import Relay
 from roost import send_signal, wait_for
-from test_writers import admin, homes
 
 AT_ONCE = 255  # that a frontend sends
 COUNT = 600

@@ -4,8 +4,8 @@ ROOST_SEED replays a seed.
 """
 import os
 import random
-import re
 
+from imap_commands import Picture
 from local import LocalMurder
 from roost import Raw, wait_for
 
@@ -16,30 +16,6 @@ def ok(answer):
     lines, done = answer
     assert done.startswith("OK"), answer
     return lines
-
-
-class Picture:
-    """What a client knows of a mailbox: UID to flags, and how far."""
-
-    def __init__(self):
-        self.flags, self.validity, self.modseq = {}, 0, 1
-
-    def take(self, lines):
-        for line in lines:
-            m = re.match(r"\* VANISHED (?:\(EARLIER\) )?(\S+)", line)
-            for r in m.group(1).split(",") if m else []:
-                first, _, last = r.partition(":")
-                for uid in range(int(first), int(last or first) + 1):
-                    self.flags.pop(uid, None)
-            m = re.search(r"FETCH \(UID (\d+) FLAGS \(([^)]*)\)", line)
-            if m:
-                self.flags[int(m.group(1))] = set(m.group(2).split()) - {r"\Recent"}
-            m = re.search(r"\[HIGHESTMODSEQ (\d+)\]", line)
-            if m:
-                self.modseq = int(m.group(1))
-            m = re.search(r"\[UIDVALIDITY (\d+)\]", line)
-            if m:
-                self.validity = int(m.group(1))
 
 
 def connect(murder, user="fred"):

@@ -2,8 +2,8 @@
 import subprocess
 
 import released
+from imap_commands import must
 from roost import ROOST, Murder, kill_together, wait_for
-from test_users import must
 
 MESSAGE = ("To: a@x.org\r\nTo: second@x.org\r\nContent-Type: multipart/mixed; boundary*0=b\r\n\r\n--b\r\n\r\n> quoted\r\nown\r\nwords\r\n"
            "--b\r\nContent-Type: image/png; name=a b.png\r\n\r\npicture\r\n--b--\r\n")

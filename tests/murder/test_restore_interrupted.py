@@ -4,10 +4,11 @@ import re
 import subprocess
 from pathlib import Path
 
+from imap_commands import must, rights
 from relay import Relay
+from restoring import fill
 from roost import PASSWORD, ROOST, Murder
-from test_backup_honesty import rights, roost
-from test_undelete_folders import fill, must
+from tools import roost
 
 WRITES = re.compile(rb"(?m)^(?:R\d+ )?(CREATE|SETACL|DELETEACL|SETMETADATA|RENAME|APPEND) ")
 

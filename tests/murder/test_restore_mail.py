@@ -1,12 +1,12 @@
 """One user, or one folder, comes back from a backup into a murder that runs. What is there stays as it is, and nothing is doubled."""
 import os
 import re
-import subprocess
 
 import pytest
 
-from roost import ROOST
-from test_undelete_folders import World, count_of, fill, must
+from imap_commands import must
+from restoring import World, count_of, fill
+from tools import run
 
 
 @pytest.fixture(scope="module")
@@ -14,12 +14,6 @@ def world():
     w = World(delete_mode="immediate", expunge_delay=0)
     yield w
     w.m.stop()
-
-
-def run(*args, rc=0):
-    r = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=120)
-    assert r.returncode == rc, (args, r.stdout, r.stderr)
-    return r.stdout if rc == 0 else r.stderr
 
 
 def test_user_and_folder_come_back_from_a_backup(world):

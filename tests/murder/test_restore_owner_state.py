@@ -4,8 +4,9 @@ import re
 
 import pytest
 
-from test_restore_mail import run
-from test_undelete_folders import World, must
+from imap_commands import must
+from restoring import World
+from tools import run
 
 
 @pytest.fixture(scope="module", name="w")

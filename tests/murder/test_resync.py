@@ -3,8 +3,8 @@ import os
 import subprocess
 
 import damage
-from roost import ROOST, wait_for
-from test_mending import Pair, bodies, status
+from repair import Pair, bodies
+from roost import ROOST, status, wait_for
 
 
 def resync(daemon, *more):

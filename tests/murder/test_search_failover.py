@@ -11,10 +11,10 @@ import time
 
 import pytest
 
+from async_pair import Pair
 from disk import Disk
 from roost import ROOST, Murder, Raw, http, wait_for
 from server import Server
-from test_async import Pair
 
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
 COUNT = 260  # fewer messages are looked at one by one

@@ -5,8 +5,8 @@ import signal
 import pytest
 
 from local import LocalMurder
+from outages import deliver, server_of
 from roost import wait_for
-from test_outages import deliver, server_of
 
 QUESTION = b'ESEARCH IN (mailboxes (INBOX "Other Users/mary")) RETURN (COUNT) ALL\r\n'
 

@@ -3,9 +3,8 @@ comes back, and at a member that takes a copy."""
 import re
 import shutil
 
-from local import LocalMurder
-from test_attributes import connect, ok, partition_of, take_over
-from test_qresync import Picture
+from imap_commands import Picture, ok
+from local import LocalMurder, connect, partition_of, take_over
 
 BOX = '"Other Users/fred/Box"'
 

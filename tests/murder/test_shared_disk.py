@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
+from imap_commands import must
 from roost import ROOST, Murder, wait_for
-from test_undelete_folders import must
 
 MESSAGE = "Subject: bulk\r\n\r\n" + ("y" * 78 + "\r\n") * 2500
 

@@ -9,12 +9,12 @@ import subprocess
 import sys
 
 import mta
+from imap_commands import must
 from local import Lmtp, Refused
 from managesieve import install
+from move_workload import Worker
+from retrying import retried
 from roost import Murder, free_port, http, wait_for
-from test_move import Worker
-from test_user_kills import retried
-from test_users import must
 
 USERS = ("fred", "bob", "ann", "carl")
 EACH = 2500

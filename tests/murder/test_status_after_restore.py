@@ -4,7 +4,7 @@ import shutil
 import subprocess
 
 from roost import PASSWORD, ROOST, Murder, free_port, http, wait_for
-from test_restore_mail import run
+from tools import run
 
 
 def test_status_recommends_replace_after_an_exact_restore():

@@ -1,6 +1,5 @@
 """What a member says to the other when it is broken, or not a member at all. The rule: broken octets end that connection, never
 the process, and change nothing that is committed."""
-import json
 import os
 import socket
 import ssl
@@ -11,24 +10,9 @@ import time
 import pytest
 
 import sync_peer as sync
-from mupdate import Mupdate
-from roost import ROOST, Murder, http, wait_for
-from sync_peer import SyncPeer
-
-
-def status(daemon):
-    code, body = http(f"127.0.0.1:{daemon.admin}", "/status.json")
-    return json.loads(body) if code == 200 else {}
-
-
-def dump(daemon):
-    r = subprocess.run([ROOST, "dump", "-C", daemon.config], capture_output=True, text=True)
-    assert r.returncode == 0, r.stderr
-    return r.stdout
-
-
-def port(daemon):
-    return int(daemon.values["sync_listen"].rsplit(":", 1)[1])
+from roost import Murder, status, wait_for
+from sync_peer import FakeMaster, SyncPeer, port
+from tools import dump
 
 
 @pytest.fixture(scope="module")
@@ -162,48 +146,6 @@ def test_a_follower_can_neither_claim_what_is_not_there_nor_lend_more_time_than_
         assert peer.hear(sync.BEACON)  # the beacons go on
         assert status(unharmed.first)["in_sync"] == "backenda1"
     peer.close()
-
-
-class FakeMaster:
-    """backenda2, which reigns, is the test; backenda1, the daemon with LIMITS, follows it."""
-
-    def __init__(self, **limits):
-        self.m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"sync_login_timeout_s": 2, **limits})
-        self.m.mupdate.start()
-        self.fake, self.real = self.m.members["backenda2"], self.m.first
-        self.listener = socket.create_server(("127.0.0.1", port(self.fake)))
-        self.listener.settimeout(20)
-        self.directory = wait_for(lambda: Mupdate(self.m, "backenda", "backenda2"), "the directory is up")
-        self.directory.ok("XJOIN", "backenda", "backenda2", *[f"127.0.0.1:{p}" for p in (1, 2, port(self.fake), 3)], "0", "", "")
-        self.epoch = 1
-        self.real.start()
-
-    def accept(self, **kw):
-        s, _ = self.listener.accept()
-        peer = SyncPeer(s)
-        assert peer.accept_login(**kw) == "backenda1"
-        return peer
-
-    def follow(self):
-        """Up to the HELLO: the connection, and how far it is."""
-        peer = self.accept()
-        peer.frame(b"Obackenda2")
-        hello = peer.hear(sync.HELLO)
-        return peer, hello[2]
-
-    def give(self, *entries, committed=0, epoch=None):
-        """Welcome the daemon with all it has, and send ENTRIES. The connection."""
-        peer, last = self.follow()
-        peer.say(sync.WELCOME, self.epoch, last, committed)
-        peer.say(sync.ENTRIES, self.epoch if epoch is None else epoch, 0, committed, 0, b"".join(entries))
-        return peer
-
-    def lsn(self):
-        return status(self.real)["lsn"]
-
-    def stop(self):
-        self.listener.close()
-        self.m.stop()
 
 
 @pytest.fixture

@@ -1,8 +1,6 @@
 """Deleted folders, trees and users are had back from any machine, whichever member is master by then; also where a frontend of the last
 release stands before the server."""
 import imaplib
-import json
-import os
 import re
 import shutil
 import subprocess
@@ -10,49 +8,11 @@ import subprocess
 import pytest
 
 import released
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, wait_for
-from test_full_disk import LARGE, Server, use_up
-from test_tls import place  # noqa: F401
-
-
-def must(c, command):
-    lines, end = c.cmd(command)
-    assert end.startswith("OK"), (command, end)
-    return lines
-
-
-def status(d):
-    return json.loads(http(f"127.0.0.1:{d.admin}", "/status.json")[1])
-
-
-class World:
-    """A pair and a server of one member, each with a user; and an administrator's configuration."""
-
-    def __init__(self, sieve=False, **limits):
-        self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
-                        sieve=sieve)
-        self.m.mupdate.start()
-        for name in "backenda1", "backendb1", "backenda2":  # the first of a server is its master
-            self.m.members[name].start()
-            if name != "backenda2":
-                wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
-        for name in "backenda1", "backendb1":
-            wait_for(lambda name=name: status(self.m.members[name])["format_level"] >= FORMAT_LEVEL, f"{name} may keep what is deleted")
-        self.front = self.m.add_frontend()
-        self.admin = self.at("admin")
-        must(self.admin, "CREATE user/fred backenda")
-        must(self.admin, "CREATE user/bob backendb")
-        self.config = os.path.join(self.m.dir, "admin.conf")
-        with open(self.config, "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
-
-    def at(self, user, frontend=None):
-        return self.m.raw((frontend or self.front).imap).login(user)
-
-    def undelete(self, *args, rc=0):
-        r = subprocess.run([ROOST, "undelete", *args, "-C", self.config], capture_output=True, text=True, timeout=120)
-        assert r.returncode == rc, (args, r.stdout, r.stderr)
-        return r.stdout if rc == 0 else r.stderr
+from certificates import place  # noqa: F401
+from full_disk import LARGE, Server, use_up
+from imap_commands import must
+from restoring import World, count_of, fill, master
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, status, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -60,21 +20,6 @@ def world():
     w = World()
     yield w
     w.m.stop()
-
-
-def fill(c, name, count=1):
-    must(c, f"CREATE {name}")
-    for i in range(count):
-        text = f"Subject: {name} {i}\r\n\r\ntext\r\n"
-        must(c, f"APPEND {name} (\\Flagged) {{{len(text)}+}}\r\n{text}")
-
-
-def count_of(c, name):
-    return wait_for(lambda: re.search(r"MESSAGES (\d+)", "".join(c.cmd(f"STATUS {name} (MESSAGES)")[0])), f"{name} is known")[1]
-
-
-def master(w):
-    return wait_for(lambda: w.m.in_sync_master("backenda"), "the pair is in sync")
 
 
 def test_folder_and_tree_come_back_after_a_failover(world):

@@ -4,9 +4,10 @@ import subprocess
 import pytest
 
 import released
+from imap_commands import must
 from local import Lmtp
 from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, wait_for
-from test_users import must, tool
+from tools import tool
 
 USERS = {"müller": "m&APw-ller", "r&d": "r&-d", "jörg": "j&APY-rg", "zoë": "zo&AOs-", "åsa": "&AOU-sa", "noël": "no&AOs-l"}
 

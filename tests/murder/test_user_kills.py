@@ -3,29 +3,16 @@ subscriptions and messages are what a model says."""
 import os
 import random
 import re
-import socket
 import threading
 
+from imap_commands import append, must
+from retrying import command, retried
 from roost import FORMAT_LEVEL, Murder, Raw, http, wait_for
-from test_users import append, must, tool
+from tools import tool
 
 STEPS = 12
 SHARED = {"news": "backenda", "plans": "backendb"}
 FOLDERS = {"INBOX": "backenda", "Work": "backenda", "Work/2026": "backendb", "Far": "backendb"}
-
-
-def retried(ask):
-    """What ASK returns, once it finds all daemons."""
-    box = []
-
-    def attempt():
-        try:
-            box[:] = [ask()]
-        except AssertionError:  # a server is not known yet
-            return False
-        return True
-    wait_for(attempt, "the daemons answer", 60)
-    return box[0]
 
 
 class Model:
@@ -66,14 +53,6 @@ class Model:
 
 
 NOTHING = {"mail": {}, "subscriptions": [], "rights": {box: False for box in SHARED}}
-
-
-def command(m, line, answers):
-    try:
-        c = Raw(m.frontends[0].imap).login("admin")
-        answers.append(c.cmd(line)[1])
-    except (OSError, EOFError, AssertionError, socket.timeout):
-        answers.append("")
 
 
 def step(m, model, chance, seed):

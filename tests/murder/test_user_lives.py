@@ -10,12 +10,12 @@ import time
 
 import pytest
 
+from imap_commands import append, must, rights
 from local import Lmtp, Refused
+from move_workload import Worker, login, start
+from retrying import command, retried
 from roost import ROOST, wait_for
-from test_last_login import dump
-from test_move import Worker, login, start
-from test_user_kills import command, retried
-from test_users import append, must, rights, tool
+from tools import dump, tool
 
 FOLDERS = {"": "backenda", "/Work": "backenda", "/Far": "backendb"}
 

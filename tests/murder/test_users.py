@@ -1,42 +1,14 @@
 """A user is renamed or deleted with all that is kept under the name, and nothing else changes."""
 import re
-import subprocess
 
 import pytest
 
 import released
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, scram_line, wait_for
+from imap_commands import append, must, refused, rights
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, scram_line, wait_for, wait_for_level
+from tools import tool
 
 TEXT = b"Subject: x\r\n\r\ntext\r\n"
-
-
-def must(c, command):
-    lines, end = c.cmd(command)
-    assert end.startswith("OK"), (command, end)
-    return lines
-
-
-def refused(c, command):
-    end = c.cmd(command)[1]
-    assert end.startswith("NO"), (command, end)
-    return end
-
-
-def append(c, box, subject):
-    text = f"Subject: {subject}\r\n\r\ntext\r\n"
-    must(c, f"APPEND {box} {{{len(text)}+}}\r\n{text}")
-
-
-def rights(c, box):
-    """Of each who is named in the mailbox's list."""
-    words = next(line for line in must(c, f"GETACL {box}") if line.startswith("* ACL ")).split()[3:]
-    return dict(zip(words[::2], words[1::2]))
-
-
-def wait_for_level(m):
-    """Until then a server only renames mailboxes."""
-    for d in m.members.values():
-        wait_for(lambda d=d: "driver.level.raised" in d.text() and f"level={FORMAT_LEVEL}" in d.text(), "the format level is in force")
 
 
 @pytest.fixture(scope="module")
@@ -98,16 +70,6 @@ def murder():
     m.add_frontend()
     yield m
     m.stop()
-
-
-def tool(m, *words):
-    """`roost user WORDS` of an administrator: status and all that it says."""
-    config = m.dir + "/cli.conf"
-    with open(config, "w", encoding="utf-8") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\n"
-                f"mupdate_password: {PASSWORD}\nusers_file: {m.users}\n")
-    r = subprocess.run([ROOST, "user", *words, "-C", config], capture_output=True, text=True, timeout=60, check=False)
-    return r.returncode, r.stdout + r.stderr
 
 
 def person(m, name, far):

@@ -10,27 +10,16 @@ import pytest
 
 from cyrus_murder import records
 from local import LocalMurder
-from partitioned import Server, status
+from partitioned import Server, admin, homes, status
 from receiving import Receiving, Sender, mail
-from roost import ROOT, Daemon, Murder, wait_for
-from test_partition_tools import headings, roost
+from roost import ROOT, Murder, wait_for
+from tools import headings, run_on
 
 USERS = ["fred", "bob", "mary"]
 
 
 def names(writers):
     return ["default", *(f"default-{n}" for n in range(2, writers + 1))]
-
-
-def admin(s, *words, status=0):
-    """With a member's configuration and the administrator's account."""
-    tool = Daemon(s.dir, "backend", "admin", {**s.first.values, "mupdate_authname": "admin"})
-    tool.write()
-    return roost(tool, *words, status=status)
-
-
-def homes(s):
-    return dict(re.findall(r"(?m)^(\w+) +backenda .* (default\S*)$", admin(s, "user", "list")))
 
 
 def create(s, users):
@@ -99,13 +88,13 @@ def test_the_tools_know_all_writers():
     master, replica = s.all_in_sync()
     assert list(status(master)["partitions"]) == names(3)
     os.mkdir(f"{s.dir}/backup")
-    assert headings(roost(master, "backup", f"{s.dir}/backup"))[:3] == names(3)
+    assert headings(run_on(master, "backup", f"{s.dir}/backup"))[:3] == names(3)
     assert replica.stop() == 0
     s.deliver()
     for verb in "verify", "dump", "rebuild":
-        assert headings(roost(replica, verb)) == names(3)
+        assert headings(run_on(replica, verb)) == names(3)
     wait_for(lambda: status(master)["in_sync"] == master.name, "the master is alone")
-    assert roost(replica, "resync", "--yes").count("what was here is in") == 3
+    assert run_on(replica, "resync", "--yes").count("what was here is in") == 3
     s.leave_alone(replica)
 
     # Both disks are lost.
@@ -114,11 +103,11 @@ def test_the_tools_know_all_writers():
         shutil.rmtree(d.values["partition-default"])
     replica.values["writers"] = 2
     replica.write()
-    assert "as many writers" in roost(replica, "restore", "--from", f"{s.dir}/backup", status=1)
+    assert "as many writers" in run_on(replica, "restore", "--from", f"{s.dir}/backup", status=1)
     replica.values["writers"] = 3
     replica.write()
-    assert headings(roost(replica, "restore", "--from", f"{s.dir}/backup")) == names(3)
-    assert roost(replica, "replace", "--yes").count("from now on") == 3
+    assert headings(run_on(replica, "restore", "--from", f"{s.dir}/backup")) == names(3)
+    assert run_on(replica, "replace", "--yes").count("from now on") == 3
     s.acknowledged = {user: marks[:1] for user, marks in s.acknowledged.items()}
     s.leave_alone(master)
     s.stop()
@@ -155,9 +144,9 @@ def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_ma
     admin(s, "partition", "drain", "backenda!default-3", "backenda!default-2")
     stop_both(s)
     for d in master, replica:
-        assert "Take partition-default-3 out" in roost(d, "partition", "remove", "default-3")
+        assert "Take partition-default-3 out" in run_on(d, "partition", "remove", "default-3")
         del d.values["partition-default-3"]
-    assert "stays" in roost(master, "partition", "remove", "default-2", status=1)
+    assert "stays" in run_on(master, "partition", "remove", "default-2", status=1)
     s.all_in_sync()
     s.check()
     s.stop()
@@ -178,5 +167,5 @@ def test_stored_data_gets_writers_by_one_line(writers):
         assert int(c.select("INBOX")[1][0]) == len(before.readlines())
     admin(m, "user", "move", "fred", "--partition", f"default-{writers}")
     assert m.first.stop() == 0
-    assert f"Set writers below {writers}" in roost(m.first, "partition", "remove", f"default-{writers}", "--yes")
+    assert f"Set writers below {writers}" in run_on(m.first, "partition", "remove", f"default-{writers}", "--yes")
     m.stop()

@@ -61,3 +61,10 @@ def session(fronted, port):
     yield log_in
     for c in made:
         c.close()
+
+
+@pytest.fixture
+def c(backend):
+    c = backend.raw().login("fred")
+    yield c
+    c.close()

@@ -4,9 +4,8 @@ import threading
 
 import pytest
 
+from imap_commands import no, ok, rows
 from roost import ROOST, Murder, Raw
-from test_imap_list import rows
-from test_imap_session import no, ok
 
 KEYS = {"autocreate": "yes", "autocreate_post": "yes", "autocreate_inbox_folders": "Drafts | Gesendet | Entwürfe/Alt | Mist|",
         "autocreate_subscribe_folders": "Drafts|Gesendet", "xlist-sent": "Gesendet", "xlist-junk": "Mist", "autocreate_quota": "1000"}

@@ -7,9 +7,9 @@ import re
 import pytest
 
 from imap_answer import fetch
+from imap_commands import no, ok
 from mail import crlf, samples
 from roost import Raw
-from test_imap_session import no, ok
 
 MAX = 1 << 20
 HEAD = b"From: a@example.org\r\nSubject: x\r\nMIME-Version: 1.0\r\n"

@@ -3,9 +3,9 @@ import threading
 
 import pytest
 
+from imap_commands import ok
 from relay import Relay
 from roost import Murder, wait_for
-from test_imap_session import ok
 
 
 class SlowDirectory(Relay):

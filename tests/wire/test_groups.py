@@ -7,9 +7,9 @@ import time
 import pytest
 
 import scratch
+from imap_commands import no, ok
 from roost import PASSWORD, Murder, send_signal, wait_for
 from slapd import Slapd
-from test_imap_session import no, ok
 
 BOX = '"Other Users/ann/Box"'
 

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
+from imap_commands import acl_of, no, ok
+from lmtp_commands import deliver, say
 from pop3 import Pop3
 from roost import PASSWORD, Murder, Raw, wait_for
-from test_imap_session import no, ok
-from test_lmtp import deliver, say
 
 RIGHTS = "lrswipkxtean"
 BOX = '"Other Users/fred/Box"'
@@ -248,11 +248,6 @@ def test_what_may_not_be_seen_is_not_there(at, command, rights):
         assert w.bob.cmd(f"{verb} 1 {BOX}")[1] == w.bob.cmd(f"{verb} 1 {MISSING}")[1]
     for pattern in ('"Other Users/*"', "*", '"Other Users/%"', "%"):
         assert not any("fred" in x for x in ok(w.bob.cmd(f'LIST "" {pattern}')))
-
-
-def acl_of(c, mailbox):
-    words = ok(c.cmd(f"GETACL {mailbox}"))[0].replace('"', "").split()[3:]
-    return dict(zip(words[::2], words[1::2]))
 
 
 def test_acl_commands_from_the_rfc(at):

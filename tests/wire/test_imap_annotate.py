@@ -3,8 +3,8 @@ import re
 
 import pytest
 
-from test_imap_metadata import TOKEN
-from test_imap_session import no, ok
+from imap_commands import no, ok
+from imap_metadata import TOKEN
 
 PLAIN = "Subject: %s\r\n\r\ntext\r\n"
 PARTS = ("Subject: parts\r\nMIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\none\r\n--b\r\n\r\ntwo\r\n--b--\r\n")

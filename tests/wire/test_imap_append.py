@@ -4,16 +4,10 @@ import time
 
 import pytest
 
+from imap_commands import fill, literal, no, ok, subjects
 from roost import Murder, wait_for
-from test_imap_search import fill
-from test_imap_session import no, ok
 
 MESSAGE = "Subject: number {}\r\n\r\nbody {}\r\n"
-
-
-def literal(text, sync=False):
-    text = text.encode() if isinstance(text, str) else text
-    return b"{%d%s}\r\n%s" % (len(text), b"" if sync else b"+", text)
 
 
 def append(c, *parts, mailbox="Box", command="APPEND"):
@@ -35,12 +29,6 @@ def c(session):
     yield c
     c.cmd("UNSELECT")
     c.cmd("DELETE Box")
-
-
-def subjects(c):
-    ok(c.cmd("NOOP"))
-    lines = ok(c.cmd("UID FETCH 1:* (ENVELOPE)"))
-    return [re.search(r'ENVELOPE \((?:NIL|"[^"]*") (?:NIL|"([^"]*)")', x).group(1) for x in lines if "ENVELOPE" in x]
 
 
 def test_the_example_of_rfc_3502(c):

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
+from imap_commands import ok
 from roost import Raw
-from test_imap_session import ok
 
 # Production (RFC 3501 and 9051 section 9, or that of the extension) to commands that violate it, each but for that a command that is served.
 WRONG = {

@@ -9,9 +9,9 @@ import time
 
 import pytest
 
+from imap_commands import ok
 from mupdate import Mupdate
 from roost import PASSWORD, Murder, http, wait_for
-from test_imap_session import ok
 
 OLD = "IMAP4rev1 LITERAL+ ID ENABLE SASL-IR NAMESPACE UIDPLUS MOVE UNSELECT ACL RIGHTS=kxten ESEARCH condstore IDLE APPENDLIMIT=9999"
 

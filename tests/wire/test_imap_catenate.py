@@ -3,19 +3,8 @@ import re
 
 import pytest
 
-from test_imap_append import literal, subjects
-from test_imap_search import fill
-from test_imap_session import no, ok
-
-PARTED = (b"From: fred@example.org\r\nSubject: parted\r\nDate: Mon, 23 Nov 2026 10:00:00 +0100\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n"
-          b"--b\r\nContent-Type: text/plain\r\n\r\nfirst part\r\n--b\r\nContent-Type: text/html\r\nContent-Id: <x>\r\n\r\n<p>second</p>\r\n--b--\r\n")
-
-
-def fill_parted(c):
-    """Two messages, and one of two parts."""
-    fill(c, count=2)
-    ok(c.cmd(b"APPEND Box " + literal(PARTED)))
-    ok(c.cmd("NOOP"))
+from imap_commands import literal, no, ok, subjects
+from imap_urls import PARTED, body, cat, fill_parted, text, url
 
 
 @pytest.fixture
@@ -25,27 +14,6 @@ def c(session):
     yield c
     c.cmd("UNSELECT")
     c.cmd("DELETE Box")
-
-
-def text(octets):
-    return b"TEXT " + literal(octets)
-
-
-def url(u):
-    return f'URL "{u}"'.encode()
-
-
-def cat(c, *parts, command="APPEND Box"):
-    return c.cmd(command.encode() + b" CATENATE (" + b" ".join(parts) + b")")
-
-
-def body(c, n):
-    ok(c.cmd("NOOP"))
-    c.send(f"b FETCH {n} BODY.PEEK[]\r\n")
-    m = re.search(r"\{(\d+)\}$", c.line())
-    octets = c.read(int(m.group(1)))
-    assert c.until("b")[1].startswith("OK")
-    return octets
 
 
 def uidvalidity(c):

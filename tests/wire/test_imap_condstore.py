@@ -3,8 +3,7 @@ import re
 
 import pytest
 
-from test_imap_search import esearch, fill
-from test_imap_session import no, ok
+from imap_commands import code, esearch, fill, modseqs, no, ok
 
 
 @pytest.fixture
@@ -14,18 +13,6 @@ def c(session):
     yield c
     c.cmd("UNSELECT")
     c.cmd("DELETE Box")
-
-
-def code(lines, name):
-    found = [m.group(1) for x in lines for m in [re.search(rf"\[{name} ([^\]]*)\]", x)] if m]
-    assert found, (name, lines)
-    return found[-1]
-
-
-def modseqs(c, numbers="1:*"):
-    """UID to modseq."""
-    rows = [re.search(r"UID (\d+) MODSEQ \((\d+)\)", x) for x in ok(c.cmd(f"FETCH {numbers} (UID MODSEQ)"))]
-    return {int(m.group(1)): int(m.group(2)) for m in rows if m}
 
 
 def test_select_and_status_tell_the_highest(c):

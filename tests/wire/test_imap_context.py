@@ -4,8 +4,7 @@ import re
 
 import pytest
 
-from test_imap_search import fill
-from test_imap_session import no, ok
+from imap_commands import fill, no, ok
 
 
 @pytest.fixture

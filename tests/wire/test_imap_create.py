@@ -1,8 +1,7 @@
 """CREATE by many at once."""
 import threading
 
-from test_imap_list import rows
-from test_imap_session import ok
+from imap_commands import ok, rows
 
 
 def test_of_many_who_create_one_name_the_directory_keeps_it(fronted):

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
+from imap_commands import no, ok
+from imap_metadata import entries
 from mupdate import Mupdate
-from test_imap_metadata import entries
-from test_imap_session import no, ok
 
 TYPE = "/vendor/kolab/folder-type"
 

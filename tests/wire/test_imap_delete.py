@@ -5,9 +5,9 @@ import re
 
 import pytest
 
+from imap_commands import ok
 from local import Lmtp
 from roost import FORMAT_LEVEL, Murder, http, wait_for
-from test_imap_session import ok
 
 MAIL = b"Subject: kept\r\n\r\ntext\r\n"
 

@@ -5,10 +5,8 @@ import re
 import pytest
 
 from imap_answer import fetch
+from imap_commands import code, esearch, modseqs, no, ok
 from mail import crlf
-from test_imap_condstore import code, modseqs
-from test_imap_search import esearch
-from test_imap_session import no, ok
 
 # RFC 3501 section 8, with a body of 3028 octets in 92 lines.
 GRAY = crlf(b"""Date: Wed, 17 Jul 1996 02:23:25 -0700 (PDT)

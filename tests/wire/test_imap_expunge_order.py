@@ -1,5 +1,5 @@
 """A session that cannot be sent expunges yet collects them, in whatever order they happen."""
-from test_imap_session import ok
+from imap_commands import ok
 
 
 def test_expunges_in_any_order(session):

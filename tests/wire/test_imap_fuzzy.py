@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from test_imap_session import no, ok
+from imap_commands import no, ok
 
 MAIL = [
     ("IMAP break", "hello world"), ("break it, IMAP", "help me"), ("nothing", "say HELO to him"), ("Work", "the velocity"),

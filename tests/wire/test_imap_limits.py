@@ -4,9 +4,8 @@ import re
 
 import pytest
 
+from imap_commands import fill, ok
 from roost import Murder
-from test_imap_search import fill
-from test_imap_session import ok
 
 LIMIT = 5
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from test_imap_session import ok
+from imap_commands import ok, rows
 
 TREE = ["Fruit", "Fruit/Apple", "Fruit/Banana", "Tofu", "Vegetable", "Vegetable/Broccoli", "Vegetable/Corn", "Sent"]
 SUBSCRIBED = ["Fruit/Banana", "Fruit/Peach", "INBOX", "Vegetable", "Vegetable/Broccoli", "Sent"]
@@ -40,17 +40,6 @@ def tree(fronted):
 @pytest.fixture
 def c(session, tree):
     return session("ann")
-
-
-def rows(answer):
-    """Name to (attributes, what stands behind the name)."""
-    found = {}
-    for line in ok(answer):
-        m = re.match(r'\* LIST \(([^)]*)\) "/" ("[^"]*"|\S+)(.*)', line)
-        if m:
-            assert m.group(2) not in found, f"{m.group(2)} is told twice"
-            found[m.group(2).strip('"')] = (set(m.group(1).split()), m.group(3).strip())
-    return found
 
 
 def names(answer):

@@ -3,8 +3,8 @@ import re
 
 import pytest
 
+from imap_commands import fetch, no, ok
 from mail import crlf, samples
-from test_imap_session import c, no, ok  # noqa: F401
 
 MULTI = crlf(b"""From: =?utf-8?q?S=C3=B8ren?= <s@example.org>
 To: a@example.org, "B, C" <b@example.org>
@@ -50,25 +50,6 @@ AAECAwQ=
 
 def append(c, mailbox, message, flags=""):
     return c.cmd(f"APPEND {mailbox} {flags}{{{len(message)}+}}\r\n".encode() + message)
-
-
-def fetch(c, item, number=1, uid=False):
-    """The octets of one item's literal or quoted string, or what stands behind its name."""
-    c.tags += 1
-    tag = f"f{c.tags}"
-    c.send(f"{tag} {'UID ' if uid else ''}FETCH {number} {item}\r\n")
-    out = b""
-    while True:
-        line = c.f.readline()
-        if line.startswith(tag.encode() + b" "):
-            assert b" OK" in line, line
-            return out
-        m = re.search(rb"\{(\d+)\}\r\n$", line)
-        if m:
-            out += c.f.read(int(m.group(1)))
-        else:
-            q = re.search(rb'(?:BODY\[.*?\](?:<\d+>)?|RFC822(?:\.TEXT|\.HEADER)?) "(.*)"', line)
-            out += q.group(1) if q else b""
 
 
 @pytest.fixture

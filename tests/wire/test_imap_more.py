@@ -5,10 +5,9 @@ import zlib
 
 import pytest
 
+from imap_commands import fill, no, ok
 from roost import PASSWORD
 from sync_peer import xxh3
-from test_imap_search import fill
-from test_imap_session import no, ok
 
 
 class Compressed:

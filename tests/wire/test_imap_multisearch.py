@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from test_imap_session import SHARED, ok
+from imap_commands import SHARED, ok
 
 
 def add(c, mailbox, *subjects, flags=""):

@@ -4,8 +4,8 @@ import signal
 
 import pytest
 
+from imap_commands import SHARED, ok
 from roost import Murder, send_signal, wait_for
-from test_imap_session import SHARED, ok
 
 
 def clean(c):

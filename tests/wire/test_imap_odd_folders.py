@@ -6,10 +6,10 @@ import smtplib
 
 import pytest
 
+from imap_commands import no, ok
+from imap_metadata import entries
 from mupdate import Mupdate
 from roost import PASSWORD
-from test_imap_metadata import entries
-from test_imap_session import no, ok
 
 NAMES = ["* Urgent", "50% off", 'say "hi"', "back\\slash", "x^2", "&AOQ-%&APY-*", "(a){1}[b]<c>|`;#~'$"]
 

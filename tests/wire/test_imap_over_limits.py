@@ -7,8 +7,8 @@ import time
 
 import pytest
 
+from imap_commands import no, ok
 from roost import PASSWORD, Murder, Raw, http, wait_for
-from test_imap_session import no, ok
 
 LINE, LITERAL, COMMAND, LIST, DEPTH, MESSAGE = 4096, 8192, 16384, 100, 10, 1 << 20
 

@@ -2,7 +2,7 @@
 import random
 import re
 
-from test_imap_session import ok
+from imap_commands import ok
 
 TEXT = b"Subject: x\r\n\r\nx\r\n"
 

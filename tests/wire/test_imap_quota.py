@@ -4,9 +4,9 @@ import threading
 
 import pytest
 
+from imap_commands import no, ok
+from lmtp_commands import deliver, say
 from roost import Murder, Raw, http
-from test_imap_session import no, ok
-from test_lmtp import deliver, say
 
 USERS = ["fred", "bob", "ann", "cleo", "dan", "eve"]
 

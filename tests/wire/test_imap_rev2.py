@@ -4,9 +4,8 @@ import re
 
 import pytest
 
+from imap_commands import esearch, fill, no, ok
 from mail import crlf
-from test_imap_search import esearch, fill
-from test_imap_session import no, ok
 
 PARTS = crlf(b"""From: a@example.org
 Subject: parts

@@ -4,8 +4,7 @@ import time
 
 import pytest
 
-from test_imap_search import fill
-from test_imap_session import ok
+from imap_commands import fill, ok
 
 DAY = 86400
 

@@ -1,21 +1,7 @@
 """SEARCH's extensions, on a backend and through a frontend: ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032)."""
-import re
-
 import pytest
 
-from test_imap_mail import fetch
-from test_imap_session import no, ok
-
-
-def fill(c, mailbox="Box", count=8):
-    """COUNT messages, the odd ones flagged, UIDs from 1."""
-    c.cmd("DELETE " + mailbox)
-    ok(c.cmd("CREATE " + mailbox))
-    for i in range(1, count + 1):
-        text = f"Subject: number {i}\r\nFrom: {'john' if i in (2, 5) else 'mary'}@example.org\r\n\r\nbody {i}\r\n"
-        flags = r"(\Flagged) " if i % 2 else ""
-        ok(c.cmd(f"APPEND {mailbox} {flags}{{{len(text)}+}}\r\n{text}"))
-    ok(c.cmd("SELECT " + mailbox))
+from imap_commands import esearch, fetch, fill, no, ok
 
 
 @pytest.fixture
@@ -25,15 +11,6 @@ def c(session):
     yield c
     c.cmd("UNSELECT")
     c.cmd("DELETE Box")
-
-
-def esearch(answer):
-    """What stands behind the tag in the one ESEARCH response."""
-    lines = [x for x in ok(answer) if x.startswith("* ESEARCH")]
-    assert len(lines) == 1, answer
-    m = re.match(r'\* ESEARCH \(TAG "x\d+"\)(.*)', lines[0])
-    assert m, lines
-    return m.group(1).strip()
 
 
 @pytest.mark.parametrize("program,wanted", [

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from imap_commands import ok
 from roost import Murder, http, wait_for
-from test_imap_session import ok
 
 USERS = ("fred", "bob", "ann", "cleo")
 BOX = {"fred": "Box", "bob": '"Other Users/fred/Box"', "ann": '"Other Users/fred/Box"', "cleo": '"Other Users/fred/Box"'}

@@ -2,7 +2,7 @@
 6.3.2), so that what the client has sent behind it is done nowhere. On a backend, and through a frontend whose far server has `team`."""
 import pytest
 
-from test_imap_session import ok
+from imap_commands import ok
 
 KEPT = b"Subject: kept\r\n\r\ntext\r\n"
 BEHIND = [r"STORE 1:* +FLAGS.SILENT (\Deleted)", "EXPUNGE", "UID MOVE 1:* Elsewhere", "CLOSE"]

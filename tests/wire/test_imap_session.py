@@ -5,29 +5,8 @@ import time
 
 import pytest
 
+from imap_commands import no, ok
 from roost import PASSWORD, Raw, wait_for
-
-SHARED = '"Shared Folders/team"'  # of the fixture `team`, as fred has it
-
-
-@pytest.fixture
-def c(backend):
-    c = backend.raw().login("fred")
-    yield c
-    c.close()
-
-
-def no(done, *words):
-    assert done.startswith(("NO ", "BAD ")), done
-    for w in words:
-        assert w.lower() in done.lower(), (w, done)
-    return done
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), done
-    return lines
 
 
 def test_greeting_and_capabilities(backend):

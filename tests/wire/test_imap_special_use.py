@@ -4,9 +4,8 @@ import threading
 
 import pytest
 
-from test_imap_list import rows
-from test_imap_metadata import get
-from test_imap_session import no, ok
+from imap_commands import no, ok, rows
+from imap_metadata import get
 
 
 @pytest.fixture

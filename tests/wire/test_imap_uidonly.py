@@ -3,8 +3,7 @@ import re
 
 import pytest
 
-from test_imap_search import esearch, fill
-from test_imap_session import ok
+from imap_commands import esearch, fill, ok
 
 
 @pytest.fixture

@@ -5,11 +5,9 @@ import time
 
 import pytest
 
+from imap_commands import fill, literal, no, ok
+from imap_urls import PARTED, body, cat, fill_parted, generate, rump, text, url, urlfetch
 from roost import ROOST, Murder, wait_for
-from test_imap_append import literal
-from test_imap_catenate import PARTED, body, cat, fill_parted, text, url
-from test_imap_search import fill
-from test_imap_session import no, ok
 
 
 @pytest.fixture
@@ -20,38 +18,6 @@ def c(session):
     ok(c.cmd("RESETKEY"))
     c.cmd("UNSELECT")
     c.cmd("DELETE Box")
-
-
-def rump(access="anonymous", what="/Box/;UID=3/;SECTION=1", user="fred", expire=""):
-    return f"imap://{user}@host{what}{expire};URLAUTH={access}"
-
-
-def generate(c, *rumps):
-    lines, done = c.cmd("GENURLAUTH " + " ".join(f'"{r}" INTERNAL' for r in rumps))
-    assert done.startswith("OK"), done
-    lines = [x for x in lines if x.startswith("* GENURLAUTH ")]
-    assert len(lines) == 1, lines
-    made = re.findall(r'"([^"]*)"', lines[0])
-    assert len(made) == len(rumps)
-    for r, m in zip(rumps, made):
-        assert re.fullmatch(re.escape(r) + r":internal:[0-9a-f]{64}", m), m
-    return made
-
-
-def urlfetch(c, *urls):
-    """The octets of each; None: NIL."""
-    c.send("u URLFETCH " + " ".join(f'"{u}"' for u in urls) + "\r\n")
-    found = {}
-    while True:
-        line = c.line()
-        m = re.fullmatch(r'\* URLFETCH "([^"]*)" (?:NIL|\{(\d+)\})', line)
-        if not m:
-            assert line.startswith("u OK"), line
-            return [found[u] for u in urls]
-        found[m.group(1)] = None
-        if m.group(2) is not None:
-            found[m.group(1)] = c.read(int(m.group(2)))
-            assert c.line() == ""
 
 
 def test_an_authorized_url_gives_what_it_names(c, session):

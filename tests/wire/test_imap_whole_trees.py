@@ -2,8 +2,7 @@
 frontend. Rights that come from a mailbox on another server count, too."""
 import pytest
 
-from test_imap_acl import acl_of
-from test_imap_session import no, ok
+from imap_commands import acl_of, no, ok
 
 
 @pytest.fixture

@@ -9,13 +9,13 @@ import subprocess
 import pytest
 
 import scratch
+from imap_commands import ok
 from issuer import Authority
 from ldap_peer import Half, LdapPeer, done, found, reference, silent_server
 from local import Lmtp
 from managesieve import install
 from roost import PASSWORD, ROOST, Daemon, Murder, http, wait_for
 from slapd import Slapd, entry, person
-from test_imap_session import ok
 from watched import problems
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")

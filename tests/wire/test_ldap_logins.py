@@ -7,11 +7,11 @@ import ssl
 import pytest
 
 import scratch
+from imap_commands import no, ok
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
 from roost import PASSWORD, Murder, http, scram_line, wait_for
 from slapd import Slapd, entry, person
-from test_imap_session import no, ok
 from watched import problems
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")

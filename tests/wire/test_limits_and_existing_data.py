@@ -7,13 +7,12 @@ import subprocess
 import pytest
 
 import mta
+from imap_commands import no
 from local import Lmtp
 from managesieve import ManageSieve, install
 from partitions import said, status
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, wait_for
-from test_imap_session import no
-from test_reload import reload
-from test_user_limits import KILO, deliver, sent_to
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, reload, wait_for
+from user_limits import KILO, deliver, sent_to
 
 USERS = [f"u{i}" for i in range(12)]
 LIMITS = {"max_user_folders": 3, "max_user_subscriptions": 1, "max_user_metadata": 2500, "sieve_maxscripts": 1, "lmtp_max_recipients": 1}

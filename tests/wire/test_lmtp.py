@@ -3,11 +3,9 @@ import re
 
 import pytest
 
+from imap_commands import fetch, ok
+from lmtp_commands import MESSAGE, deliver, say, stuffed
 from roost import Murder, Raw, http, wait_for
-from test_imap_mail import fetch
-from test_imap_session import ok
-
-MESSAGE = b"Subject: hello\r\nFrom: a@example.org\r\n\r\nLine\r\n..two dots\r\n.\r\n"
 
 
 @pytest.fixture
@@ -17,28 +15,6 @@ def l(backend):  # noqa: E741
     assert say(l, "LHLO test")[0] == 250
     yield l
     l.close()
-
-
-def say(l, line):  # noqa: E741
-    l.send(line if isinstance(line, bytes) else line + "\r\n")
-    return l.reply()
-
-
-def stuffed(message):
-    return re.sub(rb"(?m)^\.", b"..", message) + b".\r\n"
-
-
-def deliver(l, to, message, extra=""):  # noqa: E741
-    code, text = say(l, f"MAIL FROM:<s@example.org>{extra}")
-    if code != 250:
-        return [(code, text)]
-    answers = [say(l, f"RCPT TO:<{r}>") for r in to]
-    if not any(code == 250 for code, _ in answers):
-        say(l, "RSET")
-        return answers
-    assert say(l, "DATA")[0] == 354
-    l.send(stuffed(message))
-    return [l.reply() if code == 250 else (code, text) for code, text in answers]
 
 
 def count(backend, user, mailbox="INBOX"):

@@ -4,8 +4,8 @@ import smtplib
 
 import pytest
 
+from imap_commands import ok
 from roost import Murder
-from test_imap_session import ok
 
 MESSAGE = b"Subject: x\r\n\r\nx\r\n"
 KEYS = {"lmtp_fuzzy_mailbox_match": "yes"}

@@ -11,12 +11,12 @@ import zlib
 import pytest
 
 import damage
+from imap_commands import ok
+from imap_urls import generate, rump, urlfetch
 from issuer import Authority
 from managesieve import ManageSieve
 from partitioned import metric
 from roost import PASSWORD, Murder, Raw, wait_for
-from test_imap_session import ok
-from test_imap_urlauth import generate, rump, urlfetch
 
 KB, MB = 1 << 10, 1 << 20
 # A user's share is smaller than the largest message. With one loop, a NOOP shows that the other connections have had their turn.

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from mupdate import Mupdate, state
+from mupdate import Mupdate, join, state
 from roost import Murder, Raw, wait_for
 
 
@@ -229,11 +229,6 @@ def test_records_survive_a_kill(server, c, name):
     for tag in answered:
         assert state(again, f"{name}.{tag[1:]}") == ("RESERVE", "backenda!default")
     again.close()
-
-
-def join(server, account, member, name="backenda", epoch="0", master="", in_sync=""):
-    c = Mupdate(server, account, member)
-    return c, c.do("XJOIN", name, member, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4", epoch, master, in_sync)
 
 
 def test_members_and_reigns(server):

@@ -1,9 +1,8 @@
 """Whose records a server may deactivate beside its own: only a Roost master, and only those of Cyrus."""
 import contextlib
 
-from mupdate import Mupdate
+from mupdate import Mupdate, join
 from roost import Murder, wait_for
-from test_mupdate import join
 
 
 def test_only_a_master_deactivates_records_of_cyrus():

@@ -5,10 +5,10 @@ import re
 
 import pytest
 
+from imap_commands import no, ok
+from lmtp_commands import deliver, say
 from pop3 import Pop3
 from roost import PASSWORD, Murder, Raw
-from test_imap_session import no, ok
-from test_lmtp import deliver, say
 
 COMBINATIONS = list(itertools.product((True, False), ("/", "."), (False, True)))
 

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
+from imap_commands import ok
+from lmtp_commands import MESSAGE, deliver, say
 from roost import PASSWORD, ROOST, Murder, Raw, free_port, scram_line, wait_for
-from test_imap_session import ok
-from test_lmtp import MESSAGE, deliver, say
 
 
 def run(role, config, timeout=20):

@@ -7,8 +7,7 @@ import pytest
 from local import Lmtp
 from operation import Proxy, literal, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, mail, numbers, said, status
-from roost import FORMAT_LEVEL, ROOST, Daemon, Murder, http, wait_for
-from test_reload import reload
+from roost import FORMAT_LEVEL, ROOST, Daemon, Murder, http, reload, wait_for
 
 USERS = [f"u{i}" for i in range(60)]
 PARTITIONS = "default", "two", "three"

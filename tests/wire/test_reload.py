@@ -1,14 +1,13 @@
 """SIGHUP: each role takes in what needs no restart, says what does, and keeps what it has where a file or a certificate is wrong."""
 import os
 import re
-import signal
 import ssl
 import subprocess
 
 import pytest
 
 from login import Client
-from roost import Daemon, Murder, free_port, http, wait_for
+from roost import Daemon, Murder, free_port, http, reload, wait_for
 
 ROLES = ["mupdate", "follower", "backend", "frontend"]
 PORT = {"mupdate": "mupdate", "follower": "mupdate", "backend": "backend-imap", "frontend": "frontend-imap"}
@@ -49,18 +48,6 @@ def murder():
         m.expect_event(event)
     yield m
     m.stop()
-
-
-def reload(daemon, **values):
-    """Change VALUES in DAEMON's file (None: take it out) and send SIGHUP; what it logs."""
-    daemon.values.update(values)
-    for key in [key for key, value in daemon.values.items() if value is None]:
-        del daemon.values[key]
-    daemon.write()
-    before = len(daemon.text())
-    daemon.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: ".role.reloaded" in daemon.text()[before:], "it is read again")
-    return daemon.text()[before:]
 
 
 @pytest.fixture(params=ROLES)

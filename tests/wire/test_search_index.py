@@ -8,8 +8,8 @@ import re
 
 import pytest
 
+from imap_commands import ok
 from roost import Murder, http, wait_for
-from test_imap_session import ok
 
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
 MESSAGES = 330

@@ -4,8 +4,8 @@ import select
 
 import pytest
 
+from imap_commands import ok
 from roost import Murder
-from test_imap_session import ok
 
 # Some 10 MB, not ASCII, so that all of it is decoded and folded.
 TEXT = "Größe und Übermaß der Bücher, \u0434\u043b\u0438\u043d\u043d\u043e\u0435 \u043f\u0438\u0441\u044c\u043c\u043e. ".encode()

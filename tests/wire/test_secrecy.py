@@ -8,12 +8,12 @@ import subprocess
 import pytest
 
 import released
+from imap_commands import messages, ok
+from lmtp_commands import post
 from login import Client, plain
 from managesieve import ManageSieve
 from roost import PASSWORD, ROOST, ROOT, Murder, Raw, scram_line, wait_for
-from test_imap_session import ok
-from test_login_saslauthd import Fake
-from test_user_names import messages, post
+from saslauthd import Fake
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "Main.test"}
 ADMINS = "admin,root@main.test , chief@north.test, deputy@north.test # mallory left, see ticket 7"

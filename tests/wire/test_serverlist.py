@@ -1,11 +1,9 @@
 """`serverlist` names the servers on which a frontend puts what is new."""
 import pytest
 
-from roost import Murder, Raw
-from test_imap_session import ok
-from test_lmtp import deliver, say
-from test_reload import reload
-from test_user_names import post
+from imap_commands import ok
+from lmtp_commands import deliver, post, say
+from roost import Murder, Raw, reload
 
 AUTOCREATE = {"autocreate": "yes", "autocreate_post": "yes"}
 

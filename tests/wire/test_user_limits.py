@@ -1,6 +1,5 @@
 """Limits on what one user stores, what scripts may send, and renames that do not fit."""
 import contextlib
-import itertools
 import re
 import shutil
 import signal
@@ -8,17 +7,16 @@ import signal
 import pytest
 
 import mta
+from imap_commands import no, ok
 from local import Lmtp
 from managesieve import install
 from roost import PASSWORD, Murder, http, wait_for
 from slapd import Slapd
-from test_imap_session import no, ok
+from user_limits import KILO, deliver, sent_to
 
 USERS = [f"u{i}" for i in range(20)]
 LIMITS = {"max_user_folders": 4, "max_user_subscriptions": 3, "max_user_metadata": 3000, "sieve_max_sent_per_hour": 40}
 REQUIRE = 'require ["fileinto", "mailbox", "vacation", "enotify", "editheader"];'
-KILO = '"' + "v" * 1000 + '"'
-numbers = itertools.count()
 
 
 @pytest.fixture(name="m", scope="module")
@@ -42,18 +40,8 @@ def new_user(m, script=None):
     return name, m.raw().login(name)
 
 
-def deliver(m, user, sender="far@example.org", size=10):
-    text = f"From: {sender}\r\nTo: {user}@example.com\r\nMessage-ID: <{next(numbers)}@x>\r\n\r\n" + "12345678\r\n" * (size // 10)
-    with contextlib.closing(Lmtp(f"127.0.0.1:{m.first.lmtp}")) as c:
-        return c.deliver(sender, [f"{user}@example.com"], text.encode())[0][0]
-
-
 def count(c, mailbox="INBOX"):
     return int(re.search(r"MESSAGES (\d+)", ok(c.cmd(f"STATUS {mailbox} (MESSAGES)"))[-1])[1])
-
-
-def sent_to(m, address):
-    return wait_for(lambda: [mail for mail in m.smtp.mails() if mail.recipients == [address]], f"mail to {address}")[0]
 
 
 def test_folders_are_limited_however_they_are_created(m):

@@ -5,24 +5,11 @@ import subprocess
 
 import pytest
 
+from imap_commands import messages, no, ok
+from lmtp_commands import post
 from login import Client, plain
 from pop3 import Pop3
-from roost import PASSWORD, ROOST, Murder, Raw, scram_line, wait_for
-from test_imap_session import no, ok
-from test_lmtp import deliver, say
-
-
-def post(daemon, to):
-    """A message to TO, by LMTP."""
-    c = Raw(daemon.lmtp)
-    c.reply()
-    assert say(c, "LHLO test")[0] == 250
-    assert [code for code, _ in deliver(c, [to], b"Subject: one\r\n\r\nx\r\n")] == [250]
-    c.close()
-
-
-def messages(c, mailbox="INBOX"):
-    return int(re.search(r"MESSAGES (\d+)", ok(c.cmd(f'STATUS "{mailbox}" (MESSAGES)'))[0]).group(1))
+from roost import PASSWORD, ROOST, Murder, scram_line, wait_for
 
 
 @pytest.fixture(scope="module")

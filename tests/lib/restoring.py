@@ -1,0 +1,52 @@
+"""A cluster for tests of backup, restore and undelete."""
+import os
+import re
+import subprocess
+
+from imap_commands import must
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, status, wait_for
+
+
+class World:
+    """A pair and a server of one member, each with a user; and an administrator's configuration."""
+
+    def __init__(self, sieve=False, **limits):
+        self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
+                        sieve=sieve)
+        self.m.mupdate.start()
+        for name in "backenda1", "backendb1", "backenda2":  # the first of a server is its master
+            self.m.members[name].start()
+            if name != "backenda2":
+                wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
+        for name in "backenda1", "backendb1":
+            wait_for(lambda name=name: status(self.m.members[name])["format_level"] >= FORMAT_LEVEL, f"{name} may keep what is deleted")
+        self.front = self.m.add_frontend()
+        self.admin = self.at("admin")
+        must(self.admin, "CREATE user/fred backenda")
+        must(self.admin, "CREATE user/bob backendb")
+        self.config = os.path.join(self.m.dir, "admin.conf")
+        with open(self.config, "w") as f:
+            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+
+    def at(self, user, frontend=None):
+        return self.m.raw((frontend or self.front).imap).login(user)
+
+    def undelete(self, *args, rc=0):
+        r = subprocess.run([ROOST, "undelete", *args, "-C", self.config], capture_output=True, text=True, timeout=120)
+        assert r.returncode == rc, (args, r.stdout, r.stderr)
+        return r.stdout if rc == 0 else r.stderr
+
+
+def fill(c, name, count=1):
+    must(c, f"CREATE {name}")
+    for i in range(count):
+        text = f"Subject: {name} {i}\r\n\r\ntext\r\n"
+        must(c, f"APPEND {name} (\\Flagged) {{{len(text)}+}}\r\n{text}")
+
+
+def count_of(c, name):
+    return wait_for(lambda: re.search(r"MESSAGES (\d+)", "".join(c.cmd(f"STATUS {name} (MESSAGES)")[0])), f"{name} is known")[1]
+
+
+def master(w):
+    return wait_for(lambda: w.m.in_sync_master("backenda"), "the pair is in sync")

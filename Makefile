@@ -72,10 +72,10 @@ format: deps-test
 
 SECONDS ?= 1800
 torture: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/murder/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
+	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
 
 unnoticed: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/murder/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
+	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
 
 bench: deps-test all
 	@packaging/install-deps bench

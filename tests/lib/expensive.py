@@ -1,5 +1,5 @@
 """Every command of the client protocols with its most expensive legal arguments under the default limits, and the mail that makes it
-expensive. tests/murder/test_every_command.py checks the list against the command tables, and bench/fairness uses it as load."""
+expensive. tests/cluster/limits/test_every_command.py checks the list against the command tables, and bench/fairness uses it as load."""
 import dataclasses
 import hashlib
 import re

@@ -2,7 +2,7 @@
 """make.py [TAR [EXECUTABLE]]: what a released version stores, made by itself: a partition that is compacted, with all kinds of things in it, its backup, the
 mupdate server's directory, a frontend's copy of it, and a users file; and what its own `dump` and `export` say of them.
 
-tests/murder/test_released.py has today's version open it all. Each is made once: stored.tar.xz by the first release, and
+tests/cluster/upgrade/test_released.py has today's version open it all. Each is made once: stored.tar.xz by the first release, and
 level-4.tar.xz, which also has a search index and a second reader, by commit 16d3b741."""
 import imaplib
 import json

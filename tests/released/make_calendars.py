@@ -4,7 +4,7 @@
 ann came by replication. bob has a folder "#calendars" of his own. cat has put mail into one calendar and deleted another. dan came by
 UNDUMP. eve is a standby copy. fay has created folders below a calendar that already had its type, as after a failover to this version,
 and has made a prefix of ordinary entries. The archive has the stopped cluster and a backup, for
-tests/murder/test_released_calendars.py."""
+tests/cluster/upgrade/test_released_calendars.py."""
 import os
 import subprocess
 import sys

@@ -4,7 +4,7 @@
 The archive has the files of a stopped cluster with two servers of two partitions each: compressed messages, Sieve scripts, a second
 reader's seen state, a user who was moved to the other server and one who was moved to the other partition, the directory, a frontend's
 copy of it, a full and an incremental backup, and the users file. It also records what that version's tools and IMAP sessions showed, for
-tests/murder/test_released_cluster.py to compare."""
+tests/cluster/upgrade/test_released_cluster.py to compare."""
 import json
 import os
 import shutil

@@ -26,7 +26,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
 import scratch  # noqa: E402
 from clients import ADDING, SHARED, WEIGHTS, Client  # noqa: E402

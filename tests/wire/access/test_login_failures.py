@@ -261,7 +261,7 @@ def test_broken_lines_within_an_exchange(murder, where, what):
 
 def test_the_manuals_filter_for_fail2ban(murder, source):
     """fail2ban takes the time out of a file's line. It puts host and process in front of what the journal has."""
-    with open(os.path.join(os.path.dirname(__file__), "../../docs/authentication.md"), encoding="utf-8") as f:
+    with open(os.path.join(os.path.dirname(__file__), "../../../docs/authentication.md"), encoding="utf-8") as f:
         rule = re.search(r"^    failregex = (.*)$", f.read(), re.M)[1].replace("<ADDR>", r"(\S+)")
     c = Client(murder, "frontend-imap", source)
     c.login("x info login.attempt.refused protocol=imap conn=1 address=192.0.2.1 user=", "wrong")

@@ -201,7 +201,7 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_u64(to, "pop3_sessions", pop3_connections(b));
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
 	json_key_u64(to, "lmtp_refused", atomic_load(&b->counters.lmtp_refused));
-	json_key_u64(to, "inflight_octets", atomic_load(&b->inflight.now));
+	json_key_u64(to, "inflight_octets", atomic_load(&b->mail.inflight.now));
 	role_facts_json(b->role, to);
 	buffer_add_u8(to, '}');
 }
@@ -234,8 +234,8 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_sieve_failed_total", atomic_load(&b->counters.sieve_failed));
 	metric_add(to, "roost_limits_hit_total", atomic_load(&b->counters.limits_hit));
 	metric_add(to, "roost_over_quota_total", atomic_load(&b->counters.over_quota));
-	metric_add(to, "roost_inflight_octets", atomic_load(&b->inflight.now));
-	metric_add(to, "roost_buffered_bytes", atomic_load(&b->inflight.buffered));
+	metric_add(to, "roost_inflight_octets", atomic_load(&b->mail.inflight.now));
+	metric_add(to, "roost_buffered_bytes", atomic_load(&b->mail.inflight.buffered));
 	login_service_metrics(b->login_service, to);
 	role_facts_metrics(b->role, to);
 	tls_metrics(b->tls, to);
@@ -259,9 +259,9 @@ static bool open_partitions(struct backend *b, struct fault *why)
 	for (size_t i = 0; i < b->stores->count; i++) {
 		struct backend_partition *p = &b->partitions[i];
 
-		p->origin = i == 0 ? must_strdup(b->server) : must_printf("%s!!%s", b->stores->names[i], b->server);
 		if (config_switch(b->cfg, "search_index") &&
-		    (p->indexer = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mime_limits, why)) == NULL)
+		    (p->indexer = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mail.mime_limits, why)) ==
+		            NULL)
 			return false;
 	}
 	return true;
@@ -297,9 +297,8 @@ static bool open_disk(void *arg, struct role *r, struct fault *why)
 	b->role = r;
 	b->users = r->users;
 	b->login_service = r->login_service;
-	backend_names_init(b);
-	b->mailbox_names.groups = login_service_groups(b->login_service);
-	login_service_know_mailboxes(b->login_service, &b->mailbox_names);
+	b->mail.names.groups = login_service_groups(b->login_service);
+	login_service_know_mailboxes(b->login_service, &b->mail.names);
 	b->tls = r->tls_server;
 	b->scripts = scripts_new(b->cfg, why);
 	return b->scripts != NULL && open_partitions(b, why);
@@ -321,7 +320,7 @@ static bool begin(void *arg, struct fault *why)
 	b->shards = must_calloc(b->loops.count, sizeof(*b->shards));
 	b->shard_count = b->loops.count;
 	for (size_t i = 0; i < b->shard_count; i++)
-		shard_init(&b->shards[i], b, b->loops.at[i]);
+		shard_init(&b->shards[i], &b->mail, b->loops.at[i]);
 	b->move_gate = move_gate_new(b);
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
@@ -460,7 +459,6 @@ static bool close_disk(void *arg, struct fault *why)
 		renewal_free(&b->partitions[i].renewal);
 		type_conversion_free(&b->partitions[i].conversion);
 		indexer_stop(&b->partitions[i].indexer);
-		free(b->partitions[i].origin);
 	}
 	own_partitions_close(&b->own);
 	return is_well;
@@ -528,11 +526,7 @@ bool backend_run(const struct config *config, struct fault *why)
 	b->server = config_string(config, "servername");
 	b->member = config_string(config, "member");
 	b->stores = &b->own.set;
-	b->mime_limits = (struct mime_limits){
-		.parts = (size_t)config_number(config, "mime_max_parts"),
-		.depth = (size_t)config_number(config, "mime_max_depth"),
-		.header = (size_t)config_number(config, "mime_max_header"),
-	};
+	mail_server_init(&b->mail, config, b->stores, &backend_driver);
 	backend_take_limits(b);
 	recent_init(&b->recent);
 	column_cache_init(&b->columns, (size_t)config_number(config, "mailbox_cache"));

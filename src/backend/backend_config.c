@@ -109,7 +109,7 @@ void backend_take_limits(struct backend *b)
 	};
 	l->older = b->limits;
 	b->limits = l;
-	inflight_configure(&b->inflight, c);
+	inflight_configure(&b->mail.inflight, c);
 }
 
 void backend_free_limits(struct backend *b)

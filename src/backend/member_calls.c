@@ -111,3 +111,65 @@ void backend_name_end(struct backend *b, struct bytes name)
 		member_name_end(d, name);
 	(void)pthread_rwlock_unlock(&b->member_lock);
 }
+
+/* ---- the mail layer's driver ---- */
+
+static void driver_submit(struct mail_server *s, struct member_request *r)
+{
+	backend_submit((struct backend *)s, r);
+}
+
+static void driver_call_directory(struct mail_server *s, struct member_directory_request *r)
+{
+	backend_call_directory((struct backend *)s, r);
+}
+
+static void driver_repair(struct mail_server *s, size_t partition, struct member_repair *r)
+{
+	struct backend *b = (struct backend *)s;
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (d != NULL)
+		member_repair(d, partition, r);
+	else
+		loop_post(loop_current(), r->done, r->arg);
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+static void driver_name_begin(struct mail_server *s, struct bytes name)
+{
+	backend_name_begin((struct backend *)s, name);
+}
+
+static void driver_name_end(struct mail_server *s, struct bytes name)
+{
+	backend_name_end((struct backend *)s, name);
+}
+
+static enum move_gate_state driver_enter_gate(struct mail_server *s, struct move_gate_pass *p)
+{
+	return move_gate_enter(((struct backend *)s)->move_gate, p);
+}
+
+static void driver_leave_gate(struct mail_server *s, struct move_gate_pass *p)
+{
+	move_gate_leave(((struct backend *)s)->move_gate, p);
+}
+
+static bool driver_may_serve(struct mail_server *s)
+{
+	return backend_may_serve((struct backend *)s);
+}
+
+const struct mail_driver backend_driver = {
+	.submit = driver_submit,
+	.call_directory = driver_call_directory,
+	.repair = driver_repair,
+	.name_begin = driver_name_begin,
+	.name_end = driver_name_end,
+	.enter_gate = driver_enter_gate,
+	.leave_gate = driver_leave_gate,
+	.may_serve = driver_may_serve,
+};

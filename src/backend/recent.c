@@ -135,7 +135,7 @@ static void store_or_rest(void *arg)
 
 uint32_t recent_claim(struct shard *shard, struct store_view *v, const struct mailbox *m, uint32_t last)
 {
-	struct recent *r = &shard->backend->recent;
+	struct recent *r = &backend_of(shard)->recent;
 	uint32_t before = recent_stored(v, m);
 	struct recent_row *row;
 	bool is_due = false;
@@ -156,22 +156,22 @@ uint32_t recent_claim(struct shard *shard, struct store_view *v, const struct ma
 	}
 	if (is_due) {
 		r->shard = shard;
-		r->timer = timer_new(shard->loop, store_or_rest, shard->backend);
+		r->timer = timer_new(shard->loop, store_or_rest, backend_of(shard));
 		timer_start(r->timer, STORE_INTERVAL_MS, STORE_INTERVAL_MS);
 	}
 	pthread_mutex_unlock(&r->lock);
 	if (is_due)
-		recent_store(shard->backend);
+		recent_store(backend_of(shard));
 	return before;
 }
 
 void recent_stop(struct shard *shard)
 {
-	struct recent *r = &shard->backend->recent;
+	struct recent *r = &backend_of(shard)->recent;
 
 	pthread_mutex_lock(&r->lock);
 	if (r->shard == shard)
 		timer_free(&r->timer);
 	pthread_mutex_unlock(&r->lock);
-	recent_store(shard->backend);
+	recent_store(backend_of(shard));
 }

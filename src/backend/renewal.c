@@ -54,7 +54,7 @@ static void renew_body(struct renewal *r, struct store_view *v, lsn_t body)
 	if (store_view_body_hash(v, body, &row->hash, &why) != STORE_OK ||
 	    store_view_body(v, body, 0, UINT32_MAX, &message, &why) != STORE_OK) {
 		log_event(LOG_WARNING, "backend.structure.skipped", LOG_U64("lsn", body), LOG_FAULT(&why));
-	} else if (mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mime_limits) &&
+	} else if (mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
 	           made.n <= STRUCTURE_MAX) {
 		row->body = body;
 		row->structure = arena_copy(&r->arena, buffer_bytes(&made));

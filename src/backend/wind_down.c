@@ -25,7 +25,7 @@ static void count_awaited(struct client *c)
 {
 	c->is_awaited = c->is_awaited && client_is_busy(c);
 	if (c->is_awaited)
-		atomic_fetch_add(&c->backend->wind_down.awaited, 1);
+		atomic_fetch_add(&backend_of(c->shard)->wind_down.awaited, 1);
 }
 
 static void await_command(struct client *c)
@@ -49,7 +49,7 @@ static void survey_shard(void *arg)
 
 	while (map_next(&s->shard->clients, &it, &key, &client))
 		s->visit(client);
-	atomic_fetch_sub(&s->shard->backend->wind_down.shards_left, 1);
+	atomic_fetch_sub(&backend_of(s->shard)->wind_down.shards_left, 1);
 	free(s);
 }
 

@@ -33,7 +33,7 @@ foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_con
   whole_wraps += '-Wl,--wrap=' + f
 endforeach
 whole_dirs = []
-foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', 'net', 'auth', 'kv', 'store', 'peer', 'directory', 'member', 'indexer', 'backend']
+foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', 'net', 'auth', 'kv', 'store', 'peer', 'directory', 'member', 'indexer', 'mail', 'backend']
   whole_dirs += layer_visible_dirs_of[name]
 endforeach
 whole = executable('whole', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c', 'whole/numbers.c', 'whole/threads.c',

@@ -36,7 +36,7 @@ static bool is_noted(struct store_view *v, struct bytes user, int64_t now, int64
 
 static bool has_inbox(struct backend *b, struct store_view *v, struct bytes user)
 {
-	const struct names n = backend_names(b, user, false);
+	const struct names n = mail_names(&b->mail, user, false);
 	struct buffer inbox = { 0 };
 	struct mailbox m;
 	struct fault why;

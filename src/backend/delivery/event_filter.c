@@ -65,7 +65,7 @@ static void create_for_event(struct absent_call *c)
 	static const struct client_class no_class;
 	const struct filter *f = c->filter;
 	struct absent_mailbox *a = c->absent;
-	struct client absent = { .class = &no_class, .backend = f->backend, .shard = &f->backend->shards[0] };
+	struct client absent = { .class = &no_class, .shard = &f->backend->shards[0] };
 	struct mailbox_op *op = mailbox_op_new(&absent, NULL);
 
 	filter_add_creation(f, a, op);
@@ -131,7 +131,7 @@ static enum store_result journal_event_decision(struct filter *f, struct append_
 		                         .target_count = 1,
 		                         .op_id = id,
 		                         .body = body,
-		                         .structure = email_structure(f->backend, body, f->kept) } };
+		                         .structure = email_structure(&f->backend->mail, body, f->kept) } };
 
 	return append_target_result(t, event_commit(f->backend, &in, f->kept));
 }

@@ -254,7 +254,7 @@ static struct bytes shared_mailbox_address(struct slice *s)
 
 static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t *inbox_r)
 {
-	struct names names = backend_names(s->backend, BYTES_NONE, false);
+	struct names names = mail_names(&s->backend->mail, BYTES_NONE, false);
 	struct buffer text = { 0 };
 	struct mailbox inbox;
 	struct fault why;
@@ -263,7 +263,7 @@ static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t
 	s->rights = ACL_ALL;
 	if (names_owner(&names, s->mailbox.name, &text)) {
 		s->owner = arena_copy(&s->arena, buffer_bytes(&text));
-		names = backend_names(s->backend, s->owner, false);
+		names = mail_names(&s->backend->mail, s->owner, false);
 		s->rights = names_rights(&names, s->mailbox.name, s->mailbox.acl);
 		buffer_clear(&text);
 		names_inbox(&names, s->owner, &text);

@@ -37,7 +37,7 @@ static bool causes_events(const struct session *s)
 {
 	return s->client.cause != CAUSE_NONE && !s->identity.is_admin &&
 	       (s->identity.is_proxy || bytes_equal_str(bytes_of(s->identity.authcid), s->identity.user) ||
-	        !auth_is_admin(s->client.backend->cfg, bytes_of(s->identity.authcid)));
+	        !auth_is_admin(s->backend->cfg, bytes_of(s->identity.authcid)));
 }
 
 static bool find_event_mailbox(struct store_view *v, const struct intent *in, struct mailbox *m_r)
@@ -58,10 +58,10 @@ void event_script_mark(struct session *s, const struct command *cmd, struct subm
 	const bool is_copy = cmd->c.verb == IMAP_COPY || cmd->c.verb == IMAP_MOVE || s->client.cause == CAUSE_COPY;
 	struct mailbox m;
 	struct fault why;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v = backend_view(s->backend, &why);
 
-	if (v != NULL && find_event_mailbox(v, &sub->intent, &m) &&
-	    event_script_of(s->client.backend, v, &m).name.n > 0 && causes_events(s))
+	if (v != NULL && find_event_mailbox(v, &sub->intent, &m) && event_script_of(s->backend, v, &m).name.n > 0 &&
+	    causes_events(s))
 		sub->intent.event = (struct intent_event){
 			.cause = sub->intent.op == INTENT_STORE ? EVENT_FLAG
 			         : is_copy                      ? EVENT_COPY
@@ -73,8 +73,8 @@ void event_script_mark(struct session *s, const struct command *cmd, struct subm
 
 static bool may_choose_script(const struct session *s, struct bytes internal)
 {
-	return s->identity.is_admin || names_administers(&s->names, internal) ||
-	       names_is_owner(&s->names, internal, bytes_of(s->identity.user));
+	return s->identity.is_admin || names_administers(&s->user.names, internal) ||
+	       names_is_owner(&s->user.names, internal, bytes_of(s->identity.user));
 }
 
 bool event_script_allows_entries(struct session *s, struct command *cmd, struct bytes internal)
@@ -91,7 +91,7 @@ bool event_script_allows_rename(struct session *s, struct command *cmd, const st
 	bool is_allowed = true;
 
 	if (count == 0 || names_same_owner(pairs[0].from, pairs[0].to) || s->identity.is_admin ||
-	    names_administers(&s->names, pairs[0].to))
+	    names_administers(&s->user.names, pairs[0].to))
 		return true;
 	if ((v = session_view(s, cmd)) == NULL)
 		return false;
@@ -113,7 +113,7 @@ bool event_script_allows_rename(struct session *s, struct command *cmd, const st
 
 void event_script_capability(const struct session *s, struct buffer *to)
 {
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 
 	if (!sieve_extensions_have(scripts_config(b)->extensions, "imapsieve"))
 		return;

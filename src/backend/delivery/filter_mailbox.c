@@ -140,7 +140,7 @@ static bool has_object_id(struct filter *f, mailbox_id_t id, struct bytes wanted
 	bool has;
 
 	if (store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
-		mailbox_object_id(&m, bytes_of(f->backend->partitions[partition_of(id)].origin), &is);
+		mail_mailbox_id(&f->backend->mail, &m, &is);
 	has = bytes_equal(buffer_bytes(&is), wanted);
 	buffer_fini(&is);
 	return has;

@@ -238,7 +238,7 @@ static struct bytes mailboxid_for_jobs(struct filter *f)
 
 	if (store_set_level(f->backend->stores) >= OUTBOX_MAILBOXID_LEVEL &&
 	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, &why) == STORE_OK)
-		mailbox_object_id(&inbox, bytes_of(f->backend->partitions[partition_of(f->inbox)].origin), &text);
+		mail_mailbox_id(&f->backend->mail, &inbox, &text);
 	id = arena_copy(&f->scratch, buffer_bytes(&text));
 	buffer_fini(&text);
 	return id;

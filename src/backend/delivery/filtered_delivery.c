@@ -478,8 +478,8 @@ static void replace_header(struct filtering *x, struct bytes header)
 	buffer_add(&x->body, header);
 	buffer_add(&x->body, bytes_from(in->body, mime_header_of(in->body).n));
 	in->body = buffer_bytes(&x->body);
-	mime_blob_write(&x->structure, in->body, &x->backend->mime_limits);
-	email_id_keep(x->backend, &x->structure, in->body);
+	mime_blob_write(&x->structure, in->body, &x->backend->mail.mime_limits);
+	email_id_keep(&x->backend->mail, &x->structure, in->body);
 	in->structure = buffer_bytes(&x->structure);
 }
 
@@ -546,7 +546,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 	struct filtering *x = arena_alloc(&sub->arena, sizeof(*x));
 
 	*x = (struct filtering){
-		.sub = sub, .backend = c->backend, .recipients = recipients, .count = in->target_count
+		.sub = sub, .backend = backend_of(c->shard), .recipients = recipients, .count = in->target_count
 	};
 	x->to = arena_array(&sub->arena, x->count, sizeof(*x->to));
 	x->targets = arena_array(&sub->arena, x->count, sizeof(*x->targets));
@@ -557,7 +557,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 		if (x->to[i].state == TO_PLAIN)
 			continue;
 		f = x->to[i].filter = arena_alloc(&sub->arena, sizeof(*f));
-		*f = (struct filter){ .backend = c->backend,
+		*f = (struct filter){ .backend = backend_of(c->shard),
 			              .kept = &sub->arena,
 			              .delivery = &x->delivery,
 			              .user = recipients[i].user,

@@ -28,7 +28,7 @@ struct noted_arrival {
 
 void learner_note_arrival(struct session *s, const struct command *cmd, const struct intent_answer *a)
 {
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 	const size_t size = sizeof(struct noted_arrival) + a->new_uid_count * sizeof(*a->new_uids);
 	struct outbox *o = b->outbox;
 
@@ -59,7 +59,7 @@ void learner_note_arrival(struct session *s, const struct command *cmd, const st
 /* False: it teaches nothing. */
 static bool lesson_of_arrival(const struct backend *b, const struct noted_arrival *n, enum outbox_kind *kind_r)
 {
-	const struct names names = backend_names(b, bytes_of(n->user), false);
+	const struct names names = mail_names(&b->mail, bytes_of(n->user), false);
 	struct special_uses uses = { 0 };
 	unsigned from = 0, to = 0;
 	struct mailbox m;

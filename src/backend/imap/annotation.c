@@ -205,7 +205,7 @@ bool annotation_matches(struct session *s, struct store_view *v, mailbox_id_t ma
 /* Whether AN may be set. False: the tagged answer is set. */
 static bool may_set(struct session *s, struct command *cmd, acl_rights_t rights, const struct annotation *an)
 {
-	const struct config *cfg = s->client.backend->cfg;
+	const struct config *cfg = s->backend->cfg;
 
 	if ((rights & (an->is_shared ? ACL_ANNOTATE : ACL_READ)) == 0)
 		(void)answer_no(cmd, "NOPERM", "you may not set such annotations");
@@ -232,7 +232,7 @@ bool annotation_changes(struct session *s, struct command *cmd, acl_rights_t rig
 			                                .is_set = at[i].value.p != NULL };
 	}
 	*to_r = (struct attribute_changes){ changes, count,
-		                            (size_t)config_number(s->client.backend->cfg, "annotation_max_entries") };
+		                            (size_t)config_number(s->backend->cfg, "annotation_max_entries") };
 	return true;
 }
 

@@ -50,7 +50,7 @@ enum cmd_step answer_fault(struct session *s, struct command *cmd, const struct 
 	case FAULT_CLIENT:
 		return set(cmd, ANSWER_NO, NULL, bytes_of(why->what));
 	case FAULT_LIMIT:
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		return set(cmd, ANSWER_NO, "LIMIT", bytes_of(why->what));
 	case FAULT_TRANSIENT:
 		return set(cmd, ANSWER_NO, "UNAVAILABLE", BYTES_LIT("try again later"));

@@ -51,7 +51,7 @@ enum cmd_step ask_directory(struct session *s, enum member_directory_verb verb, 
 		.verb = verb, .name = buffer_bytes(&q->name), .done = done, .arg = q
 	};
 	s->client.waiting++;
-	backend_call_directory(s->client.backend, &q->request);
+	backend_call_directory(s->backend, &q->request);
 	return CMD_WANT_COMMIT;
 }
 
@@ -62,8 +62,8 @@ bool ask_directory_all_here(struct session *s, struct command *cmd, const struct
 
 	if (!r->is_found)
 		return true;
-	if (access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(s, name, buffer_bytes(&r->found_acl)), NULL))
-		names_to_external(&s->names, name, &external);
+	if (access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, name, buffer_bytes(&r->found_acl)), NULL))
+		names_to_external(&s->user.names, name, &external);
 	access_write_elsewhere(&why, buffer_bytes(&external), buffer_bytes(&r->found_server));
 	(void)answer_no(cmd, "CANNOT", arena_str(&cmd->arena, buffer_bytes(&why)));
 	buffer_fini(&external);

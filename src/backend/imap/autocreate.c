@@ -173,8 +173,8 @@ static void add_folder(struct mailbox_op *op, struct arena *a, const struct name
 
 void autocreate_start(struct client *c, struct bytes user, mailbox_op_fn *ended)
 {
-	struct names n = names_of_user(c->backend->cfg, user);
-	struct bytes rest = bytes_of(config_string(c->backend->cfg, "autocreate_inbox_folders")), folder;
+	struct names n = names_of_user(backend_of(c->shard)->cfg, user);
+	struct bytes rest = bytes_of(config_string(backend_of(c->shard)->cfg, "autocreate_inbox_folders")), folder;
 	struct mailbox_op *op = mailbox_op_new(c, ended);
 	struct buffer inbox = { 0 }, acl = { 0 };
 	struct arena a = { 0 };

@@ -122,7 +122,7 @@ static void take_cached(struct session *s, struct column_fill *f)
 
 		if ((f->kinds & 1u << k) == 0)
 			continue;
-		c = column_cache_get(&s->client.backend->columns, (enum column_kind)k, s->selected->id, f->epoch);
+		c = column_cache_get(&s->backend->columns, (enum column_kind)k, s->selected->id, f->epoch);
 		if (c != NULL && has_all(s, f, c)) {
 			f->columns[k] = c;
 			continue;
@@ -183,7 +183,7 @@ static void make_column(struct session *s, struct column_fill *f, enum column_ki
 	struct column *c = column_merge(s->selected, d);
 
 	if (!d->is_partial)
-		column_cache_put(&s->client.backend->columns, c);
+		column_cache_put(&s->backend->columns, c);
 	f->columns[kind] = c;
 	free_draft(d);
 	f->drafts[kind] = NULL;

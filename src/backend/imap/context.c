@@ -187,7 +187,7 @@ static void refuse(struct session *s, struct command *cmd, const char *why)
 {
 	struct buffer line = { 0 };
 
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	buffer_add_str(&line, "* NO [NOUPDATE ");
 	imap_write_string(&line, cmd->c.tag, false);
 	buffer_addf(&line, "] %s\r\n", why);
@@ -225,7 +225,7 @@ void context_add(struct session *s, struct command *cmd, const uint32_t *results
 		refuse(s, cmd, "an order by relevancy or annotations is not kept up to date");
 		return;
 	}
-	if (count_contexts(selected) >= s->client.backend->limits->max_contexts) {
+	if (count_contexts(selected) >= s->backend->limits->max_contexts) {
 		refuse(s, cmd, "too many results are kept up to date");
 		return;
 	}
@@ -233,7 +233,7 @@ void context_add(struct session *s, struct command *cmd, const uint32_t *results
 	list_push(&selected->contexts, &x->in_box);
 	selected->tags_are_new = true;
 	bytes = arena_copy(&x->arena, cmd->bytes);
-	if (imap_command_parse(bytes, &s->client.backend->limits->command, &x->arena, &x->cmd, &why) == IMAP_PARSE_OK)
+	if (imap_command_parse(bytes, &s->backend->limits->command, &x->arena, &x->cmd, &why) == IMAP_PARSE_OK)
 		fix_sets(selected, x->cmd.search);
 	/* It was parsed and ready once. */
 	if (x->cmd.search == NULL || !search_prepare(&x->search, selected, &x->cmd, &x->arena)) {

@@ -101,7 +101,7 @@ static void read_batch(void *arg)
 {
 	struct crossing_batch *b = arg;
 	struct buffer *to = &b->sub->body;
-	struct store_view *v = backend_view(b->sub->shard->backend, &b->why);
+	struct store_view *v = backend_view(backend_of(b->sub->shard), &b->why);
 
 	(void)buffer_reserve(to, b->bytes + 1);
 	b->result = v == NULL ? STORE_FAILED : STORE_OK;
@@ -273,7 +273,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	sub = submission_new(&s->client);
 	sub->intent.op = INTENT_PLACE;
 	sub->intent.place.target = arena_copy(&sub->arena, target);
-	sub->intent.place.reader = arena_copy(&sub->arena, session_reader(s, target));
+	sub->intent.place.reader = arena_copy(&sub->arena, mail_reader(&s->user, target));
 	b = arena_zalloc(&sub->arena, sizeof(*b));
 	b->sub = sub;
 	b->result = fill_batch(s, v, rights, b);
@@ -315,7 +315,7 @@ static enum cmd_step pass_gate(struct session *s, struct command *cmd)
 
 	if (state == MOVE_GATE_OPEN)
 		return next_batch(s, cmd);
-	if (state == MOVE_GATE_MOVED || s->is_leaving || !backend_may_serve(s->client.backend)) {
+	if (state == MOVE_GATE_MOVED || s->is_leaving || !backend_may_serve(s->backend)) {
 		x->crossing->state = CROSSING_ENDED;
 		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
 	}
@@ -413,7 +413,7 @@ static struct copying *copying_new(struct session *s, struct command *cmd, struc
 enum cmd_step copy_across(struct session *s, struct command *cmd, const uint32_t *index, size_t count,
                           copy_done_fn *done)
 {
-	const uint64_t share = atomic_load(&s->client.backend->inflight.max) / 4;
+	const uint64_t share = atomic_load(&s->backend->mail.inflight.max) / 4;
 	struct copying *x;
 	struct bytes target;
 

@@ -25,8 +25,8 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 	struct fault why;
 	struct access_answer no = { "NOPERM", "you may not create it" };
 	/* A user's INBOX and shared roots are an administrator's to make. */
-	bool may = acl == NULL ? names_administers(&s->names, c->internal)
-	                       : access_allows(cmd->c.verb, ACCESS_PARENT, session_rights(s, c->above, *acl), &no);
+	bool may = acl == NULL ? names_administers(&s->user.names, c->internal)
+	                       : access_allows(cmd->c.verb, ACCESS_PARENT, mail_rights(&s->user, c->above, *acl), &no);
 
 	/* Who could not make it is not told that one he may not see is there. */
 	if (c->is_seen || (c->is_there && may))
@@ -42,12 +42,12 @@ static enum cmd_step decide(struct session *s, struct command *cmd, struct check
 		return answer_no(cmd, "CANNOT", "the mailbox above it is not for mail");
 	if (acl != NULL)
 		return c->allowed(s, cmd, acl_entries(*acl));
-	if (!names_check_new_owner(&s->names, c->internal, &why))
+	if (!names_check_new_owner(&s->user.names, c->internal, &why))
 		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
-	if (names_owner(&s->names, c->internal, &owner)) {
+	if (names_owner(&s->user.names, c->internal, &owner)) {
 		acl_write_default(&own, buffer_bytes(&owner));
 	} else {
-		(void)backend_default_acl(s->client.backend->cfg, &own); /* the role has checked it */
+		(void)backend_default_acl(s->backend->cfg, &own); /* the role has checked it */
 	}
 	made = arena_copy(&cmd->arena, buffer_bytes(&own));
 	buffer_fini(&own);
@@ -107,7 +107,8 @@ enum cmd_step create_check(struct session *s, struct command *cmd, struct bytes 
 	*c = (struct checking){ .internal = internal, .above = internal, .allowed = allowed };
 	result = store_view_mailbox(v, internal, &m, &why);
 	c->is_there = result == STORE_OK;
-	c->is_seen = c->is_there && access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(s, internal, m.acl), NULL);
+	c->is_seen = c->is_there &&
+	             access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, internal, m.acl), NULL);
 	store_view_close(&v);
 	if (result == STORE_FAILED)
 		return answer_fault(s, cmd, &why);

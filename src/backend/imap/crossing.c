@@ -61,7 +61,7 @@ static void settle_or_free(struct crossing *x)
 	if (!x->is_resent && crossing_settle(x))
 		return;
 	if (x->is_admitted)
-		move_gate_leave(x->shard->backend->move_gate, &x->pass);
+		move_gate_leave(backend_of(x->shard)->move_gate, &x->pass);
 	arena_fini(&x->arena);
 	free(x);
 }
@@ -96,7 +96,7 @@ static void submit_change(struct crossing *x, struct submission *sub, bool is_nu
 	};
 	if (x->session != NULL)
 		x->session->client.waiting++;
-	backend_submit(x->shard->backend, &x->request);
+	backend_submit(backend_of(x->shard), &x->request);
 }
 
 void crossing_place(struct crossing *x, struct submission *sub)
@@ -122,7 +122,7 @@ static bool find_doubles(struct crossing *x, struct uid_range **uids_r, size_t *
 {
 	const struct intent_answer *sum = &x->sum;
 	struct fault why;
-	struct store_view *v = backend_view(x->shard->backend, &why);
+	struct store_view *v = backend_view(backend_of(x->shard), &why);
 	bool is_whole = v != NULL;
 	size_t cap = 0, range = 0;
 	uint32_t offset = 0;
@@ -203,7 +203,7 @@ static void command_ended(void *arg)
 
 enum move_gate_state crossing_enter(struct crossing *x)
 {
-	const enum move_gate_state state = move_gate_enter(x->shard->backend->move_gate, &x->pass);
+	const enum move_gate_state state = move_gate_enter(backend_of(x->shard)->move_gate, &x->pass);
 
 	x->is_admitted = state == MOVE_GATE_OPEN;
 	return state;

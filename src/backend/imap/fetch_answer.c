@@ -194,7 +194,7 @@ static void announce_section(struct fetch_answer *o, const struct fetch_item *it
 static void open_binary(struct fetch_answer *o, const struct fetch_item *item, struct section_range range,
                         struct section_range header_range)
 {
-	const size_t header_max = o->s->client.backend->mime_limits.header;
+	const size_t header_max = o->s->backend->mail.mime_limits.header;
 	struct buffer header = { 0 };
 	enum mime_encoding encoding;
 
@@ -279,7 +279,7 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 
 	if (!has && !is_lazy && o->result == STORE_OK) {
 		has = read_body(o, 0, FETCH_PREVIEW_READ, &body);
-		mime_preview(buffer_bytes(&body), &o->s->client.backend->mime_limits, &made);
+		mime_preview(buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
 		text = buffer_bytes(&made);
 	}
 	buffer_add_str(&o->line, "PREVIEW ");
@@ -435,7 +435,7 @@ static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 /* The response is too long to be collected. Reading it twice pays only where damage has proved to be permanent. */
 static void begin_long_response(struct fetch_answer *o)
 {
-	if (!atomic_load(&o->s->client.backend->has_lasting_damage)) {
+	if (!atomic_load(&o->s->backend->mail.has_lasting_damage)) {
 		o->phase = FETCH_STREAMING;
 		return;
 	}
@@ -640,7 +640,7 @@ void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, s
 void fetch_answer_tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
                        const struct message *msg, const struct fetch_item *items, size_t count)
 {
-	const uint64_t limit = config_number(s->client.backend->cfg, "imap_max_unsolicited_fetch");
+	const uint64_t limit = config_number(s->backend->cfg, "imap_max_unsolicited_fetch");
 	struct fetch_wanted w = { .items = NULL };
 	struct fetch_answer o = {
 		.s = s, .wanted = &w, .v = v, .msg = *msg, .size_max = limit == 0 ? UINT64_MAX : limit

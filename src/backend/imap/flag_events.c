@@ -82,7 +82,7 @@ void flag_events_log(struct session *s, const struct submission *sub)
 	if (!log_is_wanted(LOG_DEBUG) || sub->intent.op != INTENT_STORE || sub->request.answer.result != STORE_OK ||
 	    sub->request.answer.uid_count == 0 || s->state != SESSION_SELECTED)
 		return;
-	v = session_open_view(s, &why);
+	v = mail_view(&s->user, &why);
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK)
 		log_flags_in(s, sub, &m);
 	store_view_close(&v);

@@ -119,7 +119,7 @@ static void write_mechanisms(const struct session *s, struct buffer *to)
 
 void session_capabilities(struct session *s, struct buffer *to)
 {
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 	struct bytes directory;
 
 	buffer_add_str(to, "IMAP4rev1 IMAP4rev2 LITERAL+ SASL-IR ID ENABLE IDLE NAMESPACE");
@@ -148,11 +148,11 @@ void session_capabilities(struct session *s, struct buffer *to)
 
 void session_logged_in(struct session *s)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 
 	atomic_fetch_add(&b->counters.logins, 1);
-	s->names = backend_names(b, bytes_of(s->identity.user), s->identity.is_admin);
-	names_allow_domain_admin(&s->names);
+	s->user = mail_user_of(&b->mail, &s->client, bytes_of(s->identity.user), s->identity.is_admin);
+	names_allow_domain_admin(&s->user.names);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);
@@ -177,12 +177,13 @@ void session_enable(struct session *s, unsigned features)
 	if ((features & ~s->features & IMAP_F_CONDSTORE) != 0 && s->state == SESSION_SELECTED)
 		session_tell_modseq(s);
 	s->features |= features;
-	s->names.is_utf8 = (s->features & (IMAP_F_REV2 | IMAP_F_UTF8)) != 0;
+	s->user.uses_owner_seen = (s->features & IMAP_F_OWNER_SEEN) != 0;
+	s->user.names.is_utf8 = (s->features & (IMAP_F_REV2 | IMAP_F_UTF8)) != 0;
 }
 
 void session_logged_out(struct session *s)
 {
-	uint64_t login_ms = config_number(s->client.backend->cfg, "imap_login_timeout_s") * 1000;
+	uint64_t login_ms = config_number(s->backend->cfg, "imap_login_timeout_s") * 1000;
 
 	if (s->state == SESSION_SELECTED)
 		session_enter(s, SESSION_AUTHED);
@@ -190,16 +191,11 @@ void session_logged_out(struct session *s)
 	notify_free(&s->notify);
 	s->features = 0;
 	client_set_peer(&s->client, BYTES_NONE);
-	s->names = (struct names){ 0 };
+	s->user.names = (struct names){ 0 };
 	identity_fini(&s->identity);
 	login_logged_out(&s->login);
 	conn_set_user(s->client.conn, CONN_NO_LOGIN);
 	conn_set_timeout(s->client.conn, login_ms);
-}
-
-void session_mailbox_id(const struct session *s, const struct mailbox *m, struct buffer *to)
-{
-	mailbox_object_id(m, bytes_of(s->client.backend->partitions[partition_of(m->id)].origin), to);
 }
 
 static void on_input(struct conn *c, void *arg)
@@ -244,13 +240,13 @@ static void greet(struct session *s)
 	if (s->is_ready)
 		return;
 	s->is_ready = true;
-	if (!backend_may_serve(s->client.backend)) {
+	if (!backend_may_serve(s->backend)) {
 		session_bye(s, "[UNAVAILABLE] this member is not the master");
 		return;
 	}
 	buffer_add_str(&line, "* OK [CAPABILITY ");
 	session_capabilities(s, &line);
-	buffer_addf(&line, "] %s Roost ready (" GREETING_FOR_CYRUS ")\r\n", s->client.backend->server);
+	buffer_addf(&line, "] %s Roost ready (" GREETING_FOR_CYRUS ")\r\n", s->backend->server);
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);
 }
@@ -273,9 +269,9 @@ static void on_timeout(struct conn *c, void *arg)
 		return;
 	}
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT) { /* it is we who are slow */
-		conn_set_timeout(c, config_number(s->client.backend->cfg, s->state == SESSION_NOT_AUTHED
-		                                                                  ? "imap_login_timeout_s"
-		                                                                  : "imap_idle_timeout_s") *
+		conn_set_timeout(c, config_number(s->backend->cfg, s->state == SESSION_NOT_AUTHED
+		                                                           ? "imap_login_timeout_s"
+		                                                           : "imap_idle_timeout_s") *
 		                            1000);
 		return;
 	}
@@ -401,6 +397,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 	conn_set_events(conn, &events, s);
 	session_input_init(s, b, conn);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
+	s->backend = b;
 	if (!client_enter(&s->client, b, conn)) {
 		s->notice = NOTICE_STOPPING;
 		session_say_notice(s);

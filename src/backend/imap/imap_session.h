@@ -82,10 +82,11 @@ enum session_state {
 
 struct session {
 	struct client client; /* first: client_class functions get this */
+	struct backend *backend;
 	enum session_state state;
 	struct identity identity;
 	struct login login;
-	struct names names; /* valid once authenticated */
+	struct mail_user user; /* valid once authenticated */
 	struct imap_input input;
 	struct selected *selected; /* while SELECTED; owned */
 	struct command *cmd;       /* NULL: none; owned */
@@ -131,8 +132,6 @@ void session_logged_in(struct session *s);
 void session_enable(struct session *s, unsigned features);
 /* Nobody is logged in any more; a selected mailbox is left. */
 void session_logged_out(struct session *s);
-/* Append M's MAILBOXID (mailbox_object_id()). */
-void session_mailbox_id(const struct session *s, const struct mailbox *m, struct buffer *to);
 /* A login that had to wait has its result. */
 void session_login_done(void *session, enum login_result result);
 /* Append the capabilities of the present state. */
@@ -148,20 +147,13 @@ size_t session_pending(const struct session *s);
 /* Whether a long answer should rest until the output drains. */
 bool session_is_full(const struct session *s);
 
-/* What the user may do with the mailbox INTERNAL that has ACL. */
-acl_rights_t session_rights(struct session *s, struct bytes internal, struct bytes acl);
 /* False if INTERNAL, or else the nearest mailbox above it, is not for mail: a subscription to it is not shown. */
 bool session_is_mail_name(struct store_view *v, struct bytes internal);
 /* The internal form of a client's NAME, in the command's arena. False: the tagged answer is set. */
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r);
 /* The same for the old and the new name of RENAME. */
 bool session_two_names(struct session *s, struct command *cmd, struct bytes *from_r, struct bytes *to_r);
-/* The user as intents about the mailbox INTERNAL name him as a reader: empty where it is his own. Lent by the session.
- */
-struct bytes session_reader(struct session *s, struct bytes internal);
-/* Open a view as the user sees mailboxes. NULL with WHY. */
-struct store_view *session_open_view(struct session *s, struct fault *why);
-/* The same; NULL: the tagged answer is set. */
+/* mail_view() of the session's user. NULL: the tagged answer is set. */
 struct store_view *session_view(struct session *s, struct command *cmd);
 /* The ACL of the selected mailbox, or its name, has changed: what comes next is under the rights of now. The client is
  * told what flags it may set; who may not read it any more is left without connection. */

@@ -9,7 +9,7 @@
 
 void inprogress_tell(struct session *s, struct command *cmd, uint64_t done, uint64_t total)
 {
-	uint64_t wait_ns = s->client.backend->limits->progress_ns, now = clock_mono_ns();
+	uint64_t wait_ns = s->backend->limits->progress_ns, now = clock_mono_ns();
 	struct buffer line = { 0 };
 
 	if (total > 0 && done >= total)
@@ -43,7 +43,7 @@ static void fired(void *arg)
 
 void inprogress_wait(struct session *s)
 {
-	uint64_t ms = s->client.backend->limits->progress_ns / 1000000;
+	uint64_t ms = s->backend->limits->progress_ns / 1000000;
 
 	if (s->state == SESSION_NOT_AUTHED || s->client.conn == NULL)
 		return;

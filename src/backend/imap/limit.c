@@ -7,7 +7,7 @@
 static enum cmd_step answer_with_limit(struct session *s, struct command *cmd, const char *code,
                                        const struct limit_hit *hit)
 {
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	return answer_no(cmd, code, limit_hit_text(hit, &cmd->arena));
 }
 
@@ -25,13 +25,12 @@ enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct 
 enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
                                const char *key)
 {
-	return answer_with_limit(s, cmd, code,
-	                         &(struct limit_hit){ reason, key, config_number(s->client.backend->cfg, key) });
+	return answer_with_limit(s, cmd, code, &(struct limit_hit){ reason, key, config_number(s->backend->cfg, key) });
 }
 
 bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name)
 {
-	const bool fits = name.n <= config_number(s->client.backend->cfg, "metadata_max_name");
+	const bool fits = name.n <= config_number(s->backend->cfg, "metadata_max_name");
 
 	if (!fits)
 		(void)limit_answer_key(s, cmd, "LIMIT", "an entry's name is too long", "metadata_max_name");
@@ -40,7 +39,7 @@ bool limit_allows_entry_name(struct session *s, struct command *cmd, struct byte
 
 static size_t most(const struct session *s)
 {
-	return s->client.backend->limits->message_limit;
+	return s->backend->limits->message_limit;
 }
 
 void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t *count)
@@ -54,7 +53,7 @@ void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t 
 
 enum cmd_step limit_refuse(struct session *s, struct command *cmd)
 {
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	(void)answer_no(cmd, NULL, "too many messages for one command, try a smaller set");
 	buffer_addf(answer_code(cmd), "MESSAGELIMIT %zu", most(s));
 	return CMD_DONE;
@@ -75,7 +74,7 @@ void limit_tell(struct session *s, struct command *cmd)
 
 	if (cmd->limited_uid == 0 || !cmd->has_answer || cmd->status != ANSWER_OK)
 		return;
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	if (cmd->code.n == 0) {
 		buffer_addf(&cmd->code, "MESSAGELIMIT %zu %u", most(s), cmd->limited_uid);
 		return;

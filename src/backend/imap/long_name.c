@@ -48,9 +48,9 @@ static bool needs_transfer(const struct backend *b, struct bytes long_name, stru
 
 bool long_name_transfer(struct session *s)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	struct buffer long_name = { 0 }, from = { 0 }, to = { 0 };
-	struct names names = s->names;
+	struct names names = s->user.names;
 	bool starts;
 
 	if (!user_name_long(b->cfg, names.user, &long_name))

@@ -24,7 +24,7 @@ struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended)
 {
 	struct mailbox_op *op = must_calloc(1, sizeof(*op));
 
-	op->backend = c->backend;
+	op->backend = backend_of(c->shard);
 	op->shard = c->shard;
 	op->client = c->id;
 	op->ended = ended;

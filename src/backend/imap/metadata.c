@@ -26,8 +26,8 @@ struct bytes metadata_user(struct session *s, struct arena *a, struct bytes inte
 
 	if (!is_private(name))
 		return BYTES_NONE;
-	if (names_administers(&s->names, internal) && bytes_equal_str(name, METADATA_SPECIAL_USE) &&
-	    names_owner(&s->names, internal, &owner)) {
+	if (names_administers(&s->user.names, internal) && bytes_equal_str(name, METADATA_SPECIAL_USE) &&
+	    names_owner(&s->user.names, internal, &owner)) {
 		user = arena_copy(a, buffer_bytes(&owner));
 		buffer_fini(&owner);
 	}
@@ -39,13 +39,13 @@ bool metadata_use_change(struct session *s, struct arena *a, struct bytes intern
 	struct buffer text = { 0 };
 	unsigned uses;
 
-	if (!special_use_parse(c->value, &uses) || !names_is_owner(&s->names, internal, c->user) ||
-	    names_is_inbox(&s->names, internal, c->user))
+	if (!special_use_parse(c->value, &uses) || !names_is_owner(&s->user.names, internal, c->user) ||
+	    names_is_inbox(&s->user.names, internal, c->user))
 		return false;
 	special_use_write(&text, uses);
 	c->value = arena_copy(a, buffer_bytes(&text));
 	buffer_clear(&text);
-	names_inbox(&s->names, c->user, &text);
+	names_inbox(&s->user.names, c->user, &text);
 	c->words_unique_below = arena_copy(a, buffer_bytes(&text));
 	buffer_fini(&text);
 	return true;
@@ -154,7 +154,7 @@ static void add_below(struct collecting *c, struct bytes top)
 	add_those_of(c, user, top);
 	if (is_private(top) && !bytes_equal(owner, user) && is_wanted(use, top, c->args->depth))
 		add_those_of(c, owner, use);
-	if (c->rows->mailbox == 0 && config_string(c->s->client.backend->cfg, "metadata_admin") != NULL &&
+	if (c->rows->mailbox == 0 && config_string(c->s->backend->cfg, "metadata_admin") != NULL &&
 	    is_wanted(admin, top, c->args->depth))
 		add_row(c, BYTES_NONE, admin, false);
 }
@@ -214,8 +214,8 @@ static struct bytes last_login_user(struct session *s, struct arena *a, struct b
 	struct bytes user = BYTES_NONE;
 	struct buffer owner = { 0 };
 
-	if (names_administers(&s->names, internal) && names_owner(&s->names, internal, &owner) &&
-	    names_is_inbox(&s->names, internal, buffer_bytes(&owner)))
+	if (names_administers(&s->user.names, internal) && names_owner(&s->user.names, internal, &owner) &&
+	    names_is_inbox(&s->user.names, internal, buffer_bytes(&owner)))
 		user = arena_copy(a, buffer_bytes(&owner));
 	buffer_fini(&owner);
 	return user;
@@ -265,7 +265,7 @@ static struct bytes value_of(struct session *s, struct store_view *v, const stru
 	if (metadata_cyrus_value(s, v, rows->mailbox, of->name, room))
 		return buffer_bytes(room);
 	if (rows->mailbox == 0 && bytes_equal_str(of->name, METADATA_ADMIN))
-		return bytes_of(config_string(s->client.backend->cfg, "metadata_admin"));
+		return bytes_of(config_string(s->backend->cfg, "metadata_admin"));
 	if (store_view_attribute(v, is_login ? 0 : rows->mailbox, is_login ? &login : of, &value, &why) != STORE_OK)
 		return BYTES_NONE;
 	return value.n == 0 ? BYTES_LIT("") : value;
@@ -334,7 +334,7 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 			continue;
 		if (before[1] == '(') {
 			buffer_add_str(to, "* METADATA ");
-			imap_write_mailbox(to, rows->external, s->names.is_utf8);
+			imap_write_mailbox(to, rows->external, s->user.names.is_utf8);
 		}
 		buffer_add_str(to, before);
 		imap_write_astring(to, row->of.name, false);

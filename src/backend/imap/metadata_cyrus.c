@@ -42,19 +42,19 @@ const char *metadata_cyrus_name(size_t i)
 bool metadata_cyrus_value(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes name,
                           struct buffer *to)
 {
-	const struct bytes server = bytes_of(s->client.backend->server);
+	const struct bytes server = bytes_of(s->backend->server);
 	const size_t which = computed_entry_of(name);
 	struct mailbox m;
 	struct fault why;
 
 	/* STATUS tells size and id only with the right r, which GETMETADATA does not need. */
 	if (which == COMPUTED_COUNT || mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK ||
-	    (!s->identity.is_admin && (session_rights(s, m.name, m.acl) & ACL_READ) == 0))
+	    (!s->identity.is_admin && (mail_rights(&s->user, m.name, m.acl) & ACL_READ) == 0))
 		return false;
 	if (which == COMPUTED_SIZE)
 		buffer_add_u64(to, m.bytes);
 	else if (which == COMPUTED_UNIQUEID)
-		session_mailbox_id(s, &m, to);
+		mail_mailbox_id(s->user.server, &m, to);
 	else
 		buffer_add(to, which == COMPUTED_SERVER ? server : m.partition);
 	return true;

@@ -21,8 +21,9 @@ unsigned notify_events_of(const struct notify *n, struct bytes internal)
 
 		if ((g->events & ~events) == 0)
 			continue;
-		if (g->filter.kind == FILTER_SUBSCRIBED ? map_get(&n->subscribed, internal) != NULL
-		                                        : mailbox_filter_has(&g->filter, &n->session->names, internal))
+		if (g->filter.kind == FILTER_SUBSCRIBED
+		            ? map_get(&n->subscribed, internal) != NULL
+		            : mailbox_filter_has(&g->filter, &n->session->user.names, internal))
 			events |= g->events;
 	}
 	return events;
@@ -47,7 +48,7 @@ struct notify_mailbox *notify_add_box(struct notify *n, struct store_view *v, co
 {
 	struct notify_mailbox *b;
 
-	if (n->mailboxes.n >= n->session->client.backend->limits->max_notify_mailboxes) {
+	if (n->mailboxes.n >= n->session->backend->limits->max_notify_mailboxes) {
 		n->is_over = true;
 		session_wake(n->session);
 		return NULL;
@@ -94,7 +95,7 @@ static unsigned allowed(acl_rights_t rights, unsigned events)
 
 static acl_rights_t rights_of(struct notify *n, const struct mailbox *m)
 {
-	return names_is_visible(&n->session->names, m->name) ? session_rights(n->session, m->name, m->acl) : 0;
+	return names_is_visible(&n->session->user.names, m->name) ? mail_rights(&n->session->user, m->name, m->acl) : 0;
 }
 
 /* The mailbox is there, or is another than it was: watch it as is wanted now. */
@@ -171,7 +172,7 @@ static void list_changed(struct watcher *w, mailbox_id_t mailbox, uint32_t what)
 			notify_mark(b, PENDING_GONE);
 		return;
 	}
-	v = session_open_view(n->session, &why);
+	v = mail_view(&n->session->user, &why);
 	if (v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK)
 		look_at(n, v, &m, what);
 	store_view_close(&v);
@@ -210,7 +211,7 @@ void notify_read_subscriptions(struct notify *n, struct store_view *v,
 	while (view_subscriptions_next(&it, &name)) {
 		if (!session_is_mail_name(v, name))
 			continue;
-		if (now.n < n->session->client.backend->limits->max_notify_mailboxes)
+		if (now.n < n->session->backend->limits->max_notify_mailboxes)
 			(void)map_put(&now, name, n);
 		else
 			n->is_over = true;
@@ -259,7 +260,7 @@ static void collect_prefix(void *arg, struct bytes prefix)
 	store_view_names(c->v, prefix, &it);
 	it.scope = c->scope;
 	while (!c->n->is_over && view_names_next(&it, &name, &id)) {
-		if (mailbox_filter_has(c->filter, &c->n->session->names, name))
+		if (mailbox_filter_has(c->filter, &c->n->session->user.names, name))
 			collect_name(c, name);
 	}
 	view_names_end(&it);
@@ -268,14 +269,14 @@ static void collect_prefix(void *arg, struct bytes prefix)
 void notify_collect(struct notify *n, struct store_view *v)
 {
 	struct arena a = { 0 };
-	struct collecting c = { n, v, store_view_scope(v, &n->session->names, &a), NULL };
+	struct collecting c = { n, v, store_view_scope(v, &n->session->user.names, &a), NULL };
 	struct map_iter at = { 0 };
 	struct bytes name;
 	void *value;
 
 	for (size_t i = 0; i < n->united.count; i++) {
 		c.filter = &n->united.at[i];
-		mailbox_filter_each_prefix(c.filter, &n->session->names, collect_prefix, &c);
+		mailbox_filter_each_prefix(c.filter, &n->session->user.names, collect_prefix, &c);
 	}
 	arena_fini(&a);
 	while (!n->is_over && map_next(&n->subscribed, &at, &name, &value)) {
@@ -333,9 +334,9 @@ static bool take_groups(struct notify *n, struct command *cmd)
 		if (g->filter.kind == FILTER_SELECTED || g->filter.kind == FILTER_SELECTED_DELAYED)
 			n->selected = g;
 		n->is_subscribed_known = n->is_subscribed_known || g->filter.kind == FILTER_SUBSCRIBED;
-		mailbox_filter_resolve(&g->filter, &n->session->names, &n->arena);
+		mailbox_filter_resolve(&g->filter, &n->session->user.names, &n->arena);
 	}
-	mailbox_filter_unite(&n->cmd, &n->session->names, &n->arena, &n->united);
+	mailbox_filter_unite(&n->cmd, &n->session->user.names, &n->arena, &n->united);
 	n->is_subscribed_known = n->is_subscribed_known || (n->events & NOTIFY_SUBSCRIPTION_CHANGE) != 0;
 	return true;
 }
@@ -366,7 +367,7 @@ static bool begin(struct notify *n, struct command *cmd)
 	store_view_close(&v);
 	if (!n->is_over)
 		return true;
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	(void)answer_no(cmd, "NOTIFICATIONOVERFLOW", "too many mailboxes");
 	return false;
 }
@@ -382,8 +383,8 @@ struct notify *notify_new(struct session *s, struct command *cmd)
 	n->session = s;
 	list_init(&n->pending);
 	n->fetched_uid = UINT32_MAX - 1; /* until notify_selected_anew() */
-	if (imap_command_parse(arena_copy(&n->arena, cmd->bytes), &s->client.backend->limits->command, &n->arena,
-	                       &n->cmd, &why) != IMAP_PARSE_OK ||
+	if (imap_command_parse(arena_copy(&n->arena, cmd->bytes), &s->backend->limits->command, &n->arena, &n->cmd,
+	                       &why) != IMAP_PARSE_OK ||
 	    !take_groups(n, cmd) || (n->cmd.is_notify_set && !begin(n, cmd))) {
 		if (!cmd->has_answer)
 			(void)answer_fault(s, cmd, &why);
@@ -475,7 +476,7 @@ static void know(struct notify *n, mailbox_id_t id, modseq_t modseq, size_t coun
 
 	if (b == NULL || count == 0 || b->modseq + count != modseq)
 		return;
-	v = session_open_view(n->session, &why);
+	v = mail_view(&n->session->user, &why);
 	if (v != NULL && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && m.highestmodseq == modseq) {
 		b->exists = m.exists;
 		b->uidnext = m.uidnext;
@@ -515,7 +516,7 @@ static bool is_named(struct session *s, struct bytes external, struct bytes inte
 {
 	struct buffer named = { 0 };
 	struct fault why;
-	bool is = external.n > 0 && names_to_internal(&s->names, external, &named, &why) &&
+	bool is = external.n > 0 && names_to_internal(&s->user.names, external, &named, &why) &&
 	          (bytes_equal(internal, buffer_bytes(&named)) || names_is_below(internal, buffer_bytes(&named)));
 
 	buffer_fini(&named);
@@ -555,7 +556,7 @@ void notify_forget(struct session *s, const struct command *cmd)
 		break;
 	case IMAP_SUBSCRIBE:
 	case IMAP_UNSUBSCRIBE:
-		if (!n->is_subscribed_known || (v = session_open_view(s, &why)) == NULL)
+		if (!n->is_subscribed_known || (v = mail_view(&s->user, &why)) == NULL)
 			break;
 		notify_read_subscriptions(n, v, NULL);
 		notify_reconsider(n, v);

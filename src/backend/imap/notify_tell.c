@@ -30,7 +30,7 @@ static bool has_children(struct session *s, struct store_view *v, struct bytes i
 	store_view_names(v, buffer_bytes(&prefix), &it);
 	for (unsigned n = 0; !has && n < CHILDREN_MAX && view_names_next(&it, &name, &id); n++)
 		has = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
-		      access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(s, name, m.acl), NULL);
+		      access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, name, m.acl), NULL);
 	view_names_end(&it);
 	buffer_fini(&prefix);
 	return has;
@@ -40,8 +40,8 @@ static void write_name(struct session *s, struct bytes internal, struct buffer *
 {
 	struct buffer external = { 0 };
 
-	names_to_external(&s->names, internal, &external);
-	imap_write_mailbox(to, buffer_bytes(&external), s->names.is_utf8);
+	names_to_external(&s->user.names, internal, &external);
+	imap_write_mailbox(to, buffer_bytes(&external), s->user.names.is_utf8);
 	buffer_fini(&external);
 }
 
@@ -51,10 +51,10 @@ void notify_write_list(struct session *s, struct store_view *v, struct bytes int
 	struct mailbox m;
 	struct fault why;
 	bool is_there = store_view_mailbox(v, internal, &m, &why) == STORE_OK &&
-	                access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(s, internal, m.acl), NULL);
+	                access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, internal, m.acl), NULL);
 	struct buffer parent = { 0 };
 
-	names_parent_of_children(&s->names, internal, &parent);
+	names_parent_of_children(&s->user.names, internal, &parent);
 	buffer_add_str(to, "* LIST (");
 	if (!is_there)
 		buffer_add_str(to, "\\NonExistent ");
@@ -64,7 +64,7 @@ void notify_write_list(struct session *s, struct store_view *v, struct bytes int
 		buffer_addf(to, " %s", attribute);
 	if (store_view_is_subscribed(v, bytes_of(s->identity.user), internal))
 		buffer_add_str(to, " \\Subscribed");
-	buffer_addf(to, ") \"%c\" ", s->names.sep);
+	buffer_addf(to, ") \"%c\" ", s->user.names.sep);
 	write_name(s, internal, to);
 	if (old_name != NULL) {
 		buffer_add_str(to, " (\"OLDNAME\" (");
@@ -166,7 +166,7 @@ static void tell_status(struct notify_mailbox *b, struct store_view *v, const st
 	b->modseq = m->highestmodseq;
 	if (items == 0 || is_selected)
 		return;
-	names_to_external(&s->names, m->name, &external);
+	names_to_external(&s->user.names, m->name, &external);
 	status_write(s, v, m, buffer_bytes(&external), items, NULL, to);
 	buffer_fini(&external);
 }
@@ -177,7 +177,8 @@ static void tell_entries(struct notify_mailbox *b, struct store_view *v, const s
 	struct buffer changed = { 0 };
 
 	notify_read_entries(s, v, b->id, &b->entries, &changed);
-	if (changed.n > 0 && access_allows(IMAP_GETMETADATA, ACCESS_NAMED, session_rights(s, m->name, m->acl), NULL)) {
+	if (changed.n > 0 &&
+	    access_allows(IMAP_GETMETADATA, ACCESS_NAMED, mail_rights(&s->user, m->name, m->acl), NULL)) {
 		buffer_add_str(to, "* METADATA ");
 		write_name(s, m->name, to);
 		buffer_add(to, buffer_bytes(&changed));
@@ -195,7 +196,7 @@ static void tell_parent(struct notify *n, struct store_view *v, struct bytes int
 	struct bytes parent = bytes_sub(internal, 0, bytes_rfind(internal, '.'));
 
 	if (parent.n == internal.n ||
-	    (s->names.alt && !s->identity.is_admin && names_is_inbox(&s->names, parent, s->names.user)))
+	    (s->user.names.alt && !s->identity.is_admin && names_is_inbox(&s->user.names, parent, s->user.names.user)))
 		return;
 	if ((notify_events_of(n, parent) & NOTIFY_MAILBOX_NAME) != 0)
 		notify_write_list(s, v, parent, NULL, NULL, to);
@@ -238,7 +239,7 @@ static bool tell_name(struct notify_mailbox *b, struct store_view *v, struct buf
 	bool is_wanted = (b->events & NOTIFY_MAILBOX_NAME) != 0, is_gone = (b->pending & PENDING_GONE) != 0;
 	struct bytes name = bytes_of(b->name);
 
-	if (is_gone && move_gate_has_moved(n->session->client.backend, name))
+	if (is_gone && move_gate_has_moved(n->session->backend, name))
 		return false; /* it still exists, on another server */
 	if (is_gone && is_wanted && (b->pending & PENDING_NEW) == 0) {
 		notify_write_list(n->session, v, bytes_of(b->old_name != NULL ? b->old_name : b->name), NULL, NULL, to);
@@ -287,9 +288,9 @@ static void subscription_changed(struct notify *n, struct bytes internal, bool i
 
 		is_wanted = (g->events & NOTIFY_SUBSCRIPTION_CHANGE) != 0 &&
 		            (g->filter.kind == FILTER_SUBSCRIBED ||
-		             mailbox_filter_has(&g->filter, &n->session->names, internal));
+		             mailbox_filter_has(&g->filter, &n->session->user.names, internal));
 	}
-	if (is_wanted && names_is_visible(&n->session->names, internal)) {
+	if (is_wanted && names_is_visible(&n->session->user.names, internal)) {
 		buffer_add(&n->subscription_names, internal);
 		buffer_add_u8(&n->subscription_names, '\0');
 	}
@@ -328,7 +329,7 @@ static void overflow(struct session *s)
 {
 	struct notify *n = s->notify;
 
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	session_write_str(s, "* OK [NOTIFICATIONOVERFLOW] too many mailboxes: nothing more is told\r\n");
 	notify_silence(n);
 }
@@ -343,7 +344,7 @@ bool notify_tell(struct session *s)
 
 	if (n == NULL || (list_is_empty(&n->pending) && !n->subscriptions_changed && !n->server_changed && !n->is_over))
 		return true;
-	if (session_is_full(s) || (v = session_open_view(s, &why)) == NULL)
+	if (session_is_full(s) || (v = mail_view(&s->user, &why)) == NULL)
 		return false;
 	if (n->server_changed)
 		tell_server(n, v, &out);
@@ -381,7 +382,7 @@ bool notify_write_first(struct notify *n, struct store_view *v, bool wants_statu
 		    (s->selected != NULL && s->selected->id == b->id) ||
 		    store_view_mailbox_by_id(v, b->id, &m, &why) != STORE_OK)
 			continue;
-		names_to_external(&s->names, m.name, &external);
+		names_to_external(&s->user.names, m.name, &external);
 		status_write(s, v, &m, buffer_bytes(&external),
 		             STATUS_MESSAGES | STATUS_UIDNEXT | STATUS_UIDVALIDITY |
 		                     ((b->events & NOTIFY_CHANGES) != 0 ? STATUS_HIGHESTMODSEQ : 0),

@@ -61,7 +61,7 @@ static enum operation_state look_up(struct session *s, const struct operation_id
 		if (id->number == last->number && id->command != last->command)
 			return OPERATION_OTHER;
 	}
-	v = backend_view(s->client.backend, &why);
+	v = backend_view(s->backend, &why);
 	if (v != NULL && store_view_operation(v, id, &state, &why) != STORE_OK)
 		state = OPERATION_NEW; /* the writer asks again */
 	store_view_close(&v);
@@ -132,7 +132,7 @@ bool operation_stands(struct session *s)
 	struct operation_id *id = &s->client.operation;
 	enum operation_state state = OPERATION_DONE;
 	struct fault why;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v = backend_view(s->backend, &why);
 
 	id->step = 0;
 	while (v != NULL && store_view_operation(v, id, &state, &why) == STORE_OK && state == OPERATION_DONE)

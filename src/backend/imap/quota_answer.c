@@ -11,9 +11,9 @@ void quota_answer_write(struct session *s, const struct quota *q, struct buffer 
 	struct buffer name = { 0 };
 	bool has = false;
 
-	names_to_external(&s->names, q->root, &name);
+	names_to_external(&s->user.names, q->root, &name);
 	buffer_add_str(to, "* QUOTA ");
-	imap_write_mailbox(to, buffer_bytes(&name), s->names.is_utf8);
+	imap_write_mailbox(to, buffer_bytes(&name), s->user.names.is_utf8);
 	buffer_add_str(to, " (");
 	for (unsigned r = 0; r < QUOTA_RESOURCES; r++) {
 		if (!q->limits.is_limited[r])
@@ -38,7 +38,7 @@ static bool is_worth_a_word(const struct config *cfg, const struct quota *q, uns
 
 void quota_answer_warn(struct session *s, struct store_view *v, const struct mailbox *m, struct buffer *to)
 {
-	const struct config *cfg = s->client.backend->cfg;
+	const struct config *cfg = s->backend->cfg;
 	struct quota q;
 	struct fault why;
 	double percent = 0;

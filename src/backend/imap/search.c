@@ -173,7 +173,7 @@ static bool needs_pool(struct candidate *c, const struct search_key *k)
 
 static unsigned score_on_loop(struct candidate *c, const struct search_key *k)
 {
-	const struct mime_limits *limits = &c->s->client.backend->mime_limits;
+	const struct mime_limits *limits = &c->s->backend->mail.mime_limits;
 	struct bytes text;
 
 	if (k->type == SEARCH_ANNOTATION) {
@@ -532,7 +532,7 @@ static int32_t *count_set_changes(const struct search *sr)
  * part. */
 static bool limit_range(struct session *s, struct command *cmd, struct search *sr)
 {
-	size_t most = s->client.backend->limits->message_limit, n = 0, at;
+	size_t most = s->backend->limits->message_limit, n = 0, at;
 	int32_t *changes, outside = 0;
 
 	if (most == 0 || sr->end - sr->at <= most)

@@ -209,7 +209,7 @@ void search_answer_begin(struct session *s, struct command *cmd, struct search_a
 	a->at = 0;
 	a->end = search->count;
 	if (cmd->c.has_return) {
-		begin_esearch(cmd, a, s->names.is_utf8);
+		begin_esearch(cmd, a, s->user.names.is_utf8);
 	} else {
 		buffer_add_str(&a->line, "* ");
 		buffer_add_str(&a->line, word);

@@ -108,8 +108,8 @@ void search_offload_begin(struct session *s, struct search *sr, struct search_pl
 {
 	struct search_job *j = must_calloc(1, sizeof(*j));
 
-	j->stores = s->client.backend->stores;
-	j->limits = s->client.backend->mime_limits;
+	j->stores = s->backend->stores;
+	j->limits = s->backend->mail.mime_limits;
 	j->search = sr;
 	j->resume = resume;
 	j->attempt = sr->attempt;

@@ -113,7 +113,7 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 	struct question *q;
 	size_t range = sr->end - sr->at, bytes = 0;
 
-	if (s->client.backend->partitions[0].indexer == NULL || range < MESSAGES_MIN || sr->plans == NULL)
+	if (s->backend->partitions[0].indexer == NULL || range < MESSAGES_MIN || sr->plans == NULL)
 		return false;
 	q = must_calloc(1, sizeof(*q));
 	for (struct search_plan *p = sr->plans; p != NULL && q->count < KEYS_MAX; p = p->next) {
@@ -135,7 +135,7 @@ bool search_prefilter_begin(struct session *s, struct search *sr)
 		q->keys[i].key.p = q->bytes.p + bytes;
 		bytes += q->keys[i].key.n;
 	}
-	q->indexer = s->client.backend->partitions[partition_of(sr->selected->id)].indexer;
+	q->indexer = s->backend->partitions[partition_of(sr->selected->id)].indexer;
 	q->mailbox = untagged(sr->selected->id);
 	q->limit = range * HITS_EACH + HITS_MIN;
 	q->search = sr;

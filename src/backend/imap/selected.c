@@ -143,7 +143,7 @@ static void claim(struct session *s, struct selected *selected, struct store_vie
 {
 	const uint32_t last = selected->last_uid;
 	bool is_rev2 = (s->features & IMAP_F_REV2) != 0;
-	uint32_t above = selected->is_readonly || is_rev2 ? recent_claimed(&s->client.backend->recent, v, m)
+	uint32_t above = selected->is_readonly || is_rev2 ? recent_claimed(&s->backend->recent, v, m)
 	                                                  : recent_claim(s->client.shard, v, m, last);
 
 	if (above >= last || is_rev2)
@@ -223,9 +223,9 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 
 	/* What is kept is for all who select it. */
 	store_view_as(v, NULL);
-	all = uid_list_take(&s->client.backend->columns, v, m, why);
+	all = uid_list_take(&s->backend->columns, v, m, why);
 	if ((s->features & IMAP_F_OWNER_SEEN) == 0)
-		store_view_as(v, &s->names);
+		store_view_as(v, &s->user.names);
 	*selected_r = NULL;
 	if (all == NULL)
 		return STORE_FAILED;
@@ -234,7 +234,7 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	selected->was_deleted = names_is_deleted(m->name, NULL, NULL);
 	selected->moves = store_view_moves(v);
 	selected->uidvalidity = m->uidvalidity;
-	selected->reader = session_reader(s, m->name);
+	selected->reader = mail_reader(&s->user, m->name);
 	selected->is_examine = is_examine;
 	(void)selected_take_rights(selected, rights);
 	selected->modseq = m->highestmodseq;

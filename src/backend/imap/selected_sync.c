@@ -253,7 +253,7 @@ static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 	struct selected *selected = s->selected;
 	struct mailbox m;
 	struct fault why = { 0 };
-	struct store_view *v = session_open_view(s, &why);
+	struct store_view *v = mail_view(&s->user, &why);
 	enum store_result result = STORE_FAILED;
 	size_t before = selected->count;
 

@@ -2,11 +2,6 @@
 #include "answer.h"
 #include "selected.h"
 
-acl_rights_t session_rights(struct session *s, struct bytes internal, struct bytes acl)
-{
-	return names_rights(&s->names, internal, acl);
-}
-
 bool session_is_mail_name(struct store_view *v, struct bytes internal)
 {
 	struct mailbox m;
@@ -23,7 +18,7 @@ bool session_name(struct session *s, struct command *cmd, struct bytes name, str
 {
 	struct buffer to = { 0 };
 	struct fault why;
-	bool ok = names_to_internal(&s->names, name, &to, &why);
+	bool ok = names_to_internal(&s->user.names, name, &to, &why);
 
 	if (ok) {
 		*internal_r = arena_copy(&cmd->arena, buffer_bytes(&to));
@@ -35,34 +30,16 @@ bool session_name(struct session *s, struct command *cmd, struct bytes name, str
 	return ok;
 }
 
-struct bytes session_reader(struct session *s, struct bytes internal)
-{
-	struct bytes user = bytes_of(s->identity.user);
-
-	if ((s->features & IMAP_F_OWNER_SEEN) != 0)
-		return BYTES_NONE;
-	return names_is_owner(&s->names, internal, user) ? BYTES_NONE : user;
-}
-
-struct store_view *session_open_view(struct session *s, struct fault *why)
-{
-	struct store_view *v = backend_view(s->client.backend, why);
-
-	if (v != NULL && (s->features & IMAP_F_OWNER_SEEN) == 0)
-		store_view_as(v, &s->names);
-	return v;
-}
-
 bool session_two_names(struct session *s, struct command *cmd, struct bytes *from_r, struct bytes *to_r)
 {
-	const struct names_source *source = s->names.source;
+	const struct names_source *source = s->user.names.source;
 	bool ok = session_name(s, cmd, cmd->c.mailbox, from_r) && session_name(s, cmd, cmd->c.target, to_r);
 
 	/* user/fred leads to what is stored as user.Fred, and is the name that it shall have. */
 	if (ok && bytes_equal(*from_r, *to_r)) {
-		s->names.source = NULL;
+		s->user.names.source = NULL;
 		ok = session_name(s, cmd, cmd->c.target, to_r);
-		s->names.source = source;
+		s->user.names.source = source;
 	}
 	return ok;
 }
@@ -70,7 +47,7 @@ bool session_two_names(struct session *s, struct command *cmd, struct bytes *fro
 struct store_view *session_view(struct session *s, struct command *cmd)
 {
 	struct fault why;
-	struct store_view *v = session_open_view(s, &why);
+	struct store_view *v = mail_view(&s->user, &why);
 
 	if (v == NULL)
 		(void)answer_fault(s, cmd, &why);
@@ -93,7 +70,7 @@ bool session_mailbox(struct session *s, struct command *cmd, struct store_view *
 	struct fault why;
 	enum store_result result = store_view_mailbox(v, internal, m_r, &why);
 
-	*rights_r = result == STORE_OK ? session_rights(s, internal, m_r->acl) : 0;
+	*rights_r = result == STORE_OK ? mail_rights(&s->user, internal, m_r->acl) : 0;
 	if (result == STORE_FAILED) {
 		(void)answer_fault(s, cmd, &why);
 		return false;
@@ -117,12 +94,12 @@ void session_take_rights(struct session *s)
 	struct fault why;
 	struct mailbox m;
 	acl_rights_t rights;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v = backend_view(s->backend, &why);
 
 	s->selected->has_new_rights = false;
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
-		rights = session_rights(s, m.name, m.acl);
-		s->selected->reader = session_reader(s, m.name);
+		rights = mail_rights(&s->user, m.name, m.acl);
+		s->selected->reader = mail_reader(&s->user, m.name);
 		if (!access_allows(IMAP_SELECT, ACCESS_NAMED, rights, NULL))
 			session_bye(s, "you may not read the mailbox any more");
 		else if (selected_take_rights(s->selected, rights))

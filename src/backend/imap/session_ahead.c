@@ -44,7 +44,7 @@ static bool note_ahead(struct session *s, size_t n)
 
 	if (!s->identity.is_proxy || imap_framer_has_messages(text))
 		return false;
-	is_noted = imap_command_parse(text, &s->client.backend->limits->command, &line.arena, &line.c, &why) ==
+	is_noted = imap_command_parse(text, &s->backend->limits->command, &line.arena, &line.c, &why) ==
 	                   IMAP_PARSE_OK &&
 	           line.c.verb == IMAP_XOPERATION && operation_note(s, &line);
 	arena_fini(&line.arena);
@@ -62,8 +62,7 @@ static struct command *parse_plain_append(struct session *s, size_t n)
 		return NULL;
 	(void)imap_input_hold(&s->input, 0); /* the handler takes the room */
 	cmd = session_command_new(s);
-	if (imap_command_parse(text, &s->client.backend->limits->command, &cmd->arena, &cmd->c, &why) !=
-	            IMAP_PARSE_OK ||
+	if (imap_command_parse(text, &s->backend->limits->command, &cmd->arena, &cmd->c, &why) != IMAP_PARSE_OK ||
 	    !imap_command_is_plain_append(&cmd->c) || !operation_begin_new(s, cmd, text)) {
 		session_command_free(cmd);
 		return NULL;
@@ -77,7 +76,7 @@ static void run_ahead(struct session *s, struct command *cmd)
 {
 	struct command *oldest = s->cmd;
 
-	atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
+	atomic_fetch_add_explicit(&s->backend->counters.imap_commands, 1, memory_order_relaxed);
 	s->cmd = cmd; /* the trace looks there */
 	cmd->step = session_dispatch(s, cmd);
 	s->cmd = oldest;
@@ -99,13 +98,13 @@ bool session_read_ahead(struct session *s)
 
 	if (in.n == 0 || !session_may_read_ahead(s))
 		return false;
-	found = imap_framer_next(&framer, in, &s->client.backend->limits->frame, &n, &tag, &why);
+	found = imap_framer_next(&framer, in, &s->backend->limits->frame, &n, &tag, &why);
 	if (found == FRAME_MORE && n <= CONN_INPUT_MAX) {
 		s->input.framer = framer;
 		return false;
 	}
 	if (found == FRAME_COMMAND && note_ahead(s, n)) {
-		atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
+		atomic_fetch_add_explicit(&s->backend->counters.imap_commands, 1, memory_order_relaxed);
 		s->input.framer = framer;
 		conn_consume(s->client.conn, n);
 		return true;

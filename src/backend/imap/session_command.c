@@ -250,7 +250,7 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		return answer_bad(cmd, s->state == SESSION_NOT_AUTHED                   ? "log in first"
 		                       : (cmd->c.row->states & IMAP_ST_NOT_AUTHED) != 0 ? "logged in already"
 		                                                                        : "select a mailbox first");
-	if (cmd->c.verb != IMAP_LOGOUT && !backend_may_serve(s->client.backend)) {
+	if (cmd->c.verb != IMAP_LOGOUT && !backend_may_serve(s->backend)) {
 		s->is_leaving = true;
 		s->notice = NOTICE_NOT_MASTER;
 		cmd->is_quiet = true;
@@ -297,13 +297,13 @@ static void run_command(struct session *s, size_t n)
 	bool may_run;
 
 	s->cmd = cmd;
-	atomic_fetch_add_explicit(&s->client.backend->counters.imap_commands, 1, memory_order_relaxed);
+	atomic_fetch_add_explicit(&s->backend->counters.imap_commands, 1, memory_order_relaxed);
 	session_leave_for(s, text);
 	if (!in_place) {
 		text = cmd->bytes = arena_copy(&cmd->arena, text);
 		conn_consume(s->client.conn, n);
 	}
-	parsed = imap_command_parse(text, &s->client.backend->limits->command, &cmd->arena, &cmd->c, &why);
+	parsed = imap_command_parse(text, &s->backend->limits->command, &cmd->arena, &cmd->c, &why);
 	if (parsed == IMAP_PARSE_OK && operation_note(s, cmd)) {
 		session_free_command(s);
 		return;
@@ -319,7 +319,7 @@ static void run_command(struct session *s, size_t n)
 		cmd->is_quiet = true;
 		step = answer_bad(cmd, why.what);
 		if (why.kind == FAULT_LIMIT)
-			atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+			atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	}
 	if (in_place && s->client.conn != NULL) {
 		conn_consume(s->client.conn, n);

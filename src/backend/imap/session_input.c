@@ -19,7 +19,7 @@ static void on_refusal(struct imap_input *i, const struct imap_refusal *r)
 	struct session *s = session_of(i);
 	struct buffer line = { 0 };
 
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	session_leave_for(s, conn_input(i->conn));
 	buffer_add(&line, r->tag);
 	buffer_addf(&line, " %s %s\r\n", r->status, r->text);
@@ -47,7 +47,7 @@ void session_input_init(struct session *s, struct backend *b, struct conn *conn)
 	};
 
 	list_init(&s->ahead);
-	imap_input_init(&s->input, &class, b->cfg, &b->inflight, conn);
+	imap_input_init(&s->input, &class, b->cfg, &b->mail.inflight, conn);
 }
 
 static size_t lower(size_t a, size_t b)
@@ -59,8 +59,8 @@ static size_t lower(size_t a, size_t b)
 static bool read_command(struct session *s)
 {
 	const struct imap_frame_limits *first = &imap_limits_before_login;
-	struct imap_frame_limits limits = s->client.backend->limits->frame;
-	uint64_t value_max = config_number(s->client.backend->cfg, "metadata_max_value");
+	struct imap_frame_limits limits = s->backend->limits->frame;
+	uint64_t value_max = config_number(s->backend->cfg, "metadata_max_value");
 
 	if (s->state == SESSION_NOT_AUTHED) {
 		limits.line = lower(limits.line, first->line);
@@ -76,7 +76,7 @@ static bool read_line(struct session *s)
 	struct bytes line;
 	enum cmd_step step;
 
-	if (!imap_input_line(&s->input, s->client.backend->limits->frame.line, &line))
+	if (!imap_input_line(&s->input, s->backend->limits->frame.line, &line))
 		return false;
 	step = s->cmd->on_line(s, s->cmd, line);
 	imap_line_free(&line);

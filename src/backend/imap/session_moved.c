@@ -10,7 +10,7 @@ static bool has_name_moved(struct session *s, const struct names *n, struct byte
 	struct buffer internal = { 0 };
 	struct fault why;
 	const bool has = name.n > 0 && names_to_internal(n, name, &internal, &why) &&
-	                 move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
+	                 move_gate_has_moved(s->backend, buffer_bytes(&internal));
 
 	buffer_fini(&internal);
 	return has;
@@ -21,8 +21,8 @@ static bool has_inbox_moved(struct session *s)
 	struct buffer internal = { 0 };
 	bool has;
 
-	names_inbox(&s->names, bytes_of(s->identity.user), &internal);
-	has = move_gate_has_moved(s->client.backend, buffer_bytes(&internal));
+	names_inbox(&s->user.names, bytes_of(s->identity.user), &internal);
+	has = move_gate_has_moved(s->backend, buffer_bytes(&internal));
 	buffer_fini(&internal);
 	return has;
 }
@@ -33,14 +33,14 @@ static bool has_filter_moved(struct session *s, const struct mailbox_filter *f)
 	           has_inbox_moved(s);
 
 	for (size_t i = 0; i < f->name_count && !has; i++)
-		has = has_name_moved(s, &s->names, f->names[i]);
+		has = has_name_moved(s, &s->user.names, f->names[i]);
 	return has;
 }
 
 static bool has_url_moved(struct session *s, const struct command *cmd, struct bytes text)
 {
-	struct backend *b = s->client.backend;
-	struct names names = s->names;
+	struct backend *b = s->backend;
+	struct names names = s->user.names;
 	struct buffer owner = { 0 };
 	struct arena a = { 0 };
 	struct imap_url u;
@@ -50,8 +50,8 @@ static bool has_url_moved(struct session *s, const struct command *cmd, struct b
 	if (imap_url_parse(text, &b->limits->command, &a, &u, &why)) {
 		/* An authorized URL names the mailbox as its owner does. */
 		if (cmd->c.verb == IMAP_URLFETCH && u.access != URL_ACCESS_NONE && u.user.p != NULL) {
-			names_stored_user(&s->names, u.user, &owner);
-			names = backend_names(b, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
+			names_stored_user(&s->user.names, u.user, &owner);
+			names = mail_names(&b->mail, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
 			names_allow_domain_admin(&names);
 		}
 		names.is_utf8 = true;
@@ -76,7 +76,7 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 	const struct imap_command *c = &cmd->c;
 	bool has = false;
 
-	if (move_gate_is_idle(s->client.backend->move_gate))
+	if (move_gate_is_idle(s->backend->move_gate))
 		return false;
 	switch (c->verb) {
 	case IMAP_SUBSCRIBE:
@@ -98,6 +98,7 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 	default:
 		for (size_t i = 0; i < c->message_count && !has; i++)
 			has = has_part_moved(s, cmd, &c->messages[i]);
-		return has || has_name_moved(s, &s->names, c->mailbox) || has_name_moved(s, &s->names, c->target);
+		return has || has_name_moved(s, &s->user.names, c->mailbox) ||
+		       has_name_moved(s, &s->user.names, c->target);
 	}
 }

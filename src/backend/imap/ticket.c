@@ -44,11 +44,11 @@ static void add_mailbox(struct buffer *to, struct session *s)
 	struct mailbox m;
 	struct fault why;
 
-	if (store_set_level(s->client.backend->stores) >= MOVE_LEVEL)
-		v = backend_view(s->client.backend, &why);
+	if (store_set_level(s->backend->stores) >= MOVE_LEVEL)
+		v = backend_view(s->backend, &why);
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
 		buffer_add_str(to, "2 ");
-		session_mailbox_id(s, &m, to);
+		mail_mailbox_id(s->user.server, &m, to);
 		buffer_add_u8(to, ' ');
 		base64_encode(to, m.name);
 	} else {

@@ -6,9 +6,8 @@
 
 struct url_reader url_reader_of(const struct session *s)
 {
-	struct url_reader r = { s->names, bytes_of(s->identity.user), s->identity.is_admin,
-		                s->state == SESSION_SELECTED ? s->selected : NULL,
-		                s->client.backend->limits->frame.messages };
+	struct url_reader r = { s->user.names, bytes_of(s->identity.user), s->identity.is_admin,
+		                s->state == SESSION_SELECTED ? s->selected : NULL, s->backend->limits->frame.messages };
 
 	r.names.is_utf8 = true; /* RFC 5092 section 4 */
 	return r;

@@ -55,7 +55,7 @@ static void job_over(void *arg, const char *missing, bool are_down, const char *
 				arena_printf(
 					&s->cmd->arena,
 					"done on all servers, with exceptions: the log of %s lists %zu as backend.user.incomplete",
-					s->client.backend->server, omissions)));
+					s->backend->server, omissions)));
 	else if (missing[0] == '\0')
 		session_resume(s, answer_ok(s->cmd, "done on all servers"));
 	else
@@ -71,7 +71,7 @@ static enum cmd_step wait_for_job(struct session *s, const char *id)
 
 	*w = (struct waiting){ s->client.shard, s->client.id };
 	s->client.waiting++;
-	user_jobs_wait(s->client.backend->user_jobs, id, job_over, w);
+	user_jobs_wait(s->backend->user_jobs, id, job_over, w);
 	return CMD_WANT_COMMIT;
 }
 
@@ -151,15 +151,15 @@ static enum cmd_step ask(struct session *s, enum member_directory_verb verb, str
 		                                        .done = answered,
 		                                        .arg = a };
 	s->client.waiting++;
-	backend_call_directory(s->client.backend, &a->request);
+	backend_call_directory(s->backend, &a->request);
 	return CMD_WANT_COMMIT;
 }
 
 /* False: answered. */
 static bool user_command_may_move(struct session *s, struct command *cmd, struct bytes root)
 {
-	if (!names_administers(&s->names, root) || !names_is_user_root(root) ||
-	    config_switch(s->client.backend->cfg, "allowusermoves"))
+	if (!names_administers(&s->user.names, root) || !names_is_user_root(root) ||
+	    config_switch(s->backend->cfg, "allowusermoves"))
 		return true;
 	(void)answer_no(cmd, "CANNOT", "allowusermoves is off on this server");
 	return false;
@@ -168,9 +168,10 @@ static bool user_command_may_move(struct session *s, struct command *cmd, struct
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
                            cmd_fn *only_mailboxes)
 {
-	if (!names_administers(&s->names, from) || !names_is_user_root(from) || (to.n > 0 && !names_is_user_root(to)) ||
-	    (to.n > 0 && names_is_inbox(&s->names, from, bytes_of(s->identity.user))) ||
-	    store_set_level(s->client.backend->stores) < USER_PART_LEVEL)
+	if (!names_administers(&s->user.names, from) || !names_is_user_root(from) ||
+	    (to.n > 0 && !names_is_user_root(to)) ||
+	    (to.n > 0 && names_is_inbox(&s->user.names, from, bytes_of(s->identity.user))) ||
+	    store_set_level(s->backend->stores) < USER_PART_LEVEL)
 		return only_mailboxes(s, cmd);
 	if (to.n > 0 && !user_command_may_move(s, cmd, from))
 		return CMD_DONE;
@@ -185,7 +186,7 @@ static enum cmd_step cannot_move(struct session *s, struct command *cmd)
 
 enum cmd_step user_command_move(struct session *s, struct command *cmd, struct bytes root, struct bytes where)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	size_t partition;
 
 	if (!user_command_may_move(s, cmd, root))
@@ -205,7 +206,7 @@ enum cmd_step user_command_move(struct session *s, struct command *cmd, struct b
 	}
 	if (!s->identity.is_admin)
 		return answer_no(cmd, "NOPERM", "only administrators move mailboxes to another server");
-	if (store_set_level(s->client.backend->stores) < MOVE_LEVEL)
+	if (store_set_level(s->backend->stores) < MOVE_LEVEL)
 		return cannot_move(s, cmd);
 	return ask(s, MEMBER_MOVE, root, where, cannot_move);
 }

@@ -23,7 +23,7 @@
 void lmtp_drop_body(struct lmtp_session *s)
 {
 	buffer_fini(&s->body);
-	(void)inflight_set(&s->client.backend->inflight, &s->share, 0);
+	(void)inflight_set(&s->backend->mail.inflight, &s->share, 0);
 	s->data = (struct lmtp_data){ 0 };
 	s->body_start = s->bare_lfs = 0;
 	s->is_over = s->is_tight = s->is_refused = false;
@@ -39,7 +39,7 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 		return;
 	}
 	lmtp_drop_body(s);
-	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->origin, s->client.backend->server,
+	lmtp_trace_write(&s->body, s->from, s->helo, s->client.conn, s->origin, s->backend->server,
 	                 s->line.identity.user != NULL, s->is_utf8);
 	s->body_start = s->body.n;
 	line_session_enter(&s->line, LMTP_BODY);
@@ -70,7 +70,7 @@ static void reply_all(struct lmtp_session *s, const char *text)
 
 	for (size_t i = 0; i < s->recipient_count; i++)
 		lmtp_verdict(s, origin, s->recipients[i].address, text);
-	atomic_fetch_add(&s->client.backend->counters.lmtp_refused, s->recipient_count);
+	atomic_fetch_add(&s->backend->counters.lmtp_refused, s->recipient_count);
 }
 
 static const char *result_text(const struct lmtp_session *s, struct submission *sub, const struct append_target *target)
@@ -84,7 +84,7 @@ static const char *result_text(const struct lmtp_session *s, struct submission *
 		return arena_printf(&sub->arena, "552 5.2.3 %s",
 		                    limit_hit_text(&sub->request.answer.limit, &sub->arena));
 	case STORE_OVER_QUOTA:
-		return lmtp_quota_text(s->client.backend);
+		return lmtp_quota_text(s->backend);
 	case STORE_NO_SPACE:
 		return "452 4.3.1 no space left";
 	case STORE_NOT_MASTER:
@@ -134,16 +134,16 @@ static void delivered(struct client *c, struct submission *sub)
 		else if (s->filtered != NULL && s->filtered[i].is_deferred)
 			text = "451 4.4.3 the recipient's groups cannot be looked up, try again later";
 		done += text[0] == '2';
-		traffic_answered(&c->backend->role->traffic, text);
+		traffic_answered(&backend_of(c->shard)->role->traffic, text);
 		if (sub->request.answer.result != STORE_NOT_MASTER && in->targets[i].result == STORE_OVER_QUOTA)
 			client_over_quota(c, "lmtp", "", in->targets[i].mailbox);
 		if (text[0] == '2' && in->targets[i].was_done)
-			atomic_fetch_add(&c->backend->counters.lmtp_duplicates, 1);
+			atomic_fetch_add(&backend_of(c->shard)->counters.lmtp_duplicates, 1);
 		lmtp_verdict(s, sub->intent.origin, in->targets[i].recipient, text);
 	}
-	histogram_add(&c->backend->role->traffic.durations, (clock_mono_ns() - sub->began_ns) / 1000);
-	atomic_fetch_add(&c->backend->counters.lmtp_accepted, done);
-	atomic_fetch_add(&c->backend->counters.lmtp_refused, in->target_count - done);
+	histogram_add(&backend_of(c->shard)->role->traffic.durations, (clock_mono_ns() - sub->began_ns) / 1000);
+	atomic_fetch_add(&backend_of(c->shard)->counters.lmtp_accepted, done);
+	atomic_fetch_add(&backend_of(c->shard)->counters.lmtp_refused, in->target_count - done);
 	log_event(LOG_DEBUG, "lmtp.deliver.done", LOG_U64("conn", c->id), LOG_U64("lsn", sub->request.answer.lsn),
 	          LOG_STR("result", store_result_name(sub->request.answer.result)), LOG_U64("size", in->body.n),
 	          LOG_U64("recipients", in->target_count), LOG_U64("done", done));
@@ -200,7 +200,7 @@ static struct filtered_recipient *filtered_recipients(const struct lmtp_session 
 /* Empty: it is shared. */
 static struct bytes owner_of_target(const struct backend *b, struct bytes mailbox, struct arena *a)
 {
-	const struct names names = backend_names(b, BYTES_NONE, false);
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
 	struct buffer user = { 0 };
 	const struct bytes owner = names_owner(&names, mailbox, &user) ? arena_copy(a, buffer_bytes(&user))
 	                                                               : BYTES_NONE;
@@ -219,7 +219,7 @@ struct unparsed_delivery {
 static void convert_line_ends(struct submission *sub)
 {
 	struct arena a = { 0 };
-	const struct bytes converted = mime_with_crlf(buffer_bytes(&sub->body), &sub->shard->backend->mime_limits, &a);
+	const struct bytes converted = mime_with_crlf(buffer_bytes(&sub->body), &sub->shard->server->mime_limits, &a);
 
 	if (converted.p != sub->body.p) {
 		buffer_fini(&sub->body);
@@ -236,7 +236,7 @@ static void parse_delivery(void *arg)
 	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
 
 	convert_line_ends(sub);
-	sub->intent.append.structure = email_structure(sub->shard->backend, sub->intent.append.body, &sub->arena);
+	sub->intent.append.structure = email_structure(sub->shard->server, sub->intent.append.body, &sub->arena);
 	crash_leave(outer);
 }
 
@@ -276,7 +276,7 @@ static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
 static void deliver(struct lmtp_session *s)
 {
 	struct client *c = &s->client;
-	struct backend *b = c->backend;
+	struct backend *b = backend_of(c->shard);
 	struct submission *sub;
 	struct intent_append *in;
 	int64_t now = clock_wall_s();
@@ -322,14 +322,14 @@ void lmtp_body_ended(struct lmtp_session *s)
 	if (s->is_refused) {
 		/* It has had its reply. */
 	} else if (s->is_over) {
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		reply_all(s, "552 5.3.4 the message is larger than maxmessagesize");
 	} else if (s->is_tight) {
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		reply_all(s, arena_printf(&s->arena, "452 4.3.1 %s", s->share.refusal));
 	} else if (bytes_find(got, '\0') < got.n) {
 		reply_all(s, "554 5.6.0 the message contains NUL octets");
-	} else if (!backend_may_serve(s->client.backend)) {
+	} else if (!backend_may_serve(s->backend)) {
 		reply_all(s, s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"
 		                                       : "450 4.3.2 try again later");
 	} else {
@@ -358,7 +358,7 @@ static size_t count_new_bare_lfs(const struct lmtp_session *s, size_t from)
 
 bool lmtp_take_body(struct lmtp_session *s)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	struct bytes in = conn_input(s->client.conn);
 	bool keeps = !s->is_over && !s->is_tight && !s->is_refused;
 	const size_t before = s->body.n, limit = s->body_start + (size_t)b->limits->max_message;
@@ -372,10 +372,10 @@ bool lmtp_take_body(struct lmtp_session *s)
 	}
 	if (s->is_over && keeps)
 		keep_header_only(s);
-	if (keeps && !inflight_set(&b->inflight, &s->share, s->body.n + (s->is_over ? 0 : s->bare_lfs))) {
+	if (keeps && !inflight_set(&b->mail.inflight, &s->share, s->body.n + (s->is_over ? 0 : s->bare_lfs))) {
 		s->is_tight = true;
 		buffer_fini(&s->body);
-		(void)inflight_set(&b->inflight, &s->share, 0);
+		(void)inflight_set(&b->mail.inflight, &s->share, 0);
 	}
 	if (s->is_tight)
 		s->is_over = false;

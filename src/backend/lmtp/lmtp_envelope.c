@@ -14,7 +14,7 @@ static bool may_deliver(const struct lmtp_session *s)
 {
 	return conn_is_loopback(s->client.conn) || s->line.identity.is_admin || s->line.identity.is_proxy ||
 	       (s->line.identity.authcid != NULL &&
-	        auth_may_deliver(s->client.backend->cfg, bytes_of(s->line.identity.authcid)));
+	        auth_may_deliver(s->backend->cfg, bytes_of(s->line.identity.authcid)));
 }
 
 /* CLIENT may have a port. */
@@ -38,7 +38,7 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_say(s, "503 5.5.1 a transaction is under way");
 	} else if (cmd->client.n > 0 && !ip_address_parse(host_of_client(cmd->client), &origin)) {
 		lmtp_say(s, "501 5.5.4 XROOST-CLIENT= wants an IP address");
-	} else if (cmd->size > s->client.backend->limits->max_message) {
+	} else if (cmd->size > s->backend->limits->max_message) {
 		lmtp_name_delivery(s, cmd);
 		lmtp_verdict(s, NULL, BYTES_NONE, "552 5.3.4 the message is larger than maxmessagesize");
 		lmtp_reset(s);
@@ -73,7 +73,7 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 {
 	struct lmtp_recipient r = { .ignores_quota = ignores_quota,
 		                    .may_be_again = s->has_op_id ||
-		                                    config_switch(s->client.backend->cfg, "duplicatesuppression") };
+		                                    config_switch(s->backend->cfg, "duplicatesuppression") };
 	bool is_unknown;
 	const char *text = lmtp_recipient_find(&s->client, address, s->size, &s->arena, &r, &is_unknown);
 
@@ -104,12 +104,12 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 /* XROOST-CHECK: only a refusal for lack of quota is final. Whatever else stands in the way is found by the delivery. */
 static void check_recipient(struct lmtp_session *s, struct bytes address)
 {
-	struct lmtp_recipient r = { .may_be_again = config_switch(s->client.backend->cfg, "duplicatesuppression") };
+	struct lmtp_recipient r = { .may_be_again = config_switch(s->backend->cfg, "duplicatesuppression") };
 	struct arena a = { 0 };
 	bool is_unknown;
 	const char *text = lmtp_recipient_find(&s->client, address, s->size, &a, &r, &is_unknown);
 
-	if (strcmp(text, lmtp_quota_text(s->client.backend)) == 0)
+	if (strcmp(text, lmtp_quota_text(s->backend)) == 0)
 		lmtp_verdict(s, NULL, address, text);
 	else
 		lmtp_say(s, "252 2.1.5 not known to be full");
@@ -119,7 +119,7 @@ static void check_recipient(struct lmtp_session *s, struct bytes address)
 void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 
 	if (!s->has_mail) {
 		lmtp_say(s, "503 5.5.1 MAIL first");

@@ -17,6 +17,7 @@ enum lmtp_state {
 
 struct lmtp_session {
 	struct client client; /* first: client_class functions get this */
+	struct backend *backend;
 	struct line_session line;
 	char *helo;      /* owned; NULL before LHLO */
 	bool is_leaving; /* 421 once the commit under way is answered */

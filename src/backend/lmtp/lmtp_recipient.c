@@ -31,7 +31,7 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 		inbox = store_view_mailbox(v, root, &m, &why) == STORE_OK ? m.id : 0;
 	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE || !scripts_apply(b, v, inbox))
 		return;
-	names = backend_names(b, BYTES_NONE, false);
+	names = mail_names(&b->mail, BYTES_NONE, false);
 	(void)names_owner(&names, root, &user);
 	r->filtering_user = arena_copy(a, buffer_bytes(&user));
 	buffer_fini(&user);
@@ -40,7 +40,7 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
                                 struct lmtp_recipient *r, bool *is_unknown_r)
 {
-	struct backend *b = c->backend;
+	struct backend *b = backend_of(c->shard);
 	struct fault why;
 	/* The gate may open between the look at the view and the next one at the gate. */
 	const bool was_moving = lmtp_route_has_moved(b, address);
@@ -76,12 +76,12 @@ bool lmtp_recipient_create(struct client *c, struct bytes address, mailbox_op_fn
 	struct buffer user = { 0 };
 	bool is_due;
 
-	lmtp_route_user(c->backend, address, false, &user);
-	is_due = autocreate_is_due(c->backend, buffer_bytes(&user), true);
-	if (!is_due && config_switch(c->backend->cfg, "lmtp_downcase_rcpt")) {
+	lmtp_route_user(backend_of(c->shard), address, false, &user);
+	is_due = autocreate_is_due(backend_of(c->shard), buffer_bytes(&user), true);
+	if (!is_due && config_switch(backend_of(c->shard)->cfg, "lmtp_downcase_rcpt")) {
 		buffer_clear(&user);
-		lmtp_route_user(c->backend, address, true, &user);
-		is_due = autocreate_is_due(c->backend, buffer_bytes(&user), true);
+		lmtp_route_user(backend_of(c->shard), address, true, &user);
+		is_due = autocreate_is_due(backend_of(c->shard), buffer_bytes(&user), true);
 	}
 	if (is_due)
 		autocreate_start(c, buffer_bytes(&user), ended);

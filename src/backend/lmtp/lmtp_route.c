@@ -21,7 +21,7 @@ void lmtp_route_user(const struct backend *b, struct bytes address, bool in_lowe
 {
 	struct buffer folder = { 0 };
 
-	names_recipient(b->cfg, &b->mailbox_names, address, in_lower_case, to, &folder);
+	names_recipient(b->cfg, &b->mail.names, address, in_lower_case, to, &folder);
 	buffer_fini(&folder);
 }
 
@@ -33,7 +33,7 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 	enum store_result result = STORE_NO_MAILBOX;
 
 	buffer_clear(internal);
-	names_recipient(b->cfg, &b->mailbox_names, address, in_lower_case, &user, internal);
+	names_recipient(b->cfg, &b->mail.names, address, in_lower_case, &user, internal);
 	if (internal->n > 0)
 		result = find_folder(v, buffer_bytes(internal), m_r, why);
 	if (result == STORE_NO_MAILBOX && user.n > 0) {
@@ -71,8 +71,7 @@ bool lmtp_route_has_moved(struct backend *b, struct bytes address)
 
 	if (move_gate_is_idle(b->move_gate))
 		return false;
-	names_recipient(b->cfg, &b->mailbox_names, address, config_switch(b->cfg, "lmtp_downcase_rcpt"), &user,
-	                &folder);
+	names_recipient(b->cfg, &b->mail.names, address, config_switch(b->cfg, "lmtp_downcase_rcpt"), &user, &folder);
 	has = folder.n > 0 && move_gate_has_moved(b, buffer_bytes(&folder));
 	if (!has && user.n > 0) {
 		buffer_clear(&folder);

@@ -51,7 +51,7 @@ static void reset(struct line_session *line)
 static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct lmtp_session *s = lmtp_session_of(line);
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 	struct buffer out = { 0 };
 
 	lmtp_reset(s);
@@ -144,7 +144,7 @@ static void on_timeout(struct conn *c, void *arg)
 		conn_close(c);
 	} else if (state == LMTP_COMMITTING || state == LMTP_CREATING || state == LINE_LOGIN) {
 		/* It is we who are slow. */
-		conn_set_timeout(c, config_number(s->client.backend->cfg, "lmtp_timeout_s") * 1000);
+		conn_set_timeout(c, config_number(s->backend->cfg, "lmtp_timeout_s") * 1000);
 	} else {
 		line_session_end(&s->line, "421 4.4.2 timeout");
 	}
@@ -237,12 +237,13 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 		                            .login_service = b->login_service,
 		                            .tls = b->tls,
 		                            .login_failures = &b->counters.login_failures,
-		                            .inflight = &b->inflight };
+		                            .inflight = &b->mail.inflight };
 	struct lmtp_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->line, &class_of_lmtp.line, &server, conn);
+	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		s->notice = NOTICE_STOPPING;
 	if (s->notice == NOTICE_STOPPING || !backend_may_serve(b)) {

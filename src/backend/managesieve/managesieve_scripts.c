@@ -28,9 +28,9 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 	};
 
 	if (result == STORE_LIMIT)
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	if (result == STORE_OVER_QUOTA)
-		atomic_fetch_add(&s->client.backend->counters.over_quota, 1);
+		atomic_fetch_add(&s->backend->counters.over_quota, 1);
 	if (result == STORE_LIMIT)
 		managesieve_answer(&s->front, "NO (QUOTA/MAXSCRIPTS)",
 		                   s->inbox.n > 0 ? "too many scripts (limit: sieve_maxscripts)"
@@ -47,15 +47,15 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 
 static size_t most_scripts(const struct managesieve_session *s)
 {
-	return s->inbox.n == 0 ? GLOBAL_SCRIPTS_MAX : (size_t)config_number(s->client.backend->cfg, "sieve_maxscripts");
+	return s->inbox.n == 0 ? GLOBAL_SCRIPTS_MAX : (size_t)config_number(s->backend->cfg, "sieve_maxscripts");
 }
 
 /* False: answered. */
 static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
 {
-	if (size <= scripts_config(s->client.backend)->max_script_size && size <= SCRIPT_TEXT_MAX)
+	if (size <= scripts_config(s->backend)->max_script_size && size <= SCRIPT_TEXT_MAX)
 		return true;
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large (limit: sieve_maxscriptsize)");
 	return false;
 }
@@ -196,7 +196,7 @@ static void check_script(struct managesieve_session *s, const struct managesieve
 	check->cmd = *cmd;
 	for (size_t i = 0; i < cmd->count; i++)
 		check->text = check->cmd.args[i] = arena_copy(&check->arena, cmd->args[i]);
-	check->extensions = scripts_config(s->client.backend)->extensions;
+	check->extensions = scripts_config(s->backend)->extensions;
 	client_work(&s->client, compile_on_pool, script_checked, check);
 }
 

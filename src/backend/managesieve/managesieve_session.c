@@ -17,7 +17,7 @@ static struct managesieve_session *managesieve_session_of(struct managesieve_fro
 /* The caller closes *VIEW_R, whatever the result. */
 static enum store_result find_scripts(struct managesieve_session *s, struct store_view **view_r, mailbox_id_t *inbox_r)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	struct mailbox m = { 0 };
 	struct fault why;
 	enum store_result result = STORE_OK;
@@ -61,7 +61,7 @@ static void managesieve_have_inbox(struct managesieve_session *s)
 {
 	struct bytes user = bytes_of(s->front.line.identity.user);
 
-	if (autocreate_is_due(s->client.backend, user, false))
+	if (autocreate_is_due(s->backend, user, false))
 		autocreate_start(&s->client, user, managesieve_inbox_made);
 	else
 		managesieve_welcome(s);
@@ -71,9 +71,9 @@ static void managesieve_logged_in(struct managesieve_front *f)
 {
 	struct managesieve_session *s = managesieve_session_of(f);
 	const struct identity *id = &f->line.identity;
-	const struct names n = backend_names(s->client.backend, bytes_of(id->user), false);
+	const struct names n = mail_names(&s->backend->mail, bytes_of(id->user), false);
 
-	atomic_fetch_add(&s->client.backend->counters.logins, 1);
+	atomic_fetch_add(&s->backend->counters.logins, 1);
 	s->client.has_operation = false;
 	buffer_clear(&s->inbox);
 	if (!id->is_admin)
@@ -161,14 +161,18 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 	static const struct managesieve_role hooks = { managesieve_logged_in, managesieve_on_command,
 		                                       managesieve_closed, true };
 	struct backend *b = backend;
-	const struct line_server server = {
-		b->cfg,      b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit,
-		&b->inflight
-	};
+	const struct line_server server = { b->cfg,
+		                            b->server,
+		                            b->login_service,
+		                            b->tls,
+		                            &b->counters.login_failures,
+		                            &b->counters.limits_hit,
+		                            &b->mail.inflight };
 	struct managesieve_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
 	managesieve_init(&s->front, &hooks, &server, conn);
+	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		managesieve_notice(&s->client, NOTICE_STOPPING);
 	else if (!backend_may_serve(b))

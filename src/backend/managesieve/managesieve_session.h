@@ -8,6 +8,7 @@
 
 struct managesieve_session {
 	struct client client;
+	struct backend *backend;
 	struct managesieve_front front;
 	struct buffer inbox; /* internal name; empty: the scripts are the global ones */
 };

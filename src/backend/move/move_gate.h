@@ -12,11 +12,6 @@ struct move_gate *move_gate_new(struct backend *b);
 /* When the loops have ended. Sets *G to NULL; NULL is allowed. */
 void move_gate_free(struct move_gate **g);
 
-enum move_gate_state {
-	MOVE_GATE_OPEN,   /* changes are done; as where nothing was set */
-	MOVE_GATE_FROZEN, /* they wait; a member that is not master now answers that it is not */
-	MOVE_GATE_MOVED,  /* they are another server's */
-};
 /* From now on changes of ROOT and all below it, and of what belongs to its user, are treated so; those that wait, too.
  * What was let through before has been handed to the writer. */
 void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state state);
@@ -26,14 +21,6 @@ bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds);
 /* For member_calls.c, under the backend's member_lock. Whether R is not to be handed in: it waits, or is answered. */
 bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r);
 
-/* A change of the mailbox list, which has steps at the directory before and after its intents. It passes the gate as a
- * unit: it does not begin while its tree is frozen, and the barrier of a freeze waits until it has ended. */
-struct move_gate_pass {
-	const struct intent *intents; /* lent, as REQUEST, until move_gate_leave() */
-	size_t count;
-	const struct member_request *request; /* with which the intents are submitted */
-	struct list in_gate;
-};
 /* MOVE_GATE_OPEN: P is admitted, and move_gate_leave() must follow. MOVE_GATE_FROZEN: ask again later. */
 enum move_gate_state move_gate_enter(struct move_gate *g, struct move_gate_pass *p);
 void move_gate_leave(struct move_gate *g, struct move_gate_pass *p);

@@ -11,12 +11,12 @@
 
 struct names outbox_file_names(const struct backend *b, struct bytes user)
 {
-	return backend_names(b, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user, false);
+	return mail_names(&b->mail, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user, false);
 }
 
 struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struct arena *a)
 {
-	const struct names names = backend_names(b, user, false);
+	const struct names names = mail_names(&b->mail, user, false);
 	struct bytes name = folder_of_user(user);
 	struct buffer inbox = { 0 };
 
@@ -130,8 +130,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 	store_view_close(&v);
 	if (result != ATTEMPT_DONE)
 		return found == STORE_NO_MAILBOX && !move_gate_has_moved(b, t->mailbox) ? ATTEMPT_NO_MAILBOX : result;
-	mime_blob_write(&structure, words[XFILE_MESSAGE], &b->mime_limits);
-	email_id_keep(b, &structure, words[XFILE_MESSAGE]);
+	mime_blob_write(&structure, words[XFILE_MESSAGE], &b->mail.mime_limits);
+	email_id_keep(&b->mail, &structure, words[XFILE_MESSAGE]);
 	*origin = (struct intent_origin){ .job = words[XFILE_ID],
 		                          .user = words[XFILE_USER],
 		                          .via = BYTES_LIT("outbox"),

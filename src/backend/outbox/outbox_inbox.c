@@ -7,9 +7,11 @@
 static struct bytes mailboxid_in(const struct backend *b, size_t partition, const struct mailbox *m, struct arena *a)
 {
 	struct buffer text = { 0 };
+	struct mailbox of_set = *m;
 	struct bytes id;
 
-	mailbox_object_id(m, bytes_of(b->partitions[partition].origin), &text);
+	of_set.id = tagged(partition, untagged(m->id));
+	mail_mailbox_id(&b->mail, &of_set, &text);
 	id = arena_copy(a, buffer_bytes(&text));
 	buffer_fini(&text);
 	return id;
@@ -44,7 +46,7 @@ static enum store_result search_for_mailboxid(struct backend *b, struct store_vi
 		    (result = store_view_mailbox_by_id(v, id, m_r, why)) != STORE_OK)
 			continue;
 		buffer_clear(&text);
-		mailbox_object_id(m_r, bytes_of(b->partitions[partition_of(id)].origin), &text);
+		mail_mailbox_id(&b->mail, m_r, &text);
 		if (!bytes_equal(buffer_bytes(&text), words[INBOX_WORD_ID]))
 			result = STORE_NO_MAILBOX;
 	}

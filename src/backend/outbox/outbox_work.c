@@ -141,7 +141,7 @@ static bool may_send_job(void *arg)
 static enum attempt follow_job_user(struct job_work *w)
 {
 	const struct backend *b = w->outbox->backend;
-	const struct names names = backend_names(b, BYTES_NONE, false);
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
 	const struct bytes former = outbox_file_inbox(b, w->job.user, &w->arena), target = w->job.mailbox;
 	const bool is_own = bytes_equal(target, former) || (target.n > 0 && names_is_below(target, former));
 	struct buffer user = { 0 };

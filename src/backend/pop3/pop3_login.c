@@ -14,17 +14,17 @@ static enum store_result open_drop(struct pop3_session *s, struct store_view *v,
 	pop3_drop_fini(&s->drop);
 	if (ticket != NULL)
 		return pop3_drop_reopen(v, m, ticket, &s->drop, why);
-	return pop3_drop_open(v, m, (size_t)config_number(s->client.backend->cfg, "pop3_max_messages"), &s->drop, why);
+	return pop3_drop_open(v, m, (size_t)config_number(s->backend->cfg, "pop3_max_messages"), &s->drop, why);
 }
 
 /* TICKET: it is to be as it was then; may be NULL. NULL: it is open; else the reply. */
 static const char *open_inbox(struct pop3_session *s, struct store_view *v, const struct pop3_ticket *ticket,
                               struct fault *why)
 {
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 	const struct identity *id = &s->auth.line.identity;
 	struct bytes user = bytes_of(id->user);
-	struct names n = backend_names(b, user, id->is_admin);
+	struct names n = mail_names(&b->mail, user, id->is_admin);
 	struct buffer inbox = { 0 };
 	struct mailbox m;
 	enum store_result result = STORE_NO_MAILBOX;
@@ -50,7 +50,7 @@ static const char *open_inbox(struct pop3_session *s, struct store_view *v, cons
 
 static bool has_inbox_moved(struct backend *b, struct bytes user)
 {
-	const struct names n = backend_names(b, user, false);
+	const struct names n = mail_names(&b->mail, user, false);
 	struct buffer inbox = { 0 };
 	bool has;
 
@@ -67,9 +67,9 @@ static const char *open_maildrop(struct pop3_session *s, const struct pop3_ticke
 	struct store_view *v;
 
 	/* Before the view is opened, which might have the copy that a move leaves behind. */
-	if (has_inbox_moved(s->client.backend, bytes_of(user)))
+	if (has_inbox_moved(s->backend, bytes_of(user)))
 		return "-ERR [SYS/TEMP] your INBOX is being moved, try again later";
-	v = backend_view(s->client.backend, &why);
+	v = backend_view(s->backend, &why);
 	if (v == NULL) {
 		log_event(LOG_ERROR, "pop3.drop.failed", LOG_U64("conn", s->client.id), LOG_STR("user", user),
 		          LOG_FAULT(&why));
@@ -103,14 +103,14 @@ void pop3_cmd_xresume(struct pop3_session *s, const struct pop3_command *cmd)
 
 void pop3_cmd_xlogin(struct pop3_session *s)
 {
-	last_login_note(s->client.backend, bytes_of(s->auth.line.identity.user));
+	last_login_note(s->backend, bytes_of(s->auth.line.identity.user));
 	pop3_reply(s, "+OK");
 }
 
 void pop3_logged_in(struct line_session *line)
 {
 	struct pop3_session *s = LIST_OBJECT(line, struct pop3_session, auth.line);
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	const char *refusal = open_maildrop(s, NULL);
 
 	if (refusal != NULL) {

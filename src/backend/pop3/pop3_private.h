@@ -30,6 +30,7 @@ struct pop3_sending {
 
 struct pop3_session {
 	struct client client; /* first: client_class functions get this */
+	struct backend *backend;
 	struct pop3_auth auth;
 	bool is_eof;
 	enum notice notice;

@@ -68,7 +68,7 @@ static void on_command(struct line_session *line, struct bytes text)
 
 	conn_mark_boundary(line->conn);
 	if (pop3_read_command(&s->auth, text, &cmd)) {
-		if (!backend_may_serve(s->client.backend))
+		if (!backend_may_serve(s->backend))
 			say_notice(s);
 		else if (line->state == POP3_TRANSACTION)
 			pop3_transaction(s, &cmd);
@@ -138,7 +138,7 @@ static void on_timeout(struct conn *c, void *arg)
 	if (state == POP3_UPDATE && s->is_leaving)
 		conn_close(c); /* what was deleted is not known */
 	else if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN) /* it is we who are slow */
-		conn_set_timeout(c, config_number(s->client.backend->cfg, "pop3_timeout_s") * 1000);
+		conn_set_timeout(c, config_number(s->backend->cfg, "pop3_timeout_s") * 1000);
 	else if (s->sending.has_begun || conn_pending(c) > 0)
 		conn_abort(c); /* it does not read */
 	else
@@ -213,15 +213,19 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	static const struct line_class lines = { POP3_LINE_CLASS, .login = &logins, .command = on_command,
 		                                 .logged_in = pop3_logged_in, .resume = resume };
 	struct backend *b = arg;
-	const struct line_server server = {
-		b->cfg,      b->server, b->login_service, b->tls, &b->counters.login_failures, &b->counters.limits_hit,
-		&b->inflight
-	};
+	const struct line_server server = { b->cfg,
+		                            b->server,
+		                            b->login_service,
+		                            b->tls,
+		                            &b->counters.login_failures,
+		                            &b->counters.limits_hit,
+		                            &b->mail.inflight };
 	struct pop3_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->auth.line, &lines, &server, conn);
+	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		s->notice = NOTICE_STOPPING;
 	if (s->notice == NOTICE_STOPPING || !backend_may_serve(b))

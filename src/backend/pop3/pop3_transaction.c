@@ -26,7 +26,7 @@ static void no_such_message(struct pop3_session *s)
 static struct store_view *view_for_rows(struct pop3_session *s)
 {
 	struct fault why;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v = backend_view(s->backend, &why);
 
 	if (v == NULL)
 		conn_abort(s->client.conn);
@@ -109,7 +109,7 @@ static void repaired(struct client *c, bool is_repaired)
 static enum store_result read_piece(struct pop3_session *s, struct buffer *to, struct fault *why)
 {
 	const struct pop3_sending *f = &s->sending;
-	struct store_view *v = backend_view(s->client.backend, why);
+	struct store_view *v = backend_view(s->backend, why);
 	enum store_result result = v == NULL ? STORE_FAILED : store_view_body(v, f->body, f->off, PIECE, to, why);
 
 	store_view_close(&v);
@@ -203,7 +203,7 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 		no_such_message(s);
 		return;
 	}
-	v = backend_view(s->client.backend, &why);
+	v = backend_view(s->backend, &why);
 	if (v != NULL)
 		result = store_view_message(v, s->drop.mailbox, item->uid, &msg, &why);
 	if (result == STORE_OK && cmd->verb == POP3_RETR && msg.size > PIECE) /* else the first piece is all of it */
@@ -226,8 +226,8 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 static bool may_delete(struct pop3_session *s, struct fault *why)
 {
 	const struct identity *id = &s->auth.line.identity;
-	struct names n = backend_names(s->client.backend, bytes_of(id->user), id->is_admin);
-	struct store_view *v = backend_view(s->client.backend, why);
+	struct names n = mail_names(&s->backend->mail, bytes_of(id->user), id->is_admin);
+	struct store_view *v = backend_view(s->backend, why);
 	struct mailbox m;
 	bool may = false;
 
@@ -330,7 +330,7 @@ static void cmd_stat(struct pop3_session *s)
 {
 	struct pop3_drop *d = &s->drop;
 	struct fault why;
-	struct store_view *v = d->is_measured ? NULL : backend_view(s->client.backend, &why);
+	struct store_view *v = d->is_measured ? NULL : backend_view(s->backend, &why);
 
 	if (v != NULL)
 		pop3_drop_measure(v, d);

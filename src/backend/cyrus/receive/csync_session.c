@@ -11,6 +11,7 @@
 
 struct csync_session {
 	struct client client; /* first */
+	struct backend *backend;
 	struct identity identity;
 	struct login login;
 	struct receiver *receiver; /* once it has logged in */
@@ -44,9 +45,9 @@ static void csync_greet(struct conn *conn, void *arg)
 		return;
 	buffer_add_str(&text, "* SASL ");
 	login_mechanisms(&s->login, &text);
-	if (s->client.backend->tls != NULL && !conn_is_tls(conn))
+	if (s->backend->tls != NULL && !conn_is_tls(conn))
 		buffer_add_str(&text, "\r\n* STARTTLS");
-	buffer_addf(&text, "\r\n* SIEVE-MAILBOX\r\n* OK %s Roost sync server\r\n", s->client.backend->server);
+	buffer_addf(&text, "\r\n* SIEVE-MAILBOX\r\n* OK %s Roost sync server\r\n", s->backend->server);
 	conn_write(conn, buffer_bytes(&text));
 	buffer_fini(&text);
 	s->state = CSYNC_AT_COMMAND;
@@ -71,7 +72,7 @@ static void csync_login_step(struct csync_session *s, enum login_result result)
 		csync_say(s, "\r\n");
 	} else if (result == LOGIN_OK) {
 		s->receiver = receiver_new(&s->client, false, csync_answered);
-		conn_set_timeout(s->client.conn, config_number(s->client.backend->cfg, "imap_idle_timeout_s") * 1000);
+		conn_set_timeout(s->client.conn, config_number(s->backend->cfg, "imap_idle_timeout_s") * 1000);
 		csync_say(s, "OK logged in\r\n");
 	} else if (result != LOGIN_WAITS) {
 		csync_say(s, result == LOGIN_NEEDS_TLS ? "NO passwords are taken under TLS only\r\n"
@@ -110,11 +111,11 @@ static void csync_first_command(struct csync_session *s, struct bytes line)
 	line = bytes_trim(line);
 	if (bytes_equal_nocase_str(verb, "AUTHENTICATE")) {
 		csync_login_step(s, login_start(&s->login, word, line.n > 0, line));
-	} else if (bytes_equal_nocase_str(verb, "STARTTLS") && s->client.backend->tls != NULL &&
+	} else if (bytes_equal_nocase_str(verb, "STARTTLS") && s->backend->tls != NULL &&
 	           !conn_is_tls(s->client.conn)) {
 		csync_say(s, "OK begin TLS\r\n");
 		s->state = CSYNC_WAITING;
-		conn_start_tls_server(s->client.conn, s->client.backend->tls);
+		conn_start_tls_server(s->client.conn, s->backend->tls);
 	} else if (bytes_equal_nocase_str(verb, "EXIT")) {
 		csync_hang_up(s, "OK success\r\n");
 	} else if (bytes_equal_nocase_str(word, "CAPABILITY") || bytes_equal_nocase_str(word, "STARTTLS")) {
@@ -197,8 +198,9 @@ void csync_session_accept(struct conn *conn, void *arg)
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
-	conn_join_budget(conn, &b->inflight, NULL);
+	conn_join_budget(conn, &b->mail.inflight, NULL);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
+	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		csync_notice(&s->client, NOTICE_STOPPING);
 	else if (!backend_may_serve(b))

@@ -192,7 +192,7 @@ static bool is_folder_with_at(struct receiver *r, struct bytes text, struct byte
 
 static bool read_pushed_name(struct receiver *r, struct bytes text, struct bytes *name_r)
 {
-	const struct names names = backend_names(r->backend, BYTES_NONE, true);
+	const struct names names = mail_names(&r->backend->mail, BYTES_NONE, true);
 	struct buffer internal = { 0 };
 	struct fault why;
 	const bool ok = names_to_internal(&names, text, &internal, &why);

@@ -108,7 +108,7 @@ bool receive_unique_id(struct receiver *r, const struct csync_value *map, struct
 
 struct bytes name_from_external(struct receiver *r, struct bytes text, bool has_domain)
 {
-	struct names names = backend_names(r->backend, BYTES_NONE, true);
+	struct names names = mail_names(&r->backend->mail, BYTES_NONE, true);
 	struct buffer internal = { 0 };
 	struct fault why;
 

@@ -107,8 +107,8 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
 	if (!spool_read(&r->spool, m, a, &p->body, &why))
 		return receiver_refuse(r, NO_FAILED, "%s", why.what);
 	p->has_body = true;
-	p->structure = keeps_ids ? email_structure_from_cyrus(r->backend, p->body, thread, a)
-	                         : email_structure(r->backend, p->body, a);
+	p->structure = keeps_ids ? email_structure_from_cyrus(&r->backend->mail, p->body, thread, a)
+	                         : email_structure(&r->backend->mail, p->body, a);
 	return true;
 }
 

@@ -220,14 +220,16 @@ struct receiver *receiver_new(struct client *c, bool is_tagged, receiver_done_fn
 {
 	struct receiver *r = must_alloc(sizeof(*r));
 
-	*r = (struct receiver){
-		.backend = c->backend, .loop = c->shard->loop, .is_tagged = is_tagged, .client = c, .done = done
-	};
+	*r = (struct receiver){ .backend = backend_of(c->shard),
+		                .loop = c->shard->loop,
+		                .is_tagged = is_tagged,
+		                .client = c,
+		                .done = done };
 	r->reader.max_bytes = RECEIVER_LINE_MAX;
 	r->unread = cursor_of(BYTES_LIT(""));
 	r->writer = (struct csync_writer){ .out = &r->output, .is_server = true };
-	r->names = names_of(c->backend->cfg, BYTES_NONE, true);
-	spool_init(&r->spool, c->backend->own.at[0].dir);
+	r->names = names_of(backend_of(c->shard)->cfg, BYTES_NONE, true);
+	spool_init(&r->spool, backend_of(c->shard)->own.at[0].dir);
 	(void)sem_init(&r->woken, 0, 0);
 	return r;
 }

@@ -104,7 +104,7 @@ static struct copied_mailbox *copied_of(struct cyrus_copy *c, const struct mailb
 	*k = (struct copied_mailbox){
 		.id = m->id, .uidvalidity = m->uidvalidity, .uidnext = m->uidnext, .resync_modseq = m->resync_modseq
 	};
-	mailbox_object_id(m, bytes_of(c->backend->partitions[partition_of(m->id)].origin), &id);
+	mail_mailbox_id(&c->backend->mail, m, &id);
 	k->unique_id = arena_copy(&k->arena, buffer_bytes(&id));
 	k->name = arena_copy(&k->arena, m->name);
 	k->acl = arena_copy(&k->arena, m->acl);

@@ -37,7 +37,7 @@ enum cmd_step cmd_getacl(struct session *s, struct command *cmd)
 	if (!find(s, cmd, &internal, &acl, &rights))
 		return CMD_DONE;
 	buffer_add_str(&line, "* ACL ");
-	imap_write_mailbox(&line, cmd->c.mailbox, s->names.is_utf8);
+	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 	while (acl_next(&acl, &who, &rights)) {
 		if (rights == 0) /* an imported entry may have no known right */
 			continue;
@@ -61,7 +61,7 @@ enum cmd_step cmd_myrights(struct session *s, struct command *cmd)
 	if (!find(s, cmd, &internal, &acl, &rights))
 		return CMD_DONE;
 	buffer_add_str(&line, "* MYRIGHTS ");
-	imap_write_mailbox(&line, cmd->c.mailbox, s->names.is_utf8);
+	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 	buffer_add_u8(&line, ' ');
 	acl_rights_write(&line, rights, true);
 	buffer_add_str(&line, "\r\n");
@@ -86,8 +86,8 @@ static struct bytes whole_identifier(const struct session *s, struct command *cm
 	struct bytes name = bytes_from(who, who.n > 0 && who.p[0] == '-');
 	size_t at = bytes_rfind(user, '@');
 
-	if (!s->names.virt || s->identity.is_admin || at == user.n || bytes_find(name, '@') < name.n || name.n == 0 ||
-	    bytes_equal_str(name, "anyone") || bytes_equal_str(name, "anonymous") || acl_is_group(name))
+	if (!s->user.names.virt || s->identity.is_admin || at == user.n || bytes_find(name, '@') < name.n ||
+	    name.n == 0 || bytes_equal_str(name, "anyone") || bytes_equal_str(name, "anonymous") || acl_is_group(name))
 		return who;
 	return bytes_of(arena_printf(&cmd->arena, "%.*s%.*s", BYTES_FMT(who), BYTES_FMT(bytes_from(user, at))));
 }
@@ -115,8 +115,8 @@ static bool is_owner(const struct session *s, struct bytes internal, struct byte
 	struct buffer user = { 0 };
 	bool is;
 
-	names_stored_user(&s->names, who, &user);
-	is = names_is_owner(&s->names, internal, buffer_bytes(&user));
+	names_stored_user(&s->user.names, who, &user);
+	is = names_is_owner(&s->user.names, internal, buffer_bytes(&user));
 	buffer_fini(&user);
 	return is;
 }
@@ -132,7 +132,7 @@ enum cmd_step cmd_listrights(struct session *s, struct command *cmd)
 	if (!find(s, cmd, &internal, &acl, &rights))
 		return CMD_DONE;
 	buffer_add_str(&line, "* LISTRIGHTS ");
-	imap_write_mailbox(&line, cmd->c.mailbox, s->names.is_utf8);
+	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 	buffer_add_u8(&line, ' ');
 	imap_write_astring(&line, cmd->c.identifier, false);
 	buffer_add_u8(&line, ' ');
@@ -179,8 +179,8 @@ static bool make_canonical(struct session *s, struct command *cmd, struct bytes 
 
 	if (user_name_is_acl_keyword(given))
 		return true;
-	result = login_canonical_user(s->client.backend->login_service, given,
-	                              (clock_mono_ns() - cmd->started_ns) / 1000000, &name, &why);
+	result = login_canonical_user(s->backend->login_service, given, (clock_mono_ns() - cmd->started_ns) / 1000000,
+	                              &name, &why);
 	if (result == CANONICAL_WAITS) {
 		cmd->state = timer_new(s->client.shard->loop, name_polled, s);
 		timer_start(cmd->state, NAME_POLL_MS, 0);
@@ -191,7 +191,8 @@ static bool make_canonical(struct session *s, struct command *cmd, struct bytes 
 	} else if (result == CANONICAL_REFUSED) {
 		*step_r = answer_no(cmd, "CANNOT", "LDAP has no single usable name for this user");
 	} else if (name.n > 0) {
-		user_name_canonical(s->names.config, user_name_short(s->names.config, buffer_bytes(&name)), &spelled);
+		user_name_canonical(s->user.names.config, user_name_short(s->user.names.config, buffer_bytes(&name)),
+		                    &spelled);
 		*who = bytes_of(
 			arena_printf(&cmd->arena, "%.*s%.*s", BYTES_FMT(sign), BYTES_FMT(buffer_bytes(&spelled))));
 	}
@@ -203,7 +204,7 @@ static bool make_canonical(struct session *s, struct command *cmd, struct bytes 
 /* How is '+', '-' or 0, before the letters. */
 static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how, acl_rights_t letters)
 {
-	const struct config *cfg = s->client.backend->cfg;
+	const struct config *cfg = s->backend->cfg;
 	struct bytes internal, acl, who;
 	acl_rights_t rights, now;
 	struct buffer to = { 0 };
@@ -219,7 +220,7 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	if (!find(s, cmd, &internal, &acl, &rights))
 		return CMD_DONE;
 	who = whole_identifier(s, cmd);
-	if (letters != 0 && how != '-' && acl_is_group(who) && s->client.backend->mailbox_names.groups == NULL)
+	if (letters != 0 && how != '-' && acl_is_group(who) && s->backend->mail.names.groups == NULL)
 		return answer_no(cmd, "CANNOT", "there are no groups here");
 	/* An entry can always be removed by the name that it has. */
 	removes = (letters == 0 || how == '-') && acl_get_for(acl, cfg, who) != 0;

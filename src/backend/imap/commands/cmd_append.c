@@ -157,7 +157,7 @@ static struct bytes message_id(const struct client *c, struct arena *a)
 
 static enum cmd_step submit(struct session *s, struct command *cmd, struct appending *ap)
 {
-	const struct move_gate *gate = s->client.backend->move_gate;
+	const struct move_gate *gate = s->backend->move_gate;
 	struct submission *sub = ap->sub;
 	struct place_message *m = &ap->messages[0];
 	struct append_target *t;
@@ -211,7 +211,7 @@ static bool has_parts(struct command *cmd, const struct place_message *m)
 /* Count N bytes more of messages. False: the tagged answer is set. */
 static bool take_room(struct session *s, struct command *cmd, struct appending *ap, size_t n)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 
 	if (conn_charge(s->client.conn, &ap->sub->share, ap->sub->share.bytes + n))
 		return true;
@@ -222,7 +222,7 @@ static bool take_room(struct session *s, struct command *cmd, struct appending *
 
 static bool too_big(struct session *s, struct command *cmd)
 {
-	atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	(void)answer_no(cmd, "TOOBIG", "the message would be larger than a message may be");
 	return false;
 }
@@ -234,8 +234,8 @@ static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 
 	for (size_t i = 0; i < ap->count; i++) {
 		total += ap->messages[i].body.n;
-		if (ap->messages[i].body.n > s->client.backend->limits->max_message ||
-		    total > s->client.backend->limits->frame.messages) {
+		if (ap->messages[i].body.n > s->backend->limits->max_message ||
+		    total > s->backend->limits->frame.messages) {
 			(void)too_big(s, cmd); /* with the CRs that were added */
 			return CMD_DONE;
 		}
@@ -257,12 +257,11 @@ struct parse_job {
 static void parse_message(struct submission *sub, struct place_message *m, const struct append_form *form)
 {
 	if (!form->is_binary)
-		m->body = mime_with_crlf(m->body, &sub->shard->backend->mime_limits, &sub->arena);
+		m->body = mime_with_crlf(m->body, &sub->shard->server->mime_limits, &sub->arena);
 	if (form->has_cyrus_ids)
-		m->structure = email_structure_from_cyrus(sub->shard->backend, m->body, form->cyrus_thread,
-		                                          &sub->arena);
+		m->structure = email_structure_from_cyrus(sub->shard->server, m->body, form->cyrus_thread, &sub->arena);
 	else
-		m->structure = email_structure(sub->shard->backend, m->body, &sub->arena);
+		m->structure = email_structure(sub->shard->server, m->body, &sub->arena);
 }
 
 /* loop_fn on a pool thread. */
@@ -335,7 +334,7 @@ static enum cmd_step parse_when_due(struct session *s, struct command *cmd)
 /* Make the structures, then submit all messages. */
 static enum cmd_step parse_messages(struct session *s, struct command *cmd, struct appending *ap)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 
 	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
 		for (size_t i = 0; i < ap->count; i++)
@@ -343,7 +342,7 @@ static enum cmd_step parse_messages(struct session *s, struct command *cmd, stru
 		return check_and_submit(s, cmd);
 	}
 	if (!s->identity.is_admin && (s->identity.is_proxy || !auth_is_admin(b->cfg, bytes_of(s->identity.authcid))))
-		ap->due_ms = upload_pace_charge(&b->upload_pace, bytes_of(s->identity.user), ap->sub->body.n,
+		ap->due_ms = upload_pace_charge(&b->mail.upload_pace, bytes_of(s->identity.user), ap->sub->body.n,
 		                                config_number(b->cfg, "imap_append_rate"), b->limits->max_message,
 		                                loop_now_ms(s->client.shard->loop));
 	return parse_when_due(s, cmd);
@@ -424,8 +423,8 @@ static bool add_url(struct session *s, struct command *cmd, struct appending *ap
 
 	if (v == NULL)
 		return false;
-	if (imap_url_parse(text, &s->client.backend->limits->command, &cmd->arena, &url, &why) &&
-	    url_is_here(s->client.backend->cfg, &url) && url.access == URL_ACCESS_NONE &&
+	if (imap_url_parse(text, &s->backend->limits->command, &cmd->arena, &url, &why) &&
+	    url_is_here(s->backend->cfg, &url) && url.access == URL_ACCESS_NONE &&
 	    (url.user.p == NULL || bytes_equal(url.user, ap->reader.user)))
 		result = url_open(v, &ap->reader, &url, &section, &why);
 	while (result == URL_READ && section.filter != SECTION_AS_STORED && !section.is_measured)
@@ -462,8 +461,8 @@ static bool add_bytes(struct session *s, struct command *cmd, struct appending *
 {
 	size_t start = ap->sub->body.n;
 
-	if (left > s->client.backend->limits->max_message)
-		left = (size_t)s->client.backend->limits->max_message;
+	if (left > s->backend->limits->max_message)
+		left = (size_t)s->backend->limits->max_message;
 	if (m->bytes.n > left)
 		return too_big(s, cmd);
 	buffer_add(&ap->sub->body, m->bytes);
@@ -486,7 +485,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 {
 	struct submission *sub = ap->sub;
 	int64_t now = clock_wall_s();
-	size_t most = s->client.backend->limits->frame.messages, at = 0;
+	size_t most = s->backend->limits->frame.messages, at = 0;
 
 	ap->messages = arena_array(&sub->arena, ap->count, sizeof(*ap->messages));
 	ap->forms = arena_array(&sub->arena, ap->count, sizeof(*ap->forms));
@@ -545,7 +544,7 @@ static void set_replaced(struct appending *ap, mailbox_id_t source, mailbox_id_t
 
 enum cmd_step cmd_append(struct session *s, struct command *cmd)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	struct appending *ap = arena_zalloc(&cmd->arena, sizeof(*ap));
 	struct bytes internal;
 	struct mailbox m;
@@ -577,7 +576,7 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	ap->sub->intent.op = INTENT_PLACE;
 	ap->sub->intent.place.target = arena_copy(&ap->sub->arena, internal);
-	ap->sub->intent.place.reader = arena_copy(&ap->sub->arena, session_reader(s, internal));
+	ap->sub->intent.place.reader = arena_copy(&ap->sub->arena, mail_reader(&s->user, internal));
 	if (ap->replaced != 0)
 		set_replaced(ap, s->selected->id, m.id);
 	return parse_messages(s, cmd, ap);

@@ -81,7 +81,7 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	if (cmd->is_repeated) {
 		if (is_move)
 			limit_cut(s, cmd, &index, &count);
-		if (s->client.backend->stores->count > 1) /* it may be half done */
+		if (s->backend->stores->count > 1) /* it may be half done */
 			return copy_across(s, cmd, index, count, answer_copied);
 		return operation_repeat(s, is_move ? INTENT_MOVE : INTENT_COPY, copied);
 	}
@@ -114,7 +114,7 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	/* RFC 5257 section 4.6 */
 	in->user = arena_copy(&sub->arena, bytes_of(s->identity.user));
 	in->reader = arena_copy(&sub->arena, s->selected->reader);
-	in->target_reader = arena_copy(&sub->arena, session_reader(s, internal));
+	in->target_reader = arena_copy(&sub->arena, mail_reader(&s->user, internal));
 	in->leaves_shared = (rights & ACL_ANNOTATE) == 0;
 	in->uids = selected_ranges(s->selected, index, count, &sub->arena, &in->uid_count);
 	event_script_mark(s, cmd, sub);

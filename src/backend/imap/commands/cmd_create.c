@@ -14,13 +14,13 @@ static void add_mailbox_id(struct session *s)
 	struct buffer internal = { 0 };
 	struct fault why;
 	struct mailbox m;
-	struct store_view *v = backend_view(s->client.backend, &why);
+	struct store_view *v = backend_view(s->backend, &why);
 
 	if (v != NULL && s->state != SESSION_ENDING &&
-	    names_to_internal(&s->names, s->cmd->c.mailbox, &internal, &why) &&
+	    names_to_internal(&s->user.names, s->cmd->c.mailbox, &internal, &why) &&
 	    store_view_mailbox(v, buffer_bytes(&internal), &m, &why) == STORE_OK) {
 		buffer_add_str(answer_code(s->cmd), "MAILBOXID (");
-		session_mailbox_id(s, &m, answer_code(s->cmd));
+		mail_mailbox_id(s->user.server, &m, answer_code(s->cmd));
 		buffer_add_u8(answer_code(s->cmd), ')');
 	}
 	store_view_close(&v);
@@ -53,9 +53,8 @@ static enum cmd_step make(struct session *s, struct command *cmd, struct bytes a
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
 	/* After the check of rights, because the answer reveals where the parent is. */
-	(void)placement_is_here(s->client.backend, cmd->c.partition, &partition);
-	if (!s->identity.is_admin && partition != PARTITION_NONE &&
-	    partition != placement_of(s->client.backend, internal))
+	(void)placement_is_here(s->backend, cmd->c.partition, &partition);
+	if (!s->identity.is_admin && partition != PARTITION_NONE && partition != placement_of(s->backend, internal))
 		return answer_no(cmd, "NOPERM", "only administrators choose a partition");
 	if (cmd->c.special_use.n > 0) {
 		use = (struct attribute_change){ .name = BYTES_LIT(METADATA_SPECIAL_USE),
@@ -79,7 +78,7 @@ enum cmd_step cmd_create(struct session *s, struct command *cmd)
 	struct bytes internal;
 	size_t partition;
 
-	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
+	if (!placement_is_here(s->backend, cmd->c.partition, &partition))
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;

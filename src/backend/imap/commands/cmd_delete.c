@@ -23,7 +23,7 @@ static void ended(struct client *c, struct mailbox_op *op)
 		return;
 	}
 	/* Who deletes the mailbox it has selected is left without one, not disconnected. */
-	v = s->state == SESSION_SELECTED ? backend_view(s->client.backend, &why) : NULL;
+	v = s->state == SESSION_SELECTED ? backend_view(s->backend, &why) : NULL;
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_NO_MAILBOX)
 		session_enter(s, SESSION_AUTHED);
 	store_view_close(&v);
@@ -99,7 +99,7 @@ static enum cmd_step delete_mailboxes(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if (!names_is_user_root(internal))
 		return delete (s, &internal, 1);
-	if (!names_administers(&s->names, internal))
+	if (!names_administers(&s->user.names, internal))
 		return answer_no(cmd, "CANNOT", "an INBOX is not deleted");
 	return ask_directory(s, MEMBER_BELOW, internal, delete_user);
 }

@@ -15,7 +15,7 @@ enum cmd_step cmd_enable(struct session *s, struct command *cmd)
 	if (!s->identity.is_admin || s->selected != NULL)
 		features &= ~(unsigned)IMAP_F_OWNER_SEEN;
 	if ((features & ~s->features & IMAP_F_LOGIN) != 0)
-		last_login_note(s->client.backend, bytes_of(s->identity.user));
+		last_login_note(s->backend, bytes_of(s->identity.user));
 	buffer_add_str(&line, "* ENABLED");
 	imap_write_features(&line, features & ~s->features);
 	buffer_add_str(&line, "\r\n");

@@ -54,7 +54,7 @@ static void add(struct session *s, struct esearch *e, const struct mailbox *m)
 
 	if (map_get_u64(&e->known, id) != NULL)
 		return;
-	if (e->count >= s->client.backend->limits->max_search_mailboxes) {
+	if (e->count >= s->backend->limits->max_search_mailboxes) {
 		e->is_over = true;
 		return;
 	}
@@ -70,9 +70,9 @@ static void add(struct session *s, struct esearch *e, const struct mailbox *m)
 /* Whether the user may search M; one that he did not name must be in his list, too (RFC 7377 section 2.2). */
 static bool may_search(struct session *s, const struct mailbox *m, bool is_named)
 {
-	return access_allows(IMAP_ESEARCH, is_named ? ACCESS_NAMED : ACCESS_FOUND, session_rights(s, m->name, m->acl),
-	                     NULL) &&
-	       names_is_visible(&s->names, m->name);
+	return access_allows(IMAP_ESEARCH, is_named ? ACCESS_NAMED : ACCESS_FOUND,
+	                     mail_rights(&s->user, m->name, m->acl), NULL) &&
+	       names_is_visible(&s->user.names, m->name);
 }
 
 struct collecting {
@@ -106,7 +106,7 @@ static void add_prefix(void *arg, struct bytes prefix)
 	store_view_names(c->v, prefix, &it);
 	it.scope = c->scope;
 	while (!c->e->is_over && view_names_next(&it, &name, &id)) {
-		if (mailbox_filter_has(c->filter, &c->s->names, name))
+		if (mailbox_filter_has(c->filter, &c->s->user.names, name))
 			add_by_name(c, name, false);
 	}
 	view_names_end(&it);
@@ -114,7 +114,7 @@ static void add_prefix(void *arg, struct bytes prefix)
 
 static void collect(struct session *s, struct command *cmd, struct esearch *e, struct store_view *v)
 {
-	struct collecting c = { s, e, v, store_view_scope(v, &s->names, &cmd->arena), NULL };
+	struct collecting c = { s, e, v, store_view_scope(v, &s->user.names, &cmd->arena), NULL };
 	struct mailbox_filters filters;
 	struct view_subscriptions it;
 	struct bytes name;
@@ -122,14 +122,14 @@ static void collect(struct session *s, struct command *cmd, struct esearch *e, s
 	if (cmd->c.filter_count == 0)
 		add(s, e, NULL);
 	for (size_t i = 0; i < cmd->c.filter_count; i++)
-		mailbox_filter_resolve(&cmd->c.filters[i], &s->names, &cmd->arena);
-	mailbox_filter_unite(&cmd->c, &s->names, &cmd->arena, &filters);
+		mailbox_filter_resolve(&cmd->c.filters[i], &s->user.names, &cmd->arena);
+	mailbox_filter_unite(&cmd->c, &s->user.names, &cmd->arena, &filters);
 	for (size_t i = 0; i < filters.count; i++) {
 		const struct mailbox_filter *f = c.filter = &filters.at[i];
 
 		if (f->kind == FILTER_SELECTED)
 			add(s, e, NULL);
-		mailbox_filter_each_prefix(f, &s->names, add_prefix, &c);
+		mailbox_filter_each_prefix(f, &s->user.names, add_prefix, &c);
 		if (f->kind != FILTER_SUBSCRIBED)
 			continue;
 		store_view_subscriptions(v, bytes_of(s->identity.user), &it);
@@ -208,21 +208,21 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	result = store_view_mailbox_by_id(v, e->ids[e->at] == 0 ? s->selected->id : e->ids[e->at], &m, &why);
 	if (result == STORE_OK && e->ids[e->at] != 0 &&
-	    !access_allows(IMAP_ESEARCH, ACCESS_NAMED, session_rights(s, m.name, m.acl), NULL))
+	    !access_allows(IMAP_ESEARCH, ACCESS_NAMED, mail_rights(&s->user, m.name, m.acl), NULL))
 		result = STORE_NO_MAILBOX; /* any more */
 	if (result == STORE_OK && e->ids[e->at] != 0)
-		result = selected_open(s, v, &m, session_rights(s, m.name, m.acl), true, &e->selected, &unseen, &why);
+		result = selected_open(s, v, &m, mail_rights(&s->user, m.name, m.acl), true, &e->selected, &unseen,
+		                       &why);
 	if (result == STORE_OK) {
-		names_to_external(&s->names, m.name, &name);
+		names_to_external(&s->user.names, m.name, &name);
 		e->name = arena_copy(&e->arena, buffer_bytes(&name));
 		buffer_fini(&name);
 	}
 	store_view_close(&v);
 	if (result == STORE_FAILED)
 		return answer_fault(s, cmd, &why);
-	if (result != STORE_OK ||
-	    imap_command_parse(arena_copy(&e->arena, cmd->bytes), &s->client.backend->limits->command, &e->arena, &e->c,
-	                       &why) != IMAP_PARSE_OK)
+	if (result != STORE_OK || imap_command_parse(arena_copy(&e->arena, cmd->bytes), &s->backend->limits->command,
+	                                             &e->arena, &e->c, &why) != IMAP_PARSE_OK)
 		return next(s, cmd); /* it is gone */
 	if (!search_begin_in(s, cmd, &e->search, e->selected == NULL ? s->selected : e->selected, &e->c, &e->arena))
 		return CMD_DONE;
@@ -259,11 +259,10 @@ enum cmd_step cmd_esearch(struct session *s, struct command *cmd)
 	collect(s, cmd, e, v);
 	store_view_close(&v);
 	if (e->is_over) {
-		atomic_fetch_add(&s->client.backend->counters.limits_hit, 1);
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		return answer_no(cmd, "LIMIT", "too many mailboxes");
 	}
-	if (!only_selected && s->client.backend->limits->message_limit > 0 &&
-	    e->messages > s->client.backend->limits->message_limit)
+	if (!only_selected && s->backend->limits->message_limit > 0 && e->messages > s->backend->limits->message_limit)
 		return limit_refuse(s, cmd);
 	return e->count > 0 ? go_on(s, cmd) : answer_ok(cmd, "no such mailboxes");
 }

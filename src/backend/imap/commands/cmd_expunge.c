@@ -25,7 +25,7 @@ static bool limit(struct session *s, struct command *cmd, uint32_t **index, size
 	struct message msg;
 	size_t n = 0;
 
-	if (s->client.backend->limits->message_limit == 0 || *count <= s->client.backend->limits->message_limit)
+	if (s->backend->limits->message_limit == 0 || *count <= s->backend->limits->message_limit)
 		return true;
 	v = reader.view = session_view(s, cmd);
 	if (v == NULL)

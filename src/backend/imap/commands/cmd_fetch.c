@@ -174,7 +174,7 @@ static bool submit_seen(struct session *s, struct command *cmd)
 {
 	struct fetching *f = cmd->state;
 	struct fault why;
-	struct store_view *v = session_open_view(s, &why);
+	struct store_view *v = mail_view(&s->user, &why);
 	struct submission *sub;
 	struct message msg;
 	uint32_t *unseen;
@@ -273,8 +273,8 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	if (cmd->c.has_partial) {
 		int64_t span = cmd->c.partial_to - cmd->c.partial_from;
 
-		if (s->client.backend->limits->message_limit > 0 &&
-		    (uint64_t)(span < 0 ? -span : span) >= s->client.backend->limits->message_limit)
+		if (s->backend->limits->message_limit > 0 &&
+		    (uint64_t)(span < 0 ? -span : span) >= s->backend->limits->message_limit)
 			return limit_refuse(s, cmd);
 		keep_partial(cmd);
 	}

@@ -65,8 +65,8 @@ static bool may_look_up(struct listing *l, struct bytes internal, mailbox_id_t i
 
 	if (store_view_mailbox_by_id(l->v, id, &m, &why) != STORE_OK)
 		return false;
-	return (mailbox_is_mail(m.acl) && names_is_owner(&l->s->names, internal, bytes_of(l->s->identity.user))) ||
-	       access_allows(IMAP_LIST, ACCESS_FOUND, session_rights(l->s, internal, m.acl), NULL);
+	return (mailbox_is_mail(m.acl) && names_is_owner(&l->s->user.names, internal, bytes_of(l->s->identity.user))) ||
+	       access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&l->s->user, internal, m.acl), NULL);
 }
 
 static bool exists(void *arg, struct bytes internal)
@@ -85,7 +85,7 @@ static bool is_selectable(void *arg, struct bytes internal)
 	struct fault why;
 
 	return store_view_mailbox(l->v, internal, &m, &why) == STORE_OK &&
-	       access_allows(IMAP_SELECT, ACCESS_NAMED, session_rights(l->s, internal, m.acl), NULL);
+	       access_allows(IMAP_SELECT, ACCESS_NAMED, mail_rights(&l->s->user, internal, m.acl), NULL);
 }
 
 static bool has_children(void *arg, struct bytes internal)
@@ -132,10 +132,10 @@ static void add_more(struct listing *l, struct bytes external, struct bytes inte
 	if (internal.n == 0 || (options & (LIST_RETURN_MYRIGHTS | LIST_RETURN_STATUS | LIST_RETURN_METADATA)) == 0 ||
 	    store_view_mailbox(l->v, internal, &m, &why) != STORE_OK)
 		return;
-	rights = session_rights(l->s, internal, m.acl);
+	rights = mail_rights(&l->s->user, internal, m.acl);
 	if ((options & LIST_RETURN_MYRIGHTS) != 0) {
 		buffer_add_str(&l->out, "* MYRIGHTS ");
-		imap_write_mailbox(&l->out, external, l->s->names.is_utf8);
+		imap_write_mailbox(&l->out, external, l->s->user.names.is_utf8);
 		buffer_add_u8(&l->out, ' ');
 		acl_rights_write(&l->out, rights, true);
 		buffer_add_str(&l->out, "\r\n");
@@ -185,7 +185,7 @@ static bool list_some(struct listing *l, uint64_t until)
 	                      &it);
 	it.scope = l->scope;
 	while ((has = view_names_next(&it, &name, &id))) {
-		if (is_of_pass(l, name) && names_is_visible(&l->s->names, name) &&
+		if (is_of_pass(l, name) && names_is_visible(&l->s->user.names, name) &&
 		    (l->wants_deleted || !names_is_deleted(name, NULL, NULL)) && may_look_up(l, name, id))
 			lister_name(&l->lister, name);
 		last = name;
@@ -318,7 +318,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 	struct buffer line = { 0 };
 
 	if (lister_wants_separator(&cmd->c)) {
-		buffer_addf(&line, "* LIST (\\Noselect) \"%c\" \"\"\r\n", s->names.sep);
+		buffer_addf(&line, "* LIST (\\Noselect) \"%c\" \"\"\r\n", s->user.names.sep);
 		session_write(s, buffer_bytes(&line));
 		buffer_fini(&line);
 		return answer_ok(cmd, "done");
@@ -331,14 +331,14 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if ((cmd->c.list_options & LIST_RETURN_METADATA) != 0)
 		l->wants = arena_zalloc(&cmd->arena, sizeof(*l->wants));
-	l->scope = store_view_scope(l->v, &s->names, &cmd->arena);
-	metadata_special_uses(&s->names, l->v, &l->uses);
+	l->scope = store_view_scope(l->v, &s->user.names, &cmd->arena);
+	metadata_special_uses(&s->user.names, l->v, &l->uses);
 	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
-	lister_init(&l->lister, &s->names, &cmd->c, &l->source);
+	lister_init(&l->lister, &s->user.names, &cmd->c, &l->source);
 	for (size_t i = 0; i < cmd->c.pattern_count; i++)
 		l->wants_deleted = l->wants_deleted || bytes_starts(lister_prefix(&l->lister, i), BYTES_LIT("DELETED"));
 	arena_on_free(&cmd->arena, free_listing, l);
-	names_inbox(&s->names, bytes_of(s->identity.user), &l->inbox);
+	names_inbox(&s->user.names, bytes_of(s->identity.user), &l->inbox);
 	store_view_close(&l->v);
 	l->pass = PASS_SUBSCRIPTIONS;
 	cmd->state = l;

@@ -13,7 +13,7 @@ static enum cmd_step sasl_line(struct session *s, struct command *cmd, struct by
 static void note_login(const struct session *s)
 {
 	const struct identity *id = &s->identity;
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 
 	if (id->is_proxy ? (s->features & IMAP_F_LOGIN) != 0
 	                 : auth_is_himself(b->cfg, bytes_of(id->authcid), bytes_of(id->user)))
@@ -37,7 +37,7 @@ static enum cmd_step logged_in(struct session *s, struct command *cmd)
 	session_capabilities(s, answer_code(cmd));
 	note_login(s);
 	/* A frontend says when: his INBOX may be elsewhere. */
-	if (s->identity.is_proxy || !autocreate_is_due(s->client.backend, bytes_of(s->identity.user), false))
+	if (s->identity.is_proxy || !autocreate_is_due(s->backend, bytes_of(s->identity.user), false))
 		return long_name_transfer(s) ? CMD_WANT_COMMIT : CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
@@ -48,7 +48,7 @@ enum cmd_step cmd_xautocreate(struct session *s, struct command *cmd)
 	if (!s->identity.is_proxy)
 		return answer_bad(cmd, "unknown command");
 	(void)answer_ok(cmd, "done");
-	if (!autocreate_is_due(s->client.backend, bytes_of(s->identity.user), false))
+	if (!autocreate_is_due(s->backend, bytes_of(s->identity.user), false))
 		return CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
@@ -69,7 +69,7 @@ static enum cmd_step took(struct session *s, struct command *cmd, enum login_res
 	case LOGIN_OK:
 		return logged_in(s, cmd);
 	case LOGIN_REFUSED:
-		atomic_fetch_add(&s->client.backend->counters.login_failures, 1);
+		atomic_fetch_add(&s->backend->counters.login_failures, 1);
 		return answer_no(cmd, "AUTHENTICATIONFAILED", "wrong name or password");
 	case LOGIN_UNAVAILABLE:
 		return answer_no(cmd, "UNAVAILABLE", "logins cannot be checked now, try again later");

@@ -28,8 +28,8 @@ static void free_listing(void *arg)
 
 static void write_row(struct listing *l, const char *attributes, struct bytes external)
 {
-	buffer_addf(&l->out, "* LSUB (%s) \"%c\" ", attributes, l->s->names.sep);
-	imap_write_mailbox(&l->out, external, l->s->names.is_utf8);
+	buffer_addf(&l->out, "* LSUB (%s) \"%c\" ", attributes, l->s->user.names.sep);
+	imap_write_mailbox(&l->out, external, l->s->user.names.is_utf8);
 	buffer_add_str(&l->out, "\r\n");
 	if (l->out.n > 32 * 1024) {
 		session_write(l->s, buffer_bytes(&l->out));
@@ -41,7 +41,7 @@ static bool is_subscribed(struct listing *l, struct bytes external)
 {
 	struct buffer internal = { 0 };
 	struct fault why;
-	bool is = names_to_internal(&l->s->names, external, &internal, &why) &&
+	bool is = names_to_internal(&l->s->user.names, external, &internal, &why) &&
 	          store_view_is_subscribed(l->v, bytes_of(l->s->identity.user), buffer_bytes(&internal));
 
 	buffer_fini(&internal);
@@ -56,12 +56,12 @@ static void list_subscription(struct listing *l, struct bytes external)
 	struct list_matches matches;
 	size_t n = 0;
 
-	list_match_all(c->mailbox, c->patterns, c->pattern_count, external, l->s->names.sep, &matches);
+	list_match_all(c->mailbox, c->patterns, c->pattern_count, external, l->s->user.names.sep, &matches);
 	if (list_matches_has(&matches, external.n)) {
 		write_row(l, "", external);
 		return;
 	}
-	while (list_matches_parent(&matches, external, l->s->names.sep, &n)) {
+	while (list_matches_parent(&matches, external, l->s->user.names.sep, &n)) {
 		struct bytes parent = bytes_sub(external, 0, n);
 
 		if (map_put(&l->told, parent, l) == NULL && !is_subscribed(l, parent))
@@ -82,7 +82,7 @@ static enum cmd_step lsub_step(struct session *s, struct command *cmd)
 	store_view_subscriptions_from(l->v, bytes_of(s->identity.user), buffer_bytes(&l->from), &it);
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
 		buffer_clear(&l->external);
-		names_to_external(&s->names, internal, &l->external);
+		names_to_external(&s->user.names, internal, &l->external);
 		if (session_is_mail_name(l->v, internal))
 			list_subscription(l, buffer_bytes(&l->external));
 		is_over = clock_mono_ns() > until || session_is_full(s);

@@ -51,9 +51,9 @@ static bool has_pattern(struct session *s, struct command *cmd, struct store_vie
 
 	if (!metadata_has_wildcard(cmd->c.mailbox) || (s->features & IMAP_F_RESUME) != 0)
 		return false;
-	is_name = names_to_internal(&s->names, cmd->c.mailbox, &internal, &why) &&
+	is_name = names_to_internal(&s->user.names, cmd->c.mailbox, &internal, &why) &&
 	          store_view_mailbox(v, buffer_bytes(&internal), &m, &why) == STORE_OK &&
-	          !access_hides(cmd->c.verb, session_rights(s, m.name, m.acl));
+	          !access_hides(cmd->c.verb, mail_rights(&s->user, m.name, m.acl));
 	buffer_fini(&internal);
 	return metadata_is_pattern(&cmd->c, is_name);
 }
@@ -65,7 +65,7 @@ static struct metadata_command *begin(struct session *s, struct command *cmd, st
 	arena_on_free(&cmd->arena, free_command, j);
 	j->is_walking = has_pattern(s, cmd, v);
 	if (j->is_walking)
-		j->scope = store_view_scope(v, &s->names, &cmd->arena);
+		j->scope = store_view_scope(v, &s->user.names, &cmd->arena);
 	cmd->state = j;
 	cmd->resume = resume;
 	return j;
@@ -87,8 +87,8 @@ static bool next_match(struct session *s, struct command *cmd, struct store_view
 	it.scope = j->scope;
 	while ((j->is_walking = view_names_next(&it, &name, &id))) {
 		is_found = store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK &&
-		           metadata_pattern_selects(&cmd->c, &s->names, name, session_rights(s, name, m_r->acl),
-		                                    &j->external);
+		           metadata_pattern_selects(&cmd->c, &s->user.names, name,
+		                                    mail_rights(&s->user, name, m_r->acl), &j->external);
 		if (is_found || clock_mono_ns() > until)
 			break;
 	}
@@ -109,9 +109,9 @@ static bool is_shared(struct bytes name)
 /* Entries of the murder as a whole are kept by one server: others would answer otherwise. */
 static bool is_kept_here(struct session *s, struct command *cmd)
 {
-	const char *home = config_string(s->client.backend->cfg, "metadata_server");
+	const char *home = config_string(s->backend->cfg, "metadata_server");
 
-	if (home == NULL || bytes_equal_nocase_str(bytes_of(home), s->client.backend->server) ||
+	if (home == NULL || bytes_equal_nocase_str(bytes_of(home), s->backend->server) ||
 	    (cmd->c.metadata->count == 1 && metadata_event_script(&cmd->c) != NULL))
 		return true;
 	(void)answer_no(cmd, "CANNOT", "the entries of the server are kept by another one: ask a frontend");
@@ -206,7 +206,7 @@ static void warn_of_idle_entries(struct session *s, struct bytes internal, const
 {
 	for (size_t i = 0; i < changes->count; i++) {
 		const char *advice = changes->at[i].is_set
-		                             ? metadata_cyrus_advice(s->client.backend, internal, changes->at[i].name)
+		                             ? metadata_cyrus_advice(s->backend, internal, changes->at[i].name)
 		                             : NULL;
 
 		if (advice != NULL)
@@ -240,7 +240,7 @@ static void ended(struct client *c, struct submission *sub)
 /* What is wrong with one entry. False: answered. */
 static bool may_set(struct session *s, struct command *cmd, struct bytes internal, const struct metadata_entry *e)
 {
-	const struct config *cfg = s->client.backend->cfg;
+	const struct config *cfg = s->backend->cfg;
 	uint64_t most = config_number(cfg, "metadata_max_value");
 
 	if (internal.n == 0 && bytes_equal_str(e->name, METADATA_ADMIN))
@@ -293,7 +293,7 @@ static enum cmd_step change_next(struct session *s, struct command *cmd)
 	changes = arena_array(&sub->arena, args->count, sizeof(*changes));
 	sub->intent.op = INTENT_ATTRIBUTE;
 	sub->intent.attribute.name = arena_copy(&sub->arena, internal);
-	sub->intent.attribute.changes.most = (size_t)config_number(s->client.backend->cfg, "metadata_max_entries");
+	sub->intent.attribute.changes.most = (size_t)config_number(s->backend->cfg, "metadata_max_entries");
 	for (size_t i = 0; ok && i < args->count; i++)
 		ok = set_change(s, cmd, &sub->arena, internal, &args->entries[i], &changes[i]);
 	if (!ok) {
@@ -344,7 +344,7 @@ static enum cmd_step collect_targets(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	do {
 		if (next_match(s, cmd, v, until, &m))
-			ok = add_target(s, cmd, m.name, session_rights(s, m.name, m.acl));
+			ok = add_target(s, cmd, m.name, mail_rights(&s->user, m.name, m.acl));
 	} while (ok && j->is_walking && clock_mono_ns() <= until);
 	store_view_close(&v);
 	if (!ok)

@@ -7,7 +7,7 @@ enum cmd_step cmd_namespace(struct session *s, struct command *cmd)
 	struct buffer line = { 0 };
 
 	buffer_add_str(&line, "* NAMESPACE ");
-	names_write_namespace(&s->names, &line);
+	names_write_namespace(&s->user.names, &line);
 	buffer_add_str(&line, "\r\n");
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);

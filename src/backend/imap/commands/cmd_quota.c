@@ -18,7 +18,8 @@ static bool may_see(struct session *s, struct command *cmd, struct store_view *v
 	struct mailbox m;
 	acl_rights_t rights;
 
-	return names_administers(&s->names, root) || names_is_owner(&s->names, root, bytes_of(s->identity.user)) ||
+	return names_administers(&s->user.names, root) ||
+	       names_is_owner(&s->user.names, root, bytes_of(s->identity.user)) ||
 	       session_mailbox(s, cmd, v, root, ACCESS_NAMED, &m, &rights);
 }
 
@@ -62,7 +63,7 @@ static bool may_see_root_of(struct session *s, struct command *cmd, struct store
 {
 	acl_rights_t rights = 0;
 
-	if (names_administers(&s->names, *internal))
+	if (names_administers(&s->user.names, *internal))
 		return true;
 	for (struct bytes name = *internal; name.n > 0 && (rights & (ACL_LOOKUP | ACL_READ)) == 0;
 	     name = names_above(name)) {
@@ -74,7 +75,7 @@ static bool may_see_root_of(struct session *s, struct command *cmd, struct store
 			(void)answer_fault(s, cmd, &why);
 			return false;
 		}
-		rights = result == STORE_OK ? session_rights(s, name, m.acl) : 0;
+		rights = result == STORE_OK ? mail_rights(&s->user, name, m.acl) : 0;
 		*internal = name;
 	}
 	return session_allows(cmd, ACCESS_NAMED, rights);
@@ -94,11 +95,11 @@ enum cmd_step cmd_getquotaroot(struct session *s, struct command *cmd)
 		enum store_result result = store_view_quota_of(v, internal, &q, &why);
 
 		buffer_add_str(&line, "* QUOTAROOT ");
-		imap_write_mailbox(&line, cmd->c.mailbox, s->names.is_utf8);
+		imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 		if (result == STORE_OK) {
-			names_to_external(&s->names, q.root, &name);
+			names_to_external(&s->user.names, q.root, &name);
 			buffer_add_u8(&line, ' ');
-			imap_write_mailbox(&line, buffer_bytes(&name), s->names.is_utf8);
+			imap_write_mailbox(&line, buffer_bytes(&name), s->user.names.is_utf8);
 		}
 		buffer_add_str(&line, "\r\n");
 		if (result == STORE_OK)
@@ -175,7 +176,7 @@ enum cmd_step cmd_setquota(struct session *s, struct command *cmd)
 
 	if (!session_name(s, cmd, cmd->c.mailbox, &root))
 		return CMD_DONE;
-	if (!names_administers(&s->names, root))
+	if (!names_administers(&s->user.names, root))
 		return answer_no(cmd, "NOPERM", "only administrators set limits");
 	if (!take_settings(&cmd->c, &limits))
 		return answer_no(cmd, "CANNOT", "STORAGE, MESSAGE and MAILBOX can be limited");

@@ -39,7 +39,7 @@ struct renaming {
 static bool may_give(struct session *s, struct command *cmd, struct bytes name, const struct mailbox *m,
                      struct bytes from)
 {
-	acl_rights_t rights = session_rights(s, name, m->acl);
+	acl_rights_t rights = mail_rights(&s->user, name, m->acl);
 
 	/* "No such mailbox" would be said of FROM. */
 	return session_allows(cmd, ACCESS_GIVEN, bytes_equal(name, from) ? rights : rights | ACL_LOOKUP);
@@ -73,7 +73,7 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 
 		if (!bytes_equal(name, from) && !names_is_below(name, from))
 			continue;
-		if (!names_administers(&s->names, name) && !session_is_mail_name(v, name))
+		if (!names_administers(&s->user.names, name) && !session_is_mail_name(v, name))
 			continue;
 		buffer_add(&b, to);
 		buffer_add(&b, bytes_from(name, from.n));
@@ -151,7 +151,7 @@ static bool may_take_level(struct session *s, struct command *cmd, struct store_
 		if (!names_is_below(name, level))
 			continue;
 		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
-			rights = session_rights(s, name, m.acl);
+			rights = mail_rights(&s->user, name, m.acl);
 		is_listed = is_listed || access_allows(IMAP_LIST, ACCESS_FOUND, rights, NULL);
 		has_all_rights = has_all_rights && access_allows(IMAP_RENAME, ACCESS_NAMED, rights, NULL);
 		count++;
@@ -163,7 +163,8 @@ static bool may_take_level(struct session *s, struct command *cmd, struct store_
 /* Whether the user may take FROM away, or what is below it where FROM itself is no mailbox. False: answered. */
 static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 {
-	bool is_own = names_administers(&s->names, from) || names_is_owner(&s->names, from, bytes_of(s->identity.user)),
+	bool is_own = names_administers(&s->user.names, from) ||
+	              names_is_owner(&s->user.names, from, bytes_of(s->identity.user)),
 	     may;
 	struct store_view *v = session_view(s, cmd);
 	struct mailbox m;
@@ -176,7 +177,7 @@ static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 	result = store_view_mailbox(v, from, &m, &why);
 	if (result == STORE_NO_MAILBOX)
 		may = is_own || may_take_level(s, cmd, v, from, false);
-	else if (result == STORE_OK && access_hides(IMAP_RENAME, session_rights(s, from, m.acl)))
+	else if (result == STORE_OK && access_hides(IMAP_RENAME, mail_rights(&s->user, from, m.acl)))
 		may = may_take_level(s, cmd, v, from, true);
 	else
 		may = session_mailbox(s, cmd, v, from, ACCESS_NAMED, &m, &rights);
@@ -214,7 +215,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd, struct bytes 
 
 	if (!session_two_names(s, cmd, &from, &to))
 		return CMD_DONE;
-	if (!names_is_inbox(&s->names, from, bytes_of(s->identity.user)))
+	if (!names_is_inbox(&s->user.names, from, bytes_of(s->identity.user)))
 		return ask_directory(s, MEMBER_BELOW, from, go_on_with_tree);
 	if ((v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
@@ -260,17 +261,17 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 	if (bytes_equal(from, to)) /* with a place behind it as cyradm says it */
 		return cmd->c.partition.n > 0 ? user_command_move(s, cmd, from, cmd->c.partition)
 		                              : answer_no(cmd, "ALREADYEXISTS", "that is its name");
-	if (!placement_is_here(s->client.backend, cmd->c.partition, &partition))
+	if (!placement_is_here(s->backend, cmd->c.partition, &partition))
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another server, not both at once");
 	if (partition != PARTITION_NONE && !may_take(s, cmd, from)) /* the next answer reveals where it is */
 		return CMD_DONE;
-	if (partition != PARTITION_NONE && partition != placement_of(s->client.backend, from))
+	if (partition != PARTITION_NONE && partition != placement_of(s->backend, from))
 		return answer_no(cmd, "CANNOT", "a mailbox gets another name or another partition, not both at once");
-	if (names_is_below(to, from) && !names_is_inbox(&s->names, from, bytes_of(s->identity.user)))
+	if (names_is_below(to, from) && !names_is_inbox(&s->user.names, from, bytes_of(s->identity.user)))
 		return answer_no(cmd, "CANNOT", "a mailbox cannot go below itself");
 	if (bytes_ends(from, BYTES_LIT("!user"))) /* its mailboxes would move without the users' other data */
 		return answer_no(cmd, "CANNOT", "the users of a domain are renamed one at a time");
-	if (names_is_user_root(to) && !names_check_new_owner(&s->names, to, &why))
+	if (names_is_user_root(to) && !names_check_new_owner(&s->user.names, to, &why))
 		return answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
 	return user_command(s, cmd, from, to, rename_mailboxes);
 }

@@ -30,8 +30,8 @@ static void tell(struct session *s, const struct mailbox *m, uint32_t first_unse
 	if (is_rev2) { /* RFC 9051 section 6.3.2: the mailbox as LIST would have it */
 		struct buffer name = { 0 };
 
-		names_to_external(&s->names, m->name, &name);
-		buffer_addf(&out, "* LIST () \"%c\" ", s->names.sep);
+		names_to_external(&s->user.names, m->name, &name);
+		buffer_addf(&out, "* LIST () \"%c\" ", s->user.names.sep);
 		imap_write_mailbox(&out, buffer_bytes(&name), true);
 		buffer_add_str(&out, "\r\n");
 		buffer_fini(&name);
@@ -41,13 +41,13 @@ static void tell(struct session *s, const struct mailbox *m, uint32_t first_unse
 	            "* OK [UIDVALIDITY %u] valid\r\n* OK [UIDNEXT %u] next\r\n* OK [HIGHESTMODSEQ %llu] highest\r\n",
 	            m->uidvalidity, m->uidnext, (unsigned long long)m->highestmodseq);
 	buffer_add_str(&out, "* OK [MAILBOXID (");
-	session_mailbox_id(s, m, &out);
+	mail_mailbox_id(s->user.server, m, &out);
 	buffer_add_str(&out, ")] its id\r\n* OK [URLMECH INTERNAL] to authorize URLs\r\n");
 	if (s->selected->is_examine)
 		buffer_add_str(&out, "* OK [ANNOTATIONS READ-ONLY] they can be read\r\n");
 	else
 		buffer_addf(&out, "* OK [ANNOTATIONS %llu] octets of a value\r\n",
-		            (unsigned long long)config_number(s->client.backend->cfg, "annotation_max_value"));
+		            (unsigned long long)config_number(s->backend->cfg, "annotation_max_value"));
 	session_write(s, buffer_bytes(&out));
 	buffer_fini(&out);
 }

@@ -4,7 +4,7 @@
 
 enum cmd_step cmd_starttls(struct session *s, struct command *cmd)
 {
-	if (s->client.backend->tls == NULL)
+	if (s->backend->tls == NULL)
 		return answer_bad(cmd, "TLS is not configured");
 	if (conn_is_tls(s->client.conn))
 		return answer_bad(cmd, "TLS is on already");
@@ -13,6 +13,6 @@ enum cmd_step cmd_starttls(struct session *s, struct command *cmd)
 	answer_send(s, cmd);
 	cmd->was_sent = true;
 	s->input.framer = (struct imap_framer){ 0 };
-	conn_start_tls_server(s->client.conn, s->client.backend->tls);
+	conn_start_tls_server(s->client.conn, s->backend->tls);
 	return CMD_DONE;
 }

@@ -7,7 +7,7 @@
 
 static uint32_t count_recent(struct session *s, struct store_view *v, const struct mailbox *m)
 {
-	uint32_t above = recent_claimed(&s->client.backend->recent, v, m);
+	uint32_t above = recent_claimed(&s->backend->recent, v, m);
 	struct view_messages it;
 	struct message msg;
 	uint32_t n = 0;
@@ -28,7 +28,7 @@ void status_write(struct session *s, struct store_view *v, const struct mailbox 
 	struct fault why;
 
 	buffer_add_str(to, "* STATUS ");
-	imap_write_mailbox(to, name, s->names.is_utf8);
+	imap_write_mailbox(to, name, s->user.names.is_utf8);
 	buffer_add_str(to, " (");
 	if ((items & STATUS_MESSAGES) != 0)
 		buffer_addf(to, "MESSAGES %u ", m->exists);
@@ -51,10 +51,10 @@ void status_write(struct session *s, struct store_view *v, const struct mailbox 
 	if ((items & STATUS_HIGHESTMODSEQ) != 0)
 		buffer_addf(to, "HIGHESTMODSEQ %llu ", (unsigned long long)m->highestmodseq);
 	if ((items & STATUS_APPENDLIMIT) != 0)
-		buffer_addf(to, "APPENDLIMIT %llu ", (unsigned long long)s->client.backend->limits->max_message);
+		buffer_addf(to, "APPENDLIMIT %llu ", (unsigned long long)s->backend->limits->max_message);
 	if ((items & STATUS_MAILBOXID) != 0) {
 		buffer_add_str(to, "MAILBOXID (");
-		session_mailbox_id(s, m, to);
+		mail_mailbox_id(s->user.server, m, to);
 		buffer_add_str(to, ") ");
 	}
 	to->n--;

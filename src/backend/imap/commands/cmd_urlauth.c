@@ -105,7 +105,7 @@ static bool is_own_rump(const struct session *s, struct command *cmd, struct byt
 {
 	struct fault why;
 
-	if (!imap_url_parse(text, &s->client.backend->limits->command, &cmd->arena, u, &why)) {
+	if (!imap_url_parse(text, &s->backend->limits->command, &cmd->arena, u, &why)) {
 		(void)answer_bad(cmd, "that is no URL of a message");
 		return false;
 	}
@@ -113,8 +113,7 @@ static bool is_own_rump(const struct session *s, struct command *cmd, struct byt
 		(void)answer_bad(cmd, "not an absolute URL with its user that ends in who may use it");
 		return false;
 	}
-	if (url_is_here(s->client.backend->cfg, u) &&
-	    names_same_user(s->client.backend->cfg, u->user, bytes_of(s->identity.user)))
+	if (url_is_here(s->backend->cfg, u) && names_same_user(s->backend->cfg, u->user, bytes_of(s->identity.user)))
 		return true;
 	(void)answer_no(cmd, NULL, "the URL is not one of yours here");
 	return false;
@@ -254,7 +253,7 @@ enum cmd_step cmd_resetkey(struct session *s, struct command *cmd)
 /* Whether the session's user is who U is for (RFC 4467 section 3), and it is not over. */
 static bool is_for(const struct session *s, const struct imap_url *u)
 {
-	const struct config *cfg = s->client.backend->cfg;
+	const struct config *cfg = s->backend->cfg;
 	struct bytes user = bytes_of(s->identity.user);
 
 	if (u->has_expire && u->expire <= clock_wall_s())
@@ -292,7 +291,7 @@ static bool has_token(struct store_view *v, const struct url_reader *owner, cons
 /* The user whom a URL names, as he is called here. */
 static struct bytes name_of_user(const struct backend *b, struct command *cmd, struct bytes user)
 {
-	const struct names n = backend_names(b, user, false);
+	const struct names n = mail_names(&b->mail, user, false);
 	struct buffer name = { 0 };
 	struct bytes copy;
 
@@ -322,7 +321,7 @@ static void close_url(void *arg)
 /* Open the present URL. False: it names nothing that the user may read. */
 static bool open_url(struct session *s, struct command *cmd, struct store_view *v, struct url_fetch *f)
 {
-	const struct backend *b = s->client.backend;
+	const struct backend *b = s->backend;
 	struct url_reader reader = url_reader_of(s);
 	struct imap_url u;
 	struct fault why;
@@ -340,7 +339,7 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 		reader = (struct url_reader){ .user = name_of_user(b, cmd, u.user),
 			                      .is_admin = auth_is_admin(b->cfg, u.user),
 			                      .budget = (size_t)b->limits->max_message };
-		reader.names = backend_names(b, reader.user, reader.is_admin);
+		reader.names = mail_names(&b->mail, reader.user, reader.is_admin);
 		names_allow_domain_admin(&reader.names);
 		reader.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
@@ -376,7 +375,7 @@ static void prepare_url(struct session *s, struct command *cmd, struct store_vie
 	struct fault why;
 
 	f->is_open = (f->is_open || open_url(s, cmd, v, f)) && section_measure(&f->section, v, &why) == STORE_OK &&
-	             f->section.size <= s->client.backend->limits->max_message;
+	             f->section.size <= s->backend->limits->max_message;
 	if (f->is_open && !f->section.is_measured)
 		return;
 	buffer_add_str(&line, "* URLFETCH ");

@@ -24,7 +24,7 @@
 /* The job that the command names, locked; NULL: answered. */
 static struct leaving *find_job(struct session *s, struct command *cmd)
 {
-	struct move_source *m = s->client.backend->move_source;
+	struct move_source *m = s->backend->move_source;
 	struct leaving *l = NULL;
 
 	(void)pthread_mutex_lock(&m->lock);
@@ -174,15 +174,19 @@ static bool find_tree_to_read(struct session *s, struct command *cmd, const stru
 {
 	struct store_view *v = session_view(s, cmd);
 	bool is_one = v != NULL && move_partition_of_source(v, bytes_of(l->root), l->kept, partition_r);
+	struct buffer origin = { 0 };
 
-	if (is_one)
+	if (is_one) {
+		mail_partition_origin(s->user.server, *partition_r, &origin);
 		*tree_r = (struct parcel_tree){ bytes_of(l->root),
 			                        bytes_of(store_view_home(v, bytes_of(l->user)) == *partition_r ? l->user
 			                                                                                       : ""),
-			                        bytes_of(s->client.backend->partitions[*partition_r].origin) };
-	else if (v != NULL)
+			                        arena_copy(&cmd->arena, buffer_bytes(&origin)) };
+	} else if (v != NULL) {
 		(void)answer_no(cmd, "CANNOT",
 		                "the mailboxes are on several partitions: move them to one of these first");
+	}
+	buffer_fini(&origin);
 	store_view_close(&v);
 	return is_one;
 }
@@ -197,7 +201,7 @@ static bool check_target_filters(struct session *s, struct command *cmd, const s
 	uint64_t level;
 	bool has_script;
 
-	if (store_set_level(s->client.backend->stores) < STORE_LEVEL_SIEVE ||
+	if (store_set_level(s->backend->stores) < STORE_LEVEL_SIEVE ||
 	    (cmd->c.word_count > 2 && bytes_to_u64(cmd->c.words[2], UINT32_MAX, &level) && level >= STORE_LEVEL_SIEVE))
 		return true;
 	v = session_view(s, cmd);
@@ -214,7 +218,7 @@ static bool check_target_filters(struct session *s, struct command *cmd, const s
 
 static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	struct leaving *l = find_job(s, cmd);
 	struct parcel_tree tree;
 	struct reading *r;

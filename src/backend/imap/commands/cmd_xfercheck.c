@@ -53,7 +53,7 @@ enum cmd_step cmd_xfercheck(struct session *s, struct command *cmd)
 	if (!session_name(s, cmd, cmd->c.mailbox, &root))
 		return CMD_DONE;
 	a = must_calloc(1, sizeof(*a));
-	a->backend = s->client.backend;
+	a->backend = s->backend;
 	buffer_add(&a->root, root);
 	client_work(&s->client, check_fit_on_pool, fit_checked, a);
 	return CMD_WANT_COMMIT;

@@ -36,7 +36,7 @@ static void prepare_xfile(void *arg)
 {
 	struct xfiling *x = arg;
 
-	x->result = outbox_file_prepare(x->sub->shard->backend, x->words, &x->sub->arena, &x->sub->intent, &x->why);
+	x->result = outbox_file_prepare(backend_of(x->sub->shard), x->words, &x->sub->arena, &x->sub->intent, &x->why);
 }
 
 static void xfile_prepared(struct client *c, void *arg)
@@ -59,7 +59,7 @@ static void search_xfile_inbox(void *arg)
 {
 	struct xfiling *x = arg;
 
-	x->result = outbox_inbox_find_here(x->sub->shard->backend, x->words, &x->sub->arena, &x->inbox, &x->why);
+	x->result = outbox_inbox_find_here(backend_of(x->sub->shard), x->words, &x->sub->arena, &x->inbox, &x->why);
 }
 
 static void xfile_inbox_searched(struct client *c, void *arg)
@@ -78,7 +78,7 @@ static void xfile_inbox_searched(struct client *c, void *arg)
 
 enum cmd_step cmd_xfile(struct session *s, struct command *cmd)
 {
-	struct backend *b = s->client.backend;
+	struct backend *b = s->backend;
 	const bool is_search = cmd->c.word_count == INBOX_WORDS;
 	char address[SERVICE_ADDRESS_MAX + 1];
 	struct submission *sub;
@@ -90,7 +90,7 @@ enum cmd_step cmd_xfile(struct session *s, struct command *cmd)
 		return answer_bad(cmd, "XFILE takes an id, a user, a mailbox, flags, a date and a message");
 	sub = submission_new(&s->client);
 	(void)imap_input_hold(&s->input, 0); /* the input is freed once it is copied */
-	if (!inflight_set(&b->inflight, &sub->share, is_search ? 0 : cmd->c.words[XFILE_MESSAGE].n)) {
+	if (!inflight_set(&b->mail.inflight, &sub->share, is_search ? 0 : cmd->c.words[XFILE_MESSAGE].n)) {
 		(void)answer_no(cmd, "LIMIT", sub->share.refusal);
 		submission_free(sub);
 		return CMD_DONE;

@@ -187,7 +187,7 @@ static bool has_id(const struct session *s, const struct mailbox *m, struct byte
 	struct buffer of = { 0 };
 	bool has;
 
-	session_mailbox_id(s, m, &of);
+	mail_mailbox_id(s->user.server, m, &of);
 	has = bytes_equal(buffer_bytes(&of), id);
 	buffer_fini(&of);
 	return has;
@@ -238,7 +238,7 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 		return NULL;
 	}
 	t->mailbox = m.id;
-	rights = session_rights(s, m.name, m.acl);
+	rights = mail_rights(&s->user, m.name, m.acl);
 	if ((rights & ACL_READ) == 0) {
 		(void)answer_no(cmd, "NOPERM", "you may not read the selected mailbox any more");
 		return NULL;
@@ -285,7 +285,7 @@ enum cmd_step cmd_xresume(struct session *s, struct command *cmd)
 	if (s->state == SESSION_SELECTED)
 		session_enter(s, SESSION_AUTHED);
 	/* Before the view is opened: one from before the gate opened may lack the mailbox, or have its old copy. */
-	if (t.id.n > 0 && move_gate_has_moved(s->client.backend, t.name))
+	if (t.id.n > 0 && move_gate_has_moved(s->backend, t.name))
 		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
 	v = session_view(s, cmd);
 	if (v == NULL)

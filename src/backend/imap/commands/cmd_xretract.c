@@ -10,7 +10,7 @@ static bool has_object_id(const struct session *s, const struct mailbox *m, stru
 	struct buffer own = { 0 };
 	bool has;
 
-	session_mailbox_id(s, m, &own);
+	mail_mailbox_id(s->user.server, m, &own);
 	has = bytes_equal(buffer_bytes(&own), id);
 	buffer_fini(&own);
 	return has;

@@ -42,7 +42,7 @@ static enum store_result report_scripts(struct script_report *r, struct store_vi
 /* M is NULL for the server. */
 static void report_failure_of(struct script_report *r, const struct mailbox *m, const struct fault *why)
 {
-	const struct names names = backend_names(r->backend, BYTES_NONE, true);
+	const struct names names = mail_names(&r->backend->mail, BYTES_NONE, true);
 	struct buffer text = { 0 };
 
 	if (m != NULL) {
@@ -61,7 +61,7 @@ static void report_failure_of(struct script_report *r, const struct mailbox *m, 
 static enum store_result report_failing_users(struct script_report *r, struct store_view *v)
 {
 	struct script_watch *w = r->backend->script_watch;
-	const struct names names = backend_names(r->backend, BYTES_NONE, false);
+	const struct names names = mail_names(&r->backend->mail, BYTES_NONE, false);
 	mailbox_id_t *failing = must_calloc(FAILING_LISTED_MAX, sizeof(*failing));
 	const bool is_scanning = script_watch_is_scanning(w);
 	const size_t count = script_watch_list(w, failing, FAILING_LISTED_MAX);
@@ -141,7 +141,7 @@ enum cmd_step cmd_xscripts(struct session *s, struct command *cmd)
 			return answer_store_result(s, cmd, result, true);
 	}
 	r = must_alloc(sizeof(*r));
-	*r = (struct script_report){ .backend = s->client.backend, .inbox = m.id, .result = STORE_FAILED };
+	*r = (struct script_report){ .backend = s->backend, .inbox = m.id, .result = STORE_FAILED };
 	client_work(&s->client, make_script_report, send_script_report, r);
 	return CMD_WANT_COMMIT;
 }

@@ -1,8 +1,8 @@
 /* crash.h - a backend that crashes while it runs a command reports that on the command's connection, so that the
  * frontend does not send the command to the next master. This is best effort: nothing is sent within a response, or if
  * the process is killed from outside. */
-#ifndef ROOST_BACKEND_CRASH_H
-#define ROOST_BACKEND_CRASH_H
+#ifndef ROOST_MAIL_CRASH_H
+#define ROOST_MAIL_CRASH_H
 
 #include <stdint.h>
 

@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "backend_private.h"
 #include "log.h"
+#include "mail_client.h"
 
 #define REPORT_DEADLINE_S 2
 #define LOOP_PATIENCE_MS 1000 /* how long a pool thread waits for the client's loop */

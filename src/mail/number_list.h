@@ -1,6 +1,6 @@
 /* number_list.h - message numbers or UIDs, collected in whatever order. Zero-initialise; AT is the owner's to free. */
-#ifndef ROOST_BACKEND_NUMBER_LIST_H
-#define ROOST_BACKEND_NUMBER_LIST_H
+#ifndef ROOST_MAIL_NUMBER_LIST_H
+#define ROOST_MAIL_NUMBER_LIST_H
 
 #include "store_view.h"
 

@@ -1,25 +1,43 @@
-/* shard.c - the life of a shard, and the notices by which any thread ends sessions on it. */
+/* clients.c - how connections become clients, and the notices by which any thread ends their sessions. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "backend_private.h"
+#include "log.h"
+#include "move_source.h"
 
-void shard_init(struct shard *s, struct backend *b, struct loop *loop)
+static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
 {
-	s->backend = b;
-	s->loop = loop;
-	list_init(&s->changes);
-	(void)pthread_mutex_init(&s->changes_lock, NULL);
+	for (size_t i = 0; i < b->loops.count; i++) {
+		if (b->shards[i].loop == loop)
+			return &b->shards[i];
+	}
+	return NULL;
 }
 
-void shard_fini(struct shard *s)
+bool client_enter(struct client *c, struct backend *b, struct conn *conn)
 {
-	assert(s->clients.n == 0 && s->watched.n == 0);
-	map_fini(&s->clients);
-	map_fini(&s->watched);
-	(void)pthread_mutex_destroy(&s->changes_lock);
+	struct shard *s = shard_of_loop(b, conn_loop(conn));
+
+	assert(s != NULL);
+	c->conn = conn;
+	client_init(c, s, conn_id(conn));
+	return !s->is_ending;
+}
+
+void client_leave(struct client *c)
+{
+	move_source_left(backend_of(c->shard)->move_source, c->id);
+	client_fini(c);
+}
+
+void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)
+{
+	atomic_fetch_add(&backend_of(c->shard)->counters.over_quota, 1);
+	log_event(LOG_DEBUG, "backend.quota.exceeded", LOG_STR("protocol", protocol), LOG_U64("conn", c->id),
+	          LOG_STR("user", user), LOG_BYTES("mbox", mailbox));
 }
 
 struct notice_message {

@@ -1,8 +1,8 @@
 /* client_origin.c - who has asked for a change, for the lines that tell of it (docs/trace.md). */
 #include <stdio.h>
 
-#include "backend_private.h"
 #include "clock.h"
+#include "mail_client.h"
 #include "trace.h"
 
 void client_set_peer(struct client *c, struct bytes address)

@@ -1,13 +1,30 @@
 /* watchers.c - who on a shard watches which mailbox, and the way of changes from the writer to them. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
-#include "backend_private.h"
+#include "mail_client.h"
 
 struct watch {
 	struct list watchers;
 };
+
+void shard_init(struct shard *s, struct mail_server *server, struct loop *loop)
+{
+	s->server = server;
+	s->loop = loop;
+	list_init(&s->changes);
+	(void)pthread_mutex_init(&s->changes_lock, NULL);
+}
+
+void shard_fini(struct shard *s)
+{
+	assert(s->clients.n == 0 && s->watched.n == 0);
+	map_fini(&s->clients);
+	map_fini(&s->watched);
+	(void)pthread_mutex_destroy(&s->changes_lock);
+}
 
 void watcher_set(struct shard *s, struct watcher *w, uint64_t key)
 {

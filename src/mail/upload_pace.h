@@ -2,8 +2,8 @@
  *
  * A message is one journal entry, so every commit of its partition waits while it is written and replicated. That is
  * harmless now and then, but a client that uploads without pause would slow down everybody. Any thread. */
-#ifndef ROOST_BACKEND_UPLOAD_PACE_H
-#define ROOST_BACKEND_UPLOAD_PACE_H
+#ifndef ROOST_MAIL_UPLOAD_PACE_H
+#define ROOST_MAIL_UPLOAD_PACE_H
 
 #include <stdatomic.h>
 

@@ -1,13 +1,10 @@
 /* client.c - the clients of a shard, and the ways of their requests to the writer's thread and back. */
-#include <assert.h>
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "backend_private.h"
 #include "clock.h"
 #include "crash.h"
-#include "log.h"
-#include "move_source.h"
+#include "mail_client.h"
 #include "pool.h"
 
 struct client_working {
@@ -20,28 +17,15 @@ struct client_working {
 	void *arg;
 };
 
-static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
+void client_init(struct client *c, struct shard *s, uint64_t id)
 {
-	for (size_t i = 0; i < b->loops.count; i++) {
-		if (b->shards[i].loop == loop)
-			return &b->shards[i];
-	}
-	return NULL;
-}
-
-bool client_enter(struct client *c, struct backend *b, struct conn *conn)
-{
-	c->backend = b;
-	c->conn = conn;
-	c->id = conn_id(conn);
-	c->shard = shard_of_loop(b, conn_loop(conn));
-	assert(c->shard != NULL);
+	c->shard = s;
+	c->id = id;
 	list_init(&c->jobs);
-	(void)map_put_u64(&c->shard->clients, c->id, c);
-	return !c->shard->is_ending;
+	(void)map_put_u64(&s->clients, id, c);
 }
 
-void client_leave(struct client *c)
+void client_fini(struct client *c)
 {
 	struct list *m;
 
@@ -49,7 +33,6 @@ void client_leave(struct client *c)
 		pool_cancel(LIST_OBJECT(m, struct client_working, in_client)->job);
 	loop_step_cancel(&c->step);
 	client_watch(c, 0);
-	move_source_left(c->backend->move_source, c->id);
 	(void)map_take_u64(&c->shard->clients, c->id);
 	c->conn = NULL;
 }
@@ -66,7 +49,7 @@ struct submission *submission_new(struct client *c)
 
 void submission_free(struct submission *s)
 {
-	(void)inflight_set(&s->shard->backend->inflight, &s->share, 0);
+	(void)inflight_set(&s->shard->server->inflight, &s->share, 0);
 	buffer_fini(&s->body);
 	arena_fini(&s->arena);
 	free(s);
@@ -102,7 +85,8 @@ struct operation_id client_next_operation(struct client *c)
 
 void client_submit(struct client *c, struct submission *s, submission_fn *answered)
 {
-	upload_pace_note_write(&c->backend->upload_pace, bytes_of(c->class->user != NULL ? c->class->user(c) : NULL),
+	upload_pace_note_write(&c->shard->server->upload_pace,
+	                       bytes_of(c->class->user != NULL ? c->class->user(c) : NULL),
 	                       loop_now_ms(c->shard->loop));
 	s->intent.operation = client_next_operation(c);
 	if (s->intent.origin == NULL && s->intent.op != INTENT_STORE) /* flags are not traced */
@@ -113,7 +97,7 @@ void client_submit(struct client *c, struct submission *s, submission_fn *answer
 	s->request.done = submission_answer;
 	s->request.arg = s;
 	c->waiting++;
-	backend_submit(c->backend, &s->request);
+	c->shard->server->driver->submit(c->shard->server, &s->request);
 }
 
 struct client_repair {
@@ -130,7 +114,7 @@ static void repair_back(void *arg)
 	struct client *c = map_get_u64(&m->shard->clients, m->client);
 
 	if (!m->repair.is_repaired)
-		atomic_store(&m->shard->backend->has_lasting_damage, true);
+		atomic_store(&m->shard->server->has_lasting_damage, true);
 	if (c != NULL) {
 		c->waiting--;
 		m->told(c, m->repair.is_repaired);
@@ -141,17 +125,11 @@ static void repair_back(void *arg)
 void client_repair(struct client *c, lsn_t lsn, client_told_fn *told)
 {
 	struct client_repair *m = must_calloc(1, sizeof(*m));
-	struct local_member *d;
+	struct mail_server *server = c->shard->server;
 
 	*m = (struct client_repair){ { .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told };
 	c->waiting++;
-	(void)pthread_rwlock_rdlock(&c->backend->member_lock);
-	d = atomic_load(&c->backend->local_member);
-	if (d != NULL)
-		member_repair(d, partition_of(lsn), &m->repair);
-	else
-		loop_post(loop_current(), repair_back, m);
-	(void)pthread_rwlock_unlock(&c->backend->member_lock);
+	server->driver->repair(server, partition_of(lsn), &m->repair);
 }
 
 /* loop_fn on a pool thread. */
@@ -188,11 +166,4 @@ void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *ar
 	list_push(&c->jobs, &w->in_client);
 	c->waiting++;
 	w->job = pool_run(c->shard->loop, POOL_COMMAND, bytes_of(user), working, worked, w);
-}
-
-void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)
-{
-	atomic_fetch_add(&c->backend->counters.over_quota, 1);
-	log_event(LOG_DEBUG, "backend.quota.exceeded", LOG_STR("protocol", protocol), LOG_U64("conn", c->id),
-	          LOG_STR("user", user), LOG_BYTES("mbox", mailbox));
 }

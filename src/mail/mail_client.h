@@ -1,0 +1,119 @@
+/* mail_client.h - a session as the mail layer sees it: the party that waits for changes and for work on other threads.
+ *
+ * A client belongs to one shard, and is used on that loop's thread only. Between threads go submissions: a client's id
+ * and the memory that an intent needs. The answer looks the client up by its id and may find it gone. */
+#ifndef ROOST_MAIL_MAIL_CLIENT_H
+#define ROOST_MAIL_MAIL_CLIENT_H
+
+#include "conn.h"
+#include "loop_step.h"
+#include "net_address.h"
+#include "shard.h"
+
+struct client;
+struct submission;
+
+/* Why sessions are told to go. */
+enum notice {
+	NOTICE_NOT_MASTER, /* another member is master, or this one's lease is lost */
+	NOTICE_STOPPING,   /* the process ends */
+	NOTICE_USER,       /* the user has another name, or was deleted */
+};
+
+/* How long one that waits for its commit then still waits, for the disk may hang. */
+#define NOTICE_MS 5000
+
+struct client_class {
+	/* Say good-bye and close, at once or when the command that waits for a commit has its answer. */
+	void (*notice)(struct client *c, enum notice why);
+	/* The mailbox that client_watch() named was changed by a commit: WHAT is bits of enum store_change_bit. It
+	 * must not call client_watch() or watcher_set(). NULL: it never watches. */
+	void (*changed)(struct client *c, uint32_t what);
+	/* An intent of the client is committed, just before it is answered. NULL: it need not know. */
+	void (*committed)(struct client *c, const struct submission *s);
+	/* Whose mail it serves; NULL: nobody's, or an administrator's. NULL: it is never a single user's. */
+	const char *(*user)(const struct client *c);
+	/* Whether a command is under way, for which an orderly stop waits. NULL: while client->waiting. */
+	bool (*is_busy)(const struct client *c);
+	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */
+	/* Set what it knows of id, user, via and began_ns. VIA is fixed text; the others are lent. May be NULL. */
+	void (*describe)(const struct client *c, struct intent_origin *o);
+	/* The line that reports a crash during the client's command (crash.h); it needs DESCRIBE. NULL: none. */
+	const char *crash_reply;
+	bool writes_whole_replies; /* so it need not call conn_mark_boundary() */
+};
+
+/* What a frontend's command means for IMAP events (XCAUSE). */
+enum command_cause { CAUSE_AS_USUAL, CAUSE_COPY, CAUSE_NONE };
+
+/* The part that the sessions of all protocols have in common; embedded at their start. */
+struct client {
+	const struct client_class *class;
+	struct shard *shard;
+	struct conn *conn;      /* lent by net/; NULL: there is none, or it is closed */
+	uint64_t id;            /* conn_id() */
+	unsigned waiting;       /* submissions and directory calls under way */
+	struct watcher watcher; /* client_watch()'s */
+	struct list jobs;       /* client_work()'s */
+	struct loop_step step;  /* the session's next one; client_fini() cancels it */
+	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
+	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
+	struct operation_id operation;
+	enum command_cause cause, next_cause; /* of the current command, and of the next one */
+	char peer[NET_ADDRESS_MAX];           /* the client behind a frontend; "": not told */
+};
+
+/* Add C, which is zeroed but for its class and connection, to S. ID is unique in the process. */
+void client_init(struct client *c, struct shard *s, uint64_t id);
+/* Remove C from its shard. Its callbacks are not called any more, but changes that it has begun continue. */
+void client_fini(struct client *c);
+/* A frontend says whom it speaks for. */
+void client_set_peer(struct client *c, struct bytes address);
+/* Who C is and what it is doing, in A. */
+struct intent_origin *client_origin(const struct client *c, struct arena *a);
+
+/* ---- submissions ---- */
+
+typedef void submission_fn(struct client *c, struct submission *s);
+
+struct submission {
+	struct intent intent;
+	struct member_request request; /* request.answer, request.had_no_effect: set when ANSWERED is called */
+	struct arena arena;            /* holds all that the intent and the answer point to */
+	struct buffer body;            /* a message, if any */
+	struct inflight_share share;
+	uint64_t began_ns;
+	submission_fn *answered;
+
+	/* client_submit() and its way back: */
+	struct shard *shard;
+	uint64_t client;
+};
+
+struct submission *submission_new(struct client *c);
+/* The id of the next intent of C's command; number 0: it has none. */
+struct operation_id client_next_operation(struct client *c);
+/* Hand S to the writer, with that id. ANSWERED(client, S) is called later on the client's loop, exactly once while the
+ * client lives, and S is freed when it returns. If the client goes first, S is freed silently; the intent may still
+ * take effect. */
+void client_submit(struct client *c, struct submission *s, submission_fn *answered);
+/* loop_fn, for who has done the SUBMISSION in steps of his own, counted in client->waiting: call ANSWERED, and free it.
+ */
+void submission_answer(void *submission);
+/* Only for a submission that is not handed in after all. */
+void submission_free(struct submission *s);
+
+/* Have entry LSN, found damaged, repaired; then TOLD(client, is_repaired) is called on the client's loop, unless the
+ * client goes first. Never from within. */
+typedef void client_told_fn(struct client *c, bool is_repaired);
+void client_repair(struct client *c, lsn_t lsn, client_told_fn *told);
+
+/* Have FN(ARG) run on a pool thread, then TOLD(client, ARG) called on the client's loop; CLIENT is NULL if it has gone
+ * meanwhile, and FN may then have been skipped. Never from within. The job counts against its user's share (pool.h). */
+typedef void client_worked_fn(struct client *c, void *arg);
+void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg);
+
+/* Have class->changed called after commits that touch MAILBOX; 0: no more. */
+void client_watch(struct client *c, mailbox_id_t mailbox);
+
+#endif

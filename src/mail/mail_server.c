@@ -1,0 +1,62 @@
+/* mail_server.c - users' names are looked up in the server's own stores. */
+#include "mail_server.h"
+
+static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
+{
+	const struct mail_server *s = arg;
+	struct fault ignored;
+	struct store_view *v = store_set_view(s->stores, &ignored);
+	struct view_names it;
+	mailbox_id_t id;
+	struct bytes first;
+	bool has;
+
+	if (v == NULL)
+		return false;
+	store_view_names(v, prefix, &it);
+	has = view_names_next(&it, &first, &id);
+	if (has)
+		buffer_add(name, first);
+	view_names_end(&it);
+	store_view_close(&v);
+	return has;
+}
+
+void mail_server_init(struct mail_server *s, const struct config *cfg, struct store_set *stores,
+                      const struct mail_driver *driver)
+{
+	s->cfg = cfg;
+	s->stores = stores;
+	s->driver = driver;
+	s->name = config_string(cfg, "servername");
+	s->names = (struct names_source){ .first = first_mailbox, .arg = s };
+	s->mime_limits = (struct mime_limits){
+		.parts = (size_t)config_number(cfg, "mime_max_parts"),
+		.depth = (size_t)config_number(cfg, "mime_max_depth"),
+		.header = (size_t)config_number(cfg, "mime_max_header"),
+	};
+}
+
+struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin)
+{
+	struct names n = names_of(s->cfg, user, is_admin);
+
+	n.source = &s->names;
+	return n;
+}
+
+void mail_partition_origin(const struct mail_server *s, size_t partition, struct buffer *to)
+{
+	if (partition > 0)
+		buffer_addf(to, "%s!!", s->stores->names[partition]);
+	buffer_add_str(to, s->name);
+}
+
+void mail_mailbox_id(const struct mail_server *s, const struct mailbox *m, struct buffer *to)
+{
+	struct buffer origin = { 0 };
+
+	mail_partition_origin(s, partition_of(m->id), &origin);
+	mailbox_object_id(m, buffer_bytes(&origin), to);
+	buffer_fini(&origin);
+}

@@ -1,0 +1,37 @@
+/* mail_server.h - the mail of one server: what all of its users share. Any thread. */
+#ifndef ROOST_MAIL_MAIL_SERVER_H
+#define ROOST_MAIL_MAIL_SERVER_H
+
+#include "inflight.h"
+#include "mail_driver.h"
+#include "mime.h"
+#include "names.h"
+#include "store_set.h"
+#include "store_view.h"
+#include "upload_pace.h"
+
+struct mail_server {
+	const struct config *cfg; /* borrowed, as are the next two */
+	struct store_set *stores;
+	const struct mail_driver *driver;
+	const char *name;          /* servername */
+	struct names_source names; /* the host sets names.groups, if there are groups */
+	struct mime_limits mime_limits;
+	struct inflight inflight; /* the host configures it */
+	struct upload_pace upload_pace;
+	atomic_bool has_lasting_damage; /* a client_repair() has failed since the start */
+};
+
+/* S is zeroed. STORES may be opened later. */
+void mail_server_init(struct mail_server *s, const struct config *cfg, struct store_set *stores,
+                      const struct mail_driver *driver);
+
+/* The names that USER has for mailboxes (names.h). USER is borrowed by the result. */
+struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin);
+
+/* Append the name that stands for this server in the MAILBOXIDs that PARTITION assigns. */
+void mail_partition_origin(const struct mail_server *s, size_t partition, struct buffer *to);
+/* Append the MAILBOXID (RFC 8474) of M, whose id is tagged. */
+void mail_mailbox_id(const struct mail_server *s, const struct mailbox *m, struct buffer *to);
+
+#endif

@@ -16,9 +16,8 @@ import re
 import signal
 import socket
 import subprocess
+import sys
 import time
-import urllib.error
-import urllib.request
 from http.client import HTTPException
 
 import scratch
@@ -101,9 +100,13 @@ SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a pr
 FORMAT_LEVEL = 6  # that the daemons read and write (STORE_FORMAT_LEVEL)
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
 NO_LOGINS_NOTED = {"lastlogin_interval_s": 0}
+# Tests start thousands of daemons, so they use small journal segments and cheap password hashes. Benchmarks measure the defaults.
+IS_TEST = "pytest" in sys.modules
+SMALL_SEGMENTS = {"journal_segment_size": "2M"} if IS_TEST else {}
+SCRAM_ITERATIONS = 16 if IS_TEST else 4096
 
 
-def scram_line(name, password, iterations=4096):
+def scram_line(name, password, iterations=SCRAM_ITERATIONS):
     salt = os.urandom(12)
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, iterations)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
@@ -114,29 +117,34 @@ def scram_line(name, password, iterations=4096):
 
 def wait_for(condition, what, timeout=30):
     """Poll CONDITION until it is true; its value. An exception counts as not yet, as does a status page without the key that is looked for:
-    that of a daemon that is about to start or to end."""
-    end = time.monotonic() + timeout
+    that of a daemon that is about to start or to end. The polling slows down as the wait gets longer, and if CONDITION is expensive."""
+    began = time.monotonic()
     last = None
-    while time.monotonic() < end:
+    while (asked := time.monotonic()) < began + timeout:
         try:
             value = condition()
             if value:
                 return value
         except (OSError, imaplib.IMAP4.error, HTTPException, EOFError, KeyError) as e:
             last = e
-        time.sleep(0.02)
+        now = time.monotonic()
+        time.sleep(max(0.01, min(0.1, (now - began) / 10), min(0.25, 3 * (now - asked))))
     raise AssertionError(f"{what}: not within {timeout} s ({last!r})")
 
 
 def http(address, path, timeout=5):
     """Status code and body of a GET; 0 where nobody answers."""
+    host, _, port = address.rpartition(":")
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=timeout) as r:
-            return r.status, r.read().decode()
-    except urllib.error.HTTPError as e:
-        return e.code, e.read().decode()
-    except (OSError, HTTPException):
+        with socket.create_connection((host.strip("[]"), int(port)), timeout) as s:  # urllib takes several times as long
+            s.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n".encode())
+            head, blank, body = b"".join(iter(lambda: s.recv(1 << 16), b"")).partition(b"\r\n\r\n")
+    except OSError:
         return 0, ""
+    length = re.search(rb"(?im)^content-length: *(\d+)", head)
+    if not blank or not head.startswith(b"HTTP/1.") or (length and len(body) < int(length[1])):
+        return 0, ""
+    return int(head.split()[1]), body.decode()
 
 
 def agreed_master(pages, count):
@@ -259,7 +267,7 @@ class Murder:
                           "partition-default": f"{self.dir}/{n}/mail", "users_file": self.users, "admins": "admin",
                           "proxyservers": "frontend", "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port,
                           "mupdate_authname": server, "mupdate_password": PASSWORD, "sync_peers": peers,
-                          "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10"}
+                          "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10", **SMALL_SEGMENTS}
                 config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in p.items()})
                 config.update({f"partition-{name}": f"{self.dir}/{n}/{name}" for name in (*partitions, *SPREAD_OVER)})
                 config.update({"defaultpartition": " ".join(SPREAD_OVER)} if SPREAD_OVER else {})

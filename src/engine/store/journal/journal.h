@@ -35,6 +35,13 @@ struct batch {
 	uint64_t bytes; /* padded */
 };
 
+/* How to find out whether bytes of a file are in memory. */
+enum journal_probe {
+	JOURNAL_PROBE_NOWAIT,  /* preadv2() with RWF_NOWAIT, until the file system refuses it */
+	JOURNAL_PROBE_MINCORE, /* mincore() on the mapping, as on overlayfs */
+	JOURNAL_PROBE_NONE,    /* they always are: tmpfs */
+};
+
 struct journal {
 	char *dir;
 	uint64_t segment_size;
@@ -64,6 +71,7 @@ struct journal {
 	pthread_mutex_t pin_lock; /* guards the pins and generation; taken before the other */
 	struct journal_pin *oldest_pin, *newest_pin;
 	uint64_t generation; /* grows with each journal_replace() */
+	_Atomic enum journal_probe probe;
 };
 
 /* Open or create DIR; nothing that is there is changed. False with WHY. */
@@ -122,6 +130,18 @@ bool journal_put_back(struct journal *j, struct segment *s, lsn_t lsn, uint64_t 
 enum journal_part { JOURNAL_HEAD, JOURNAL_BODY };
 bool journal_read(struct journal *j, lsn_t lsn, enum journal_part part, uint64_t from, size_t n, struct buffer *to,
                   struct fault *why);
+/* The same in two steps, for several reads of one entry. A reader is valid as long as the caller's pin. Unless
+ * MAY_WAIT, both functions also fail where they would have to wait for the disk; WHY is not reliable then. */
+struct journal_reader {
+	struct journal *journal;
+	struct segment *segment;
+	uint64_t off;
+	struct entry_header header;
+	bool may_wait;
+};
+bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, bool may_wait, struct fault *why);
+bool journal_reader_read(const struct journal_reader *r, enum journal_part part, uint64_t from, size_t n,
+                         struct buffer *to, struct fault *why);
 /* P is the caller's, until journal_unpin(). Any thread. */
 void journal_pin(struct journal *j, struct journal_pin *p);
 void journal_unpin(struct journal *j, struct journal_pin *p);

@@ -1,10 +1,19 @@
 /* journal_read.c - finding an entry of the journal, in mapped memory or by reading the file. */
 #include <errno.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "journal_private.h"
 
-static bool find_segment(struct journal *j, lsn_t lsn, struct segment **s_r)
+#define PROBED_PAGES 256 /* in one call of mincore() */
+
+/* The segment whose range has LSN, or NULL. *END_R is the first entry behind it, or 0 if it is the last segment. The
+ * lock is held. */
+static struct segment *find_segment(struct journal *j, lsn_t lsn, lsn_t *end_r)
 {
 	size_t low = 0, high = j->count;
 
@@ -16,32 +25,62 @@ static bool find_segment(struct journal *j, lsn_t lsn, struct segment **s_r)
 		else
 			high = mid;
 	}
-	if (low == 0)
-		return false;
-	*s_r = j->segments[low - 1];
-	return true;
+	*end_r = low < j->count ? j->segments[low]->first : 0;
+	return low == 0 ? NULL : j->segments[low - 1];
+}
+
+/* Note where the entries of S begin, up to END. That reads much of the file, so the lock is released meanwhile. */
+static void scan_unlocked(struct journal *j, struct segment *s, lsn_t end)
+{
+	struct segment copy = { .first = s->first, .size = s->size, .map = s->map };
+
+	(void)pthread_mutex_unlock(&j->lock);
+	segment_note_entries(&copy, end);
+	(void)pthread_mutex_lock(&j->lock);
+	if (s->is_scanned) {
+		free(copy.offsets);
+		return;
+	}
+	free(s->offsets);
+	s->offsets = copy.offsets;
+	s->offset_count = copy.offset_count;
+	s->offset_cap = copy.offset_cap;
+	s->used = copy.used;
+	s->is_scanned = true;
+}
+
+/* Where entry LSN of a scanned segment begins. The lock is held. */
+static bool find_scanned(const struct segment *s, lsn_t lsn, uint64_t *off_r)
+{
+	const bool found = lsn - s->first < s->offset_count;
+
+	*off_r = found ? s->offsets[lsn - s->first] : 0;
+	return found;
 }
 
 enum journal_place journal_locate(struct journal *j, lsn_t lsn, struct segment **s_r, uint64_t *off_r,
                                   struct fault *why)
 {
-	struct segment *current = NULL, *s = NULL;
-	bool found, is_missing = false;
+	struct segment *current, *s;
+	bool found = false, is_missing = false;
+	lsn_t end;
 
 	(void)pthread_mutex_lock(&j->lock);
-	found = lsn > 0 && find_segment(j, lsn, &current);
-	s = current;
-	if (found && s->is_sparse) {
-		found = segment_find_sparse(s, lsn, off_r) || journal_find_retired(j, lsn, &s, off_r);
-		is_missing = !found && current->is_absent;
-	} else if (found) {
-		if (!s->is_scanned)
-			segment_scan(j, current);
-		found = lsn - s->first < s->offset_count;
-		*off_r = found ? s->offsets[lsn - s->first] : 0;
-		is_missing = !found && s != j->segments[j->count - 1];
+	while ((s = find_segment(j, lsn, &end)) != NULL && !s->is_sparse && !s->is_scanned)
+		scan_unlocked(j, s, end != 0 ? end : j->last + 1);
+	current = s;
+	if (s != NULL && !s->is_sparse) {
+		found = find_scanned(s, lsn, off_r);
+		is_missing = !found && end != 0;
 	}
 	(void)pthread_mutex_unlock(&j->lock);
+	/* The table may have to be read from the disk. It never changes, so it needs no lock. */
+	if (s != NULL && s->is_sparse && !(found = segment_find_sparse(s, lsn, off_r))) {
+		(void)pthread_mutex_lock(&j->lock);
+		found = journal_find_retired(j, lsn, &s, off_r);
+		(void)pthread_mutex_unlock(&j->lock);
+		is_missing = !found && current->is_absent;
+	}
 	*s_r = s;
 	if (found && *off_r != 0 && *off_r <= s->size)
 		return JOURNAL_FOUND;
@@ -57,13 +96,90 @@ enum journal_place journal_locate(struct journal *j, lsn_t lsn, struct segment *
 	return found || is_missing ? JOURNAL_DAMAGED : JOURNAL_NOWHERE;
 }
 
-static bool read_exactly(const struct segment *s, uint64_t off, size_t n, struct buffer *to, struct fault *why)
+/* ---- without waiting for the disk ---- */
+
+static uint64_t page_start(uint64_t off)
 {
-	uint8_t *at = buffer_reserve(to, n);
+	return off - off % (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static bool is_resident(const struct segment *s, uint64_t off, uint64_t n)
+{
+	const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE), end = off + n;
+	unsigned char pages[PROBED_PAGES];
+
+	for (uint64_t at = page_start(off); at < end; at += PROBED_PAGES * page) {
+		const uint64_t len = end - at < PROBED_PAGES * page ? end - at : PROBED_PAGES * page;
+
+		if (end > s->size || mincore((void *)(uintptr_t)(s->map + at), len, pages) != 0)
+			return false;
+		for (size_t i = 0; i * page < len; i++) {
+			if ((pages[i] & 1) == 0)
+				return false;
+		}
+	}
+	return true;
+}
+
+static bool is_table_resident(struct segment *s)
+{
+	return s->table_count == 0 || is_resident(s, s->table, s->table_count * TABLE_ROW);
+}
+
+/* A search touches only some pages of a table, but locate_cached() needs all of them. */
+static void load_table(struct segment *s)
+{
+	const uint64_t start = page_start(s->table);
+
+	if (!is_table_resident(s))
+		(void)madvise((void *)(uintptr_t)(s->map + start), s->table - start + s->table_count * TABLE_ROW,
+		              MADV_WILLNEED);
+}
+
+static bool locate_cached(struct journal *j, lsn_t lsn, struct segment **s_r, uint64_t *off_r)
+{
+	struct segment *s;
+	lsn_t end;
+	bool found;
+
+	(void)pthread_mutex_lock(&j->lock);
+	*s_r = s = find_segment(j, lsn, &end);
+	found = s != NULL && !s->is_sparse && s->is_scanned && find_scanned(s, lsn, off_r);
+	(void)pthread_mutex_unlock(&j->lock);
+	if (s != NULL && s->is_sparse)
+		found = is_table_resident(s) && segment_find_sparse(s, lsn, off_r);
+	return found && *off_r != 0 && *off_r <= s->size;
+}
+
+static bool read_cached(struct journal *j, const struct segment *s, uint64_t off, size_t n, uint8_t *to)
+{
+	enum journal_probe probe = atomic_load(&j->probe);
+
+	if (probe == JOURNAL_PROBE_NOWAIT) {
+		const struct iovec v = { to, n };
+		const ssize_t got = preadv2(s->fd, &v, 1, (off_t)off, RWF_NOWAIT);
+		struct statfs fs;
+
+		if (got >= 0 || (errno != EOPNOTSUPP && errno != ENOSYS && errno != EPERM))
+			return got == (ssize_t)n;
+		probe = fstatfs(s->fd, &fs) == 0 && fs.f_type == TMPFS_MAGIC ? JOURNAL_PROBE_NONE
+		                                                             : JOURNAL_PROBE_MINCORE;
+		atomic_store(&j->probe, probe);
+	}
+	return (probe == JOURNAL_PROBE_NONE || is_resident(s, off, n)) && pread(s->fd, to, n, (off_t)off) == (ssize_t)n;
+}
+
+/* ---- reading the file ---- */
+
+static bool read_exactly(const struct journal_reader *r, uint64_t off, size_t n, uint8_t *to, struct fault *why)
+{
+	const struct segment *s = r->segment;
 	size_t done = 0;
 
+	if (!r->may_wait)
+		return read_cached(r->journal, s, off, n, to);
 	while (done < n) {
-		ssize_t got = pread(s->fd, at + done, n - done, (off_t)(off + done));
+		ssize_t got = pread(s->fd, to + done, n - done, (off_t)(off + done));
 
 		if (got < 0 && errno == EINTR)
 			continue;
@@ -75,6 +191,38 @@ static bool read_exactly(const struct segment *s, uint64_t off, size_t n, struct
 			                 (unsigned long long)(off + n));
 		done += (size_t)got;
 	}
+	return true;
+}
+
+bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, bool may_wait, struct fault *why)
+{
+	uint8_t header[ENTRY_HEADER];
+
+	*r = (struct journal_reader){ .journal = j, .may_wait = may_wait };
+	if (may_wait ? journal_locate(j, lsn, &r->segment, &r->off, why) != JOURNAL_FOUND
+	             : !locate_cached(j, lsn, &r->segment, &r->off))
+		return false;
+	if (may_wait && r->segment->is_sparse)
+		load_table(r->segment);
+	if (!read_exactly(r, r->off, sizeof(header), header, why))
+		return false;
+	if (!entry_header_read(bytes_make(header, sizeof(header)), &r->header) || r->header.lsn != lsn ||
+	    (uint64_t)r->header.head_size + r->header.body_size > r->segment->size - r->off)
+		return fault_set(why, FAULT_OPERATOR, "%s: the header of entry %llu at %llu is damaged",
+		                 r->segment->path, (unsigned long long)lsn, (unsigned long long)r->off);
+	return true;
+}
+
+bool journal_reader_read(const struct journal_reader *r, enum journal_part part, uint64_t from, size_t n,
+                         struct buffer *to, struct fault *why)
+{
+	const uint64_t size = part == JOURNAL_HEAD ? r->header.head_size : r->header.body_size;
+	const uint64_t off = r->off + (part == JOURNAL_HEAD ? 0 : r->header.head_size);
+
+	from = from > size ? size : from;
+	n = n > size - from ? (size_t)(size - from) : n;
+	if (!read_exactly(r, off + from, n, buffer_reserve(to, n), why))
+		return false;
 	to->n += n;
 	return true;
 }
@@ -82,25 +230,9 @@ static bool read_exactly(const struct segment *s, uint64_t off, size_t n, struct
 bool journal_read(struct journal *j, lsn_t lsn, enum journal_part part, uint64_t from, size_t n, struct buffer *to,
                   struct fault *why)
 {
-	struct segment *s;
-	struct entry_header h;
-	struct buffer header = { 0 };
-	uint64_t off, size;
-	bool ok = journal_locate(j, lsn, &s, &off, why) == JOURNAL_FOUND &&
-	          read_exactly(s, off, ENTRY_HEADER, &header, why);
+	struct journal_reader r;
 
-	if (ok && (!entry_header_read(buffer_bytes(&header), &h) || h.lsn != lsn ||
-	           (uint64_t)h.head_size + h.body_size > s->size - off))
-		ok = fault_set(why, FAULT_OPERATOR, "%s: the header of entry %llu at %llu is damaged", s->path,
-		               (unsigned long long)lsn, (unsigned long long)off);
-	buffer_fini(&header);
-	if (!ok)
-		return false;
-	size = part == JOURNAL_HEAD ? h.head_size : h.body_size;
-	off += part == JOURNAL_HEAD ? 0 : h.head_size;
-	from = from > size ? size : from;
-	n = n > size - from ? (size_t)(size - from) : n;
-	return read_exactly(s, off + from, n, to, why);
+	return journal_reader_open(&r, j, lsn, true, why) && journal_reader_read(&r, part, from, n, to, why);
 }
 
 bool journal_find(struct journal *j, lsn_t lsn, struct bytes *head_r, struct bytes *body_r, struct fault *why)

@@ -1,0 +1,80 @@
+/* body.c - handles, and the part of a read that is the same for all back ends. */
+#include "body.h"
+
+#include "body_backend.h"
+#include "store_view_private.h"
+
+enum body_result body_result_of(enum store_result result)
+{
+	return result == STORE_OK ? BODY_OK : result == STORE_NO_MAILBOX ? BODY_GONE : BODY_FAILED;
+}
+
+static enum body_result report_gone(struct fault *why)
+{
+	(void)fault_set(why, FAULT_TRANSIENT, "the message has been expunged");
+	return BODY_GONE;
+}
+
+enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h_r, struct fault *why)
+{
+	const struct body_backend *slow = body_slow_backend();
+	struct index_body b;
+	const enum body_result result = body_result_of(view_body_record(v, id, &b, why));
+	lsn_t local = id;
+
+	if (result != BODY_OK) {
+		*h_r = (struct body_handle){ 0 };
+		return result == BODY_GONE ? report_gone(why) : result;
+	}
+	*h_r = (struct body_handle){ .id = id,
+		                     .size = b.size,
+		                     .hash = b.hash,
+		                     .stored = b.stored,
+		                     .backend = slow != NULL ? slow : &body_journal,
+		                     .store = view_part(v, &local)->store };
+	return BODY_OK;
+}
+
+struct body_range body_clamp(const struct body_handle *h, struct body_range range)
+{
+	const uint64_t off = range.off < h->size ? range.off : h->size;
+
+	return (struct body_range){ off, range.len < h->size - off ? range.len : h->size - off };
+}
+
+bool body_read_cached(const struct body_handle *h, struct body_range range, struct buffer *to)
+{
+	const size_t start = to->n;
+
+	range = body_clamp(h, range);
+	if (range.len == 0 || h->backend->read_cached(h, range, to))
+		return true;
+	to->n = start;
+	return false;
+}
+
+/* The bytes of H are wrong or missing. That is damage only if the index still has the same body. */
+static enum body_result diagnose(const struct body_handle *h, struct fault *why)
+{
+	struct store_view *v = store_view_open(h->store, why);
+	struct body_handle now;
+	const enum body_result result = v == NULL ? BODY_FAILED : body_find(v, untagged(h->id), &now, why);
+
+	store_view_close(&v);
+	if (result != BODY_OK)
+		return result;
+	return now.hash == h->hash && now.stored == h->stored ? BODY_DAMAGED : report_gone(why);
+}
+
+enum body_result body_read_blocking(const struct body_handle *h, struct body_range range, struct buffer *to,
+                                    struct fault *why)
+{
+	const size_t start = to->n;
+	enum body_result result;
+
+	range = body_clamp(h, range);
+	result = range.len == 0 ? BODY_OK : h->backend->read(h, range, to, why);
+	if (result != BODY_OK)
+		to->n = start;
+	return result == BODY_DAMAGED ? diagnose(h, why) : result;
+}

@@ -1,0 +1,22 @@
+/* body_backend.h - the places where bodies are stored. body_find() chooses one for each handle. */
+#ifndef ROOST_STORE_BODY_BODY_BACKEND_H
+#define ROOST_STORE_BODY_BODY_BACKEND_H
+
+#include "body.h"
+
+/* Both functions append RANGE, which is within the message and not empty, to TO, and verify it against the handle's
+ * hash. After a failure TO may have additional bytes, which the caller drops. Any thread. */
+struct body_backend {
+	/* It never waits for a disk or a network. */
+	bool (*read_cached)(const struct body_handle *h, struct body_range range, struct buffer *to);
+	/* OK; DAMAGED: the bytes are wrong or missing, and the caller finds out whether they should exist; FAILED. */
+	enum body_result (*read)(const struct body_handle *h, struct body_range range, struct buffer *to,
+	                         struct fault *why);
+};
+
+/* The entry of the journal that brought the message. */
+extern const struct body_backend body_journal;
+/* For tests: the journal, with slow reads. NULL unless the environment asks for it (body_slow.c). */
+const struct body_backend *body_slow_backend(void);
+
+#endif

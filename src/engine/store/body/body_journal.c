@@ -1,0 +1,133 @@
+/* body_journal.c - bodies in the journal: read from the entry's file, decompressed if necessary, and verified.
+ *
+ * The entry's head has a hash for each block and the position of its frame, so only the requested blocks are read.
+ * Without a head that can be trusted, the complete message is read and compared with the handle's hash. */
+#include <string.h>
+
+#include "body_backend.h"
+#include "compressed_body.h"
+#include "store_view_private.h"
+
+_Static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
+
+/* Complete blocks of a message. */
+struct body_piece {
+	uint64_t first, end;               /* in the message */
+	uint64_t stored_first, stored_end; /* in the entry's body */
+	struct bytes sums;                 /* of all blocks; empty: the piece is the complete message */
+};
+
+/* Narrow P to the blocks that hold RANGE, if HEAD is that of H's message. P then points into HEAD. */
+static void narrow_piece(struct body_piece *p, const struct body_handle *h, struct body_range range, struct bytes head)
+{
+	const size_t first = (size_t)(range.off / ENTRY_BLOCK);
+	const size_t end = (size_t)((range.off + range.len + ENTRY_BLOCK - 1) / ENTRY_BLOCK);
+	struct arena a = { 0 };
+	struct entry e;
+	struct fault ignored;
+
+	if (entry_read(head, BYTES_NONE, false, &a, &e, &ignored) && e.sums.n > 0 && e.body_hash == h->hash) {
+		p->sums = e.sums;
+		p->first = (uint64_t)first * ENTRY_BLOCK;
+		p->end = (uint64_t)end * ENTRY_BLOCK < h->size ? (uint64_t)end * ENTRY_BLOCK : h->size;
+		p->stored_first = e.compressed.size > 0 ? body_frame_start(e.compressed.ends, first) : p->first;
+		p->stored_end = e.compressed.size > 0 ? body_frame_start(e.compressed.ends, end) : p->end;
+	}
+	arena_fini(&a);
+}
+
+static bool read_piece(const struct journal_reader *entry, const struct body_handle *h, const struct body_piece *p,
+                       struct buffer *to, struct fault *why)
+{
+	const bool is_compressed = h->stored != h->size;
+	const size_t start = to->n, size = (size_t)(p->end - p->first);
+	struct buffer frames = { 0 };
+	struct bytes got;
+	bool ok = journal_reader_read(entry, JOURNAL_BODY, p->stored_first, (size_t)(p->stored_end - p->stored_first),
+	                              is_compressed ? &frames : to, why);
+
+	if (ok && is_compressed)
+		(void)body_decompress(buffer_bytes(&frames), size, to); /* the size is checked below */
+	buffer_fini(&frames);
+	got = bytes_from(buffer_bytes(to), start);
+	if (ok && (got.n != size || (p->sums.n > 0 ? !entry_blocks_are_whole(p->sums, p->first / ENTRY_BLOCK, got)
+	                                           : entry_hash(got) != h->hash)))
+		ok = fault_set(why, FAULT_OPERATOR, "%s: the body of entry %llu has a wrong checksum", h->store->dir,
+		               (unsigned long long)untagged(h->id));
+	return ok;
+}
+
+static bool read_range(const struct body_handle *h, struct body_range range, bool may_wait, struct buffer *to,
+                       struct fault *why)
+{
+	const size_t start = to->n;
+	struct body_piece p = { .end = h->size, .stored_end = h->stored };
+	struct journal_reader entry;
+	struct buffer head = { 0 };
+	bool ok = journal_reader_open(&entry, &h->store->journal, untagged(h->id), may_wait, why);
+
+	if (ok && h->size > ENTRY_BLOCK) {
+		if (journal_reader_read(&entry, JOURNAL_HEAD, 0, SIZE_MAX, &head, why))
+			narrow_piece(&p, h, range, buffer_bytes(&head));
+		else
+			ok = may_wait;
+	}
+	ok = ok && read_piece(&entry, h, &p, to, why);
+	buffer_fini(&head);
+	if (!ok)
+		return false;
+	if (range.off > p.first)
+		memmove(to->p + start, to->p + start + (range.off - p.first), (size_t)range.len);
+	to->n = start + (size_t)range.len;
+	return true;
+}
+
+static bool store_enter_reader(struct store *s, struct journal_pin *pin, struct fault *why)
+{
+	bool may;
+
+	(void)pthread_mutex_lock(&s->readers.lock);
+	may = !s->readers.is_barred;
+	s->readers.views += may;
+	(void)pthread_mutex_unlock(&s->readers.lock);
+	if (may)
+		journal_pin(&s->journal, pin);
+	return may || fault_set(why, FAULT_TRANSIENT, "%s: a copy is being put in its place", s->dir);
+}
+
+static void store_leave_reader(struct store *s, struct journal_pin *pin)
+{
+	journal_unpin(&s->journal, pin);
+	(void)pthread_mutex_lock(&s->readers.lock);
+	s->readers.views--;
+	(void)pthread_mutex_unlock(&s->readers.lock);
+}
+
+/* For the duration of the read, the partition is not reopened and replaced segments are not freed. */
+static enum body_result read_pinned(const struct body_handle *h, struct body_range range, bool may_wait,
+                                    struct buffer *to, struct fault *why)
+{
+	struct journal_pin pin;
+	bool ok;
+
+	if (!store_enter_reader(h->store, &pin, why))
+		return BODY_FAILED;
+	ok = read_range(h, range, may_wait, to, why);
+	store_leave_reader(h->store, &pin);
+	return ok ? BODY_OK : BODY_DAMAGED;
+}
+
+static bool journal_body_read_cached(const struct body_handle *h, struct body_range range, struct buffer *to)
+{
+	struct fault ignored;
+
+	return read_pinned(h, range, false, to, &ignored) == BODY_OK;
+}
+
+static enum body_result journal_body_read(const struct body_handle *h, struct body_range range, struct buffer *to,
+                                          struct fault *why)
+{
+	return read_pinned(h, range, true, to, why);
+}
+
+const struct body_backend body_journal = { .read_cached = journal_body_read_cached, .read = journal_body_read };

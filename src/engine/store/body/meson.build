@@ -1,0 +1,5 @@
+layer_sources += files(
+  'body.c',
+  'body_journal.c',
+  'body_slow.c',
+)

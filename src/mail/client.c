@@ -157,7 +157,8 @@ static void worked(void *arg)
 	free(w);
 }
 
-void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg)
+static struct pool_job *start_job(struct client *c, enum pool_class class, loop_fn *fn, client_worked_fn *told,
+                                  void *arg)
 {
 	struct client_working *w = must_alloc(sizeof(*w));
 	const char *user = c->class->user != NULL ? c->class->user(c) : NULL;
@@ -165,5 +166,16 @@ void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *ar
 	*w = (struct client_working){ .shard = c->shard, .client = c->id, .fn = fn, .told = told, .arg = arg };
 	list_push(&c->jobs, &w->in_client);
 	c->waiting++;
-	w->job = pool_run(c->shard->loop, POOL_COMMAND, bytes_of(user), working, worked, w);
+	w->job = pool_run(c->shard->loop, class, bytes_of(user), working, worked, w);
+	return w->job;
+}
+
+void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg)
+{
+	(void)start_job(c, POOL_COMMAND, fn, told, arg);
+}
+
+struct pool_job *client_read(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg)
+{
+	return start_job(c, POOL_READ, fn, done, arg);
 }

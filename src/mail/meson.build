@@ -1,4 +1,5 @@
 layer_sources += files(
+  'body_reader.c',
   'client.c',
   'client_origin.c',
   'crash.c',

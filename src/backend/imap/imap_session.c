@@ -268,7 +268,8 @@ static void on_timeout(struct conn *c, void *arg)
 		conn_close(c);
 		return;
 	}
-	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT) { /* it is we who are slow */
+	if (s->cmd != NULL &&
+	    (s->cmd->step == CMD_WANT_COMMIT || s->cmd->step == CMD_WANT_BODY)) { /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, s->state == SESSION_NOT_AUTHED
 		                                                           ? "imap_login_timeout_s"
 		                                                           : "imap_idle_timeout_s") *

@@ -10,6 +10,7 @@
 #include "access.h"
 #include "acl.h"
 #include "backend_private.h"
+#include "body_reader.h"
 #include "imap_command.h"
 #include "imap_input.h"
 #include "names.h"
@@ -28,6 +29,7 @@ enum cmd_step {
 	CMD_WANT_OUTPUT, /* output waits: command->resume is called when it has drained */
 	CMD_WANT_COMMIT, /* a submission or mailbox_op is under way; its function calls session_resume() */
 	CMD_WANT_TURN,   /* others shall have their turn: command->resume is called in a later one */
+	CMD_WANT_BODY,   /* a read of session_body_reader() is pending: command->resume is called when it has ended */
 };
 
 typedef enum cmd_step cmd_fn(struct session *s, struct command *cmd);
@@ -113,6 +115,8 @@ struct session {
 void session_enter(struct session *s, enum session_state state);
 /* The command that waited for a commit goes on with STEP (not CMD_WANT_COMMIT twice without a waker). */
 void session_resume(struct session *s, enum cmd_step step);
+/* A reader whose DONE function resumes a command that waits with CMD_WANT_BODY, or else sends the session's news. */
+struct body_reader session_body_reader(struct session *s);
 /* The command, at hand or behind it, whose AWAITED is SUB. */
 struct command *session_command_of(struct session *s, const struct submission *sub);
 /* That command is done. Its answer is sent after those of all commands before it. */

@@ -174,6 +174,9 @@ static void check(struct session *s)
 	case CMD_WANT_COMMIT:
 		assert(s->client.waiting > 0);
 		break;
+	case CMD_WANT_BODY:
+		assert(cmd->resume != NULL && s->client.waiting > 0);
+		break;
 	case CMD_WANT_TURN:
 		assert(cmd->resume != NULL && loop_step_is_queued(&s->client.step));
 		break;
@@ -233,6 +236,22 @@ void session_resume(struct session *s, enum cmd_step step)
 	assert(s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT);
 	session_stepped(s, step);
 	session_run(s);
+}
+
+static void body_arrived(void *arg)
+{
+	struct session *s = arg;
+
+	if (s->cmd != NULL && s->cmd->step == CMD_WANT_BODY && s->state != SESSION_ENDING)
+		session_continue(s);
+	else
+		session_tell_news(s);
+	session_run(s);
+}
+
+struct body_reader session_body_reader(struct session *s)
+{
+	return (struct body_reader){ .client = &s->client, .done = body_arrived, .arg = s };
 }
 
 static unsigned state_bit(const struct session *s)

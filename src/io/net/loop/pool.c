@@ -1,4 +1,4 @@
-/* pool.c - one fair queue for the process. Threads are started as they are needed, and stay. */
+/* pool.c - one fair queue for computing, and one for reads. Threads are started as they are needed, and stay. */
 #include "pool.h"
 
 #include <stdlib.h>
@@ -10,20 +10,33 @@
 #include "thread.h"
 
 #define MIN_THREADS_PER_USER 2
-#define USERS_TO_FILL 4 /* how many users it takes to occupy every thread */
+#define USERS_TO_FILL 4  /* how many users it takes to occupy every thread */
+#define READS_PER_USER 8 /* these threads mostly sleep, and disks are faster with many requests */
+
+/* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
+struct pool {
+	const char *thread_name;
+	pthread_mutex_t lock;
+	pthread_cond_t job_ready;
+	struct fair_queue jobs;
+	size_t thread_count, running_count, queued_count;
+};
 
 struct pool_job {
 	struct fair_item item;
+	struct pool *pool;
 	struct loop *loop;
 	loop_fn *fn, *done;
 	void *arg;
 	bool is_queued;
 };
 
-static pthread_mutex_t pool_lock = PTHREAD_MUTEX_INITIALIZER; /* guards the rest, and each job's ITEM and IS_QUEUED */
-static pthread_cond_t job_ready = PTHREAD_COND_INITIALIZER;
-static struct fair_queue jobs;
-static size_t thread_count, running_count, queued_count;
+static struct pool work_pool = { .thread_name = "user-pool",
+	                         .lock = PTHREAD_MUTEX_INITIALIZER,
+	                         .job_ready = PTHREAD_COND_INITIALIZER };
+static struct pool read_pool = { .thread_name = "read-pool",
+	                         .lock = PTHREAD_MUTEX_INITIALIZER,
+	                         .job_ready = PTHREAD_COND_INITIALIZER };
 
 static void finish_job(void *arg)
 {
@@ -37,31 +50,35 @@ static void finish_job(void *arg)
 /* With the lock, which is released meanwhile. */
 static void run_job(struct pool_job *job)
 {
+	struct pool *p = job->pool;
+
 	job->is_queued = false;
-	queued_count--;
-	running_count++;
-	(void)pthread_mutex_unlock(&pool_lock);
+	p->queued_count--;
+	p->running_count++;
+	(void)pthread_mutex_unlock(&p->lock);
 	job->fn(job->arg);
-	(void)pthread_mutex_lock(&pool_lock);
-	running_count--;
-	fair_queue_remove(&jobs, &job->item);
-	(void)pthread_mutex_unlock(&pool_lock);
+	(void)pthread_mutex_lock(&p->lock);
+	p->running_count--;
+	fair_queue_remove(&p->jobs, &job->item);
+	(void)pthread_mutex_unlock(&p->lock);
 	loop_post(job->loop, finish_job, job);
-	(void)pthread_mutex_lock(&pool_lock);
+	(void)pthread_mutex_lock(&p->lock);
 }
 
 static void *pool_main(void *arg)
 {
-	(void)arg;
-	thread_set_priority(THREAD_BULK);
-	(void)pthread_mutex_lock(&pool_lock);
+	struct pool *p = arg;
+
+	if (p == &work_pool)
+		thread_set_priority(THREAD_BULK);
+	(void)pthread_mutex_lock(&p->lock);
 	for (;;) {
-		struct fair_item *item = fair_queue_take(&jobs);
+		struct fair_item *item = fair_queue_take(&p->jobs);
 
 		if (item != NULL)
 			run_job(LIST_OBJECT(item, struct pool_job, item));
 		else
-			(void)pthread_cond_wait(&job_ready, &pool_lock);
+			(void)pthread_cond_wait(&p->job_ready, &p->lock);
 	}
 	return NULL;
 }
@@ -75,37 +92,43 @@ static void run_without_turns(void *arg)
 }
 
 /* With the lock. If the system refuses a thread, the existing ones do the work. */
-static void add_thread_if_needed(void)
+static void add_thread_if_needed(struct pool *p)
 {
-	if (thread_count < running_count + queued_count && thread_count < jobs.max_active * USERS_TO_FILL &&
-	    thread_start(NULL, "user-pool", pool_main, NULL, NULL))
-		thread_count++;
+	if (p->thread_count < p->running_count + p->queued_count &&
+	    p->thread_count < p->jobs.max_active * USERS_TO_FILL &&
+	    thread_start(NULL, p->thread_name, pool_main, p, NULL))
+		p->thread_count++;
+}
+
+static size_t workers_per_user(void)
+{
+	const long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
+
+	return half > MIN_THREADS_PER_USER ? (size_t)half : MIN_THREADS_PER_USER;
 }
 
 struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,
                           void *arg)
 {
+	struct pool *p = class == POOL_READ ? &read_pool : &work_pool;
 	struct pool_job *job = must_alloc(sizeof(*job));
 	bool has_threads;
 
-	*job = (struct pool_job){ .loop = l, .fn = fn, .done = done, .arg = arg };
-	(void)pthread_mutex_lock(&pool_lock);
-	if (jobs.max_active == 0) {
-		long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
-
-		fair_queue_init(&jobs, half > MIN_THREADS_PER_USER ? (size_t)half : MIN_THREADS_PER_USER);
-	}
-	queued_count++;
-	add_thread_if_needed();
-	has_threads = job->is_queued = thread_count > 0;
+	*job = (struct pool_job){ .pool = p, .loop = l, .fn = fn, .done = done, .arg = arg };
+	(void)pthread_mutex_lock(&p->lock);
+	if (p->jobs.max_active == 0)
+		fair_queue_init(&p->jobs, p == &read_pool ? READS_PER_USER : workers_per_user());
+	p->queued_count++;
+	add_thread_if_needed(p);
+	has_threads = job->is_queued = p->thread_count > 0;
 	if (has_threads)
-		fair_queue_push(&jobs, map_hash(user) + (uint64_t) class, &job->item);
+		fair_queue_push(&p->jobs, map_hash(user) + (uint64_t) class, &job->item);
 	else
-		queued_count--;
-	(void)pthread_mutex_unlock(&pool_lock);
+		p->queued_count--;
+	(void)pthread_mutex_unlock(&p->lock);
 	loop_hold(l);
 	if (has_threads)
-		(void)pthread_cond_signal(&job_ready);
+		(void)pthread_cond_signal(&p->job_ready);
 	else
 		loop_work(l, run_without_turns, finish_job, job);
 	return job;
@@ -113,16 +136,17 @@ struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes us
 
 void pool_cancel(struct pool_job *job)
 {
+	struct pool *p = job->pool;
 	bool was_queued;
 
-	(void)pthread_mutex_lock(&pool_lock);
+	(void)pthread_mutex_lock(&p->lock);
 	was_queued = job->is_queued;
 	if (was_queued) {
 		job->is_queued = false;
-		queued_count--;
-		fair_queue_remove(&jobs, &job->item);
+		p->queued_count--;
+		fair_queue_remove(&p->jobs, &job->item);
 	}
-	(void)pthread_mutex_unlock(&pool_lock);
+	(void)pthread_mutex_unlock(&p->lock);
 	if (was_queued)
 		loop_post(job->loop, finish_job, job);
 }

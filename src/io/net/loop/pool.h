@@ -9,8 +9,9 @@
 /* How long a job that can be divided should work. */
 #define POOL_SLICE_NS 10000000u
 
-/* A user has a separate share for each, so that their own searches do not delay their mail. */
-enum pool_class { POOL_COMMAND, POOL_DELIVERY };
+/* A user has a separate share for each, so that their own searches do not delay their mail. POOL_READ is for jobs that
+ * mostly wait for a disk; it has its own threads, so that a slow disk delays no other job. */
+enum pool_class { POOL_COMMAND, POOL_DELIVERY, POOL_READ };
 
 struct pool_job;
 

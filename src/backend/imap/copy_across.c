@@ -30,10 +30,10 @@ struct copying {
 struct crossing_batch {
 	struct submission *sub;
 	struct place_message *messages;
-	lsn_t *bodies;
+	struct body_handle *bodies; /* only their ids are set before find_bodies() */
 	size_t count, read, origin_cap;
 	uint64_t bytes;
-	enum store_result result;
+	enum body_result result;
 	struct fault why;
 };
 
@@ -96,29 +96,37 @@ static void crossing_changed(struct client *c, struct submission *sub)
 
 /* ---- the bytes ---- */
 
+/* Find the bodies of the batch, and copy their structures. */
+static enum body_result find_bodies(struct crossing_batch *b)
+{
+	struct store_view *v = store_set_view(b->sub->shard->server->stores, &b->why);
+	enum body_result result = v == NULL ? BODY_FAILED : BODY_OK;
+
+	for (size_t i = 0; result == BODY_OK && i < b->count; i++) {
+		struct bytes structure;
+
+		result = body_find(v, b->bodies[i].id, &b->bodies[i], &b->why);
+		if (result == BODY_OK)
+			result = body_result_of(store_view_structure(v, b->bodies[i].id, &structure, &b->why));
+		if (result == BODY_OK)
+			b->messages[i].structure = arena_copy(&b->sub->arena, structure);
+	}
+	store_view_close(&v);
+	return result;
+}
+
 /* loop_fn on a pool thread. */
 static void read_batch(void *arg)
 {
 	struct crossing_batch *b = arg;
 	struct buffer *to = &b->sub->body;
-	struct store_view *v = backend_view(backend_of(b->sub->shard), &b->why);
 
 	(void)buffer_reserve(to, b->bytes + 1);
-	b->result = v == NULL ? STORE_FAILED : STORE_OK;
-	while (b->result == STORE_OK && b->read < b->count) {
-		struct place_message *m = &b->messages[b->read];
-		const lsn_t body = b->bodies[b->read++];
-		const size_t start = to->n;
-
-		b->result = store_view_structure(v, body, &m->structure, &b->why);
-		m->structure = arena_copy(&b->sub->arena, m->structure);
-		if (b->result == STORE_OK)
-			b->result = store_view_body(v, body, 0, SIZE_MAX, to, &b->why);
-		m->body.n = to->n - start;
-	}
-	for (size_t i = 0, at = 0; i < b->read; at += b->messages[i++].body.n)
-		b->messages[i].body.p = to->p + at;
-	store_view_close(&v);
+	b->result = find_bodies(b);
+	while (b->result == BODY_OK && b->read < b->count)
+		b->result = body_read_blocking(&b->bodies[b->read++], BODY_ALL, to, &b->why);
+	for (size_t i = 0, at = 0; b->result == BODY_OK && i < b->count; at += b->bodies[i++].size)
+		b->messages[i].body = bytes_make(to->p + at, b->bodies[i].size);
 }
 
 static void original_repaired(struct client *c, bool is_repaired)
@@ -135,17 +143,17 @@ static void batch_read(struct client *c, void *arg)
 	struct crossing_batch *b = arg;
 	struct session *s = (struct session *)c;
 
-	if (c != NULL && b->result == STORE_OK) {
+	if (c != NULL && b->result == BODY_OK) {
 		const struct copying *x = s->cmd->state;
 
 		event_script_mark(s, s->cmd, b->sub);
 		crossing_place(x->crossing, b->sub);
 		return;
 	}
-	if (c != NULL && b->result == STORE_DAMAGED) {
-		client_repair(c, b->bodies[b->read - 1], original_repaired);
+	if (c != NULL && b->result == BODY_DAMAGED) {
+		client_repair(c, b->bodies[b->read - 1].id, original_repaired);
 	} else if (c != NULL) {
-		(void)(b->result == STORE_NO_MAILBOX ? answer_expunged(s->cmd) : answer_fault(s, s->cmd, &b->why));
+		(void)(b->result == BODY_GONE ? answer_expunged(s->cmd) : answer_fault(s, s->cmd, &b->why));
 		session_resume(s, abandon_crossing(s, s->cmd));
 	}
 	submission_free(b->sub);
@@ -222,7 +230,7 @@ static enum store_result fill_batch(struct session *s, struct store_view *v, acl
 			continue;
 		b->messages[b->count] = copy_message(&from, &msg, rights, a);
 		b->messages[b->count].attributes = copy_annotations(s, v, msg.uid, rights, a);
-		b->bodies[b->count] = msg.body;
+		b->bodies[b->count].id = msg.body;
 		b->bytes += msg.size;
 		in->count = ++b->count;
 		crossing_add_range(a, &in->origins, &in->origin_count, &b->origin_cap,
@@ -265,6 +273,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	const struct bytes target = x->target;
 	struct mailbox m;
 	acl_rights_t rights;
+	enum store_result result;
 	enum cmd_step step;
 
 	if (!session_mailbox(s, cmd, v, target, ACCESS_TARGET, &m, &rights) ||
@@ -276,10 +285,10 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	sub->intent.place.reader = arena_copy(&sub->arena, mail_reader(&s->user, target));
 	b = arena_zalloc(&sub->arena, sizeof(*b));
 	b->sub = sub;
-	b->result = fill_batch(s, v, rights, b);
-	if (b->result != STORE_OK) {
-		(void)(b->result == STORE_FAILED ? answer_fault(s, cmd, &b->why)
-		                                 : answer_store_result(s, cmd, b->result, true));
+	result = fill_batch(s, v, rights, b);
+	if (result != STORE_OK) {
+		(void)(result == STORE_FAILED ? answer_fault(s, cmd, &b->why)
+		                              : answer_store_result(s, cmd, result, true));
 		step = abandon_crossing(s, cmd);
 	} else if (b->count == 0) {
 		step = finish_crossing(s, cmd);
@@ -290,7 +299,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 		                                           : "too many messages at once, try later");
 		step = abandon_crossing(s, cmd);
 	} else {
-		client_work(&s->client, read_batch, batch_read, b);
+		(void)client_read(&s->client, read_batch, batch_read, b);
 		return CMD_WANT_COMMIT;
 	}
 	submission_free(sub);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "body.h"
 #include "log.h"
 #include "store.h"
 
@@ -42,59 +43,78 @@ struct renewal {
 	struct member_request request;
 };
 
-static void renew_body(struct renewal *r, struct store_view *v, lsn_t body)
+static void renew_body(struct renewal *r, const struct body_handle *h, struct bytes old)
 {
-	struct renewed *row = &r->rows[r->count];
 	struct buffer message = { 0 }, made = { 0 };
-	struct bytes old;
 	struct fault why;
+	const enum body_result result = body_read_blocking(h, BODY_ALL, &message, &why);
 
-	if (store_view_structure(v, body, &old, &why) != STORE_OK || !mime_blob_is_old(old))
-		return;
-	if (store_view_body_hash(v, body, &row->hash, &why) != STORE_OK ||
-	    store_view_body(v, body, 0, UINT32_MAX, &message, &why) != STORE_OK) {
-		log_event(LOG_WARNING, "backend.structure.skipped", LOG_U64("lsn", body), LOG_FAULT(&why));
-	} else if (mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
-	           made.n <= STRUCTURE_MAX) {
-		row->body = body;
-		row->structure = arena_copy(&r->arena, buffer_bytes(&made));
-		r->count++;
-	}
+	if (result != BODY_OK && result != BODY_GONE)
+		log_event(LOG_WARNING, "backend.structure.skipped", LOG_U64("lsn", h->id), LOG_FAULT(&why));
+	if (result == BODY_OK && mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
+	    made.n <= STRUCTURE_MAX)
+		r->rows[r->count++] = (struct renewed){ .body = h->id,
+			                                .hash = h->hash,
+			                                .structure = arena_copy(&r->arena, buffer_bytes(&made)) };
 	r->parsed++;
 	r->bytes += message.n + made.n;
 	buffer_fini(&message);
 	buffer_fini(&made);
 }
 
+/* Advance to the next body with an old structure, and append that structure to OLD. False: there is none among the next
+ * *LEFT bodies. */
+static bool find_old_body(struct renewal *r, struct store_view *v, size_t *left, struct body_handle *h_r,
+                          struct buffer *old)
+{
+	for (; *left > 0; --*left) {
+		const lsn_t body = store_view_next_body(v, r->at);
+		struct bytes structure;
+		struct fault why;
+
+		r->is_at_end = body == 0;
+		if (r->is_at_end)
+			break;
+		r->at = body;
+		r->unnoted_bodies++;
+		if (store_view_structure(v, body, &structure, &why) == STORE_OK && mime_blob_is_old(structure) &&
+		    body_find(v, body, h_r, &why) == BODY_OK) {
+			buffer_add(old, structure);
+			--*left;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* loop_fn on a pool thread. */
 static void make_batch(void *arg)
 {
 	struct renewal *r = arg;
+	struct buffer old = { 0 };
+	struct body_handle h;
 	struct fault why;
 	struct store_view *v = store_view_open(r->store, &why);
+	size_t left = BATCH_BODIES;
 
 	r->count = r->bytes = 0;
 	r->is_at_end = false;
-	if (v == NULL)
-		return;
-	if (r->epoch != store_view_epoch(v)) {
+	if (v != NULL && r->epoch != store_view_epoch(v)) {
 		uint64_t progress = store_view_renewed(v);
 
 		r->epoch = store_view_epoch(v);
 		r->at = progress >> GENERATION_SHIFT >= MIME_GENERATION ? progress % (1ull << GENERATION_SHIFT) : 0;
 	}
-	for (size_t n = 0; n < BATCH_BODIES && r->count < BATCH_RENEWED && r->bytes < BATCH_BYTES; n++) {
-		lsn_t body = store_view_next_body(v, r->at);
-
-		r->is_at_end = body == 0;
-		if (r->is_at_end)
-			break;
-		renew_body(r, v, body);
-		r->at = body;
-		r->unnoted_bodies++;
+	while (v != NULL && r->epoch == store_view_epoch(v) && find_old_body(r, v, &left, &h, &old)) {
+		store_view_close(&v);
+		renew_body(r, &h, buffer_bytes(&old));
+		buffer_clear(&old);
+		if (r->count < BATCH_RENEWED && r->bytes < BATCH_BYTES)
+			v = store_view_open(r->store, &why);
 	}
 	r->unnoted_bytes += r->bytes;
 	store_view_close(&v);
+	buffer_fini(&old);
 }
 
 static void pause_renewal(struct renewal *r, uint64_t ms)

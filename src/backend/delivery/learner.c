@@ -8,6 +8,7 @@
 #include <sys/random.h>
 
 #include "alloc.h"
+#include "body.h"
 #include "log.h"
 #include "metadata.h"
 #include "outbox_private.h"
@@ -100,22 +101,28 @@ static enum store_result queue_lesson(struct outbox *o, mailbox_id_t mailbox, ui
 		                   .attributes = { &change, 1, 0 } };
 	struct intent in = { .op = INTENT_APPEND, .append = { .targets = &t, .target_count = 1 } };
 	enum store_result result = STORE_OK;
+	enum body_result read = BODY_GONE;
 	struct buffer body = { 0 };
+	struct body_handle h;
 	struct bytes structure;
 	struct message m;
 	struct fault why;
 	struct store_view *v = backend_view(o->backend, &why);
 
 	if (v != NULL && store_view_message(v, mailbox, uid, &m, &why) == STORE_OK &&
-	    (result = store_view_structure(v, m.body, &structure, &why)) == STORE_OK &&
-	    (result = store_view_body(v, m.body, 0, UINT32_MAX, &body, &why)) == STORE_OK) {
+	    (read = body_result_of(store_view_structure(v, m.body, &structure, &why))) == BODY_OK) {
 		t.internaldate = m.internaldate;
-		in.append.body = buffer_bytes(&body);
 		in.append.structure = arena_copy(&a, structure);
+		read = body_find(v, m.body, &h, &why);
 	}
 	store_view_close(&v);
+	if (read == BODY_OK)
+		read = body_read_blocking(&h, BODY_ALL, &body, &why);
+	in.append.body = buffer_bytes(&body);
 	if (body.n > 0)
 		result = outbox_commit(o, partition_of(mailbox), &in, &a).result;
+	else if (read == BODY_DAMAGED || read == BODY_FAILED)
+		result = read == BODY_DAMAGED ? STORE_DAMAGED : STORE_FAILED;
 	buffer_fini(&body);
 	arena_fini(&a);
 	return result;

@@ -4,6 +4,7 @@
  *  - a reply is emptied before the MTA can accept it, and written again if the MTA certainly has not;
  *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both;
  *    unless the delivery has put the message there. */
+#include "body.h"
 #include "clock.h"
 #include "filter.h"
 #include "imap_flags.h"
@@ -78,6 +79,7 @@ static bool load_job(struct job_work *w)
 static bool load_job_text(struct job_work *w)
 {
 	struct buffer stored = { 0 };
+	struct body_handle h;
 	struct store_view *v;
 	bool ok;
 
@@ -86,9 +88,9 @@ static bool load_job_text(struct job_work *w)
 	if (w->job.text.n > 0)
 		return true;
 	v = store_view_open(w->outbox->backend->stores->stores[w->at->partition], &w->why);
-	ok = v != NULL && store_view_body(v, w->message.body, 0, UINT32_MAX, w->job.header.n > 0 ? &stored : &w->text,
-	                                  &w->why) == STORE_OK;
+	ok = v != NULL && body_find(v, w->message.body, &h, &w->why) == BODY_OK;
 	store_view_close(&v);
+	ok = ok && body_read_blocking(&h, BODY_ALL, w->job.header.n > 0 ? &stored : &w->text, &w->why) == BODY_OK;
 	if (stored.n > 0)
 		buffer_add(&w->text, bytes_from(buffer_bytes(&stored), mime_header_of(buffer_bytes(&stored)).n));
 	buffer_fini(&stored);

@@ -21,6 +21,7 @@
 #include "backup_reader.h"
 #include "backup_set.h"
 #include "base64.h"
+#include "body.h"
 #include "cluster.h"
 #include "cyrus_ids.h"
 #include "imap_ask.h"
@@ -115,12 +116,10 @@ static bool is_there_from_cyrus(struct restoring *r, struct bytes body)
 	return take_one(r, bytes_of(id));
 }
 
-static bool is_there(struct restoring *r, const struct message *m, struct bytes body)
+static bool is_there(struct restoring *r, const struct body_handle *h, struct bytes body)
 {
 	uint8_t hash[EVP_MAX_MD_SIZE];
 	struct buffer id = { 0 };
-	struct fault ignored;
-	uint64_t old;
 	char text[32];
 	bool is;
 
@@ -131,9 +130,9 @@ static bool is_there(struct restoring *r, const struct message *m, struct bytes 
 		id.p[i] = id.p[i] == '+' ? '-' : id.p[i] == '/' ? '_' : id.p[i];
 	is = take_one(r, buffer_bytes(&id)) || is_there_from_cyrus(r, body);
 	buffer_fini(&id);
-	if (is || store_view_body_hash(r->v, m->body, &old, &ignored) != STORE_OK)
-		return is;
-	(void)snprintf(text, sizeof(text), "E%016llx", (unsigned long long)old); /* it came under an old version */
+	if (is)
+		return true;
+	(void)snprintf(text, sizeof(text), "E%016llx", (unsigned long long)h->hash); /* it came under an old version */
 	return take_one(r, bytes_of(text));
 }
 
@@ -208,11 +207,13 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	struct buffer body = { 0 };
 	struct bytes structure;
 	struct cyrus_ids ids;
-	bool ok = store_view_body(r->v, m->body, 0, SIZE_MAX, &body, why) == STORE_OK;
+	struct body_handle h;
+	bool ok = body_find(r->v, m->body, &h, why) == BODY_OK &&
+	          body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
 	const bool has_ids = ok && store_view_structure(r->v, m->body, &structure, why) == STORE_OK &&
 	                     mime_blob_cyrus_ids(structure, &ids);
 
-	*added_r = ok && !is_there(r, m, buffer_bytes(&body));
+	*added_r = ok && !is_there(r, &h, buffer_bytes(&body));
 	if (*added_r)
 		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
 	/* Older daemons do not know XCYRUSIDS. */

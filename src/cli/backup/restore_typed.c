@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "body.h"
 #include "clock.h"
 #include "csync_write.h"
 #include "imap_writer.h"
@@ -110,7 +111,9 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 	struct buffer body = { 0 }, guid = { 0 }, command = { 0 };
 	struct csync_writer w = { .out = &command };
 	uint8_t sha1[SHA_DIGEST_LENGTH];
-	bool ok = store_view_body(t->v, m->body, 0, SIZE_MAX, &body, why) == STORE_OK;
+	struct body_handle h;
+	bool ok = body_find(t->v, m->body, &h, why) == BODY_OK &&
+	          body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
 
 	if (ok) {
 		(void)SHA1(body.p, body.n, sha1);

@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "body.h"
 #include "indexer_private.h"
 #include "store_repair.h"
 
@@ -21,7 +22,6 @@
 #define BATCH_MAILBOXES 4000
 #define TEXT_MAX (1u << 20)
 /* Read through one view. */
-#define VIEW_BYTES (8u << 20)
 #define VIEW_ROWS 500
 #define KEEP_BUFFER (1u << 20)
 /* What is left of the disk for mail. */
@@ -284,18 +284,20 @@ static bool has_plain_header(struct bytes message, const struct mime_limits *lim
 	return true;
 }
 
-static void read_text(struct indexer *ix, struct store_view *v, const struct message *msg, struct buffer *bytes,
-                      struct batch_row *row)
+/* False: the partition is unavailable. */
+static bool read_text(struct indexer *ix, const struct body_handle *h, struct buffer *bytes, struct batch_row *row)
 {
 	struct batch *b = ix->batch;
 	struct collecting c = { &b->headers, &b->texts, TEXT_MAX, false };
 	struct fault ignored;
 	struct bytes message;
+	enum body_result result;
 
 	buffer_clear(bytes);
 	row->header_off = b->headers.n;
 	row->off = b->texts.n;
-	if (store_view_body(v, msg->body, 0, msg->size, bytes, &ignored) == STORE_OK) {
+	result = h->id == 0 ? BODY_GONE : body_read_blocking(h, BODY_ALL, bytes, &ignored);
+	if (result == BODY_OK) {
 		message = buffer_bytes(bytes);
 		c.is_whole = true;
 		(void)mime_each_text(message, ix->limits, true, collect, &c);
@@ -304,6 +306,7 @@ static void read_text(struct indexer *ix, struct store_view *v, const struct mes
 	row->header_n = b->headers.n - row->header_off;
 	row->n = b->texts.n - row->off;
 	row->is_whole = c.is_whole;
+	return result != BODY_FAILED;
 }
 
 static struct batch_row *new_row(struct batch *b)
@@ -334,42 +337,56 @@ static bool is_full(const struct batch *b)
 	       b->mailbox_count >= BATCH_MAILBOXES;
 }
 
-/* Read the messages of mailbox ID from m->next on, as many as one view and the batch take; m->next goes up. False: it
- * failed. */
-static bool read_some(struct indexer *ix, struct store_view *v, mailbox_id_t id, struct fulltext_mailbox *m,
-                      uint32_t uidnext)
+/* The bodies of the batch's last COUNT rows, whose texts have yet to be read. */
+struct unread_bodies {
+	struct body_handle at[VIEW_ROWS]; /* empty where the index does not have the body */
+	size_t count;
+};
+
+/* Add rows for the messages of mailbox ID from m->next on, as many as one view and the batch take, and advance m->next.
+ * False: it failed. */
+static bool list_some(struct indexer *ix, struct store_view *v, mailbox_id_t id, struct fulltext_mailbox *m,
+                      uint32_t uidnext, struct unread_bodies *unread)
 {
 	struct batch *b = ix->batch;
-	struct buffer bytes = { 0 };
 	struct view_messages it;
 	struct message msg;
-	uint64_t read = 0;
-	bool ok = true, has, is_over = false;
+	struct fault ignored;
+	uint64_t bytes = b->headers.n + b->texts.n;
+	bool ok = true, has;
 
 	store_view_messages(v, id, m->next, &it);
-	for (unsigned n = 0; ok && !is_over; n++) {
-		if (n == VIEW_ROWS || read > VIEW_BYTES || is_full(b) || atomic_load(&ix->is_ending))
-			break;
+	for (unsigned n = 0; ok && n < VIEW_ROWS && bytes < BATCH_BYTES && !is_full(b); n++) {
 		if (!view_messages_next(&it, &msg)) {
 			m->next = uidnext;
-			is_over = true;
 			break;
 		}
 		ok = fulltext_has(ix->text, m->scope, msg.body, &has);
 		if (ok && !has) {
-			struct batch_row *row = new_row(b);
-
-			row->scope = m->scope;
-			row->body = msg.body;
-			read_text(ix, v, &msg, &bytes, row);
-			read += msg.size;
-			if (bytes.cap > KEEP_BUFFER)
-				buffer_fini(&bytes);
+			*new_row(b) = (struct batch_row){ .scope = m->scope, .body = msg.body };
+			(void)body_find(v, msg.body, &unread->at[unread->count++], &ignored);
+			bytes += msg.size;
 		}
 		m->next = msg.uid + 1;
 	}
 	ok = ok && it.result == STORE_OK;
 	view_messages_end(&it);
+	return ok;
+}
+
+/* False: the partition is unavailable, or the indexer is ending. */
+static bool read_texts(struct indexer *ix, const struct unread_bodies *unread)
+{
+	struct batch *b = ix->batch;
+	struct buffer bytes = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < unread->count; i++) {
+		ok = !atomic_load(&ix->is_ending) &&
+		     read_text(ix, &unread->at[i], &bytes, &b->rows[b->row_count - unread->count + i]);
+		if (bytes.cap > KEEP_BUFFER)
+			buffer_fini(&bytes);
+	}
 	buffer_fini(&bytes);
 	return ok;
 }
@@ -380,8 +397,10 @@ static bool take_some(struct indexer *ix, mailbox_id_t id, struct fulltext_mailb
 	struct fault why;
 	struct store_view *v;
 	struct mailbox box;
+	struct unread_bodies unread;
 	bool ok;
 
+	unread.count = 0;
 	*is_over_r = true;
 	note_generation(ix);
 	v = store_view_open(ix->store, &why);
@@ -397,7 +416,7 @@ static bool take_some(struct indexer *ix, mailbox_id_t id, struct fulltext_mailb
 		ok = fulltext_scope(ix->text, scope_name(box.name), &m->scope) || abandon_batch(ix);
 	}
 	if (ok) {
-		ok = read_some(ix, v, id, m, box.uidnext) || abandon_batch(ix);
+		ok = list_some(ix, v, id, m, box.uidnext, &unread) || abandon_batch(ix);
 		*is_over_r = m->next >= box.uidnext;
 	}
 	if (ok) {
@@ -407,7 +426,7 @@ static bool take_some(struct indexer *ix, mailbox_id_t id, struct fulltext_mailb
 		note_mailbox(ix->batch, id, m);
 	}
 	store_view_close(&v);
-	return ok;
+	return ok && read_texts(ix, &unread);
 }
 
 bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "body.h"
 #include "clock.h"
 #include "cyrus_fit.h"
 #include "cyrus_ids.h"
@@ -87,10 +88,12 @@ static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const
                            struct copied_message *sent)
 {
 	struct buffer body = { 0 };
+	struct body_handle h;
 	struct fault why;
 
-	if (msg->size == 0 || store_view_body(c->view, msg->body, 0, msg->size, &body, &why) != STORE_OK ||
-	    body.n != msg->size) {
+	/* The view stays open, so that a message that is expunged meanwhile still matches the batch's records. */
+	if (msg->size == 0 || body_find(c->view, msg->body, &h, &why) != BODY_OK ||
+	    body_read_blocking(&h, BODY_ALL, &body, &why) != BODY_OK || body.n != msg->size) {
 		(void)fault_set(&c->why, FAULT_OPERATOR, "UID %u of %.*s is empty or damaged", msg->uid,
 		                BYTES_FMT(k->name));
 	} else {

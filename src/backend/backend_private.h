@@ -12,7 +12,7 @@
 #include "list.h"
 #include "login.h"
 #include "loop_watch.h"
-#include "mail_user.h"
+#include "mail_access.h"
 #include "mime.h"
 #include "names.h"
 #include "recent.h"

@@ -105,6 +105,7 @@ struct client_repair {
 	struct shard *shard;
 	uint64_t client;
 	client_told_fn *told;
+	void *arg;
 };
 
 /* loop_fn on the client's loop. */
@@ -115,19 +116,20 @@ static void repair_back(void *arg)
 
 	if (!m->repair.is_repaired)
 		atomic_store(&m->shard->server->has_lasting_damage, true);
-	if (c != NULL) {
+	if (c != NULL)
 		c->waiting--;
-		m->told(c, m->repair.is_repaired);
-	}
+	m->told(c, m->repair.is_repaired, m->arg);
 	free(m);
 }
 
-void client_repair(struct client *c, lsn_t lsn, client_told_fn *told)
+void client_repair(struct client *c, lsn_t lsn, client_told_fn *told, void *arg)
 {
 	struct client_repair *m = must_calloc(1, sizeof(*m));
 	struct mail_server *server = c->shard->server;
 
-	*m = (struct client_repair){ { .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told };
+	*m = (struct client_repair){
+		{ .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told, arg
+	};
 	c->waiting++;
 	server->driver->repair(server, partition_of(lsn), &m->repair);
 }

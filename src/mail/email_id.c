@@ -9,57 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <openssl/evp.h>
-
 #include "base64.h"
 #include "cyrus_ids.h"
 #include "mime.h"
-#include "store.h"
-
-void email_id_keep(const struct mail_server *s, struct buffer *structure, struct bytes body)
-{
-	uint8_t hash[EVP_MAX_MD_SIZE];
-	int ok;
-
-	if (store_set_level(s->stores) < 1)
-		return;
-	ok = EVP_Digest(body.p, body.n, hash, NULL, EVP_sha256(), NULL);
-	assert(ok == 1); /* without SHA-256 nobody could have logged in */
-	mime_blob_add_id(structure, hash);
-}
-
-static struct bytes make_email_structure(const struct mail_server *s, struct bytes body, const struct cyrus_ids *ids,
-                                         struct arena *a)
-{
-	struct buffer structure = { 0 };
-	struct bytes kept;
-
-	mime_blob_write(&structure, body, &s->mime_limits);
-	email_id_keep(s, &structure, body);
-	if (ids != NULL)
-		mime_blob_add_cyrus_ids(&structure, ids);
-	kept = arena_copy(a, buffer_bytes(&structure));
-	buffer_fini(&structure);
-	return kept;
-}
-
-struct bytes email_structure(const struct mail_server *s, struct bytes body, struct arena *a)
-{
-	return make_email_structure(s, body, NULL, a);
-}
-
-struct bytes email_structure_from_cyrus(const struct mail_server *s, struct bytes body, uint64_t thread,
-                                        struct arena *a)
-{
-	struct cyrus_ids ids = { .thread = thread };
-	uint8_t hash[EVP_MAX_MD_SIZE];
-
-	if (store_set_level(s->stores) < STORE_LEVEL_CYRUS_IDS ||
-	    EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) != 1)
-		return email_structure(s, body, a);
-	memcpy(ids.email, hash, sizeof(ids.email));
-	return make_email_structure(s, body, &ids, a);
-}
 
 /* "S" and the bytes in the URL's alphabet of base64, of which every character may stand in an id. */
 static void write_strong(const uint8_t *id, char to[EMAIL_ID_MAX])

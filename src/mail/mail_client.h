@@ -7,6 +7,7 @@
 
 #include "conn.h"
 #include "loop_step.h"
+#include "mail_error.h"
 #include "net_address.h"
 #include "shard.h"
 
@@ -58,7 +59,11 @@ struct client {
 	struct list jobs;       /* client_work()'s */
 	struct loop_step step;  /* the session's next one; client_fini() cancels it */
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
-	bool has_operation;     /* the intents of the command at hand have the next id, and each the next step */
+	bool is_leaving;        /* it is dismissed, for NOTICE, when the current command has ended */
+	enum notice notice;
+	bool is_closing;    /* it sends no more replies, so changes that have not begun are dropped */
+	bool is_repeated;   /* the current command was sent before under its OPERATION, and had an effect */
+	bool has_operation; /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
 	enum command_cause cause, next_cause; /* of the current command, and of the next one */
 	char peer[NET_ADDRESS_MAX];           /* the client behind a frontend; "": not told */
@@ -73,6 +78,15 @@ void client_set_peer(struct client *c, struct bytes address);
 /* Who C is and what it is doing, in A. */
 struct intent_origin *client_origin(const struct client *c, struct arena *a);
 
+/* How a change has ended. Everything is lent during the call of the mail_done_fn. */
+struct mail_result {
+	struct mail_error error;            /* MAIL_OK: the change is committed */
+	const struct intent *intent;        /* the last one that was submitted; may be NULL */
+	const struct intent_answer *answer; /* NULL with an error, and for changes of the mailbox list */
+	void *tag;                          /* given to the function, if it takes one */
+};
+typedef void mail_done_fn(struct client *c, const struct mail_result *r);
+
 /* ---- submissions ---- */
 
 typedef void submission_fn(struct client *c, struct submission *s);
@@ -85,6 +99,8 @@ struct submission {
 	struct inflight_share share;
 	uint64_t began_ns;
 	submission_fn *answered;
+	mail_done_fn *done; /* for mail_submit() */
+	void *state;        /* for ANSWERED */
 
 	/* client_submit() and its way back: */
 	struct shard *shard;
@@ -104,10 +120,10 @@ void submission_answer(void *submission);
 /* Only for a submission that is not handed in after all. */
 void submission_free(struct submission *s);
 
-/* Have entry LSN, found damaged, repaired; then TOLD(client, is_repaired) is called on the client's loop, unless the
- * client goes first. Never from within. */
-typedef void client_told_fn(struct client *c, bool is_repaired);
-void client_repair(struct client *c, lsn_t lsn, client_told_fn *told);
+/* Repair the damaged entry LSN, then call TOLD(client, is_repaired, ARG) on the client's loop; CLIENT is NULL if it has
+ * gone meanwhile. Never from within. */
+typedef void client_told_fn(struct client *c, bool is_repaired, void *arg);
+void client_repair(struct client *c, lsn_t lsn, client_told_fn *told, void *arg);
 
 /* Have FN(ARG) run on a pool thread, then TOLD(client, ARG) called on the client's loop; CLIENT is NULL if it has gone
  * meanwhile, and FN may then have been skipped. Never from within. The job counts against its user's share (pool.h). */

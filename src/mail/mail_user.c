@@ -6,6 +6,11 @@ struct mail_user mail_user_of(struct mail_server *server, struct client *client,
 	return (struct mail_user){ .server = server, .client = client, .names = mail_names(server, name, is_admin) };
 }
 
+struct mail_user mail_absent_user(struct mail_server *server, struct bytes name)
+{
+	return (struct mail_user){ .server = server, .names = mail_names(server, name, false), .is_absent = true };
+}
+
 struct store_view *mail_view(const struct mail_user *u, struct fault *why)
 {
 	struct store_view *v = store_set_view(u->server->stores, why);
@@ -18,9 +23,4 @@ struct store_view *mail_view(const struct mail_user *u, struct fault *why)
 struct bytes mail_reader(const struct mail_user *u, struct bytes mailbox)
 {
 	return u->uses_owner_seen || names_is_owner(&u->names, mailbox, u->names.user) ? BYTES_NONE : u->names.user;
-}
-
-acl_rights_t mail_rights(const struct mail_user *u, struct bytes mailbox, struct bytes acl)
-{
-	return names_rights(&u->names, mailbox, acl);
 }

@@ -27,9 +27,12 @@ bool groups_are_known(struct groups *g, struct bytes user)
 	return g == NULL || g->file != NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) != CACHE_PENDING;
 }
 
-bool groups_are_cached(struct groups *g, struct bytes user)
+/* Unlike groups_are_known(), this stays false while the source does not answer. */
+static bool are_cached(void *arg, struct bytes user)
 {
-	return g == NULL || g->file != NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) == CACHE_KNOWN;
+	struct groups *g = arg;
+
+	return g->file != NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) == CACHE_KNOWN;
 }
 
 static void find_membership(void *arg, struct bytes names)
@@ -166,7 +169,7 @@ struct groups *groups_open(const struct config *c, bool *none_r, struct fault *w
 		return NULL;
 	g = must_calloc(1, sizeof(*g));
 	g->config = c;
-	g->for_rights = (struct acl_groups){ .has = has, .may_have = may_have, .arg = g };
+	g->for_rights = (struct acl_groups){ .has = has, .may_have = may_have, .are_known = are_cached, .arg = g };
 	if (path != NULL ? (g->file = groups_file_open(c, path, why)) == NULL : !open_caches(g, source, why))
 		groups_close(&g);
 	return g;

@@ -29,8 +29,6 @@ void groups_close(struct groups **g);
 
 /* Whether USER's groups are known, or nobody can say now. Else they are asked for: ask here again. */
 bool groups_are_known(struct groups *g, struct bytes user);
-/* The same, but false while the source gives no answer for USER and none is cached. */
-bool groups_are_cached(struct groups *g, struct bytes user);
 /* Read `groups_file` again if it has changed or was refused last time. G may be NULL. */
 void groups_refresh(struct groups *g);
 /* For those who look at lists of rights; lent for the life of G. NULL for NULL. */

@@ -310,11 +310,6 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 	return s;
 }
 
-bool login_service_knows_groups(const struct login_service *s, struct bytes user)
-{
-	return groups_are_cached(s->groups, user);
-}
-
 const struct acl_groups *login_service_groups(const struct login_service *s)
 {
 	return groups_for_rights(s->groups);

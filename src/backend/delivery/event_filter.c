@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "clock.h"
-#include "email_id.h"
 #include "mailbox_op.h"
+#include "new_message.h"
 #include "outbox_private.h"
 #include "send_limit.h"
 
@@ -124,14 +124,13 @@ static struct bytes message_to_file(struct filter *f)
 static enum store_result journal_event_decision(struct filter *f, struct append_target *t, struct bytes id)
 {
 	const struct intent_origin origin = { .user = f->user, .via = BYTES_LIT("sieve"), .began_ns = clock_mono_ns() };
-	const struct bytes body = message_to_file(f);
-	struct intent in = { .op = INTENT_APPEND,
-		             .origin = &origin,
-		             .append = { .targets = t,
-		                         .target_count = 1,
-		                         .op_id = id,
-		                         .body = body,
-		                         .structure = email_structure(&f->backend->mail, body, f->kept) } };
+	const struct new_message m = new_message_prepare(&f->backend->mail, message_to_file(f), &message_as_stored,
+	                                                 f->kept);
+	struct intent in = {
+		.op = INTENT_APPEND,
+		.origin = &origin,
+		.append = { .targets = t, .target_count = 1, .op_id = id, .body = m.body, .structure = m.structure }
+	};
 
 	return append_target_result(t, event_commit(f->backend, &in, f->kept));
 }

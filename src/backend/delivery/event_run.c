@@ -262,9 +262,11 @@ static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t
 	*inbox_r = 0;
 	s->rights = ACL_ALL;
 	if (names_owner(&names, s->mailbox.name, &text)) {
+		struct mail_user owner;
+
 		s->owner = arena_copy(&s->arena, buffer_bytes(&text));
-		names = mail_names(&s->backend->mail, s->owner, false);
-		s->rights = names_rights(&names, s->mailbox.name, s->mailbox.acl);
+		owner = mail_absent_user(&s->backend->mail, s->owner);
+		s->rights = mail_rights(&owner, s->mailbox.name, s->mailbox.acl);
 		buffer_clear(&text);
 		names_inbox(&names, s->owner, &text);
 		s->inbox = arena_copy(&s->arena, buffer_bytes(&text));

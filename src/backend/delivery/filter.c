@@ -64,8 +64,8 @@ static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, st
 		of.user = f->user;
 	else if (!bytes_starts(of.name, BYTES_LIT("/shared/")))
 		return false;
-	if (mailbox.n > 0 && (!filter_find_named(f, mailbox, &m) || m.id == 0 ||
-	                      (m.rights & (ACL_LOOKUP | ACL_READ)) != (ACL_LOOKUP | ACL_READ)))
+	if (mailbox.n > 0 &&
+	    (!filter_find_named(f, mailbox, &m) || m.id == 0 || !access_grants(MAY_LIST_AND_READ, m.rights)))
 		return false;
 	return store_view_attribute(f->view, m.id, &of, value_r, &why) == STORE_OK;
 }
@@ -202,7 +202,7 @@ static bool find_own_mailboxes(struct filter *f)
 
 	buffer_add(&name, folder_of_user(f->user));
 	if (name.n == 0)
-		names_inbox(&f->names, f->user, &name);
+		names_inbox(&f->as.names, f->user, &name);
 	f->decision.inbox = arena_copy(&f->arena, buffer_bytes(&name));
 	buffer_fini(&name);
 	if (store_view_mailbox(f->view, f->decision.inbox, &inbox, &f->why) != STORE_OK)
@@ -217,7 +217,7 @@ static bool find_own_mailboxes(struct filter *f)
 
 bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r)
 {
-	const struct attribute of = { .name = BYTES_LIT(FOLDER_SCRIPT_ENTRY) };
+	const struct attribute of = { .name = BYTES_LIT(METADATA_FOLDER_SCRIPT) };
 	struct fault why;
 
 	return store_set_level(b->stores) >= FOLDER_SCRIPT_LEVEL &&
@@ -304,7 +304,7 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->may_block = may_block;
 	f->wants_pool = false;
 	f->searched = f->logged_count = f->suppressed_count = 0;
-	f->names = outbox_file_names(f->backend, f->user);
+	f->as = outbox_file_user(f->backend, f->user);
 	f->view = backend_view(f->backend, &f->why);
 	is_decided = f->view != NULL && run_scripts(f);
 	store_view_close(&f->view);

@@ -12,7 +12,6 @@
 struct mailbox_op;
 
 #define FILTER_FAILED_KEYWORD "$SieveFailed"
-#define FOLDER_SCRIPT_ENTRY "/shared/vendor/cmu/cyrus-imapd/sieve"
 #define FOLDER_SCRIPT_LEVEL 6 /* older members cannot return the mail of a folder's failed job */
 #define SCRIPT_UNKNOWN SCRIPTS_AT_DELIVERY
 
@@ -78,7 +77,7 @@ struct filter {
 	struct sieve_result result;
 	uint64_t searched; /* mailboxes that were tried for an id or a special use */
 	struct store_view *view;
-	struct names names;
+	struct mail_user as; /* whose names and rights the scripts have */
 	mailbox_id_t inbox;
 	uint32_t uidvalidity; /* of INBOX */
 	bool may_block, wants_pool;

@@ -5,7 +5,7 @@
 
 static struct bytes event_mailbox_name(struct filter *f)
 {
-	struct names names = f->names;
+	struct names names = f->as.names;
 	struct buffer to = { 0 };
 	struct bytes name;
 

@@ -51,6 +51,7 @@ static struct absent_mailbox *note_absent(struct filter *f, struct bytes interna
 static bool find_with_acl(struct filter *f, struct bytes internal, struct filter_mailbox *m_r, struct bytes *acl_r)
 {
 	const struct absent_mailbox *a;
+	struct mail_error e;
 	struct mailbox m;
 	struct fault why;
 
@@ -64,10 +65,10 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 		return false;
 	}
 	m_r->name = arena_copy(&f->scratch, internal);
-	if (!outbox_file_knows_rights(f->backend, &f->names, internal, *acl_r))
+	if (!mail_check(&f->as, MAY_FILE, internal, *acl_r, &m_r->rights, &e) && e.code == MAIL_GROUPS_UNKNOWN)
 		f->lacks_groups = true;
-	m_r->rights = bytes_equal(internal, folder_of_user(f->user)) ? ACL_ALL
-	                                                             : names_rights(&f->names, internal, *acl_r);
+	if (bytes_equal(internal, folder_of_user(f->user)))
+		m_r->rights = ACL_ALL;
 	return true;
 }
 
@@ -93,7 +94,7 @@ bool filter_may_exist(struct filter *f, struct bytes internal)
 /* Empty: no mailbox can have that name. */
 static struct bytes internal_name_of(struct filter *f, struct bytes name, bool is_utf8)
 {
-	struct names names = f->names;
+	struct names names = f->as.names;
 	struct buffer to = { 0 };
 	struct fault why;
 
@@ -165,13 +166,13 @@ static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted,
 	if (!filter_may_search(f) || !special_use_parse(wanted->special_use, &uses))
 		return false;
 	if (uses != 0)
-		metadata_special_uses(&f->names, f->view, &all);
+		metadata_special_uses(&f->as.names, f->view, &all);
 	store_view_names(f->view, f->decision.inbox, &it);
 	while (!is_found && filter_may_search(f) && view_names_next(&it, &name, &id)) {
 		f->searched++;
 		is_found = (id == f->inbox || names_is_below(name, f->decision.inbox)) &&
 		           (only.n == 0 || bytes_equal(name, only)) &&
-		           (uses == 0 || (special_use_of(&all, &f->names, name) & uses) == uses) &&
+		           (uses == 0 || (special_use_of(&all, &f->as.names, name) & uses) == uses) &&
 		           (wanted->id.n == 0 || has_object_id(f, id, wanted->id)) &&
 		           filter_find_internal(f, name, m_r);
 	}
@@ -187,7 +188,7 @@ bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct fi
 		return false;
 	if ((wanted->id.n > 0 || wanted->special_use.n > 0) && !find_among_own(f, wanted, m_r->name, m_r))
 		return false;
-	return (m_r->rights & (ACL_POST | ACL_INSERT)) != 0;
+	return access_grants(MAY_FILE, m_r->rights);
 }
 
 /* As CREATE does it: by the rights, and with the ACL, of the nearest mailbox above. */
@@ -204,7 +205,7 @@ static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 		if (other->state == ABSENT_TO_ASK || other->state == ABSENT_UNAVAILABLE)
 			return;
 	}
-	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || (above.rights & ACL_CREATE) == 0 ||
+	if (a == NULL || a->state != ABSENT_NOWHERE || at.n == 0 || !access_grants(MAY_CREATE_BELOW, above.rights) ||
 	    f->lacks_groups || !names_is_canonical(bytes_from(name, at.n)))
 		return;
 	a->state = ABSENT_TO_CREATE;
@@ -217,7 +218,7 @@ static void want_created(struct filter *f, const struct sieve_mailbox *wanted)
 static bool find_by_use(struct filter *f, const struct sieve_mailbox *m, struct filter_mailbox *m_r)
 {
 	return m->special_use.n > 0 && ((find_among_own(f, m, internal_name_of(f, m->name, true), m_r) &&
-	                                 (m_r->rights & (ACL_POST | ACL_INSERT)) != 0) ||
+	                                 access_grants(MAY_FILE, m_r->rights)) ||
 	                                filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r));
 }
 

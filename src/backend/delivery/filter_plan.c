@@ -33,7 +33,7 @@ static struct append_target *add_filing(struct filter *f, const struct sieve_act
 		                     .quota = f->quota };
 	f->filed_by[f->decision.filing_count - 1] = action->kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action->script;
 	if (!names_same_owner(m->name, f->decision.inbox))
-		t->reader = f->names.user;
+		t->reader = f->as.names.user;
 	if (f->decision.filing_count == 1)
 		f->header = arena_copy(&f->arena, action->header);
 	return t;

@@ -2,8 +2,8 @@
  * anybody who can guess it stop the forwarding of another message. */
 #include <openssl/sha.h>
 
-#include "email_id.h"
 #include "filter_private.h"
+#include "new_message.h"
 #include "words.h"
 
 /* Longer than the keys that scripts choose, so that no script can suppress the operator's redirects. */
@@ -58,7 +58,7 @@ bool filter_redirect_memory(struct filter *f, const struct sieve_action *action,
 	if (f->delivery == NULL || seconds == 0 || bytes_trim(mime_field(header, "Message-ID")).n == 0)
 		return false;
 	if (f->delivery->body_digest.n == 0) {
-		f->wants_pool = f->wants_pool || (!f->may_block && message.n > EMAIL_PARSED_ON_LOOP);
+		f->wants_pool = f->wants_pool || (!f->may_block && message.n > NEW_MESSAGE_MAX_ON_LOOP);
 		if (f->wants_pool)
 			return false;
 		f->delivery->body_digest = sha256_in(f->kept, bytes_from(message, header.n));

@@ -35,7 +35,7 @@ static struct bytes inbox_of_address(struct filter *f, struct bytes address, boo
 		address.n -= domain_of_address(address).n;
 	lmtp_route_user(f->backend, address, in_lower_case, &user);
 	if (user.n > 0)
-		names_inbox(&f->names, buffer_bytes(&user), &inbox);
+		names_inbox(&f->as.names, buffer_bytes(&user), &inbox);
 	name = inbox.n <= NAMES_MAX ? arena_copy(&f->scratch, buffer_bytes(&inbox)) : BYTES_NONE;
 	buffer_fini(&user);
 	buffer_fini(&inbox);

@@ -5,10 +5,10 @@
 
 #include "clock.h"
 #include "crash.h"
-#include "email_id.h"
 #include "filter.h"
 #include "log.h"
 #include "mailbox_op.h"
+#include "new_message.h"
 #include "outbox.h"
 #include "outbox_job.h"
 #include "pool.h"
@@ -56,7 +56,8 @@ struct filtering {
 	struct intent intent;
 	struct member_request request;
 	struct append_target *targets;
-	struct buffer body, structure; /* with an edited header */
+	struct buffer body;  /* with an edited header */
+	struct arena edited; /* holds its structure */
 };
 
 static void filtering_step(void *filtering);
@@ -185,11 +186,8 @@ static void defer_user(struct filtering *x, struct bytes user)
 /* Runs T's scripts again once its groups are known, or defers T at the deadline. False: filtering_step() follows. */
 static bool await_groups(struct filtering *x, struct delivered_to *t)
 {
-	struct buffer login = { 0 };
-	const bool are_known = login_service_knows_groups(x->backend->login_service,
-	                                                  names_decode_user(t->filter->user, &login));
+	const bool are_known = mail_knows_groups(&t->filter->as);
 
-	buffer_fini(&login);
 	if (x->groups_deadline_ms == 0)
 		x->groups_deadline_ms = clock_mono_ms() + GROUPS_WAIT_MS;
 	if (are_known) {
@@ -446,7 +444,7 @@ static void group_journaled(void *arg)
 			note_delivered_to(x, i, append_target_result(x->to[i].sent, x->request.answer.result));
 	}
 	buffer_fini(&x->body);
-	buffer_fini(&x->structure);
+	arena_fini(&x->edited);
 	filtering_step(x);
 }
 
@@ -474,13 +472,13 @@ static bool is_ready_for_journal(const struct filtering *x, const struct deliver
 static void replace_header(struct filtering *x, struct bytes header)
 {
 	struct intent_append *in = &x->intent.append;
+	struct new_message edited;
 
 	buffer_add(&x->body, header);
 	buffer_add(&x->body, bytes_from(in->body, mime_header_of(in->body).n));
-	in->body = buffer_bytes(&x->body);
-	mime_blob_write(&x->structure, in->body, &x->backend->mail.mime_limits);
-	email_id_keep(&x->backend->mail, &x->structure, in->body);
-	in->structure = buffer_bytes(&x->structure);
+	edited = new_message_prepare(&x->backend->mail, buffer_bytes(&x->body), &message_as_stored, &x->edited);
+	in->body = edited.body;
+	in->structure = edited.structure;
 }
 
 static void journal_group(struct filtering *x, struct bytes header)

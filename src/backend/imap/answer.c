@@ -63,57 +63,106 @@ enum cmd_step answer_fault(struct session *s, struct command *cmd, const struct 
 	return set(cmd, ANSWER_NO, "SERVERBUG", BYTES_LIT("the mail store has a problem"));
 }
 
-enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum store_result result, bool had_no_effect)
+static const char *code_of_error(const struct session *s, enum mail_code code)
 {
-	switch (result) {
-	case STORE_OK:
-		return answer_ok(cmd, "done");
-	case STORE_NO_MAILBOX:
-		return answer_no(cmd, "NONEXISTENT", "no such mailbox");
-	case STORE_EXISTS:
-		return answer_no(cmd, "ALREADYEXISTS", "there is a mailbox of that name");
-	case STORE_CONFLICT:
-		return answer_no(cmd, "INUSE", "it was changed meanwhile, try again");
-	case STORE_BAD:
-		return answer_no(cmd, "CANNOT", "that name or keyword cannot be");
-	case STORE_LIMIT:
-		return limit_answer(s, cmd, &(struct limit_hit){ 0 });
-	case STORE_OVER_QUOTA:
-		client_over_quota(&s->client, "imap", s->identity.user, BYTES_NONE);
-		return answer_no(cmd, "OVERQUOTA", "over quota");
-	case STORE_NO_SPACE:
-		return answer_no(cmd, "OVERQUOTA", "no space left");
-	case STORE_NOT_MASTER:
-		if (had_no_effect && s->identity.is_proxy)
-			return answer_no(cmd, "XNOTMASTER", "not the master any more");
-		return answer_no(cmd, "UNAVAILABLE", "not the master any more");
-	case STORE_GONE: /* never of an intent */
-	case STORE_DAMAGED:
-	case STORE_FAILED:
+	switch (code) {
+	case MAIL_NO_MAILBOX:
+		return "NONEXISTENT";
+	case MAIL_NO_TARGET:
+		return "TRYCREATE";
+	case MAIL_EXPUNGED:
+		return "EXPUNGEISSUED";
+	case MAIL_DENIED:
+		return "NOPERM";
+	case MAIL_EXISTS:
+		return "ALREADYEXISTS";
+	case MAIL_IN_USE:
+		return "INUSE";
+	case MAIL_CANNOT:
+	case MAIL_HAS_NUL:
+		return "CANNOT";
+	case MAIL_BAD_SPECIAL_USE:
+		return "USEATTR";
+	case MAIL_TOO_BIG:
+		return "TOOBIG";
+	case MAIL_OVER_QUOTA:
+	case MAIL_NO_SPACE:
+		return "OVERQUOTA";
+	case MAIL_DAMAGED:
+		return "CORRUPTION";
+	case MAIL_NOT_MASTER:
+		return s->identity.is_proxy ? "XNOTMASTER" : "UNAVAILABLE";
+	case MAIL_GROUPS_UNKNOWN:
+	case MAIL_UNAVAILABLE:
+		return "UNAVAILABLE";
+	case MAIL_STORE_FAILED:
+		return "SERVERBUG";
+	case MAIL_OK:
+	case MAIL_NO_PART:
+	case MAIL_LIMIT:
+	case MAIL_ABORTED:
+	case MAIL_OUTCOME_UNKNOWN:
+	case MAIL_FAULT:
 		break;
 	}
-	return answer_no(cmd, "SERVERBUG", "the mail store has a problem");
+	return NULL;
 }
 
-bool answer_is_unknown(enum store_result result, bool had_no_effect)
+enum cmd_step answer_error(struct session *s, struct command *cmd, const struct mail_error *e)
 {
-	return (result == STORE_NOT_MASTER || result == STORE_FAILED) && !had_no_effect;
+	switch (e->code) {
+	case MAIL_OK:
+		return answer_ok(cmd, "done");
+	case MAIL_FAULT:
+		return answer_fault(s, cmd, &e->why);
+	case MAIL_NO_PART:
+		return answer_bad(cmd, e->why.what);
+	case MAIL_LIMIT:
+		return limit_answer_error(s, cmd, e);
+	case MAIL_OUTCOME_UNKNOWN: /* the member was deposed, or its disk failed, during the commit */
+		s->client.is_leaving = true;
+		s->client.notice = NOTICE_NOT_MASTER;
+		cmd->has_answer = false;
+		return CMD_DONE;
+	case MAIL_TOO_BIG:
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
+		break;
+	case MAIL_OVER_QUOTA:
+		client_over_quota(&s->client, "imap", s->identity.user, BYTES_NONE);
+		break;
+	default:
+		break;
+	}
+	return answer_no(cmd, code_of_error(s, e->code), e->why.what);
+}
+
+bool answer_refused(struct session *s, struct command *cmd, const struct mail_error *e)
+{
+	(void)answer_error(s, cmd, e);
+	return false;
+}
+
+void answer_change(struct client *c, const struct mail_result *r)
+{
+	struct session *s = (struct session *)c;
+
+	session_resume(s, answer_error(s, s->cmd, &r->error));
+}
+
+enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum store_result result)
+{
+	struct mail_error e = { .code = MAIL_OK };
+
+	(void)mail_store_succeeded(result, &e);
+	return answer_error(s, cmd, &e);
 }
 
 enum cmd_step answer_result(struct session *s, struct command *cmd, const struct submission *sub)
 {
-	enum store_result result = sub->request.answer.result;
+	struct mail_error e = { .code = MAIL_OK };
 
-	/* Deposed, or the disk failed, in mid-turn. */
-	if (answer_is_unknown(result, sub->request.had_no_effect)) {
-		s->is_leaving = true;
-		s->notice = NOTICE_NOT_MASTER;
-		cmd->has_answer = false;
-		return CMD_DONE;
-	}
-	if (result == STORE_LIMIT)
-		return limit_answer(s, cmd, &sub->request.answer.limit);
-	return answer_store_result(s, cmd, result, sub->request.had_no_effect);
+	(void)mail_request_succeeded(&sub->request, &e);
+	return answer_error(s, cmd, &e);
 }
 
 void answer_send(struct session *s, struct command *cmd)

@@ -15,11 +15,15 @@ enum cmd_step answer_expunged(struct command *cmd);
 /* The words of WHY by its kind: a client's or a limit's as NO (with [LIMIT]), else [UNAVAILABLE] or [SERVERBUG] without
  * detail, logged. */
 enum cmd_step answer_fault(struct session *s, struct command *cmd, const struct fault *why);
-/* What came of an intent, unless it is OK. */
+/* The answer for E; "OK done" for MAIL_OK. If the outcome is unknown, the session ends without an answer. */
+enum cmd_step answer_error(struct session *s, struct command *cmd, const struct mail_error *e);
+/* The same for a function that returns false when the answer is set. */
+bool answer_refused(struct session *s, struct command *cmd, const struct mail_error *e);
+/* A mail_done_fn that ends the current command with answer_error(). */
+void answer_change(struct client *c, const struct mail_result *r);
+/* answer_error() for the outcome of SUB, and for the RESULT of something that certainly had no other effect. */
 enum cmd_step answer_result(struct session *s, struct command *cmd, const struct submission *sub);
-/* Whether it is not known if it took effect: no answer may say that it did or did not, the session ends without one. */
-bool answer_is_unknown(enum store_result result, bool had_no_effect);
-enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum store_result result, bool had_no_effect);
+enum cmd_step answer_store_result(struct session *s, struct command *cmd, enum store_result result);
 /* Put CODE before the text of the answer set; the buffer may be filled further. */
 struct buffer *answer_code(struct command *cmd);
 /* Write "TAG STATUS [code] text". */

@@ -23,7 +23,7 @@ static void done(void *arg)
 	if (s != NULL) {
 		s->client.waiting--;
 		if (s->state != SESSION_ENDING && q->request.is_not_master)
-			step = answer_store_result(s, s->cmd, STORE_NOT_MASTER, true);
+			step = answer_store_result(s, s->cmd, STORE_NOT_MASTER);
 		else if (s->state != SESSION_ENDING && q->request.outcome != MUPDATE_OUTCOME_OK)
 			step = answer_no(s->cmd, "UNAVAILABLE", "the directory cannot be reached, try again later");
 		else if (s->state != SESSION_ENDING)
@@ -62,7 +62,7 @@ bool ask_directory_all_here(struct session *s, struct command *cmd, const struct
 
 	if (!r->is_found)
 		return true;
-	if (access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, name, buffer_bytes(&r->found_acl)), NULL))
+	if (mail_may(&s->user, MAY_LIST, name, buffer_bytes(&r->found_acl)))
 		names_to_external(&s->user.names, name, &external);
 	access_write_elsewhere(&why, buffer_bytes(&external), buffer_bytes(&r->found_server));
 	(void)answer_no(cmd, "CANNOT", arena_str(&cmd->arena, buffer_bytes(&why)));

@@ -129,10 +129,13 @@ static void read_batch(void *arg)
 		b->messages[i].body = bytes_make(to->p + at, b->bodies[i].size);
 }
 
-static void original_repaired(struct client *c, bool is_repaired)
+static void original_repaired(struct client *c, bool is_repaired, void *arg)
 {
 	struct session *s = (struct session *)c;
 
+	(void)arg;
+	if (c == NULL)
+		return;
 	if (!is_repaired)
 		(void)answer_no(s->cmd, "CORRUPTION", "a message is damaged");
 	session_resume(s, is_repaired ? next_batch(s, s->cmd) : abandon_crossing(s, s->cmd));
@@ -151,7 +154,7 @@ static void batch_read(struct client *c, void *arg)
 		return;
 	}
 	if (c != NULL && b->result == BODY_DAMAGED) {
-		client_repair(c, b->bodies[b->read - 1].id, original_repaired);
+		client_repair(c, b->bodies[b->read - 1].id, original_repaired, NULL);
 	} else if (c != NULL) {
 		(void)(b->result == BODY_GONE ? answer_expunged(s->cmd) : answer_fault(s, s->cmd, &b->why));
 		session_resume(s, abandon_crossing(s, s->cmd));
@@ -259,7 +262,7 @@ static bool may_cross(struct session *s, struct command *cmd, struct store_view 
 	else if (more[QUOTA_MESSAGE] / ACROSS_MESSAGES + more[QUOTA_STORAGE] / x->batch_bytes >= ACROSS_BATCHES)
 		(void)answer_no(cmd, "LIMIT", "too much mail at once for another partition");
 	else if (store_view_quota_of(v, target, &quota, &why) == STORE_OK && quota_is_exceeded_by(&quota, more))
-		(void)answer_store_result(s, cmd, STORE_OVER_QUOTA, true);
+		(void)answer_store_result(s, cmd, STORE_OVER_QUOTA);
 	else
 		return true;
 	return false;
@@ -276,7 +279,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	enum store_result result;
 	enum cmd_step step;
 
-	if (!session_mailbox(s, cmd, v, target, ACCESS_TARGET, &m, &rights) ||
+	if (!session_mailbox(s, cmd, v, target, MAY_INSERT, &m, &rights) ||
 	    (x->crossing->operation.step == 0 && !may_cross(s, cmd, v, target)))
 		return abandon_crossing(s, cmd);
 	sub = submission_new(&s->client);
@@ -287,8 +290,7 @@ static enum cmd_step begin_batch_across(struct session *s, struct command *cmd, 
 	b->sub = sub;
 	result = fill_batch(s, v, rights, b);
 	if (result != STORE_OK) {
-		(void)(result == STORE_FAILED ? answer_fault(s, cmd, &b->why)
-		                              : answer_store_result(s, cmd, result, true));
+		(void)(result == STORE_FAILED ? answer_fault(s, cmd, &b->why) : answer_store_result(s, cmd, result));
 		step = abandon_crossing(s, cmd);
 	} else if (b->count == 0) {
 		step = finish_crossing(s, cmd);
@@ -324,9 +326,9 @@ static enum cmd_step pass_gate(struct session *s, struct command *cmd)
 
 	if (state == MOVE_GATE_OPEN)
 		return next_batch(s, cmd);
-	if (state == MOVE_GATE_MOVED || s->is_leaving || !backend_may_serve(s->backend)) {
+	if (state == MOVE_GATE_MOVED || s->client.is_leaving || !backend_may_serve(s->backend)) {
 		x->crossing->state = CROSSING_ENDED;
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	}
 	x->timer = timer_new(s->client.shard->loop, retry_gate, s);
 	timer_start(x->timer, GATE_RETRY_MS, 0);
@@ -353,7 +355,7 @@ static enum cmd_step begin_step(struct session *s, struct command *cmd, struct s
 	/* A move may be over, and its gate open, before a busy loop has notified the session. */
 	if (store_view_is_stale(v, s->selected->id)) {
 		x->crossing->state = CROSSING_ENDED;
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	}
 	if (x->replacement != NULL) {
 		crossing_place(x->crossing, x->replacement);
@@ -381,10 +383,10 @@ static enum cmd_step next_batch(struct session *s, struct command *cmd)
 	if (s->state != SESSION_SELECTED)
 		return CMD_DONE;
 	if (crossing_is_resent(s))
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	if ((v = session_view(s, cmd)) == NULL)
 		return abandon_crossing(s, cmd);
-	if (cmd->is_repeated && store_view_operation(v, &crossing->operation, &state, &why) != STORE_OK) {
+	if (s->client.is_repeated && store_view_operation(v, &crossing->operation, &state, &why) != STORE_OK) {
 		(void)answer_fault(s, cmd, &why);
 		step = abandon_crossing(s, cmd);
 	} else if (state == OPERATION_DONE) {

@@ -2,6 +2,7 @@
  * until one is there. */
 #include "create_check.h"
 
+#include "access.h"
 #include "answer.h"
 #include "ask_directory.h"
 
@@ -107,8 +108,7 @@ enum cmd_step create_check(struct session *s, struct command *cmd, struct bytes 
 	*c = (struct checking){ .internal = internal, .above = internal, .allowed = allowed };
 	result = store_view_mailbox(v, internal, &m, &why);
 	c->is_there = result == STORE_OK;
-	c->is_seen = c->is_there &&
-	             access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, internal, m.acl), NULL);
+	c->is_seen = c->is_there && mail_may(&s->user, MAY_LIST, internal, m.acl);
 	store_view_close(&v);
 	if (result == STORE_FAILED)
 		return answer_fault(s, cmd, &why);

@@ -188,7 +188,7 @@ bool crossing_settle(struct crossing *x)
 
 bool crossing_is_resent(const struct session *s)
 {
-	return s->is_leaving && s->notice != NOTICE_USER && s->client.has_operation;
+	return s->client.is_leaving && s->client.notice != NOTICE_USER && s->client.has_operation;
 }
 
 static void command_ended(void *arg)
@@ -218,7 +218,7 @@ struct crossing *crossing_new(struct session *s, struct command *cmd, struct byt
 		                .answered = answered,
 		                .source = s->selected->id,
 		                .removes_originals = cmd->c.verb != IMAP_COPY,
-		                .is_repeated = cmd->is_repeated,
+		                .is_repeated = s->client.is_repeated,
 		                .pass = { .intents = x->mailboxes, .count = 2, .request = &x->request } };
 	x->operation = client_next_operation(&s->client);
 	x->origin = client_origin(&s->client, &x->arena);

@@ -17,6 +17,7 @@
 #include "event_script.h"
 #include "log.h"
 #include "notify.h"
+#include "policy.h"
 #include "receiver.h"
 #include "selected.h"
 #include "session_private.h"
@@ -40,6 +41,7 @@ void session_enter(struct session *s, enum session_state state)
 		selected_free(&s->selected);
 	}
 	s->state = state;
+	s->client.is_closing = state == SESSION_ENDING;
 	assert((state == SESSION_SELECTED) == (s->selected != NULL));
 }
 
@@ -98,9 +100,9 @@ void session_bye(struct session *s, const char *text)
 
 void session_say_notice(struct session *s)
 {
-	session_bye(s, s->notice == NOTICE_STOPPING ? "[UNAVAILABLE] shutting down"
-	               : s->notice == NOTICE_USER   ? "this user has another name now, or was deleted"
-	                                            : "[UNAVAILABLE] this member is not the master");
+	session_bye(s, s->client.notice == NOTICE_STOPPING ? "[UNAVAILABLE] shutting down"
+	               : s->client.notice == NOTICE_USER   ? "this user has another name now, or was deleted"
+	                                                   : "[UNAVAILABLE] this member is not the master");
 }
 
 static void write_mechanisms(const struct session *s, struct buffer *to)
@@ -146,12 +148,18 @@ void session_capabilities(struct session *s, struct buffer *to)
 	buffer_addf(to, " MUPDATE=mupdate://%.*s/", BYTES_FMT(directory));
 }
 
+static bool is_by_operator(const struct config *cfg, const struct identity *id)
+{
+	return id->is_admin || (!id->is_proxy && auth_is_admin(cfg, bytes_of(id->authcid)));
+}
+
 void session_logged_in(struct session *s)
 {
 	struct backend *b = s->backend;
 
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->user = mail_user_of(&b->mail, &s->client, bytes_of(s->identity.user), s->identity.is_admin);
+	s->user.is_operator = is_by_operator(b->cfg, &s->identity);
 	names_allow_domain_admin(&s->user.names);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
@@ -261,7 +269,7 @@ static void on_timeout(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->is_leaving) {
+	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->client.is_leaving) {
 		session_write_str(
 			s,
 			"* BYE [UNAVAILABLE] not the master any more; whether the command was done is not known\r\n");
@@ -313,10 +321,10 @@ static void notice(struct client *c, enum notice why)
 {
 	struct session *s = (struct session *)c;
 
-	s->notice = why;
+	s->client.notice = why;
 	/* A login is not waited for: a refusal may be held back for long. */
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->state != SESSION_NOT_AUTHED) {
-		s->is_leaving = true;
+		s->client.is_leaving = true;
 		conn_set_timeout(c->conn, NOTICE_MS);
 	} else {
 		session_say_notice(s);
@@ -400,7 +408,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn)) {
-		s->notice = NOTICE_STOPPING;
+		s->client.notice = NOTICE_STOPPING;
 		session_say_notice(s);
 		return;
 	}

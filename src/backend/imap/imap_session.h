@@ -7,12 +7,11 @@
 #ifndef ROOST_BACKEND_IMAP_SESSION_H
 #define ROOST_BACKEND_IMAP_SESSION_H
 
-#include "access.h"
-#include "acl.h"
 #include "backend_private.h"
 #include "body_reader.h"
 #include "imap_command.h"
 #include "imap_input.h"
+#include "mail_access.h"
 #include "names.h"
 #include "store_view.h"
 
@@ -48,7 +47,6 @@ struct command {
 	enum cmd_step (*on_line)(struct session *s, struct command *cmd, struct bytes line);
 	void *state; /* the handler's own, in the arena */
 	uint64_t started_ns;
-	bool is_repeated;     /* it was sent before and had an effect (operation.h) */
 	bool is_quiet;        /* no news of the selected mailbox before the tagged answer */
 	bool tells_modseq;    /* the answer ends with the mailbox's HIGHESTMODSEQ, where QRESYNC is enabled */
 	size_t missed;        /* messages that were asked for and are gone: [EXPUNGEISSUED] */
@@ -97,14 +95,12 @@ struct session {
 	unsigned bad;        /* refused commands in a row */
 	unsigned features;   /* enum imap_feature: what the client enabled */
 	bool is_ready;       /* greeted */
-	bool is_leaving;     /* good-bye once the command at hand is done */
 	bool is_running;     /* session_run() is on the stack */
 	bool has_eof;        /* the client sends no more: close once it has its answers */
 	bool has_yielded;    /* the next command waits for the session's turn */
 	bool is_in_response; /* session_write_piece() has sent a part of one */
 	bool collects_news;  /* what is written goes to NEWS: ticket.h */
 	struct buffer news;
-	enum notice notice;
 	struct notify *notify;              /* what NOTIFY has asked for; owned; NULL: it was never used */
 	struct operation_id next_operation; /* XOPERATION's, for the next command; number 0: none */
 	struct receiver *receiver;          /* of session_receive.c; owned; NULL: it was never used */
@@ -151,8 +147,6 @@ size_t session_pending(const struct session *s);
 /* Whether a long answer should rest until the output drains. */
 bool session_is_full(const struct session *s);
 
-/* False if INTERNAL, or else the nearest mailbox above it, is not for mail: a subscription to it is not shown. */
-bool session_is_mail_name(struct store_view *v, struct bytes internal);
 /* The internal form of a client's NAME, in the command's arena. False: the tagged answer is set. */
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r);
 /* The same for the old and the new name of RENAME. */
@@ -162,12 +156,10 @@ struct store_view *session_view(struct session *s, struct command *cmd);
 /* The ACL of the selected mailbox, or its name, has changed: what comes next is under the rights of now. The client is
  * told what flags it may set; who may not read it any more is left without connection. */
 void session_take_rights(struct session *s);
-/* Whether RIGHTS in a mailbox that is PART to the command allow it (access.h). False: the tagged answer is set. */
-bool session_allows(struct command *cmd, enum access_part part, acl_rights_t rights);
-/* Find the mailbox that is PART to the command, and the user's rights in it. False: it is not there, or they do not
- * allow the command; the tagged answer is set. */
+/* mail_allows() and mail_find() for a command. False: the tagged answer is set. */
+bool session_allows(struct session *s, struct command *cmd, enum mailbox_action action, acl_rights_t rights);
 bool session_mailbox(struct session *s, struct command *cmd, struct store_view *v, struct bytes internal,
-                     enum access_part part, struct mailbox *m_r, acl_rights_t *rights_r);
+                     enum mailbox_action action, struct mailbox *m_r, acl_rights_t *rights_r);
 /* Whether ROOT and all below it can be changed as one. False: the tagged answer is set. */
 bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root);
 

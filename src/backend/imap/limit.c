@@ -4,28 +4,40 @@
 #include "answer.h"
 #include "selected.h"
 
-static enum cmd_step answer_with_limit(struct session *s, struct command *cmd, const char *code,
-                                       const struct limit_hit *hit)
+enum cmd_step limit_answer_error(struct session *s, struct command *cmd, const struct mail_error *e)
 {
+	const struct bytes key = bytes_of(e->limit.key);
+
 	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-	return answer_no(cmd, code, limit_hit_text(hit, &cmd->arena));
+	(void)answer_no(cmd, NULL, e->why.what);
+	if (bytes_equal_str(key, LIMIT_METADATA_ENTRIES))
+		buffer_add_str(answer_code(cmd), "METADATA TOOMANY");
+	else if (bytes_equal_str(key, "metadata_max_value"))
+		buffer_addf(answer_code(cmd), "METADATA MAXSIZE %llu", (unsigned long long)e->limit.value);
+	else if (bytes_equal_str(key, LIMIT_ANNOTATION_ENTRIES))
+		buffer_add_str(answer_code(cmd), "ANNOTATE TOOMANY");
+	else if (bytes_equal_str(key, "annotation_max_value"))
+		buffer_add_str(answer_code(cmd), "ANNOTATE TOOBIG");
+	else
+		buffer_add_str(answer_code(cmd), "LIMIT");
+	return CMD_DONE;
 }
 
 enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit)
 {
-	const char *code = "LIMIT";
+	struct mail_error e;
 
-	if (bytes_equal_str(bytes_of(hit->key), LIMIT_METADATA_ENTRIES))
-		code = "METADATA TOOMANY";
-	else if (bytes_equal_str(bytes_of(hit->key), LIMIT_ANNOTATION_ENTRIES))
-		code = "ANNOTATE TOOMANY";
-	return answer_with_limit(s, cmd, code, hit);
+	(void)mail_fail_limit(&e, hit);
+	return limit_answer_error(s, cmd, &e);
 }
 
 enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
                                const char *key)
 {
-	return answer_with_limit(s, cmd, code, &(struct limit_hit){ reason, key, config_number(s->backend->cfg, key) });
+	(void)limit_answer(s, cmd, &(struct limit_hit){ reason, key, config_number(s->backend->cfg, key) });
+	buffer_clear(answer_code(cmd));
+	buffer_add_str(answer_code(cmd), code != NULL ? code : "");
+	return CMD_DONE;
 }
 
 bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name)

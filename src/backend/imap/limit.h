@@ -6,6 +6,7 @@
 #include "imap_session.h"
 
 /* Answers NO with the name and value of a limit. The code is LIMIT, unless an RFC has one for that limit. */
+enum cmd_step limit_answer_error(struct session *s, struct command *cmd, const struct mail_error *e);
 enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit);
 /* The same with CODE, for the configuration key KEY. */
 enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,

@@ -352,7 +352,7 @@ static void committed(void *arg)
 		op->result = result;
 		op->had_no_effect = op->request.had_no_effect;
 		/* Where the outcome is not known the directory is left to the next master's comparison. */
-		op->phase = answer_is_unknown(result, op->had_no_effect) ? OP_END : OP_UNDO;
+		op->phase = mail_outcome_is_unknown(result, op->had_no_effect) ? OP_END : OP_UNDO;
 		op->at = 0;
 	}
 	step(op);
@@ -476,19 +476,19 @@ void mailbox_op_start(struct mailbox_op *op)
 enum cmd_step mailbox_op_answer(struct session *s, struct command *cmd, const struct mailbox_op *op)
 {
 	if (op->is_deposed)
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	if (op->is_refused && op->in_use != NULL)
 		return answer_no(cmd, "INUSE", arena_printf(&cmd->arena, "%s", op->in_use));
 	if (op->is_refused)
 		return answer_no(cmd, "ALREADYEXISTS", "the directory has a mailbox of that name");
 	if (op->is_unreachable)
 		return answer_no(cmd, "UNAVAILABLE", "the directory cannot be reached, try again later");
-	if (answer_is_unknown(op->result, op->had_no_effect)) {
-		s->is_leaving = true;
-		s->notice = NOTICE_NOT_MASTER;
+	if (mail_outcome_is_unknown(op->result, op->had_no_effect)) {
+		s->client.is_leaving = true;
+		s->client.notice = NOTICE_NOT_MASTER;
 		return CMD_DONE;
 	}
 	if (op->result == STORE_LIMIT)
 		return limit_answer(s, cmd, &op->request.answer.limit);
-	return answer_store_result(s, cmd, op->result, op->had_no_effect);
+	return answer_store_result(s, cmd, op->result);
 }

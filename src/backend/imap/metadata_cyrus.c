@@ -64,7 +64,8 @@ const char *metadata_cyrus_advice(const struct backend *b, struct bytes internal
 {
 	size_t offset;
 
-	if (bytes_equal_str(name, FOLDER_SCRIPT_ENTRY) && internal.n > 0 && names_owner_level(internal, &offset).n == 0)
+	if (bytes_equal_str(name, METADATA_FOLDER_SCRIPT) && internal.n > 0 &&
+	    names_owner_level(internal, &offset).n == 0)
 		return store_set_level(b->stores) < FOLDER_SCRIPT_LEVEL
 		               ? "the script will run once all members of this server are upgraded"
 		               : NULL;

@@ -86,11 +86,10 @@ void notify_drop_box(struct notify_mailbox *b)
 /* What of EVENTS can be told to somebody with RIGHTS (RFC 5465 section 5). */
 static unsigned allowed(acl_rights_t rights, unsigned events)
 {
-	if (!access_allows(IMAP_NOTIFY, ACCESS_FOUND, rights, NULL))
+	if (!access_grants(MAY_LIST, rights))
 		return 0;
-	return access_allows(IMAP_NOTIFY, ACCESS_NAMED, rights, NULL)
-	               ? events
-	               : events & (NOTIFY_MAILBOX_NAME | NOTIFY_SUBSCRIPTION_CHANGE);
+	return access_grants(MAY_LIST_AND_READ, rights) ? events
+	                                                : events & (NOTIFY_MAILBOX_NAME | NOTIFY_SUBSCRIPTION_CHANGE);
 }
 
 static acl_rights_t rights_of(struct notify *n, const struct mailbox *m)
@@ -104,7 +103,7 @@ static void look_at(struct notify *n, struct store_view *v, const struct mailbox
 	struct notify_mailbox *b = map_get_u64(&n->mailboxes, m->id);
 	acl_rights_t rights = rights_of(n, m);
 	unsigned wanted = notify_events_of(n, m->name), events = allowed(rights, wanted);
-	bool is_seen = wanted != 0 && access_allows(IMAP_NOTIFY, ACCESS_FOUND, rights, NULL);
+	bool is_seen = wanted != 0 && access_grants(MAY_LIST, rights);
 
 	if (b == NULL) {
 		b = is_seen ? notify_add_box(n, v, m, events) : NULL;
@@ -209,7 +208,7 @@ void notify_read_subscriptions(struct notify *n, struct store_view *v,
 
 	store_view_subscriptions(v, bytes_of(n->session->identity.user), &it);
 	while (view_subscriptions_next(&it, &name)) {
-		if (!session_is_mail_name(v, name))
+		if (!mail_is_mail_name(v, name))
 			continue;
 		if (now.n < n->session->backend->limits->max_notify_mailboxes)
 			(void)map_put(&now, name, n);

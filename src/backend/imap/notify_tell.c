@@ -30,7 +30,7 @@ static bool has_children(struct session *s, struct store_view *v, struct bytes i
 	store_view_names(v, buffer_bytes(&prefix), &it);
 	for (unsigned n = 0; !has && n < CHILDREN_MAX && view_names_next(&it, &name, &id); n++)
 		has = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
-		      access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, name, m.acl), NULL);
+		      mail_may(&s->user, MAY_LIST, name, m.acl);
 	view_names_end(&it);
 	buffer_fini(&prefix);
 	return has;
@@ -51,7 +51,7 @@ void notify_write_list(struct session *s, struct store_view *v, struct bytes int
 	struct mailbox m;
 	struct fault why;
 	bool is_there = store_view_mailbox(v, internal, &m, &why) == STORE_OK &&
-	                access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&s->user, internal, m.acl), NULL);
+	                mail_may(&s->user, MAY_LIST, internal, m.acl);
 	struct buffer parent = { 0 };
 
 	names_parent_of_children(&s->user.names, internal, &parent);
@@ -177,8 +177,7 @@ static void tell_entries(struct notify_mailbox *b, struct store_view *v, const s
 	struct buffer changed = { 0 };
 
 	notify_read_entries(s, v, b->id, &b->entries, &changed);
-	if (changed.n > 0 &&
-	    access_allows(IMAP_GETMETADATA, ACCESS_NAMED, mail_rights(&s->user, m->name, m->acl), NULL)) {
+	if (changed.n > 0 && mail_may(&s->user, MAY_USE_METADATA, m->name, m->acl)) {
 		buffer_add_str(to, "* METADATA ");
 		write_name(s, m->name, to);
 		buffer_add(to, buffer_bytes(&changed));

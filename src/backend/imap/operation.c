@@ -82,6 +82,7 @@ static struct operation_id noted_id(const struct session *s, const struct comman
 static void use_id(struct session *s, const struct operation_id *id)
 {
 	s->next_operation.number = 0;
+	s->client.is_repeated = false;
 	s->client.cause = s->client.next_cause;
 	s->client.next_cause = CAUSE_AS_USUAL;
 	s->client.has_operation = id->number != 0;
@@ -103,7 +104,7 @@ bool operation_begin(struct session *s, struct command *cmd, struct bytes text)
 		return false;
 	}
 	use_id(s, &id);
-	cmd->is_repeated = state != OPERATION_NEW;
+	s->client.is_repeated = state != OPERATION_NEW;
 	return true;
 }
 

@@ -2,7 +2,7 @@
  * which the store does its intents once (docs/reference/formats.md).
  *
  * Most handlers need not know: their intents are answered as they were the first time. Those that look first whether
- * they may, or must, do something ask command->is_repeated: what they look at is as the command has left it. */
+ * they may, or must, do something ask client->is_repeated: what they look at is as the command has left it. */
 #ifndef ROOST_BACKEND_IMAP_OPERATION_H
 #define ROOST_BACKEND_IMAP_OPERATION_H
 

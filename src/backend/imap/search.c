@@ -360,10 +360,12 @@ static void resume_command(struct session *s)
 }
 
 /* client_told_fn: look at it once more, whatever came of it. */
-static void repaired(struct client *c, bool is_repaired)
+static void repaired(struct client *c, bool is_repaired, void *arg)
 {
 	(void)is_repaired;
-	resume_command((struct session *)c);
+	(void)arg;
+	if (c != NULL)
+		resume_command((struct session *)c);
 }
 
 /* From sr->at on, until the time is over. */
@@ -403,7 +405,7 @@ static enum search_state walk(struct session *s, struct command *cmd, struct sea
 	}
 	if (c->is_damaged && sr->tried != msg.body) {
 		sr->tried = msg.body;
-		client_repair(&s->client, msg.body, repaired);
+		client_repair(&s->client, msg.body, repaired, NULL);
 		return SEARCH_WAITS;
 	}
 	if (c->is_broken) {

@@ -2,18 +2,6 @@
 #include "answer.h"
 #include "selected.h"
 
-bool session_is_mail_name(struct store_view *v, struct bytes internal)
-{
-	struct mailbox m;
-	struct fault why;
-
-	for (; internal.n > 0; internal = names_above(internal)) {
-		if (store_view_mailbox(v, internal, &m, &why) == STORE_OK)
-			return mailbox_is_mail(m.acl);
-	}
-	return true;
-}
-
 bool session_name(struct session *s, struct command *cmd, struct bytes name, struct bytes *internal_r)
 {
 	struct buffer to = { 0 };
@@ -54,28 +42,19 @@ struct store_view *session_view(struct session *s, struct command *cmd)
 	return v;
 }
 
-bool session_allows(struct command *cmd, enum access_part part, acl_rights_t rights)
+bool session_allows(struct session *s, struct command *cmd, enum mailbox_action action, acl_rights_t rights)
 {
-	struct access_answer no;
+	struct mail_error e;
 
-	if (access_allows(cmd->c.verb, part, rights, &no))
-		return true;
-	(void)answer_no(cmd, no.code, no.text);
-	return false;
+	return mail_allows(action, rights, &e) || answer_refused(s, cmd, &e);
 }
 
 bool session_mailbox(struct session *s, struct command *cmd, struct store_view *v, struct bytes internal,
-                     enum access_part part, struct mailbox *m_r, acl_rights_t *rights_r)
+                     enum mailbox_action action, struct mailbox *m_r, acl_rights_t *rights_r)
 {
-	struct fault why;
-	enum store_result result = store_view_mailbox(v, internal, m_r, &why);
+	struct mail_error e;
 
-	*rights_r = result == STORE_OK ? mail_rights(&s->user, internal, m_r->acl) : 0;
-	if (result == STORE_FAILED) {
-		(void)answer_fault(s, cmd, &why);
-		return false;
-	}
-	return session_allows(cmd, part, *rights_r);
+	return mail_find(&s->user, v, internal, action, m_r, rights_r, &e) || answer_refused(s, cmd, &e);
 }
 
 bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root)
@@ -100,7 +79,7 @@ void session_take_rights(struct session *s)
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
 		rights = mail_rights(&s->user, m.name, m.acl);
 		s->selected->reader = mail_reader(&s->user, m.name);
-		if (!access_allows(IMAP_SELECT, ACCESS_NAMED, rights, NULL))
+		if (!access_grants(MAY_READ, rights))
 			session_bye(s, "you may not read the mailbox any more");
 		else if (selected_take_rights(s->selected, rights))
 			selected_write_flags(s, &m);

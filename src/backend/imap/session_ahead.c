@@ -25,7 +25,7 @@ static struct command *newest_command(const struct session *s)
 bool session_may_read_ahead(const struct session *s)
 {
 	/* NOTIFY would take queued messages for another client's. */
-	if (s->cmd == NULL || s->is_leaving || s->notify != NULL)
+	if (s->cmd == NULL || s->client.is_leaving || s->notify != NULL)
 		return false;
 	/* New rights may end the session, which has answers to give first. */
 	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)

@@ -94,7 +94,7 @@ static void finish_command(struct session *s)
 	/* No answer follows a missing one. */
 	bool owes_answers = cmd->has_answer && !list_is_empty(&s->ahead);
 
-	assert(cmd->has_answer || s->is_leaving || s->state == SESSION_ENDING);
+	assert(cmd->has_answer || s->client.is_leaving || s->state == SESSION_ENDING);
 	if (s->state == SESSION_SELECTED && !cmd->is_quiet && cmd->has_answer && cmd->status != ANSWER_BAD)
 		(void)selected_sync(s, cmd, may_expunge(&cmd->c));
 	else if (s->state == SESSION_SELECTED && cmd->has_answer)
@@ -130,7 +130,7 @@ static void finish_command(struct session *s)
 		session_bye(s, "too many bad commands");
 	} else if (s->state == SESSION_NOT_AUTHED && login_is_spent(&s->login)) {
 		session_bye(s, "too many failed logins");
-	} else if (s->is_leaving && !owes_answers) {
+	} else if (s->client.is_leaving && !owes_answers) {
 		session_say_notice(s);
 	}
 }
@@ -270,15 +270,15 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		                       : (cmd->c.row->states & IMAP_ST_NOT_AUTHED) != 0 ? "logged in already"
 		                                                                        : "select a mailbox first");
 	if (cmd->c.verb != IMAP_LOGOUT && !backend_may_serve(s->backend)) {
-		s->is_leaving = true;
-		s->notice = NOTICE_NOT_MASTER;
+		s->client.is_leaving = true;
+		s->client.notice = NOTICE_NOT_MASTER;
 		cmd->is_quiet = true;
 		return s->identity.is_proxy ? answer_no(cmd, "XNOTMASTER", "not the master any more")
 		                            : answer_no(cmd, "UNAVAILABLE", "not the master any more");
 	}
 	if (s->state != SESSION_NOT_AUTHED && session_names_moved(s, cmd)) {
 		cmd->is_quiet = true;
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	}
 	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
 		session_take_rights(s);

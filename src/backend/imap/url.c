@@ -67,7 +67,7 @@ enum url_result url_open(struct store_view *v, struct url_reader *r, const struc
 	acl_rights_t rights;
 	enum url_result result = url_mailbox(v, r, u, &m, &rights, why);
 
-	if (result == URL_READ && !access_allows(IMAP_URLFETCH, ACCESS_NAMED, rights, NULL))
+	if (result == URL_READ && !access_grants(MAY_READ, rights))
 		result = URL_BAD;
 	if (result == URL_READ)
 		result = url_result_of(store_view_message(v, m.id, u->uid, &msg, why));

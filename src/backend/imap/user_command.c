@@ -100,7 +100,7 @@ static void answered(void *arg)
 
 	if (s != NULL && s->state != SESSION_ENDING) {
 		if (r->is_not_master)
-			step = answer_store_result(s, s->cmd, STORE_NOT_MASTER, true);
+			step = answer_store_result(s, s->cmd, STORE_NOT_MASTER);
 		else if (r->outcome == MUPDATE_OUTCOME_OK)
 			step = wait_for_job(s, r->text);
 		else if (r->outcome == MUPDATE_OUTCOME_NO)

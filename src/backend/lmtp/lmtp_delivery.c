@@ -7,13 +7,13 @@
 
 #include "clock.h"
 #include "crash.h"
-#include "email_id.h"
 #include "filtered_delivery.h"
 #include "lmtp_duplicate.h"
 #include "lmtp_quota.h"
 #include "lmtp_trace.h"
 #include "log.h"
 #include "mime_line_ends.h"
+#include "new_message.h"
 #include "pool.h"
 #include "role.h"
 #include "trace_header.h"
@@ -215,28 +215,23 @@ struct unparsed_delivery {
 	struct bytes sender;
 };
 
-/* The result replaces the original, since the share of max_inflight covers only one of them. */
-static void convert_line_ends(struct submission *sub)
-{
-	struct arena a = { 0 };
-	const struct bytes converted = mime_with_crlf(buffer_bytes(&sub->body), &sub->shard->server->mime_limits, &a);
-
-	if (converted.p != sub->body.p) {
-		buffer_fini(&sub->body);
-		buffer_add(&sub->body, converted);
-		sub->intent.append.body = buffer_bytes(&sub->body);
-	}
-	arena_fini(&a);
-}
-
 /* loop_fn on any thread. */
 static void parse_delivery(void *arg)
 {
 	struct submission *sub = ((struct unparsed_delivery *)arg)->sub;
 	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
+	struct arena a = { 0 };
+	const struct new_message m = new_message_prepare(sub->shard->server, buffer_bytes(&sub->body), &message_as_text,
+	                                                 &a);
 
-	convert_line_ends(sub);
-	sub->intent.append.structure = email_structure(sub->shard->server, sub->intent.append.body, &sub->arena);
+	/* A converted message replaces the original, since the share of max_inflight covers only one of them. */
+	if (m.body.p != sub->body.p) {
+		buffer_fini(&sub->body);
+		buffer_add(&sub->body, m.body);
+		sub->intent.append.body = buffer_bytes(&sub->body);
+	}
+	sub->intent.append.structure = arena_copy(&sub->arena, m.structure);
+	arena_fini(&a);
 	crash_leave(outer);
 }
 
@@ -264,7 +259,7 @@ static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
 	struct unparsed_delivery *d = arena_alloc(&sub->arena, sizeof(*d));
 
 	*d = (struct unparsed_delivery){ sub, arena_copy(&sub->arena, s->from) };
-	if (sub->body.n > EMAIL_PARSED_ON_LOOP) {
+	if (sub->body.n > NEW_MESSAGE_MAX_ON_LOOP) {
 		(void)pool_run(s->client.shard->loop, POOL_DELIVERY, sub->intent.append.targets[0].owner,
 		               parse_delivery, submit_delivery, d);
 		return;

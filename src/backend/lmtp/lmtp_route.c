@@ -2,17 +2,17 @@
  * else to the user's INBOX; "+folder" to a shared one. */
 #include "lmtp_route.h"
 
-#include "acl.h"
 #include "move_gate.h"
 #include "names.h"
 
 /* The mailbox INTERNAL if it is there and anyone may post to it. */
-static enum store_result find_folder(struct store_view *v, struct bytes internal, struct mailbox *m_r,
-                                     struct fault *why)
+static enum store_result find_folder(struct backend *b, struct store_view *v, struct bytes internal,
+                                     struct mailbox *m_r, struct fault *why)
 {
+	const struct mail_user sender = mail_absent_user(&b->mail, BYTES_NONE);
 	enum store_result result = store_view_mailbox(v, internal, m_r, why);
 
-	if (result == STORE_OK && (acl_effective(m_r->acl, BYTES_LIT("anyone"), false) & ACL_POST) == 0)
+	if (result == STORE_OK && !mail_may(&sender, MAY_POST, internal, m_r->acl))
 		return STORE_NO_MAILBOX;
 	return result;
 }
@@ -35,7 +35,7 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 	buffer_clear(internal);
 	names_recipient(b->cfg, &b->mail.names, address, in_lower_case, &user, internal);
 	if (internal->n > 0)
-		result = find_folder(v, buffer_bytes(internal), m_r, why);
+		result = find_folder(b, v, buffer_bytes(internal), m_r, why);
 	if (result == STORE_NO_MAILBOX && user.n > 0) {
 		buffer_clear(internal);
 		names_inbox(&n, buffer_bytes(&user), internal);

@@ -26,12 +26,10 @@ static enum store_result find_scripts(struct managesieve_session *s, struct stor
 	/* Before the view is opened, which might have the copy that a move leaves behind. */
 	if (!backend_may_serve(b) || (s->inbox.n > 0 && move_gate_has_moved(b, buffer_bytes(&s->inbox))))
 		result = STORE_NOT_MASTER;
-	else if (s->inbox.n > NAMES_MAX)
-		result = STORE_NO_MAILBOX;
 	else if ((*view_r = backend_view(b, &why)) == NULL)
 		result = STORE_FAILED;
 	else if (s->inbox.n > 0)
-		result = store_view_mailbox(*view_r, buffer_bytes(&s->inbox), &m, &why);
+		result = mail_find_inbox(&s->user, *view_r, &m, &why);
 	if (result == STORE_FAILED)
 		log_event(LOG_ERROR, "backend.managesieve.failed", LOG_U64("conn", s->client.id), LOG_FAULT(&why));
 	*inbox_r = m.id;
@@ -71,13 +69,13 @@ static void managesieve_logged_in(struct managesieve_front *f)
 {
 	struct managesieve_session *s = managesieve_session_of(f);
 	const struct identity *id = &f->line.identity;
-	const struct names n = mail_names(&s->backend->mail, bytes_of(id->user), false);
 
+	s->user = mail_user_of(&s->backend->mail, &s->client, bytes_of(id->user), false);
 	atomic_fetch_add(&s->backend->counters.logins, 1);
 	s->client.has_operation = false;
 	buffer_clear(&s->inbox);
 	if (!id->is_admin)
-		names_inbox(&n, bytes_of(id->user), &s->inbox);
+		names_inbox(&s->user.names, bytes_of(id->user), &s->inbox);
 	if (id->is_proxy) /* it says when an INBOX is to be made */
 		managesieve_answer_result(s, STORE_OK);
 	else

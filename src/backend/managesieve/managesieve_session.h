@@ -10,7 +10,8 @@ struct managesieve_session {
 	struct client client;
 	struct backend *backend;
 	struct managesieve_front front;
-	struct buffer inbox; /* internal name; empty: the scripts are the global ones */
+	struct mail_user user; /* valid after the login */
+	struct buffer inbox;   /* internal name; empty: the scripts are the global ones */
 };
 
 void managesieve_session_accept(struct conn *conn, void *backend);

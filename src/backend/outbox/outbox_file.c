@@ -1,17 +1,16 @@
 /* outbox_file.c - the job's id is the delivery's, so a second attempt finds the first one's message. */
 #include "outbox_file.h"
 
-#include "access.h"
 #include "clock.h"
-#include "email_id.h"
 #include "imap_flags.h"
 #include "imap_lex.h"
 #include "move_gate.h"
+#include "new_message.h"
 #include "words.h"
 
-struct names outbox_file_names(const struct backend *b, struct bytes user)
+struct mail_user outbox_file_user(struct backend *b, struct bytes user)
 {
-	return mail_names(&b->mail, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user, false);
+	return mail_absent_user(&b->mail, folder_of_user(user).n > 0 ? BYTES_LIT("anyone") : user);
 }
 
 struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struct arena *a)
@@ -58,41 +57,25 @@ void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t
 	}
 }
 
-bool outbox_file_knows_rights(const struct backend *b, const struct names *names, struct bytes mailbox,
-                              struct bytes acl)
-{
-	const struct acl_user user = { names->user, names->config, NULL };
-	struct buffer login = { 0 };
-	const bool knows = bytes_equal_str(names->user, "anyone") ||
-	                   !acl_depends_on_groups(acl, &user, names_is_owner(names, mailbox, names->user)) ||
-	                   login_service_knows_groups(b->login_service, names_decode_user(names->user, &login));
-
-	buffer_fini(&login);
-	return knows;
-}
-
 static enum attempt admit_filing(struct backend *b, const struct bytes *words, const struct mailbox *m,
                                  struct append_target *t, struct arena *a, struct fault *why)
 {
-	const struct names names = outbox_file_names(b, words[XFILE_USER]);
-	const struct bytes user = names.user;
+	const struct mail_user user = outbox_file_user(b, words[XFILE_USER]);
 	acl_rights_t rights = ACL_ALL;
+	struct mail_error e;
 
 	t->quota = QUOTA_CHECK_NONE;
 	if (words[XFILE_MAILBOX].n > 0) {
-		if (!outbox_file_knows_rights(b, &names, m->name, m->acl)) {
-			(void)fault_set(why, FAULT_TRANSIENT, "the user's groups are not known yet");
-			return ATTEMPT_LATER;
+		if (!mail_check(&user, MAY_FILE, m->name, m->acl, &rights, &e)) {
+			const bool is_later = e.code == MAIL_GROUPS_UNKNOWN;
+
+			(void)fault_set(why, is_later ? FAULT_TRANSIENT : FAULT_CLIENT, "%s", e.why.what);
+			return is_later ? ATTEMPT_LATER : ATTEMPT_REFUSED;
 		}
-		rights = names_rights(&names, m->name, m->acl);
 		t->quota = config_switch(b->cfg, "lmtp_strict_quota") ? QUOTA_CHECK : QUOTA_CHECK_OVER;
 	}
-	if ((rights & (ACL_POST | ACL_INSERT)) == 0) {
-		(void)fault_set(why, FAULT_CLIENT, "the user has neither the right p nor i");
-		return ATTEMPT_REFUSED;
-	}
 	outbox_file_flags(t, words[XFILE_FLAGS], rights, a);
-	t->reader = names_is_owner(&names, m->name, user) ? BYTES_NONE : user;
+	t->reader = mail_reader(&user, m->name);
 	return ATTEMPT_DONE;
 }
 
@@ -110,7 +93,7 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 {
 	struct append_target *t = arena_zalloc(a, sizeof(*t));
 	struct intent_origin *origin = arena_alloc(a, sizeof(*origin));
-	struct buffer structure = { 0 };
+	struct new_message message;
 	enum store_result found;
 	enum attempt result;
 	struct store_view *v;
@@ -130,8 +113,7 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 	store_view_close(&v);
 	if (result != ATTEMPT_DONE)
 		return found == STORE_NO_MAILBOX && !move_gate_has_moved(b, t->mailbox) ? ATTEMPT_NO_MAILBOX : result;
-	mime_blob_write(&structure, words[XFILE_MESSAGE], &b->mail.mime_limits);
-	email_id_keep(&b->mail, &structure, words[XFILE_MESSAGE]);
+	message = new_message_prepare(&b->mail, words[XFILE_MESSAGE], &message_as_stored, a);
 	*origin = (struct intent_origin){ .job = words[XFILE_ID],
 		                          .user = words[XFILE_USER],
 		                          .via = BYTES_LIT("outbox"),
@@ -141,9 +123,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 		                 .append = { .targets = t,
 		                             .target_count = 1,
 		                             .op_id = words[XFILE_ID],
-		                             .body = words[XFILE_MESSAGE],
-		                             .structure = arena_copy(a, buffer_bytes(&structure)) } };
-	buffer_fini(&structure);
+		                             .body = message.body,
+		                             .structure = message.structure } };
 	return ATTEMPT_DONE;
 }
 

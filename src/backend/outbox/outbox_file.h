@@ -18,10 +18,7 @@ enum attempt outbox_file_result(enum store_result result, struct fault *why);
 /* The internal name of the INBOX of a job's USER, in A or part of USER. */
 struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struct arena *a);
 /* The names and rights of a job's USER. A shared folder has those of "anyone". */
-struct names outbox_file_names(const struct backend *b, struct bytes user);
-/* False: the rights of the user of NAMES in MAILBOX depend on groups that are still being looked up. */
-bool outbox_file_knows_rights(const struct backend *b, const struct names *names, struct bytes mailbox,
-                              struct bytes acl);
+struct mail_user outbox_file_user(struct backend *b, struct bytes user);
 /* Give T those of FLAGS, which are separated by blanks and borrowed, that RIGHTS allow. */
 void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a);
 

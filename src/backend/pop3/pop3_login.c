@@ -21,19 +21,12 @@ static enum store_result open_drop(struct pop3_session *s, struct store_view *v,
 static const char *open_inbox(struct pop3_session *s, struct store_view *v, const struct pop3_ticket *ticket,
                               struct fault *why)
 {
-	const struct backend *b = s->backend;
 	const struct identity *id = &s->auth.line.identity;
-	struct bytes user = bytes_of(id->user);
-	struct names n = mail_names(&b->mail, user, id->is_admin);
-	struct buffer inbox = { 0 };
+	const struct mail_user user = mail_user_of(&s->backend->mail, &s->client, bytes_of(id->user), id->is_admin);
 	struct mailbox m;
-	enum store_result result = STORE_NO_MAILBOX;
+	enum store_result result = mail_find_inbox(&user, v, &m, why);
 
-	names_inbox(&n, user, &inbox);
-	if (inbox.n <= NAMES_MAX)
-		result = store_view_mailbox(v, buffer_bytes(&inbox), &m, why);
-	buffer_fini(&inbox);
-	if (result == STORE_OK && (names_rights(&n, m.name, m.acl) & ACL_READ) == 0)
+	if (result == STORE_OK && !mail_may(&user, MAY_READ, m.name, m.acl))
 		return "-ERR [SYS/PERM] you may not read your INBOX";
 	if (result == STORE_OK)
 		result = open_drop(s, v, &m, ticket, why);

@@ -95,10 +95,13 @@ static void fail_message(struct pop3_session *s, const char *text, const struct 
 }
 
 /* client_told_fn */
-static void repaired(struct client *c, bool is_repaired)
+static void repaired(struct client *c, bool is_repaired, void *arg)
 {
 	struct pop3_session *s = (struct pop3_session *)c;
 
+	(void)arg;
+	if (c == NULL)
+		return;
 	(void)is_repaired; /* reading again tells */
 	if (s->auth.line.state != POP3_REPAIR)
 		return;
@@ -130,7 +133,7 @@ static void send_piece(struct pop3_session *s)
 	if (result == STORE_DAMAGED && f->tried != f->body) {
 		f->tried = f->body;
 		pop3_enter(s, POP3_REPAIR);
-		client_repair(&s->client, f->body, repaired);
+		client_repair(&s->client, f->body, repaired, NULL);
 	} else if (result == STORE_NO_MAILBOX) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
 	} else if (result != STORE_OK) {
@@ -226,14 +229,14 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 static bool may_delete(struct pop3_session *s, struct fault *why)
 {
 	const struct identity *id = &s->auth.line.identity;
-	struct names n = mail_names(&s->backend->mail, bytes_of(id->user), id->is_admin);
+	const struct mail_user user = mail_user_of(&s->backend->mail, &s->client, bytes_of(id->user), id->is_admin);
 	struct store_view *v = backend_view(s->backend, why);
 	struct mailbox m;
 	bool may = false;
 
 	if (v != NULL && store_view_mailbox_by_id(v, s->drop.mailbox, &m, why) == STORE_OK &&
 	    !names_is_deleted(m.name, NULL, NULL))
-		may = (~names_rights(&n, m.name, m.acl) & (ACL_DELETE | ACL_EXPUNGE)) == 0;
+		may = mail_may(&user, MAY_TAKE, m.name, m.acl);
 	store_view_close(&v);
 	return may;
 }

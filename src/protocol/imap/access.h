@@ -1,10 +1,11 @@
-/* access.h - which rights each command needs in each mailbox that it names or uses, and what is said where they are
- * missing: RFC 4314 section 4 and the RFCs that add to it. Backends and frontends ask here and nowhere else. Pure. */
+/* access.h - the action (mailbox_access.h) that each IMAP command performs in each mailbox that it names or uses, and
+ * the response where rights are missing. This is for frontends, which decide before a command reaches the mail layer.
+ * Pure. */
 #ifndef ROOST_IMAP_ACCESS_H
 #define ROOST_IMAP_ACCESS_H
 
-#include "acl.h"
 #include "imap_command.h"
+#include "mailbox_access.h"
 
 /* What the mailbox is to the command. */
 enum access_part {
@@ -29,14 +30,5 @@ bool access_allows(enum imap_verb verb, enum access_part part, acl_rights_t righ
 
 /* Whether VERB must treat the mailbox that it names as missing, for a user with RIGHTS in it. */
 bool access_hides(enum imap_verb verb, acl_rights_t rights);
-
-/* The system flags that somebody with RIGHTS may set and take away (enum imap_flag); keywords need ACL_WRITE. */
-uint32_t access_flags(acl_rights_t rights);
-/* Whether SELECT answers READ-WRITE to somebody with RIGHTS (RFC 4314 section 5.2, RFC 5257 section 4.3). */
-bool access_changes(acl_rights_t rights);
-
-/* Append why a tree of mailboxes is not renamed or deleted: EXTERNAL is on SERVER, not with the rest (empty: the user
- * may not know of it). */
-void access_write_elsewhere(struct buffer *to, struct bytes external, struct bytes server);
 
 #endif

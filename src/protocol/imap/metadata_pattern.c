@@ -33,11 +33,7 @@ bool metadata_pattern_selects(const struct imap_command *c, const struct names *
 bool metadata_may_change(const struct imap_command *c, acl_rights_t rights)
 {
 	for (size_t i = 0; i < c->metadata->count; i++) {
-		const struct bytes name = c->metadata->entries[i].name;
-
-		if (bytes_starts(name, BYTES_LIT("/shared")) && (rights & ACL_WRITE) == 0)
-			return false;
-		if (bytes_equal_str(name, "/shared/vendor/cmu/cyrus-imapd/sieve") && (rights & ACL_ADMIN) == 0)
+		if (!access_sets_entry(c->metadata->entries[i].name, rights))
 			return false;
 	}
 	return access_allows(c->verb, ACCESS_NAMED, rights, NULL);

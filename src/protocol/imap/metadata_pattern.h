@@ -8,9 +8,6 @@
 
 /* The number of mailboxes that one command may change. */
 #define METADATA_MAILBOXES_MAX 10000
-/* The entry of a mailbox or of the server that names the script for IMAP events. Unlike its other entries, the server's
- * is kept on every backend. */
-#define METADATA_EVENT_SCRIPT "/shared/imapsieve/script"
 
 bool metadata_has_wildcard(struct bytes text);
 /* Whether C is SETMETADATA or SETANNOTATION. */
@@ -22,8 +19,7 @@ bool metadata_is_pattern(const struct imap_command *c, bool is_name);
  * command that reads skips the mailboxes whose entries the user may not see. */
 bool metadata_pattern_selects(const struct imap_command *c, const struct names *n, struct bytes internal,
                               acl_rights_t rights, struct buffer *external);
-/* Whether RIGHTS in a mailbox allow all changes of C. Shared entries need the right w, which RFC 5464 leaves open.
- * As in Cyrus, the one that names a Sieve script also needs the right a. */
+/* Whether RIGHTS in a mailbox allow all changes of C. */
 bool metadata_may_change(const struct imap_command *c, acl_rights_t rights);
 /* The last entry of C that is METADATA_EVENT_SCRIPT; NULL: there is none. */
 const struct metadata_entry *metadata_event_script(const struct imap_command *c);

@@ -41,6 +41,8 @@ struct acl_groups {
 	bool (*has)(void *arg, struct bytes group, struct bytes user);
 	/* For denials: also true while USER's groups are unknown. NULL: they are always known. */
 	bool (*may_have)(void *arg, struct bytes group, struct bytes user);
+	/* False while the groups of USER are being looked up, which this call starts. NULL: they are always known. */
+	bool (*are_known)(void *arg, struct bytes user);
 	void *arg;
 };
 

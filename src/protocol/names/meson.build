@@ -1,6 +1,7 @@
 layer_sources += files(
   'acl.c',
   'list_pattern.c',
+  'mailbox_access.c',
   'names.c',
   'names_deleted.c',
   'names_encoding.c',

@@ -1,8 +1,8 @@
 /* receive_record.c - records and annotations as the store wants them. */
+#include "new_message.h"
 #include "receiver_private.h"
 
 #include "cyrus_ids.h"
-#include "email_id.h"
 #include "imap_flags.h"
 
 #define CYRUS_ENTRY "/vendor/cmu/cyrus-imapd/"
@@ -97,6 +97,9 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
                              uint64_t thread)
 {
 	const struct spooled *m = spool_find(&r->spool, csync_get_text(r->reader.record, "GUID"));
+	const struct message_form form = { .keeps_line_ends = true,
+		                           .has_cyrus_ids = keeps_ids,
+		                           .cyrus_thread = thread };
 	struct fault why;
 
 	if (m == NULL)
@@ -107,8 +110,7 @@ static bool read_record_body(struct receiver *r, struct arena *a, struct import_
 	if (!spool_read(&r->spool, m, a, &p->body, &why))
 		return receiver_refuse(r, NO_FAILED, "%s", why.what);
 	p->has_body = true;
-	p->structure = keeps_ids ? email_structure_from_cyrus(&r->backend->mail, p->body, thread, a)
-	                         : email_structure(&r->backend->mail, p->body, a);
+	p->structure = new_message_prepare(&r->backend->mail, p->body, &form, a).structure;
 	return true;
 }
 

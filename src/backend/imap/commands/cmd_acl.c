@@ -21,7 +21,8 @@ static bool find(struct session *s, struct command *cmd, struct bytes *internal_
 
 	if (!session_name(s, cmd, cmd->c.mailbox, internal_r) || (v = session_view(s, cmd)) == NULL)
 		return false;
-	is_found = session_mailbox(s, cmd, v, *internal_r, ACCESS_NAMED, &m, rights_r);
+	is_found = session_mailbox(s, cmd, v, *internal_r, cmd->c.verb == IMAP_MYRIGHTS ? MAY_KNOW : MAY_ADMINISTER, &m,
+	                           rights_r);
 	if (is_found)
 		*acl_r = arena_copy(&cmd->arena, m.acl);
 	store_view_close(&v);
@@ -215,7 +216,7 @@ static enum cmd_step change(struct session *s, struct command *cmd, uint8_t how,
 	if (!is_identifier(cmd->c.identifier))
 		return answer_bad(cmd, "that identifier cannot be");
 	/* It may have taken the right to do it away. */
-	if (cmd->is_repeated && session_name(s, cmd, cmd->c.mailbox, &internal))
+	if (s->client.is_repeated && session_name(s, cmd, cmd->c.mailbox, &internal))
 		return operation_repeat_list(s, cmd, &(struct rename_pair){ .to = internal }, 1, ended);
 	if (!find(s, cmd, &internal, &acl, &rights))
 		return CMD_DONE;

@@ -8,16 +8,15 @@
 
 #include "annotation.h"
 #include "answer.h"
+#include "new_message.h"
 #include "selected.h"
 #include "clock.h"
 #include "copy_across.h"
 #include "dispatch.h"
-#include "email_id.h"
 #include "event_script.h"
 #include "learner.h"
 #include "limit.h"
 #include "imap_flags.h"
-#include "mime_line_ends.h"
 #include "move_gate.h"
 #include "operation.h"
 #include "policy.h"
@@ -26,16 +25,10 @@
 
 #define PACE_CHECK_MS 100 /* how soon a waiting command notices that its session is leaving */
 
-/* How a message is to be stored. */
-struct append_form {
-	bool is_binary, has_cyrus_ids;
-	uint64_t cyrus_thread;
-};
-
 struct appending {
 	struct submission *sub;
 	struct place_message *messages; /* in the submission's arena, as all they point to; the bodies in its buffer */
-	struct append_form *forms;      /* of each message; in the same arena */
+	struct message_form *forms;     /* of each message; in the same arena */
 	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
@@ -79,7 +72,7 @@ static enum cmd_step answer_replaced(struct session *s, struct command *cmd, con
 static enum cmd_step replaced_across(struct session *s, struct command *cmd, const struct intent_answer *a)
 {
 	if (a->new_uid_count == 0) /* the earlier attempt's record has expired */
-		return answer_store_result(s, cmd, STORE_CONFLICT, true);
+		return answer_store_result(s, cmd, STORE_CONFLICT);
 	learner_note_arrival(s, cmd, a);
 	return answer_replaced(s, cmd, a);
 }
@@ -251,17 +244,15 @@ static enum cmd_step check_and_submit(struct session *s, struct command *cmd)
 struct parse_job {
 	struct submission *sub;
 	struct place_message *next, *end;
-	const struct append_form *form; /* of NEXT */
+	const struct message_form *form; /* of NEXT */
 };
 
-static void parse_message(struct submission *sub, struct place_message *m, const struct append_form *form)
+static void parse_message(struct submission *sub, struct place_message *m, const struct message_form *form)
 {
-	if (!form->is_binary)
-		m->body = mime_with_crlf(m->body, &sub->shard->server->mime_limits, &sub->arena);
-	if (form->has_cyrus_ids)
-		m->structure = email_structure_from_cyrus(sub->shard->server, m->body, form->cyrus_thread, &sub->arena);
-	else
-		m->structure = email_structure(sub->shard->server, m->body, &sub->arena);
+	const struct new_message made = new_message_prepare(sub->shard->server, m->body, form, &sub->arena);
+
+	m->body = made.body;
+	m->structure = made.structure;
 }
 
 /* loop_fn on a pool thread. */
@@ -285,15 +276,15 @@ static void parsed_some(struct client *c, void *arg)
 		submission_free(job->sub);
 		return;
 	}
-	if (job->next < job->end && s->state != SESSION_ENDING && !s->is_leaving) {
+	if (job->next < job->end && s->state != SESSION_ENDING && !s->client.is_leaving) {
 		client_work(c, parse_some, parsed_some, job);
 		return;
 	}
 	((struct appending *)s->cmd->state)->sub = job->sub;
 	if (s->state == SESSION_ENDING)
 		session_resume(s, CMD_DONE);
-	else if (s->is_leaving) /* the mailbox may have moved, or have another name */
-		session_resume(s, answer_store_result(s, s->cmd, STORE_NOT_MASTER, true));
+	else if (s->client.is_leaving) /* the mailbox may have moved, or have another name */
+		session_resume(s, answer_store_result(s, s->cmd, STORE_NOT_MASTER));
 	else
 		session_resume(s, check_and_submit(s, s->cmd));
 }
@@ -318,7 +309,7 @@ static enum cmd_step parse_when_due(struct session *s, struct command *cmd)
 
 	if (s->state == SESSION_ENDING)
 		return CMD_DONE;
-	if (now < ap->due_ms && !s->is_leaving) {
+	if (now < ap->due_ms && !s->client.is_leaving) {
 		ap->timer = timer_new(s->client.shard->loop, check_pace, s);
 		timer_start(ap->timer, ap->due_ms - now < PACE_CHECK_MS ? ap->due_ms - now : PACE_CHECK_MS, 0);
 		s->client.waiting++;
@@ -336,7 +327,7 @@ static enum cmd_step parse_messages(struct session *s, struct command *cmd, stru
 {
 	struct backend *b = s->backend;
 
-	if (ap->sub->body.n <= EMAIL_PARSED_ON_LOOP) {
+	if (ap->sub->body.n <= NEW_MESSAGE_MAX_ON_LOOP) {
 		for (size_t i = 0; i < ap->count; i++)
 			parse_message(ap->sub, &ap->messages[i], &ap->forms[i]);
 		return check_and_submit(s, cmd);
@@ -387,7 +378,7 @@ static bool find_replaced(struct session *s, struct command *cmd, uint32_t *uid_
 		(void)answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
 		return false;
 	}
-	if (!session_allows(cmd, ACCESS_SELECTED, s->selected->rights))
+	if (!session_allows(s, cmd, MAY_TAKE, s->selected->rights))
 		return false;
 	if (count == 0) {
 		(void)answer_no(cmd, NULL, "there is no such message to replace");
@@ -406,7 +397,7 @@ static bool find_target(struct session *s, struct command *cmd, struct bytes *in
 
 	if (!session_name(s, cmd, cmd->c.mailbox, internal_r) || (v = session_view(s, cmd)) == NULL)
 		return false;
-	is_found = session_mailbox(s, cmd, v, *internal_r, ACCESS_TARGET, m_r, rights_r);
+	is_found = session_mailbox(s, cmd, v, *internal_r, MAY_INSERT, m_r, rights_r);
 	store_view_close(&v);
 	return is_found;
 }
@@ -498,7 +489,7 @@ static bool copy_messages(struct session *s, struct command *cmd, struct appendi
 		if (!add_bytes(s, cmd, ap, from, most - sub->body.n))
 			return false;
 		to->body.n = sub->body.n - start;
-		ap->forms[i] = (struct append_form){ has_literal8(from), from->has_cyrus_ids, from->cyrus_thread };
+		ap->forms[i] = (struct message_form){ has_literal8(from), from->has_cyrus_ids, from->cyrus_thread };
 		set_flags(to, from, rights, &sub->arena);
 		if (from->annotation_count > 0 &&
 		    !annotation_changes(s, cmd, rights, from->annotations, from->annotation_count, &sub->arena,
@@ -551,9 +542,9 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	acl_rights_t rights;
 	size_t total = size_in_bytes(cmd);
 
-	if (cmd->is_repeated && cmd->c.verb == IMAP_REPLACE && b->stores->count > 1) /* it may be half done */
+	if (s->client.is_repeated && cmd->c.verb == IMAP_REPLACE && b->stores->count > 1) /* it may be half done */
 		return copy_across_replace(s, cmd, NULL, replaced_across);
-	if (cmd->is_repeated)
+	if (s->client.is_repeated)
 		return operation_repeat(s, INTENT_PLACE, placed);
 	if (imap_has_cyrus_ids(&cmd->c) && !s->identity.is_proxy && !s->identity.is_admin)
 		return answer_bad(cmd, "XCYRUSIDS is for administrators");

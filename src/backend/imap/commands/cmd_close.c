@@ -29,7 +29,7 @@ enum cmd_step cmd_close(struct session *s, struct command *cmd)
 {
 	struct submission *sub;
 
-	if (s->selected->is_readonly || !access_allows(IMAP_CLOSE, ACCESS_SELECTED, s->selected->rights, NULL))
+	if (s->selected->is_readonly || !access_grants(MAY_EXPUNGE, s->selected->rights))
 		return leave(s, cmd);
 	sub = submission_new(&s->client);
 	sub->intent.op = INTENT_EXPUNGE;

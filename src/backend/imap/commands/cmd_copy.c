@@ -34,7 +34,7 @@ static enum cmd_step answer_copied(struct session *s, struct command *cmd, const
 {
 	struct buffer line = { 0 };
 
-	if (a->uid_count == 0 && a->message_count == 0 && !cmd->c.is_uid && !cmd->is_repeated)
+	if (a->uid_count == 0 && a->message_count == 0 && !cmd->c.is_uid && !s->client.is_repeated)
 		return answer_expunged(cmd);
 	learner_note_arrival(s, cmd, a);
 	if (a->uid_count > 0 && cmd->c.verb == IMAP_MOVE) {
@@ -78,7 +78,7 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 
 	if (!selected_resolve(s->selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &index, &count))
 		return answer_bad(cmd, "no message of that number");
-	if (cmd->is_repeated) {
+	if (s->client.is_repeated) {
 		if (is_move)
 			limit_cut(s, cmd, &index, &count);
 		if (s->backend->stores->count > 1) /* it may be half done */
@@ -87,13 +87,13 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 	}
 	if (!session_name(s, cmd, cmd->c.target, &internal) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	is_found = session_mailbox(s, cmd, v, internal, ACCESS_TARGET, &m, &rights);
+	is_found = session_mailbox(s, cmd, v, internal, MAY_INSERT, &m, &rights);
 	store_view_close(&v);
 	if (!is_found)
 		return CMD_DONE;
 	if (is_move && s->selected->is_readonly)
 		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-	if (is_move && !session_allows(cmd, ACCESS_SELECTED, s->selected->rights))
+	if (is_move && !session_allows(s, cmd, MAY_TAKE, s->selected->rights))
 		return CMD_DONE;
 	if (count == 0)
 		return answer_ok(cmd, "nothing to do");

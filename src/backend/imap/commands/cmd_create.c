@@ -82,7 +82,7 @@ enum cmd_step cmd_create(struct session *s, struct command *cmd)
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
-	if (cmd->is_repeated && operation_stands(s))
+	if (s->client.is_repeated && operation_stands(s))
 		return operation_repeat_list(s, cmd, &(struct rename_pair){ .to = internal }, 1, ended);
 	return create_check(s, cmd, internal, make);
 }

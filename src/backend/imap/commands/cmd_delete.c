@@ -93,7 +93,7 @@ static enum cmd_step delete_mailboxes(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if ((v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	is_found = session_mailbox(s, cmd, v, internal, ACCESS_NAMED, &m, &rights);
+	is_found = session_mailbox(s, cmd, v, internal, MAY_DELETE, &m, &rights);
 	store_view_close(&v);
 	if (!is_found)
 		return CMD_DONE;
@@ -110,7 +110,7 @@ enum cmd_step cmd_delete(struct session *s, struct command *cmd)
 
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
-	if (cmd->is_repeated)
+	if (s->client.is_repeated)
 		return operation_repeat_list(s, cmd, &(struct rename_pair){ .from = internal }, 1, ended);
 	return user_command(s, cmd, internal, BYTES_NONE, delete_mailboxes);
 }

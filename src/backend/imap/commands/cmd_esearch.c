@@ -70,8 +70,7 @@ static void add(struct session *s, struct esearch *e, const struct mailbox *m)
 /* Whether the user may search M; one that he did not name must be in his list, too (RFC 7377 section 2.2). */
 static bool may_search(struct session *s, const struct mailbox *m, bool is_named)
 {
-	return access_allows(IMAP_ESEARCH, is_named ? ACCESS_NAMED : ACCESS_FOUND,
-	                     mail_rights(&s->user, m->name, m->acl), NULL) &&
+	return mail_may(&s->user, is_named ? MAY_READ : MAY_LIST_AND_READ, m->name, m->acl) &&
 	       names_is_visible(&s->user.names, m->name);
 }
 
@@ -207,8 +206,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	if (s->state == SESSION_ENDING || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	result = store_view_mailbox_by_id(v, e->ids[e->at] == 0 ? s->selected->id : e->ids[e->at], &m, &why);
-	if (result == STORE_OK && e->ids[e->at] != 0 &&
-	    !access_allows(IMAP_ESEARCH, ACCESS_NAMED, mail_rights(&s->user, m.name, m.acl), NULL))
+	if (result == STORE_OK && e->ids[e->at] != 0 && !mail_may(&s->user, MAY_READ, m.name, m.acl))
 		result = STORE_NO_MAILBOX; /* any more */
 	if (result == STORE_OK && e->ids[e->at] != 0)
 		result = selected_open(s, v, &m, mail_rights(&s->user, m.name, m.acl), true, &e->selected, &unseen,

@@ -39,9 +39,9 @@ static bool limit(struct session *s, struct command *cmd, uint32_t **index, size
 	store_view_close(&v);
 	*count = n;
 	/* It was done: what is left was too much then. */
-	if (cmd->is_repeated && n > 0)
+	if (s->client.is_repeated && n > 0)
 		cmd->limited_uid = s->selected->uids[(*index)[n - 1]] + 1;
-	if (cmd->is_repeated)
+	if (s->client.is_repeated)
 		return true;
 	limit_cut(s, cmd, index, count);
 	return true;
@@ -56,7 +56,7 @@ enum cmd_step cmd_expunge(struct session *s, struct command *cmd)
 
 	if (s->selected->is_readonly)
 		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-	if (!session_allows(cmd, ACCESS_SELECTED, s->selected->rights))
+	if (!session_allows(s, cmd, MAY_EXPUNGE, s->selected->rights))
 		return CMD_DONE;
 	if (cmd->c.is_uid) {
 		(void)selected_resolve(s->selected, &cmd->c.set, true, &cmd->arena, &index, &count);

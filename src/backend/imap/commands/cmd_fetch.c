@@ -32,11 +32,13 @@ struct fetching {
 static enum cmd_step go_on(struct session *s, struct command *cmd);
 
 /* client_told_fn: once more, whatever came of it. */
-static void repaired(struct client *c, bool is_repaired)
+static void repaired(struct client *c, bool is_repaired, void *arg)
 {
 	struct session *s = (struct session *)c;
-	struct fetching *f = s->cmd->state;
+	struct fetching *f = arg;
 
+	if (c == NULL)
+		return;
 	f->not_repaired += !is_repaired;
 	session_resume(s, go_on(s, s->cmd));
 }
@@ -114,7 +116,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	needs_repair = !write_responses(s, cmd, v);
 	store_view_close(&v);
 	if (needs_repair) {
-		client_repair(&s->client, f->tried, repaired);
+		client_repair(&s->client, f->tried, repaired, f);
 		return CMD_WANT_COMMIT;
 	}
 	if (f->at < f->count && s->state == SESSION_SELECTED)

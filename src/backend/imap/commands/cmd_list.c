@@ -66,7 +66,7 @@ static bool may_look_up(struct listing *l, struct bytes internal, mailbox_id_t i
 	if (store_view_mailbox_by_id(l->v, id, &m, &why) != STORE_OK)
 		return false;
 	return (mailbox_is_mail(m.acl) && names_is_owner(&l->s->user.names, internal, bytes_of(l->s->identity.user))) ||
-	       access_allows(IMAP_LIST, ACCESS_FOUND, mail_rights(&l->s->user, internal, m.acl), NULL);
+	       mail_may(&l->s->user, MAY_LIST, internal, m.acl);
 }
 
 static bool exists(void *arg, struct bytes internal)
@@ -85,7 +85,7 @@ static bool is_selectable(void *arg, struct bytes internal)
 	struct fault why;
 
 	return store_view_mailbox(l->v, internal, &m, &why) == STORE_OK &&
-	       access_allows(IMAP_SELECT, ACCESS_NAMED, mail_rights(&l->s->user, internal, m.acl), NULL);
+	       mail_may(&l->s->user, MAY_READ, internal, m.acl);
 }
 
 static bool has_children(void *arg, struct bytes internal)
@@ -140,9 +140,9 @@ static void add_more(struct listing *l, struct bytes external, struct bytes inte
 		acl_rights_write(&l->out, rights, true);
 		buffer_add_str(&l->out, "\r\n");
 	}
-	if ((options & LIST_RETURN_STATUS) != 0 && access_allows(IMAP_STATUS, ACCESS_NAMED, rights, NULL))
+	if ((options & LIST_RETURN_STATUS) != 0 && access_grants(MAY_READ, rights))
 		status_write(l->s, l->v, &m, external, l->cmd->c.status_items, NULL, &l->out);
-	if (l->wants != NULL && access_allows(IMAP_GETMETADATA, ACCESS_NAMED, rights, NULL))
+	if (l->wants != NULL && access_grants(MAY_USE_METADATA, rights))
 		want_metadata(l, external, internal);
 }
 
@@ -220,7 +220,7 @@ static bool take_subscriptions(struct listing *l, uint64_t until)
 
 	store_view_subscriptions_from(l->v, bytes_of(l->s->identity.user), buffer_bytes(&l->from), &it);
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
-		if (session_is_mail_name(l->v, internal))
+		if (mail_is_mail_name(l->v, internal))
 			lister_subscription(&l->lister, internal);
 		is_over = clock_mono_ns() > until;
 	}

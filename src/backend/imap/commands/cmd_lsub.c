@@ -83,7 +83,7 @@ static enum cmd_step lsub_step(struct session *s, struct command *cmd)
 	while ((has_more = view_subscriptions_next(&it, &internal)) && !is_over) {
 		buffer_clear(&l->external);
 		names_to_external(&s->user.names, internal, &l->external);
-		if (session_is_mail_name(l->v, internal))
+		if (mail_is_mail_name(l->v, internal))
 			list_subscription(l, buffer_bytes(&l->external));
 		is_over = clock_mono_ns() > until || session_is_full(s);
 	}

@@ -53,7 +53,7 @@ static bool has_pattern(struct session *s, struct command *cmd, struct store_vie
 		return false;
 	is_name = names_to_internal(&s->user.names, cmd->c.mailbox, &internal, &why) &&
 	          store_view_mailbox(v, buffer_bytes(&internal), &m, &why) == STORE_OK &&
-	          !access_hides(cmd->c.verb, mail_rights(&s->user, m.name, m.acl));
+	          access_decide(MAY_USE_METADATA, mail_rights(&s->user, m.name, m.acl)) != ACCESS_HIDDEN;
 	buffer_fini(&internal);
 	return metadata_is_pattern(&cmd->c, is_name);
 }
@@ -130,7 +130,7 @@ static bool find(struct session *s, struct command *cmd, struct store_view *v, m
 	if (cmd->c.mailbox.n == 0)
 		return is_kept_here(s, cmd);
 	if (!session_name(s, cmd, cmd->c.mailbox, internal_r) ||
-	    !session_mailbox(s, cmd, v, *internal_r, ACCESS_NAMED, &m, rights_r))
+	    !session_mailbox(s, cmd, v, *internal_r, MAY_USE_METADATA, &m, rights_r))
 		return false;
 	*id_r = m.id;
 	return true;
@@ -312,7 +312,7 @@ static bool add_target(struct session *s, struct command *cmd, struct bytes inte
 	const struct limit_hit limit = { "too many mailboxes for one command", NULL, METADATA_MAILBOXES_MAX };
 	struct metadata_command *j = cmd->state;
 
-	if (internal.n > 0 && !session_allows(cmd, ACCESS_NAMED, rights))
+	if (internal.n > 0 && !session_allows(s, cmd, MAY_USE_METADATA, rights))
 		return false;
 	if (internal.n > 0 && !metadata_may_change(&cmd->c, rights)) {
 		(void)answer_no(cmd, "NOPERM",

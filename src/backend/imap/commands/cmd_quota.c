@@ -20,7 +20,7 @@ static bool may_see(struct session *s, struct command *cmd, struct store_view *v
 
 	return names_administers(&s->user.names, root) ||
 	       names_is_owner(&s->user.names, root, bytes_of(s->identity.user)) ||
-	       session_mailbox(s, cmd, v, root, ACCESS_NAMED, &m, &rights);
+	       session_mailbox(s, cmd, v, root, MAY_READ_QUOTA, &m, &rights);
 }
 
 /* The QUOTA response of ROOT. False: answered with what stood in the way. */
@@ -78,7 +78,7 @@ static bool may_see_root_of(struct session *s, struct command *cmd, struct store
 		rights = result == STORE_OK ? mail_rights(&s->user, name, m.acl) : 0;
 		*internal = name;
 	}
-	return session_allows(cmd, ACCESS_NAMED, rights);
+	return session_allows(s, cmd, MAY_READ, rights);
 }
 
 enum cmd_step cmd_getquotaroot(struct session *s, struct command *cmd)

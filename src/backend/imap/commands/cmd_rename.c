@@ -42,7 +42,7 @@ static bool may_give(struct session *s, struct command *cmd, struct bytes name, 
 	acl_rights_t rights = mail_rights(&s->user, name, m->acl);
 
 	/* "No such mailbox" would be said of FROM. */
-	return session_allows(cmd, ACCESS_GIVEN, bytes_equal(name, from) ? rights : rights | ACL_LOOKUP);
+	return session_allows(s, cmd, MAY_GIVE, bytes_equal(name, from) ? rights : rights | ACL_LOOKUP);
 }
 
 /* FROM and all below it, with their new names. */
@@ -73,7 +73,7 @@ static void collect(struct session *s, struct command *cmd, struct store_view *v
 
 		if (!bytes_equal(name, from) && !names_is_below(name, from))
 			continue;
-		if (!names_administers(&s->user.names, name) && !session_is_mail_name(v, name))
+		if (!names_administers(&s->user.names, name) && !mail_is_mail_name(v, name))
 			continue;
 		buffer_add(&b, to);
 		buffer_add(&b, bytes_from(name, from.n));
@@ -152,12 +152,12 @@ static bool may_take_level(struct session *s, struct command *cmd, struct store_
 			continue;
 		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
 			rights = mail_rights(&s->user, name, m.acl);
-		is_listed = is_listed || access_allows(IMAP_LIST, ACCESS_FOUND, rights, NULL);
-		has_all_rights = has_all_rights && access_allows(IMAP_RENAME, ACCESS_NAMED, rights, NULL);
+		is_listed = is_listed || access_grants(MAY_LIST, rights);
+		has_all_rights = has_all_rights && access_grants(MAY_RENAME, rights);
 		count++;
 	}
 	view_names_end(&it);
-	return (is_listed && has_all_rights) || session_allows(cmd, ACCESS_NAMED, is_listed ? ACL_LOOKUP : 0);
+	return (is_listed && has_all_rights) || session_allows(s, cmd, MAY_RENAME, is_listed ? ACL_LOOKUP : 0);
 }
 
 /* Whether the user may take FROM away, or what is below it where FROM itself is no mailbox. False: answered. */
@@ -177,10 +177,10 @@ static bool may_take(struct session *s, struct command *cmd, struct bytes from)
 	result = store_view_mailbox(v, from, &m, &why);
 	if (result == STORE_NO_MAILBOX)
 		may = is_own || may_take_level(s, cmd, v, from, false);
-	else if (result == STORE_OK && access_hides(IMAP_RENAME, mail_rights(&s->user, from, m.acl)))
+	else if (result == STORE_OK && access_decide(MAY_RENAME, mail_rights(&s->user, from, m.acl)) == ACCESS_HIDDEN)
 		may = may_take_level(s, cmd, v, from, true);
 	else
-		may = session_mailbox(s, cmd, v, from, ACCESS_NAMED, &m, &rights);
+		may = session_mailbox(s, cmd, v, from, MAY_RENAME, &m, &rights);
 	store_view_close(&v);
 	if (may && !is_own && names_is_user_root(from)) {
 		(void)answer_no(cmd, "CANNOT", "somebody else's INBOX is not renamed");
@@ -256,7 +256,7 @@ enum cmd_step cmd_rename(struct session *s, struct command *cmd)
 
 	if (!session_two_names(s, cmd, &from, &to))
 		return CMD_DONE;
-	if (cmd->is_repeated)
+	if (s->client.is_repeated)
 		return repeat(s, cmd, from, to);
 	if (bytes_equal(from, to)) /* with a place behind it as cyradm says it */
 		return cmd->c.partition.n > 0 ? user_command_move(s, cmd, from, cmd->c.partition)

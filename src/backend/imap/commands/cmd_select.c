@@ -133,7 +133,7 @@ enum cmd_step cmd_select(struct session *s, struct command *cmd)
 		return answer_bad(cmd, "QRESYNC needs ENABLE QRESYNC");
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	is_found = session_mailbox(s, cmd, v, internal, ACCESS_NAMED, &m, &rights);
+	is_found = session_mailbox(s, cmd, v, internal, MAY_READ, &m, &rights);
 	if (is_found &&
 	    selected_open(s, v, &m, rights, cmd->c.verb == IMAP_EXAMINE, &selected, &first_unseen, &why) != STORE_OK)
 		(void)answer_fault(s, cmd, &why);

@@ -78,7 +78,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	cmd->resume = go_on;
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	if (session_mailbox(s, cmd, v, internal, ACCESS_NAMED, &m, &rights)) {
+	if (session_mailbox(s, cmd, v, internal, MAY_READ, &m, &rights)) {
 		if ((cmd->c.status_items & STATUS_DELETED_STORAGE) != 0 &&
 		    store_view_deleted(v, &m, STATUS_TURN, deleted, &why) != STORE_OK) {
 			(void)answer_fault(s, cmd, &why);

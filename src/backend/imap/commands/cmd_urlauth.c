@@ -146,7 +146,7 @@ static bool authorize(struct session *s, struct command *cmd, struct store_view 
 		rights = 0;
 		break;
 	}
-	if (!access_allows(cmd->c.verb, ACCESS_NAMED, rights, NULL)) {
+	if (!access_grants(MAY_READ, rights)) {
 		(void)answer_no(cmd, NULL, "the URL names nothing that you may read");
 		return false;
 	}
@@ -240,7 +240,7 @@ enum cmd_step cmd_resetkey(struct session *s, struct command *cmd)
 	if (cmd->c.mailbox.p != NULL) {
 		if (!session_name(s, cmd, cmd->c.mailbox, &internal) || (v = session_view(s, cmd)) == NULL)
 			return CMD_DONE;
-		is_found = session_mailbox(s, cmd, v, internal, ACCESS_NAMED, &m, &rights);
+		is_found = session_mailbox(s, cmd, v, internal, MAY_KNOW, &m, &rights);
 		store_view_close(&v);
 		if (!is_found)
 			return CMD_DONE;

@@ -239,7 +239,7 @@ static struct selected *restore(struct session *s, struct command *cmd, struct s
 	}
 	t->mailbox = m.id;
 	rights = mail_rights(&s->user, m.name, m.acl);
-	if ((rights & ACL_READ) == 0) {
+	if (!access_grants(MAY_READ, rights)) {
 		(void)answer_no(cmd, "NOPERM", "you may not read the selected mailbox any more");
 		return NULL;
 	}
@@ -286,7 +286,7 @@ enum cmd_step cmd_xresume(struct session *s, struct command *cmd)
 		session_enter(s, SESSION_AUTHED);
 	/* Before the view is opened: one from before the gate opened may lack the mailbox, or have its old copy. */
 	if (t.id.n > 0 && move_gate_has_moved(s->backend, t.name))
-		return answer_store_result(s, cmd, STORE_NOT_MASTER, true);
+		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	v = session_view(s, cmd);
 	if (v == NULL)
 		return CMD_DONE;

@@ -68,7 +68,7 @@ enum cmd_step cmd_xretract(struct session *s, struct command *cmd)
 	mailbox = find_copies(s, v, name, uidvalidity, cmd->c.words[1]);
 	store_view_close(&v);
 	if (mailbox == 0)
-		return answer_store_result(s, cmd, STORE_NO_MAILBOX, true);
+		return answer_store_result(s, cmd, STORE_NO_MAILBOX);
 	seqset_resolve(set, UINT32_MAX);
 	sub = submission_new(&s->client);
 	uids = arena_array(&sub->arena, set->count, sizeof(*uids));

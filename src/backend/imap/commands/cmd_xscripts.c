@@ -115,7 +115,7 @@ static void send_script_report(struct client *c, void *arg)
 	if (c != NULL && s->state != SESSION_ENDING)
 		session_write(s, buffer_bytes(&r->out));
 	if (c != NULL)
-		session_resume(s, answer_store_result(s, s->cmd, r->result, true));
+		session_resume(s, answer_store_result(s, s->cmd, r->result));
 	buffer_fini(&r->out);
 	free(r);
 }
@@ -138,7 +138,7 @@ enum cmd_step cmd_xscripts(struct session *s, struct command *cmd)
 		result = store_view_mailbox(v, inbox, &m, &why);
 		store_view_close(&v);
 		if (result != STORE_OK)
-			return answer_store_result(s, cmd, result, true);
+			return answer_store_result(s, cmd, result);
 	}
 	r = must_alloc(sizeof(*r));
 	*r = (struct script_report){ .backend = s->backend, .inbox = m.id, .result = STORE_FAILED };

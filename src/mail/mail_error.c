@@ -1,0 +1,93 @@
+/* mail_error.c - the store's results as errors of the mail layer. */
+#include "mail_error.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+bool mail_fail(struct mail_error *e, enum mail_code code, const char *fmt, ...)
+{
+	char text[FAULT_WHAT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	e->code = code;
+	e->limit = (struct limit_hit){ 0 };
+	return fault_set(&e->why, FAULT_CLIENT, "%s", text);
+}
+
+bool mail_fail_with(struct mail_error *e, const struct fault *why)
+{
+	*e = (struct mail_error){ .code = MAIL_FAULT, .why = *why };
+	return false;
+}
+
+bool mail_fail_limit(struct mail_error *e, const struct limit_hit *hit)
+{
+	struct arena a = { 0 };
+
+	(void)mail_fail(e, MAIL_LIMIT, "%s", limit_hit_text(hit, &a));
+	e->limit = *hit;
+	arena_fini(&a);
+	return false;
+}
+
+bool mail_fail_expunged(struct mail_error *e)
+{
+	return mail_fail(e, MAIL_EXPUNGED, "a message was expunged meanwhile");
+}
+
+bool mail_store_succeeded(enum store_result result, struct mail_error *e)
+{
+	switch (result) {
+	case STORE_OK:
+		return true;
+	case STORE_NO_MAILBOX:
+		return mail_fail(e, MAIL_NO_MAILBOX, "no such mailbox");
+	case STORE_EXISTS:
+		return mail_fail(e, MAIL_EXISTS, "there is a mailbox of that name");
+	case STORE_CONFLICT:
+		return mail_fail(e, MAIL_IN_USE, "it was changed meanwhile, try again");
+	case STORE_BAD:
+		return mail_fail(e, MAIL_CANNOT, "that name or keyword cannot be");
+	case STORE_LIMIT:
+		return mail_fail_limit(e, &(struct limit_hit){ 0 });
+	case STORE_OVER_QUOTA:
+		return mail_fail(e, MAIL_OVER_QUOTA, "over quota");
+	case STORE_NO_SPACE:
+		return mail_fail(e, MAIL_NO_SPACE, "no space left");
+	case STORE_NOT_MASTER:
+		return mail_fail(e, MAIL_NOT_MASTER, "not the master any more");
+	case STORE_GONE: /* never of an intent */
+	case STORE_DAMAGED:
+	case STORE_FAILED:
+		break;
+	}
+	return mail_fail(e, MAIL_STORE_FAILED, "the mail store has a problem");
+}
+
+bool mail_outcome_is_unknown(enum store_result result, bool had_no_effect)
+{
+	return (result == STORE_NOT_MASTER || result == STORE_FAILED) && !had_no_effect;
+}
+
+bool mail_request_succeeded(const struct member_request *r, struct mail_error *e)
+{
+	const struct intent_answer *a = &r->answer;
+
+	if (mail_outcome_is_unknown(a->result, r->had_no_effect))
+		return mail_fail(e, MAIL_OUTCOME_UNKNOWN, "the change may or may not have been made");
+	if (a->result == STORE_LIMIT)
+		return mail_fail_limit(e, &a->limit);
+	if (a->result == STORE_NO_MAILBOX && a->no_target)
+		return mail_fail(e, MAIL_NO_TARGET, "no such mailbox");
+	return mail_store_succeeded(a->result, e);
+}
+
+bool mail_is_within(const struct config *cfg, const char *key, uint64_t value, const char *reason, struct mail_error *e)
+{
+	const struct limit_hit hit = { reason, key, config_number(cfg, key) };
+
+	return value <= hit.value || mail_fail_limit(e, &hit);
+}

@@ -128,7 +128,7 @@ static char *path_if_there(char *path)
 	return NULL;
 }
 
-char *installed_for_verb(enum installed_need need, struct fault *why)
+char *installed_for_command(enum installed_need need, struct fault *why)
 {
 	const char *home = getenv("HOME");
 	char *installed = find_for_need(need, why), *other = NULL;

@@ -25,15 +25,16 @@ bool installed_list(struct arena *a, const char *dir, struct installed_file **fi
 char *installed_of_role(const char *role, struct fault *why);
 
 enum installed_need {
+	INSTALLED_NONE,     /* no configuration */
+	INSTALLED_DEFAULTS, /* the built-in defaults, without a file */
 	INSTALLED_ADMIN,    /* an administrator's account */
 	INSTALLED_VIEW,     /* any account at the mupdate server */
 	INSTALLED_ACCOUNTS, /* the users_file that people log in with */
 	INSTALLED_MEMBER,   /* partitions */
-	INSTALLED_EITHER,   /* an administrator's or a member's, which make the verb do different things */
+	INSTALLED_EITHER,   /* an administrator's or a member's, which make the command do different things */
 };
 
-/* The path of the configuration for a verb, as docs/setup.md "Default paths" has it; the caller frees. NULL with WHY.
- */
-char *installed_for_verb(enum installed_need need, struct fault *why);
+/* The path of the configuration for a command that needs a file; the caller frees. NULL with WHY. */
+char *installed_for_command(enum installed_need need, struct fault *why);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "config_private.h"
+#include "edit_distance.h"
 #include "words.h"
 
 static bool is_family(const struct config_key *key)
@@ -52,33 +53,6 @@ const struct config_key *config_key_of(struct bytes name)
 	return NULL;
 }
 
-/* Levenshtein distance of two short words; long ones are far from everything. */
-static size_t distance(struct bytes a, struct bytes b)
-{
-	size_t row[64];
-
-	if (a.n >= 64 || b.n >= 64)
-		return SIZE_MAX;
-	for (size_t j = 0; j <= b.n; j++)
-		row[j] = j;
-	for (size_t i = 1; i <= a.n; i++) {
-		size_t diagonal = row[0];
-
-		row[0] = i;
-		for (size_t j = 1; j <= b.n; j++) {
-			size_t cost = diagonal + (ascii_lower(a.p[i - 1]) != ascii_lower(b.p[j - 1]));
-
-			diagonal = row[j];
-			if (row[j] + 1 < cost)
-				cost = row[j] + 1;
-			if (row[j - 1] + 1 < cost)
-				cost = row[j - 1] + 1;
-			row[j] = cost;
-		}
-	}
-	return row[b.n];
-}
-
 static void keep_nearer(struct bytes name, const char *keys, struct bytes *best, size_t *least)
 {
 	struct bytes rest = bytes_of(keys), word;
@@ -86,7 +60,7 @@ static void keep_nearer(struct bytes name, const char *keys, struct bytes *best,
 	while (words_next(&rest, &word)) {
 		struct bytes key = bytes_sub(word, 0, bytes_find(word, '='));
 		size_t gap = name.n > key.n ? name.n - key.n : key.n - name.n;
-		size_t d = gap < *least ? distance(bytes_sub(name, 0, 63), key) : gap;
+		size_t d = gap < *least ? edit_distance(bytes_sub(name, 0, 63), key) : gap;
 
 		if (d < *least) {
 			*least = d;

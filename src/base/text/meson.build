@@ -1,6 +1,7 @@
 layer_sources += files(
   'base64.c',
   'charset_iconv.c',
+  'edit_distance.c',
   'json.c',
   'quantity.c',
   'terminal.c',

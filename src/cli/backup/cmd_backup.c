@@ -7,12 +7,8 @@
 #include "backup_set.h"
 #include "backup_source.h"
 #include "chosen_partitions.h"
+#include "command.h"
 #include "restore_mail.h"
-#include "verb_args.h"
-#include "verbs.h"
-
-#define RESTORE_USAGE \
-	"--from DIR [--lsn N] [--force] [--exact | --user NAME | --mailbox NAME] [-C FILE | --murder DIR] [--partition NAME]"
 
 /* Print the server, age and source of the backup in DIR. With ONLY_WARNINGS a backup of a good source is not shown. */
 static void describe_backup(const char *dir, bool only_warnings)
@@ -27,19 +23,19 @@ static void describe_backup(const char *dir, bool only_warnings)
 }
 
 /* What a stale member has is still copied: it may be more than the backup has. */
-static bool make_backup(const struct verb_args *a, struct fault *why)
+static bool make_backup(const struct args *a, struct fault *why)
 {
-	struct backup_request r = { .is_forced = a->is_forced, .out = stdout };
+	struct backup_request r = { .is_forced = args_has(a, "--force"), .out = stdout };
 	struct chosen_partitions p;
 	struct fault reason = { 0 };
 
-	if (!chosen_partitions_read(a, &p, why))
+	if (!chosen_partitions_read(a->config, NULL, &p, why))
 		return false;
 	backup_source_examine(a->config, p.all.at[0].dir, &r.run, &reason);
-	if (!backup_set_make(&p.all, a->words[0], &r, why))
+	if (!backup_set_make(&p.all, a->operands[0], &r, why))
 		return false;
-	describe_backup(a->words[0], false);
-	return r.run.state != BACKUP_STALE || a->is_forced ||
+	describe_backup(a->operands[0], false);
+	return r.run.state != BACKUP_STALE || r.is_forced ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
 		       "the backup may lack mail of %s: %s; back up a member that is in sync, or accept this with --force",
@@ -60,37 +56,33 @@ static bool verify_backup(const char *dir, struct fault *why)
 	                 dir, problems);
 }
 
-int verb_backup(int argc, char **argv)
+static enum installed_need config_for_backup(const struct args *a)
 {
-	struct verb_args a;
-	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_VERIFY | VERB_FORCE, 1, 1,
-	                            "DIR [--force] -C FILE | --verify DIR");
-
-	if (status == 0) {
-		bool ok = a.is_verify ? verify_backup(a.words[0], &why) : make_backup(&a, &why);
-
-		if (!ok)
-			status = verb_failed(argv[0], &why);
-	}
-	verb_args_fini(&a);
-	return status;
+	return args_has(a, "--verify") ? INSTALLED_NONE : INSTALLED_MEMBER;
 }
 
-static bool restore_partitions(const struct verb_args *a, struct fault *why)
+static int run_backup(const struct args *a)
+{
+	struct fault why;
+	const bool ok = args_has(a, "--verify") ? verify_backup(a->operands[0], &why) : make_backup(a, &why);
+
+	return ok ? 0 : command_failed(&why);
+}
+
+static bool restore_partitions(const struct args *a, struct fault *why)
 {
 	const char *server = config_string(a->config, "servername");
-	const struct restore_request r = { .dir = a->from,
+	const struct restore_request r = { .dir = args_text(a, "--from"),
 		                           .server = server != NULL ? server : "",
-		                           .lsn = a->lsn,
-		                           .is_exact = a->is_exact,
-		                           .is_forced = a->is_forced,
+		                           .lsn = args_number(a, "--lsn", 0),
+		                           .is_exact = args_has(a, "--exact"),
+		                           .is_forced = args_has(a, "--force"),
 		                           .out = stdout };
 	struct chosen_partitions p;
 
-	if (!chosen_partitions_read(a, &p, why))
+	if (!chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why))
 		return false;
-	if (a->partition == NULL)
+	if (!args_has(a, "--partition"))
 		return backup_set_restore(&p.all, &r, why);
 	if (!backup_set_restore_one(&p.all, p.first, &r, why))
 		return false;
@@ -100,26 +92,97 @@ static bool restore_partitions(const struct verb_args *a, struct fault *why)
 	return true;
 }
 
-int verb_restore(int argc, char **argv)
+static bool is_partial_restore(const struct args *a)
 {
-	struct verb_args a;
-	struct fault why;
-	bool is_part, ok;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_FROM | VERB_FORCE | VERB_PARTITION,
-	                            0, 0, RESTORE_USAGE);
-
-	is_part = a.user != NULL || a.mailbox != NULL;
-	if (status == 0 && (a.from == NULL || (is_part && a.is_exact))) {
-		(void)fprintf(stderr, "usage: roost restore " RESTORE_USAGE "\n");
-		status = EXIT_USAGE;
-	}
-	if (status == 0) {
-		/* Scripts read the list of a user's mailboxes, one to a line. */
-		describe_backup(a.from, is_part && !isatty(STDOUT_FILENO));
-		ok = is_part ? restore_mail(&a, &why) : restore_partitions(&a, &why);
-		if (!ok)
-			status = verb_failed(argv[0], &why);
-	}
-	verb_args_fini(&a);
-	return status;
+	return args_has(a, "--user") || args_has(a, "--mailbox");
 }
+
+static enum installed_need config_for_restore(const struct args *a)
+{
+	return is_partial_restore(a) ? INSTALLED_ADMIN : INSTALLED_MEMBER;
+}
+
+static bool check_restore(const struct args *a, struct fault *why)
+{
+	return !args_has(a, "--user") || !args_has(a, "--mailbox") ||
+	       fault_set(why, FAULT_CLIENT, "--user cannot be combined with --mailbox");
+}
+
+static int run_restore(const struct args *a)
+{
+	const struct restore_selection selection = { .config = a->config,
+		                                     .from = args_text(a, "--from"),
+		                                     .partition = args_text(a, "--partition"),
+		                                     .lsn = args_number(a, "--lsn", 0),
+		                                     .user = args_text(a, "--user"),
+		                                     .mailbox = args_text(a, "--mailbox") };
+	struct fault why;
+	bool ok;
+
+	/* Scripts read the list of a user's mailboxes, one to a line. */
+	describe_backup(selection.from, is_partial_restore(a) && !isatty(STDOUT_FILENO));
+	ok = is_partial_restore(a) ? restore_mail(&selection, &why) : restore_partitions(a, &why);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_backup = {
+	.name = "backup",
+	.summary = "Back up a running member, or verify a backup",
+	.operands = "DIR",
+	.usage = "DIR [--force] [-C FILE]\n"
+	         "--verify DIR",
+	.description = "The first run writes a full backup to DIR, which must exist. Later runs add only what is "
+	               "new. An interrupted run does no harm. The backup of one member can restore any member of the "
+	               "same server.\n\n"
+	               "The exit status is 1 if the member may be missing some of its server's mail, if it is behind "
+	               "the backup, or if DIR holds the backup of another server.",
+	.example = "roost backup /backup && roost backup --verify /backup",
+	.manual = "backup.md",
+	.options = OPTIONS(
+		{ .name = "--force",
+		  .help = "Accept a member that is stopped or not in sync, or a backup without a manifest that "
+		          "appears to belong to another server." },
+		{ .name = "--verify",
+		  .help = "Check every file of the backup. Print its server, its age, and the journal entries that "
+		          "it can be restored to." },
+		OPTION_CONFIG),
+	.choose_config = config_for_backup,
+	.run = run_backup,
+};
+
+const struct cli_command roost_restore = {
+	.name = "restore",
+	.summary = "Restore a member, a user or a folder from a backup",
+	.usage = "--from DIR [--lsn N] [--exact] [--force] [--partition NAME] [-C FILE]\n"
+	         "--from DIR [--lsn N] (--user NAME | --mailbox NAME) [--partition NAME] [-C FILE | --murder DIR]",
+	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
+	               "only if all members of the server are lost.\n\n"
+	               "The second form adds the missing messages of one user or folder to a running cluster. It is "
+	               "safe to repeat.\n\n"
+	               "If a restore is interrupted, run it again. A member does not start until its restore is "
+	               "complete.",
+	.example = "roost restore --from /backup --user fred",
+	.manual = "backup.md",
+	.options = OPTIONS(
+		{ .name = "--from", .value = "DIR", .flags = OPTION_REQUIRED,
+		  .help = "The directory that `roost backup` has written." },
+		{ .name = "--lsn", .value = "N", .min = 1, .max = UINT64_MAX,
+		  .help = "Restore the state at this journal entry instead of the latest state." },
+		{ .name = "--exact",
+		  .help = "Keep the UIDVALIDITY values. This is safe only if no client was served after the "
+		          "restored state." },
+		{ .name = "--force",
+		  .help = "Accept the backup of another server, or one that lacks journal segments of its full "
+		          "backup." },
+		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
+		  .help = "Restore only this user." },
+		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
+		  .help = "Restore only the folder with this internal name, and its subfolders." },
+		OPTION_PARTITION,
+		OPTION_CLUSTER),
+	.choose_config = config_for_restore,
+	.check = check_restore,
+	.run = run_restore,
+};
+/* clang-format on */

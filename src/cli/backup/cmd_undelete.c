@@ -8,30 +8,25 @@
 #include "buffer.h"
 #include "chosen_partitions.h"
 #include "clock.h"
+#include "command.h"
 #include "undelete.h"
 #include "undelete_mailboxes.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define WAIT_MS 30000
-#define USAGE "MAILBOX [--list] [--since TIME] [--uid SET | --as NAME] [-C FILE | --murder DIR]"
 
 /* Seconds since 1970, or YYYY-MM-DD of UTC. */
-static bool read_since(const char *text, int64_t *since_r)
+static bool parse_since(const char *text, uint64_t *since_r)
 {
 	struct bytes b = bytes_of(text);
 	struct tm tm = { 0 };
-	uint64_t seconds;
 	const char *end;
 
-	if (bytes_to_u64(b, INT64_MAX, &seconds)) {
-		*since_r = (int64_t)seconds;
+	if (bytes_to_u64(b, INT64_MAX, since_r))
 		return true;
-	}
 	end = strptime(text, "%Y-%m-%d", &tm);
 	if (end == NULL || *end != '\0')
 		return false;
-	*since_r = (int64_t)timegm(&tm);
+	*since_r = (uint64_t)timegm(&tm);
 	return true;
 }
 
@@ -70,55 +65,103 @@ static bool ask_undelete(const struct store_options *o, const struct intent_unde
 	return ok;
 }
 
-static bool undelete_messages(const struct verb_args *a, const struct intent_undelete *in, struct fault *why)
+static bool undelete_messages(const struct args *a, const struct intent_undelete *in, struct fault *why)
 {
 	struct chosen_partitions p;
 	size_t i = 0;
 
-	if (!chosen_partitions_read(a, &p, why) || (p.all.count > 1 && !store_readers_find(&p.all, in->name, &i, why)))
+	if (!chosen_partitions_read(a->config, NULL, &p, why) ||
+	    (p.all.count > 1 && !store_readers_find(&p.all, in->name, &i, why)))
 		return false;
-	return a->is_list ? undelete_list(&p.all.at[i], in->name, stdout, why) : ask_undelete(&p.all.at[i], in, why);
+	return args_has(a, "--list") ? undelete_list(&p.all.at[i], in->name, stdout, why)
+	                             : ask_undelete(&p.all.at[i], in, why);
 }
 
 /* By a member's configuration its expunged messages are meant, by an administrator's deleted mailboxes. */
-static bool undelete(const struct verb_args *a, const struct intent_undelete *in, struct fault *why)
+static bool undelete(const struct args *a, const struct intent_undelete *in, struct fault *why)
 {
-	const struct undelete_wish wish = { a->words[0], in->since, a->as };
+	const struct undelete_wish wish = { a->operands[0], in->since, args_text(a, "--as") };
 	const char *name, *dir;
 
 	if (config_family(a->config, "partition-", 0, &name, &dir)) {
-		if (a->as != NULL)
+		if (wish.as != NULL)
 			return fault_set(why, FAULT_CLIENT,
 			                 "--as is for deleted mailboxes: give -C an administrator's configuration");
 		return undelete_messages(a, in, why);
 	}
-	if (a->uids != NULL)
+	if (args_has(a, "--uid"))
 		return fault_set(why, FAULT_CLIENT,
 		                 "--uid is for expunged messages: give -C the configuration of the master");
-	return a->is_list ? undelete_mailboxes_list(a->config, &wish, why) : undelete_mailboxes(a->config, &wish, why);
+	return args_has(a, "--list") ? undelete_mailboxes_list(a->config, &wish, a->out, why)
+	                             : undelete_mailboxes(a->config, &wish, why);
 }
 
-int verb_undelete(int argc, char **argv)
+static enum installed_need config_for_undelete(const struct args *a)
 {
-	struct verb_args a;
-	struct arena arena = { 0 };
-	struct intent_undelete in = { 0 };
-	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_UNDELETE, 1, 1, USAGE);
-
-	if (status == 0 &&
-	    ((a.since != NULL && !read_since(a.since, &in.since)) ||
-	     (a.uids != NULL && (*a.uids == '\0' || !undelete_parse_uids(bytes_of(a.uids), &arena, &in))))) {
-		(void)fprintf(stderr,
-		              "usage: roost undelete " USAGE "\nTIME: YYYY-MM-DD or seconds since 1970; SET: 3,7:9\n");
-		status = EXIT_USAGE;
-	}
-	if (status == 0) {
-		in.name = bytes_of(a.words[0]);
-		if (!undelete(&a, &in, &why))
-			status = verb_failed(argv[0], &why);
-	}
-	arena_fini(&arena);
-	verb_args_fini(&a);
-	return status;
+	if (args_has(a, "--uid"))
+		return INSTALLED_MEMBER;
+	return args_has(a, "--as") ? INSTALLED_ADMIN : INSTALLED_EITHER;
 }
+
+static bool read_undelete_intent(const struct args *a, struct arena *arena, struct intent_undelete *in_r,
+                                 struct fault *why)
+{
+	const char *uids = args_text(a, "--uid");
+
+	*in_r = (struct intent_undelete){ .name = bytes_of(a->operands[0]),
+		                          .since = (int64_t)args_number(a, "--since", 0) };
+	return uids == NULL || (uids[0] != '\0' && undelete_parse_uids(bytes_of(uids), arena, in_r)) ||
+	       fault_set(why, FAULT_CLIENT, "--uid takes a set of UIDs, such as 3,7:9");
+}
+
+static bool check_undelete(const struct args *a, struct fault *why)
+{
+	struct arena arena = { 0 };
+	struct intent_undelete in;
+	const bool ok = read_undelete_intent(a, &arena, &in, why);
+
+	arena_fini(&arena);
+	return ok;
+}
+
+static int run_undelete(const struct args *a)
+{
+	struct arena arena = { 0 };
+	struct intent_undelete in;
+	struct fault why;
+	const bool ok = read_undelete_intent(a, &arena, &in, &why) && undelete(a, &in, &why);
+
+	arena_fini(&arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_undelete = {
+	.name = "undelete",
+	.summary = "Restore expunged messages and deleted folders",
+	.operands = "MAILBOX",
+	.usage = "MAILBOX [--list [--json]] [--since TIME] [--uid SET | --as NAME] [-C FILE | --murder DIR]",
+	.description = "Expunged messages and deleted folders are kept for `expunge_delay`. MAILBOX is an internal "
+	               "name, such as `user.fred.Work`.\n\n"
+	               "The configuration decides what is restored. To restore messages, run the command on the "
+	               "master's host with the master's configuration. To restore folders or users, use an "
+	               "administrator's configuration.",
+	.example = "roost undelete user.fred.Work\n"
+	           "roost undelete user.fred -C /etc/roost/backend-backenda1.conf",
+	.manual = "backup.md",
+	.options = OPTIONS(
+		{ .name = "--list", .help = "Only list what can be restored." },
+		{ .name = "--json", .needs = "--list", .help = "Print the list as one JSON object." },
+		{ .name = "--since", .value = "TIME", .parse = parse_since,
+		  .expects = "a date as YYYY-MM-DD, or seconds since 1970",
+		  .help = "Skip what was removed before TIME, which is YYYY-MM-DD or a number of seconds since "
+		          "1970." },
+		{ .name = "--uid", .value = "SET",
+		  .help = "Restore only the messages with these UIDs, such as `3,7:9`." },
+		{ .name = "--as", .value = "NAME", .help = "Restore the folder under another name." },
+		OPTION_CLUSTER),
+	.choose_config = config_for_undelete,
+	.check = check_undelete,
+	.run = run_undelete,
+};
+/* clang-format on */

@@ -649,7 +649,7 @@ static bool add_backup_reader(struct store_set *set, char *path, lsn_t lsn, stru
 	return ok;
 }
 
-static bool open_named_backup(const struct verb_args *a, struct store_set *set, struct fault *why)
+static bool open_named_backup(const struct restore_selection *a, struct store_set *set, struct fault *why)
 {
 	char *path = backup_set_path(a->from, 1, a->partition);
 	struct backup_cut cut;
@@ -665,7 +665,7 @@ static bool open_named_backup(const struct verb_args *a, struct store_set *set, 
 }
 
 /* All partitions are read, as a user's folders may be on several. */
-static bool open_backup(const struct verb_args *a, struct store_set *set, struct fault *why)
+static bool open_backup(const struct restore_selection *a, struct store_set *set, struct fault *why)
 {
 	struct backup_cut cut;
 	bool ok;
@@ -678,7 +678,7 @@ static bool open_backup(const struct verb_args *a, struct store_set *set, struct
 	return ok;
 }
 
-bool restore_mail(const struct verb_args *a, struct fault *why)
+bool restore_mail(const struct restore_selection *a, struct fault *why)
 {
 	struct store_set backup = { .config = a->config };
 	struct cluster c = { 0 };

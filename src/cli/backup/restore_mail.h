@@ -2,11 +2,19 @@
 #ifndef ROOST_VERBS_RESTORE_MAIL_H
 #define ROOST_VERBS_RESTORE_MAIL_H
 
-#include "verb_args.h"
+#include "config.h"
+
+/* The options of `roost restore`. Exactly one of USER and MAILBOX is set. */
+struct restore_selection {
+	const struct config *config;
+	const char *from, *user, *mailbox;
+	const char *partition; /* NULL: all */
+	uint64_t lsn;          /* 0: the latest state */
+};
 
 /* Add what is missing of the mailboxes of --user, or of --mailbox (internal name) and all below it, as the backup
  * --from has them, on all its partitions or on that of --partition. An administrator does it by IMAP. What is there
  * stays as it is. Prints each mailbox. False with WHY: what was printed is there, and the command can be repeated. */
-bool restore_mail(const struct verb_args *a, struct fault *why);
+bool restore_mail(const struct restore_selection *a, struct fault *why);
 
 #endif

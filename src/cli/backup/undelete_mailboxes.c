@@ -147,17 +147,30 @@ static bool search(struct search *s, const struct config *config, const struct u
 	return true;
 }
 
-bool undelete_mailboxes_list(const struct config *config, const struct undelete_wish *w, struct fault *why)
+bool undelete_mailboxes_list(const struct config *config, const struct undelete_wish *w, struct printer *out,
+                             struct fault *why)
 {
+	static const struct table_column columns[] = {
+		{ .key = "name" },
+		{ .key = "deleted" },
+		{ .key = "messages" },
+		{ .key = "bytes" },
+		{ .key = "server" },
+		{ .key = "kept_as" },
+		{ 0 },
+	};
 	struct search s;
 	bool ok = search(&s, config, w, why);
 
+	printer_list(out, "mailboxes", columns);
 	for (size_t i = 0; ok && i < s.count; i++) {
 		const struct kept *k = &s.at[i];
 		char text[UTC_TEXT];
 
 		utc_text(k->time, UTC_READABLE, text);
-		(void)printf("%.*s deleted %s messages %llu size %llu at %s as %.*s\n", BYTES_FMT(k->name), text,
+		PRINTER_ROW(out, cell_text(k->name), cell_str(text), cell_number(k->messages), cell_number(k->size),
+		            cell_str(k->server_name), cell_text(k->internal));
+		printer_text(out, "%.*s deleted %s messages %llu size %llu at %s as %.*s\n", BYTES_FMT(k->name), text,
 		             (unsigned long long)k->messages, (unsigned long long)k->size, k->server_name,
 		             BYTES_FMT(k->internal));
 	}

@@ -4,6 +4,7 @@
 #define ROOST_VERBS_UNDELETE_MAILBOXES_H
 
 #include "config.h"
+#include "printer.h"
 
 struct undelete_wish {
 	const char *name; /* internal: it and all below it; or that of one deleted mailbox */
@@ -12,7 +13,8 @@ struct undelete_wish {
 };
 
 /* Print what there is. False with WHY, also where there is nothing. */
-bool undelete_mailboxes_list(const struct config *config, const struct undelete_wish *w, struct fault *why);
+bool undelete_mailboxes_list(const struct config *config, const struct undelete_wish *w, struct printer *out,
+                             struct fault *why);
 /* Have them back, of each the last that was deleted, and print each. A name that is taken gets an end that says so.
  * False with WHY: what was printed is back all the same. */
 bool undelete_mailboxes(const struct config *config, const struct undelete_wish *w, struct fault *why);

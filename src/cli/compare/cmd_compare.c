@@ -9,24 +9,19 @@
 
 #include "base64.h"
 #include "import_private.h"
+#include "command.h"
 #include "inventory_imap.h"
 #include "net_address.h"
 #include "sieve_remote.h"
 #include "tree_home.h"
-#include "verbs.h"
 #include "visibility.h"
 
-#define COMPARE_USAGE \
-	"compare NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE]\n" \
-	"         [--sieve HOST[:PORT]] [--ca-file FILE | --no-tls]\n" \
-	"       roost user compare NAME FILE\n" \
-	"       with either: [--ignore-new] [--no-sieve] [--shared [--as USER]] [-C FILE | --murder DIR]"
 #define COMPARE_PATIENCE_MS 120000
 #define COMPARE_LITERAL_MAX (64u << 20)
 
 struct compare_run {
 	struct arena arena;
-	struct verb_args args;
+	const struct args *args;
 	struct imap_dial dial;
 	const char *master, *password_file, *password, *sieve, *save, *reader;
 	bool skips_scripts, ignores_new;
@@ -37,75 +32,40 @@ struct compare_run {
 	struct fault why;
 };
 
-static bool take_compare_value(struct compare_run *c, const char *option, const char *value)
+/* *DIAL_R has no address if the source is a file. */
+static bool read_source_url(const struct args *a, struct arena *arena, struct imap_dial *dial_r, struct fault *why)
 {
-	const struct {
-		const char *name, **value;
-	} options[] = {
-		{ "--master", &c->master },
-		{ "--password-file", &c->password_file },
-		{ "--ca-file", &c->dial.ca_file },
-		{ "--sieve", &c->sieve },
-		{ "--save", &c->save },
-		{ "--as", &c->reader },
-	};
+	const char *source = a->operands[1];
 
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-		if (strcmp(option, options[i].name) == 0 && value[0] != '\0') {
-			*options[i].value = value;
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool check_compare_options(struct compare_run *c)
-{
-	const char *source = c->args.words[2];
-
-	if (c->reader != NULL && !c->args.is_shared)
-		return fault_set(&c->why, FAULT_CLIENT, "--as needs --shared");
+	*dial_r = (struct imap_dial){ .ca_file = args_text(a, "--ca-file"),
+		                      .is_plain = args_has(a, "--no-tls"),
+		                      .patience_ms = COMPARE_PATIENCE_MS };
 	if (strstr(source, "://") == NULL)
-		return (c->master == NULL && c->save == NULL) ||
-		       fault_set(&c->why, FAULT_CLIENT,
+		return (!args_has(a, "--master") && !args_has(a, "--save")) ||
+		       fault_set(why, FAULT_CLIENT,
 		                 "--master and --save need a source of the form imap[s]://HOST[:PORT]");
-	if (c->master == NULL || c->password_file == NULL)
-		return fault_set(&c->why, FAULT_CLIENT,
+	if (!args_has(a, "--master") || !args_has(a, "--password-file"))
+		return fault_set(why, FAULT_CLIENT,
 		                 "name an administrator of the source with --master and --password-file");
-	c->dial.patience_ms = COMPARE_PATIENCE_MS;
-	return import_read_url(&c->arena, source, "imap", (unsigned[]){ 143, 993 }, &c->dial, &c->why);
+	return import_read_url(arena, source, "imap", (unsigned[]){ 143, 993 }, dial_r, why);
 }
 
-/* Returns 0, or the exit status after printing why. */
-static int read_compare_args(struct compare_run *c, int argc, char **argv)
+static bool check_compare(const struct args *a, struct fault *why)
 {
-	char **common = arena_array(&c->arena, (size_t)argc, sizeof(*common));
-	int count = 0, status;
+	struct arena arena = { .is_secret = true };
+	struct imap_dial dial;
+	const bool ok = read_source_url(a, &arena, &dial, why);
 
-	for (int i = 0; i < argc; i++) {
-		if (strcmp(argv[i], "--no-tls") == 0)
-			c->dial.is_plain = true;
-		else if (strcmp(argv[i], "--no-sieve") == 0)
-			c->skips_scripts = true;
-		else if (strcmp(argv[i], "--ignore-new") == 0)
-			c->ignores_new = true;
-		else if (i + 1 < argc && take_compare_value(c, argv[i], argv[i + 1]))
-			i++;
-		else
-			common[count++] = argv[i];
-	}
-	status = verb_args_read(&c->args, count, common, VERB_CONFIG | VERB_MURDER | VERB_SHARED, 3, 3, COMPARE_USAGE);
-	if (status != 0 || check_compare_options(c))
-		return status;
-	(void)verb_failed("user", &c->why);
-	return EXIT_USAGE;
+	arena_fini(&arena);
+	return ok;
 }
 
 static bool find_compared_tree(struct compare_run *c)
 {
-	const struct names names = names_of(c->args.config, BYTES_NONE, true);
+	const struct names names = names_of(c->args->config, BYTES_NONE, true);
 	struct buffer text = { 0 };
-	const bool ok = tree_home_root(&c->args, c->args.words[1], &text, &c->why);
+	const bool ok = tree_home_root(c->args->config, c->args->operands[0], args_has(c->args, "--shared"), &text,
+	                               &c->why);
 
 	c->root = arena_copy(&c->arena, buffer_bytes(&text));
 	buffer_clear(&text);
@@ -124,7 +84,7 @@ static struct inventory_reader reader_of_side(const struct compare_run *c, struc
 {
 	return (struct inventory_reader){ .inventory = side,
 		                          .link = link,
-		                          .names = names_of(c->args.config, bytes_of(c->reader), c->reader == NULL),
+		                          .names = names_of(c->args->config, bytes_of(c->reader), c->reader == NULL),
 		                          .root = c->root };
 }
 
@@ -185,7 +145,7 @@ static bool read_source_side(struct compare_run *c)
 	bool ok;
 
 	if (c->dial.address == NULL)
-		return inventory_load(&c->source, c->args.words[2], c->subject, &c->why);
+		return inventory_load(&c->source, c->args->operands[1], c->subject, &c->why);
 	ok = (c->password = import_secret(&c->arena, c->password_file, &c->why)) != NULL &&
 	     (link.asker = imap_asker_dial(&c->dial, &c->why)) != NULL && log_in_at_source(c, &link) &&
 	     inventory_read_imap(&r, &c->why);
@@ -215,7 +175,7 @@ static void note_compared_script(void *arg, uint64_t number, const struct csync_
 
 static bool read_scripts_here(struct compare_run *c, const struct services *at, struct names names)
 {
-	struct import_link link = { .asker = imap_asker_new(c->args.config, at, &c->why),
+	struct import_link link = { .asker = imap_asker_new(c->args->config, at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
 	struct buffer inbox = { 0 };
 	bool ok;
@@ -252,7 +212,7 @@ static void compare_with_directory(const struct inventory_reader *r, struct visi
 
 static bool read_this_side(struct compare_run *c, struct visibility *v)
 {
-	struct import_link link = { .asker = imap_asker_new(c->args.config, &v->home->at, &c->why),
+	struct import_link link = { .asker = imap_asker_new(c->args->config, &v->home->at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
 	struct inventory_reader r = reader_of_side(c, &c->here, &link);
 	bool ok = link.asker != NULL, has_root = false;
@@ -286,8 +246,8 @@ static int compare_sides(struct compare_run *c)
 {
 	struct cluster cluster;
 	struct visibility v = { .cluster = &cluster, .root = c->root };
-	const bool ok = cluster_read(c->args.config, &cluster, &c->why) &&
-	                visibility_check(&v, c->args.config, &c->why) &&
+	const bool ok = cluster_read(c->args->config, &cluster, &c->why) &&
+	                visibility_check(&v, c->args->config, &c->why) &&
 	                (v.home != NULL ||
 	                 fault_set(&c->why, FAULT_CLIENT, "no Roost server serves %.*s", BYTES_FMT(c->root))) &&
 	                read_this_side(c, &v);
@@ -297,26 +257,70 @@ static int compare_sides(struct compare_run *c)
 		print_compare_summary(c, &v, count);
 	visibility_fini(&v);
 	cluster_fini(&cluster);
-	return ok ? count > 0 : verb_failed("user", &c->why);
+	return ok ? count > 0 : command_failed(&c->why);
 }
 
-int verb_user_compare(int argc, char **argv)
+static int run_user_compare(const struct args *a)
 {
-	struct compare_run c = { .arena.is_secret = true };
-	int status = read_compare_args(&c, argc, argv);
+	struct compare_run c = { .arena.is_secret = true,
+		                 .args = a,
+		                 .master = args_text(a, "--master"),
+		                 .password_file = args_text(a, "--password-file"),
+		                 .sieve = args_text(a, "--sieve"),
+		                 .save = args_text(a, "--save"),
+		                 .reader = args_text(a, "--as"),
+		                 .skips_scripts = args_has(a, "--no-sieve"),
+		                 .ignores_new = args_has(a, "--ignore-new") };
+	int status = 0;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	if (status == 0 && (!find_compared_tree(&c) || !read_source_side(&c) ||
-	                    (c.save != NULL && !inventory_save(&c.source, c.save, c.subject, &c.why))))
-		status = verb_failed("user", &c.why);
-	else if (status == 0 && c.save != NULL)
+	if (!read_source_url(a, &c.arena, &c.dial, &c.why) || !find_compared_tree(&c) || !read_source_side(&c) ||
+	    (c.save != NULL && !inventory_save(&c.source, c.save, c.subject, &c.why)))
+		status = command_failed(&c.why);
+	else if (c.save != NULL)
 		(void)printf("%.*s: %zu folders and %zu messages are recorded in %s\n", BYTES_FMT(c.root), c.folders,
 		             c.messages, c.save);
-	else if (status == 0)
+	else
 		status = compare_sides(&c);
 	arena_fini(&c.source.arena);
 	arena_fini(&c.here.arena);
 	arena_fini(&c.arena);
-	verb_args_fini(&c.args);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_user_compare = {
+	.name = "user compare",
+	.summary = "Compare a user's mail with the original on Cyrus",
+	.operands = "NAME SOURCE",
+	.usage = "NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE] [--sieve HOST[:PORT]] "
+	         "[--ca-file FILE | --no-tls] [--no-sieve] [--ignore-new] [--shared [--as USER]] [-C FILE | --murder "
+	         "DIR]\n"
+	         "NAME FILE [--no-sieve] [--ignore-new] [--shared [--as USER]] [-C FILE | --murder DIR]",
+	.description = "Lists the differences between the user in Roost and the same user on a Cyrus backend, or in "
+	               "a file that `--save` has written. The exit status is 1 if there are differences.",
+	.example = "roost user compare fred imaps://old.example.com --master cyrus \\\n"
+	           "    --password-file secret",
+	.options = OPTIONS(
+		{ .name = "--master", .value = "NAME", .flags = OPTION_NOT_EMPTY,
+		  .help = "Log in to Cyrus as this administrator, on behalf of the user, with SASL PLAIN." },
+		{ .name = "--password-file", .value = "FILE", .flags = OPTION_NOT_EMPTY,
+		  .help = "Read the administrator's password from FILE." },
+		{ .name = "--save", .value = "FILE", .flags = OPTION_NOT_EMPTY,
+		  .help = "Do not compare. Record the state at Cyrus in FILE, for a comparison after `xfer`." },
+		{ .name = "--sieve", .value = "HOST[:PORT]", .flags = OPTION_NOT_EMPTY,
+		  .help = "The ManageSieve service of Cyrus. The default is port 4190 on the same host." },
+		{ .name = "--no-sieve", .help = "Do not compare Sieve scripts." },
+		{ .name = "--ca-file", .value = "FILE", .flags = OPTION_NOT_EMPTY,
+		  .help = "Verify Cyrus's certificate with the CA in FILE." },
+		{ .name = "--no-tls", .help = "Do not use STARTTLS." },
+		{ .name = "--ignore-new", .help = "Do not report mail that has arrived in the meantime." },
+		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
+		{ .name = "--as", .value = "USER", .needs = "--shared", .flags = OPTION_NOT_EMPTY,
+		  .help = "Read the shared folders as this user." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_compare,
+	.run = run_user_compare,
+};
+/* clang-format on */

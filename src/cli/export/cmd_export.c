@@ -4,15 +4,12 @@
 #include <signal.h>
 #include <string.h>
 
+#include "command.h"
 #include "export_fetch.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "names.h"
 #include "tree_home.h"
-#include "verb_args.h"
-#include "verbs.h"
-
-#define EXPORT_USAGE "(USER | --shared MAILBOX) (--maildir DIR | --mbox DIR)   [-C FILE | --murder DIR]"
 
 struct exporting {
 	struct export_files files;
@@ -143,30 +140,31 @@ static void export_shared(struct exporting *e, const struct tree_home *home, boo
 	export_mailboxes(e, home->asker, arena_printf(&e->arena, "%.*s*", BYTES_FMT(e->top)));
 }
 
-static void export_tree(struct exporting *e, const struct verb_args *a)
+static void export_tree(struct exporting *e, const struct args *a)
 {
 	struct tree_home home = { 0 };
 	struct buffer root = { 0 };
 
-	if (tree_home_root(a, a->words[0], &root, &e->files.why) &&
+	if (tree_home_root(a->config, a->operands[0], args_has(a, "--shared"), &root, &e->files.why) &&
 	    tree_home_open(&home, a->config, buffer_bytes(&root), &e->files.why)) {
 		e->names.sep = home.separator;
 		export_begin(&e->files);
 		(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home.not_mail)));
-		if (a->is_shared)
+		if (args_has(a, "--shared"))
 			export_shared(e, &home, bytes_find(buffer_bytes(&root), '!') < root.n);
 		else
-			export_user(e, &home, a->words[0]);
+			export_user(e, &home, a->operands[0]);
 		export_end(&e->files);
 	}
 	tree_home_close(&home);
 	buffer_fini(&root);
 }
 
-static int run_export(const struct verb_args *a)
+static int run_export(const struct args *a)
 {
-	struct exporting e = { .files = { .dir = a->export_dir, .is_mbox = a->is_mbox },
-		               .names = { .config = a->config } };
+	const bool is_mbox = args_has(a, "--mbox");
+	const char *dir = args_text(a, is_mbox ? "--mbox" : "--maildir");
+	struct exporting e = { .files = { .dir = dir, .is_mbox = is_mbox }, .names = { .config = a->config } };
 
 	(void)signal(SIGXFSZ, SIG_IGN); /* so that it is reported as a full disk is */
 	export_tree(&e, a);
@@ -174,23 +172,40 @@ static int run_export(const struct verb_args *a)
 	buffer_fini(&e.subscriptions);
 	arena_fini(&e.arena);
 	if (!export_is_ok(&e.files))
-		return verb_failed("export", &e.files.why);
-	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders,
-	             a->export_dir);
+		return command_failed(&e.files.why);
+	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders, dir);
 	(void)printf(
 		"%s has no place for: rights, quotas, annotations, special uses, modseqs, what other readers have seen, deleted mail\n",
-		a->is_mbox ? "mbox" : "Maildir");
+		is_mbox ? "mbox" : "Maildir");
 	return 0;
 }
 
-int verb_export(int argc, char **argv)
+static bool check_export(const struct args *a, struct fault *why)
 {
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_EXPORT | VERB_SHARED, 1, 1,
-	                            EXPORT_USAGE);
-
-	if (status == 0)
-		status = run_export(&a);
-	verb_args_fini(&a);
-	return status;
+	return args_has(a, "--maildir") || args_has(a, "--mbox") ||
+	       fault_set(why, FAULT_CLIENT, "--maildir or --mbox is required");
 }
+
+/* clang-format off */
+const struct cli_command roost_export = {
+	.name = "export",
+	.summary = "Write a user's mail to Maildir or mbox files",
+	.operands = "NAME",
+	.usage = "[--shared] NAME (--maildir DIR | --mbox DIR) [-C FILE | --murder DIR]",
+	.description = "Writes the folders, messages, flags and Sieve scripts of the user NAME, who can keep working "
+	               "meanwhile. DIR must be new or empty. It contains a file `INCOMPLETE` until everything is on "
+	               "disk. `roost import` can read the result.",
+	.example = "roost export fred --maildir /srv/out/fred",
+	.manual = "migration.md",
+	.options = OPTIONS(
+		{ .name = "--maildir", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Write Maildir++ to DIR." },
+		{ .name = "--mbox", .value = "DIR", .excludes = "--maildir", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Write one mboxrd file per folder to DIR." },
+		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_export,
+	.run = run_export,
+};
+/* clang-format on */

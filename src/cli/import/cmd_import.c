@@ -11,11 +11,13 @@
 
 #include "clock.h"
 #include "cluster.h"
+#include "command.h"
+#include "quantity.h"
 #include "thread.h"
-#include "verbs.h"
 
 #define IMPORT_AT_ONCE_DEFAULT 4
 #define IMPORT_PROGRESS_MS 5000
+#define MAX_WAIT_LIMIT_MS (7 * 86400000)
 
 static void *import_users(void *arg)
 {
@@ -30,7 +32,7 @@ static void *import_users(void *arg)
 static bool check_both_ends(struct import_job *j, struct fault *why)
 {
 	struct cluster c = { 0 };
-	bool ok = cluster_read(j->args.config, &c, why), has_server = j->server == NULL;
+	bool ok = cluster_read(j->config, &c, why), has_server = j->server == NULL;
 
 	for (size_t i = 0; !has_server && i < c.server_count; i++)
 		has_server = strcmp(c.servers[i].name, j->server) == 0;
@@ -42,9 +44,9 @@ static bool check_both_ends(struct import_job *j, struct fault *why)
 	return j->source->check(j, why);
 }
 
-static bool run_importers(struct import_job *j, struct fault *why)
+static bool run_importers(struct import_job *j, size_t wanted, struct fault *why)
 {
-	size_t wanted = j->args.at_once > 0 ? (size_t)j->args.at_once : IMPORT_AT_ONCE_DEFAULT, count = 0;
+	size_t count = 0;
 	pthread_t *threads = arena_array(&j->arena, wanted, sizeof(*threads));
 	uint64_t told_ms = clock_mono_ms();
 
@@ -64,23 +66,99 @@ static bool run_importers(struct import_job *j, struct fault *why)
 	return true;
 }
 
-int verb_import(int argc, char **argv)
+static bool parse_max_wait(const char *text, uint64_t *ms_r)
+{
+	return quantity_parse_cyrus(bytes_of(text), QUANTITY_MS, 1000, ms_r) && *ms_r <= MAX_WAIT_LIMIT_MS;
+}
+
+static int run_import(const struct args *a)
 {
 	struct import_job j = { .arena.is_secret = true, .pace_lock = PTHREAD_MUTEX_INITIALIZER };
 	struct fault why;
-	int status = import_options_read(&j, argc, argv);
+	const size_t threads = args_number(a, "--at-once", IMPORT_AT_ONCE_DEFAULT);
+	int status = 0;
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)curl_global_init(CURL_GLOBAL_DEFAULT);
-	if (status == 0 && !(check_both_ends(&j, &why) && run_importers(&j, &why)))
-		status = verb_failed("import", &why);
+	if (!import_options_read(&j, a, &why) || !check_both_ends(&j, &why) || !run_importers(&j, threads, &why))
+		status = command_failed(&why);
 	if (status == 0 && !import_report_end(&j))
 		status = 1;
 	map_fini(&j.skipped);
 	map_fini(&j.new_names);
 	map_fini(&j.inbox_ids);
-	verb_args_fini(&j.args);
 	arena_fini(&j.arena);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_import = {
+	.name = "import",
+	.summary = "Copy users from another IMAP server, Maildir or mbox",
+	.operands = "[ARGUMENT...]",
+	.usage = "imap[s]://HOST[:PORT] [USER...] [--users FILE] [--master NAME [--master-separator TEXT]] "
+	         "[--password-file FILE | --token-file FILE] [--ca-file FILE | --no-verify | --no-tls] [--timeout "
+	         "SECONDS] [--at-once N] [--server NAME] [--skip FOLDER]... [--keep] [--rate BYTES] [--max-wait "
+	         "TIME] [--pop3 URL] [--state DIR] [-C FILE | --murder DIR]\n"
+	         "(--maildir DIR | --mbox PATH [--folder NAME]) ([USER...] [--users FILE] | --shared NAME) "
+	         "[OPTION...]",
+	.description = "Copies folders, messages, flags and subscriptions. From an IMAP server it also copies access "
+	               "rights and quotas. The source is never modified. A later run copies the changes, including "
+	               "deletions. The command does not create accounts.",
+	.example = "roost import imaps://old.example.com fred mary \\\n"
+	           "    --master boss --password-file secret\n"
+	           "roost import --maildir /home/%u/Maildir fred mary",
+	.manual = "migration.md",
+	.options = OPTIONS(
+		{ .name = "--maildir", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read a Maildir. In the path, `%u` stands for the user name, and `%n` and `%d` for its "
+		          "parts before and after `@`." },
+		{ .name = "--mbox", .value = "PATH", .excludes = "--maildir", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read an mbox file, or a directory of mbox files. The path may contain the same "
+		          "placeholders." },
+		{ .name = "--folder", .value = "NAME", .needs = "--mbox", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Import a single mbox file into this folder. The default is INBOX." },
+		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
+		{ .name = "--users", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read the users from FILE, one per line, as `OLD [NEW [PASSWORD]]` or as CSV." },
+		{ .name = "--master", .value = "NAME", .needs = "--password-file",
+		  .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Log in as this master user, with SASL PLAIN." },
+		{ .name = "--master-separator", .value = "TEXT", .needs = "--master",
+		  .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Instead of using SASL PLAIN, log in with a name that consists of the user, TEXT and the "
+		          "master user." },
+		{ .name = "--password-file", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read the master user's or the user's password from FILE." },
+		{ .name = "--token-file", .value = "FILE", .excludes = "--password-file",
+		  .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Read an OAuth token from FILE. In the file name, `%u` stands for the user name." },
+		{ .name = "--ca-file", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Verify the source's certificate with the CA in FILE." },
+		{ .name = "--no-verify", .help = "Accept any certificate." },
+		{ .name = "--no-tls", .help = "Do not use STARTTLS." },
+		{ .name = "--timeout", .value = "SECONDS", .flags = OPTION_ONCE, .min = 1, .max = 86400,
+		  .help = "How long to wait for a silent source or a locked mbox file. The default is 120." },
+		{ .name = "--at-once", .value = "N", .min = 1, .max = 100,
+		  .help = "Import N users concurrently. The default is 4, and the maximum is 100." },
+		OPTION_RATE("Copy at most this much mail per second, for all users together, such as `2MiB`."),
+		{ .name = "--max-wait", .value = "TIME", .flags = OPTION_ONCE,
+		  .parse = parse_max_wait, .expects = "a time of up to 7 days, such as 90s or 2h",
+		  .help = "How long to wait for a source that throttles the import. The default is `1h`." },
+		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Create new users on this server. By default the servers take turns." },
+		{ .name = "--skip", .value = "FOLDER", .flags = OPTION_REPEATS,
+		  .help = "Skip the folder that has this name at the source." },
+		{ .name = "--keep",
+		  .help = "Do not delete any message or folder. Use this once the old server is being emptied." },
+		{ .name = "--pop3", .value = "URL", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Preserve the POP3 ids that `pop3[s]://HOST[:PORT]` reports." },
+		{ .name = "--state", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Record in DIR what has been imported. The default is `~/.roost-import`." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = import_options_check,
+	.run = run_import,
+};
+/* clang-format on */

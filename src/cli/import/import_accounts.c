@@ -61,7 +61,7 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 {
 	const struct bytes old = typed_trim(cells[COLUMN_OLD]), name = typed_trim(cells[COLUMN_NEW]);
 	const struct bytes password = cells[COLUMN_PASSWORD];
-	const struct names names = names_of(j->args.config, BYTES_NONE, false);
+	const struct names names = names_of(j->config, BYTES_NONE, false);
 	struct buffer canonical = { 0 };
 	const bool may_be_swapped = untitled != NULL && password.n > 0 && name.n > 0 && !bytes_equal(old, name);
 	const char *old_name = arena_str(&j->arena, old);
@@ -77,13 +77,13 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 		return fault_set(
 			why, FAULT_CLIENT,
 			"the user has no password: use --password-file, --token-file, or a third field in the file of --users");
-	if (j->args.is_shared)
+	if (j->is_shared)
 		buffer_add(&canonical, old);
 	else
-		user_name_canonical(j->args.config, name.n > 0 ? name : old, &canonical);
+		user_name_canonical(j->config, name.n > 0 ? name : old, &canonical);
 	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
-	if (!j->args.is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
+	if (!j->is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
 		return fault_set(why, FAULT_CLIENT, "the user needs a new name that a user of Roost can have");
 	if (map_put(&j->new_names, old, new_name) != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s is named twice", may_be_swapped ? "the user" : old_name);

@@ -199,7 +199,7 @@ void import_batch_add(struct import_batch *c, struct source_message *m, struct b
                       bool is_exact)
 {
 	struct import_pass *p = c->pass;
-	const struct config *config = p->user->job->args.config;
+	const struct config *config = p->user->job->config;
 	const struct mime_limits limits = { .parts = config_number(config, "mime_max_parts"),
 		                            .depth = config_number(config, "mime_max_depth"),
 		                            .header = config_number(config, "mime_max_header") };

@@ -218,7 +218,7 @@ static bool fetch_alone(struct import_batch *b, struct source_message *m)
 
 static bool fetch_from_imap(struct import_batch *b)
 {
-	const size_t step = b->pass->user->job->args.rate > 0 ? LIMITED_FETCH : IMPORT_AT_A_TIME;
+	const size_t step = b->pass->user->job->rate > 0 ? LIMITED_FETCH : IMPORT_AT_A_TIME;
 	struct fault ignored;
 
 	for (size_t i = 0; i < b->wanted_count; i++) {

@@ -5,91 +5,9 @@
 #include "import_private.h"
 
 #include "net_address.h"
-#include "quantity.h"
-#include "verbs.h"
 
-#define MAX_WAIT_DEFAULT "1h"
-#define MAX_WAIT_LIMIT_MS (7 * 86400000)
-
-#define IMPORT_USAGE \
-	"(imap[s]://HOST[:PORT] | --maildir DIR | --mbox PATH) [USER...] [--users FILE]\n" \
-	"  [-C FILE | --murder DIR] [--at-once N] [--rate BYTES] [--timeout SECONDS]\n" \
-	"  [--server NAME] [--state DIR] [--skip FOLDER]... [--keep]\n" \
-	"  from files: [--folder NAME] [--shared]\n" \
-	"  from IMAP: [--master NAME [--master-separator TEXT]] [--password-file FILE | --token-file FILE]\n" \
-	"    [--ca-file FILE | --no-verify | --no-tls] [--max-wait TIME] [--pop3 pop3[s]://HOST[:PORT]]"
-
-struct import_words {
-	const char *timeout, *max_wait, *pop3, *maildir, *mbox;
-	char **common; /* what is left for verb_args_read() */
-	int common_count;
-	char **users;
-	size_t user_count;
-};
-
-static bool take_import_value(struct import_job *j, struct import_words *w, const char *option, char *value)
-{
-	const struct {
-		const char *name, **value;
-	} options[] = {
-		{ "--master", &j->master },
-		{ "--master-separator", &j->master_separator },
-		{ "--password-file", &j->password_file },
-		{ "--token-file", &j->token_file },
-		{ "--users", &j->users_file },
-		{ "--server", &j->server },
-		{ "--state", &j->state },
-		{ "--ca-file", &j->imap.ca_file },
-		{ "--timeout", &w->timeout },
-		{ "--max-wait", &w->max_wait },
-		{ "--maildir", &w->maildir },
-		{ "--mbox", &w->mbox },
-		{ "--folder", &j->folder },
-		{ "--pop3", &w->pop3 },
-	};
-
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-		if (strcmp(option, options[i].name) == 0 && *options[i].value == NULL && value[0] != '\0') {
-			*options[i].value = value;
-			return true;
-		}
-	}
-	if (strcmp(option, "--skip") != 0)
-		return false;
-	(void)map_put(&j->skipped, bytes_of(value), value);
-	return true;
-}
-
-static void sort_import_words(struct import_job *j, struct import_words *w, int argc, char **argv)
-{
-	w->common = arena_array(&j->arena, (size_t)argc, sizeof(*w->common));
-	w->users = arena_array(&j->arena, (size_t)argc, sizeof(*w->users));
-	w->common[w->common_count++] = argv[0];
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--no-tls") == 0) {
-			j->imap.is_plain = true;
-		} else if (strcmp(argv[i], "--no-verify") == 0) {
-			j->imap.is_unverified = true;
-		} else if (strcmp(argv[i], "--keep") == 0) {
-			j->keeps = true;
-		} else if (i + 1 < argc && take_import_value(j, w, argv[i], argv[i + 1])) {
-			i++;
-		} else if (argv[i][0] != '-') {
-			w->users[w->user_count++] = argv[i];
-		} else {
-			w->common[w->common_count++] = argv[i];
-			if (i + 1 < argc && strcmp(argv[i], "--shared") != 0)
-				w->common[w->common_count++] = argv[++i];
-		}
-	}
-	j->is_mbox = w->mbox != NULL;
-	j->path = j->is_mbox ? w->mbox : w->maildir;
-	j->source = j->path != NULL ? &import_from_files : &import_from_imap;
-	if (j->path == NULL && w->user_count > 0) { /* the first word is the URL */
-		w->common[w->common_count++] = *w->users++;
-		w->user_count--;
-	}
-}
+#define MAX_WAIT_DEFAULT_MS 3600000
+#define TIMEOUT_DEFAULT_S 120
 
 /* Faults do not repeat the URL: it may hold a password. */
 bool import_read_url(struct arena *a, const char *url, const char *scheme, const unsigned ports[2],
@@ -115,80 +33,108 @@ bool import_read_url(struct arena *a, const char *url, const char *scheme, const
 	                 scheme, scheme);
 }
 
-static bool check_file_options(const struct import_job *j, const struct import_words *w, struct fault *why)
+static bool check_file_options(const struct args *a, struct fault *why)
 {
-	if (w->maildir != NULL && w->mbox != NULL)
-		return fault_set(why, FAULT_CLIENT, "--maildir excludes --mbox");
-	if (j->password_file != NULL || j->token_file != NULL || j->imap.ca_file != NULL || j->imap.is_plain ||
-	    j->imap.is_unverified || w->pop3 != NULL || w->max_wait != NULL)
-		return fault_set(why, FAULT_CLIENT, "options for logins, TLS, POP3 and --max-wait need an IMAP source");
-	for (size_t i = 0; i < w->user_count; i++) {
-		if (strstr(w->users[i], "://") != NULL)
+	static const char *const imap_options[] = { "--password-file", "--token-file", "--ca-file", "--no-tls",
+		                                    "--no-verify",     "--pop3",       "--max-wait" };
+
+	for (size_t i = 0; i < sizeof(imap_options) / sizeof(imap_options[0]); i++) {
+		if (args_has(a, imap_options[i]))
+			return fault_set(why, FAULT_CLIENT, "%s needs an IMAP server as the source", imap_options[i]);
+	}
+	for (size_t i = 0; i < a->count; i++) {
+		if (strstr(a->operands[i], "://") != NULL)
 			return fault_set(why, FAULT_CLIENT, "name either an IMAP server or files as the source");
 	}
-	return !j->args.is_shared || (w->user_count == 1 && j->users_file == NULL) ||
+	return !args_has(a, "--shared") || (a->count == 1 && !args_has(a, "--users")) ||
 	       fault_set(why, FAULT_CLIENT, "--shared takes the name of one shared folder");
 }
 
-static bool check_import_options(struct import_job *j, const struct import_words *w, struct fault *why)
+static bool has_file_source(const struct args *a)
 {
-	const char *home = getenv("HOME");
-	uint64_t seconds = 120;
-
-	if (w->timeout != NULL && (!bytes_to_u64(bytes_of(w->timeout), 86400, &seconds) || seconds == 0))
-		return fault_set(why, FAULT_CLIENT, "--timeout takes 1 to 86400 seconds");
-	if (!quantity_parse_cyrus(bytes_of(w->max_wait != NULL ? w->max_wait : MAX_WAIT_DEFAULT), QUANTITY_MS, 1000,
-	                          &j->max_wait_ms) ||
-	    j->max_wait_ms > MAX_WAIT_LIMIT_MS)
-		return fault_set(why, FAULT_CLIENT, "--max-wait takes a time of up to 7 days, such as 90s or 2h");
-	if (j->token_file != NULL && (j->master != NULL || j->password_file != NULL))
-		return fault_set(why, FAULT_CLIENT, "--token-file excludes --master and --password-file");
-	if (j->master != NULL && j->password_file == NULL)
-		return fault_set(why, FAULT_CLIENT, "--master needs --password-file");
-	if (j->master_separator != NULL && j->master == NULL)
-		return fault_set(why, FAULT_CLIENT, "--master-separator needs --master");
-	if (w->user_count == 0 && j->users_file == NULL)
-		return fault_set(why, FAULT_CLIENT, "name the users, or a file of them with --users");
-	if (j->state == NULL && home == NULL)
-		return fault_set(why, FAULT_CLIENT, "HOME is not set: name a directory with --state");
-	if (j->state == NULL)
-		j->state = arena_printf(&j->arena, "%s/.roost-import", home);
-	pace_init(&j->pace, j->args.rate);
-	j->imap.patience_ms = (long)seconds * 1000;
-	j->pop3 = j->imap;
-	if (j->folder != NULL && !j->is_mbox)
-		return fault_set(why, FAULT_CLIENT, "--folder needs --mbox");
-	if (j->path != NULL)
-		return check_file_options(j, w, why);
-	if (j->args.is_shared)
-		return fault_set(why, FAULT_CLIENT, "--shared needs --maildir or --mbox");
-	return import_read_url(&j->arena, j->args.words[0], "imap", (unsigned[]){ 143, 993 }, &j->imap, why) &&
-	       (w->pop3 == NULL ||
-	        import_read_url(&j->arena, w->pop3, "pop3", (unsigned[]){ 110, 995 }, &j->pop3, why));
+	return args_has(a, "--maildir") || args_has(a, "--mbox");
 }
 
-int import_options_read(struct import_job *j, int argc, char **argv)
+/* The index of the first operand that is a user. With an IMAP source the URL comes first. */
+static size_t first_user_operand(const struct args *a)
 {
-	struct import_words w = { 0 };
-	struct fault why;
-	int status;
+	return has_file_source(a) ? 0 : 1;
+}
+
+static bool read_source_urls(const struct args *a, struct arena *arena, struct imap_dial *imap_r,
+                             struct imap_dial *pop3_r, struct fault *why)
+{
+	*imap_r = (struct imap_dial){ .ca_file = args_text(a, "--ca-file"),
+		                      .is_plain = args_has(a, "--no-tls"),
+		                      .is_unverified = args_has(a, "--no-verify"),
+		                      .patience_ms = (long)args_number(a, "--timeout", TIMEOUT_DEFAULT_S) * 1000 };
+	*pop3_r = *imap_r;
+	if (has_file_source(a))
+		return true;
+	return import_read_url(arena, a->operands[0], "imap", (unsigned[]){ 143, 993 }, imap_r, why) &&
+	       (!args_has(a, "--pop3") ||
+	        import_read_url(arena, args_text(a, "--pop3"), "pop3", (unsigned[]){ 110, 995 }, pop3_r, why));
+}
+
+bool import_options_check(const struct args *a, struct fault *why)
+{
+	struct arena arena = { .is_secret = true };
+	struct imap_dial imap, pop3;
 	bool ok;
 
-	sort_import_words(j, &w, argc, argv);
-	status = verb_args_read(&j->args, w.common_count, w.common,
-	                        VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE | VERB_RATE | VERB_SHARED, j->path == NULL,
-	                        j->path == NULL, IMPORT_USAGE);
-	if (status != 0)
-		return status;
-	if (!check_import_options(j, &w, &why)) {
-		(void)verb_failed("import", &why);
-		return EXIT_USAGE;
+	if (a->count < first_user_operand(a))
+		return fault_set(why, FAULT_CLIENT, "the source is missing: give an IMAP URL, --maildir or --mbox");
+	if (a->count == first_user_operand(a) && !args_has(a, "--users"))
+		return fault_set(why, FAULT_CLIENT, "name the users, or give a file of users with --users");
+	if (!args_has(a, "--state") && getenv("HOME") == NULL)
+		return fault_set(why, FAULT_CLIENT, "HOME is not set: name a directory with --state");
+	if (has_file_source(a))
+		return check_file_options(a, why);
+	if (args_has(a, "--shared"))
+		return fault_set(why, FAULT_CLIENT, "--shared needs --maildir or --mbox");
+	ok = read_source_urls(a, &arena, &imap, &pop3, why);
+	arena_fini(&arena);
+	return ok;
+}
+
+static void copy_import_options(struct import_job *j, const struct args *a)
+{
+	size_t position = 0;
+
+	j->config = a->config;
+	j->source = has_file_source(a) ? &import_from_files : &import_from_imap;
+	j->is_mbox = args_has(a, "--mbox");
+	j->path = args_text(a, j->is_mbox ? "--mbox" : "--maildir");
+	j->folder = args_text(a, "--folder");
+	j->master = args_text(a, "--master");
+	j->master_separator = args_text(a, "--master-separator");
+	j->password_file = args_text(a, "--password-file");
+	j->token_file = args_text(a, "--token-file");
+	j->users_file = args_text(a, "--users");
+	j->server = args_text(a, "--server");
+	j->state = args_text(a, "--state");
+	if (j->state == NULL)
+		j->state = arena_printf(&j->arena, "%s/.roost-import", getenv("HOME"));
+	j->is_shared = args_has(a, "--shared");
+	j->keeps = args_has(a, "--keep");
+	j->max_wait_ms = args_number(a, "--max-wait", MAX_WAIT_DEFAULT_MS);
+	j->rate = args_number(a, "--rate", 0);
+	pace_init(&j->pace, j->rate);
+	for (char *folder; (folder = args_next(a, "--skip", &position)) != NULL;)
+		(void)map_put(&j->skipped, bytes_of(folder), folder);
+}
+
+bool import_options_read(struct import_job *j, const struct args *a, struct fault *why)
+{
+	bool ok;
+
+	copy_import_options(j, a);
+	ok = read_source_urls(a, &j->arena, &j->imap, &j->pop3, why) &&
+	     (j->password_file == NULL || (j->password = import_secret(&j->arena, j->password_file, why)) != NULL);
+	for (size_t i = first_user_operand(a); ok && i < a->count; i++) {
+		ok = j->is_shared || strpbrk(a->operands[i], " \t") == NULL
+		             ? import_accounts_add(j, bytes_of(a->operands[i]), why)
+		             : fault_set(why, FAULT_CLIENT, "a name with blanks belongs in the file of --users");
 	}
-	ok = j->password_file == NULL || (j->password = import_secret(&j->arena, j->password_file, &why)) != NULL;
-	for (size_t i = 0; ok && i < w.user_count; i++) {
-		ok = j->args.is_shared || strpbrk(w.users[i], " \t") == NULL
-		             ? import_accounts_add(j, bytes_of(w.users[i]), &why)
-		             : fault_set(&why, FAULT_CLIENT, "a name with blanks belongs in the file of --users");
-	}
-	return ok && import_accounts_read(j, &why) ? 0 : verb_failed("import", &why);
+	return ok && import_accounts_read(j, why);
 }

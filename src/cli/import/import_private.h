@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "args.h"
 #include "import_link.h"
 
 #include "arena.h"
@@ -21,7 +22,6 @@
 #include "names.h"
 #include "pace.h"
 #include "services.h"
-#include "verb_args.h"
 
 #define IMPORT_AT_A_TIME 200 /* messages in one command */
 #define FILES_SEPARATOR '\t' /* between the levels of a folder that comes from files */
@@ -48,14 +48,15 @@ struct import_account {
 /* Threads share it. Pointers lead into the arena or the command line; an option that is not given is NULL. */
 struct import_job {
 	struct arena arena;
-	struct verb_args args;
+	const struct config *config;
 	const struct import_source *source;
 	struct imap_dial imap, pop3;
 	const char *master, *master_separator, *password_file, *token_file, *users_file, *server, *state;
 	const char *password;
 	const char *path, *folder; /* of --maildir or --mbox; --folder */
-	bool is_mbox, keeps;
+	bool is_mbox, is_shared, keeps;
 	uint64_t max_wait_ms;
+	uint64_t rate; /* bytes per second; 0: unlimited */
 	pthread_mutex_t pace_lock;
 	struct pace pace;
 	struct map skipped; /* folder names */
@@ -210,8 +211,12 @@ struct import_source {
 
 extern const struct import_source import_from_imap, import_from_files;
 
-/* import_options.c. Returns 0, or the exit status after printing why. */
-int import_options_read(struct import_job *j, int argc, char **argv);
+/* import_options.c */
+
+/* The check of struct cli_command. */
+bool import_options_check(const struct args *a, struct fault *why);
+/* Fill J from the command line, and read the files that it names. */
+bool import_options_read(struct import_job *j, const struct args *a, struct fault *why);
 /* Read SCHEME://HOST[:PORT], or the same with an 's' for TLS. PORTS are the defaults without and with TLS. */
 bool import_read_url(struct arena *a, const char *url, const char *scheme, const unsigned ports[2],
                      struct imap_dial *dial, struct fault *why);

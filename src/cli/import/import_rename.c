@@ -57,7 +57,7 @@ static void take_listed_inbox(void *arg, uint64_t number, const struct csync_val
 static bool search_server(struct inbox_search *s, const struct cluster_node *master)
 {
 	struct import_user *u = s->user;
-	struct import_link l = { .asker = imap_asker_new(u->job->args.config, &master->at, &u->why),
+	struct import_link l = { .asker = imap_asker_new(u->job->config, &master->at, &u->why),
 		                 .literal_max = u->admin.literal_max };
 	bool ok;
 
@@ -158,7 +158,7 @@ bool import_rename_follow(struct import_user *u)
 	struct import_owner last;
 	const char *id;
 
-	if (u->job->args.is_shared)
+	if (u->job->is_shared)
 		return true;
 	if (!read_inbox_id(u, &id) || !import_owner_load(u, &last))
 		return false;
@@ -183,7 +183,7 @@ bool import_rename_remember(struct import_user *u)
 	struct import_owner last;
 	const char *id;
 
-	if (u->job->args.is_shared)
+	if (u->job->is_shared)
 		return true;
 	return read_inbox_id(u, &id) && import_rename_check_kept(u, id != NULL) && import_owner_load(u, &last) &&
 	       (id == NULL || strcmp(id, last.id) == 0 || import_owner_save(u, id));

@@ -41,7 +41,7 @@ static const char *name_of_murder(struct import_user *u)
 {
 	struct bytes first;
 
-	return config_word(u->job->args.config, "mupdate_server", 0, &first) ? arena_str(&u->arena, first) : "";
+	return config_word(u->job->config, "mupdate_server", 0, &first) ? arena_str(&u->arena, first) : "";
 }
 
 static const char *state_key(struct import_user *u, const char *text)

@@ -61,25 +61,25 @@ static bool choose_master(struct import_user *u, const struct cluster *c, const 
 /* Append the internal name of the INBOX, or of the top of a shared tree. The administrator imports that. */
 static bool name_root(struct import_user *u, struct buffer *to)
 {
-	const struct verb_args *args = &u->job->args;
+	const struct import_job *j = u->job;
 	struct buffer name = { 0 };
 
-	if (args->is_shared)
-		buffer_add(&name, bytes_of(config_string(args->config, "mupdate_authname")));
+	if (j->is_shared)
+		buffer_add(&name, bytes_of(config_string(j->config, "mupdate_authname")));
 	else
-		cluster_spell_user(args->config, bytes_of(u->account->new_name), &name);
+		cluster_spell_user(j->config, bytes_of(u->account->new_name), &name);
 	u->name = arena_str(&u->arena, buffer_bytes(&name));
-	u->names = names_of(args->config, bytes_of(u->name), args->is_shared);
+	u->names = names_of(j->config, bytes_of(u->name), j->is_shared);
 	buffer_fini(&name);
-	if (args->is_shared)
-		return tree_home_root(args, u->account->new_name, to, &u->why);
+	if (j->is_shared)
+		return tree_home_root(j->config, u->account->new_name, true, to, &u->why);
 	names_inbox(&u->names, u->names.user, to);
 	return true;
 }
 
 static bool ask_for_home(struct import_user *u)
 {
-	const struct config *config = u->job->args.config;
+	const struct config *config = u->job->config;
 	struct home_search home = { .arena = &u->arena };
 	struct buffer name = { 0 };
 	struct cluster c = { 0 };
@@ -104,7 +104,7 @@ bool import_target_cluster(struct import_user *u, struct cluster *c)
 	bool ok;
 
 	(void)pthread_mutex_lock(&one_visit);
-	ok = cluster_read(u->job->args.config, c, &u->why);
+	ok = cluster_read(u->job->config, c, &u->why);
 	(void)pthread_mutex_unlock(&one_visit);
 	return ok;
 }
@@ -116,7 +116,7 @@ bool import_target_find(struct import_user *u)
 	(void)pthread_mutex_lock(&one_visit);
 	ok = ask_for_home(u);
 	(void)pthread_mutex_unlock(&one_visit);
-	ok = ok && (u->admin.asker = imap_asker_new(u->job->args.config, &u->at, &u->why)) != NULL &&
+	ok = ok && (u->admin.asker = imap_asker_new(u->job->config, &u->at, &u->why)) != NULL &&
 	     imap_asker_separator(u->admin.asker, &u->names.sep, &u->why);
 	u->names.unix_sep = u->names.sep == '/';
 	if (!ok)
@@ -140,10 +140,10 @@ static void take_target_facts(void *arg, uint64_t number, const struct csync_val
 
 bool import_target_login(struct import_user *u)
 {
-	u->own.asker = imap_asker_new(u->job->args.config, &u->at, &u->why);
+	u->own.asker = imap_asker_new(u->job->config, &u->at, &u->why);
 	if (u->own.asker == NULL)
 		return false;
-	if (!u->job->args.is_shared)
+	if (!u->job->is_shared)
 		imap_asker_act_as(u->own.asker, u->name);
 	import_link_begin(&u->own, "NAMESPACE");
 	if (!import_link_run(&u->own, take_target_facts, u, &u->why))
@@ -181,7 +181,7 @@ static bool clear_standby_copies(struct import_user *u)
 	char server[] = "the backend";
 	const struct cluster_node master = { .server = server, .at = u->at };
 	struct standby_list l = { 0 };
-	bool ok = standby_list_read(&l, u->job->args.config, &master, bytes_of(u->inbox), &u->why);
+	bool ok = standby_list_read(&l, u->job->config, &master, bytes_of(u->inbox), &u->why);
 
 	if (!ok)
 		import_link_close(&u->admin);
@@ -203,11 +203,11 @@ static bool clear_standby_copies(struct import_user *u)
 bool import_target_create(struct import_pass *p)
 {
 	struct import_user *u = p->user;
-	const bool is_top_or_shared = p->folder->kind == IMPORT_INBOX || u->job->args.is_shared;
+	const bool is_top_or_shared = p->folder->kind == IMPORT_INBOX || u->job->is_shared;
 	const bool keeps_rights = is_top_or_shared || p->folder->is_here;
 	bool can_push_new = true;
 
-	if (p->folder->kind == IMPORT_INBOX && !u->job->args.is_shared && !clear_standby_copies(u))
+	if (p->folder->kind == IMPORT_INBOX && !u->job->is_shared && !clear_standby_copies(u))
 		return false;
 	/* Below an INBOX that was made here, a folder that a push creates would remain a standby copy. */
 	if (!keeps_rights && !import_push_knows_inbox(u, &can_push_new))

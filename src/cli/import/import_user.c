@@ -76,7 +76,7 @@ static bool import_into_backend(struct import_user *u)
 	if (!import_target_find(u) || !import_rename_follow(u) || !import_target_login(u))
 		return false;
 	u->folders[0].internal = u->inbox;
-	u->folders[0].target = u->job->args.is_shared ? import_names_external(u, u->inbox, true) : "INBOX";
+	u->folders[0].target = u->job->is_shared ? import_names_external(u, u->inbox, true) : "INBOX";
 	return import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
 	       import_folders_of_kind(u, IMPORT_FOLDER) && import_folders_of_kind(u, IMPORT_ALL_VIEW) &&
 	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && u->job->source->open(u) && retire_folders(u) &&
@@ -103,11 +103,11 @@ static bool import_with_retries(struct import_user *u)
 bool import_user_run(struct import_job *j, const struct import_account *account)
 {
 	struct import_user u = { .job = j, .account = account, .source.is_source = true };
-	const char *warning = j->args.is_shared ? NULL : verb_user_name_warning(j->args.config, account->new_name);
+	const char *warning = j->is_shared ? NULL : account_name_warning(j->config, account->new_name);
 
 	if (warning != NULL)
 		import_note(&u, NULL, "note: %s", warning);
-	u.source.literal_max = u.own.literal_max = u.admin.literal_max = (uint64_t)config_number(j->args.config,
+	u.source.literal_max = u.own.literal_max = u.admin.literal_max = (uint64_t)config_number(j->config,
 	                                                                                         "maxmessagesize");
 	if (!import_state_lock(&u) || !j->source->open(&u) || !j->source->list(&u) || !import_with_retries(&u))
 		import_problem(&u, NULL);

@@ -172,7 +172,7 @@ static bool take_common_file(struct tree_walk *w, const char *dir, const struct 
 		return bytes_has_word(BYTES_LIT("subscriptions .subscriptions " EXPORT_NAMES_FILE),
 		                      bytes_of(e->name)) ||
 		       (e->type == DT_LNK && has_suffix(e->name, ".sieve"));
-	if (strcmp(dir, "sieve") != 0 || w->user->job->args.is_shared || !has_suffix(e->name, ".sieve .svbin"))
+	if (strcmp(dir, "sieve") != 0 || w->user->job->is_shared || !has_suffix(e->name, ".sieve .svbin"))
 		return false;
 	if (has_suffix(e->name, ".sieve"))
 		add_script(w, below_path(&w->user->arena, dir, e->name), e->name);
@@ -327,7 +327,7 @@ static void read_subscriptions(struct tree_walk *w)
 	u->has_subscriptions = result == TREE_OK || result == TREE_MISSING;
 	if (!u->has_subscriptions)
 		import_problem(u, NULL);
-	for (size_t i = 0; result == TREE_MISSING && !u->job->args.is_shared && i < u->folder_count; i++)
+	for (size_t i = 0; result == TREE_MISSING && !u->job->is_shared && i < u->folder_count; i++)
 		u->folders[i].is_subscribed = true;
 	for (text = bytes_from(text, is_version_2 ? 4 : 0); text.n > 0;) {
 		const struct bytes line = import_next_line(&text);

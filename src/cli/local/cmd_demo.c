@@ -10,11 +10,9 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "command.h"
 #include "demo_private.h"
-#include "log.h"
 #include "partition_files.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define PORT_BASE 15300
 #define FIRST_KILL_MS 4000
@@ -86,35 +84,17 @@ static bool run_demo(struct demo *d, const char *dir, struct fault *why)
 	return ok && murder_run(d->m, serve, d, why);
 }
 
-static bool read_arguments(struct demo *d, int argc, char **argv)
+static int run_demo_command(const struct args *a)
 {
-	for (int i = 1; i < argc; i += 2) {
-		bool is_seconds = strcmp(argv[i], "--seconds") == 0;
-
-		if (i + 1 == argc || (!is_seconds && strcmp(argv[i], "--port-base") != 0) ||
-		    !bytes_to_u64(bytes_of(argv[i + 1]), is_seconds ? SECONDS_MAX : 65535,
-		                  is_seconds ? &d->seconds : &d->m->port_base))
-			return false;
-	}
-	return true;
-}
-
-int verb_demo(int argc, char **argv)
-{
-	static struct demo d = { .seconds = SECONDS_MAX };
+	static struct demo d;
 	char dir[] = "/tmp/roost-demo.XXXXXX";
 	struct fault why;
 	bool ok;
 
-	log_set_level(LOG_ERROR);
+	d.seconds = args_number(a, "--seconds", SECONDS_MAX);
 	d.m = murder_new();
-	d.m->port_base = PORT_BASE;
+	d.m->port_base = args_number(a, "--port-base", PORT_BASE);
 	d.m->writers = 1; /* its clients are few */
-	if (!read_arguments(&d, argc, argv)) {
-		(void)fprintf(stderr, "usage: roost demo [--seconds N] [--port-base P]\n");
-		murder_free(d.m);
-		return EXIT_USAGE;
-	}
 	ok = mkdtemp(dir) != NULL ? run_demo(&d, dir, &why) : fault_errno(&why, FAULT_OPERATOR, errno, "%s", dir);
 	if (ok && (d.disconnected > 0 || d.counts.once != d.counts.acknowledged || d.counts.twice > 0))
 		ok = fault_set(&why, FAULT_OPERATOR, "clients have noticed it; logs and mail are in %s", dir);
@@ -123,5 +103,22 @@ int verb_demo(int argc, char **argv)
 	ok = ok && store_remove_tree(dir, TREE_DEPTH, &why);
 	murder_free(d.m);
 	free(d.changes);
-	return ok ? 0 : verb_failed("demo", &why);
+	return ok ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_demo = {
+	.name = "demo",
+	.summary = "Demonstrate failover while mail clients are connected",
+	.description = "Runs a temporary cluster with 100 mail clients, and kills a master every five seconds. The "
+	               "exit status is 0 if no client was disconnected and every acknowledged message is stored "
+	               "exactly once.",
+	.example = "roost demo --seconds 30",
+	.options = OPTIONS(
+		{ .name = "--seconds", .value = "N", .max = SECONDS_MAX,
+		  .help = "Stop after N seconds instead of waiting for Ctrl-C." },
+		{ .name = "--port-base", .value = "PORT", .max = UINT16_MAX,
+		  .help = "The first port to use. The default is 15300." }),
+	.run = run_demo_command,
+};
+/* clang-format on */

@@ -9,32 +9,32 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "command.h"
 #include "file.h"
-#include "log.h"
 #include "murder_private.h"
+#include "password_prompt.h"
 #include "store_set.h"
-#include "verb_args.h"
-#include "verbs.h"
 #include "writers.h"
 
 #define DEFAULT_PORT_BASE 14300
 #define WATCH_MS 200
-#define USAGE \
-	"--dir DIR [--pairs N] [--frontends N] [--partitions N] [--writers N] [--port-base P] [--user NAME[:PASSWORD]]... [--no-restart]"
 
-static bool take_number(const char *text, uint64_t least, uint64_t most, const char *option, uint64_t *v_r,
-                        struct fault *why)
+/* *VALUE is unchanged if OPTION is not given. */
+static bool read_count(const struct args *a, const char *option, uint64_t min, uint64_t max, uint64_t *value,
+                       struct fault *why)
 {
-	return (bytes_to_u64(bytes_of(text), most, v_r) && *v_r >= least) ||
+	const char *text = args_text(a, option);
+
+	return text == NULL || (bytes_to_u64(bytes_of(text), max, value) && *value >= min) ||
 	       fault_set(why, FAULT_CLIENT, "%s %s: it must be a number from %llu to %llu", option, text,
-	                 (unsigned long long)least, (unsigned long long)most);
+	                 (unsigned long long)min, (unsigned long long)max);
 }
 
 /* PAIR is an argument, which every user of this machine can read: what stands behind the colon is overwritten. Without
  * a colon the password is asked for. */
 static bool take_user(struct murder *m, char *pair, struct fault *why)
 {
-	char password[VERB_PASSWORD_MAX];
+	char password[PASSWORD_LINE_MAX];
 	char *colon = strchr(pair, ':'), *prompt, *both;
 	bool ok;
 
@@ -44,7 +44,7 @@ static bool take_user(struct murder *m, char *pair, struct fault *why)
 		return ok;
 	}
 	prompt = must_printf("Password of %s: ", pair);
-	ok = verb_ask_password(prompt, password, why);
+	ok = password_prompt(prompt, password, why);
 	free(prompt);
 	if (!ok)
 		return false;
@@ -56,52 +56,27 @@ static bool take_user(struct murder *m, char *pair, struct fault *why)
 	return ok;
 }
 
-/* 0, or the exit status. */
-static int take_arguments(struct murder *m, int argc, char **argv, struct fault *why)
+/* The numbers are checked here and not in the table, because an invalid one has the exit status 1. */
+static bool apply_options(struct murder *m, const struct args *a, struct fault *why)
 {
-	uint64_t v;
+	uint64_t pairs = 0, fronts = 0;
+	size_t position = 0;
+	bool ok = read_count(a, "--pairs", 1, MURDER_PAIRS_MAX, &pairs, why) &&
+	          read_count(a, "--frontends", 1, MURDER_FRONTENDS_MAX, &fronts, why) &&
+	          read_count(a, "--partitions", 1, PARTITIONS_MAX, &m->partitions, why) &&
+	          read_count(a, "--writers", 1, WRITERS_MAX, &m->writers, why) &&
+	          read_count(a, "--port-base", 0, UINT16_MAX, &m->port_base, why);
 
-	for (int i = 1; i < argc; i++) {
-		const char *option = argv[i], *value = i + 1 < argc ? argv[i + 1] : NULL;
-		bool ok;
-
-		if (strcmp(option, "--no-restart") == 0) {
-			m->is_restarting = false;
-			continue;
-		}
-		if (value == NULL)
-			return EXIT_USAGE;
-		i++;
-		if (strcmp(option, "--dir") == 0) {
-			free(m->dir);
-			m->dir = must_strdup(value);
-			ok = true;
-		} else if (strcmp(option, "--pairs") == 0) {
-			ok = take_number(value, 1, MURDER_PAIRS_MAX, option, &v, why);
-			m->pairs = ok ? (size_t)v : 0;
-		} else if (strcmp(option, "--frontends") == 0) {
-			ok = take_number(value, 1, MURDER_FRONTENDS_MAX, option, &v, why);
-			m->fronts = ok ? (size_t)v : 0;
-		} else if (strcmp(option, "--partitions") == 0) {
-			ok = take_number(value, 1, PARTITIONS_MAX, option, &m->partitions, why);
-		} else if (strcmp(option, "--writers") == 0) {
-			ok = take_number(value, 1, WRITERS_MAX, option, &m->writers, why);
-		} else if (strcmp(option, "--port-base") == 0) {
-			ok = take_number(value, 0, 65535, option, &m->port_base, why);
-		} else if (strcmp(option, "--user") == 0) {
-			ok = take_user(m, argv[i], why);
-		} else {
-			return EXIT_USAGE;
-		}
-		if (!ok)
-			return 1;
-	}
-	if (m->partitions + m->writers > PARTITIONS_MAX + 1) {
-		(void)fault_set(why, FAULT_CLIENT, "--partitions and --writers come to more than %d partitions",
-		                PARTITIONS_MAX);
-		return 1;
-	}
-	return m->dir == NULL ? EXIT_USAGE : 0;
+	m->dir = must_strdup(args_text(a, "--dir"));
+	m->pairs = pairs;
+	m->fronts = fronts;
+	m->is_restarting = !args_has(a, "--no-restart");
+	if (ok && m->partitions + m->writers > PARTITIONS_MAX + 1)
+		return fault_set(why, FAULT_CLIENT, "--partitions and --writers come to more than %d partitions",
+		                 PARTITIONS_MAX);
+	for (char *user; ok && (user = args_next(a, "--user", &position)) != NULL;)
+		ok = take_user(m, user, why);
+	return ok;
 }
 
 /* The directory's real path, and a lock on it so that no two murders run in it. */
@@ -239,18 +214,39 @@ void murder_free(struct murder *m)
 	free(m);
 }
 
-int verb_murder(int argc, char **argv)
+static int run_local_cluster(const struct args *a)
 {
 	struct murder *m = murder_new();
 	struct fault why;
-	int status;
+	const bool ok = apply_options(m, a, &why) && murder_run(m, watch_children, NULL, &why);
 
-	log_set_level(LOG_ERROR);
-	status = take_arguments(m, argc, argv, &why);
-	if (status == EXIT_USAGE)
-		(void)fprintf(stderr, "usage: roost murder %s\n", USAGE);
-	else if (status != 0 || !murder_run(m, watch_children, NULL, &why))
-		status = verb_failed("murder", &why);
 	murder_free(m);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_murder = {
+	.name = "murder",
+	.summary = "Run a complete test cluster on this machine",
+	.description = "Starts a mupdate server, pairs of backends, and frontends on the loopback interface. It "
+	               "prints their addresses and runs until you press Ctrl-C. Use it to try Roost, and use `roost "
+	               "setup` for real hosts.",
+	.example = "roost murder --dir ~/roost-murder --user fred",
+	.options = OPTIONS(
+		{ .name = "--dir", .value = "DIR", .flags = OPTION_REQUIRED,
+		  .help = "Keep configuration files, logs and mail in DIR. Existing files are reused." },
+		{ .name = "--pairs", .value = "N", .help = "The number of servers. Each has two members." },
+		{ .name = "--frontends", .value = "N", .help = "The number of frontends." },
+		{ .name = "--partitions", .value = "N", .help = "The number of partitions of each member." },
+		{ .name = "--writers", .value = "N",
+		  .help = "Split each member's first partition into N partitions. Without this option and "
+		          "`--partitions`, the cores are divided among the pairs, and a pair gets one partition "
+		          "for every 4 cores." },
+		{ .name = "--port-base", .value = "PORT",
+		  .help = "The first port to use. The default is 14300. With 0, any free ports are used." },
+		{ .name = "--user", .value = "NAME[:PASSWORD]", .flags = OPTION_REPEATS,
+		  .help = "Create this user. If PASSWORD is omitted, it is read from standard input." },
+		{ .name = "--no-restart", .help = "Do not restart a daemon that has died." }),
+	.run = run_local_cluster,
+};
+/* clang-format on */

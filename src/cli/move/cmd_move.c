@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "command.h"
 #include "http_get.h"
 #include "location.h"
 #include "move_check.h"
@@ -16,22 +17,23 @@
 #include "names.h"
 #include "survey.h"
 #include "tree_home.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define WHERE "   [-C FILE | --murder DIR]"
-#define MOVE_USAGE \
-	"move NAME SERVER[!PARTITION] | move NAME [SERVER] --partition NAME | move --cancel NAME   [--shared] [--check]" WHERE
 #define EVEN 10 /* servers are even if they differ by less than this part of what they have on average */
 #define FIND_MS 10000
 
-static bool names_one_target(const struct verb_args *a)
+static bool check_move_target(const struct args *a, struct fault *why)
 {
-	if (a->is_check && a->count != 3)
-		return false;
-	if (a->partition == NULL)
-		return a->is_cancel == (a->count == 2);
-	return !a->is_cancel && (a->count == 2 || strchr(a->words[2], '!') == NULL);
+	const char *server = a->operands[1];
+
+	if (server == NULL && args_has(a, "--check"))
+		return fault_set(why, FAULT_CLIENT, "--check needs a SERVER");
+	if (server == NULL)
+		return args_has(a, "--partition") || args_has(a, "--cancel") ||
+		       fault_set(why, FAULT_CLIENT, "SERVER is missing");
+	if (args_has(a, "--cancel"))
+		return fault_set(why, FAULT_CLIENT, "--cancel takes no SERVER");
+	return !args_has(a, "--partition") || strchr(server, '!') == NULL ||
+	       fault_set(why, FAULT_CLIENT, "--partition cannot be combined with SERVER!PARTITION");
 }
 
 static void add_server_name(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -42,55 +44,42 @@ static void add_server_name(void *arg, struct bytes name, struct bytes location,
 	buffer_add(arg, location_of(location).server);
 }
 
-static bool move_user(const struct verb_args *a, const char *root, struct fault *why)
+static bool move_user(const struct args *a, const char *root, struct fault *why)
 {
 	const struct bytes name = bytes_of(root);
 	struct move_wishes w = { 0 };
 	struct buffer target = { 0 };
 	bool ok = true;
 
-	if (a->count == 3)
-		buffer_add_str(&target, a->words[2]);
+	if (a->count == 2)
+		buffer_add_str(&target, a->operands[1]);
 	else
 		ok = cluster_command(a->config, "FIND", &name, 1, FIND_MS, add_server_name, &target, why) &&
 		     (target.n > 0 || fault_set(why, FAULT_CLIENT, "there is no mailbox %s", root));
-	if (a->partition != NULL)
-		buffer_addf(&target, "!%s", a->partition);
+	if (args_has(a, "--partition"))
+		buffer_addf(&target, "!%s", args_text(a, "--partition"));
 	buffer_add_u8(&target, '\0');
 	move_wishes_add(&w, root, NULL, (const char *)target.p);
-	if (a->count == 3)
-		ok = move_check(a->config, name, location_of(bytes_of(a->words[2])).server, a->is_check, why);
-	ok = ok && (a->is_check || move_jobs_run(a->config, &w, 1, why));
+	if (a->count == 2)
+		ok = move_check(a->config, name, location_of(bytes_of(a->operands[1])).server, args_has(a, "--check"),
+		                why);
+	ok = ok && (args_has(a, "--check") || move_jobs_run(a->config, &w, 1, why));
 	move_wishes_fini(&w);
 	buffer_fini(&target);
 	return ok;
 }
 
-int verb_user_move(int argc, char **argv)
+static int run_user_move(const struct args *a)
 {
-	struct verb_args a;
 	struct buffer root = { 0 };
 	struct fault why;
-	char *name = NULL;
-	int status = verb_args_read(&a, argc, argv,
-	                            VERB_CONFIG | VERB_MURDER | VERB_CANCEL | VERB_PARTITION | VERB_SHARED | VERB_CHECK,
-	                            2, 3, MOVE_USAGE);
+	bool ok = tree_home_root(a->config, a->operands[0], args_has(a, "--shared"), &root, &why);
+	char *name = bytes_to_str(buffer_bytes(&root));
 
-	if (status == 0 && !names_one_target(&a)) {
-		(void)fprintf(stderr, "usage: roost user " MOVE_USAGE "\n");
-		status = EXIT_USAGE;
-	}
-	if (status == 0 && !tree_home_root(&a, a.words[1], &root, &why))
-		status = verb_failed("user", &why);
-	if (status == 0) {
-		name = bytes_to_str(buffer_bytes(&root));
-		if (!(a.is_cancel ? move_job_cancel(a.config, name, &why) : move_user(&a, name, &why)))
-			status = verb_failed("user", &why);
-	}
+	ok = ok && (args_has(a, "--cancel") ? move_job_cancel(a->config, name, &why) : move_user(a, name, &why));
 	free(name);
 	buffer_fini(&root);
-	verb_args_fini(&a);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
 
 /* The server that is up and has least; NULL: there is none but BUT. */
@@ -216,17 +205,13 @@ static bool drain(const struct config *config, const char *name, size_t at_once,
 	return ok && check_outbox_is_empty(config, name, why);
 }
 
-int verb_server_drain(int argc, char **argv)
+static int run_server_drain(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE, 2, 2,
-	                            "drain SERVER [--at-once N]" WHERE);
 
-	if (status == 0 && !drain(a.config, a.words[1], a.at_once > 0 ? a.at_once : MOVES_AT_ONCE, &why))
-		status = verb_failed("server", &why);
-	verb_args_fini(&a);
-	return status;
+	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), &why)
+	               ? 0
+	               : command_failed(&why);
 }
 
 /* ---- rebalance ---- */
@@ -319,31 +304,75 @@ static void print_servers(const struct survey *s, const char *when)
 	(void)fflush(stdout);
 }
 
-int verb_rebalance(int argc, char **argv)
+static int run_rebalance(const struct args *a)
 {
-	struct verb_args a;
 	struct move_wishes w = { 0 };
 	struct survey s = { 0 };
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE, 0, 0,
-	                            "[--at-once N]" WHERE);
+	bool ok = survey_make(&s, a->config, true, &why);
 
-	if (status == 0 && !survey_make(&s, a.config, true, &why))
-		status = verb_failed("rebalance", &why);
-	if (status == 0) {
+	if (ok) {
 		print_servers(&s, "has");
 		wish_even(&s, &w);
 		if (w.count == 0)
 			(void)printf("the servers are even\n");
 		else
 			(void)printf("%zu users to move\n", w.count);
-		if (!move_jobs_run(a.config, &w, a.at_once > 0 ? a.at_once : MOVES_AT_ONCE, &why))
-			status = verb_failed("rebalance", &why);
-		else if (w.count > 0)
-			print_servers(&s, "now has");
+		ok = move_jobs_run(a->config, &w, args_number(a, "--at-once", MOVES_AT_ONCE), &why);
 	}
+	if (ok && w.count > 0)
+		print_servers(&s, "now has");
 	move_wishes_fini(&w);
 	survey_fini(&s);
-	verb_args_fini(&a);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_user_move = {
+	.name = "user move",
+	.summary = "Move a user's mail to another server or partition",
+	.operands = "NAME [SERVER]",
+	.usage = "NAME SERVER[!PARTITION] [--shared] [--check] [-C FILE | --murder DIR]\n"
+	         "NAME [SERVER] --partition NAME [--shared] [--check] [-C FILE | --murder DIR]\n"
+	         "NAME --cancel [--shared] [-C FILE | --murder DIR]",
+	.description = "The user can keep working during the move. If you interrupt the command, the move continues "
+	               "in the background.",
+	.example = "roost user move fred backendb",
+	.options = OPTIONS(
+		{ .name = "--partition", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Move the mail to this partition." },
+		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
+		{ .name = "--check",
+		  .help = "Do not move anything. Only report what a move to Cyrus would omit, or what would "
+		          "prevent it." },
+		{ .name = "--cancel", .excludes = "--partition", .help = "Cancel a move that is in progress." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_move_target,
+	.run = run_user_move,
+};
+
+const struct cli_command roost_server_drain = {
+	.name = "server drain",
+	.summary = "Move all mailboxes of a server to other servers",
+	.operands = "SERVER",
+	.description = "Remove SERVER from the frontends' `serverlist` first. If the command is interrupted, you can "
+	               "run it again.",
+	.example = "roost server drain backendb --at-once 5",
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_server_drain,
+};
+
+const struct cli_command roost_rebalance = {
+	.name = "rebalance",
+	.summary = "Spread the users evenly over the servers",
+	.description = "Moves users until the servers' sizes differ by less than a tenth of the average. The users "
+	               "can keep working meanwhile. If the command is interrupted, you can run it again.",
+	.example = "roost rebalance --at-once 5",
+	.manual = "cluster.md",
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_rebalance,
+};
+/* clang-format on */

@@ -7,15 +7,13 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "command.h"
 #include "http_get.h"
 #include "location.h"
 #include "map.h"
 #include "move_jobs.h"
 #include "names.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define WHERE "   [-C FILE | --murder DIR]"
 #define LIST_MS 600000
 #define STATUS_PAGE_MS 1500
 
@@ -76,8 +74,14 @@ static int location_order(const void *a, const void *b)
 	return strcmp(x->location, y->location);
 }
 
-static bool list_partitions(const struct config *config, struct fault *why)
+static bool list_partitions(const struct config *config, struct printer *out, struct fault *why)
 {
+	static const struct table_column columns[] = {
+		{ .key = "location", .heading = "PARTITION", .width = -24 },
+		{ .key = "users", .heading = "USERS", .width = 9 },
+		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
+		{ 0 },
+	};
 	struct location_rows rows = { 0 };
 	struct cluster c;
 	bool ok = cluster_read(config, &c, why) &&
@@ -85,13 +89,13 @@ static bool list_partitions(const struct config *config, struct fault *why)
 
 	for (size_t i = 0; ok && i < c.member_count; i++)
 		add_empty_partitions(&rows, &c.members[i]);
-	if (ok && rows.count > 0) {
+	if (ok && rows.count > 0)
 		qsort(rows.at, rows.count, sizeof(*rows.at), location_order);
-		(void)printf("%-24s %9s %9s\n", "PARTITION", "USERS", "MAILBOXES");
-	}
+	printer_list(out, "partitions", columns);
 	for (size_t i = 0; i < rows.count; i++) {
 		if (ok)
-			(void)printf("%-24s %9zu %9zu\n", rows.at[i].location, rows.at[i].users, rows.at[i].mailboxes);
+			PRINTER_ROW(out, cell_str(rows.at[i].location), cell_number(rows.at[i].users),
+			            cell_number(rows.at[i].mailboxes));
 		free(rows.at[i].location);
 	}
 	free(rows.at);
@@ -99,16 +103,11 @@ static bool list_partitions(const struct config *config, struct fault *why)
 	return ok;
 }
 
-int verb_partition_list(int argc, char **argv)
+static int run_partition_list(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1, "list" WHERE);
 
-	if (status == 0 && !list_partitions(a.config, &why))
-		status = verb_failed(argv[0], &why);
-	verb_args_fini(&a);
-	return status;
+	return list_partitions(a->config, a->out, &why) ? 0 : command_failed(&why);
 }
 
 /* ---- drain ---- */
@@ -137,9 +136,9 @@ static void wish_off_partition(void *arg, struct bytes name, struct bytes locati
 	free(root);
 }
 
-static bool drain_partition(const struct verb_args *a, struct fault *why)
+static bool drain_partition(const struct args *a, struct fault *why)
 {
-	const char *from = a->words[1], *to = a->words[2];
+	const char *from = a->operands[0], *to = a->operands[1];
 	bool ok = true, is_empty = false;
 
 	if (location_of(bytes_of(from)).partition.n == 0)
@@ -150,7 +149,7 @@ static bool drain_partition(const struct verb_args *a, struct fault *why)
 		struct partition_drain d = { .from = from, .to = to };
 
 		ok = cluster_command(a->config, "LIST", NULL, 0, LIST_MS, wish_off_partition, &d, why) &&
-		     move_jobs_drain(a->config, from, round, &d.wishes, a->at_once > 0 ? a->at_once : MOVES_AT_ONCE,
+		     move_jobs_drain(a->config, from, round, &d.wishes, args_number(a, "--at-once", MOVES_AT_ONCE),
 		                     why);
 		is_empty = d.wishes.count == 0;
 		move_wishes_fini(&d.wishes);
@@ -159,15 +158,41 @@ static bool drain_partition(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
-int verb_partition_drain(int argc, char **argv)
+static int run_partition_drain(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_AT_ONCE, 3, 3,
-	                            "drain SERVER!NAME SERVER[!NAME] [--at-once N]" WHERE);
 
-	if (status == 0 && !drain_partition(&a, &why))
-		status = verb_failed(argv[0], &why);
-	verb_args_fini(&a);
-	return status;
+	return drain_partition(a, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_partition = {
+	.name = "partition",
+	.summary = "List, empty and remove partitions",
+	.description = "A partition is a directory in which a member stores mail. It is written as `SERVER!NAME`, "
+	               "which needs quotes in a shell.",
+	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
+	.manual = "cluster.md",
+};
+
+const struct cli_command roost_partition_list = {
+	.name = "partition list",
+	.summary = "List the partitions of all servers",
+	.description = "Prints the number of users and mailboxes on each partition.",
+	.example = "roost partition list",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_partition_list,
+};
+
+const struct cli_command roost_partition_drain = {
+	.name = "partition drain",
+	.summary = "Move all mailboxes off a partition",
+	.operands = "SERVER!NAME SERVER[!NAME]",
+	.description = "Moves everything from the first partition to the second, or to another server.",
+	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_partition_drain,
+};
+/* clang-format on */

@@ -50,20 +50,26 @@ void move_wishes_fini(struct move_wishes *w)
 	free(w->at);
 }
 
-static void print_progress(const struct user_job_line *job)
+char *move_job_progress(const struct user_job_line *job)
 {
 	const double mb = 1048576;
+	const char *separator = job->note.n > 0 ? "; " : "";
 
-	if (job->total > 0)
-		(void)printf("%.1f of %.1f MB copied", (double)job->copied / mb, (double)job->total / mb);
-	else
-		(void)printf("begun");
-	if (job->note.n > 0)
-		(void)printf("; %.*s", BYTES_FMT(job->note));
+	if (job->total == 0)
+		return must_printf("begun%s%.*s", separator, BYTES_FMT(job->note));
+	return must_printf("%.1f of %.1f MB copied%s%.*s", (double)job->copied / mb, (double)job->total / mb, separator,
+	                   BYTES_FMT(job->note));
 }
 
-/* As a wish has it. The caller frees. */
-static char *target_of_job(const struct user_job_line *job)
+static void print_progress(const struct user_job_line *job)
+{
+	char *text = move_job_progress(job);
+
+	(void)fputs(text, stdout);
+	free(text);
+}
+
+char *move_job_target(const struct user_job_line *job)
 {
 	struct bytes partition = option_words_find(job->options, "partition");
 
@@ -71,19 +77,6 @@ static char *target_of_job(const struct user_job_line *job)
 	if (partition.n == 0 || (job->is_moved && !bytes_equal(job->source, job->target)))
 		return bytes_to_str(job->target);
 	return must_printf("%.*s!%.*s", BYTES_FMT(job->target), BYTES_FMT(partition));
-}
-
-void move_job_print(const struct user_job_line *job)
-{
-	char *target = target_of_job(job);
-
-	(void)printf("%.*s\tfrom %.*s to %s\t", BYTES_FMT(job->from), BYTES_FMT(job->source), target);
-	free(target);
-	if (job->is_moved)
-		(void)printf("moved; waits for %.*s", BYTES_FMT(job->missing));
-	else
-		print_progress(job);
-	(void)printf("%s%.*s\n", job->down.n > 0 ? "; down: " : "", BYTES_FMT(job->down));
 }
 
 static void late(void *arg)
@@ -240,7 +233,7 @@ static void adopt(struct move_wishes *w, const struct user_job_line *job)
 		if (w->at[i].source != NULL && bytes_equal_str(job->from, w->at[i].root) &&
 		    bytes_equal_nocase_str(job->source, w->at[i].source)) {
 			free(w->at[i].target);
-			w->at[i].target = target_of_job(job);
+			w->at[i].target = move_job_target(job);
 		}
 	}
 }

@@ -6,7 +6,12 @@
 #include "fault.h"
 #include "mupdate_client.h"
 
-#define MOVES_AT_ONCE 2 /* where --at-once does not say */
+#define MOVES_AT_ONCE 2 /* the default of --at-once */
+/* clang-format off */
+#define OPTION_CONCURRENT_MOVES \
+	{ .name = "--at-once", .value = "N", .min = 1, .max = 100, \
+	  .help = "Move N users concurrently. The default is 2, and the maximum is 100." }
+/* clang-format on */
 
 /* All that SOURCE has at and below ROOT (internal) goes to TARGET, "server" or "server!partition"; or, where it is on
  * its way already, to another. */
@@ -33,7 +38,8 @@ bool move_jobs_drain(const struct config *config, const char *name, size_t round
 /* Give up the move of ROOT. False with WHY: also where there is none, or it is made. */
 bool move_job_cancel(const struct config *config, const char *root, struct fault *why);
 
-/* Print a line of `roost user jobs`. */
-void move_job_print(const struct user_job_line *job);
+/* A move's target, as "server" or "server!partition", and a description of its progress. The caller frees both. */
+char *move_job_target(const struct user_job_line *job);
+char *move_job_progress(const struct user_job_line *job);
 
 #endif

@@ -13,7 +13,6 @@
 #include "imap_lex.h"
 #include "location.h"
 #include "names.h"
-#include "verb_args.h"
 
 #define LIST_MS 600000
 

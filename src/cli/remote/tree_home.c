@@ -15,13 +15,13 @@ struct home_search {
 	bool is_spread;
 };
 
-bool tree_home_root(const struct verb_args *a, const char *word, struct buffer *to, struct fault *why)
+bool tree_home_root(const struct config *config, const char *word, bool is_shared, struct buffer *to, struct fault *why)
 {
-	struct names names = names_of(a->config, BYTES_NONE, true);
+	struct names names = names_of(config, BYTES_NONE, true);
 
 	names.is_utf8 = true;
-	return a->is_shared ? names_to_internal(&names, bytes_of(word), to, why)
-	                    : user_job_inbox(a->config, word, false, to, why);
+	return is_shared ? names_to_internal(&names, bytes_of(word), to, why)
+	                 : user_job_inbox(config, word, false, to, why);
 }
 
 static void note_home(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)

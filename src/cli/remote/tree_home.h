@@ -5,7 +5,6 @@
 
 #include "cluster.h"
 #include "imap_ask.h"
-#include "verb_args.h"
 
 /* Zero-initialise. */
 struct tree_home {
@@ -17,8 +16,9 @@ struct tree_home {
 	struct buffer not_mail; /* a line "left out: ..." for each mailbox of the tree that IMAP does not show */
 };
 
-/* Append the internal name that WORD stands for: a user's INBOX, or with --shared a mailbox. */
-bool tree_home_root(const struct verb_args *a, const char *word, struct buffer *to, struct fault *why);
+/* Append the internal name that WORD stands for: a user's INBOX, or with IS_SHARED a mailbox. */
+bool tree_home_root(const struct config *config, const char *word, bool is_shared, struct buffer *to,
+                    struct fault *why);
 /* ROOT is internal. The caller closes H in either case. */
 bool tree_home_open(struct tree_home *h, const struct config *config, struct bytes root, struct fault *why);
 void tree_home_close(struct tree_home *h);

@@ -7,9 +7,8 @@
 
 #include "clock.h"
 #include "cluster.h"
+#include "command.h"
 #include "http_get.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 /* A little longer than the mupdate server itself waits. */
 #define PROMOTE_MS 35000
@@ -42,15 +41,15 @@ static void wait_serving(const struct cluster *c, const struct cluster_server *s
 	}
 }
 
-static int print_master(const struct verb_args *a, const char *before, uint64_t began_ms)
+static int print_master(const struct args *a, const char *before, uint64_t began_ms)
 {
 	struct cluster c;
 	struct fault why;
 	const struct cluster_server *s;
 
 	if (!cluster_read(a->config, &c, &why))
-		return verb_failed(a->verb, &why);
-	s = find_server(&c, a->words[0]);
+		return command_failed(&why);
+	s = find_server(&c, a->operands[0]);
 	if (s != NULL)
 		wait_serving(&c, s);
 	if (s != NULL && before != NULL && strcmp(before, s->master) == 0)
@@ -63,9 +62,9 @@ static int print_master(const struct verb_args *a, const char *before, uint64_t 
 	return 0;
 }
 
-static int hand_over_to(const struct verb_args *a, const char *member)
+static int hand_over_to(const struct args *a, const char *member, bool is_forced)
 {
-	struct bytes args[] = { bytes_of(a->words[0]), bytes_of(member) };
+	struct bytes args[] = { bytes_of(a->operands[0]), bytes_of(member) };
 	struct cluster c;
 	struct fault why;
 	const struct cluster_server *s;
@@ -74,44 +73,66 @@ static int hand_over_to(const struct verb_args *a, const char *member)
 	int status;
 
 	if (!cluster_read(a->config, &c, &why))
-		return verb_failed(a->verb, &why);
-	s = find_server(&c, a->words[0]);
+		return command_failed(&why);
+	s = find_server(&c, a->operands[0]);
 	if (s == NULL) {
 		(void)fault_set(&why, FAULT_CLIENT, "there is no server %s; `roost status` shows what there is",
-		                a->words[0]);
+		                a->operands[0]);
 		cluster_fini(&c);
-		return verb_failed(a->verb, &why);
+		return command_failed(&why);
 	}
-	before = a->is_meant ? NULL : bytes_to_str(bytes_of(s->master));
+	before = is_forced ? NULL : bytes_to_str(bytes_of(s->master));
 	cluster_fini(&c);
 	began = clock_mono_ms();
-	if (cluster_command(a->config, a->is_meant ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
+	if (cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
 		status = print_master(a, before, began);
 	else
-		status = verb_failed(a->verb, &why);
+		status = command_failed(&why);
 	free(before);
 	return status;
 }
 
-int verb_promote(int argc, char **argv)
+static int run_promote(const struct args *a)
 {
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_YES, 2, 2,
-	                            "SERVER MEMBER [--yes] [-C FILE | --murder DIR]");
-
-	if (status == 0)
-		status = hand_over_to(&a, a.words[1]);
-	verb_args_fini(&a);
-	return status;
+	return hand_over_to(a, a->operands[1], args_has(a, "--yes"));
 }
 
-int verb_failover(int argc, char **argv)
+static int run_failover(const struct args *a)
 {
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1, "SERVER [-C FILE | --murder DIR]");
-
-	if (status == 0)
-		status = hand_over_to(&a, "");
-	verb_args_fini(&a);
-	return status;
+	return hand_over_to(a, "", false);
 }
+
+/* clang-format off */
+const struct cli_command roost_failover = {
+	.name = "failover",
+	.summary = "Hand a server's master role to another member",
+	.operands = "SERVER",
+	.description = "The master of SERVER hands over to any member that is in sync. The command returns when the "
+	               "new master is serving. No mail is rejected or lost. You do not need this command when a "
+	               "master dies, because it is replaced automatically.",
+	.example = "roost failover backenda",
+	.manual = "cluster.md",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_failover,
+};
+
+const struct cli_command roost_promote = {
+	.name = "promote",
+	.summary = "Make a specific member the master",
+	.operands = "SERVER MEMBER",
+	.description = "The master of SERVER hands over to MEMBER, which must be in sync. The command returns when "
+	               "MEMBER is serving. No mail is rejected or lost.",
+	.example = "roost promote backenda backenda1",
+	.manual = "cluster.md",
+	.options = OPTIONS(
+		{ .name = "--yes",
+		  .help = "Force the promotion on a server that is waiting for all its members because the "
+		          "directory may be out of date. Mail that only a missing member has is unavailable until "
+		          "that member returns and salvages it. A member that is empty, or whose snapshot or "
+		          "restore is unfinished, is still rejected." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_promote,
+};
+/* clang-format on */

@@ -2,26 +2,31 @@
 #include <stdio.h>
 
 #include "cluster.h"
-#include "verb_args.h"
-#include "verbs.h"
+#include "command.h"
 
 #define FORGET_MS 20000
 
-int verb_frontend_forget(int argc, char **argv)
+static int run_frontend_forget(const struct args *a)
 {
-	struct verb_args a;
+	const struct bytes name = bytes_of(a->operands[0]);
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 2,
-	                            "forget NAME [-C FILE | --murder DIR]");
 
-	if (status == 0) {
-		const struct bytes name = bytes_of(a.words[1]);
-
-		if (cluster_command(a.config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, &why))
-			(void)printf("the frontend %s is forgotten\n", a.words[1]);
-		else
-			status = verb_failed("frontend", &why);
-	}
-	verb_args_fini(&a);
-	return status;
+	if (!cluster_command(a->config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, &why))
+		return command_failed(&why);
+	(void)printf("the frontend %s is forgotten\n", a->operands[0]);
+	return 0;
 }
+
+/* clang-format off */
+const struct cli_command roost_frontend_forget = {
+	.name = "frontend forget",
+	.summary = "Remove a retired frontend from the status",
+	.operands = "NAME",
+	.description = "Removes the stopped frontend NAME from `roost status`, which would otherwise keep reporting "
+	               "it as down.",
+	.example = "roost frontend forget frontend2",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_frontend_forget,
+};
+/* clang-format on */

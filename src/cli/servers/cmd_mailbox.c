@@ -6,40 +6,47 @@
 #include "alloc.h"
 #include "chosen_partitions.h"
 #include "cluster.h"
+#include "command.h"
 #include "location.h"
 #include "map.h"
 #include "names.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define LIST_MS 600000
 #define ASK_MS 10000
 #define LOOKUPS_MAX 1000 /* names that are looked up one by one */
-#define USAGE "list [SERVER] | find NAME | check | give-up SERVER   [-C FILE | --murder DIR]"
+
+static const struct table_column record_columns[] = {
+	{ .key = "name" }, { .key = "location" }, { .key = "state" }, { .key = "acl" }, { 0 },
+};
+static const struct table_column difference_columns[] = {
+	{ .key = "mailbox" },
+	{ .key = "problem" },
+	{ 0 },
+};
 
 static void print_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
-	size_t *count = arg;
+	struct printer *out = arg;
+	const char *state = is_active ? "active" : "reserved";
 
-	(*count)++;
-	(void)printf("%.*s\t%.*s\t%s\t%.*s\n", BYTES_FMT(name), BYTES_FMT(location), is_active ? "active" : "reserved",
-	             BYTES_FMT(acl));
+	PRINTER_ROW(out, cell_text(name), cell_text(location), cell_str(state), cell_text(acl));
+	printer_text(out, "%.*s\t%.*s\t%s\t%.*s\n", BYTES_FMT(name), BYTES_FMT(location), state, BYTES_FMT(acl));
 }
 
-static int list_mailboxes(const struct verb_args *a)
+static int list_mailboxes(const struct args *a)
 {
-	struct bytes args[1] = { a->count > 1 ? bytes_of(a->words[1]) : BYTES_NONE };
-	size_t count = 0;
+	struct bytes args[1] = { a->count > 0 ? bytes_of(a->operands[0]) : BYTES_NONE };
 	struct fault why;
 
-	if (!cluster_command(a->config, "LIST", args, a->count > 1 ? 1 : 0, LIST_MS, print_record, &count, &why))
-		return verb_failed("mailbox", &why);
+	printer_list(a->out, "mailboxes", record_columns);
+	if (!cluster_command(a->config, "LIST", args, a->count, LIST_MS, print_record, a->out, &why))
+		return command_failed(&why);
 	return 0;
 }
 
 /* The same for a mailbox of a user whose name is written with capitals. */
-static bool find_canonical(const struct config *config, struct bytes name, size_t *count, struct fault *why)
+static bool find_canonical(const struct config *config, struct bytes name, struct printer *out, struct fault *why)
 {
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer canonical = { 0 };
@@ -50,26 +57,27 @@ static bool find_canonical(const struct config *config, struct bytes name, size_
 	names_spell_internal(&names, &canonical, 0);
 	arg = buffer_bytes(&canonical);
 	if (!bytes_equal(arg, name))
-		ok = cluster_command(config, "FIND", &arg, 1, LIST_MS, print_record, count, why);
+		ok = cluster_command(config, "FIND", &arg, 1, LIST_MS, print_record, out, why);
 	buffer_fini(&canonical);
 	return ok;
 }
 
-static int find_mailbox_server(const struct verb_args *a)
+static int find_mailbox_server(const struct args *a)
 {
-	struct bytes args[1] = { bytes_of(a->words[1]) };
-	size_t count = 0;
+	struct bytes args[1] = { bytes_of(a->operands[0]) };
 	struct fault why;
 
-	if (!cluster_command(a->config, "FIND", args, 1, LIST_MS, print_record, &count, &why))
-		return verb_failed("mailbox", &why);
-	if (count == 0 && !find_canonical(a->config, args[0], &count, &why))
-		return verb_failed("mailbox", &why);
-	if (count > 0)
+	printer_list(a->out, "mailboxes", record_columns);
+	if (!cluster_command(a->config, "FIND", args, 1, LIST_MS, print_record, a->out, &why))
+		return command_failed(&why);
+	if (a->out->rows == 0 && !find_canonical(a->config, args[0], a->out, &why))
+		return command_failed(&why);
+	if (a->out->rows > 0)
 		return 0;
 	(void)fault_set(&why, FAULT_CLIENT,
-	                "the directory has no mailbox %s (the name is the internal one: user.fred.Sent)", a->words[1]);
-	return verb_failed("mailbox", &why);
+	                "the directory has no mailbox %s (the name is the internal one: user.fred.Sent)",
+	                a->operands[0]);
+	return command_failed(&why);
 }
 
 static char *record_text(struct bytes location, bool is_active, struct bytes acl)
@@ -78,6 +86,7 @@ static char *record_text(struct bytes location, bool is_active, struct bytes acl
 }
 
 struct comparison {
+	struct printer *out;
 	const struct config *config;
 	const char *server;
 	struct map *records;   /* what the directory holds for the server: texts by name; those met are taken out */
@@ -85,6 +94,14 @@ struct comparison {
 	struct map met;        /* the partition of each name */
 	size_t differences, twice, lookups;
 };
+
+/* Frees PROBLEM. */
+static void print_difference(struct printer *out, struct bytes name, char *problem)
+{
+	PRINTER_ROW(out, cell_text(name), cell_str(problem));
+	printer_text(out, "%.*s: %s\n", BYTES_FMT(name), problem);
+	free(problem);
+}
 
 static void keep_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
@@ -130,9 +147,11 @@ static void compare_capitals(struct comparison *c, struct bytes name)
 	if (!bytes_equal(buffer_bytes(&canonical), name))
 		other = look_up(c, buffer_bytes(&canonical));
 	if (other != NULL) {
-		(void)printf("%.*s: there is %.*s, too (%s): move the mail of one to the other, and delete what is "
-		             "empty\n",
-		             BYTES_FMT(name), BYTES_FMT(buffer_bytes(&canonical)), other);
+		print_difference(
+			c->out, name,
+			must_printf("there is %.*s, too (%s): move the mail of one to the other, and delete what is "
+		                    "empty\n",
+		                    BYTES_FMT(buffer_bytes(&canonical)), other));
 		c->differences++;
 	}
 	free(other);
@@ -145,7 +164,7 @@ static bool is_second_copy(struct comparison *c, struct bytes name)
 
 	if (other == NULL)
 		return false;
-	(void)printf("%.*s: here twice, on the partitions %s and %s\n", BYTES_FMT(name), other, c->partition);
+	print_difference(c->out, name, must_printf("here twice, on the partitions %s and %s\n", other, c->partition));
 	c->twice++;
 	return true;
 }
@@ -165,8 +184,9 @@ static void compare_one(void *arg, struct bytes name, struct bytes partition, st
 	if (there == NULL)
 		there = look_up(c, name);
 	if (there == NULL || strcasecmp(here, there) != 0) {
-		(void)printf("%.*s: here %s; in the directory %s\n", BYTES_FMT(name), here,
-		             there == NULL ? "nothing" : there);
+		print_difference(c->out, name,
+		                 must_printf("here %s; in the directory %s\n", here,
+		                             there == NULL ? "nothing" : there));
 		c->differences++;
 	}
 	free(here);
@@ -174,7 +194,7 @@ static void compare_one(void *arg, struct bytes name, struct bytes partition, st
 	compare_capitals(c, name);
 }
 
-static size_t print_left(struct map *records)
+static size_t print_left(struct printer *out, struct map *records)
 {
 	struct map_iter it = { 0 };
 	struct bytes name;
@@ -182,7 +202,7 @@ static size_t print_left(struct map *records)
 	size_t n = 0;
 
 	while (map_next(records, &it, &name, &value)) {
-		(void)printf("%.*s: here nothing; in the directory %s\n", BYTES_FMT(name), (char *)value);
+		print_difference(out, name, must_printf("here nothing; in the directory %s\n", (char *)value));
 		free(value);
 		n++;
 	}
@@ -190,11 +210,11 @@ static size_t print_left(struct map *records)
 }
 
 static bool check_against(const struct config *config, const char *server, const struct partition_options *all,
-                          struct fault *why)
+                          struct printer *out, struct fault *why)
 {
 	struct bytes args[1] = { bytes_of(server) };
 	struct map records = { 0 };
-	struct comparison c = { .config = config, .server = server, .records = &records };
+	struct comparison c = { .out = out, .config = config, .server = server, .records = &records };
 	bool ok = cluster_command(config, "LIST", args, 1, LIST_MS, keep_record, &c, why);
 
 	for (size_t i = 0; ok && i < all->count; i++) {
@@ -202,7 +222,7 @@ static bool check_against(const struct config *config, const char *server, const
 		ok = store_each_mailbox(&all->at[i], compare_one, &c, why);
 	}
 	map_fini(&c.met);
-	c.differences += ok ? print_left(&records) : 0;
+	c.differences += ok ? print_left(out, &records) : 0;
 	map_fini(&records);
 	if (ok && c.twice > 0)
 		return fault_set(why, FAULT_OPERATOR,
@@ -216,7 +236,7 @@ static bool check_against(const struct config *config, const char *server, const
 			c.differences));
 }
 
-static int check_mailboxes(const struct verb_args *a)
+static int check_mailboxes(const struct args *a)
 {
 	const char *server = config_string(a->config, "servername"), *name, *dir;
 	struct chosen_partitions p;
@@ -225,46 +245,84 @@ static int check_mailboxes(const struct verb_args *a)
 	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir)) {
 		(void)config_fault(a->config, "servername", &why,
 		                   "is missing; give -C the configuration of a backend to check");
-		return verb_failed("mailbox", &why);
+		return command_failed(&why);
 	}
-	if (!chosen_partitions_read(a, &p, &why) || !check_against(a->config, server, &p.all, &why))
-		return verb_failed("mailbox", &why);
-	(void)printf("no difference\n");
+	printer_list(a->out, "differences", difference_columns);
+	if (!chosen_partitions_read(a->config, NULL, &p, &why) ||
+	    !check_against(a->config, server, &p.all, a->out, &why))
+		return command_failed(&why);
+	printer_text(a->out, "no difference\n");
 	return 0;
 }
 
 /* What SERVER has yet to tell a directory that was lost is not waited for. */
-static int give_up(const struct verb_args *a)
+static int give_up(const struct args *a)
 {
-	const struct bytes server = bytes_of(a->words[1]);
+	const struct bytes server = bytes_of(a->operands[0]);
 	struct fault why;
 
 	if (!cluster_command(a->config, "XTOLD", &server, 1, ASK_MS, NULL, NULL, &why))
-		return verb_failed("mailbox", &why);
+		return command_failed(&why);
 	(void)printf("%s is not waited for: mailboxes of it that the directory does not have are unknown from now on\n",
-	             a->words[1]);
+	             a->operands[0]);
 	return 0;
 }
 
-int verb_mailbox(int argc, char **argv)
-{
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 2, USAGE);
+/* clang-format off */
+const struct cli_command roost_mailbox = {
+	.name = "mailbox",
+	.summary = "Look up mailboxes in the directory",
+	.description = "The directory on the mupdate server records the location, the state and the access rights of "
+	               "every mailbox. It uses internal names, such as `user.fred.Sent`.",
+	.example = "roost mailbox find user.fred.Sent",
+	.manual = "cluster.md",
+};
 
-	if (status == 0) {
-		if (strcmp(a.words[0], "list") == 0)
-			status = list_mailboxes(&a);
-		else if (strcmp(a.words[0], "find") == 0 && a.count == 2)
-			status = find_mailbox_server(&a);
-		else if (strcmp(a.words[0], "check") == 0 && a.count == 1)
-			status = check_mailboxes(&a);
-		else if (strcmp(a.words[0], "give-up") == 0 && a.count == 2)
-			status = give_up(&a);
-		else {
-			(void)fprintf(stderr, "usage: roost mailbox %s\n", USAGE);
-			status = EXIT_USAGE;
-		}
-	}
-	verb_args_fini(&a);
-	return status;
-}
+const struct cli_command roost_mailbox_list = {
+	.name = "mailbox list",
+	.summary = "List all mailboxes, or those of one server",
+	.operands = "[SERVER]",
+	.description = "Prints the name, location, state and access rights of each mailbox, separated by tabs.",
+	.example = "roost mailbox list backenda",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = list_mailboxes,
+};
+
+const struct cli_command roost_mailbox_find = {
+	.name = "mailbox find",
+	.summary = "Show where one mailbox is stored",
+	.operands = "NAME",
+	.description = "Prints the location, state and access rights of the mailbox with the internal name NAME.",
+	.example = "roost mailbox find user.fred.Sent",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = find_mailbox_server,
+};
+
+const struct cli_command roost_mailbox_check = {
+	.name = "mailbox check",
+	.summary = "Compare a member's mailboxes with the directory",
+	.description = "Lists the differences between a member's disk and the directory. Run it on the member's "
+	               "host, with the member's configuration. The exit status is 1 if there are differences.",
+	.example = "roost mailbox check -C /etc/roost/backend-backenda1.conf",
+	.options = OPTIONS(
+		OPTION_JSON,
+		OPTION_CONFIG,
+		{ .name = "--murder", .value = "DIR", .flags = OPTION_ONCE, .excludes = "-C" }),
+	.config = INSTALLED_MEMBER,
+	.run = check_mailboxes,
+};
+
+const struct cli_command roost_mailbox_give_up = {
+	.name = "mailbox give-up",
+	.summary = "Stop waiting for a lost server to report its mailboxes",
+	.operands = "SERVER",
+	.description = "After the directory has been lost, the mupdate server waits for every server to report its "
+	               "mailboxes. Use this command if SERVER will never return.",
+	.example = "roost mailbox give-up backendb",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = give_up,
+};
+/* clang-format on */

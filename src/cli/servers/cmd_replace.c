@@ -8,10 +8,9 @@
 
 #include "chosen_partitions.h"
 #include "cluster.h"
+#include "command.h"
 #include "store_identity.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 struct replacement {
 	const char *server, *member, *dir;
@@ -61,12 +60,12 @@ static bool check_replacement(struct replacement *r, const struct cluster *c, st
 	return true;
 }
 
-static bool replace(const struct verb_args *a, struct fault *why)
+static bool replace(const struct args *a, struct fault *why)
 {
 	struct replacement r = { config_string(a->config, "servername"),
 		                 config_string(a->config, "member"),
 		                 NULL,
-		                 a->is_meant,
+		                 args_has(a, "--yes"),
 		                 false,
 		                 false };
 	struct chosen_partitions p;
@@ -76,7 +75,7 @@ static bool replace(const struct verb_args *a, struct fault *why)
 	if (r.server == NULL || r.member == NULL)
 		return config_fault(a->config, "member", why,
 		                    "or servername is missing; use the configuration of a backend");
-	if (!chosen_partitions_read(a, &p, why))
+	if (!chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why))
 		return false;
 	r.dir = p.all.at[p.first].dir;
 	/* An empty one is what the operator has to hear of. */
@@ -99,15 +98,29 @@ static bool replace(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
-int verb_replace(int argc, char **argv)
+static int run_replace(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES | VERB_PARTITION, 0, 0,
-	                            "-C FILE [--yes] [--partition NAME]");
 
-	if (status == 0 && !replace(&a, &why))
-		status = verb_failed(argv[0], &why);
-	verb_args_fini(&a);
-	return status;
+	return replace(a, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_replace = {
+	.name = "replace",
+	.summary = "Assign a new disk or host to a member",
+	.description = "Assigns the partitions in the configuration, whatever they contain, to the member that the "
+	               "configuration names. Use it after replacing a disk or renaming a member. The member must not "
+	               "be running on any host.",
+	.example = "roost replace -C /etc/roost/backend-backenda1.conf",
+	.manual = "cluster.md",
+	.options = OPTIONS(
+		{ .name = "--yes",
+		  .help = "Proceed even if only the old disk had all acknowledged mail. Mail that is not on this "
+		          "disk is lost." },
+		OPTION_PARTITION,
+		OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_replace,
+};
+/* clang-format on */

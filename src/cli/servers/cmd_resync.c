@@ -9,10 +9,9 @@
 
 #include "chosen_partitions.h"
 #include "cluster.h"
+#include "command.h"
 #include "http_get.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define ASK_MS 3000
 
@@ -113,12 +112,12 @@ static bool resync_partition(struct resync *r, const char *dir, bool is_last, st
 	return true;
 }
 
-static bool resync_chosen(const struct verb_args *a, struct fault *why)
+static bool resync_chosen(const struct args *a, struct fault *why)
 {
 	struct resync r = { a->config, config_string(a->config, "servername"), config_string(a->config, "member"),
-		            a->is_meant, NULL };
+		            args_has(a, "--yes"), NULL };
 	struct chosen_partitions p;
-	bool ok = chosen_partitions_read(a, &p, why);
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why);
 
 	if (ok && (r.server == NULL || r.member == NULL))
 		return config_fault(a->config, "member", why,
@@ -134,15 +133,30 @@ static bool resync_chosen(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
-int verb_resync(int argc, char **argv)
+static int run_resync(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES | VERB_PARTITION, 0, 0,
-	                            "-C FILE [--yes] [--partition NAME]");
 
-	if (status == 0 && !resync_chosen(&a, &why))
-		status = verb_failed(argv[0], &why);
-	verb_args_fini(&a);
-	return status;
+	return resync_chosen(a, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_resync = {
+	.name = "resync",
+	.summary = "Make a stopped member copy all mail from the master again",
+	.description = "Moves the member's data aside, so that it fetches a snapshot from the master at its next "
+	               "start. The disk needs space for both copies. The command refuses if the member's data may "
+	               "still be needed.",
+	.example = "systemctl stop roost-backend@backenda2\n"
+	           "roost resync --yes\n"
+	           "systemctl start roost-backend@backenda2",
+	.manual = "troubleshooting.md",
+	.options = OPTIONS(
+		{ .name = "--yes",
+		  .help = "Move the data. Without this option the command only reports what it would do." },
+		OPTION_PARTITION,
+		OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_resync,
+};
+/* clang-format on */

@@ -6,13 +6,11 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "command.h"
 #include "location.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define LIST_MS 600000
 #define ASK_MS 60000
-#define USAGE "forget SERVER [--yes]   [-C FILE | --murder DIR]"
 
 struct mailboxes {
 	struct bytes server;
@@ -69,15 +67,15 @@ static bool is_lost(const struct config *config, struct bytes server, struct fau
 	return ok;
 }
 
-static bool forget(const struct verb_args *a, struct mailboxes *m, struct fault *why)
+static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 {
 	size_t refused;
 
 	if (!is_lost(a->config, m->server, why) ||
 	    !cluster_command(a->config, "LIST", &m->server, 1, LIST_MS, keep_name, m, why))
 		return false;
-	if (!a->is_meant) {
-		(void)printf("%zu mailboxes of %s would be forgotten; with --yes they are\n", m->count, a->words[1]);
+	if (!args_has(a, "--yes")) {
+		(void)printf("%zu mailboxes of %s would be forgotten; with --yes they are\n", m->count, a->operands[0]);
 		return true;
 	}
 	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
@@ -85,29 +83,42 @@ static bool forget(const struct verb_args *a, struct mailboxes *m, struct fault 
 	/* What it has yet to tell is not waited for. */
 	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why))
 		return false;
-	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->words[1]);
+	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
 	return true;
 }
 
-int verb_server(int argc, char **argv)
+static int run_server_forget(const struct args *a)
 {
-	struct verb_args a;
-	struct mailboxes m = { 0 };
+	struct mailboxes m = { .server = bytes_of(a->operands[0]) };
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_YES, 2, 2, USAGE);
+	const bool ok = forget(a, &m, &why);
 
-	if (status == 0 && strcmp(a.words[0], "forget") != 0) {
-		(void)fprintf(stderr, "usage: roost server %s\n", USAGE);
-		status = EXIT_USAGE;
-	}
-	if (status == 0) {
-		m.server = bytes_of(a.words[1]);
-		if (!forget(&a, &m, &why))
-			status = verb_failed("server", &why);
-	}
 	for (size_t i = 0; i < m.count; i++)
 		free(m.names[i]);
 	free(m.names);
-	verb_args_fini(&a);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_server = {
+	.name = "server",
+	.summary = "Empty a server, or remove a lost one",
+	.description = "Use `drain` to retire a working server, and `forget` for a server whose members are all lost.",
+	.example = "roost server drain backendb --at-once 5",
+	.manual = "cluster.md",
+};
+
+const struct cli_command roost_server_forget = {
+	.name = "server forget",
+	.summary = "Remove a permanently lost server from the directory",
+	.operands = "SERVER",
+	.description = "Removes the mailboxes of SERVER from the directory, so that they can be created or restored "
+	               "on other servers.",
+	.example = "roost server forget backendb --yes",
+	.options = OPTIONS(
+		{ .name = "--yes", .help = "Remove the mailboxes. Without this option they are only counted." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_server_forget,
+};
+/* clang-format on */

@@ -6,16 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command.h"
 #include "csync_write.h"
 #include "location.h"
 #include "map.h"
 #include "names.h"
 #include "standby_list.h"
-#include "verb_args.h"
-#include "verbs.h"
 #include "visibility.h"
 
-#define STANDBY_USAGE "list [SERVER] | adopt NAME [SERVER] | drop NAME [SERVER]   [-C FILE | --murder DIR]"
 #define STANDBY_DIRECTORY_MS 60000
 
 struct old_record {
@@ -59,9 +57,19 @@ static int compare_standbys(const void *a, const void *b)
 	return order != 0 ? order : strcmp(x->master->server, y->master->server);
 }
 
-static void print_standbys(const struct standby_list *l)
+static void print_standbys(const struct standby_list *l, struct printer *out)
 {
-	(void)printf("%-32s %-16s %9s %9s  %s\n", "NAME", "SERVER", "MAILBOXES", "MESSAGES", "STATE");
+	static const struct table_column columns[] = {
+		{ .key = "name", .heading = "NAME", .width = -32 },
+		{ .key = "server", .heading = "SERVER", .width = -16 },
+		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
+		{ .key = "messages", .heading = "MESSAGES", .width = 9 },
+		{ .key = "state", .heading = "STATE", .has_gap = true },
+		{ 0 },
+	};
+
+	printer_list(out, "copies", columns);
+	printer_headings(out);
 	for (size_t i = 0, end; i < l->count; i = end) {
 		struct standby sum = l->at[i];
 
@@ -69,8 +77,8 @@ static void print_standbys(const struct standby_list *l)
 			sum.messages += l->at[end].messages;
 			sum.is_complete = sum.is_complete && l->at[end].is_complete;
 		}
-		(void)printf("%-32.*s %-16s %9zu %9llu  %s\n", BYTES_FMT(sum.root), sum.master->server, end - i,
-		             (unsigned long long)sum.messages, sum.is_complete ? "standby" : "incomplete");
+		PRINTER_ROW(out, cell_text(sum.root), cell_str(sum.master->server), cell_number(end - i),
+		            cell_number(sum.messages), cell_str(sum.is_complete ? "standby" : "incomplete"));
 	}
 }
 
@@ -178,62 +186,117 @@ static bool drop_standbys(struct standby_run *s)
 }
 
 /* Without ACT they are listed. */
-static int run_standby(const struct verb_args *a, struct bytes top, bool (*act)(struct standby_run *s))
+static int run_standby(const struct args *a, struct bytes top, bool (*act)(struct standby_run *s))
 {
-	const size_t server_at = act == NULL ? 1 : 2;
+	const size_t server_at = act == NULL ? 0 : 1;
 	struct standby_run s = { .config = a->config, .top = top };
 	bool ok;
 
 	if (!cluster_read(a->config, &s.cluster, &s.why))
-		return verb_failed(a->verb, &s.why);
-	ok = gather_standbys(&s, a->count > server_at ? a->words[server_at] : NULL);
+		return command_failed(&s.why);
+	ok = gather_standbys(&s, a->operands[server_at]);
 	if (s.list.count > 0)
 		qsort(s.list.at, s.list.count, sizeof(*s.list.at), compare_standbys);
 	if (ok && act == NULL)
-		print_standbys(&s.list);
+		print_standbys(&s.list, a->out);
 	else if (ok)
 		ok = reach_standby_server(&s) && act(&s);
 	imap_asker_free(&s.asker);
 	map_fini(&s.by_name);
 	arena_fini(&s.list.arena);
 	cluster_fini(&s.cluster);
-	return ok ? 0 : verb_failed(a->verb, &s.why);
+	return ok ? 0 : command_failed(&s.why);
 }
 
-int verb_standby(int argc, char **argv)
+static bool check_standby_name(const struct args *a, struct fault *why)
 {
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 3, STANDBY_USAGE);
-	const struct bytes name = bytes_of(status == 0 && a.count > 1 ? a.words[1] : NULL);
-
-	if (status == 0 && strcmp(a.words[0], "list") == 0) {
-		status = run_standby(&a, BYTES_NONE, NULL);
-	} else if (name.n > 0 && strcmp(a.words[0], "adopt") == 0) {
-		status = run_standby(&a, name, adopt_standbys);
-	} else if (name.n > 0 && strcmp(a.words[0], "drop") == 0) {
-		status = run_standby(&a, name, drop_standbys);
-	} else if (status == 0) {
-		(void)fprintf(stderr, "usage: roost standby %s\n", STANDBY_USAGE);
-		status = EXIT_USAGE;
-	}
-	verb_args_fini(&a);
-	return status;
+	return a->operands[0][0] != '\0' || fault_set(why, FAULT_CLIENT, "NAME must not be empty");
 }
 
-int verb_user_adopt(int argc, char **argv)
+static int run_standby_list(const struct args *a)
 {
-	struct verb_args a;
+	return run_standby(a, BYTES_NONE, NULL);
+}
+
+static int run_standby_adopt(const struct args *a)
+{
+	return run_standby(a, bytes_of(a->operands[0]), adopt_standbys);
+}
+
+static int run_standby_drop(const struct args *a)
+{
+	return run_standby(a, bytes_of(a->operands[0]), drop_standbys);
+}
+
+static int run_user_adopt(const struct args *a)
+{
+	const struct names names = names_of(a->config, BYTES_NONE, true);
 	struct buffer inbox = { 0 };
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 3,
-	                            "adopt NAME [SERVER]   [-C FILE | --murder DIR]");
+	int status;
 
-	if (status == 0) {
-		const struct names names = names_of(a.config, BYTES_NONE, true);
-
-		names_inbox(&names, bytes_of(a.words[1]), &inbox);
-		status = run_standby(&a, buffer_bytes(&inbox), adopt_standbys);
-	}
+	names_inbox(&names, bytes_of(a->operands[0]), &inbox);
+	status = run_standby(a, buffer_bytes(&inbox), adopt_standbys);
 	buffer_fini(&inbox);
-	verb_args_fini(&a);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_standby = {
+	.name = "standby",
+	.summary = "Manage the mail that Cyrus has replicated to Roost",
+	.description = "Mail that Cyrus sends with `sync_client` is stored as a standby copy, which clients do not "
+	               "see. NAME is an internal name, such as `user.bob`.",
+	.example = "roost standby adopt user.bob",
+	.manual = "migration.md reference/cyrus-replication.md",
+};
+
+const struct cli_command roost_standby_list = {
+	.name = "standby list",
+	.summary = "List the standby copies",
+	.operands = "[SERVER]",
+	.description = "Lists the copies on all servers, or on SERVER, with their numbers of mailboxes and messages.",
+	.example = "roost standby list",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.ignored_operands = 1,
+	.config = INSTALLED_ADMIN,
+	.run = run_standby_list,
+};
+
+const struct cli_command roost_standby_adopt = {
+	.name = "standby adopt",
+	.summary = "Make a standby copy the real one",
+	.operands = "NAME [SERVER]",
+	.description = "Activates the copy of the mailbox NAME in its current state. Before you run this, hold the "
+	               "user's incoming mail and run `sync_client` once more. Name the SERVER if several servers "
+	               "have a copy.",
+	.example = "roost standby adopt user.bob",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_standby_name,
+	.run = run_standby_adopt,
+};
+
+const struct cli_command roost_standby_drop = {
+	.name = "standby drop",
+	.summary = "Delete a standby copy",
+	.operands = "NAME [SERVER]",
+	.description = "Deletes the copy of the mailbox NAME. Name the SERVER if several servers have a copy.",
+	.example = "roost standby drop user.bob",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_standby_name,
+	.run = run_standby_drop,
+};
+
+const struct cli_command roost_user_adopt = {
+	.name = "user adopt",
+	.summary = "Activate a user's standby copy from Cyrus",
+	.operands = "NAME [SERVER]",
+	.description = "Makes the standby copy of the user's mail the real one. This is `roost standby adopt` for a "
+	               "user name. Name the SERVER if several servers have a copy.",
+	.example = "roost user adopt fred",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_adopt,
+};
+/* clang-format on */

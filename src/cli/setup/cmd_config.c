@@ -6,12 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command.h"
 #include "config_files.h"
 #include "config_lines.h"
 #include "cyrus_spool.h"
 #include "installed.h"
-#include "verb_args.h"
-#include "verbs.h"
 #include "words.h"
 
 /* L, refused if it names a spool of Cyrus. The reason is lent of ROOM then. */
@@ -27,7 +26,7 @@ static struct config_line with_spool_refused(const struct config_line *l, struct
 	return judged;
 }
 
-size_t verb_config_tell_problems(const char *verb, const struct config *c, const struct config_role *role)
+size_t config_print_problems(const struct config *c, const struct cli_daemon *role)
 {
 	struct fault_list all = { 0 };
 	struct fault why, room;
@@ -44,9 +43,11 @@ size_t verb_config_tell_problems(const char *verb, const struct config *c, const
 	if (role != NULL)
 		role->examine(c, &all);
 	for (size_t i = 0; i < all.count; i++)
-		(void)verb_failed(verb, &all.at[i]);
-	if (all.dropped > 0)
-		(void)fprintf(stderr, "roost %s: and %zu more problems\n", verb, all.dropped);
+		(void)command_failed(&all.at[i]);
+	if (all.dropped > 0) {
+		(void)fault_set(&why, FAULT_CLIENT, "and %zu more problems", all.dropped);
+		(void)command_failed(&why);
+	}
 	count = all.count + all.dropped;
 	fault_list_fini(&all);
 	return count;
@@ -87,7 +88,7 @@ static void print_converted_line(const struct config_line *line, const char *bef
 		(void)printf("%s%s\n", l.verdict == CONFIG_COMMENT && l.name == NULL ? "" : "#", l.text);
 }
 
-const struct config_role *verb_config_role(const struct config_role *roles, const char *name)
+const struct cli_daemon *config_find_role(const struct cli_daemon *roles, const char *name)
 {
 	while (roles->name != NULL && strcmp(roles->name, name) != 0)
 		roles++;
@@ -95,7 +96,7 @@ const struct config_role *verb_config_role(const struct config_role *roles, cons
 }
 
 /* The first of ROLES whose keys C sets; NULL: none. */
-static const struct config_role *role_of_config(const struct config_role *roles, const struct config *c)
+static const struct cli_daemon *role_of_config(const struct cli_daemon *roles, const struct config *c)
 {
 	for (; roles->name != NULL; roles++) {
 		struct bytes rest = bytes_of(roles->keys), word;
@@ -114,7 +115,7 @@ static const struct config_role *role_of_config(const struct config_role *roles,
 }
 
 /* ROLE: NULL if the operator has named none. */
-static int show_config_file(const char *path, const struct config_role *roles, const struct config_role *role,
+static int show_config_file(const char *path, const struct cli_daemon *roles, const struct cli_daemon *role,
                             bool converts, bool is_installed)
 {
 	struct fault why;
@@ -124,7 +125,7 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 	size_t problems;
 
 	if (c == NULL)
-		return verb_failed("config", &why);
+		return command_failed(&why);
 	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
 		if (converts)
 			print_converted_line(l, before);
@@ -135,11 +136,11 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 	if (fflush(stdout) != 0 || ferror(stdout)) {
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
 		config_free(&c);
-		return verb_failed("config", &why);
+		return command_failed(&why);
 	}
 	if (guesses_role)
 		role = role_of_config(roles, c);
-	problems = verb_config_tell_problems("config", c, role);
+	problems = config_print_problems(c, role);
 	if (role == NULL)
 		unchecked = is_installed ? "" : "; --role also checks what a daemon needs";
 	else if (problems == 0 && !is_installed && config_files_are_elsewhere(c))
@@ -155,7 +156,7 @@ static int show_config_file(const char *path, const struct config_role *roles, c
 }
 
 /* All configurations of this host, or those of the role ONLY. */
-static int check_installed(const struct config_role *roles, const struct config_role *only)
+static int check_installed(const struct cli_daemon *roles, const struct cli_daemon *only)
 {
 	struct arena a = { 0 };
 	struct installed_file *f;
@@ -164,9 +165,9 @@ static int check_installed(const struct config_role *roles, const struct config_
 	int status = 0;
 
 	if (!installed_list(&a, installed_dir(), &f, &why))
-		return verb_failed("config", &why);
+		return command_failed(&why);
 	for (; f != NULL; f = f->next) {
-		const struct config_role *role = verb_config_role(roles, f->role);
+		const struct cli_daemon *role = config_find_role(roles, f->role);
 
 		if (only != NULL && role != only)
 			continue;
@@ -178,29 +179,61 @@ static int check_installed(const struct config_role *roles, const struct config_
 		return status;
 	(void)fault_set(&why, FAULT_CLIENT, "%s has no configuration%s; `roost setup` writes them, or name a file",
 	                installed_dir(), only != NULL ? " of that role" : "");
-	return verb_failed("config", &why);
+	return command_failed(&why);
 }
 
-int verb_config(int argc, char **argv, const struct config_role *roles)
+static const struct cli_daemon *chosen_role(const struct args *a)
 {
-	const struct config_role *role = NULL;
-	const char *path = NULL;
-	bool converts = argc > 1 && strcmp(argv[1], "convert") == 0;
-	bool ok = converts || (argc > 1 && strcmp(argv[1], "check") == 0);
-
-	for (int i = 2; ok && i < argc; i++) {
-		if (strcmp(argv[i], "--role") == 0 && i + 1 < argc) {
-			role = verb_config_role(roles, argv[++i]);
-			ok = role != NULL;
-		} else {
-			ok = path == NULL && argv[i][0] != '-';
-			path = argv[i];
-		}
-	}
-	if (ok && path != NULL)
-		return show_config_file(path, roles, role, converts, false);
-	if (ok && !converts)
-		return check_installed(roles, role);
-	(void)fprintf(stderr, "usage: roost config check [FILE] | convert FILE   [--role backend|frontend|mupdate]\n");
-	return EXIT_USAGE;
+	return args_has(a, "--role") ? config_find_role(a->daemons, args_text(a, "--role")) : NULL;
 }
+
+static int run_config_check(const struct args *a)
+{
+	if (a->count == 0)
+		return check_installed(a->daemons, chosen_role(a));
+	return show_config_file(a->operands[0], a->daemons, chosen_role(a), false, false);
+}
+
+static int run_config_convert(const struct args *a)
+{
+	return show_config_file(a->operands[0], a->daemons, chosen_role(a), true, false);
+}
+
+/* clang-format off */
+const struct cli_command roost_config = {
+	.name = "config",
+	.summary = "Check a configuration file, or convert one from Cyrus",
+	.description = "Both subcommands print all problems on standard error, and exit with status 1 if there are "
+	               "any.",
+	.example = "roost config check /etc/imapd.conf --role backend",
+	.manual = "reference/configuration.md reference/cyrus-keys.md",
+};
+
+const struct cli_command roost_config_check = {
+	.name = "config check",
+	.summary = "Report all problems in a configuration file",
+	.operands = "[FILE]",
+	.description = "Checks FILE, or every configuration file in `/etc/roost`. For a daemon's configuration it "
+	               "also tests the files, directories and addresses that are named in it. Problems are printed "
+	               "on standard error, and the exit status is 1 if there are any.",
+	.example = "roost config check /etc/imapd.conf --role backend",
+	.options = OPTIONS(
+		{ .name = "--role", .value = "backend|frontend|mupdate",
+		  .help = "Check the file for this daemon. By default the role is guessed from the keys, if "
+		          "possible." }),
+	.run = run_config_check,
+};
+
+const struct cli_command roost_config_convert = {
+	.name = "config convert",
+	.summary = "Translate a Cyrus imapd.conf to Roost's keys",
+	.operands = "FILE",
+	.description = "Prints FILE with Roost's keys on standard output. The output includes the passwords in the "
+	               "file. Problems are printed on standard error, and the exit status is 1 if there are any.",
+	.example = "roost config convert /etc/imapd.conf > backend.conf",
+	.options = OPTIONS(
+		{ .name = "--role", .value = "backend|frontend|mupdate",
+		  .help = "Also check that the file has everything that this daemon needs." }),
+	.run = run_config_convert,
+};
+/* clang-format on */

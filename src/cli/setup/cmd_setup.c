@@ -6,80 +6,51 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "command.h"
 #include "file.h"
 #include "installed.h"
-#include "log.h"
 #include "net_address.h"
 #include "setup_private.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define SETUP_DAYS 730
 #define SETUP_DAYS_MAX 3650
+#define SETUP_VALUE (OPTION_NOT_EMPTY | OPTION_NO_DASH)
+/* clang-format off */
+#define OPTION_CONFLICTS \
+	{ .name = "--keep", \
+	  .help = "Keep a file that you have edited, and write the new version to `NAME.new`." }, \
+	{ .name = "--replace", .excludes = "--keep", \
+	  .help = "Replace a file that you have edited, and save your version as `NAME.old`." }
+/* clang-format on */
 
-static int setup_usage(const char *wrong)
+/* The kind of plan entry that an option adds, or NULL. */
+static const char *plan_kind(const struct given_option *g)
 {
-	if (wrong != NULL)
-		(void)fprintf(stderr, "roost setup: %s\n", wrong);
-	(void)fputs(
-		"usage: roost setup [--dir DIR] [--mupdate HOST] [--server NAME=HOST,HOST]... [--frontend HOST]...\n"
-		"                   [--public-name NAME]... [--writers [SERVER=]N]... [--renew] [--days N] [--keep | --replace]\n"
-		"       roost setup install FOLDER [--keep | --replace]\n",
-		stderr);
-	return EXIT_USAGE;
-}
+	const char *kind = g->option->name + strlen("--");
 
-static bool take_conflict_option(struct setup *s, const char *option)
-{
-	if (s->conflict != SETUP_REFUSE)
-		return false;
-	s->conflict = strcmp(option, "--keep") == 0      ? SETUP_KEEP
-	              : strcmp(option, "--replace") == 0 ? SETUP_REPLACE
-	                                                 : SETUP_REFUSE;
-	return s->conflict != SETUP_REFUSE;
-}
-
-/* Options that add to the plan go to ADDED, each followed by its value: they count after the plan of --dir. */
-static bool take_setup_options(struct setup *s, char **argv, const char **added, struct fault *why)
-{
-	for (const char *option; (option = *argv++) != NULL;) {
-		bool adds = strncmp(option, "--", 2) == 0 && setup_plan_takes(option + 2);
-
-		if (take_conflict_option(s, option))
-			continue;
-		if (strcmp(option, "--renew") == 0) {
-			s->renews = true;
-		} else if (!adds && strcmp(option, "--dir") != 0 && strcmp(option, "--days") != 0) {
-			return fault_set(why, FAULT_CLIENT, "%s is not expected here", option);
-		} else if (*argv == NULL || **argv == '\0' || **argv == '-') {
-			return fault_set(why, FAULT_CLIENT, "%s needs a value", option);
-		} else if (adds) {
-			*added++ = option + 2;
-			*added++ = *argv++;
-		} else if (strcmp(option, "--dir") == 0) {
-			s->dir = *argv++;
-		} else if (!bytes_to_u64(bytes_of(*argv++), SETUP_DAYS_MAX, &s->days) || s->days == 0) {
-			return fault_set(why, FAULT_CLIENT, "--days takes a number from 1 to %d", SETUP_DAYS_MAX);
-		}
-	}
-	return true;
+	return setup_plan_takes(kind) ? kind : NULL;
 }
 
 /* Add the options --writers, or all others: a server must be known before its writers. */
-static bool add_to_plan(struct setup *s, const char **added, bool are_writers, struct fault *why)
+static bool add_to_plan(struct setup *s, const struct args *a, bool are_writers, struct fault *why)
 {
-	for (; *added != NULL; added += 2) {
-		if ((strcmp(added[0], "writers") == 0) == are_writers && !setup_plan_add(s, added[0], added[1], why))
-			return fault_context(why, "--%s %.100s", added[0], added[1]);
+	for (size_t i = 0; i < a->given_count; i++) {
+		const char *kind = plan_kind(&a->given[i]), *value = a->given[i].text;
+
+		if (kind != NULL && (strcmp(kind, "writers") == 0) == are_writers &&
+		    !setup_plan_add(s, kind, value, why))
+			return fault_context(why, "--%s %.100s", kind, value);
 	}
 	return true;
 }
 
-static bool gather_plan(struct setup *s, const char **added, struct fault *why)
+static bool gather_plan(struct setup *s, const struct args *a, struct fault *why)
 {
-	bool asks = *added == NULL && !s->renews && isatty(STDIN_FILENO);
+	bool asks = !s->renews && isatty(STDIN_FILENO);
 
-	return setup_plan_read(s, why) && add_to_plan(s, added, false, why) && add_to_plan(s, added, true, why) &&
+	for (size_t i = 0; i < a->given_count; i++)
+		asks = asks && plan_kind(&a->given[i]) == NULL;
+	return setup_plan_read(s, why) && add_to_plan(s, a, false, why) && add_to_plan(s, a, true, why) &&
 	       (!asks || setup_ask(s, why)) && setup_plan_check(s, why) && setup_writers_choose(s, why);
 }
 
@@ -189,48 +160,79 @@ static bool lock_setup_dir(const char *dir, int *fd_r, struct fault *why)
 	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is at work in %s; wait for it", dir);
 }
 
-static int run_setup(struct setup *s, int argc, char **argv)
+static enum setup_conflict chosen_conflict(const struct args *a)
 {
-	const char **added = arena_array(&s->arena, (size_t)argc, sizeof(*added));
+	return args_has(a, "--keep") ? SETUP_KEEP : args_has(a, "--replace") ? SETUP_REPLACE : SETUP_REFUSE;
+}
+
+static int run_setup(const struct args *a)
+{
+	struct setup s = { .arena.is_secret = true,
+		           .dir = args_has(a, "--dir") ? args_text(a, "--dir") : "roost-setup",
+		           .conflict = chosen_conflict(a),
+		           .days = args_number(a, "--days", SETUP_DAYS),
+		           .renews = args_has(a, "--renew") };
+	const bool is_new = !setup_exists(s.dir);
 	struct fault why;
 	int lock = -1;
-	bool ok, is_new;
+	const bool ok = lock_setup_dir(s.dir, &lock, &why) && gather_plan(&s, a, &why) && write_setup(&s, &why);
 
-	if (!take_setup_options(s, argv + 1, added, &why))
-		return setup_usage(why.what);
-	is_new = !setup_exists(s->dir);
-	ok = lock_setup_dir(s->dir, &lock, &why) && gather_plan(s, added, &why) && write_setup(s, &why);
 	if (!ok && is_new)
-		(void)rmdir(s->dir); /* if it is still empty */
+		(void)rmdir(s.dir); /* if it is still empty */
 	file_close(&lock);
-	return ok ? 0 : verb_failed("setup", &why);
-}
-
-static int run_setup_install(struct setup *s, char **argv)
-{
-	const char *from = NULL;
-	struct fault why;
-
-	for (; *argv != NULL; argv++) {
-		if (take_conflict_option(s, *argv))
-			continue;
-		if (from != NULL || **argv == '-')
-			return setup_usage(NULL);
-		from = *argv;
-	}
-	if (from == NULL)
-		return setup_usage(NULL);
-	return setup_install(s, from, &why) ? 0 : verb_failed("setup", &why);
-}
-
-int verb_setup(int argc, char **argv)
-{
-	struct setup s = { .arena.is_secret = true, .dir = "roost-setup", .days = SETUP_DAYS };
-	int status;
-
-	log_set_level(LOG_ERROR);
-	status = argc > 1 && strcmp(argv[1], "install") == 0 ? run_setup_install(&s, argv + 2)
-	                                                     : run_setup(&s, argc, argv);
 	arena_fini(&s.arena);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
+
+static int run_setup_install(const struct args *a)
+{
+	struct setup s = { .arena.is_secret = true, .conflict = chosen_conflict(a) };
+	struct fault why;
+	const bool ok = setup_install(&s, a->operands[0], &why);
+
+	arena_fini(&s.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_setup = {
+	.name = "setup",
+	.summary = "Create configuration files, accounts and certificates",
+	.description = "Writes a folder for each host of the cluster, and prints the commands to run next. If you "
+	               "name no hosts, it asks for them. To add hosts later, run it again with only the new ones.",
+	.example = "roost setup --mupdate localhost --server backenda=localhost \\\n"
+	           "    --frontend localhost\n"
+	           "roost setup install roost-setup/hosts/localhost",
+	.manual = "quickstart.md install.md",
+	.options = OPTIONS(
+		{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE,
+		  .help = "Keep the plan, the secrets and the hosts' folders in DIR. The default is `roost-setup`." },
+		{ .name = "--mupdate", .value = "HOST", .flags = SETUP_VALUE,
+		  .help = "The name or address of the host that runs the mupdate server." },
+		{ .name = "--server", .value = "NAME=HOST,HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Add a server with a member on each of these hosts." },
+		{ .name = "--frontend", .value = "HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Add a frontend on this host." },
+		{ .name = "--public-name", .value = "NAME", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Add this name to the frontends' certificates." },
+		{ .name = "--writers", .value = "[SERVER=]N", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "The number of partitions on the disk of new servers, or of SERVER. The default is one "
+		          "for every 4 cores of this machine, at most 16." },
+		{ .name = "--renew", .help = "Issue all certificates again, with the same keys." },
+		{ .name = "--days", .value = "N", .min = 1, .max = SETUP_DAYS_MAX, .flags = SETUP_VALUE,
+		  .help = "The lifetime of new certificates. The default is 730 days." },
+		OPTION_CONFLICTS),
+	.run = run_setup,
+};
+
+const struct cli_command roost_setup_install = {
+	.name = "setup install",
+	.summary = "Install one host's folder in /etc/roost",
+	.operands = "FOLDER",
+	.description = "Copies FOLDER, which `roost setup` has written, to `/etc/roost`. Run it as root on the host "
+	               "that the folder is for.",
+	.example = "roost setup install roost-setup/hosts/localhost",
+	.options = OPTIONS(OPTION_CONFLICTS),
+	.run = run_setup_install,
+};
+/* clang-format on */

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "command.h"
 #include "installed.h"
 #include "tls.h"
-#include "verb_args.h"
 
 static bool is_installed_path(const char *path)
 {
@@ -22,7 +22,7 @@ bool config_files_are_elsewhere(const struct config *c)
 	return is_installed_path(accounts) && !is_installed_path(config_path(c)) && access(accounts, F_OK) != 0;
 }
 
-size_t config_files_tell_problems(const struct config *c, const struct config_role *role, bool checks_dates)
+size_t config_files_tell_problems(const struct config *c, const struct cli_daemon *role, bool checks_dates)
 {
 	const struct passwd *user = geteuid() == 0 && is_installed_path(config_path(c)) ? getpwnam("roost") : NULL;
 	const char *cert = config_string(c, "tls_server_cert");
@@ -40,7 +40,7 @@ size_t config_files_tell_problems(const struct config *c, const struct config_ro
 	if (is_daemon && (seteuid(0) != 0 || setegid(getgid()) != 0))
 		abort();
 	for (count = 0; count < all.count; count++)
-		(void)verb_failed("config", &all.at[count]);
+		(void)command_failed(&all.at[count]);
 	fault_list_fini(&all);
 	return count;
 }

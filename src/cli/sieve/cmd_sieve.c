@@ -5,44 +5,21 @@
 #include <string.h>
 #include <time.h>
 
+#include "cmd_sieve.h"
+#include "command.h"
 #include "file.h"
 #include "mime.h"
 #include "sieve_config.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define SIEVE_USAGE \
-	"usage: roost sieve check FILE... [-C FILE]\n" \
-	"       roost sieve run FILE MESSAGE [--from ADDRESS] [--to ADDRESS] [-C FILE]\n" \
-	"       roost sieve list USER [SCRIPT] [-C FILE | --murder DIR]\n"
 #define TRIED_SCRIPT_MAX (2u << 20)
 #define TRIED_MESSAGE_MAX (1u << 30)
 
 struct sieve_trial {
 	struct arena arena;
-	const char **files, *config_path, *from, *to;
+	const char **files, *from, *to;
 	size_t file_count;
 	struct sieve_config config;
 };
-
-static bool read_trial_args(struct sieve_trial *t, int argc, char **argv)
-{
-	t->files = arena_array(&t->arena, (size_t)argc, sizeof(*t->files));
-	for (int i = 2; i < argc; i++) {
-		if (strcmp(argv[i], "-C") == 0 && i + 1 < argc)
-			t->config_path = argv[++i];
-		else if (strcmp(argv[i], "--from") == 0 && i + 1 < argc)
-			t->from = argv[++i];
-		else if (strcmp(argv[i], "--to") == 0 && i + 1 < argc)
-			t->to = argv[++i];
-		else if (argv[i][0] != '-' || argv[i][1] == '\0')
-			t->files[t->file_count++] = argv[i][0] == '-' ? "/dev/stdin" : argv[i];
-		else
-			return false;
-	}
-	return t->file_count > 0 &&
-	       (strcmp(argv[1], "check") == 0 || (strcmp(argv[1], "run") == 0 && t->file_count == 2));
-}
 
 static void free_tried_script(void *arg)
 {
@@ -72,7 +49,7 @@ static int check_files(struct sieve_trial *t)
 
 	for (size_t i = 0; i < t->file_count; i++) {
 		if (compile_file(t, t->files[i], NULL, &why) == NULL)
-			status = verb_failed("sieve", &why);
+			status = command_failed(&why);
 		else
 			(void)printf("%s: valid\n", t->files[i]);
 	}
@@ -173,7 +150,7 @@ static int print_actions(struct sieve_trial *t, const struct sieve_script *scrip
 	if (sieve_run(&script, 1, &in, &t->arena, &result, &why) != SIEVE_DONE) {
 		(void)puts("keep :flags \"$SieveFailed\"");
 		(void)fault_context(&why, "%s", t->files[0]);
-		return verb_failed("sieve", &why);
+		return command_failed(&why);
 	}
 	sieve_result_write(&text, &result);
 	(void)printf("%.*s", BYTES_FMT(buffer_bytes(&text)));
@@ -188,30 +165,77 @@ static int run_file(struct sieve_trial *t)
 	const struct sieve_script *script = compile_file(t, t->files[0], NULL, &why);
 	int status = script != NULL && read_tried_message(t->files[1], &message, &why)
 	                     ? print_actions(t, script, buffer_bytes(&message))
-	                     : verb_failed("sieve", &why);
+	                     : command_failed(&why);
 
 	buffer_fini(&message);
 	return status;
 }
 
-int verb_sieve(int argc, char **argv)
+static int run_trial(const struct args *a, int (*action)(struct sieve_trial *t))
 {
-	struct sieve_trial t = { .file_count = 0 };
-	struct config *config = NULL;
+	struct sieve_trial t = { .from = args_text(a, "--from"), .to = args_text(a, "--to"), .file_count = a->count };
 	struct fault why;
-	int status = EXIT_USAGE;
+	int status;
 
-	if (read_trial_args(&t, argc, argv)) {
-		config = t.config_path != NULL ? config_read(t.config_path, &why)
-		                               : config_parse(BYTES_LIT(""), "defaults", &why);
-		if (config == NULL || !sieve_config_read(config, &t.config, &why))
-			status = verb_failed("sieve", &why);
-		else
-			status = strcmp(argv[1], "check") == 0 ? check_files(&t) : run_file(&t);
-	} else {
-		(void)fputs(SIEVE_USAGE, stderr);
-	}
+	t.files = arena_array(&t.arena, a->count, sizeof(*t.files));
+	for (size_t i = 0; i < a->count; i++)
+		t.files[i] = strcmp(a->operands[i], "-") == 0 ? "/dev/stdin" : a->operands[i];
+	status = sieve_config_read(a->config, &t.config, &why) ? action(&t) : command_failed(&why);
 	arena_fini(&t.arena);
-	config_free(&config);
 	return status;
 }
+
+static int run_sieve_check(const struct args *a)
+{
+	return run_trial(a, check_files);
+}
+
+static int run_sieve_run(const struct args *a)
+{
+	return run_trial(a, run_file);
+}
+
+/* clang-format off */
+const struct cli_command roost_sieve = {
+	.name = "sieve",
+	.summary = "Check, test and list Sieve scripts",
+	.description = "`check`, `run` and `audit` do not need a running cluster. If you give them a backend's "
+	               "configuration, they apply its limits.",
+	.example = "roost sieve run work.sieve message.eml --to fred@example.org",
+	.manual = "sieve.md",
+};
+
+const struct cli_command roost_sieve_check = {
+	.name = "sieve check",
+	.summary = "Check that script files are valid",
+	.operands = "FILE...",
+	.description = "Compiles each FILE and reports whether it is valid. `-` stands for standard input. No "
+	               "running cluster is needed.",
+	.example = "roost sieve check work.sieve",
+	.options = OPTIONS(
+		OPTION_SIEVE_CONFIG,
+		{ .name = "--from", .value = "ADDRESS" },
+		{ .name = "--to", .value = "ADDRESS" }),
+	.accepts_stdin = true,
+	.config = INSTALLED_DEFAULTS,
+	.run = run_sieve_check,
+};
+
+const struct cli_command roost_sieve_run = {
+	.name = "sieve run",
+	.summary = "Show what a script would do with a message",
+	.operands = "FILE MESSAGE",
+	.description = "Runs the script in FILE on the message in the file MESSAGE, and prints the actions without "
+	               "performing them. `-` stands for standard input. No running cluster is needed.",
+	.example = "roost sieve run work.sieve message.eml --to fred@example.org",
+	.options = OPTIONS(
+		{ .name = "--from", .value = "ADDRESS",
+		  .help = "The envelope sender. By default it is taken from the message." },
+		{ .name = "--to", .value = "ADDRESS",
+		  .help = "The envelope recipient. By default it is taken from the message." },
+		OPTION_SIEVE_CONFIG),
+	.accepts_stdin = true,
+	.config = INSTALLED_DEFAULTS,
+	.run = run_sieve_run,
+};
+/* clang-format on */

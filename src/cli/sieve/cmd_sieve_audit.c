@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "cmd_sieve.h"
+#include "command.h"
 #include "file.h"
 #include "import_private.h"
 #include "net_address.h"
@@ -12,18 +14,15 @@
 #include "sieve_config.h"
 #include "sieve_remote.h"
 #include "typed_text.h"
-#include "verbs.h"
 
-#define AUDIT_USAGE \
-	"usage: roost sieve audit HOST[:PORT] [USER...] [--users FILE] --master NAME --password-file FILE\n" \
-	"         [--ca-file FILE | --no-tls] [-C FILE]\n"
 #define AUDIT_LIST_MAX (256u << 20)
 #define AUDIT_REFUSALS_MAX 3 /* of logins before the first that succeeds: the password is probably wrong */
 
 struct audit {
 	struct arena arena;
 	struct sieve_server server;
-	const char *config_path, *password_file, *users_file;
+	struct printer *out;
+	const char *users_file;
 	struct sieve_config config;
 	struct bytes *users;
 	size_t user_count, user_cap;
@@ -41,41 +40,6 @@ static void add_audited_user(struct audit *a, struct bytes name)
 {
 	a->users = arena_grow(&a->arena, a->users, a->user_count, &a->user_cap, sizeof(*a->users));
 	a->users[a->user_count++] = name;
-}
-
-static bool read_audit_args(struct audit *a, int argc, char **argv)
-{
-	const struct {
-		const char *name, **value;
-	} options[] = {
-		{ "--master", &a->server.master }, { "--password-file", &a->password_file },
-		{ "--users", &a->users_file },     { "--ca-file", &a->server.ca_file },
-		{ "-C", &a->config_path },
-	};
-	const size_t count = sizeof(options) / sizeof(options[0]);
-
-	for (int i = 2; i < argc; i++) {
-		size_t k = 0;
-
-		while (k < count && strcmp(argv[i], options[k].name) != 0)
-			k++;
-		if (k < count && i + 1 < argc) {
-			*options[k].value = argv[++i];
-		} else if (strcmp(argv[i], "--no-tls") == 0) {
-			a->server.is_plain = true;
-		} else if (argv[i][0] == '-' || argv[i][0] == '\0') {
-			return false;
-		} else if (a->server.address == NULL) {
-			char *address = net_address_with_port(bytes_of(argv[i]), 4190);
-
-			a->server.address = arena_str(&a->arena, bytes_of(address));
-			free(address);
-		} else {
-			add_audited_user(a, bytes_of(argv[i]));
-		}
-	}
-	return a->server.address != NULL && strpbrk(a->server.address, "@/") == NULL && a->server.master != NULL &&
-	       a->password_file != NULL && (a->user_count > 0 || a->users_file != NULL);
 }
 
 /* A list for `roost import` may have passwords, which must not be taken for a part of the name and printed. */
@@ -150,8 +114,10 @@ static bool audit_user(struct audit *a, struct bytes user, struct fault *why)
 	arena_fini(&u.arena);
 	if (u.is_unread && why->kind != FAULT_CLIENT)
 		return false;
-	if (!is_good)
-		(void)printf("%.*s: %s%s\n", BYTES_FMT(user), u.is_unread ? "not checked: " : "", why->what);
+	if (!is_good) {
+		PRINTER_ROW(a->out, cell_text(user), cell_bool(!u.is_unread), cell_str(why->what));
+		printer_text(a->out, "%.*s: %s%s\n", BYTES_FMT(user), u.is_unread ? "not checked: " : "", why->what);
+	}
 	a->unread += u.is_unread;
 	a->bad += !u.is_unread && !is_good;
 	a->good += is_good && active.n > 0;
@@ -163,38 +129,94 @@ static bool audit_user(struct audit *a, struct bytes user, struct fault *why)
 
 static int audit_users(struct audit *a)
 {
+	static const struct table_column columns[] = {
+		{ .key = "user" },
+		{ .key = "checked" },
+		{ .key = "problem" },
+		{ 0 },
+	};
+	size_t unchecked;
 	struct fault why;
 	bool ok = true;
 
 	(void)signal(SIGPIPE, SIG_IGN);
+	printer_list(a->out, "problems", columns);
 	for (size_t i = 0; ok && i < a->user_count; i++)
 		ok = audit_user(a, a->users[i], &why);
-	(void)printf(
+	unchecked = a->user_count - a->good - a->bad - a->without_script;
+	printer_field(a->out, "will_run", cell_number(a->good));
+	printer_field(a->out, "will_not_run", cell_number(a->bad));
+	printer_field(a->out, "without_script", cell_number(a->without_script));
+	printer_field(a->out, "not_checked", cell_number(unchecked));
+	printer_text(
+		a->out,
 		"users: %zu with a script that will run, %zu with one that will not, %zu without, %zu not checked\n",
-		a->good, a->bad, a->without_script, a->user_count - a->good - a->bad - a->without_script);
-	return !ok ? verb_failed("sieve", &why) : a->bad + a->unread > 0;
+		a->good, a->bad, a->without_script, unchecked);
+	return !ok ? command_failed(&why) : a->bad + a->unread > 0;
 }
 
-int verb_sieve_audit(int argc, char **argv)
+static bool check_audit(const struct args *a, struct fault *why)
 {
-	struct audit a = { .arena.is_secret = true };
-	struct config *config = NULL;
-	struct fault why;
-	int status = EXIT_USAGE;
-
-	if (read_audit_args(&a, argc, argv)) {
-		config = a.config_path != NULL ? config_read(a.config_path, &why)
-		                               : config_parse(BYTES_LIT(""), "defaults", &why);
-		if (config == NULL || !sieve_config_read(config, &a.config, &why) ||
-		    (a.server.password = import_secret(&a.arena, a.password_file, &why)) == NULL ||
-		    (a.users_file != NULL && !read_audited_users(&a, &why)))
-			status = verb_failed("sieve", &why);
-		else
-			status = audit_users(&a);
-	} else {
-		(void)fputs(AUDIT_USAGE, stderr);
+	for (size_t i = 0; i < a->count; i++) {
+		if (a->operands[i][0] == '\0')
+			return fault_set(why, FAULT_CLIENT, "HOST and USER must not be empty");
 	}
+	if (strpbrk(a->operands[0], "@/") != NULL)
+		return fault_set(why, FAULT_CLIENT, "the server must be HOST or HOST:PORT, not a URL");
+	return a->count > 1 || args_has(a, "--users") ||
+	       fault_set(why, FAULT_CLIENT, "name the users, or give a file of users with --users");
+}
+
+static int run_sieve_audit(const struct args *args)
+{
+	char *address = net_address_with_port(bytes_of(args->operands[0]), 4190);
+	struct audit a = { .arena.is_secret = true,
+		           .server = { .address = address,
+		                       .ca_file = args_text(args, "--ca-file"),
+		                       .is_plain = args_has(args, "--no-tls"),
+		                       .master = args_text(args, "--master") },
+		           .out = args->out,
+		           .users_file = args_text(args, "--users") };
+	struct fault why;
+	int status;
+
+	for (size_t i = 1; i < args->count; i++)
+		add_audited_user(&a, bytes_of(args->operands[i]));
+	if (!sieve_config_read(args->config, &a.config, &why) ||
+	    (a.server.password = import_secret(&a.arena, args_text(args, "--password-file"), &why)) == NULL ||
+	    (a.users_file != NULL && !read_audited_users(&a, &why)))
+		status = command_failed(&why);
+	else
+		status = audit_users(&a);
 	arena_fini(&a.arena);
-	config_free(&config);
+	free(address);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_sieve_audit = {
+	.name = "sieve audit",
+	.summary = "Find scripts on another server that Roost could not run",
+	.operands = "HOST[:PORT] [USER...]",
+	.description = "Reads the users' active scripts from a ManageSieve server, and lists those that would not "
+	               "run in Roost. The exit status is 1 if there are any, or if a user could not be checked. No "
+	               "running cluster is needed.",
+	.example = "roost sieve audit old.example.com --users users.txt --master cyrus \\\n"
+	           "    --password-file secret",
+	.options = OPTIONS(
+		{ .name = "--users", .value = "FILE",
+		  .help = "Audit the users in FILE, which has one name per line." },
+		{ .name = "--master", .value = "NAME", .flags = OPTION_REQUIRED,
+		  .help = "Log in with this account, which must be allowed to act for all users." },
+		{ .name = "--password-file", .value = "FILE", .flags = OPTION_REQUIRED,
+		  .help = "Read that account's password from FILE." },
+		{ .name = "--ca-file", .value = "FILE",
+		  .help = "Verify the server's certificate with the CAs in FILE instead of the system's CAs." },
+		{ .name = "--no-tls", .help = "Send the password without STARTTLS." },
+		OPTION_JSON,
+		OPTION_SIEVE_CONFIG),
+	.config = INSTALLED_DEFAULTS,
+	.check = check_audit,
+	.run = run_sieve_audit,
+};
+/* clang-format on */

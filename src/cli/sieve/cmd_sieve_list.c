@@ -7,14 +7,27 @@
 
 #include "arena_grow.h"
 #include "cluster.h"
+#include "command.h"
 #include "imap_ask.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "names.h"
-#include "verb_args.h"
-#include "verbs.h"
+
+static const struct table_column script_columns[] = {
+	{ .heading = "ACTIVE", .width = -6 },
+	{ .key = "active" },
+	{ .key = "bytes", .heading = "BYTES", .width = 8 },
+	{ .key = "name", .heading = "SCRIPT", .has_gap = true },
+	{ 0 },
+};
+static const struct table_column failure_columns[] = {
+	{ .key = "user" },
+	{ .key = "problem" },
+	{ 0 },
+};
 
 struct script_listing {
+	struct printer *out;
 	const char *only; /* whose text is printed; NULL: all are listed */
 	size_t count;
 	struct fault failure; /* why the active script cannot run */
@@ -56,15 +69,15 @@ static void print_script(void *arg, struct bytes line)
 
 	note_script_failure(l, line);
 	if (ok && l->only == NULL) {
-		const char *active = l->failure.kind != FAULT_NONE ? "fails" : "yes";
+		const bool is_active = bytes_equal_str(state, "ACTIVE");
+		const char *label = !is_active ? "no" : l->failure.kind != FAULT_NONE ? "fails" : "yes";
 
-		if (l->count++ == 0)
-			(void)printf("%-6s %8s  %s\n", "ACTIVE", "BYTES", "SCRIPT");
-		(void)printf("%-6s %8zu  %.*s\n", bytes_equal_str(state, "ACTIVE") ? active : "no", text.n,
-		             BYTES_FMT(name));
+		l->count++;
+		PRINTER_ROW(l->out, cell_str(label), cell_bool(is_active), cell_number(text.n), cell_text(name));
 	} else if (ok && bytes_equal_str(name, l->only)) {
 		l->count++;
-		(void)printf("%.*s", BYTES_FMT(text));
+		printer_field(l->out, "text", cell_text(text));
+		printer_text(l->out, "%.*s", BYTES_FMT(text));
 	}
 	arena_fini(&a);
 }
@@ -88,9 +101,10 @@ static bool ask_for_scripts(struct imap_asker *asker, struct bytes user, imap_as
 	return ok;
 }
 
-static bool list_scripts(const struct config *config, const char *user, const char *only, struct fault *why)
+static bool list_scripts(const struct config *config, const char *user, const char *only, struct printer *out,
+                         struct fault *why)
 {
-	struct script_listing l = { .only = only };
+	struct script_listing l = { .out = out, .only = only };
 	struct imap_asker *asker = NULL;
 	struct cluster c;
 	size_t i = 0;
@@ -98,6 +112,8 @@ static bool list_scripts(const struct config *config, const char *user, const ch
 
 	if (!cluster_read(config, &c, why))
 		return false;
+	if (only == NULL)
+		printer_list(out, "scripts", script_columns);
 	while (i < c.front_count && !c.fronts[i].is_up)
 		i++;
 	ok = i < c.front_count ? (asker = imap_asker_new(config, &c.fronts[i].at, why)) != NULL &&
@@ -108,32 +124,28 @@ static bool list_scripts(const struct config *config, const char *user, const ch
 	if (ok && l.count == 0 && only != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s has no script \"%s\"", user, only);
 	if (ok && l.count == 0)
-		(void)printf("%s has no scripts\n", user);
+		printer_text(out, "%s has no scripts\n", user);
+	if (ok && only == NULL)
+		printer_field(out, "failure", cell_str(l.failure.kind != FAULT_NONE ? l.failure.what : NULL));
 	if (ok && only == NULL && l.failure.kind != FAULT_NONE)
-		(void)printf("The active script cannot run: %s\n", l.failure.what);
+		printer_text(out, "The active script cannot run: %s\n", l.failure.what);
 	return ok;
 }
 
-int verb_sieve_list(int argc, char **argv)
+static int run_sieve_list(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 3,
-	                            "list USER [SCRIPT]   [-C FILE | --murder DIR]");
 
-	if (status == 0 && !list_scripts(a.config, a.words[1], a.count > 2 ? a.words[2] : NULL, &why))
-		status = verb_failed("sieve", &why);
-	verb_args_fini(&a);
-	return status;
+	return list_scripts(a->config, a->operands[0], a->operands[1], a->out, &why) ? 0 : command_failed(&why);
 }
 
 /* ---- roost sieve failing ---- */
 
 struct failing_users {
+	struct printer *out;
 	struct arena arena;
 	struct bytes *at;
 	size_t count, cap;
-	size_t entries;          /* that name a script which cannot run */
 	struct bytes incomplete; /* why some may be missing */
 };
 
@@ -145,8 +157,8 @@ static void note_failing_user(void *arg, struct bytes line)
 	if (read_script_response(line, "* XINCOMPLETE ", &f->arena, &text))
 		f->incomplete = text;
 	if (read_script_response(line, "* XFAILINGENTRY ", &f->arena, &text)) {
-		(void)printf("%.*s\n", BYTES_FMT(text));
-		f->entries++;
+		PRINTER_ROW(f->out, cell_str(NULL), cell_text(text));
+		printer_text(f->out, "%.*s\n", BYTES_FMT(text));
 	}
 	if (!read_script_response(line, "* XFAILING ", &f->arena, &text))
 		return;
@@ -159,14 +171,13 @@ static int compare_failing_users(const void *a, const void *b)
 	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-static bool print_failing_users(const struct config *config, const struct services *master, size_t *count,
+static bool print_failing_users(const struct config *config, const struct services *master, struct printer *out,
                                 struct fault *why)
 {
-	struct failing_users f = { .count = 0 };
+	struct failing_users f = { .out = out };
 	struct imap_asker *asker = imap_asker_new(config, master, why);
 	bool ok = asker != NULL && imap_asker_send(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
-	*count += f.entries;
 	if (f.count > 0)
 		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
 	for (size_t i = 0; ok && i < f.count; i++) {
@@ -175,8 +186,8 @@ static bool print_failing_users(const struct config *config, const struct servic
 		/* A refusal means that the user has just been moved or deleted. */
 		ok = ask_for_scripts(asker, f.at[i], note_script_failure, &l, why) || why->kind == FAULT_CLIENT;
 		if (l.failure.kind != FAULT_NONE) {
-			(void)printf("%.*s: %s\n", BYTES_FMT(f.at[i]), l.failure.what);
-			++*count;
+			PRINTER_ROW(out, cell_text(f.at[i]), cell_str(l.failure.what));
+			printer_text(out, "%.*s: %s\n", BYTES_FMT(f.at[i]), l.failure.what);
 		}
 	}
 	if (ok && f.incomplete.n > 0)
@@ -186,11 +197,11 @@ static bool print_failing_users(const struct config *config, const struct servic
 	return ok;
 }
 
-static int list_failing_users(const struct config *config, const struct cluster *c)
+static int list_failing_users(const struct config *config, const struct cluster *c, struct printer *out)
 {
-	size_t count = 0;
 	int status = 0;
 
+	printer_list(out, "failures", failure_columns);
 	for (const struct cluster_server *s = c->servers; s < c->servers + c->server_count; s++) {
 		const struct services *master = NULL;
 		struct fault why;
@@ -199,31 +210,52 @@ static int list_failing_users(const struct config *config, const struct cluster 
 			if (m->is_up && strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0)
 				master = &m->at;
 		}
-		if (master != NULL ? print_failing_users(config, master, &count, &why)
+		if (master != NULL ? print_failing_users(config, master, out, &why)
 		                   : fault_set(&why, FAULT_TRANSIENT, "it has no master"))
 			continue;
 		(void)fault_context(&why, "the list of %s is incomplete", s->name);
-		status = verb_failed("sieve", &why);
+		status = command_failed(&why);
 	}
-	if (status == 0 && count == 0)
-		(void)puts("All active scripts can run.");
-	return count > 0 ? 1 : status;
+	if (status == 0 && out->rows == 0)
+		printer_text(out, "All active scripts can run.\n");
+	return out->rows > 0 ? 1 : status;
 }
 
-int verb_sieve_failing(int argc, char **argv)
+static int run_sieve_failing(const struct args *a)
 {
-	struct verb_args a;
 	struct cluster c;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1,
-	                            "failing   [-C FILE | --murder DIR]");
+	int status;
 
-	if (status == 0 && !cluster_read(a.config, &c, &why)) {
-		status = verb_failed("sieve", &why);
-	} else if (status == 0) {
-		status = list_failing_users(a.config, &c);
-		cluster_fini(&c);
-	}
-	verb_args_fini(&a);
+	if (!cluster_read(a->config, &c, &why))
+		return command_failed(&why);
+	status = list_failing_users(a->config, &c, a->out);
+	cluster_fini(&c);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_sieve_list = {
+	.name = "sieve list",
+	.summary = "List a user's scripts, or print one",
+	.operands = "USER [SCRIPT]",
+	.description = "Lists the scripts of USER, or prints the text of SCRIPT. An active script that cannot run is "
+	               "marked `fails`. To list the global scripts, use `sieveshell`.",
+	.example = "roost sieve list fred",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_sieve_list,
+};
+
+const struct cli_command roost_sieve_failing = {
+	.name = "sieve failing",
+	.summary = "List the active scripts that cannot run",
+	.description = "Lists the users and mailboxes whose scripts cannot run, and the operator's scripts that "
+	               "cannot run, up to 10,000 per server. The exit status is 1 if there are any, or if the list "
+	               "is incomplete.",
+	.example = "roost sieve failing",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_sieve_failing,
+};
+/* clang-format on */

@@ -4,19 +4,28 @@
 
 #include "arena.h"
 #include "cluster.h"
+#include "command.h"
 #include "imap_ask.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "utc.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define ASK_MS 30000L
-#define USAGE "list [USER] | end USER   [-C FILE | --murder DIR]"
+
+static const struct table_column session_columns[] = {
+	{ .key = "user", .heading = "USER", .width = -20 },
+	{ .key = "protocol", .heading = "PROTOCOL", .width = -8 },
+	{ .key = "from", .heading = "FROM", .width = -22 },
+	{ .key = "since", .heading = "SINCE", .width = -20 },
+	{ .key = "frontend", .heading = "FRONTEND", .width = -10 },
+	{ .key = "server", .heading = "SERVER", .width = -10 },
+	{ .key = "mailbox", .heading = "MAILBOX" },
+	{ 0 },
+};
 
 struct session_list {
 	const char *frontend;
-	size_t count;
+	struct printer *out;
 };
 
 /* "* XSESSION protocol user address began server mailbox" */
@@ -35,62 +44,94 @@ static void print_session(void *arg, struct bytes line)
 		ok = cursor_take(&c, ' ') && imap_take_astring(&c, &a, &word[i], &why);
 	if (ok && bytes_to_u64(word[3], INT64_MAX, &began))
 		utc_text((int64_t)began, UTC_READABLE, text);
-	if (ok) {
-		if (l->count++ == 0)
-			(void)printf("%-20s %-8s %-22s %-20s %-10s %-10s %s\n", "USER", "PROTOCOL", "FROM", "SINCE",
-			             "FRONTEND", "SERVER", "MAILBOX");
-		(void)printf("%-20.*s %-8.*s %-22.*s %-20s %-10s %-10.*s %.*s\n", BYTES_FMT(word[1]),
-		             BYTES_FMT(word[0]), BYTES_FMT(word[2]), text, l->frontend, BYTES_FMT(word[4]),
-		             BYTES_FMT(word[5]));
-	}
+	if (ok)
+		PRINTER_ROW(l->out, cell_text(word[1]), cell_text(word[0]), cell_text(word[2]), cell_str(text),
+		            cell_str(l->frontend), cell_text(word[4]), cell_text(word[5]));
 	arena_fini(&a);
 }
 
 /* Ask each frontend that is up. Those that cannot be asked are named, and the others are asked all the same. */
-static int ask_frontends(const struct config *config, const char *command, bool is_end)
+static int ask_frontends(const struct args *a, const char *command, bool is_end)
 {
-	struct session_list l = { 0 };
+	const struct config *config = a->config;
+	struct session_list l = { .out = a->out };
 	struct cluster c;
 	struct fault why;
 	int status = 0;
 
 	if (!cluster_read(config, &c, &why))
-		return verb_failed("session", &why);
+		return command_failed(&why);
+	printer_list(a->out, "sessions", session_columns);
 	for (size_t i = 0; i < c.front_count; i++) {
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
 		if (f->is_up && !imap_ask(config, &f->at, command, ASK_MS, print_session, &l, &why))
-			status = verb_failed("session", &why);
+			status = command_failed(&why);
 	}
-	if (status == 0 && is_end && l.count == 0)
+	if (status == 0 && is_end && a->out->rows == 0)
 		(void)fprintf(stderr,
 		              "roost session: found no session to end; `roost session list` shows the users' names\n");
 	cluster_fini(&c);
 	return status;
 }
 
-int verb_session(int argc, char **argv)
+static int request_sessions(const struct args *a, bool is_end)
 {
-	struct verb_args a;
 	struct buffer command = { 0 };
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 2, USAGE);
-	bool is_end = status == 0 && strcmp(a.words[0], "end") == 0;
+	int status;
 
-	if (status == 0 && (is_end ? a.count < 2 : strcmp(a.words[0], "list") != 0)) {
-		(void)fprintf(stderr, "usage: roost session %s\n", USAGE);
-		status = EXIT_USAGE;
+	buffer_add_str(&command, is_end ? "XSESSIONS \"END\"" : "XSESSIONS \"LIST\"");
+	if (a->count > 0) {
+		buffer_add_u8(&command, ' ');
+		imap_write_string(&command, bytes_of(a->operands[0]), true);
 	}
-	if (status == 0) {
-		buffer_add_str(&command, is_end ? "XSESSIONS \"END\"" : "XSESSIONS \"LIST\"");
-		if (a.count > 1) {
-			buffer_add_u8(&command, ' ');
-			imap_write_string(&command, bytes_of(a.words[1]), true);
-		}
-		buffer_add_u8(&command, '\0');
-		status = ask_frontends(a.config, (const char *)command.p, is_end);
-	}
+	buffer_add_u8(&command, '\0');
+	status = ask_frontends(a, (const char *)command.p, is_end);
 	buffer_fini(&command);
-	verb_args_fini(&a);
 	return status;
 }
+
+static int run_session_list(const struct args *a)
+{
+	return request_sessions(a, false);
+}
+
+static int run_session_end(const struct args *a)
+{
+	return request_sessions(a, true);
+}
+
+/* clang-format off */
+const struct cli_command roost_session = {
+	.name = "session",
+	.summary = "List or end the sessions of mail clients",
+	.description = "Works on the sessions at all frontends.",
+	.example = "roost session list\n"
+	           "roost session end fred",
+	.manual = "users.md",
+};
+
+const struct cli_command roost_session_list = {
+	.name = "session list",
+	.summary = "List the connected mail clients",
+	.operands = "[USER]",
+	.description = "Lists the sessions at all frontends, or only those of USER.",
+	.example = "roost session list fred",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_session_list,
+};
+
+const struct cli_command roost_session_end = {
+	.name = "session end",
+	.summary = "Disconnect a user's mail clients",
+	.operands = "USER",
+	.description = "Ends and lists all sessions of USER, for example after a password change. USER must be the "
+	               "name that `roost session list` shows, not an alias.",
+	.example = "roost session end fred",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_session_end,
+};
+/* clang-format on */

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
+#include "command.h"
 #include "health_report.h"
 #include "murder_health.h"
 #include "node_line.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 /* Exit statuses of --check, as monitoring plugins have them. */
 enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
@@ -113,6 +113,16 @@ static const char *json_text(const json_t *j, const char *key)
 	const char *s = json_string_value(json_object_get(j, key));
 
 	return s != NULL ? s : "";
+}
+
+static struct cell text_cell(const json_t *j, const char *key)
+{
+	return cell_str(json_text(j, key));
+}
+
+static struct cell number_cell(const json_t *j, const char *key)
+{
+	return cell_number((uint64_t)json_number(j, key));
 }
 
 static bool is_set(const json_t *j, const char *key)
@@ -265,7 +275,7 @@ static int name_width(const json_t *list, int width)
 	return width;
 }
 
-static void print_server(const json_t *s, int server_width, int member_width)
+static void print_server(const json_t *s, struct printer *out)
 {
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
@@ -275,11 +285,10 @@ static void print_server(const json_t *s, int server_width, int member_width)
 		char lag[24];
 
 		lag_text(members, json_text(m, "name"), lag, sizeof(lag));
-		(void)printf("%-*s %5" JSON_INTEGER_FORMAT " %-*s %-7s %-7s %7s %10" JSON_INTEGER_FORMAT
-		             " %9" JSON_INTEGER_FORMAT " %s\n",
-		             server_width, json_text(s, "name"), json_number(s, "epoch"), member_width,
-		             json_text(m, "name"), json_text(m, "role"), state_text(m), lag,
-		             member_sum(m, NULL, "applied"), member_sum(m, NULL, "mailboxes"), json_text(m, "imap"));
+		PRINTER_ROW(out, text_cell(s, "name"), number_cell(s, "epoch"), text_cell(m, "name"),
+		            text_cell(m, "role"), cell_str(state_text(m)), cell_str(lag),
+		            cell_number((uint64_t)member_sum(m, NULL, "applied")),
+		            cell_number((uint64_t)member_sum(m, NULL, "mailboxes")), text_cell(m, "imap"));
 		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
 	}
 }
@@ -302,46 +311,85 @@ static void print_notes(const json_t *s)
 	}
 }
 
-static void print_all(const json_t *all)
+static int member_name_width(const json_t *servers)
 {
-	json_t *servers = json_object_get(all, "servers"), *fronts = json_object_get(all, "frontends");
-	json_t *directory = json_object_get(all, "directory"), *at;
-	const int server_width = name_width(servers, 12), front_width = name_width(fronts, 15);
-	int member_width = 13;
-	size_t i;
+	int width = 13;
 
-	json_array_foreach(servers, i, at) member_width = name_width(json_object_get(at, "members"), member_width);
-	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
-	             json_number(directory, "port"));
-	(void)printf("%-*s %5s %-*s %-7s %-7s %7s %10s %9s %s\n", server_width, "SERVER", "EPOCH", member_width,
-	             "MEMBER", "ROLE", "STATE", "LAG", "LSN", "MAILBOXES", "IMAP");
-	json_array_foreach(servers, i, at) print_server(at, server_width, member_width);
-	json_array_foreach(servers, i, at) print_notes(at);
-	(void)printf("\n%-*s %-5s %8s %9s %9s  %s\n", front_width, "FRONTEND", "STATE", "SESSIONS", "DELIVERED",
-	             "MAILBOXES", "IMAP, LMTP");
-	json_array_foreach(fronts, i, at)
-	{
-		json_t *own = json_object_get(at, "status");
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		width = name_width(json_object_get(json_array_get(servers, i), "members"), width);
+	return width;
+}
 
-		(void)printf("%-*s %-5s %8" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT " %9" JSON_INTEGER_FORMAT
-		             "  %s, %s\n",
-		             front_width, json_text(at, "name"), is_set(at, "up") ? "up" : "down",
-		             json_number(own, "imap_sessions"), json_number(own, "accepted"),
-		             json_number(own, "mailboxes"), json_text(at, "imap"), json_text(at, "lmtp"));
+static void print_server_table(const json_t *servers, struct printer *out)
+{
+	const struct table_column columns[] = {
+		{ .heading = "SERVER", .width = -name_width(servers, 12) },
+		{ .heading = "EPOCH", .width = 5 },
+		{ .heading = "MEMBER", .width = -member_name_width(servers) },
+		{ .heading = "ROLE", .width = -7 },
+		{ .heading = "STATE", .width = -7 },
+		{ .heading = "LAG", .width = 7 },
+		{ .heading = "LSN", .width = 10 },
+		{ .heading = "MAILBOXES", .width = 9 },
+		{ .heading = "IMAP" },
+		{ 0 },
+	};
+
+	printer_list(out, "servers", columns);
+	printer_headings(out);
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		print_server(json_array_get(servers, i), out);
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		print_notes(json_array_get(servers, i));
+}
+
+static void print_frontend_table(const json_t *fronts, struct printer *out)
+{
+	const struct table_column columns[] = {
+		{ .heading = "FRONTEND", .width = -name_width(fronts, 15) },
+		{ .heading = "STATE", .width = -5 },
+		{ .heading = "SESSIONS", .width = 8 },
+		{ .heading = "DELIVERED", .width = 9 },
+		{ .heading = "MAILBOXES", .width = 9 },
+		{ .heading = "IMAP, LMTP", .has_gap = true },
+		{ 0 },
+	};
+
+	printer_list(out, "frontends", columns);
+	printer_headings(out);
+	for (size_t i = 0; i < json_array_size(fronts); i++) {
+		const json_t *f = json_array_get(fronts, i), *own = json_object_get(f, "status");
+		char *addresses = must_printf("%s, %s", json_text(f, "imap"), json_text(f, "lmtp"));
+
+		PRINTER_ROW(out, text_cell(f, "name"), cell_str(is_set(f, "up") ? "up" : "down"),
+		            number_cell(own, "imap_sessions"), number_cell(own, "accepted"),
+		            number_cell(own, "mailboxes"), cell_str(addresses));
+		free(addresses);
 	}
 }
 
-static void print_status(const struct verb_args *a, const struct health *h)
+static void print_all(const json_t *all, struct printer *out)
+{
+	const json_t *directory = json_object_get(all, "directory");
+
+	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
+	             json_number(directory, "port"));
+	print_server_table(json_object_get(all, "servers"), out);
+	(void)putchar('\n');
+	print_frontend_table(json_object_get(all, "frontends"), out);
+}
+
+static void print_status(const struct args *a, const struct health *h)
 {
 	json_t *all = collect_status(a->config, h);
 	struct buffer problems = { 0 };
 
-	if (a->is_json) {
+	if (a->out->is_json) {
 		(void)json_dumpf(all, stdout, JSON_INDENT(2));
 		(void)putchar('\n');
 	} else {
-		if (!a->is_check) {
-			print_all(all);
+		if (!args_has(a, "--check")) {
+			print_all(all, a->out);
 			(void)putchar('\n');
 		}
 		health_report_text(h, &problems);
@@ -351,7 +399,7 @@ static void print_status(const struct verb_args *a, const struct health *h)
 	json_decref(all);
 }
 
-static int run_status(const struct verb_args *a)
+static int run_status(const struct args *a)
 {
 	struct health h;
 	struct fault why;
@@ -363,27 +411,35 @@ static int run_status(const struct verb_args *a)
 		print_status(a, &h);
 		severity = h.severity;
 		health_fini(&h);
-	} else if (a->is_check && !a->is_json) {
+	} else if (args_has(a, "--check") && !a->out->is_json) {
 		(void)puts("UNKNOWN: no daemon answers");
 	}
-	status = result == MURDER_SEEN ? 0 : verb_failed("status", &why);
-	if (!a->is_check)
+	status = result == MURDER_SEEN ? 0 : command_failed(&why);
+	if (!args_has(a, "--check"))
 		return status;
 	if (result == MURDER_UNSEEN)
 		return CHECK_UNKNOWN;
 	return severity == HEALTH_CRITICAL ? CHECK_CRITICAL : severity == HEALTH_WARNING ? CHECK_WARNING : CHECK_OK;
 }
 
-int verb_status(int argc, char **argv)
-{
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_JSON | VERB_CHECK, 0, 0,
-	                            "[-C FILE | --murder DIR] [--json] [--check]");
-
-	if (status == 0)
-		status = run_status(&a);
-	else if (a.is_check)
-		status = CHECK_UNKNOWN;
-	verb_args_fini(&a);
-	return status;
-}
+/* clang-format off */
+const struct cli_command roost_status = {
+	.name = "status",
+	.summary = "Show the cluster's problems, servers and frontends",
+	.description = "Prints the current problems, the members of each server with their role, state and lag, and "
+	               "the frontends. A member is in one of these states:\n\n"
+	               "- `in-sync`: It has all acknowledged mail, and can become the master.\n"
+	               "- `behind`: It is catching up.\n"
+	               "- `down`: It is not connected.",
+	.example = "roost status",
+	.manual = "monitoring.md",
+	.options = OPTIONS(
+		OPTION_JSON,
+		{ .name = "--check", .error_status = CHECK_UNKNOWN,
+		  .help = "Exit like a monitoring plugin: with 0 if all is well, 1 for a warning, 2 for a critical "
+		          "problem, and 3 if the state is unknown." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_VIEW,
+	.run = run_status,
+};
+/* clang-format on */

@@ -11,12 +11,11 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "command.h"
 #include "murder_health.h"
 #include "terminal.h"
 #include "top_screen.h"
 #include "utc.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 #define REDRAW_MS 2000
 
@@ -152,8 +151,9 @@ static void follow_murder(const struct config *config, struct top *t)
 	restore_terminal();
 }
 
-static int run_top(const struct config *config)
+static int run_top(const struct args *a)
 {
+	const struct config *config = a->config;
 	const char *term = getenv("TERM");
 	struct top t = { .style = { .columns = 100, .has_utf8 = locale_is_utf8() } };
 	struct buffer text = { 0 };
@@ -162,7 +162,7 @@ static int run_top(const struct config *config)
 	t.style.is_terminal = isatty(STDOUT_FILENO) && term != NULL && strcmp(term, "dumb") != 0;
 	t.style.has_colour = t.style.is_terminal && getenv("NO_COLOR") == NULL;
 	if (murder_health(config, NULL, &t.health, &why) == MURDER_UNSEEN)
-		return verb_failed("top", &why);
+		return command_failed(&why);
 	if (t.style.is_terminal) {
 		follow_murder(config, &t);
 	} else {
@@ -174,13 +174,17 @@ static int run_top(const struct config *config)
 	return 0;
 }
 
-int verb_top(int argc, char **argv)
-{
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 0, 0, "[-C FILE | --murder DIR]");
-
-	if (status == 0)
-		status = run_top(a.config);
-	verb_args_fini(&a);
-	return status;
-}
+/* clang-format off */
+const struct cli_command roost_top = {
+	.name = "top",
+	.summary = "Watch the cluster live in a terminal",
+	.description = "Shows problems, servers and frontends, and refreshes every two seconds until you press `q`. "
+	               "If the output is a pipe, it prints once. Set `NO_COLOR` in the environment to turn off "
+	               "colours. Scripts should use `roost status --json`.",
+	.example = "roost top",
+	.manual = "monitoring.md",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_VIEW,
+	.run = run_top,
+};
+/* clang-format on */

@@ -5,12 +5,10 @@
 
 #include "clock.h"
 #include "cluster.h"
+#include "command.h"
 #include "http_get.h"
-#include "verb_args.h"
-#include "verbs.h"
 #include "words.h"
 
-#define WAIT_USAGE "spare|in-sync [SECONDS] [-C FILE]"
 #define WAIT_DEFAULT_S 60
 #define WAIT_ASK_MS 1000
 
@@ -105,21 +103,77 @@ static bool await_member(const struct config *config, bool wants_spare, uint64_t
 	return true;
 }
 
-int verb_wait(int argc, char **argv)
+static bool read_wait_seconds(const struct args *a, uint64_t *seconds_r, struct fault *why)
 {
-	struct verb_args a;
-	struct fault why;
-	uint64_t seconds = WAIT_DEFAULT_S;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG, 1, 2, WAIT_USAGE);
-	bool wants_spare = status == 0 && strcmp(a.words[0], "spare") == 0;
-
-	if (status == 0 && ((!wants_spare && strcmp(a.words[0], "in-sync") != 0) ||
-	                    (a.count == 2 && !bytes_to_u64(bytes_of(a.words[1]), UINT32_MAX, &seconds)))) {
-		(void)fprintf(stderr, "usage: roost wait " WAIT_USAGE "\n");
-		status = EXIT_USAGE;
-	}
-	if (status == 0 && !await_member(a.config, wants_spare, seconds, &why))
-		status = verb_failed(a.verb, &why);
-	verb_args_fini(&a);
-	return status;
+	*seconds_r = WAIT_DEFAULT_S;
+	return a->count == 0 || bytes_to_u64(bytes_of(a->operands[0]), UINT32_MAX, seconds_r) ||
+	       fault_set(why, FAULT_CLIENT, "SECONDS must be a number");
 }
+
+static bool check_wait(const struct args *a, struct fault *why)
+{
+	uint64_t seconds;
+
+	return read_wait_seconds(a, &seconds, why);
+}
+
+static int run_wait(const struct args *a, bool wants_spare)
+{
+	struct fault why;
+	uint64_t seconds;
+	const bool ok = read_wait_seconds(a, &seconds, &why) && await_member(a->config, wants_spare, seconds, &why);
+
+	return ok ? 0 : command_failed(&why);
+}
+
+static int run_wait_spare(const struct args *a)
+{
+	return run_wait(a, true);
+}
+
+static int run_wait_in_sync(const struct args *a)
+{
+	return run_wait(a, false);
+}
+
+/* clang-format off */
+const struct cli_command roost_wait = {
+	.name = "wait",
+	.summary = "Wait until a member is safe to stop, or is back in sync",
+	.description = "Use these subcommands in scripts, before and after restarting a member.",
+	.example = "roost wait spare && systemctl restart roost-backend@backenda1\n"
+	           "roost wait in-sync 600",
+	.manual = "upgrade.md",
+};
+
+const struct cli_command roost_wait_spare = {
+	.name = "wait spare",
+	.summary = "Wait until this member is safe to stop",
+	.operands = "[SECONDS]",
+	.description = "Waits until another member of the server is up and in sync. It does not wait if `sync_peers` "
+	               "names no other member that could become the master. It takes no lock, so two members can be "
+	               "spare at the same time.\n\n"
+	               "Run it on the member's host, with the member's configuration. After SECONDS it reports what "
+	               "is missing and exits with status 1. The default is 60, and 0 checks only once.",
+	.example = "roost wait spare && systemctl restart roost-backend@backenda1",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.check = check_wait,
+	.run = run_wait_spare,
+};
+
+const struct cli_command roost_wait_in_sync = {
+	.name = "wait in-sync",
+	.summary = "Wait until this member is back in sync",
+	.operands = "[SECONDS]",
+	.description = "Waits until this member is ready and in the in-sync set. A remote member only has to be "
+	               "ready.\n\n"
+	               "Run it on the member's host, with the member's configuration. After SECONDS it reports what "
+	               "is missing and exits with status 1. The default is 60, and 0 checks only once.",
+	.example = "roost wait in-sync 600",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.check = check_wait,
+	.run = run_wait_in_sync,
+};
+/* clang-format on */

@@ -6,9 +6,9 @@
 
 #include "cyrus_spool.h"
 
-bool chosen_partitions_read(const struct verb_args *a, struct chosen_partitions *p_r, struct fault *why)
+bool chosen_partitions_read(const struct config *c, const char *partition, struct chosen_partitions *p_r,
+                            struct fault *why)
 {
-	const struct config *c = a->config;
 	struct store_options o = { .map_size = config_number(c, "index_map_size"),
 		                   .segment_size = config_number(c, "journal_segment_size"),
 		                   .keywords_max = (unsigned)config_number(c, "imap_max_keywords") };
@@ -27,7 +27,7 @@ bool chosen_partitions_read(const struct verb_args *a, struct chosen_partitions 
 		                    "no partition-NAME is given; use the configuration of a backend");
 	if (!cyrus_spool_check(c, why))
 		return false;
-	return a->partition == NULL || chosen_partitions_narrow(p_r, a->partition, why);
+	return partition == NULL || chosen_partitions_narrow(p_r, partition, why);
 }
 
 bool chosen_partitions_narrow(struct chosen_partitions *p, const char *name, struct fault *why)
@@ -42,7 +42,7 @@ bool chosen_partitions_narrow(struct chosen_partitions *p, const char *name, str
 	return fault_set(why, FAULT_CLIENT, "the configuration has no partition-%s", name);
 }
 
-bool chosen_partitions_each(const struct chosen_partitions *p, const struct verb_args *a, chosen_partition_fn *fn,
+bool chosen_partitions_each(const struct chosen_partitions *p, const struct args *a, chosen_partition_fn *fn,
                             struct fault *why)
 {
 	bool ok = true;
@@ -51,11 +51,11 @@ bool chosen_partitions_each(const struct chosen_partitions *p, const struct verb
 		struct fault one;
 
 		if (p->end - p->first > 1)
-			(void)printf("partition %s\n", p->all.names[i]);
-		if (fn(a, &p->all.at[i], &one))
+			printer_text(a->out, "partition %s\n", p->all.names[i]);
+		if (fn(a, p->all.names[i], &p->all.at[i], &one))
 			continue;
 		if (!ok)
-			(void)verb_failed(a->verb, why);
+			(void)command_failed(why);
 		*why = one;
 		ok = false;
 	}

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "chosen_partitions.h"
+#include "command.h"
 #include "file.h"
 #include "names.h"
 #include "partition_list.h"
 #include "store_identity.h"
 #include "store_tool.h"
-#include "verbs.h"
 #include "writers.h"
 
 struct mailboxes_left {
@@ -84,12 +84,12 @@ static void print_next_step(const struct config *c, const char *name)
 		             name);
 }
 
-static bool remove_partition(const struct verb_args *a, struct fault *why)
+static bool remove_partition(const struct args *a, struct fault *why)
 {
-	const char *name = a->words[1];
+	const char *name = a->operands[0];
 	struct chosen_partitions p;
-	int lock = chosen_partitions_read(a, &p, why) ? store_lock_stopped(p.all.at[0].dir, why) : -1;
-	bool ok = lock >= 0 && unlist_partition(&p, name, a->is_meant, why);
+	int lock = chosen_partitions_read(a->config, NULL, &p, why) ? store_lock_stopped(p.all.at[0].dir, why) : -1;
+	bool ok = lock >= 0 && unlist_partition(&p, name, args_has(a, "--yes"), why);
 
 	file_close(&lock);
 	if (ok)
@@ -97,14 +97,24 @@ static bool remove_partition(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
-int verb_partition_remove(int argc, char **argv)
+static int run_partition_remove(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_YES, 2, 2, "remove NAME -C FILE [--yes]");
 
-	if (status == 0 && !remove_partition(&a, &why))
-		status = verb_failed(argv[0], &why);
-	verb_args_fini(&a);
-	return status;
+	return remove_partition(a, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_partition_remove = {
+	.name = "partition remove",
+	.summary = "Remove a partition from a stopped member",
+	.operands = "NAME",
+	.description = "Removes the partition NAME from the member's list of partitions. Its files are not deleted.",
+	.example = "roost partition remove slow",
+	.options = OPTIONS(
+		{ .name = "--yes", .help = "Remove it even if it has mailboxes or cannot be read." },
+		OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_partition_remove,
+};
+/* clang-format on */

@@ -5,36 +5,42 @@
 
 #include "alloc.h"
 #include "chosen_partitions.h"
+#include "command.h"
 #include "file.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-int verb_reindex(int argc, char **argv)
+static int run_reindex(const struct args *a)
 {
-	struct verb_args a;
 	struct chosen_partitions p;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION, 0, 0, "-C FILE [--partition NAME]");
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, &why);
 
-	if (status == 0) {
-		bool ok = chosen_partitions_read(&a, &p, &why);
+	if (ok && !config_switch(a->config, "search_index"))
+		ok = fault_set(&why, FAULT_OPERATOR, "search_index is off: there is no index");
+	for (size_t i = p.first; ok && i < p.end; i++) {
+		char *dir = must_printf("%s/search", p.all.at[i].dir), *path = must_printf("%s/anew", dir);
 
-		if (ok && !config_switch(a.config, "search_index"))
-			ok = fault_set(&why, FAULT_OPERATOR, "search_index is off: there is no index");
-		for (size_t i = p.first; ok && i < p.end; i++) {
-			char *dir = must_printf("%s/search", p.all.at[i].dir), *path = must_printf("%s/anew", dir);
-
-			ok = file_make_dirs(dir, 0700, &why) && file_replace(path, BYTES_NONE, 0600, &why);
-			free(path);
-			free(dir);
-		}
-		if (ok)
-			(void)printf("the member makes its search index anew, at its next start if it is not running; "
-			             "\"search_index\" in its /status.json says when it has everything\n");
-		else
-			status = verb_failed(argv[0], &why);
+		ok = file_make_dirs(dir, 0700, &why) && file_replace(path, BYTES_NONE, 0600, &why);
+		free(path);
+		free(dir);
 	}
-	verb_args_fini(&a);
-	return status;
+	if (!ok)
+		return command_failed(&why);
+	(void)printf("the member makes its search index anew, at its next start if it is not running; "
+	             "\"search_index\" in its /status.json says when it has everything\n");
+	return 0;
 }
+
+/* clang-format off */
+const struct cli_command roost_reindex = {
+	.name = "reindex",
+	.summary = "Rebuild a member's search index",
+	.description = "The member rebuilds the index in the background. Until it has finished, searches are slower "
+	               "but return the same results.",
+	.example = "roost reindex --partition default",
+	.manual = "troubleshooting.md",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_reindex,
+};
+/* clang-format on */

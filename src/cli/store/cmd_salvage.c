@@ -9,14 +9,12 @@
 
 #include "alloc.h"
 #include "chosen_partitions.h"
+#include "command.h"
 #include "partition_list.h"
 #include "salvage_file.h"
 #include "store_salvage_from.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define USAGE "list | show ITEM | apply [ITEM...] | discard ITEM... | take [DIR]   -C FILE [--partition NAME]"
 /* How long a running member is waited for. */
 #define TAKEN_MS 5000
 
@@ -49,7 +47,7 @@ static const char *state_word(enum salvage_state state)
 }
 
 /* What was merged is not said, unless it still waits for the entry to come here. */
-static bool list_file(const struct salvage_file *f, struct fault *why)
+static bool list_file(const struct salvage_file *f, const char *partition, struct printer *out, struct fault *why)
 {
 	char name[SALVAGE_NAME_TEXT];
 	size_t merged = 0, kept = 0;
@@ -68,23 +66,26 @@ static bool list_file(const struct salvage_file *f, struct fault *why)
 			continue;
 		ok = salvage_file_item(f, i, &a, &item, why);
 		if (ok) {
+			const char *id = arena_printf(&a, "%s/%zu", name, i);
+			const char *reason = fate.state == SALVAGE_IS_KEPT ? salvage_outcome_text(fate.outcome) : NULL;
+
 			salvage_item_describe(&words, &item);
-			(void)printf("%s/%zu %s %.*s%s%s\n", name, i, state_word(fate.state), (int)words.n,
-			             (const char *)words.p, fate.state == SALVAGE_IS_KEPT ? ": " : "",
-			             fate.state == SALVAGE_IS_KEPT ? salvage_outcome_text(fate.outcome) : "");
+			PRINTER_ROW(out, cell_str(partition), cell_str(id), cell_str(state_word(fate.state)),
+			            cell_text(buffer_bytes(&words)), cell_str(reason));
+			printer_text(out, "%s %s %.*s%s%s\n", id, state_word(fate.state),
+			             BYTES_FMT(buffer_bytes(&words)), reason != NULL ? ": " : "",
+			             reason != NULL ? reason : "");
 		}
 		arena_fini(&a);
 		buffer_fini(&words);
 		if (!ok)
 			return false;
 	}
-	(void)printf("%s: %zu items, %zu merged, %zu kept\n", name, salvage_file_count(f), merged, kept);
+	printer_text(out, "%s: %zu items, %zu merged, %zu kept\n", name, salvage_file_count(f), merged, kept);
 	return true;
 }
 
-typedef bool file_fn(const struct salvage_file *f, struct fault *why);
-
-static bool each_file(const char *dir, file_fn *fn, struct fault *why)
+static bool list_files(const char *dir, const char *partition, struct printer *out, struct fault *why)
 {
 	size_t count;
 	struct salvage_name *names = salvage_names(dir, ".items", &count, why);
@@ -93,7 +94,7 @@ static bool each_file(const char *dir, file_fn *fn, struct fault *why)
 	for (size_t i = 0; ok && i < count; i++) {
 		struct salvage_file *f = salvage_file_open(dir, names[i], why);
 
-		ok = f != NULL && fn(f, why);
+		ok = f != NULL && list_file(f, partition, out, why);
 		salvage_file_close(&f);
 	}
 	free(names);
@@ -179,17 +180,17 @@ static bool is_taken(const char *dir)
 	return false;
 }
 
-static bool decide_words(const char *dir, const struct verb_args *a, bool is_apply, struct fault *why)
+static bool decide_words(const char *dir, const struct args *a, bool is_apply, struct fault *why)
 {
 	size_t count = 0;
 	bool ok = true;
 
-	for (size_t i = 1; ok && i < a->count; i++) {
+	for (size_t i = 0; ok && i < a->count; i++) {
 		struct selection s;
 
-		ok = read_selection(a->words[i], &s, why) && decide_items(dir, &s, is_apply, &count, why);
+		ok = read_selection(a->operands[i], &s, why) && decide_items(dir, &s, is_apply, &count, why);
 	}
-	if (a->count == 1)
+	if (a->count == 0)
 		ok = decide_all(dir, &count, why);
 	if (ok)
 		(void)printf("%zu items are to be %s%s\n", count, is_apply ? "applied" : "discarded",
@@ -209,71 +210,177 @@ static bool salvage_from(const struct config *c, const struct store_options *o, 
 	return true;
 }
 
-static bool salvage_partition(const struct verb_args *a, const struct store_options *o, struct fault *why)
+static bool list_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	const char *what = a->words[0];
 	char *dir = must_printf("%s/salvage", o->dir);
-	bool ok;
+	const bool ok = list_files(dir, name, a->out, why);
 
-	if (strcmp(what, "list") == 0 && a->count == 1)
-		ok = each_file(dir, list_file, why);
-	else if (strcmp(what, "show") == 0 && a->count == 2)
-		ok = show_items(dir, a->words[1], why);
-	else if (strcmp(what, "apply") == 0)
-		ok = decide_words(dir, a, true, why);
-	else if (strcmp(what, "discard") == 0 && a->count > 1)
-		ok = decide_words(dir, a, false, why);
-	else if (strcmp(what, "take") == 0 && a->count <= 2)
-		ok = salvage_from(a->config, o, dir, a->count == 2 ? a->words[1] : NULL, why);
-	else
-		ok = fault_set(why, FAULT_CLIENT, "usage: roost salvage " USAGE);
-	if (ok && fflush(stdout) != 0)
-		ok = fault_set(why, FAULT_OPERATOR, "the output could not be written");
+	free(dir);
+	return ok;
+}
+
+static bool show_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
+{
+	char *dir = must_printf("%s/salvage", o->dir);
+	const bool ok = show_items(dir, a->operands[0], why);
+
+	free(dir);
+	return ok;
+}
+
+static bool apply_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
+{
+	char *dir = must_printf("%s/salvage", o->dir);
+	const bool ok = decide_words(dir, a, true, why);
+
+	free(dir);
+	return ok;
+}
+
+static bool discard_in_partition(const struct args *a, const char *name, const struct store_options *o,
+                                 struct fault *why)
+{
+	char *dir = must_printf("%s/salvage", o->dir);
+	const bool ok = decide_words(dir, a, false, why);
+
+	free(dir);
+	return ok;
+}
+
+static bool take_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
+{
+	char *dir = must_printf("%s/salvage", o->dir);
+	const bool ok = salvage_from(a->config, o, dir, a->operands[0], why);
+
 	free(dir);
 	return ok;
 }
 
 /* Journals of different partitions look alike, so only the disk can say which one it is. */
-static bool choose_by_disk(struct chosen_partitions *p, const struct verb_args *a, struct fault *why)
+static bool choose_by_disk(struct chosen_partitions *p, const struct args *a, struct fault *why)
 {
 	char has[PARTITION_NAME_MAX + 1];
 	const char *name;
 
-	if (!partition_name_read(a->words[1], has, why))
+	if (!partition_name_read(a->operands[0], has, why))
 		return false;
 	name = has[0] != '\0' ? has : p->all.names[0];
-	if (a->partition != NULL && strcmp(a->partition, name) != 0)
-		return fault_set(why, FAULT_CLIENT, "%s is the partition \"%s\"", a->words[1], name);
+	if (args_has(a, "--partition") && strcmp(args_text(a, "--partition"), name) != 0)
+		return fault_set(why, FAULT_CLIENT, "%s is the partition \"%s\"", a->operands[0], name);
 	return chosen_partitions_narrow(p, name, why);
 }
 
-static bool run_salvage(const struct verb_args *a, struct fault *why)
+static int run_salvage(const struct args *a, chosen_partition_fn *action)
 {
-	const struct bytes what = bytes_of(a->words[0]);
 	struct chosen_partitions p;
-
-	if (!chosen_partitions_read(a, &p, why))
-		return false;
-	if (!bytes_has_word(bytes_of(a->count == 1 ? "list apply take" : "show apply discard take"), what))
-		return fault_set(why, FAULT_CLIENT, "usage: roost salvage " USAGE);
-	if (a->count > 1 && bytes_equal_str(what, "take") && !choose_by_disk(&p, a, why))
-		return false;
-	if (a->count > 1 && p.end - p.first > 1)
-		return fault_set(why, FAULT_CLIENT, "each partition numbers its own items: give --partition NAME");
-	return chosen_partitions_each(&p, a, salvage_partition, why);
-}
-
-int verb_salvage(int argc, char **argv)
-{
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION, 1, VERB_WORDS_MAX, USAGE);
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, &why);
 
-	if (status == 0 && !run_salvage(&a, &why)) {
-		status = verb_failed("salvage", &why);
-		if (strncmp(why.what, "usage", 5) == 0)
-			status = EXIT_USAGE;
-	}
-	verb_args_fini(&a);
-	return status;
+	if (ok && a->count > 0 && action == take_in_partition)
+		ok = choose_by_disk(&p, a, &why);
+	if (ok && a->count > 0 && p.end - p.first > 1)
+		ok = fault_set(&why, FAULT_CLIENT, "each partition numbers its own items: give --partition NAME");
+	ok = ok && chosen_partitions_each(&p, a, action, &why);
+	if (ok && fflush(stdout) != 0)
+		ok = fault_set(&why, FAULT_OPERATOR, "the output could not be written");
+	return ok ? 0 : command_failed(&why);
 }
+
+static int run_salvage_list(const struct args *a)
+{
+	static const struct table_column columns[] = {
+		{ .key = "partition" },   { .key = "item" },   { .key = "state" },
+		{ .key = "description" }, { .key = "reason" }, { 0 },
+	};
+
+	printer_list(a->out, "items", columns);
+	return run_salvage(a, list_in_partition);
+}
+
+static int run_salvage_show(const struct args *a)
+{
+	return run_salvage(a, show_in_partition);
+}
+
+static int run_salvage_apply(const struct args *a)
+{
+	return run_salvage(a, apply_in_partition);
+}
+
+static int run_salvage_discard(const struct args *a)
+{
+	return run_salvage(a, discard_in_partition);
+}
+
+static int run_salvage_take(const struct args *a)
+{
+	return run_salvage(a, take_in_partition);
+}
+
+/* clang-format off */
+const struct cli_command roost_salvage = {
+	.name = "salvage",
+	.summary = "Recover mail that only a former master had",
+	.description = "After an asynchronous failover, the former master keeps the changes that it cannot merge "
+	               "into the new master automatically. Run these subcommands on that member to decide what "
+	               "happens to them.",
+	.example = "roost salvage list\n"
+	           "roost salvage apply 12-3456/7",
+	.manual = "troubleshooting.md",
+};
+
+const struct cli_command roost_salvage_list = {
+	.name = "salvage list",
+	.summary = "List the items that wait for a decision",
+	.description = "Prints each item and the reason why it was kept.",
+	.example = "roost salvage list",
+	.options = OPTIONS(OPTION_JSON, OPTION_PARTITION, OPTION_CONFIG),
+	.run = run_salvage_list,
+	.config = INSTALLED_MEMBER,
+};
+
+const struct cli_command roost_salvage_show = {
+	.name = "salvage show",
+	.summary = "Print a kept message",
+	.operands = "ITEM",
+	.description = "Prints the message ITEM, which is named as in `roost salvage list`.",
+	.example = "roost salvage show 12-3456/7",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.run = run_salvage_show,
+	.config = INSTALLED_MEMBER,
+};
+
+const struct cli_command roost_salvage_apply = {
+	.name = "salvage apply",
+	.summary = "Apply kept items on the master",
+	.operands = "[ITEM...]",
+	.description = "Applies the named items, or all kept items if you name none.",
+	.example = "roost salvage apply 12-3456/7",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.run = run_salvage_apply,
+	.config = INSTALLED_MEMBER,
+};
+
+const struct cli_command roost_salvage_discard = {
+	.name = "salvage discard",
+	.summary = "Discard kept items",
+	.operands = "ITEM...",
+	.description = "Discards the named items without applying them.",
+	.example = "roost salvage discard 12-3456/7",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.run = run_salvage_discard,
+	.config = INSTALLED_MEMBER,
+};
+
+const struct cli_command roost_salvage_take = {
+	.name = "salvage take",
+	.summary = "Extract the changes that only one disk has",
+	.operands = "[DIR]",
+	.description = "Turns the changes that only the partition in DIR has into items, and truncates its journal "
+	               "at that point. Without DIR, the member does this with its own partitions at its next start.",
+	.example = "roost salvage take /mnt/old-disk/roost",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.run = run_salvage_take,
+	.config = INSTALLED_MEMBER,
+};
+/* clang-format on */

@@ -4,25 +4,24 @@
 #include <stdio.h>
 
 #include "chosen_partitions.h"
+#include "command.h"
 #include "store_tool.h"
-#include "verb_args.h"
-#include "verbs.h"
 
 /* Bytes a second that verify reads where --rate does not say: the member beside it has the rest of the disk. */
 #define VERIFY_RATE (64u << 20)
 
-static bool dump(const struct verb_args *a, const struct store_options *o, struct fault *why)
+static bool dump(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	(void)a;
 	return store_dump(o, stdout, why);
 }
 
-static bool verify_partition(const struct verb_args *a, const struct store_options *o, struct fault *why)
+static bool verify_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
+	struct store_options paced = *o;
 	uint64_t problems;
 
-	(void)a;
-	if (!store_verify(o, stdout, &problems, why))
+	paced.verify_rate = args_number(a, "--rate", VERIFY_RATE);
+	if (!store_verify(&paced, stdout, &problems, why))
 		return false;
 	return problems == 0 ||
 	       fault_set(why, FAULT_OPERATOR,
@@ -31,46 +30,76 @@ static bool verify_partition(const struct verb_args *a, const struct store_optio
 	                 o->dir, problems);
 }
 
-static bool rebuild(const struct verb_args *a, const struct store_options *o, struct fault *why)
+static bool rebuild(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	(void)a;
 	return store_rebuild(o, stdout, why);
 }
 
-static int run_tool(int argc, char **argv, unsigned takes, const char *usage, chosen_partition_fn *tool)
+static int run_tool(const struct args *a, chosen_partition_fn *tool)
 {
-	struct verb_args a;
 	struct chosen_partitions p;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_PARTITION | takes, 0, 0, usage);
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, &why) &&
+	          chosen_partitions_each(&p, a, tool, &why);
 
-	if (status == 0) {
-		bool ok = chosen_partitions_read(&a, &p, &why);
-
-		for (size_t i = p.first; i < p.end; i++)
-			p.all.at[i].verify_rate = a.has_rate ? a.rate : VERIFY_RATE;
-		ok = ok && chosen_partitions_each(&p, &a, tool, &why);
-
-		if (ok && fflush(stdout) != 0)
-			ok = fault_set(&why, FAULT_OPERATOR, "the output could not be written");
-		if (!ok)
-			status = verb_failed(argv[0], &why);
-	}
-	verb_args_fini(&a);
-	return status;
+	if (ok && fflush(stdout) != 0)
+		ok = fault_set(&why, FAULT_OPERATOR, "the output could not be written");
+	return ok ? 0 : command_failed(&why);
 }
 
-int verb_dump(int argc, char **argv)
+static int run_dump(const struct args *a)
 {
-	return run_tool(argc, argv, 0, "-C FILE [--partition NAME]", dump);
+	return run_tool(a, dump);
 }
 
-int verb_verify(int argc, char **argv)
+static int run_verify(const struct args *a)
 {
-	return run_tool(argc, argv, VERB_RATE, "-C FILE [--rate OCTETS] [--partition NAME]", verify_partition);
+	return run_tool(a, verify_partition);
 }
 
-int verb_rebuild(int argc, char **argv)
+static int run_rebuild(const struct args *a)
 {
-	return run_tool(argc, argv, 0, "-C FILE [--partition NAME]", rebuild);
+	return run_tool(a, rebuild);
 }
+
+/* clang-format off */
+const struct cli_command roost_dump = {
+	.name = "dump",
+	.summary = "Print a member's logical content as text",
+	.description = "Members of a server that are at the same journal entry print identical text, so comparing "
+	               "their dumps shows where they differ.",
+	.example = "roost dump --partition default > backenda1.txt",
+	.manual = "troubleshooting.md",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_dump,
+};
+
+const struct cli_command roost_verify = {
+	.name = "verify",
+	.summary = "Check a member's journal and index for damage",
+	.description = "Reads the journal and the index, verifies their checksums, and reports all damage. The "
+	               "member may keep running.",
+	.example = "roost verify --rate 20M",
+	.manual = "troubleshooting.md",
+	.options = OPTIONS(
+		OPTION_RATE("Read at most this much per second. The number may end in K, M or G. The default is 64M."),
+		OPTION_PARTITION,
+		OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_verify,
+};
+
+const struct cli_command roost_rebuild = {
+	.name = "rebuild",
+	.summary = "Rebuild a member's index from its journal",
+	.description = "Repairs a damaged index, starting from the latest checkpoint. The member must be stopped.",
+	.example = "systemctl stop roost-backend@backenda1\n"
+	           "roost rebuild\n"
+	           "systemctl start roost-backend@backenda1",
+	.manual = "troubleshooting.md",
+	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.config = INSTALLED_MEMBER,
+	.run = run_rebuild,
+};
+/* clang-format on */

@@ -3,13 +3,11 @@
 #include <curl/curl.h>
 #include <stdio.h>
 
+#include "command.h"
 #include "names.h"
 #include "story.h"
 #include "trace_header.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define TRACE_USAGE "MESSAGE-ID | ID | QUEUE-ID | --mailbox NAME   [--json] [-C FILE | --murder DIR]"
 #define EXIT_TRACE_INCOMPLETE 3
 
 /* NAME is as the log has it, or as an administrator's IMAP client does. */
@@ -49,7 +47,7 @@ static int tell_story(struct story *s, bool is_json)
 	struct fault why;
 
 	if (!cluster_read(s->config, &c, &why))
-		return verb_failed("trace", &why);
+		return command_failed(&why);
 	s->host_count = c.front_count + c.member_count;
 	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
 	for (size_t i = 0; i < s->host_count; i++)
@@ -64,27 +62,55 @@ static int tell_story(struct story *s, bool is_json)
 	return status_of_story(s);
 }
 
-int verb_trace(int argc, char **argv)
+static bool check_trace(const struct args *a, struct fault *why)
 {
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_JSON | VERB_MAILBOX, 0, 1,
-	                            TRACE_USAGE);
-	struct story s = { .config = a.config };
+	return (a->count == 1) != args_has(a, "--mailbox") ||
+	       fault_set(why, FAULT_CLIENT, "give either ID or --mailbox");
+}
 
-	if (status == 0 && a.count == 1 && a.mailbox == NULL)
-		begin_with_id(&s, bytes_of(a.words[0]));
-	if (status == 0 && a.count == 0 && a.mailbox != NULL && a.mailbox[0] != '\0')
-		begin_with_mailbox(&s, bytes_of(a.mailbox));
-	if (status == 0 && s.term_count == 0) {
-		(void)fprintf(stderr, "usage: roost trace %s\n", TRACE_USAGE);
-		status = EXIT_USAGE;
+static int run_trace(const struct args *a)
+{
+	struct story s = { .config = a->config };
+	struct fault why;
+	int status;
+
+	if (a->count == 1)
+		begin_with_id(&s, bytes_of(a->operands[0]));
+	else
+		begin_with_mailbox(&s, bytes_of(args_text(a, "--mailbox")));
+	if (s.term_count > 0) {
+		status = tell_story(&s, a->out->is_json);
+	} else {
+		(void)fault_set(&why, FAULT_CLIENT, "%s is not valid", a->count == 1 ? "ID" : "the mailbox name");
+		status = command_usage_error(a->command, &why);
 	}
-	if (status == 0)
-		status = tell_story(&s, a.is_json);
 	buffer_fini(&s.terms);
 	map_fini(&s.names);
 	map_fini(&s.lines);
 	arena_fini(&s.arena);
-	verb_args_fini(&a);
 	return status;
 }
+
+/* clang-format off */
+const struct cli_command roost_trace = {
+	.name = "trace",
+	.summary = "Show what happened to a message or a mailbox",
+	.operands = "[ID]",
+	.usage = "ID [--json] [-C FILE | --murder DIR]\n"
+	         "--mailbox NAME [--json] [-C FILE | --murder DIR]",
+	.description = "Collects the records of all frontends and members. ID is a Message-ID, the id in an LMTP "
+	               "reply, or the MTA's queue id.\n\n"
+	               "The exit status is 1 if nothing was found, and 3 if a host did not respond or runs a version "
+	               "that is too old.",
+	.example = "roost trace '<offer@example.org>'",
+	.manual = "monitoring.md",
+	.options = OPTIONS(
+		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Show the history of this mailbox name instead of a message." },
+		OPTION_JSON,
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_trace,
+	.run = run_trace,
+};
+/* clang-format on */

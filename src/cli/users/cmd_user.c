@@ -6,16 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "command.h"
+#include "password_prompt.h"
 #include "user_name.h"
 #include "users.h"
-#include "verb_args.h"
-#include "verbs.h"
 
-#define USAGE "add|passwd|del NAME -C FILE"
-
-bool verb_user_set_password(const char *file, const char *name, bool is_new, struct fault *why)
+bool account_set_password(const char *file, const char *name, bool is_new, struct fault *why)
 {
-	char password[VERB_PASSWORD_MAX], again[VERB_PASSWORD_MAX];
+	char password[PASSWORD_LINE_MAX], again[PASSWORD_LINE_MAX];
 	bool exists, ok;
 
 	if (access(file, F_OK) != 0)
@@ -27,10 +25,10 @@ bool verb_user_set_password(const char *file, const char *name, bool is_new, str
 		                 name, file);
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` makes a user", name, file);
-	if (!verb_ask_password("Password: ", password, why))
+	if (!password_prompt("Password: ", password, why))
 		return false;
 	if (isatty(STDIN_FILENO)) {
-		ok = verb_ask_password("Once more: ", again, why);
+		ok = password_prompt("Once more: ", again, why);
 		if (ok && strcmp(password, again) != 0)
 			ok = fault_set(why, FAULT_CLIENT, "the two differ; nothing was changed");
 		explicit_bzero(again, sizeof(again));
@@ -42,37 +40,96 @@ bool verb_user_set_password(const char *file, const char *name, bool is_new, str
 	return ok;
 }
 
-int verb_user(int argc, char **argv)
+static bool add_account(const struct config *config, const char *file, const char *name, struct fault *why)
 {
-	struct verb_args a;
+	return user_name_check_unreserved(config, bytes_of(name), why) && account_set_password(file, name, true, why);
+}
+
+static bool change_password(const struct config *config, const char *file, const char *name, struct fault *why)
+{
+	return account_set_password(file, name, false, why);
+}
+
+static bool remove_account(const struct config *config, const char *file, const char *name, struct fault *why)
+{
+	return users_delete(file, bytes_of(name), why);
+}
+
+typedef bool account_change_fn(const struct config *config, const char *file, const char *name, struct fault *why);
+
+static int change_account(const struct args *a, account_change_fn *change)
+{
+	const char *file = config_string(a->config, "users_file");
 	struct fault why;
-	const char *file;
-	char *name = NULL;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_ACCOUNTS, 2, 2, USAGE);
+	char *name;
 	bool ok;
 
-	if (status == 0) {
-		file = config_string(a.config, "users_file");
-		if (file == NULL) {
-			ok = config_fault(a.config, "users_file", &why, "is missing; it names the file to change");
-		} else if ((name = users_spell(file, a.config, bytes_of(a.words[1]), &why)) == NULL) {
-			ok = false;
-		} else if (strcmp(a.words[0], "add") == 0 || strcmp(a.words[0], "passwd") == 0) {
-			const bool is_new = strcmp(a.words[0], "add") == 0;
-
-			ok = (!is_new || user_name_check_unreserved(a.config, bytes_of(name), &why)) &&
-			     verb_user_set_password(file, name, is_new, &why);
-		} else if (strcmp(a.words[0], "del") == 0) {
-			ok = users_delete(file, bytes_of(name), &why);
-		} else {
-			(void)fprintf(stderr, "usage: roost user %s\n", USAGE);
-			free(name);
-			verb_args_fini(&a);
-			return EXIT_USAGE;
-		}
-		status = ok ? 0 : verb_failed("user", &why);
-		free(name);
+	if (file == NULL) {
+		(void)config_fault(a->config, "users_file", &why, "is missing; it names the file to change");
+		return command_failed(&why);
 	}
-	verb_args_fini(&a);
-	return status;
+	name = users_spell(file, a->config, bytes_of(a->operands[0]), &why);
+	ok = name != NULL && change(a->config, file, name, &why);
+	free(name);
+	return ok ? 0 : command_failed(&why);
 }
+
+static int run_user_add(const struct args *a)
+{
+	return change_account(a, add_account);
+}
+
+static int run_user_passwd(const struct args *a)
+{
+	return change_account(a, change_password);
+}
+
+static int run_user_del(const struct args *a)
+{
+	return change_account(a, remove_account);
+}
+
+/* clang-format off */
+const struct cli_command roost_user = {
+	.name = "user",
+	.summary = "Create, list, rename, move and delete users",
+	.description = "`create`, `rename` and `delete` change both the account and the mail. `add`, `passwd` and "
+	               "`del` change only the account in `users_file`.",
+	.example = "roost user create fred\n"
+	           "roost user move fred backendb",
+	.manual = "users.md migration.md",
+};
+
+const struct cli_command roost_user_add = {
+	.name = "user add",
+	.summary = "Add an account to users_file",
+	.operands = "NAME",
+	.description = "Reads the password from standard input and adds the account. It does not create any mailbox.",
+	.example = "roost user add fred",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_ACCOUNTS,
+	.run = run_user_add,
+};
+
+const struct cli_command roost_user_passwd = {
+	.name = "user passwd",
+	.summary = "Change a password in users_file",
+	.operands = "NAME",
+	.description = "Reads the new password from standard input. Mail is not affected.",
+	.example = "roost user passwd fred",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_ACCOUNTS,
+	.run = run_user_passwd,
+};
+
+const struct cli_command roost_user_del = {
+	.name = "user del",
+	.summary = "Remove an account from users_file, but keep the mail",
+	.operands = "NAME",
+	.description = "Removes only the account. To delete the mail as well, use `roost user delete`.",
+	.example = "roost user del fred",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_ACCOUNTS,
+	.run = run_user_del,
+};
+/* clang-format on */

@@ -6,8 +6,8 @@
 #include "fault.h"
 
 /* Ask for NAME's password on standard input, and put it into FILE. False with WHY also where IS_NEW is not so. */
-bool verb_user_set_password(const char *file, const char *name, bool is_new, struct fault *why);
+bool account_set_password(const char *file, const char *name, bool is_new, struct fault *why);
 /* Why a user called NAME may get no mail, as a static text; NULL if there is no such reason. */
-const char *verb_user_name_warning(const struct config *config, const char *name);
+const char *account_name_warning(const struct config *config, const char *name);
 
 #endif

@@ -5,13 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "command.h"
 #include "user_job.h"
 #include "user_name.h"
 #include "users.h"
-#include "verb_args.h"
-#include "verbs.h"
-
-#define WHERE "   [-C FILE | --murder DIR]"
 
 static char *canonical(const struct config *config, const char *name)
 {
@@ -90,42 +87,66 @@ static bool is_login_free(const struct config *config, const char *from, const c
 	return ok;
 }
 
-int verb_user_rename(int argc, char **argv)
+static int run_user_rename(const struct args *a)
 {
-	struct verb_args a;
+	const char *from = a->operands[0], *to = a->operands[1];
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 3, 3, "rename OLD NEW" WHERE);
+	const bool ok = is_login_free(a->config, from, to, &why) && user_job_run(a->config, from, to, false, &why) &&
+	                change_login(a->config, from, to, &why);
 
-	if (status == 0 && (!is_login_free(a.config, a.words[1], a.words[2], &why) ||
-	                    !user_job_run(a.config, a.words[1], a.words[2], false, &why) ||
-	                    !change_login(a.config, a.words[1], a.words[2], &why)))
-		status = verb_failed("user", &why);
-	verb_args_fini(&a);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
 
-int verb_user_delete(int argc, char **argv)
+static int run_user_delete(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER | VERB_PURGE, 2, 2,
-	                            "delete NAME [--purge]" WHERE);
+	const bool ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &why) &&
+	                change_login(a->config, a->operands[0], NULL, &why);
 
-	if (status == 0 && (!user_job_run(a.config, a.words[1], NULL, a.is_purge, &why) ||
-	                    !change_login(a.config, a.words[1], NULL, &why)))
-		status = verb_failed("user", &why);
-	verb_args_fini(&a);
-	return status;
+	return ok ? 0 : command_failed(&why);
 }
 
-int verb_user_jobs(int argc, char **argv)
+static int run_user_jobs(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1, "jobs" WHERE);
 
-	if (status == 0 && !user_job_list(a.config, &why))
-		status = verb_failed("user", &why);
-	verb_args_fini(&a);
-	return status;
+	return user_job_list(a->config, a->out, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_user_rename = {
+	.name = "user rename",
+	.summary = "Rename a user on all servers",
+	.operands = "OLD NEW",
+	.description = "Changes the name on all servers, including in the access rights of other users' mailboxes, "
+	               "and in `users_file`.",
+	.example = "roost user rename fred frederick",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_rename,
+};
+
+const struct cli_command roost_user_delete = {
+	.name = "user delete",
+	.summary = "Delete a user's account and mail",
+	.operands = "NAME",
+	.description = "Deletes the user on all servers and from `users_file`. The folders are kept for "
+	               "`expunge_delay`, and `roost undelete` can restore them during that time.",
+	.example = "roost user delete fred",
+	.options = OPTIONS(
+		{ .name = "--purge", .help = "Do not keep anything for `roost undelete`." },
+		OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_delete,
+};
+
+const struct cli_command roost_user_jobs = {
+	.name = "user jobs",
+	.summary = "List the renames, deletions and moves in progress",
+	.description = "Prints each job with its progress, and the servers that it is waiting for.",
+	.example = "roost user jobs",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_jobs,
+};
+/* clang-format on */

@@ -5,28 +5,27 @@
 #include <string.h>
 
 #include "cluster.h"
+#include "command.h"
 #include "imap_ask.h"
 #include "imap_writer.h"
 #include "names.h"
 #include "users.h"
-#include "verb_args.h"
 #include "cmd_user.h"
-#include "verbs.h"
 
-static bool check_new_user(const struct verb_args *a, const struct cluster *c, struct fault *why)
+static bool check_new_user(const struct args *a, const struct cluster *c, struct fault *why)
 {
-	const struct bytes user = bytes_of(a->words[1]);
+	const struct bytes user = bytes_of(a->operands[0]);
 	const struct names names = names_of(a->config, user, false);
 
 	for (size_t i = 0; i < c->server_count; i++) {
 		if (bytes_equal_nocase_str(user, c->servers[i].name))
 			return fault_set(why, FAULT_CLIENT, "%s is a server's account; choose another name",
-			                 a->words[1]);
+			                 a->operands[0]);
 	}
 	return names_check_new_user(&names, user, why);
 }
 
-const char *verb_user_name_warning(const struct config *config, const char *name)
+const char *account_name_warning(const struct config *config, const char *name)
 {
 	if (strchr(name, '@') == NULL || names_of(config, BYTES_NONE, true).virt)
 		return NULL;
@@ -48,7 +47,7 @@ static struct imap_asker *reach_a_frontend(const struct config *config, const st
 	return NULL;
 }
 
-static bool create_login(const struct verb_args *a, const struct cluster *c, struct fault *why)
+static bool create_login(const struct args *a, const struct cluster *c, struct fault *why)
 {
 	const char *file = config_string(a->config, "users_file");
 	bool exists = false, ok;
@@ -59,9 +58,9 @@ static bool create_login(const struct verb_args *a, const struct cluster *c, str
 			"login: none is kept here; run `roost user add` on the frontends, unless they ask LDAP or the like\n");
 		return true;
 	}
-	name = users_spell(file, a->config, bytes_of(a->words[1]), why);
+	name = users_spell(file, a->config, bytes_of(a->operands[0]), why);
 	ok = name != NULL && users_exists(file, bytes_of(name), &exists, why) &&
-	     (exists || verb_user_set_password(file, name, true, why));
+	     (exists || account_set_password(file, name, true, why));
 	if (ok && exists)
 		(void)printf("%s: has %s already; the password stays\n", file, name);
 	else if (ok)
@@ -71,28 +70,28 @@ static bool create_login(const struct verb_args *a, const struct cluster *c, str
 	return ok;
 }
 
-static void write_create_inbox(const struct verb_args *a, char separator, struct buffer *command)
+static void write_create_inbox(const struct args *a, char separator, struct buffer *command)
 {
 	struct names names = names_of(a->config, BYTES_NONE, true);
 	struct buffer internal = { 0 }, external = { 0 };
 
-	names.virt = strchr(a->words[1], '@') != NULL;
+	names.virt = strchr(a->operands[0], '@') != NULL;
 	names.unix_sep = separator == '/';
-	names_inbox(&names, bytes_of(a->words[1]), &internal);
+	names_inbox(&names, bytes_of(a->operands[0]), &internal);
 	names_to_external(&names, buffer_bytes(&internal), &external);
 	buffer_add_str(command, "CREATE ");
 	imap_write_astring(command, buffer_bytes(&external), true);
-	if (a->count > 2) {
+	if (a->count > 1) {
 		buffer_add_u8(command, ' ');
-		imap_write_astring(command, bytes_of(a->words[2]), true);
+		imap_write_astring(command, bytes_of(a->operands[1]), true);
 	}
 	buffer_fini(&internal);
 	buffer_fini(&external);
 }
 
-static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *to, char separator, struct fault *why)
+static bool create_first_mailbox(const struct args *a, struct imap_asker *to, char separator, struct fault *why)
 {
-	const char *warning = verb_user_name_warning(a->config, a->words[1]);
+	const char *warning = account_name_warning(a->config, a->operands[0]);
 	struct buffer command = { 0 };
 	bool is_new;
 
@@ -101,13 +100,13 @@ static bool create_first_mailbox(const struct verb_args *a, struct imap_asker *t
 	buffer_fini(&command);
 	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
 		return fault_context(why, "the INBOX was not created");
-	(void)printf("%s: %s\n", a->words[1], is_new ? "INBOX created" : "has an INBOX already");
+	(void)printf("%s: %s\n", a->operands[0], is_new ? "INBOX created" : "has an INBOX already");
 	if (warning != NULL)
 		(void)printf("note: %s\n", warning);
 	return true;
 }
 
-static bool create_user(const struct verb_args *a, struct fault *why)
+static bool create_user(const struct args *a, struct fault *why)
 {
 	struct imap_asker *to = NULL;
 	struct cluster c;
@@ -121,15 +120,24 @@ static bool create_user(const struct verb_args *a, struct fault *why)
 	return ok;
 }
 
-int verb_user_create(int argc, char **argv)
+static int run_user_create(const struct args *a)
 {
-	struct verb_args a;
 	struct fault why;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 3,
-	                            "create NAME [SERVER]   [-C FILE | --murder DIR]");
 
-	if (status == 0 && !create_user(&a, &why))
-		status = verb_failed("user", &why);
-	verb_args_fini(&a);
-	return status;
+	return create_user(a, &why) ? 0 : command_failed(&why);
 }
+
+/* clang-format off */
+const struct cli_command roost_user_create = {
+	.name = "user create",
+	.summary = "Create an account and an INBOX for a new user",
+	.operands = "NAME [SERVER]",
+	.description = "Reads the password from standard input, adds the account to `users_file`, and creates the "
+	               "INBOX, on SERVER if you name one. An existing account or INBOX is kept, so you can repeat "
+	               "the command after a failure.",
+	.example = "roost user create fred",
+	.options = OPTIONS(OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_create,
+};
+/* clang-format on */

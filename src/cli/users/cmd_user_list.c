@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "arena.h"
 #include "cluster.h"
+#include "command.h"
 #include "imap_ask.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
@@ -16,8 +17,7 @@
 #include "mailbox_type.h"
 #include "map.h"
 #include "names.h"
-#include "verb_args.h"
-#include "verbs.h"
+#include "words.h"
 
 #define LIST_MS 600000
 #define ASK_MS 60000L
@@ -119,36 +119,44 @@ static void read_logins(const struct config *config, struct user_list *l)
 		at = find_frontend(&c);
 	if (at != NULL && ((frontend = imap_asker_new(config, at, &why)) == NULL ||
 	                   !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
-		(void)verb_failed("user", &why);
+		(void)command_failed(&why);
 	imap_asker_free(&frontend);
 	cluster_fini(&c);
 }
 
-static void print_user(const struct user *u, bool with_partition)
+static void print_users(const struct user_list *l, struct printer *out)
 {
-	const char *login = u->last_login != NULL ? u->last_login : UNKNOWN;
+	const struct table_column columns[] = {
+		{ .key = "name", .heading = "USER", .width = -24 },
+		{ .key = "server", .heading = "SERVER", .width = -12 },
+		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
+		{ .key = "elsewhere", .heading = "ELSEWHERE", .width = 9 },
+		{ .key = "last_login", .heading = "LAST-LOGIN", .width = -20 },
+		{ .key = "partition", .heading = l->shows_partitions ? "PARTITION" : NULL },
+		{ 0 },
+	};
 
-	(void)printf("%-24s %-12s %9zu %9zu ", u->name, u->server, u->mailboxes, u->elsewhere);
-	if (with_partition)
-		(void)printf("%-20s %s\n", login, u->partition);
-	else
-		(void)printf("%s\n", login);
+	printer_list(out, "users", columns);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct user *u = &l->at[i];
+
+		PRINTER_ROW(out, cell_str(u->name), cell_str(u->server), cell_number(u->mailboxes),
+		            cell_number(u->elsewhere), cell_str(u->last_login), cell_str(u->partition));
+	}
 }
 
-static int list_users(const struct config *config)
+static int list_users(const struct args *a)
 {
+	const struct config *config = a->config;
 	struct user_list l = { 0 };
 	struct fault why;
 	bool ok = cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
 
-	if (ok && l.count > 0) {
+	if (ok && l.count > 0)
 		read_logins(config, &l);
-		(void)printf("%-24s %-12s %9s %s %s\n", "USER", "SERVER", "MAILBOXES", "ELSEWHERE",
-		             l.shows_partitions ? "LAST-LOGIN           PARTITION" : "LAST-LOGIN");
-	}
+	if (ok)
+		print_users(&l, a->out);
 	for (size_t i = 0; i < l.count; i++) {
-		if (ok)
-			print_user(&l.at[i], l.shows_partitions);
 		free(l.at[i].partition);
 		free(l.at[i].name);
 		free(l.at[i].server);
@@ -156,12 +164,32 @@ static int list_users(const struct config *config)
 	}
 	free(l.at);
 	map_fini(&l.by_name);
-	return ok ? 0 : verb_failed("user", &why);
+	return ok ? 0 : command_failed(&why);
 }
 
 /* ---- show ---- */
 
+static const struct table_column shown_mailbox_columns[] = {
+	{ .key = "messages", .heading = "MESSAGES", .width = 9 },
+	{ .key = "unseen", .heading = "UNSEEN", .width = 9 },
+	{ .key = "bytes", .heading = "BYTES", .width = 14 },
+	{ .key = "name", .heading = "MAILBOX", .has_gap = true },
+	{ 0 },
+};
+static const struct table_column not_mail_columns[] = {
+	{ .key = "name" },
+	{ .key = "type" },
+	{ 0 },
+};
+static const struct table_column quota_columns[] = {
+	{ .key = "resource" },
+	{ .key = "used" },
+	{ .key = "limit" },
+	{ 0 },
+};
+
 struct shown {
+	struct printer *out;
 	const struct config *config;
 	struct imap_asker *frontend;
 	struct bytes user;
@@ -197,15 +225,15 @@ static void hear_status(void *arg, struct bytes line)
 
 	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" STATUS ")) &&
 	    imap_take_astring(&c, &a, &name, &why)) {
-		if (s->mailboxes++ == 0)
-			(void)printf("%9s %9s %14s  %s\n", "MESSAGES", "UNSEEN", "BYTES", "MAILBOX");
+		s->mailboxes++;
 		/* Not what stands in the name. */
 		rest = cursor_rest(&c);
 		s->messages += status_item(rest, "MESSAGES ");
 		s->bytes += status_item(rest, "SIZE ");
 		names_mutf7_to_utf8(name, &text);
-		(void)printf("%9" PRIu64 " %9" PRIu64 " %14" PRIu64 "  %.*s\n", status_item(rest, "MESSAGES "),
-		             status_item(rest, "UNSEEN "), status_item(rest, "SIZE "), BYTES_FMT(buffer_bytes(&text)));
+		PRINTER_ROW(s->out, cell_number(status_item(rest, "MESSAGES ")),
+		            cell_number(status_item(rest, "UNSEEN ")), cell_number(status_item(rest, "SIZE ")),
+		            cell_text(buffer_bytes(&text)));
 	}
 	buffer_fini(&text);
 	arena_fini(&a);
@@ -240,6 +268,7 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	names_encode_user(s->user, &s->root);
 	buffer_add(&below, buffer_bytes(&s->root));
 	buffer_addf(&below, "%c*", s->separator);
+	printer_list(s->out, "mailboxes", shown_mailbox_columns);
 	buffer_add_str(&command, "LIST \"\" (");
 	imap_write_string(&command, buffer_bytes(&s->root), true);
 	buffer_add_u8(&command, ' ');
@@ -259,9 +288,11 @@ static void print_server(void *arg, struct bytes name, struct bytes location, bo
 	(void)is_active;
 	(void)acl;
 	buffer_addf(&s->server, "%.*s!", BYTES_FMT(location_of(location).server));
-	(void)printf("server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));
+	printer_field(s->out, "server", cell_text(location_of(location).server));
+	printer_field(s->out, "partition", cell_text(location_of(location).partition));
+	printer_text(s->out, "server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));
 	if (is_partition_shown(location))
-		(void)printf("partition of the INBOX: %.*s\n", BYTES_FMT(location_of(location).partition));
+		printer_text(s->out, "partition of the INBOX: %.*s\n", BYTES_FMT(location_of(location).partition));
 }
 
 /* IMAP does not show these, so their sizes are not known. */
@@ -271,30 +302,44 @@ static void print_not_mail(void *arg, struct bytes name, struct bytes location, 
 
 	(void)location;
 	(void)is_active;
-	if (!mailbox_is_mail(acl) && names_is_below(name, s->inbox))
-		(void)printf("not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
-		             mailbox_type_name(mailbox_type_of(acl)));
+	if (mailbox_is_mail(acl) || !names_is_below(name, s->inbox))
+		return;
+	PRINTER_ROW(s->out, cell_text(name), cell_str(mailbox_type_name(mailbox_type_of(acl))));
+	printer_text(s->out, "not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
+	             mailbox_type_name(mailbox_type_of(acl)));
 }
 
-static void print_login(void *arg, struct bytes user, struct bytes when)
+static void keep_first_login(void *arg, struct bytes user, struct bytes when)
 {
-	bool *is_known = arg;
+	char **login = arg;
 
 	(void)user;
-	if (!*is_known)
-		(void)printf("last login: %.*s\n", BYTES_FMT(when));
-	*is_known = true;
+	if (*login == NULL)
+		*login = bytes_to_str(when);
 }
 
 static void show_login(struct shown *s)
 {
-	bool is_known = false;
+	char *login = NULL;
 	struct fault why;
 
-	if (!last_logins_ask(s->frontend, s->user, print_login, &is_known, &why))
-		(void)verb_failed("user", &why);
-	if (!is_known)
-		(void)printf("last login: " UNKNOWN "\n");
+	if (!last_logins_ask(s->frontend, s->user, keep_first_login, &login, &why))
+		(void)command_failed(&why);
+	printer_field(s->out, "last_login", cell_str(login));
+	printer_text(s->out, "last login: %s\n", login != NULL ? login : UNKNOWN);
+	free(login);
+}
+
+static void show_quotas(struct shown *s)
+{
+	struct bytes rest = buffer_bytes(&s->quotas), resource, word;
+	uint64_t used, limit;
+
+	printer_text(s->out, "quota (used, limit): %.*s\n", BYTES_FMT(rest.n > 0 ? rest : BYTES_LIT("none")));
+	printer_list(s->out, "quotas", quota_columns);
+	while (words_next(&rest, &resource) && words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &used) &&
+	       words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &limit))
+		PRINTER_ROW(s->out, cell_text(resource), cell_number(used), cell_number(limit));
 }
 
 static bool show_rest(struct shown *s, const struct cluster *c, struct fault *why)
@@ -317,37 +362,44 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 		/* One of an earlier version does not know the command: the rest is shown all the same. */
 		if (c->fronts[i].is_up &&
 		    !imap_ask(s->config, &c->fronts[i].at, (const char *)command.p, ASK_MS, hear_session, s, &one))
-			(void)verb_failed("user", &one);
+			(void)command_failed(&one);
 	}
 	buffer_fini(&command);
 	if (!ok)
 		return false;
-	(void)printf("%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
+	printer_text(s->out, "%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
+	printer_field(s->out, "messages", cell_number(s->messages));
+	printer_field(s->out, "bytes", cell_number(s->bytes));
+	printer_field(s->out, "unseen_is_owners", cell_bool(s->has_owner_seen));
 	if (!s->has_owner_seen)
-		(void)printf("UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version\n");
+		printer_text(s->out,
+		             "UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version\n");
 	names_inbox(&n, s->user, &inbox);
 	s->inbox = buffer_bytes(&inbox);
 	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
 	server = buffer_bytes(&s->server);
+	printer_list(s->out, "not_mail", not_mail_columns);
 	ok = ok && (server.n == 0 || cluster_command(s->config, "LIST", &server, 1, LIST_MS, print_not_mail, s, why));
 	buffer_fini(&inbox);
-	(void)printf("quota (used, limit): %.*s\nsessions: %zu\n",
-	             BYTES_FMT(s->quotas.n > 0 ? buffer_bytes(&s->quotas) : BYTES_LIT("none")), s->sessions);
+	show_quotas(s);
+	printer_field(s->out, "sessions", cell_number(s->sessions));
+	printer_text(s->out, "sessions: %zu\n", s->sessions);
 	show_login(s);
 	return ok;
 }
 
-static int show_user(const struct config *config, const char *name)
+static int show_user(const struct args *a)
 {
+	const struct config *config = a->config;
 	struct buffer spelled = { 0 };
-	struct shown s = { .config = config };
+	struct shown s = { .out = a->out, .config = config };
 	const struct services *at = NULL;
 	struct cluster c;
 	struct fault why;
 	bool ok = cluster_read(config, &c, &why);
 
 	if (ok)
-		cluster_spell_user(config, bytes_of(name), &spelled);
+		cluster_spell_user(config, bytes_of(a->operands[0]), &spelled);
 	s.user = buffer_bytes(&spelled);
 	if (ok)
 		at = find_frontend(&c);
@@ -361,28 +413,30 @@ static int show_user(const struct config *config, const char *name)
 	buffer_fini(&s.quotas);
 	buffer_fini(&s.server);
 	buffer_fini(&spelled);
-	return ok ? 0 : verb_failed("user", &why);
+	return ok ? 0 : command_failed(&why);
 }
 
-int verb_user_list(int argc, char **argv)
-{
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 1, 1, "list   [-C FILE | --murder DIR]");
+/* clang-format off */
+const struct cli_command roost_user_list = {
+	.name = "user list",
+	.summary = "List the users who have mailboxes",
+	.description = "Prints each user's server, number of mailboxes and last login. The column ELSEWHERE counts "
+	               "the mailboxes that are on a different server than the INBOX.",
+	.example = "roost user list",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = list_users,
+};
 
-	if (status == 0)
-		status = list_users(a.config);
-	verb_args_fini(&a);
-	return status;
-}
-
-int verb_user_show(int argc, char **argv)
-{
-	struct verb_args a;
-	int status = verb_args_read(&a, argc, argv, VERB_CONFIG | VERB_MURDER, 2, 2,
-	                            "show NAME   [-C FILE | --murder DIR]");
-
-	if (status == 0)
-		status = show_user(a.config, a.words[1]);
-	verb_args_fini(&a);
-	return status;
-}
+const struct cli_command roost_user_show = {
+	.name = "user show",
+	.summary = "Show a user's mailboxes, quota and sessions",
+	.operands = "NAME",
+	.description = "Prints the size of each mailbox, the server of the INBOX, the quota, the number of sessions "
+	               "and the last login.",
+	.example = "roost user show fred",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = show_user,
+};
+/* clang-format on */

@@ -22,7 +22,7 @@ struct job_visit {
 	struct buffer from, to, options; /* internal names; FROM is empty: only list */
 	struct buffer missing, down;     /* who has yet to do its part, once it has begun */
 	struct fault *why;
-	size_t listed;
+	struct printer *out; /* for the list */
 	bool is_up, has_asked, has_begun;
 };
 
@@ -98,16 +98,37 @@ static void on_up(void *arg, bool is_roost)
 	v->is_up = true;
 }
 
+static const struct table_column job_columns[] = {
+	{ .key = "mailbox" }, { .key = "action" },       { .key = "new_name" },    { .key = "source" },
+	{ .key = "target" },  { .key = "copied_bytes" }, { .key = "total_bytes" }, { .key = "is_moved" },
+	{ .key = "note" },    { .key = "waits_for" },    { .key = "down" },        { 0 },
+};
+
+static struct cell optional_cell(struct bytes text)
+{
+	return text.n > 0 ? cell_text(text) : cell_str(NULL);
+}
+
 static void list_job(struct job_visit *v, const struct user_job_line *job)
 {
-	v->listed++;
-	if (job->kind == USER_JOB_MOVE) {
-		move_job_print(job);
-		return;
-	}
-	(void)printf("%.*s\t%s%.*s\twaits for %.*s%s%.*s\n", BYTES_FMT(job->from), job->to.n > 0 ? "to " : "deleted",
-	             BYTES_FMT(job->to), BYTES_FMT(job->missing), job->down.n > 0 ? "; down: " : "",
-	             BYTES_FMT(job->down));
+	const bool is_move = job->kind == USER_JOB_MOVE;
+	const char *action = is_move ? "move" : job->to.n > 0 ? "rename" : "delete";
+	char *target = is_move ? move_job_target(job) : NULL, *progress = is_move ? move_job_progress(job) : NULL;
+
+	PRINTER_ROW(v->out, cell_text(job->from), cell_str(action), optional_cell(is_move ? BYTES_NONE : job->to),
+	            optional_cell(job->source), cell_str(target), cell_number(job->copied), cell_number(job->total),
+	            cell_bool(job->is_moved), optional_cell(job->note), cell_text(job->missing), cell_text(job->down));
+	printer_text(v->out, "%.*s\t", BYTES_FMT(job->from));
+	if (is_move)
+		printer_text(v->out, "from %.*s to %s\t%s", BYTES_FMT(job->source), target,
+		             job->is_moved ? "moved; " : progress);
+	else
+		printer_text(v->out, "%s%.*s\t", job->to.n > 0 ? "to " : "deleted", BYTES_FMT(job->to));
+	if (!is_move || job->is_moved)
+		printer_text(v->out, "waits for %.*s", BYTES_FMT(job->missing));
+	printer_text(v->out, "%s%.*s\n", job->down.n > 0 ? "; down: " : "", BYTES_FMT(job->down));
+	free(target);
+	free(progress);
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -139,8 +160,8 @@ static void on_user_jobs(void *arg)
 	const struct bytes args[] = { buffer_bytes(&v->from), buffer_bytes(&v->to), buffer_bytes(&v->options) };
 
 	if (v->from.n == 0) {
-		if (v->listed == 0)
-			(void)printf("no user is being renamed or deleted\n");
+		if (v->out->rows == 0)
+			printer_text(v->out, "no user is being renamed or deleted\n");
 		mupdate_visit_end(&v->visit, true);
 	} else if (!v->has_asked) {
 		v->has_asked = true;
@@ -205,9 +226,10 @@ bool user_job_run(const struct config *config, const char *from, const char *to,
 	return ok;
 }
 
-bool user_job_list(const struct config *config, struct fault *why)
+bool user_job_list(const struct config *config, struct printer *out, struct fault *why)
 {
-	struct job_visit v = { .why = why };
+	struct job_visit v = { .why = why, .out = out };
 
+	printer_list(out, "jobs", job_columns);
 	return visit(&v, config);
 }

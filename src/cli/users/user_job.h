@@ -5,6 +5,7 @@
 #include "buffer.h"
 #include "config.h"
 #include "fault.h"
+#include "printer.h"
 
 /* Append the internal name of USER's INBOX. A user who is there may be stored with capitals; a new name is canonical.
  * False with WHY: that can be no user. */
@@ -15,6 +16,6 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
  * server was lost while the servers were at it, which WHY says. */
 bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct fault *why);
 /* Print those that are under way. False with WHY. */
-bool user_job_list(const struct config *config, struct fault *why);
+bool user_job_list(const struct config *config, struct printer *out, struct fault *why);
 
 #endif

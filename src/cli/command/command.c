@@ -1,0 +1,188 @@
+/* command.c - finds the command on the command line, parses its arguments, loads its configuration and runs it. */
+#include "command.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "commands.h"
+#include "help.h"
+#include "log.h"
+#include "suggestion.h"
+#include "version.h"
+
+/* The first word of the running command, for error messages. */
+static const char *running_name = "";
+
+int command_failed(const struct fault *why)
+{
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), running_name, why->what);
+	return 1;
+}
+
+int command_usage_error(const struct cli_command *c, const struct fault *why)
+{
+	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), c->name, why->what);
+	help_print_usage(c, stderr);
+	(void)fprintf(stderr, "Run `roost %s --help` for details.\n", c->name);
+	return EXIT_USAGE;
+}
+
+static int report_unknown_command(const char *word)
+{
+	struct suggestion s = { .typed = bytes_of(word) };
+	struct command_iter it = { 0 };
+	struct fault why;
+
+	if (word[0] == '-') {
+		s.typed = bytes_sub(s.typed, 0, bytes_find(s.typed, '='));
+		suggestion_consider(&s, "--help", "--help");
+		suggestion_consider(&s, "--version", "--version");
+	}
+	/* Subcommands are candidates too: "create" leads to "user create". */
+	for (const struct cli_command *c; word[0] != '-' && (c = commands_next(&it)) != NULL;) {
+		const char *space = strchr(c->name, ' ');
+
+		if (space == NULL || strcmp(space + 1, word) == 0)
+			suggestion_consider(&s, space == NULL ? c->name : word, c->name);
+	}
+	(void)suggestion_report(&s, word[0] == '-' ? "option" : "command", &why);
+	(void)fprintf(stderr, "%sroost: %s\n", log_error_prefix(), why.what);
+	help_print_usage(&roost_program, stderr);
+	(void)fputs("Run `roost --help` for the list of commands.\n", stderr);
+	return EXIT_USAGE;
+}
+
+/* Returns the subcommand of PARENT that ARGV selects, or PARENT if ARGV names none. Returns NULL with WHY if the
+ * subcommand is unknown. Options may precede the subcommand, so each candidate looks for the first operand with its own
+ * options. */
+static const struct cli_command *select_subcommand(const struct cli_command *parent, int argc, char **argv,
+                                                   struct fault *why)
+{
+	struct suggestion s = { 0 };
+	struct command_iter it = { 0 };
+	const struct cli_command *c, *first = NULL;
+	const char *word, *typed = NULL;
+	bool has_valid_options = false;
+
+	while ((c = commands_next_below(&it, parent)) != NULL) {
+		first = first != NULL ? first : c;
+		if (!args_first_operand(c, argc, argv, &word))
+			continue;
+		if (word != NULL && strcmp(word, commands_last_word(c)) == 0)
+			return c;
+		has_valid_options = true;
+		typed = typed != NULL ? typed : word;
+	}
+	if (first != NULL && !has_valid_options && parent->run == NULL) {
+		struct args invalid = { 0 };
+
+		(void)args_parse(&invalid, first, argc, argv, why);
+		args_fini(&invalid);
+		return NULL;
+	}
+	if (typed == NULL)
+		return parent;
+	s.typed = bytes_of(typed);
+	for (it = (struct command_iter){ 0 }; (c = commands_next_below(&it, parent)) != NULL;)
+		suggestion_consider(&s, commands_last_word(c), commands_last_word(c));
+	(void)suggestion_report(&s, "subcommand", why);
+	return NULL;
+}
+
+int command_parse(struct args *a, int argc, char **argv)
+{
+	const struct cli_command *parent = commands_find(argv[0]), *c;
+	struct fault why;
+	bool ok;
+
+	if (parent == NULL)
+		return report_unknown_command(argv[0]);
+	c = select_subcommand(parent, argc, argv, &why);
+	if (c == NULL)
+		return command_usage_error(parent, &why);
+	ok = args_parse(a, c, argc, argv, &why);
+	if (c->run == NULL)
+		ok = fault_set(&why, FAULT_CLIENT, "a subcommand is missing");
+	return ok || a->wants_help ? 0 : command_usage_error(c, &why);
+}
+
+static bool load_config(struct args *a, struct fault *why)
+{
+	const struct cli_command *c = a->command;
+	const enum installed_need need = c->choose_config != NULL ? c->choose_config(a) : c->config;
+	const struct given_option *file = args_find(a, "-C"), *dir = args_find(a, "--murder");
+	char *path;
+
+	if (need == INSTALLED_NONE)
+		return true;
+	if (need == INSTALLED_DEFAULTS && file == NULL)
+		return (a->config = config_parse(BYTES_LIT(""), "defaults", why)) != NULL;
+	path = file != NULL  ? must_strdup(file->text)
+	       : dir != NULL ? must_printf("%s/cli.conf", dir->text)
+	                     : installed_for_command(need, why);
+	a->config = path != NULL ? config_read(path, why) : NULL;
+	free(path);
+	return a->config != NULL;
+}
+
+/* The exit status for an error that occurs before the command runs. */
+static int start_error_status(const struct args *a, int status)
+{
+	for (size_t i = 0; i < a->given_count; i++) {
+		if (a->given[i].option->error_status != 0)
+			return a->given[i].option->error_status;
+	}
+	return status;
+}
+
+static int run_parsed(struct args *a)
+{
+	struct printer out = { .is_json = args_find(a, "--json") != NULL };
+	struct fault why;
+	int status;
+
+	log_set_level(LOG_ERROR); /* commands print their own messages; a daemon sets its configured level */
+	if (!load_config(a, &why))
+		return start_error_status(a, command_failed(&why));
+	a->out = &out;
+	status = a->command->run(a);
+	a->out = NULL;
+	if (!printer_finish(&out, status == 0)) {
+		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
+		return command_failed(&why);
+	}
+	return status;
+}
+
+int command_main(int argc, char **argv, const struct cli_daemon *daemons)
+{
+	struct args a = { .daemons = daemons };
+	int status;
+
+	if (argc < 2) {
+		help_print_overview(stderr);
+		return EXIT_USAGE;
+	}
+	if (strcmp(argv[1], "--version") == 0) {
+		(void)printf("roost %s\n", roost_version);
+		return 0;
+	}
+	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
+		help_print_overview(stdout);
+		return 0;
+	}
+	running_name = argv[1];
+	status = command_parse(&a, argc - 1, argv + 1);
+	if (status != 0)
+		status = start_error_status(&a, status);
+	else if (a.wants_help)
+		help_print_command(a.command);
+	else
+		status = run_parsed(&a);
+	args_fini(&a);
+	return status;
+}

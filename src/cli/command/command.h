@@ -1,0 +1,95 @@
+/* command.h - describes a command of `roost`. Parsing, help, man pages and shell completion all use this description.
+ *
+ * To add a command:
+ * 1. Define a `const struct cli_command` in a file cmd_NAME.c in the folder of its subject.
+ * 2. Add it to the list in commands.c.
+ * 3. Run docs/man/generate.
+ *
+ * Help texts are plain sentences. A blank line separates paragraphs, a line that starts with "- " is a list item, and
+ * literal text is in backquotes. Main thread only. */
+#ifndef ROOST_CLI_COMMAND_H
+#define ROOST_CLI_COMMAND_H
+
+#include "args.h"
+#include "installed.h"
+#include "printer.h"
+
+#define EXIT_USAGE 2
+
+enum cli_option_flag {
+	OPTION_REQUIRED = 1 << 0,
+	OPTION_ONCE = 1 << 1,      /* repeating it is an error; by default the last value is used */
+	OPTION_REPEATS = 1 << 2,   /* every value is used: see args_next() */
+	OPTION_NOT_EMPTY = 1 << 3, /* its value must not be empty */
+	OPTION_NO_DASH = 1 << 4,   /* a value that starts with '-' is treated as a missing value */
+};
+
+struct cli_option {
+	const char *name;  /* "--purge" or "-C" */
+	const char *value; /* the placeholder, such as "FILE", or all valid values, such as "a|b"; NULL for a flag */
+	const char *help;  /* NULL: the option is accepted for compatibility, and not documented */
+	unsigned flags;
+	const char *needs, *excludes; /* the name of another option, or NULL */
+	int error_status; /* if not 0, the exit status for usage and configuration errors when this option is given */
+
+	/* A numeric option has either a range or a parser. See args_number(). */
+	uint64_t min, max;
+	bool (*parse)(const char *text, uint64_t *value_r);
+	const char *expects; /* completes the message "--option takes ..." when PARSE fails */
+};
+
+struct cli_command {
+	const char *name;    /* "status", or "user create" for a subcommand */
+	const char *summary; /* one imperative phrase, without a period */
+	/* Such as "NAME [SERVER]" or "FILE...". The minimum and maximum number of operands are derived from it. */
+	const char *operands;
+	const struct cli_option *options; /* OPTIONS(...), or NULL */
+	const char *usage; /* replaces the generated synopsis: one form per line, without the command's name */
+	const char *description;
+	const char *example; /* one shell command per line */
+	const char *manual;  /* pages in docs/, separated by spaces; a subcommand uses those of its parent */
+
+	size_t ignored_operands; /* the number of additional operands that are accepted for compatibility */
+	bool accepts_stdin;      /* "-" is a valid operand */
+
+	/* The configuration to load if neither -C nor --murder is given. CHOOSE_CONFIG, if set, overrides it. */
+	enum installed_need config;
+	enum installed_need (*choose_config)(const struct args *a);
+	/* Optional. Checks the rules that the table cannot express; false is a usage error. It must have no side
+	 * effects, and the configuration is not loaded yet. */
+	bool (*check)(const struct args *a, struct fault *why);
+	/* Returns the exit status. NULL for a command that only groups subcommands. */
+	int (*run)(const struct args *a);
+};
+
+/* clang-format off */
+#define OPTIONS(...) (const struct cli_option[]){ __VA_ARGS__, { 0 } }
+
+/* The options that many commands share. -C, --murder and --json need no code in the command. */
+#define OPTION_CONFIG \
+	{ .name = "-C", .value = "FILE", .flags = OPTION_ONCE, \
+	  .help = "Read this configuration file. The default is the file in `/etc/roost` that fits the command." }
+#define OPTION_CLUSTER \
+	OPTION_CONFIG, \
+	{ .name = "--murder", .value = "DIR", .flags = OPTION_ONCE, .excludes = "-C", \
+	  .help = "Use the local cluster that `roost murder` runs in DIR." }
+#define OPTION_JSON { .name = "--json", .help = "Print the result as one JSON object." }
+#define OPTION_PARTITION \
+	{ .name = "--partition", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, \
+	  .help = "Use only this partition of the member." }
+#define OPTION_RATE(text) \
+	{ .name = "--rate", .value = "BYTES", .help = (text), .parse = args_parse_rate, \
+	  .expects = "a number of bytes per second, such as 20M" }
+/* clang-format on */
+
+/* Run the command that ARGV names, and return its exit status. DAEMONS is passed on in struct args. */
+int command_main(int argc, char **argv, const struct cli_daemon *daemons);
+/* Find the command that ARGV[0] names, and parse its arguments into *A. Returns 0, or the exit status after printing a
+ * usage error. The caller calls args_fini() in both cases. */
+int command_parse(struct args *a, int argc, char **argv);
+/* Print "roost COMMAND: WHY" on standard error, and return 1. */
+int command_failed(const struct fault *why);
+/* Print WHY and the synopsis of C on standard error, and return EXIT_USAGE. */
+int command_usage_error(const struct cli_command *c, const struct fault *why);
+
+#endif

@@ -1,0 +1,41 @@
+/* password_prompt.c - reads a password, with the terminal's echo turned off. */
+#include "password_prompt.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "typed_text.h"
+
+bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fault *why)
+{
+	struct termios shown, hidden;
+	struct typed_text text;
+	struct bytes password;
+	bool is_terminal = isatty(STDIN_FILENO) && tcgetattr(STDIN_FILENO, &shown) == 0;
+	bool ok;
+
+	if (is_terminal) {
+		hidden = shown;
+		hidden.c_lflag &= (tcflag_t)~ECHO;
+		(void)fputs(prompt, stderr);
+		(void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+	}
+	ok = fgets(line, PASSWORD_LINE_MAX, stdin) != NULL;
+	if (is_terminal) {
+		(void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
+		(void)fputc('\n', stderr);
+	}
+	if (!ok)
+		return fault_set(why, FAULT_CLIENT, "no password on standard input");
+	if (strlen(line) == PASSWORD_LINE_MAX - 1 && line[PASSWORD_LINE_MAX - 2] != '\n')
+		return fault_set(why, FAULT_LIMIT, "the password is longer than %d bytes", PASSWORD_LINE_MAX - 2);
+	if (!typed_text_open(&text, bytes_of(line), NULL, why))
+		return fault_context(why, "standard input");
+	(void)typed_text_line(&text, &password);
+	if (password.n > 0)
+		memmove(line, password.p, password.n);
+	line[password.n] = '\0';
+	return true;
+}

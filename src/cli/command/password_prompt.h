@@ -1,0 +1,12 @@
+/* password_prompt.h - reads a password from standard input. Main thread only. */
+#ifndef ROOST_CLI_PASSWORD_PROMPT_H
+#define ROOST_CLI_PASSWORD_PROMPT_H
+
+#include "fault.h"
+
+#define PASSWORD_LINE_MAX 1024
+
+/* Read one line into LINE. On a terminal, print PROMPT first and do not echo the input. */
+bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fault *why);
+
+#endif

@@ -1,0 +1,155 @@
+/* cmd_daemons.c - `roost mupdate`, `roost backend` and `roost frontend` run a daemon in the foreground. `roost mupdate
+ * export` and `roost mupdate import` work on the directory's store. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "cmd_config.h"
+#include "command.h"
+#include "config_lines.h"
+#include "ending.h"
+#include "log.h"
+#include "reload.h"
+
+/* Another process has the daemon's identity, so a restart cannot help. */
+#define EXIT_TAKEN 3
+
+enum daemon_action { ACTION_SERVE, ACTION_EXPORT, ACTION_IMPORT };
+
+static int run_with_log(const struct cli_daemon *d, const struct config *config, enum daemon_action action)
+{
+	struct fault why;
+	bool ok;
+
+	reload_process(config);
+	log_set_target(config_string(config, "log_target"), config_string(config, "log_facility"),
+	               config_string(config, "log_socket"));
+	log_detach();
+	if (action == ACTION_SERVE)
+		ok = d->run(config, &why);
+	else if (action == ACTION_EXPORT)
+		ok = d->export_records(config, stdout, &why);
+	else
+		ok = d->import_records(config, stdin, &why);
+	if (ending_has_begun(&why))
+		ok = false;
+	if (!ok) {
+		char *text = must_printf("roost %s: %s", d->name, why.what);
+
+		log_text(text);
+		free(text);
+	}
+	log_drain();
+	return ok ? 0 : why.kind == FAULT_TAKEN ? EXIT_TAKEN : 1;
+}
+
+/* A daemon loads its configuration itself, so that it can report all problems and not only the first. */
+static int run_daemon(const struct args *a, const char *name, enum daemon_action action)
+{
+	const struct cli_daemon *d = config_find_role(a->daemons, name);
+	struct fault why;
+	char *path = args_has(a, "-C") ? must_strdup(args_text(a, "-C")) : installed_of_role(name, &why);
+	struct config *config;
+	int status = 1;
+
+	if (path == NULL)
+		return command_usage_error(a->command, &why);
+	config = action == ACTION_SERVE ? config_examine(path, &why) : config_read(path, &why);
+	free(path);
+	if (config == NULL)
+		return command_failed(&why);
+	if (action != ACTION_SERVE || config_print_problems(config, d) == 0)
+		status = run_with_log(d, config, action);
+	config_free(&config);
+	return status;
+}
+
+static int run_backend(const struct args *a)
+{
+	return run_daemon(a, "backend", ACTION_SERVE);
+}
+
+static int run_frontend(const struct args *a)
+{
+	return run_daemon(a, "frontend", ACTION_SERVE);
+}
+
+static int run_mupdate(const struct args *a)
+{
+	return run_daemon(a, "mupdate", ACTION_SERVE);
+}
+
+static int run_mupdate_export(const struct args *a)
+{
+	return run_daemon(a, "mupdate", ACTION_EXPORT);
+}
+
+static int run_mupdate_import(const struct args *a)
+{
+	return run_daemon(a, "mupdate", ACTION_IMPORT);
+}
+
+/* clang-format off */
+const struct cli_command roost_backend = {
+	.name = "backend",
+	.summary = "Run a backend, which stores and replicates mail",
+	.description = "Runs one member of a server in the foreground. The systemd unit `roost-backend@NAME` runs it "
+	               "with `/etc/roost/backend-NAME.conf`. The daemon handles these signals:\n\n"
+	               "- `SIGHUP`: Reload the configuration and the certificates.\n"
+	               "- `SIGTERM`: Stop. A master first hands over to another member, if one is in sync.",
+	.example = "systemctl enable --now roost-backend@backenda1\n"
+	           "roost backend -C /etc/roost/backend-backenda1.conf",
+	.manual = "install.md",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_backend,
+};
+
+const struct cli_command roost_frontend = {
+	.name = "frontend",
+	.summary = "Run a frontend, which serves mail clients and MTAs",
+	.description = "Runs the daemon that accepts IMAP, POP3, LMTP and ManageSieve connections. It stores no "
+	               "mail. It runs in the foreground, and its systemd unit is `roost-frontend`. The daemon "
+	               "handles these signals:\n\n"
+	               "- `SIGHUP`: Reload the configuration and the certificates.\n"
+	               "- `SIGUSR2`: Start the installed program, which takes over the ports. Existing sessions "
+	               "continue for up to `drain_timeout_s`.\n"
+	               "- `SIGTERM`: Stop. With `drain_at_stop`, wait for the sessions to end first.",
+	.example = "systemctl enable --now roost-frontend\n"
+	           "systemctl kill --kill-whom=main --signal=SIGUSR2 roost-frontend\n"
+	           "roost frontend -C /etc/roost/frontend.conf",
+	.manual = "install.md",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_frontend,
+};
+
+const struct cli_command roost_mupdate = {
+	.name = "mupdate",
+	.summary = "Run the mupdate server, which keeps the mailbox directory",
+	.description = "Runs the daemon that records where each mailbox is stored and which member of each server is "
+	               "the master. It runs in the foreground, and its systemd unit is `roost-mupdate`. SIGHUP "
+	               "reloads its configuration and certificates, and SIGTERM stops it.",
+	.example = "systemctl enable --now roost-mupdate\n"
+	           "roost mupdate -C /etc/roost/mupdate.conf",
+	.manual = "cluster.md",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_mupdate,
+};
+
+const struct cli_command roost_mupdate_export = {
+	.name = "mupdate export",
+	.summary = "Print the directory's records",
+	.description = "Prints all records of the directory in the format that `roost mupdate import` reads.",
+	.example = "roost mupdate export > directory.txt",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_mupdate_export,
+};
+
+const struct cli_command roost_mupdate_import = {
+	.name = "mupdate import",
+	.summary = "Load records into an empty directory",
+	.description = "Reads the output of `roost mupdate export` from standard input into an empty store. The "
+	               "mupdate server must be stopped.",
+	.example = "roost mupdate import < directory.txt",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_mupdate_import,
+};
+/* clang-format on */

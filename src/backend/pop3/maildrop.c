@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "mime_line_ends.h"
 
-/* The limits of counting bare LFs, which reads messages on the session's loop. */
+/* The limits of counting bare LFs, for which a command waits. */
 #define MEASURED_MESSAGES_MAX 1000
 #define MEASURED_BYTES_MAX (16u << 20)
 #define SMALL_MESSAGE (64u << 10)
@@ -67,39 +67,73 @@ static bool has_bare_lf_in_header(struct store_view *v, lsn_t body)
 	       mime_blob_header(structure, &header, &sent) && mime_count_bare_lf(header) > 0;
 }
 
-/* Read ITEM if it has at most ALWAYS bytes, or at most LIMIT bytes and a bare LF in its header. Returns the bytes read.
- */
-static size_t measure_item(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item, size_t always,
-                           size_t limit)
+/* Begin to read ITEM if it has at most ALWAYS bytes, or at most LIMIT bytes and a bare LF in its header. */
+static void begin_item(struct pop3_measuring *m, struct store_view *v, const struct pop3_drop *drop,
+                       const struct pop3_item *item, size_t always, uint64_t limit)
 {
-	struct buffer body = { 0 };
 	struct message msg;
 	struct fault why;
 
 	if (item->is_measured || item->size > limit ||
 	    store_view_message(v, drop->mailbox, item->uid, &msg, &why) != STORE_OK ||
-	    (item->size > always && !has_bare_lf_in_header(v, msg.body)))
-		return 0;
-	item->is_measured = store_view_body(v, msg.body, 0, SIZE_MAX, &body, &why) == STORE_OK;
-	item->added = (uint32_t)mime_count_bare_lf(buffer_bytes(&body));
+	    (item->size > always && !has_bare_lf_in_header(v, msg.body)) ||
+	    body_find(v, msg.body, &m->body, &why) != BODY_OK)
+		return;
+	m->off = m->added = 0;
+	m->is_after_cr = false;
+	m->bytes_read += item->size;
+}
+
+/* Read the rest of m->body, if there is one. False: a read is pending. */
+static bool finish_item(struct pop3_measuring *m, struct body_reader *reader, struct pop3_drop *drop,
+                        struct pop3_item *item)
+{
+	enum body_result result = BODY_OK;
+	struct buffer piece = { 0 };
+	struct fault why;
+
+	if (m->body.id == 0)
+		return true;
+	while (m->off < m->body.size && (result = body_read(reader, &m->body, (struct body_range){ m->off, BODY_BLOCK },
+	                                                    &piece, &why)) == BODY_OK) {
+		m->added += (uint32_t)mime_count_bare_lf(buffer_bytes(&piece)) - (m->is_after_cr && piece.p[0] == '\n');
+		m->is_after_cr = piece.p[piece.n - 1] == '\r';
+		m->off += piece.n;
+		buffer_clear(&piece);
+	}
+	buffer_fini(&piece);
+	if (result == BODY_PENDING)
+		return false;
+	m->body.id = 0;
+	item->is_measured = result == BODY_OK;
+	item->added = item->is_measured ? m->added : 0;
 	drop->added += item->added;
 	drop->deleted_bytes += item->is_deleted ? item->added : 0;
-	buffer_fini(&body);
-	return item->size;
+	return true;
 }
 
-void pop3_item_measure(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item)
+bool pop3_item_measure(struct pop3_measuring *m, struct body_reader *reader, struct store_view *v,
+                       struct pop3_drop *drop, struct pop3_item *item)
 {
-	(void)measure_item(v, drop, item, SMALL_MESSAGE, MEASURED_BYTES_MAX);
+	if (m->body.id == 0)
+		begin_item(m, v, drop, item, SMALL_MESSAGE, MEASURED_BYTES_MAX);
+	return finish_item(m, reader, drop, item);
 }
 
-void pop3_drop_measure(struct store_view *v, struct pop3_drop *drop)
+bool pop3_drop_measure(struct pop3_measuring *m, struct body_reader *reader, struct store_view *v,
+                       struct pop3_drop *drop)
 {
-	size_t left = MEASURED_BYTES_MAX;
+	for (; !drop->is_measured && m->items_done < drop->count && m->items_done < MEASURED_MESSAGES_MAX;
+	     m->items_done++) {
+		struct pop3_item *item = &drop->items[drop->count - 1 - m->items_done];
 
-	for (size_t i = 1; !drop->is_measured && i <= drop->count && i <= MEASURED_MESSAGES_MAX; i++)
-		left -= measure_item(v, drop, &drop->items[drop->count - i], 0, left);
+		if (m->body.id == 0)
+			begin_item(m, v, drop, item, 0, MEASURED_BYTES_MAX - m->bytes_read);
+		if (!finish_item(m, reader, drop, item))
+			return false;
+	}
 	drop->is_measured = true;
+	return true;
 }
 
 struct pop3_item *pop3_drop_item(const struct pop3_drop *drop, uint32_t number)

@@ -2,6 +2,7 @@
 #ifndef ROOST_BACKEND_POP3_MAILDROP_H
 #define ROOST_BACKEND_POP3_MAILDROP_H
 
+#include "body_reader.h"
 #include "pop3_ticket.h"
 #include "store_view.h"
 
@@ -38,11 +39,22 @@ void pop3_drop_fini(struct pop3_drop *drop);
 /* What pop3_drop_reopen() needs. */
 struct pop3_ticket pop3_drop_ticket(const struct pop3_drop *drop);
 
+/* The progress of one call of the next two functions. Zero-initialise. */
+struct pop3_measuring {
+	struct body_handle body; /* that is being read; empty: there is none */
+	uint64_t off;
+	uint32_t added;
+	bool is_after_cr;
+	size_t items_done; /* from the newest on */
+	uint64_t bytes_read;
+};
 /* Stored mail may have bare LFs, which RETR sends as CR LF. Count them in ITEM if it is small, or if its header has
- * one. What cannot be read keeps its stored size. */
-void pop3_item_measure(struct store_view *v, struct pop3_drop *drop, struct pop3_item *item);
+ * one. What cannot be read keeps its stored size. False: READER's read is pending; repeat the call with the same M. */
+bool pop3_item_measure(struct pop3_measuring *m, struct body_reader *reader, struct store_view *v,
+                       struct pop3_drop *drop, struct pop3_item *item);
 /* The same, once and at a bounded cost, for those of the newest messages whose header has a bare LF. */
-void pop3_drop_measure(struct store_view *v, struct pop3_drop *drop);
+bool pop3_drop_measure(struct pop3_measuring *m, struct body_reader *reader, struct store_view *v,
+                       struct pop3_drop *drop);
 
 /* Message NUMBER; NULL: there is none, or it is marked. */
 struct pop3_item *pop3_drop_item(const struct pop3_drop *drop, uint32_t number);

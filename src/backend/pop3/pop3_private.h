@@ -10,21 +10,22 @@
 /* The session's states after the login; before it, and at its end, it is in one of enum line_state. */
 enum pop3_state {
 	POP3_TRANSACTION = LINE_OWNERS, /* lines are commands */
-	POP3_SENDING,                   /* an answer of many lines goes out as the client takes it; nothing is read */
-	POP3_REPAIR, /* the message that is to be sent is damaged and being fetched from another member */
-	POP3_UPDATE, /* the writer has the deletions; nothing is read */
+	POP3_SENDING, /* an answer waits for the disk, or for the client to take it; no line is read */
+	POP3_REPAIR,  /* the message that is to be sent is damaged and being fetched from another member */
+	POP3_UPDATE,  /* the writer has the deletions; nothing is read */
 };
 
-/* An answer of many lines. */
+/* An answer that has many lines, or may have to wait for a read. */
 struct pop3_sending {
-	enum pop3_verb verb; /* LIST, UIDL, RETR or TOP */
-	size_t at;           /* LIST, UIDL: index of the next */
-	uint32_t uid;
-	lsn_t body;
-	uint64_t off, size;
-	uint32_t added; /* as in struct pop3_item */
+	enum pop3_verb verb;    /* STAT, LIST, UIDL, RETR or TOP */
+	struct pop3_item *item; /* NULL: the command is about all messages */
+	bool is_measured;       /* the sizes that the answer needs are known */
+	struct pop3_measuring measuring;
+	size_t at;               /* LIST, UIDL: index of the next */
+	struct body_handle body; /* RETR, TOP */
+	uint64_t off;
 	bool has_begun; /* its +OK is out */
-	lsn_t tried;    /* the body that was given to be repaired */
+	bool has_tried_repair;
 	struct pop3_message message;
 };
 
@@ -38,6 +39,7 @@ struct pop3_session {
 	bool is_resumable; /* a frontend will go on at the next master, which it learns by an end without words */
 	struct pop3_drop drop;
 	struct pop3_sending sending;
+	struct body_reader reader;
 };
 
 /* pop3_session.c */
@@ -55,7 +57,7 @@ void pop3_cmd_xlogin(struct pop3_session *s);
 
 /* pop3_transaction.c */
 void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd);
-/* Send more of s->sending, until the connection has enough or all is out. */
+/* Send more of s->sending, until the connection has enough, a read is pending or all is out. */
 void pop3_send_more(struct pop3_session *s);
 
 #endif

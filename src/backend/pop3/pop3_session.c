@@ -120,6 +120,11 @@ static void on_input(struct conn *c, void *arg)
 	crash_leave(outer);
 }
 
+static void body_arrived(void *arg)
+{
+	pop3_run(arg);
+}
+
 /* The client will say no more, but may still read what it asked for. */
 static void on_eof(struct conn *c, void *arg)
 {
@@ -137,7 +142,8 @@ static void on_timeout(struct conn *c, void *arg)
 
 	if (state == POP3_UPDATE && s->is_leaving)
 		conn_close(c); /* what was deleted is not known */
-	else if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN) /* it is we who are slow */
+	else if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN ||
+	         body_read_is_pending(&s->reader)) /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, "pop3_timeout_s") * 1000);
 	else if (s->sending.has_begun || conn_pending(c) > 0)
 		conn_abort(c); /* it does not read */
@@ -152,6 +158,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	if (why != NULL)
 		log_event(LOG_DEBUG, "pop3.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
+	body_read_cancel(&s->reader);
 	client_leave(&s->client);
 	pop3_auth_fini(&s->auth);
 	pop3_drop_fini(&s->drop);
@@ -223,6 +230,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	struct pop3_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
+	s->reader = (struct body_reader){ .client = &s->client, .done = body_arrived, .arg = s };
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->auth.line, &lines, &server, conn);
 	s->backend = b;

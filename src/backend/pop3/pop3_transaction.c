@@ -1,8 +1,7 @@
 /* pop3_transaction.c - the TRANSACTION state and what QUIT does in it (RFC 1939 sections 5 to 7).
  *
  * A message goes out in pieces of 64 KiB, the blocks that its checksums are for, each read when the client has taken
- * most of what was written before. UIDs and bodies never change, so that a view of the store is opened for each piece
- * only. */
+ * most of what was written before. */
 #include <assert.h>
 
 #include "acl.h"
@@ -12,7 +11,6 @@
 #include "pop3_private.h"
 #include "uidl.h"
 
-#define PIECE 65536
 #define ROWS 1000 /* lines of LIST and UIDL written at once */
 
 static void no_such_message(struct pop3_session *s)
@@ -63,8 +61,9 @@ static void send_rows(struct pop3_session *s)
 		end_sending(s);
 		return;
 	}
-	if (f->verb == POP3_LIST)
-		pop3_drop_measure(v, &s->drop);
+	if (!f->has_begun)
+		line_session_replyf(&s->auth.line, "+OK %zu messages", s->drop.count - s->drop.deleted);
+	f->has_begun = true;
 	for (size_t n = 0; f->at < s->drop.count && n < ROWS; f->at++) {
 		if (s->drop.items[f->at].is_deleted)
 			continue;
@@ -80,12 +79,37 @@ static void send_rows(struct pop3_session *s)
 		end_sending(s);
 }
 
+static void send_row(struct pop3_session *s)
+{
+	struct buffer row = { 0 };
+	struct store_view *v = view_for_rows(s);
+
+	if (v != NULL) {
+		buffer_add_str(&row, "+OK ");
+		add_row(s, v, &row, s->sending.verb, (size_t)(s->sending.item - s->drop.items));
+		store_view_close(&v);
+		conn_write(s->client.conn, buffer_bytes(&row));
+		buffer_fini(&row);
+	}
+	end_sending(s);
+}
+
+static void send_totals(struct pop3_session *s)
+{
+	const struct pop3_drop *d = &s->drop;
+
+	line_session_replyf(&s->auth.line, "+OK %zu %llu", d->count - d->deleted,
+	                    (unsigned long long)(d->bytes + d->added - d->deleted_bytes));
+	end_sending(s);
+}
+
 /* It cannot be sent, or not to its end: then the connection ends, for no word would be taken for one. */
 static void fail_message(struct pop3_session *s, const char *text, const struct fault *why)
 {
 	if (why != NULL)
 		log_event(LOG_ERROR, "pop3.message.unreadable", LOG_U64("conn", s->client.id),
-		          LOG_STR("user", s->auth.line.identity.user), LOG_U64("uid", s->sending.uid), LOG_FAULT(why));
+		          LOG_STR("user", s->auth.line.identity.user), LOG_U64("uid", s->sending.item->uid),
+		          LOG_FAULT(why));
 	if (s->sending.has_begun) {
 		line_session_end(&s->auth.line, NULL);
 		return;
@@ -109,46 +133,33 @@ static void repaired(struct client *c, bool is_repaired, void *arg)
 	pop3_run(s);
 }
 
-static enum store_result read_piece(struct pop3_session *s, struct buffer *to, struct fault *why)
-{
-	const struct pop3_sending *f = &s->sending;
-	struct store_view *v = backend_view(s->backend, why);
-	enum store_result result = v == NULL ? STORE_FAILED : store_view_body(v, f->body, f->off, PIECE, to, why);
-
-	store_view_close(&v);
-	if (result == STORE_OK && to->n == 0 && f->off < f->size) {
-		(void)fault_set(why, FAULT_OPERATOR, "the body is shorter than the index says");
-		return STORE_FAILED;
-	}
-	return result;
-}
-
 static void send_piece(struct pop3_session *s)
 {
 	struct pop3_sending *f = &s->sending;
 	struct buffer piece = { 0 }, out = { 0 };
 	struct fault why;
-	enum store_result result = read_piece(s, &piece, &why);
+	const enum body_result result = body_read(&s->reader, &f->body, (struct body_range){ f->off, BODY_BLOCK },
+	                                          &piece, &why);
 
-	if (result == STORE_DAMAGED && f->tried != f->body) {
-		f->tried = f->body;
+	if (result == BODY_DAMAGED && !f->has_tried_repair) {
+		f->has_tried_repair = true;
 		pop3_enter(s, POP3_REPAIR);
-		client_repair(&s->client, f->body, repaired, NULL);
-	} else if (result == STORE_NO_MAILBOX) {
+		client_repair(&s->client, f->body.id, repaired, NULL);
+	} else if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
-	} else if (result != STORE_OK) {
+	} else if (result == BODY_DAMAGED || result == BODY_FAILED) {
 		fail_message(s, "-ERR [SYS/TEMP] the message cannot be read", &why);
-	} else {
+	} else if (result == BODY_OK) {
 		bool is_over = pop3_message_add(&f->message, buffer_bytes(&piece), &out);
 
 		if (!f->has_begun)
 			line_session_replyf(&s->auth.line, "+OK %llu octets",
-			                    (unsigned long long)f->size +
-			                            (piece.n == f->size ? mime_count_bare_lf(buffer_bytes(&piece))
-			                                                : f->added));
+			                    (unsigned long long)f->body.size +
+			                            (piece.n == f->body.size ? mime_count_bare_lf(buffer_bytes(&piece))
+			                                                     : f->item->added));
 		f->has_begun = true;
 		f->off += piece.n;
-		is_over = is_over || f->off >= f->size;
+		is_over = is_over || f->off >= f->body.size;
 		if (is_over)
 			pop3_message_end(&f->message, &out);
 		conn_write(s->client.conn, buffer_bytes(&out));
@@ -159,69 +170,88 @@ static void send_piece(struct pop3_session *s)
 	buffer_fini(&out);
 }
 
+/* Without a view the stored sizes are used. */
+static void measure_sizes(struct pop3_session *s)
+{
+	struct pop3_sending *f = &s->sending;
+	struct fault why;
+	struct store_view *v = backend_view(s->backend, &why);
+
+	f->is_measured = v == NULL ||
+	                 (f->item != NULL ? pop3_item_measure(&f->measuring, &s->reader, v, &s->drop, f->item)
+	                                  : pop3_drop_measure(&f->measuring, &s->reader, v, &s->drop));
+	store_view_close(&v);
+}
+
 void pop3_send_more(struct pop3_session *s)
 {
-	while (s->auth.line.state == POP3_SENDING && !conn_is_full(s->client.conn)) {
-		if (s->sending.verb == POP3_LIST || s->sending.verb == POP3_UIDL)
-			send_rows(s);
-		else
+	const struct pop3_sending *f = &s->sending;
+
+	while (s->auth.line.state == POP3_SENDING && !conn_is_full(s->client.conn) &&
+	       !body_read_is_pending(&s->reader)) {
+		if (!f->is_measured)
+			measure_sizes(s);
+		else if (f->verb == POP3_RETR || f->verb == POP3_TOP)
 			send_piece(s);
+		else if (f->verb == POP3_STAT)
+			send_totals(s);
+		else if (f->item != NULL)
+			send_row(s);
+		else
+			send_rows(s);
 	}
 }
 
 /* ---- commands ---- */
 
+static void begin_sending(struct pop3_session *s, enum pop3_verb verb, struct pop3_item *item)
+{
+	s->sending = (struct pop3_sending){ .verb = verb,
+		                            .item = item,
+		                            .is_measured = verb == POP3_UIDL ||
+		                                           (item == NULL ? s->drop.is_measured : item->is_measured) };
+	pop3_enter(s, POP3_SENDING);
+}
+
 static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 {
-	struct buffer row = { 0 };
-	struct store_view *v;
+	struct pop3_item *item = pop3_drop_item(&s->drop, cmd->number);
 
-	if (cmd->number == 0) {
-		line_session_replyf(&s->auth.line, "+OK %zu messages", s->drop.count - s->drop.deleted);
-		s->sending = (struct pop3_sending){ .verb = cmd->verb, .has_begun = true };
-		pop3_enter(s, POP3_SENDING);
-	} else if (pop3_drop_item(&s->drop, cmd->number) == NULL) {
+	if (cmd->number != 0 && item == NULL)
 		no_such_message(s);
-	} else if ((v = view_for_rows(s)) != NULL) {
-		if (cmd->verb == POP3_LIST)
-			pop3_item_measure(v, &s->drop, &s->drop.items[cmd->number - 1]);
-		buffer_add_str(&row, "+OK ");
-		add_row(s, v, &row, cmd->verb, cmd->number - 1);
-		store_view_close(&v);
-		conn_write(s->client.conn, buffer_bytes(&row));
-	}
-	buffer_fini(&row);
+	else
+		begin_sending(s, cmd->verb, item);
 }
 
 /* RETR and TOP. */
 static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 {
 	struct pop3_item *item = pop3_drop_item(&s->drop, cmd->number);
+	struct pop3_sending *f = &s->sending;
 	struct fault why;
 	struct store_view *v;
 	struct message msg;
-	enum store_result result = STORE_FAILED;
+	enum body_result result = BODY_FAILED;
 
 	if (item == NULL) {
 		no_such_message(s);
 		return;
 	}
+	begin_sending(s, cmd->verb, item);
 	v = backend_view(s->backend, &why);
 	if (v != NULL)
-		result = store_view_message(v, s->drop.mailbox, item->uid, &msg, &why);
-	if (result == STORE_OK && cmd->verb == POP3_RETR && msg.size > PIECE) /* else the first piece is all of it */
-		pop3_item_measure(v, &s->drop, item);
+		result = body_result_of(store_view_message(v, s->drop.mailbox, item->uid, &msg, &why));
+	if (result == BODY_OK)
+		result = body_find(v, msg.body, &f->body, &why);
 	store_view_close(&v);
-	s->sending = (struct pop3_sending){ .verb = cmd->verb, .uid = item->uid, .added = item->added };
-	pop3_enter(s, POP3_SENDING);
-	if (result == STORE_NO_MAILBOX) {
+	if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
-	} else if (result != STORE_OK) {
+	} else if (result != BODY_OK) {
 		fail_message(s, "-ERR [SYS/TEMP] the mail store has a problem", &why);
 	} else {
-		s->sending.body = msg.body;
-		s->sending.size = msg.size;
-		s->sending.message.lines = cmd->verb == POP3_TOP ? cmd->lines : POP3_ALL_LINES;
+		/* A message of one piece is measured when it is sent. */
+		f->is_measured = f->is_measured || cmd->verb == POP3_TOP || f->body.size <= BODY_BLOCK;
+		f->message.lines = cmd->verb == POP3_TOP ? cmd->lines : POP3_ALL_LINES;
 	}
 }
 
@@ -329,24 +359,11 @@ static void cmd_quit(struct pop3_session *s)
 	client_submit(&s->client, sub, updated);
 }
 
-static void cmd_stat(struct pop3_session *s)
-{
-	struct pop3_drop *d = &s->drop;
-	struct fault why;
-	struct store_view *v = d->is_measured ? NULL : backend_view(s->backend, &why);
-
-	if (v != NULL)
-		pop3_drop_measure(v, d);
-	store_view_close(&v);
-	line_session_replyf(&s->auth.line, "+OK %zu %llu", d->count - d->deleted,
-	                    (unsigned long long)(d->bytes + d->added - d->deleted_bytes));
-}
-
 void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd)
 {
 	switch (cmd->verb) {
 	case POP3_STAT:
-		cmd_stat(s);
+		begin_sending(s, POP3_STAT, NULL);
 		break;
 	case POP3_LIST:
 	case POP3_UIDL:

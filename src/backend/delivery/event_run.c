@@ -5,6 +5,7 @@
 #include "event_run.h"
 
 #include "access.h"
+#include "body.h"
 #include "clock.h"
 #include "event_filter.h"
 #include "event_script.h"
@@ -210,15 +211,19 @@ static bool handle_event_message(struct slice *s, const struct imap_event *e)
 	struct message m;
 	struct fault why;
 	struct store_view *v = backend_view(s->backend, &why);
-	enum store_result result = v == NULL ? STORE_FAILED : store_view_event_message(v, s->id, e->uid, &m, &why);
+	enum body_result result = v == NULL ? BODY_FAILED
+	                                    : body_result_of(store_view_event_message(v, s->id, e->uid, &m, &why));
+	struct body_handle h;
 	bool ok;
 
-	if (result == STORE_OK)
-		result = store_view_body(v, m.body, 0, UINT32_MAX, &body, &why);
+	if (result == BODY_OK)
+		result = body_find(v, m.body, &h, &why);
 	store_view_close(&v);
-	if (result == STORE_DAMAGED)
+	if (result == BODY_OK)
+		result = body_read_blocking(&h, BODY_ALL, &body, &why);
+	if (result == BODY_DAMAGED)
 		log_event_failure(s, e->uid, &why);
-	ok = result == STORE_OK ? filter_event_message(s, e, &m, buffer_bytes(&body)) : result != STORE_FAILED;
+	ok = result == BODY_OK ? filter_event_message(s, e, &m, buffer_bytes(&body)) : result != BODY_FAILED;
 	buffer_fini(&body);
 	return ok;
 }

@@ -42,6 +42,7 @@ struct context {
 	uint32_t looked_uid;    /* up to here messages were looked at when they came */
 	struct context_op *ops; /* owned; still to be told */
 	size_t op_count, op_cap;
+	struct fetch_news *waiting; /* the response for the next new message, while it waits for a read */
 };
 
 static bool is_sort(const struct context *x)
@@ -72,6 +73,7 @@ static void set_bit(struct context *x, size_t index, bool is_on)
 static void free_context(struct context *x)
 {
 	list_remove(&x->in_box);
+	fetch_news_free(&x->waiting);
 	arena_fini(&x->arena);
 	map_fini(&x->undecided);
 	free(x->bits);
@@ -469,13 +471,17 @@ static bool look_at_new(struct context *x, struct session *s, struct store_view 
 		if (selected_read(&reader, selected->uids[i], &msg)) {
 			if (!look(x, s, v, m, &msg, i, until_ns))
 				break;
-			if (has_bit(x, i) && x->cmd.update_item_count > 0) /* RFC 5465 section 7 */
-				fetch_answer_tell(s, v, m, (uint32_t)i + 1, &msg, x->cmd.update_items,
-				                  x->cmd.update_item_count);
+			/* RFC 5465 section 7 */
+			if (has_bit(x, i) && x->cmd.update_item_count > 0 &&
+			    !fetch_news_send(s, &x->waiting, v, m, (uint32_t)i + 1, &msg, x->cmd.update_items,
+			                     x->cmd.update_item_count))
+				break;
 		}
 		x->looked_uid = selected->uids[i];
 	}
 	selected_read_end(&reader);
+	if (i >= selected->count)
+		fetch_news_free(&x->waiting);
 	return i >= selected->count;
 }
 
@@ -489,7 +495,7 @@ bool contexts_take_new(struct session *s, struct store_view *v, const struct mai
 
 		if (look_at_changed(x, s, v, m, until_ns) && look_at_new(x, s, v, m, until_ns))
 			x->search.undecided_uid = 0; /* if there is one, it was expunged */
-		else if (x->search.apart.job == NULL)
+		else if (x->search.apart.job == NULL && !fetch_news_is_pending(x->waiting))
 			is_all = false;
 	}
 	return is_all;

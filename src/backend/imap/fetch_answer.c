@@ -1,10 +1,13 @@
 /* fetch_answer.c - one message's FETCH response. ENVELOPE and structures are the texts kept since the message came.
  *
- * A step writes one item, or reads one piece of a section. A step that fails changes nothing, so it can be repeated. */
+ * A step writes one item, or reads one piece of a section. A step that fails, or has to wait for a read, changes
+ * nothing, so it can be repeated. */
 #include "fetch_answer.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "annotation.h"
 #include "selected.h"
 #include "email_id.h"
@@ -51,17 +54,18 @@ static struct bytes blob_of(struct fetch_answer *o)
 		o->has_blob = result == STORE_OK;
 		if (!o->has_blob) {
 			o->blob = BYTES_NONE;
-			o->result = result;
+			o->result = body_result_of(result);
 		}
 	}
 	return o->blob;
 }
 
-static bool read_body(struct fetch_answer *o, uint64_t off, uint64_t len, struct buffer *to)
+/* Set o->body. False: see o->result. */
+static bool find_body(struct fetch_answer *o)
 {
-	o->result = store_view_body(o->v, o->msg.body, off, (size_t)len, to, &o->why);
-	o->work += len;
-	return o->result == STORE_OK;
+	if (o->result == BODY_OK && o->body.id == 0)
+		o->result = body_find(o->v, o->msg.body, &o->body, &o->why);
+	return o->result == BODY_OK;
 }
 
 /* Whether the present response, with MORE bytes added, is too long to be collected. */
@@ -129,17 +133,35 @@ static bool is_binary(const struct fetch_item *item)
 	return item->type == FETCH_BINARY || item->type == FETCH_BINARY_SIZE;
 }
 
-/* The stored bytes of the section ITEM, and for BINARY those of the part's header. False: there is no such section. */
-static bool find_section(struct fetch_answer *o, const struct fetch_item *item, struct section_range *range_r,
-                         struct section_range *header_r)
+struct part_spec fetch_part_spec(const struct fetch_item *item)
 {
-	const struct bytes blob = section_needs_structure(item) ? blob_of(o) : BYTES_NONE;
+	static const enum mime_section sections[] = {
+		[SECTION_ALL] = MIME_ALL,           [SECTION_HEADER] = MIME_HEADER, [SECTION_FIELDS] = MIME_HEADER,
+		[SECTION_FIELDS_NOT] = MIME_HEADER, [SECTION_TEXT] = MIME_TEXT,     [SECTION_MIME] = MIME_MIME,
+	};
+	struct part_spec spec = { .path = item->parts,
+		                  .depth = item->part_count,
+		                  .section = sections[item->kind],
+		                  .fields = item->fields,
+		                  .field_count = item->field_count,
+		                  .window = BODY_ALL };
 
-	o->work += item->part_count > 0 ? blob.n : 0;
-	*header_r = (struct section_range){ 0 };
-	return section_find(&o->msg, blob, item, range_r) &&
-	       (!is_binary(item) || item->part_count == 0 ||
-	        mime_blob_section(blob, item->parts, item->part_count, MIME_MIME, &header_r->off, &header_r->len));
+	if (is_binary(item))
+		spec.filter = PART_DECODED;
+	else if (item->kind == SECTION_FIELDS || item->kind == SECTION_FIELDS_NOT)
+		spec.filter = item->kind == SECTION_FIELDS ? PART_NAMED_FIELDS : PART_OTHER_FIELDS;
+	if (item->has_partial) /* a URL's partial range may have no length, which is stored as 0 */
+		spec.window = (struct body_range){ item->offset, item->length != 0 ? item->length : UINT64_MAX };
+	return spec;
+}
+
+/* False: there is no such section. */
+static bool find_section(struct fetch_answer *o, const struct part_spec *spec, struct part_place *place_r)
+{
+	const struct bytes blob = part_needs_structure(spec) ? blob_of(o) : BYTES_NONE;
+
+	o->work += spec->depth > 0 ? blob.n : 0;
+	return part_find(spec, o->msg.size, blob, place_r);
 }
 
 /* Whether all fields of ITEM are kept beside the message: *fields_r is lent as long as the view. */
@@ -158,12 +180,13 @@ static bool has_kept_fields(struct fetch_answer *o, const struct fetch_item *ite
 
 static void write_kept_fields(struct fetch_answer *o, const struct fetch_item *item, struct bytes fields)
 {
+	const struct part_spec spec = fetch_part_spec(item);
 	struct buffer picked = { 0 };
-	struct section_range range;
+	struct body_range range;
 
 	mime_header_fields(&picked, fields, item->fields, item->field_count, false);
 	o->work += fields.n + item->text.n;
-	range = section_clamp(item, (struct section_range){ 0, picked.n });
+	range = part_window(&spec, (struct body_range){ 0, picked.n });
 	write_label(o, item);
 	begin_string(o, range.len);
 	buffer_add(&o->line, bytes_sub(buffer_bytes(&picked), (size_t)range.off, (size_t)range.len));
@@ -175,7 +198,9 @@ static void announce_section(struct fetch_answer *o, const struct fetch_item *it
 {
 	const uint64_t size = item->type == FETCH_BINARY_SIZE ? 0 : o->section.size;
 
-	if (o->size_max != 0 && outgrows_buffer(o, size)) {
+	if (o->section.has_unknown_encoding) {
+		o->has_unknown_encoding = true; /* no item: Roundcube takes NIL for an empty part */
+	} else if (o->size_max != 0 && outgrows_buffer(o, size)) {
 		o->section.left = 0;
 	} else if (item->type == FETCH_BINARY_SIZE) {
 		write_label(o, item);
@@ -190,45 +215,21 @@ static void announce_section(struct fetch_answer *o, const struct fetch_item *it
 	o->item_phase = FETCH_COPYING;
 }
 
-/* BINARY: the part without its encoding (RFC 3516 section 4). The message as a whole has none. */
-static void open_binary(struct fetch_answer *o, const struct fetch_item *item, struct section_range range,
-                        struct section_range header_range)
-{
-	const size_t header_max = o->s->backend->mail.mime_limits.header;
-	struct buffer header = { 0 };
-	enum mime_encoding encoding;
-
-	if (header_range.len > 0)
-		(void)read_body(o, header_range.off, header_range.len < header_max ? header_range.len : header_max,
-		                &header);
-	encoding = mime_part_encoding(buffer_bytes(&header));
-	buffer_fini(&header);
-	if (o->result != STORE_OK)
-		return;
-	if (encoding == MIME_UNKNOWN_ENCODING) {
-		o->has_unknown_encoding = true; /* no item: Roundcube takes NIL for an empty part */
-		return;
-	}
-	section_open_decoded(&o->section, o->msg.body, item, range, encoding);
-	o->item_phase = FETCH_MEASURING;
-}
-
 static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
 {
-	struct section_range range, header;
+	const struct part_spec spec = fetch_part_spec(item);
+	struct part_place place;
 	struct bytes fields;
 
-	if (!find_section(o, item, &range, &header)) {
+	if (!find_section(o, &spec, &place)) {
 		write_label(o, item);
 		buffer_add_str(&o->line, item->type == FETCH_BINARY_SIZE ? "0" : "NIL");
-	} else if (is_binary(item)) {
-		open_binary(o, item, range, header);
 	} else if (has_kept_fields(o, item, &fields)) {
 		write_kept_fields(o, item, fields);
-	} else if (o->result == STORE_OK) {
-		section_open(&o->section, o->msg.body, item, range);
+	} else if (find_body(o)) {
+		part_open(&o->section, &o->reader, &o->body, &spec, &place);
 		o->item_phase = FETCH_MEASURING;
-		if (o->section.filter == SECTION_AS_STORED)
+		if (o->section.has_size)
 			announce_section(o, item);
 	}
 }
@@ -253,8 +254,8 @@ static void write_email_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	o->result = email_id_of(o->v, o->msg.body, id, &o->why);
-	if (o->result == STORE_OK)
+	o->result = body_result_of(email_id_of(o->v, o->msg.body, id, &o->why));
+	if (o->result == BODY_OK)
 		buffer_addf(&o->line, "EMAILID (%s)", id);
 }
 
@@ -263,7 +264,7 @@ static void write_thread_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	o->result = email_thread_id_of(o->v, o->msg.body, id, &o->why);
+	o->result = body_result_of(email_thread_id_of(o->v, o->msg.body, id, &o->why));
 	if (id[0] == '\0')
 		buffer_add_str(&o->line, "THREADID NIL");
 	else
@@ -277,8 +278,11 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 	struct bytes text;
 	bool has = mime_blob_preview(blob_of(o), &text);
 
-	if (!has && !is_lazy && o->result == STORE_OK) {
-		has = read_body(o, 0, FETCH_PREVIEW_READ, &body);
+	if (!has && !is_lazy && find_body(o)) {
+		o->result = body_read(&o->reader, &o->body, (struct body_range){ 0, FETCH_PREVIEW_READ }, &body,
+		                      &o->why);
+		o->work += body.n;
+		has = o->result == BODY_OK;
 		mime_preview(buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
 		text = buffer_bytes(&made);
 	}
@@ -377,17 +381,17 @@ static void begin_item(struct fetch_answer *o)
 		is_left_out = o->line.n == before + had_items;
 	}
 	o->work += FETCH_ITEM_WORK + (o->line.n - before);
-	if (o->result != STORE_OK || is_left_out ||
+	if (o->result != BODY_OK || is_left_out ||
 	    (o->size_max != 0 && o->item_phase == FETCH_NEXT_ITEM && outgrows_buffer(o, 0))) {
 		o->line.n = before;
 		o->has_items = had_items;
 	}
-	o->next_item += o->result == STORE_OK;
+	o->next_item += o->result == BODY_OK;
 }
 
 static void measure_section(struct fetch_answer *o)
 {
-	o->result = section_measure(&o->section, o->v, &o->why);
+	o->result = part_measure(&o->section, &o->why);
 	if (o->section.is_measured)
 		announce_section(o, as_section(&o->wanted->items[o->next_item - 1]));
 }
@@ -395,17 +399,17 @@ static void measure_section(struct fetch_answer *o)
 static void copy_section(struct fetch_answer *o)
 {
 	const uint64_t left = o->section.left;
-	const size_t max = o->phase == FETCH_STREAMING ? section_piece_size(o->s->client.conn) : FETCH_COLLECT;
+	const size_t max = o->phase == FETCH_STREAMING ? part_piece_size(&o->section) : FETCH_COLLECT;
 
 	if (left == 0)
 		return;
 	/* With room for the end of the response, so that adding it does not move the body. */
 	(void)buffer_reserve(&o->line, (size_t)(left < max ? left : max) + FETCH_ITEM_WORK);
-	o->result = section_read(&o->section, o->v, max, &o->line, &o->why);
+	o->result = part_read(&o->section, max, &o->line, &o->why);
 }
 
 /* Extend o->needed so that it covers RANGE. */
-static void add_needed(struct fetch_answer *o, struct section_range range)
+static void add_needed(struct fetch_answer *o, struct body_range range)
 {
 	const uint64_t end = range.off + range.len, needed_end = o->needed.off + o->needed.len;
 
@@ -419,17 +423,21 @@ static void add_needed(struct fetch_answer *o, struct section_range range)
 static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 {
 	const struct fetch_item *section = as_section(item);
-	struct section_range range, header;
+	struct part_spec spec;
+	struct part_place place;
 	struct bytes kept;
 
 	o->work += FETCH_ITEM_WORK;
 	if (item->type == FETCH_PREVIEW && !item->is_lazy && !mime_blob_preview(blob_of(o), &kept))
-		add_needed(o, (struct section_range){ 0, o->msg.size < FETCH_PREVIEW_READ ? o->msg.size
-		                                                                          : FETCH_PREVIEW_READ });
-	if (section == NULL || !find_section(o, section, &range, &header) || has_kept_fields(o, section, &kept))
+		add_needed(o, (struct body_range){ 0, o->msg.size < FETCH_PREVIEW_READ ? o->msg.size
+		                                                                       : FETCH_PREVIEW_READ });
+	if (section == NULL)
 		return;
-	add_needed(o, header);
-	add_needed(o, is_binary(section) || section->field_count > 0 ? range : section_clamp(section, range));
+	spec = fetch_part_spec(section);
+	if (!find_section(o, &spec, &place) || has_kept_fields(o, section, &kept))
+		return;
+	add_needed(o, place.header);
+	add_needed(o, place.source);
 }
 
 /* The response is too long to be collected. Reading it twice pays only where damage has proved to be permanent. */
@@ -441,25 +449,27 @@ static void begin_long_response(struct fetch_answer *o)
 	}
 	o->phase = FETCH_VERIFYING;
 	o->verified_items = o->next_item;
-	o->needed = (struct section_range){ 0 };
+	o->needed = (struct body_range){ 0 };
 	if (o->item_phase == FETCH_COPYING && !o->section.is_measured)
-		add_needed(o, o->section.source);
+		add_needed(o, o->section.place.source);
 }
 
 static void verify_step(struct fetch_answer *o)
 {
 	if (o->verified_items < o->wanted->count) {
 		add_needed_by(o, &o->wanted->items[o->verified_items]);
-		o->verified_items += o->result == STORE_OK;
+		o->verified_items += o->result == BODY_OK;
 		return;
 	}
-	if (o->verifier.body == 0)
-		section_open_range(&o->verifier, o->msg.body, o->needed);
-	o->result = section_measure(&o->verifier, o->v, &o->why);
+	if (!find_body(o))
+		return;
+	if (!o->verifier.has_size)
+		part_open_range(&o->verifier, &o->reader, &o->body, o->needed);
+	o->result = part_measure(&o->verifier, &o->why);
 	o->work += o->verifier.work;
 	o->verifier.work = 0;
 	if (o->verifier.is_measured) {
-		section_close(&o->verifier);
+		part_close(&o->verifier);
 		o->phase = FETCH_STREAMING;
 	}
 }
@@ -492,7 +502,7 @@ static void section_step(struct fetch_answer *o)
 	o->work += o->section.work;
 	o->section.work = 0;
 	if (o->item_phase == FETCH_COPYING && o->section.left == 0) {
-		section_close(&o->section);
+		part_close(&o->section);
 		o->item_phase = FETCH_NEXT_ITEM;
 	}
 }
@@ -515,7 +525,7 @@ static void leave_out_rest(struct fetch_answer *o)
 {
 	o->next_item = o->wanted->count;
 	if (o->item_phase == FETCH_MEASURING) {
-		section_close(&o->section);
+		part_close(&o->section);
 		o->item_phase = FETCH_NEXT_ITEM;
 	}
 }
@@ -529,10 +539,10 @@ bool fetch_answer_has_to_wait(const struct fetch_answer *o)
 	       ((o->phase == FETCH_IDLE || o->phase == FETCH_STREAMING) && session_is_full(o->s));
 }
 
-enum store_result fetch_answer_continue(struct fetch_answer *o)
+enum body_result fetch_answer_continue(struct fetch_answer *o)
 {
-	o->result = STORE_OK;
-	while (o->result == STORE_OK) {
+	o->result = BODY_OK;
+	while (o->result == BODY_OK) {
 		if (o->size_max != 0 && o->work / UNSOLICITED_WORK_FACTOR > o->size_max)
 			leave_out_rest(o);
 		if (o->item_phase == FETCH_NEXT_ITEM && skip_head_items(o)) {
@@ -543,6 +553,7 @@ enum store_result fetch_answer_continue(struct fetch_answer *o)
 			send_line(o);
 		if (fetch_answer_has_to_wait(o))
 			break;
+		o->reader.held = o->line.n - o->start;
 		if (o->phase == FETCH_VERIFYING)
 			verify_step(o);
 		else if (o->phase == FETCH_COLLECTING && o->size_max == 0 && o->item_phase != FETCH_MEASURING &&
@@ -557,7 +568,7 @@ enum store_result fetch_answer_continue(struct fetch_answer *o)
 }
 
 /* What is short goes first, so that a client knows which message it is before the body comes: UID and FLAGS. */
-void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number)
+static void write_head(struct fetch_answer *o, const struct mailbox *m, uint32_t number)
 {
 	const struct fetch_wanted *w = o->wanted;
 	bool has_flags = w->flags || was_set_seen(w, o->msg.uid);
@@ -565,10 +576,7 @@ void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_
 	/* Flags that the command has changed come with the UID (RFC 7162 section 3.2.4, RFC 9051 section 7.5.2). */
 	unsigned with_uid = was_set_seen(w, o->msg.uid) ? IMAP_F_CONDSTORE | IMAP_F_REV2 : IMAP_F_QRESYNC;
 
-	o->phase = FETCH_COLLECTING;
-	o->start = o->line.n;
-	o->next_item = 0;
-	o->has_blob = o->has_items = false;
+	o->has_items = false;
 	add_fixed(&o->line, "* ");
 	buffer_add_u64(&o->line, by_uid ? o->msg.uid : number);
 	if (by_uid)
@@ -592,6 +600,23 @@ void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_
 	}
 }
 
+void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number)
+{
+	o->phase = FETCH_COLLECTING;
+	o->start = o->line.n;
+	o->next_item = 0;
+	o->has_blob = false;
+	o->body.id = 0;
+	write_head(o, m, number);
+}
+
+static void stop_reading(struct fetch_answer *o)
+{
+	part_close(&o->section);
+	part_close(&o->verifier);
+	body_read_cancel(&o->reader);
+}
+
 void fetch_answer_drop(struct fetch_answer *o)
 {
 	if (o->phase == FETCH_IDLE)
@@ -599,8 +624,7 @@ void fetch_answer_drop(struct fetch_answer *o)
 	if (o->s->is_in_response)
 		session_bye(o->s, "[UNAVAILABLE] the message cannot be read any more");
 	o->line.n = o->start;
-	section_close(&o->section);
-	section_close(&o->verifier);
+	stop_reading(o);
 	o->phase = FETCH_IDLE;
 	o->item_phase = FETCH_NEXT_ITEM;
 }
@@ -621,8 +645,7 @@ void fetch_answer_flush(struct fetch_answer *o)
 
 void fetch_answer_fini(struct fetch_answer *o)
 {
-	section_close(&o->section);
-	section_close(&o->verifier);
+	stop_reading(o);
 	buffer_fini(&o->line);
 }
 
@@ -637,22 +660,84 @@ void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, s
 	}
 }
 
-void fetch_answer_tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
-                       const struct message *msg, const struct fetch_item *items, size_t count)
+struct fetch_news {
+	struct fetch_wanted wanted;
+	struct fetch_answer answer;
+	size_t head_size;
+};
+
+static struct fetch_news *begin_news(struct session *s, const struct mailbox *m, uint32_t number,
+                                     const struct message *msg, const struct fetch_item *items, size_t count)
 {
 	const uint64_t limit = config_number(s->backend->cfg, "imap_max_unsolicited_fetch");
-	struct fetch_wanted w = { .items = NULL };
-	struct fetch_answer o = {
-		.s = s, .wanted = &w, .v = v, .msg = *msg, .size_max = limit == 0 ? UINT64_MAX : limit
-	};
+	struct fetch_news *n = must_alloc(sizeof(*n));
 
-	fetch_answer_want(&w, items, count);
+	*n = (struct fetch_news){ .answer = { .s = s,
+		                              .wanted = &n->wanted,
+		                              .reader = session_body_reader(s),
+		                              .msg = *msg,
+		                              .size_max = limit == 0 ? UINT64_MAX : limit } };
+	fetch_answer_want(&n->wanted, items, count);
 	/* These responses cannot wait for the client. One that is far behind gets no more than UID and flags. */
 	if (limit != 0 && session_pending(s) > CONN_OUTPUT_HIGH + limit)
-		w.count = 0;
-	fetch_answer_begin(&o, m, number);
-	if (fetch_answer_continue(&o) != STORE_OK)
-		fetch_answer_drop(&o);
-	fetch_answer_flush(&o);
-	fetch_answer_fini(&o);
+		n->wanted.count = 0;
+	fetch_answer_begin(&n->answer, m, number);
+	n->head_size = n->answer.line.n;
+	return n;
+}
+
+/* During the wait the client may have received another number or other flags for the message. */
+static void resume_news(struct fetch_news *n, const struct mailbox *m, uint32_t number, const struct message *msg)
+{
+	struct fetch_answer *o = &n->answer;
+	struct buffer old = o->line;
+	const struct bytes items = bytes_from(buffer_bytes(&old), n->head_size);
+
+	o->msg = *msg;
+	o->has_blob = false;
+	o->line = (struct buffer){ 0 };
+	write_head(o, m, number);
+	n->head_size = o->line.n;
+	buffer_add(&o->line, items);
+	o->has_items = o->has_items || items.n > 0;
+	buffer_fini(&old);
+}
+
+bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct store_view *v, const struct mailbox *m,
+                     uint32_t number, const struct message *msg, const struct fetch_item *items, size_t count)
+{
+	struct fetch_answer *o = *waiting != NULL ? &(*waiting)->answer : NULL;
+	enum body_result result;
+
+	if (o == NULL || o->msg.uid != msg->uid || o->msg.body != msg->body) {
+		fetch_news_free(waiting);
+		*waiting = begin_news(s, m, number, msg, items, count);
+		o = &(*waiting)->answer;
+	} else if (body_read_is_pending(&o->reader)) {
+		return false;
+	} else {
+		resume_news(*waiting, m, number, msg);
+	}
+	o->v = v;
+	result = fetch_answer_continue(o);
+	if (result == BODY_PENDING)
+		return false;
+	if (result != BODY_OK)
+		fetch_answer_drop(o);
+	fetch_answer_flush(o);
+	fetch_news_free(waiting);
+	return true;
+}
+
+bool fetch_news_is_pending(const struct fetch_news *waiting)
+{
+	return waiting != NULL && body_read_is_pending(&waiting->answer.reader);
+}
+
+void fetch_news_free(struct fetch_news **waiting)
+{
+	if (*waiting != NULL)
+		fetch_answer_fini(&(*waiting)->answer);
+	free(*waiting);
+	*waiting = NULL;
 }

@@ -1,9 +1,9 @@
 /* fetch_answer.h - FETCH responses: to FETCH, and those that no FETCH asked for.
  *
- * A response is written in steps, over as many turns of the loop as it takes. A short one is collected and sent when it
- * is complete, so a damaged message can be left out. A long one is sent in pieces, and damage is repaired between them.
- * If that fails, the session ends. From then on the backend verifies all stored bytes of a long response before it
- * sends any, so the client's next attempt gets the other messages. */
+ * A response is written in steps, over as many turns of the loop and waits for the disk as it takes. A short one is
+ * collected and sent when it is complete, so a damaged message can be left out. A long one is sent in pieces, and
+ * damage is repaired between them. If that fails, the session ends. From then on the backend verifies all stored bytes
+ * of a long response before it sends any, so the client's next attempt gets the other messages. */
 #ifndef ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 #define ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 
@@ -20,10 +20,11 @@ struct fetch_wanted {
 	size_t seen_count;
 };
 
-/* The responses of one command. Zero-initialise, and set S and WANTED. */
+/* The responses of one command. Zero-initialise, and set S, WANTED and READER. */
 struct fetch_answer {
 	struct session *s;
 	const struct fetch_wanted *wanted;
+	struct body_reader reader;
 	struct store_view *v; /* the caller sets it for each turn */
 	uint64_t work;        /* in this turn, roughly in bytes read */
 	uint64_t size_max;    /* not 0: responses are never streamed, and items that would exceed it are left out */
@@ -33,16 +34,17 @@ struct fetch_answer {
 	/* The present response. */
 	enum { FETCH_IDLE, FETCH_COLLECTING, FETCH_VERIFYING, FETCH_STREAMING } phase;
 	struct message msg;
-	struct bytes blob; /* its structure, from V */
+	struct bytes blob;       /* its structure, from V */
+	struct body_handle body; /* empty until it is needed */
 	bool has_blob, has_items;
 	size_t next_item;
 	enum { FETCH_NEXT_ITEM, FETCH_MEASURING, FETCH_COPYING } item_phase;
-	struct section_reader section; /* of the item before NEXT_ITEM */
+	struct part_reader section; /* of the item before NEXT_ITEM */
 	size_t verified_items;
-	struct section_range needed; /* by those items */
-	struct section_reader verifier;
+	struct body_range needed; /* by those items */
+	struct part_reader verifier;
 
-	enum store_result result; /* of the last step, with WHY */
+	enum body_result result; /* of the last step, with WHY */
 	struct fault why;
 	bool has_unknown_encoding; /* a part was not decoded; it is left out */
 	bool lacks_part;           /* annotations of a missing part were asked for; they are left out */
@@ -52,9 +54,10 @@ struct fetch_answer {
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count);
 /* Begin the response for o->msg of mailbox M, which has NUMBER. */
 void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number);
-/* Continue it until it is complete (the phase is FETCH_IDLE again) or fetch_answer_has_to_wait(). Unless the result is
- * STORE_OK, the message could not be read: call this again after a repair, or call fetch_answer_drop(). */
-enum store_result fetch_answer_continue(struct fetch_answer *o);
+/* Continue it until it is complete (the phase is FETCH_IDLE again) or fetch_answer_has_to_wait(). PENDING: call this
+ * again when the read has ended. With other results but OK the message could not be read: call this again after a
+ * repair, or call fetch_answer_drop(). */
+enum body_result fetch_answer_continue(struct fetch_answer *o);
 /* Whether the turn's work is done, or the output is full. */
 bool fetch_answer_has_to_wait(const struct fetch_answer *o);
 /* Give up the present response. If a part of it has been sent, that ends the session. */
@@ -64,9 +67,20 @@ void fetch_answer_flush(struct fetch_answer *o);
 /* Free what O holds, without sending it. */
 void fetch_answer_fini(struct fetch_answer *o);
 
-/* Tell of message NUMBER, MSG of mailbox M, the COUNT ITEMS; \Seen is left alone. One that cannot be read is not told.
- * Items beyond imap_max_unsolicited_fetch are left out. */
-void fetch_answer_tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
-                       const struct message *msg, const struct fetch_item *items, size_t count);
+/* Send the COUNT ITEMS of MSG, which has NUMBER in mailbox M, as an unsolicited response; \Seen is left alone. A
+ * message that cannot be read is skipped, and items beyond imap_max_unsolicited_fetch are left out.
+ *
+ * False: a read is pending. *WAITING, which is NULL at first, then holds the unfinished response and borrows ITEMS. The
+ * session looks for news when the read has ended; call this again then. Another MSG drops the unfinished response. */
+struct fetch_news;
+bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct store_view *v, const struct mailbox *m,
+                     uint32_t number, const struct message *msg, const struct fetch_item *items, size_t count);
+/* Whether the read for WAITING, which may be NULL, has yet to end. */
+bool fetch_news_is_pending(const struct fetch_news *waiting);
+/* Drop the unfinished response, if there is one. */
+void fetch_news_free(struct fetch_news **waiting);
+
+/* The bytes that ITEM, a BODY[...] or BINARY[...] item or the section of a URL, asks for. It borrows from ITEM. */
+struct part_spec fetch_part_spec(const struct fetch_item *item);
 
 #endif

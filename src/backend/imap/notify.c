@@ -304,6 +304,7 @@ void notify_silence(struct notify *n)
 	n->first = NULL;
 	n->first_count = n->cmd.group_count = n->united.count = 0;
 	n->selected = NULL;
+	fetch_news_free(&n->waiting);
 	n->is_over = n->subscriptions_changed = n->server_changed = false;
 }
 
@@ -416,6 +417,7 @@ void notify_selected_anew(struct session *s)
 {
 	if (s->notify == NULL)
 		return;
+	fetch_news_free(&s->notify->waiting);
 	s->notify->fetched_uid = s->selected != NULL ? s->selected->last_uid : 0;
 	s->notify->own_count = 0;
 }
@@ -443,13 +445,15 @@ bool notify_fetch_new(struct session *s, struct store_view *v, const struct mail
 	     i < s->selected->count && clock_mono_ns() < until_ns && !session_is_full(s); i++) {
 		uint32_t uid = s->selected->uids[i];
 
-		if (!is_own(n, uid) && selected_read(&reader, uid, &msg))
-			fetch_answer_tell(s, v, m, (uint32_t)i + 1, &msg, g->items, g->item_count);
+		if (!is_own(n, uid) && selected_read(&reader, uid, &msg) &&
+		    !fetch_news_send(s, &n->waiting, v, m, (uint32_t)i + 1, &msg, g->items, g->item_count))
+			break;
 		n->fetched_uid = uid;
 	}
 	selected_read_end(&reader);
 	if (i < s->selected->count)
-		return false;
+		return fetch_news_is_pending(n->waiting); /* the end of the read wakes the session */
+	fetch_news_free(&n->waiting);
 	n->own_count = 0;
 	return true;
 }

@@ -58,8 +58,9 @@ struct notify {
 	size_t first_at;                  /* of notify_write_first(): boxes that it has looked at */
 	struct notify_mailbox **first;    /* owned */
 	size_t first_count;
-	uint32_t fetched_uid;     /* up to here messages of the selected mailbox are no news */
-	struct uid_range own[16]; /* of those above, what this session put there itself */
+	uint32_t fetched_uid;       /* up to here messages of the selected mailbox are no news */
+	struct fetch_news *waiting; /* the response for the next message, while it waits for a read */
+	struct uid_range own[16];   /* of those above, what this session put there itself */
 	size_t own_count;
 };
 

@@ -4,107 +4,71 @@
 
 #include <string.h>
 
-#include "conn.h"
-#include "entry.h"
+#include "mail_client.h"
 
 #define LINE_END BYTES_LIT("\r\n")
 
-static bool picks_fields(const struct fetch_item *item)
+bool part_needs_structure(const struct part_spec *spec)
 {
-	return item->kind == SECTION_FIELDS || item->kind == SECTION_FIELDS_NOT;
+	return spec->section != MIME_ALL || spec->depth > 0;
 }
 
-bool section_needs_structure(const struct fetch_item *item)
+struct body_range part_window(const struct part_spec *spec, struct body_range range)
 {
-	return item->kind != SECTION_ALL || item->part_count > 0;
+	const uint64_t skip = spec->window.off < range.len ? spec->window.off : range.len;
+	const uint64_t rest = range.len - skip;
+
+	return (struct body_range){ range.off + skip, rest < spec->window.len ? rest : spec->window.len };
 }
 
-bool section_find(const struct message *msg, struct bytes structure, const struct fetch_item *item,
-                  struct section_range *range_r)
+bool part_find(const struct part_spec *spec, uint32_t size, struct bytes structure, struct part_place *place_r)
 {
-	static const enum mime_section kinds[] = {
-		[SECTION_ALL] = MIME_ALL,           [SECTION_HEADER] = MIME_HEADER, [SECTION_FIELDS] = MIME_HEADER,
-		[SECTION_FIELDS_NOT] = MIME_HEADER, [SECTION_TEXT] = MIME_TEXT,     [SECTION_MIME] = MIME_MIME,
-	};
+	struct body_range *source = &place_r->source, *header = &place_r->header;
 
-	*range_r = (struct section_range){ 0, msg->size };
-	return !section_needs_structure(item) || mime_blob_section(structure, item->parts, item->part_count,
-	                                                           kinds[item->kind], &range_r->off, &range_r->len);
+	*place_r = (struct part_place){ .source = { 0, size } };
+	if (part_needs_structure(spec) &&
+	    !mime_blob_section(structure, spec->path, spec->depth, spec->section, &source->off, &source->len))
+		return false;
+	if (spec->filter == PART_AS_STORED)
+		*source = part_window(spec, *source);
+	return spec->filter != PART_DECODED || spec->depth == 0 ||
+	       mime_blob_section(structure, spec->path, spec->depth, MIME_MIME, &header->off, &header->len);
 }
 
-/* A URL's partial range may have no length, which is stored as 0. */
-static uint64_t partial_length(const struct fetch_item *item)
+static void rewind_pass(struct part_reader *r)
 {
-	return item->has_partial && item->length != 0 ? item->length : UINT64_MAX;
+	r->pass = (struct part_pass){ .at = r->place.source.off, .decoder.encoding = r->encoding };
 }
 
-static struct section_range clamp_range(struct section_range range, uint64_t skip, uint64_t limit)
+void part_open(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
+               const struct part_spec *spec, const struct part_place *place)
 {
-	skip = skip < range.len ? skip : range.len;
-	return (struct section_range){ range.off + skip, range.len - skip < limit ? range.len - skip : limit };
-}
-
-struct section_range section_clamp(const struct fetch_item *item, struct section_range range)
-{
-	return clamp_range(range, item->has_partial ? item->offset : 0, partial_length(item));
-}
-
-static void rewind_pass(struct section_reader *r)
-{
-	r->pass = (struct section_pass){ .at = r->source.off, .decoder.encoding = r->encoding };
-}
-
-void section_open_range(struct section_reader *r, lsn_t body, struct section_range range)
-{
-	*r = (struct section_reader){
-		.body = body, .source = range, .limit = UINT64_MAX, .size = range.len, .left = range.len
-	};
+	*r = (struct part_reader){ .place = *place, .reader = reader, .body = *body, .spec = *spec };
+	r->has_size = spec->filter == PART_AS_STORED;
+	r->left = r->size = r->has_size ? place->source.len : 0;
 	rewind_pass(r);
 }
 
-static void open_filtered(struct section_reader *r, lsn_t body, const struct fetch_item *item,
-                          struct section_range range)
+void part_open_range(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
+                     struct body_range range)
 {
-	*r = (struct section_reader){ .body = body,
-		                      .source = range,
-		                      .item = item,
-		                      .skip = item->has_partial ? item->offset : 0,
-		                      .limit = partial_length(item) };
+	part_open(r, reader, body, &(struct part_spec){ .window = BODY_ALL }, &(struct part_place){ .source = range });
 }
 
-void section_open(struct section_reader *r, lsn_t body, const struct fetch_item *item, struct section_range range)
+void part_close(struct part_reader *r)
 {
-	if (!picks_fields(item)) {
-		section_open_range(r, body, section_clamp(item, range));
+	if (r->reader == NULL)
 		return;
-	}
-	open_filtered(r, body, item, range);
-	r->filter = SECTION_PICKS_FIELDS;
-	rewind_pass(r);
-}
-
-void section_open_decoded(struct section_reader *r, lsn_t body, const struct fetch_item *item,
-                          struct section_range range, enum mime_encoding encoding)
-{
-	open_filtered(r, body, item, range);
-	if (encoding == MIME_IDENTITY) {
-		r->source = section_clamp(item, range);
-		r->skip = 0;
-	}
-	r->filter = SECTION_DECODES;
-	r->encoding = encoding;
-	rewind_pass(r);
-}
-
-void section_close(struct section_reader *r)
-{
+	body_read_cancel(r->reader);
 	buffer_fini(&r->kept);
-	*r = (struct section_reader){ 0 };
+	*r = (struct part_reader){ 0 };
 }
 
-size_t section_piece_size(const struct conn *c)
+size_t part_piece_size(const struct part_reader *r)
 {
-	return conn_is_short_of_memory(c) ? ENTRY_BLOCK : CONN_OUTPUT_HIGH;
+	const struct conn *c = r->reader->client->conn;
+
+	return c != NULL && conn_is_short_of_memory(c) ? BODY_BLOCK : CONN_OUTPUT_HIGH;
 }
 
 static bool begins_field(struct bytes header, size_t at)
@@ -113,15 +77,15 @@ static bool begins_field(struct bytes header, size_t at)
 }
 
 /* Append the wanted ones of the complete FIELDS, without the blank line. */
-static void add_fields(const struct fetch_item *item, struct bytes fields, struct buffer *to)
+static void add_fields(const struct part_spec *spec, struct bytes fields, struct buffer *to)
 {
-	mime_header_fields(to, fields, item->fields, item->field_count, item->kind == SECTION_FIELDS_NOT);
+	mime_header_fields(to, fields, spec->fields, spec->field_count, spec->filter == PART_OTHER_FIELDS);
 	to->n -= LINE_END.n;
 }
 
 /* IN is within a field that is longer than a piece. Its last byte is left if the field may continue, since that byte
  * decides whether the next one begins a field. */
-static size_t continue_field(struct section_pass *p, struct bytes in, bool is_last, struct buffer *to)
+static size_t continue_field(struct part_pass *p, struct bytes in, bool is_last, struct buffer *to)
 {
 	size_t n = 1;
 
@@ -137,9 +101,9 @@ static size_t continue_field(struct section_pass *p, struct bytes in, bool is_la
 }
 
 /* Returns how many bytes of IN are used. */
-static size_t pick_fields(struct section_reader *r, struct bytes in, bool is_last, struct buffer *to)
+static size_t pick_fields(struct part_reader *r, struct bytes in, bool is_last, struct buffer *to)
 {
-	struct section_pass *p = &r->pass;
+	struct part_pass *p = &r->pass;
 	const size_t start = to->n;
 	struct bytes rest = in, name, value;
 	size_t n;
@@ -149,10 +113,10 @@ static size_t pick_fields(struct section_reader *r, struct bytes in, bool is_las
 	for (n = is_last ? in.n : in.n - 1; !is_last && n > 0 && !begins_field(in, n);)
 		n--;
 	if (n > 0 || is_last) {
-		add_fields(r->item, bytes_sub(in, 0, n), to);
+		add_fields(&r->spec, bytes_sub(in, 0, n), to);
 		return n;
 	}
-	add_fields(r->item, in, to); /* only to see whether it is wanted */
+	add_fields(&r->spec, in, to); /* only to see whether it is wanted */
 	p->is_in_field = true;
 	p->keeps_field = to->n > start && mime_next_field(&rest, &name, &value);
 	to->n = start;
@@ -161,82 +125,106 @@ static size_t pick_fields(struct section_reader *r, struct bytes in, bool is_las
 }
 
 /* Append the stored bytes from the present position up to END, or to the end of the source. */
-static enum store_result read_source(struct section_reader *r, struct store_view *v, uint64_t end, struct buffer *to,
-                                     struct fault *why)
+static enum body_result read_source(struct part_reader *r, uint64_t end, struct buffer *to, struct fault *why)
 {
-	const uint64_t source_end = r->source.off + r->source.len;
+	const uint64_t source_end = r->place.source.off + r->place.source.len;
 	const size_t start = to->n, n = (size_t)((end < source_end ? end : source_end) - r->pass.at);
-	const enum store_result result = n == 0 ? STORE_OK : store_view_body(v, r->body, r->pass.at, n, to, why);
+	const enum body_result result = body_read(r->reader, &r->body, (struct body_range){ r->pass.at, n }, to, why);
 
-	r->work += n > ENTRY_BLOCK ? n : (n + ENTRY_BLOCK / 8);
-	if (result != STORE_OK || to->n - start == n)
+	r->pending_end = result == BODY_PENDING ? end : 0;
+	if (result == BODY_PENDING)
+		return result;
+	r->work += n > BODY_BLOCK ? n : (n + BODY_BLOCK / 8);
+	if (result != BODY_OK || to->n - start == n)
 		return result;
 	to->n = start;
 	(void)fault_set(why, FAULT_OPERATOR, "the body is shorter than the index says");
-	return STORE_FAILED;
+	return BODY_FAILED;
 }
 
-/* Append what the filter makes of the next piece, as far as it is within the partial range. */
-static enum store_result read_filtered(struct section_reader *r, struct store_view *v, struct buffer *to,
-                                       bool *is_over_r, struct fault *why)
+/* Append what the filter makes of the next piece, as far as it is within the window. */
+static enum body_result read_filtered(struct part_reader *r, struct buffer *to, bool *is_over_r, struct fault *why)
 {
-	struct section_pass *p = &r->pass;
-	const uint64_t source_end = r->source.off + r->source.len;
-	const uint64_t end = (p->at + 2 * (uint64_t)ENTRY_BLOCK - 1) / ENTRY_BLOCK * ENTRY_BLOCK;
+	struct part_pass *p = &r->pass;
+	const uint64_t source_end = r->place.source.off + r->place.source.len;
+	const uint64_t end = (p->at + 2 * (uint64_t)BODY_BLOCK - 1) / BODY_BLOCK * BODY_BLOCK;
 	const size_t start = to->n;
 	struct buffer in = { 0 };
-	const enum store_result result = read_source(r, v, end, &in, why);
-	struct section_range before, wanted;
+	const enum body_result result = read_source(r, end, &in, why);
+	struct body_range before, wanted;
 
-	if (result == STORE_OK && r->filter == SECTION_DECODES) {
+	if (result == BODY_OK && r->spec.filter == PART_DECODED) {
 		p->at += mime_decode_piece(&p->decoder, buffer_bytes(&in), end >= source_end, to);
-	} else if (result == STORE_OK) {
+	} else if (result == BODY_OK) {
 		p->at += pick_fields(r, buffer_bytes(&in), end >= source_end, to);
 		if (p->at == source_end)
 			buffer_add(to, LINE_END);
 	}
 	buffer_fini(&in);
-	if (result != STORE_OK)
+	if (result != BODY_OK)
 		return result;
-	before = clamp_range((struct section_range){ 0, p->made }, r->skip, r->limit);
-	wanted = clamp_range((struct section_range){ 0, p->made + (to->n - start) }, r->skip, r->limit);
+	before = part_window(&r->spec, (struct body_range){ 0, p->made });
+	wanted = part_window(&r->spec, (struct body_range){ 0, p->made + (to->n - start) });
 	if (wanted.len > before.len && wanted.off > p->made)
 		memmove(to->p + start, to->p + start + (wanted.off - p->made), (size_t)wanted.len);
 	p->made += to->n - start;
 	to->n = start + (size_t)(wanted.len - before.len);
-	*is_over_r = p->at == source_end || wanted.len == r->limit;
-	return STORE_OK;
+	*is_over_r = p->at == source_end || wanted.len == r->spec.window.len;
+	return BODY_OK;
 }
 
-static enum store_result read_stored(struct section_reader *r, struct store_view *v, size_t max, struct buffer *to,
-                                     bool *is_over_r, struct fault *why)
+static enum body_result read_stored(struct part_reader *r, size_t max, struct buffer *to, bool *is_over_r,
+                                    struct fault *why)
 {
-	const uint64_t source_end = r->source.off + r->source.len;
+	const uint64_t source_end = r->place.source.off + r->place.source.len;
 	const size_t start = to->n;
 	/* Pieces end where blocks do, so that no block is read twice. */
-	const uint64_t end = source_end - r->pass.at <= max ? source_end
-	                                                    : (r->pass.at + max) / ENTRY_BLOCK * ENTRY_BLOCK;
-	const enum store_result result = read_source(r, v, end, to, why);
+	const uint64_t end = source_end - r->pass.at <= max ? source_end : (r->pass.at + max) / BODY_BLOCK * BODY_BLOCK;
+	/* MAX may have changed during a wait. */
+	const enum body_result result = read_source(r, r->pending_end != 0 ? r->pending_end : end, to, why);
 
 	r->pass.at += to->n - start;
 	*is_over_r = r->pass.at == source_end;
 	return result;
 }
 
-enum store_result section_measure(struct section_reader *r, struct store_view *v, struct fault *why)
+static enum body_result read_encoding(struct part_reader *r, struct fault *why)
 {
-	const bool is_first = r->pass.at == r->source.off;
+	const size_t max = r->reader->client->shard->server->mime_limits.header;
+	const struct body_range range = { r->place.header.off, r->place.header.len < max ? r->place.header.len : max };
+	struct buffer header = { 0 };
+	const enum body_result result = body_read(r->reader, &r->body, range, &header, why);
+
+	r->work += header.n;
+	r->encoding = mime_part_encoding(buffer_bytes(&header));
+	buffer_fini(&header);
+	if (result != BODY_OK)
+		return result;
+	r->has_encoding = true;
+	r->is_measured = r->has_size = r->has_unknown_encoding = r->encoding == MIME_UNKNOWN_ENCODING;
+	if (r->encoding == MIME_IDENTITY) { /* the bytes before the window need not be read */
+		r->place.source = part_window(&r->spec, r->place.source);
+		r->spec.window.off = 0;
+	}
+	rewind_pass(r);
+	return BODY_OK;
+}
+
+static enum body_result measure_piece(struct part_reader *r, struct fault *why)
+{
+	const bool is_first = r->pass.at == r->place.source.off;
 	struct buffer piece = { 0 };
 	bool is_over = false;
-	const enum store_result result = r->filter == SECTION_AS_STORED
-	                                         ? read_stored(r, v, CONN_OUTPUT_HIGH, &piece, &is_over, why)
-	                                         : read_filtered(r, v, &piece, &is_over, why);
+	const enum body_result result = r->spec.filter == PART_AS_STORED
+	                                        ? read_stored(r, part_piece_size(r), &piece, &is_over, why)
+	                                        : read_filtered(r, &piece, &is_over, why);
 
-	if (r->filter != SECTION_AS_STORED)
+	if (r->spec.filter != PART_AS_STORED)
 		r->left = r->size += piece.n;
-	if (r->filter == SECTION_DECODES && bytes_find(buffer_bytes(&piece), '\0') < piece.n)
+	if (r->spec.filter == PART_DECODED && bytes_find(buffer_bytes(&piece), '\0') < piece.n)
 		r->has_nul = true;
-	r->is_measured = result == STORE_OK && is_over;
+	r->is_measured = result == BODY_OK && is_over;
+	r->has_size = r->has_size || r->is_measured;
 	if (r->is_measured)
 		rewind_pass(r);
 	if (r->is_measured && is_first)
@@ -246,20 +234,24 @@ enum store_result section_measure(struct section_reader *r, struct store_view *v
 	return result;
 }
 
-enum store_result section_read(struct section_reader *r, struct store_view *v, size_t max, struct buffer *to,
-                               struct fault *why)
+enum body_result part_measure(struct part_reader *r, struct fault *why)
+{
+	return r->spec.filter == PART_DECODED && !r->has_encoding ? read_encoding(r, why) : measure_piece(r, why);
+}
+
+enum body_result part_read(struct part_reader *r, size_t max, struct buffer *to, struct fault *why)
 {
 	const size_t start = to->n;
-	enum store_result result = STORE_OK;
+	enum body_result result = BODY_OK;
 	bool is_over;
 
 	if (r->kept.n > 0) {
 		buffer_add(to, buffer_bytes(&r->kept));
 		buffer_fini(&r->kept);
-	} else if (r->filter == SECTION_AS_STORED) {
-		result = read_stored(r, v, max > ENTRY_BLOCK ? max : ENTRY_BLOCK, to, &is_over, why);
+	} else if (r->spec.filter == PART_AS_STORED) {
+		result = read_stored(r, max > BODY_BLOCK ? max : BODY_BLOCK, to, &is_over, why);
 	} else {
-		result = read_filtered(r, v, to, &is_over, why);
+		result = read_filtered(r, to, &is_over, why);
 	}
 	r->left -= to->n - start;
 	return result;

@@ -1,71 +1,101 @@
-/* section_reader.h - reads a section of a stored message in pieces, for FETCH and for URLs. Its memory does not depend
- * on the size of the message.
+/* section_reader.h - reads a MIME part of a stored message in pieces. Its memory does not depend on the size of the
+ * message, and it needs no view. On a client's loop.
  *
- * The size of a decoded part or of selected header fields is known only after a first pass, section_measure(). A reader
- * keeps nothing of a store view, so every call may use another one. On the session's loop. */
+ * The size of a decoded part or of selected header fields is known only after a first pass:
+ *
+ *	part_find(&spec, body.size, structure, &place);
+ *	part_open(&r, &reader, &body, &spec, &place);
+ *	while (!r.has_size)
+ *		part_measure(&r, &why);
+ *	while (r.left > 0)
+ *		part_read(&r, max, &out, &why);
+ *	part_close(&r);
+ *
+ * Both functions return the results of body_read(). After any result but OK the same call may be repeated: when the
+ * pending read has ended, or after a repair. */
 #ifndef ROOST_BACKEND_IMAP_SECTION_READER_H
 #define ROOST_BACKEND_IMAP_SECTION_READER_H
 
-#include "imap_command.h"
+#include "body_reader.h"
 #include "mime.h"
-#include "store_view.h"
 
-/* Bytes of a stored message. */
-struct section_range {
-	uint64_t off, len;
+enum part_filter {
+	PART_AS_STORED,
+	PART_NAMED_FIELDS, /* of a header, the FIELDS and a blank line */
+	PART_OTHER_FIELDS, /* of a header, all but the FIELDS */
+	PART_DECODED,      /* without its Content-Transfer-Encoding; a complete message has none */
+};
+
+/* Which bytes of a message are wanted. PATH and FIELDS are borrowed until the reader is closed. */
+struct part_spec {
+	const uint32_t *path; /* part numbers, as for mime_blob_section() */
+	size_t depth;
+	enum mime_section section;
+	enum part_filter filter;
+	const struct bytes *fields;
+	size_t field_count;
+	struct body_range window; /* within the filter's result; BODY_ALL for all of it */
+};
+
+/* The stored bytes that a reader needs at most. */
+struct part_place {
+	struct body_range source;
+	struct body_range header; /* that names the encoding; empty unless a part is to be decoded */
 };
 
 /* The position within one pass. */
-struct section_pass {
+struct part_pass {
 	uint64_t at;   /* in the message */
-	uint64_t made; /* bytes of the result so far, including those before a partial range */
+	uint64_t made; /* bytes of the result so far, including those before the window */
 	struct mime_decoder decoder;
 	bool is_in_field, keeps_field; /* a header field that is longer than a piece */
 };
 
-struct section_reader {
-	lsn_t body;
-	struct section_range source;
-	enum { SECTION_AS_STORED, SECTION_PICKS_FIELDS, SECTION_DECODES } filter;
-	const struct fetch_item *item; /* borrowed */
-	enum mime_encoding encoding;
-	uint64_t skip, limit; /* the partial range, within the result */
-	struct section_pass pass;
-	struct buffer kept; /* the complete result, if measuring it took only one piece */
-	uint64_t work;      /* bytes read from the store; the caller may reset it */
-
-	bool is_measured; /* the rest is valid then; SIZE and LEFT of SECTION_AS_STORED are valid from the start */
+/* Zero-initialise. */
+struct part_reader {
+	struct part_place place;
+	uint64_t work;    /* bytes read from the store; the caller may reset it */
+	bool is_measured; /* the first pass is complete */
+	bool has_size;    /* the next four are valid: after the first pass, or from the start for PART_AS_STORED */
 	uint64_t size;
-	uint64_t left; /* bytes that section_read() has yet to return */
-	bool has_nul;  /* only of SECTION_DECODES */
+	uint64_t left;             /* bytes that part_read() has yet to return */
+	bool has_nul;              /* only set for PART_DECODED */
+	bool has_unknown_encoding; /* the part cannot be decoded, and SIZE is 0 */
+
+	/* Private. */
+	struct body_reader *reader; /* NULL: it is closed */
+	struct body_handle body;
+	struct part_spec spec;
+	bool has_encoding;
+	enum mime_encoding encoding;
+	struct part_pass pass;
+	uint64_t pending_end; /* of the piece that is being waited for; 0: there is none */
+	struct buffer kept;   /* the complete result, if measuring it took only one piece */
 };
 
-/* Whether ITEM needs the message's structure to be found. */
-bool section_needs_structure(const struct fetch_item *item);
-/* The bytes of MSG from which ITEM's section is made. False: there is no such section. */
-bool section_find(const struct message *msg, struct bytes structure, const struct fetch_item *item,
-                  struct section_range *range_r);
-/* The part of RANGE that ITEM's partial range selects. */
-struct section_range section_clamp(const struct fetch_item *item, struct section_range range);
+/* Whether part_find() needs the message's structure. */
+bool part_needs_structure(const struct part_spec *spec);
+/* Locate SPEC in a message of SIZE bytes. False: it has no such part. */
+bool part_find(const struct part_spec *spec, uint32_t size, struct bytes structure, struct part_place *place_r);
+/* The piece of RANGE that SPEC's window selects. */
+struct body_range part_window(const struct part_spec *spec, struct body_range range);
 
-/* Each of these begins a zeroed or closed reader. The first reads RANGE as it is. */
-void section_open_range(struct section_reader *r, lsn_t body, struct section_range range);
-/* BODY[...] of ITEM, for which section_find() has returned RANGE. */
-void section_open(struct section_reader *r, lsn_t body, const struct fetch_item *item, struct section_range range);
-/* The same for BINARY[...]. */
-void section_open_decoded(struct section_reader *r, lsn_t body, const struct fetch_item *item,
-                          struct section_range range, enum mime_encoding encoding);
-void section_close(struct section_reader *r);
+/* Open R, which is zeroed or closed. READER is borrowed; readers of parts may share it if they take turns. */
+void part_open(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
+               const struct part_spec *spec, const struct part_place *place);
+/* The same for RANGE of the message, as it is stored. */
+void part_open_range(struct part_reader *r, struct body_reader *reader, const struct body_handle *body,
+                     struct body_range range);
+/* It cancels READER's read. Harmless if R is closed. */
+void part_close(struct part_reader *r);
 
-/* Read the next piece of the first pass, until r->is_measured. For SECTION_AS_STORED this is optional, and only
- * verifies the checksums. Results as of store_view_body(); after a failure the call may be repeated. */
-enum store_result section_measure(struct section_reader *r, struct store_view *v, struct fault *why);
-/* Append the next piece, which may be empty, to TO, while r->left is not 0. A piece has about MAX bytes at most, or two
- * of the store's blocks if that is more. Results as above. */
-enum store_result section_read(struct section_reader *r, struct store_view *v, size_t max, struct buffer *to,
-                               struct fault *why);
-/* The MAX for a piece that is sent to C. */
-struct conn;
-size_t section_piece_size(const struct conn *c);
+/* Read the next piece of the first pass, until r->is_measured. For PART_AS_STORED this is optional, and only verifies
+ * the checksums. */
+enum body_result part_measure(struct part_reader *r, struct fault *why);
+/* Append the next piece, which may be empty, to TO. A piece has about MAX bytes at most, or two BODY_BLOCKs if that is
+ * more. */
+enum body_result part_read(struct part_reader *r, size_t max, struct buffer *to, struct fault *why);
+/* A MAX that suits the memory budget, for a piece that is sent to the client. */
+size_t part_piece_size(const struct part_reader *r);
 
 #endif

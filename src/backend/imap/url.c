@@ -2,6 +2,7 @@
 #include "url.h"
 
 #include "selected.h"
+#include "fetch_answer.h"
 #include "policy.h"
 
 struct url_reader url_reader_of(const struct session *s)
@@ -26,7 +27,7 @@ bool url_is_here(const struct config *cfg, const struct imap_url *u)
 	return false;
 }
 
-enum url_result url_result_of(enum store_result result)
+static enum url_result url_result_of(enum store_result result)
 {
 	return result == STORE_OK ? URL_READ : result == STORE_NO_MAILBOX ? URL_BAD : URL_FAILED;
 }
@@ -58,10 +59,12 @@ enum url_result url_mailbox(struct store_view *v, const struct url_reader *r, co
 }
 
 enum url_result url_open(struct store_view *v, struct url_reader *r, const struct imap_url *u,
-                         struct section_reader *section_r, struct fault *why)
+                         struct body_reader *reader, struct part_reader *section_r, struct fault *why)
 {
+	const struct part_spec spec = fetch_part_spec(&u->section);
 	struct bytes structure = BYTES_NONE;
-	struct section_range range;
+	struct body_handle body;
+	struct part_place place;
 	struct mailbox m;
 	struct message msg;
 	acl_rights_t rights;
@@ -73,12 +76,14 @@ enum url_result url_open(struct store_view *v, struct url_reader *r, const struc
 		result = url_result_of(store_view_message(v, m.id, u->uid, &msg, why));
 	if (result != URL_READ)
 		return result;
-	if ((section_needs_structure(&u->section) && store_view_structure(v, msg.body, &structure, why) != STORE_OK) ||
-	    !section_find(&msg, structure, &u->section, &range))
+	if ((part_needs_structure(&spec) && store_view_structure(v, msg.body, &structure, why) != STORE_OK) ||
+	    !part_find(&spec, msg.size, structure, &place))
 		return URL_BAD;
-	section_open(section_r, msg.body, &u->section, range);
-	if (section_r->source.len > r->budget)
+	if (body_find(v, msg.body, &body, why) != BODY_OK)
+		return URL_FAILED;
+	part_open(section_r, reader, &body, &spec, &place);
+	if (place.source.len > r->budget)
 		return URL_TOO_BIG;
-	r->budget -= (size_t)section_r->source.len;
+	r->budget -= (size_t)place.source.len;
 	return URL_READ;
 }

@@ -28,10 +28,9 @@ bool url_is_here(const struct config *cfg, const struct imap_url *u);
 /* The mailbox of U and what the reader may do there. URL_READ, URL_BAD, URL_FAILED. */
 enum url_result url_mailbox(struct store_view *v, const struct url_reader *r, const struct imap_url *u,
                             struct mailbox *m_r, acl_rights_t *rights_r, struct fault *why);
-/* Open what U names; U is borrowed until SECTION_R is closed, which the caller does whatever the result. U's access is
- * not checked: who reads has been decided. */
+/* Open what U names; U and READER are borrowed until SECTION_R is closed, which the caller does whatever the result.
+ * U's access is not checked: who reads has been decided. */
 enum url_result url_open(struct store_view *v, struct url_reader *r, const struct imap_url *u,
-                         struct section_reader *section_r, struct fault *why);
-enum url_result url_result_of(enum store_result result);
+                         struct body_reader *reader, struct part_reader *section_r, struct fault *why);
 
 #endif

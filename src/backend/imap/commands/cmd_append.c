@@ -25,6 +25,16 @@
 
 #define PACE_CHECK_MS 100 /* how soon a waiting command notices that its session is leaving */
 
+/* The progress of copying the messages into the submission's buffer. A URL may have to wait for a read. */
+struct assembly {
+	size_t message, part; /* that are next */
+	size_t start;         /* of that message in the buffer */
+	struct body_reader reader;
+	struct part_reader url;
+	enum { URL_CLOSED, URL_MEASURING, URL_COPYING } url_phase;
+	struct arena input; /* after a wait: the parts that the connection's input held */
+};
+
 struct appending {
 	struct submission *sub;
 	struct place_message *messages; /* in the submission's arena, as all they point to; the bodies in its buffer */
@@ -32,6 +42,7 @@ struct appending {
 	size_t count;
 	uint32_t replaced; /* UID; 0: none */
 	struct url_reader reader;
+	struct assembly assembly;
 	uint64_t due_ms;     /* by imap_append_rate */
 	struct timer *timer; /* while it waits for that */
 };
@@ -41,6 +52,8 @@ static void free_unsent(void *arg)
 	struct appending *ap = arg;
 
 	timer_free(&ap->timer);
+	part_close(&ap->assembly.url);
+	arena_fini(&ap->assembly.input);
 	if (ap->sub != NULL)
 		submission_free(ap->sub);
 }
@@ -402,35 +415,32 @@ static bool find_target(struct session *s, struct command *cmd, struct bytes *in
 	return is_found;
 }
 
-/* Append what the URL TEXT names, at most LIMIT bytes (RFC 4469 section 3). False: the tagged answer is set. */
-static bool add_url(struct session *s, struct command *cmd, struct appending *ap, struct bytes text, size_t limit)
+static bool refuse_url(struct command *cmd, struct bytes text)
+{
+	(void)answer_no(cmd, NULL, "the URL names nothing that you may read");
+	buffer_add_str(answer_code(cmd), "BADURL ");
+	imap_url_write_safe(answer_code(cmd), text);
+	return false;
+}
+
+/* False: the tagged answer is set. */
+static bool open_url_part(struct session *s, struct command *cmd, struct appending *ap, struct bytes text)
 {
 	struct store_view *v = session_view(s, cmd);
 	enum url_result result = URL_BAD;
-	struct section_reader section = { 0 };
-	bool has_room = true;
 	struct imap_url url;
 	struct fault why;
 
 	if (v == NULL)
 		return false;
-	if (imap_url_parse(text, &s->backend->limits->command, &cmd->arena, &url, &why) &&
+	if (imap_url_parse(arena_copy(&cmd->arena, text), &s->backend->limits->command, &cmd->arena, &url, &why) &&
 	    url_is_here(s->backend->cfg, &url) && url.access == URL_ACCESS_NONE &&
 	    (url.user.p == NULL || bytes_equal(url.user, ap->reader.user)))
-		result = url_open(v, &ap->reader, &url, &section, &why);
-	while (result == URL_READ && section.filter != SECTION_AS_STORED && !section.is_measured)
-		result = url_result_of(section_measure(&section, v, &why));
-	if (result == URL_READ && section.size > limit)
-		result = URL_TOO_BIG;
-	if (result == URL_READ)
-		has_room = take_room(s, cmd, ap, (size_t)section.size);
-	while (result == URL_READ && has_room && section.left > 0)
-		result = url_result_of(section_read(&section, v, limit, &ap->sub->body, &why));
-	section_close(&section);
+		result = url_open(v, &ap->reader, &url, &ap->assembly.reader, &ap->assembly.url, &why);
 	store_view_close(&v);
 	switch (result) {
 	case URL_READ:
-		return has_room;
+		return true;
 	case URL_TOO_BIG:
 		return too_big(s, cmd);
 	case URL_FAILED:
@@ -439,69 +449,136 @@ static bool add_url(struct session *s, struct command *cmd, struct appending *ap
 	case URL_BAD:
 		break;
 	}
-	(void)answer_no(cmd, NULL, "the URL names nothing that you may read");
-	buffer_add_str(answer_code(cmd), "BADURL ");
-	imap_url_write_safe(answer_code(cmd), text);
-	return false;
+	return refuse_url(cmd, text);
 }
 
-/* Append message M to the buffer, of which LEFT bytes may still be used by all messages. False: the tagged answer is
- * set. */
-static bool add_bytes(struct session *s, struct command *cmd, struct appending *ap, const struct append_message *m,
-                      size_t left)
+/* Append what the URL TEXT names, at most LIMIT bytes (RFC 4469 section 3). False: the tagged answer is set, or a read
+ * is pending. */
+static bool add_url(struct session *s, struct command *cmd, struct appending *ap, struct bytes text, size_t limit)
 {
-	size_t start = ap->sub->body.n;
+	struct assembly *a = &ap->assembly;
+	enum body_result result = BODY_OK;
+	struct fault why;
 
-	if (left > s->backend->limits->max_message)
-		left = (size_t)s->backend->limits->max_message;
-	if (m->bytes.n > left)
+	if (a->url_phase == URL_CLOSED) {
+		if (!open_url_part(s, cmd, ap, text))
+			return false;
+		a->url_phase = URL_MEASURING;
+	}
+	while (result == BODY_OK && !a->url.has_size)
+		result = part_measure(&a->url, &why);
+	if (result == BODY_OK && a->url_phase == URL_MEASURING) {
+		if (a->url.size > limit)
+			return too_big(s, cmd);
+		if (!take_room(s, cmd, ap, (size_t)a->url.size))
+			return false;
+		(void)buffer_reserve(&ap->sub->body, (size_t)a->url.size);
+		a->url_phase = URL_COPYING;
+	}
+	while (result == BODY_OK && a->url.left > 0)
+		result = part_read(&a->url, part_piece_size(&a->url), &ap->sub->body, &why);
+	if (result == BODY_PENDING)
+		return false;
+	part_close(&a->url);
+	a->url_phase = URL_CLOSED;
+	if (result == BODY_GONE)
+		return refuse_url(cmd, text);
+	if (result != BODY_OK)
+		(void)answer_fault(s, cmd, &why);
+	return result == BODY_OK;
+}
+
+/* Append the rest of message M to the buffer. False: as above. */
+static bool add_bytes(struct session *s, struct command *cmd, struct appending *ap, const struct append_message *m)
+{
+	struct assembly *a = &ap->assembly;
+	const size_t all = s->backend->limits->frame.messages, one = (size_t)s->backend->limits->max_message;
+	const size_t end = a->start + one < all ? a->start + one : all;
+
+	if (ap->sub->body.n + m->bytes.n > end)
 		return too_big(s, cmd);
 	buffer_add(&ap->sub->body, m->bytes);
-	for (size_t i = 0; i < m->part_count; i++) {
-		const struct cat_part *part = &m->parts[i];
-		size_t room = left - (ap->sub->body.n - start);
+	for (; a->part < m->part_count; a->part++) {
+		const struct cat_part *part = &m->parts[a->part];
 
-		if (!part->is_url && part->bytes.n > room)
+		if (ap->sub->body.n + (part->is_url ? 0 : part->bytes.n) > end)
 			return too_big(s, cmd);
 		if (!part->is_url)
 			buffer_add(&ap->sub->body, part->bytes);
-		else if (!add_url(s, cmd, ap, part->bytes, room))
+		else if (!add_url(s, cmd, ap, part->bytes, end - ap->sub->body.n))
 			return false;
 	}
-	return check_bytes(s, cmd, m, bytes_from(buffer_bytes(&ap->sub->body), start));
+	return check_bytes(s, cmd, m, bytes_from(buffer_bytes(&ap->sub->body), a->start));
 }
 
-/* Copy the messages out of the connection's input, all into one buffer. False: the tagged answer is set. */
-static bool copy_messages(struct session *s, struct command *cmd, struct appending *ap, acl_rights_t rights)
+/* Copy the remaining messages, all into one buffer. False: the tagged answer is set. A read may be pending otherwise.
+ */
+static bool copy_messages(struct session *s, struct command *cmd, struct appending *ap)
 {
-	struct submission *sub = ap->sub;
-	int64_t now = clock_wall_s();
-	size_t most = s->backend->limits->frame.messages, at = 0;
+	struct assembly *a = &ap->assembly;
 
-	ap->messages = arena_array(&sub->arena, ap->count, sizeof(*ap->messages));
-	ap->forms = arena_array(&sub->arena, ap->count, sizeof(*ap->forms));
+	for (; a->message < ap->count; a->message++) {
+		if (!add_bytes(s, cmd, ap, &cmd->c.messages[a->message]))
+			return body_read_is_pending(&a->reader);
+		ap->messages[a->message].body.n = ap->sub->body.n - a->start;
+		a->start = ap->sub->body.n;
+		a->part = 0;
+	}
+	return true;
+}
+
+/* Set all of the messages but their bytes. False: the tagged answer is set. */
+static bool describe_messages(struct session *s, struct command *cmd, struct appending *ap, acl_rights_t rights)
+{
+	struct arena *arena = &ap->sub->arena;
+	const int64_t now = clock_wall_s();
+
 	for (size_t i = 0; i < ap->count; i++) {
 		const struct append_message *from = &cmd->c.messages[i];
 		struct place_message *to = &ap->messages[i];
-		size_t start = sub->body.n;
 
-		*to = (struct place_message){ .internaldate = from->has_date ? from->internaldate : now };
-		if (!add_bytes(s, cmd, ap, from, most - sub->body.n))
-			return false;
-		to->body.n = sub->body.n - start;
+		to->internaldate = from->has_date ? from->internaldate : now;
 		ap->forms[i] = (struct message_form){ has_literal8(from), from->has_cyrus_ids, from->cyrus_thread };
-		set_flags(to, from, rights, &sub->arena);
-		if (from->annotation_count > 0 &&
-		    !annotation_changes(s, cmd, rights, from->annotations, from->annotation_count, &sub->arena,
-		                        &to->attributes))
+		set_flags(to, from, rights, arena);
+		if (from->annotation_count > 0 && !annotation_changes(s, cmd, rights, from->annotations,
+		                                                      from->annotation_count, arena, &to->attributes))
 			return false;
-	}
-	/* The buffer stays where it is from now on. */
-	for (size_t i = 0; i < ap->count; i++) {
-		ap->messages[i].body.p = sub->body.p + at;
-		at += ap->messages[i].body.n;
 	}
 	return true;
+}
+
+static void keep_bytes(struct assembly *a, struct bytes *b)
+{
+	*b = arena_copy(&a->input, *b);
+	a->reader.held += b->n;
+}
+
+/* The connection's input is freed when the handler returns: keep the parts that have not been copied yet. */
+static void keep_input(struct command *cmd, struct assembly *a)
+{
+	for (size_t i = a->message; i < cmd->c.message_count; i++) {
+		struct append_message *m = &cmd->c.messages[i];
+
+		keep_bytes(a, &m->bytes);
+		for (size_t k = i == a->message ? a->part : 0; k < m->part_count; k++)
+			keep_bytes(a, &m->parts[k].bytes);
+	}
+}
+
+static enum cmd_step finish_assembly(struct session *s, struct command *cmd)
+{
+	struct appending *ap = cmd->state;
+
+	cmd->resume = finish_assembly;
+	if (!copy_messages(s, cmd, ap))
+		return CMD_DONE;
+	if (ap->assembly.message < ap->count)
+		return CMD_WANT_BODY;
+	arena_fini(&ap->assembly.input);
+	/* The buffer stays where it is from now on. */
+	for (size_t i = 0, at = 0; i < ap->count; at += ap->messages[i++].body.n)
+		ap->messages[i].body.p = ap->sub->body.p + at;
+	return parse_messages(s, cmd, ap);
 }
 
 /* Bytes of messages that came with the command. */
@@ -563,12 +640,16 @@ enum cmd_step cmd_append(struct session *s, struct command *cmd)
 	if (!take_room(s, cmd, ap, total))
 		return CMD_DONE;
 	(void)buffer_reserve(&ap->sub->body, total);
-	if (!copy_messages(s, cmd, ap, rights))
+	ap->messages = arena_array(&ap->sub->arena, ap->count, sizeof(*ap->messages));
+	ap->forms = arena_array(&ap->sub->arena, ap->count, sizeof(*ap->forms));
+	ap->assembly.reader = session_body_reader(s);
+	if (!copy_messages(s, cmd, ap) || !describe_messages(s, cmd, ap, rights))
 		return CMD_DONE;
+	keep_input(cmd, &ap->assembly);
 	ap->sub->intent.op = INTENT_PLACE;
 	ap->sub->intent.place.target = arena_copy(&ap->sub->arena, internal);
 	ap->sub->intent.place.reader = arena_copy(&ap->sub->arena, mail_reader(&s->user, internal));
 	if (ap->replaced != 0)
 		set_replaced(ap, s->selected->id, m.id);
-	return parse_messages(s, cmd, ap);
+	return finish_assembly(s, cmd);
 }

@@ -44,16 +44,16 @@ static void repaired(struct client *c, bool is_repaired, void *arg)
 }
 
 /* The present message could not be read, as RESULT says. False: it has to be repaired first. */
-static bool skip_unreadable(struct command *cmd, enum store_result result)
+static bool skip_unreadable(struct command *cmd, enum body_result result)
 {
 	struct fetching *f = cmd->state;
 
-	if (result == STORE_DAMAGED && f->tried != f->answer.msg.body && f->not_repaired < FETCH_MENDS) {
+	if (result == BODY_DAMAGED && f->tried != f->answer.msg.body && f->not_repaired < FETCH_MENDS) {
 		f->tried = f->answer.msg.body;
 		return false;
 	}
 	fetch_answer_drop(&f->answer);
-	if (result == STORE_NO_MAILBOX) {
+	if (result == BODY_GONE) {
 		cmd->missed++;
 	} else if (!f->is_broken) {
 		f->why = f->answer.why;
@@ -75,7 +75,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 
 	o->v = v;
 	for (size_t done = 0; f->at < f->count && s->state == SESSION_SELECTED; f->at++, done++) {
-		enum store_result result;
+		enum body_result result;
 
 		if (o->phase == FETCH_IDLE) {
 			if (!has_mailbox)
@@ -93,7 +93,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 			fetch_answer_begin(o, &m, f->index[f->at] + 1);
 		}
 		result = fetch_answer_continue(o);
-		needs_repair = result != STORE_OK && !skip_unreadable(cmd, result);
+		needs_repair = result != BODY_OK && result != BODY_PENDING && !skip_unreadable(cmd, result);
 		if (o->phase != FETCH_IDLE)
 			break;
 	}
@@ -119,6 +119,8 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 		client_repair(&s->client, f->tried, repaired, f);
 		return CMD_WANT_COMMIT;
 	}
+	if (body_read_is_pending(&f->answer.reader))
+		return CMD_WANT_BODY;
 	if (f->at < f->count && s->state == SESSION_SELECTED)
 		return fetch_answer_has_to_wait(&f->answer) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	if (f->is_broken)
@@ -251,6 +253,7 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 
 	cmd->state = f;
 	f->answer.s = s;
+	f->answer.reader = session_body_reader(s);
 	f->answer.wanted = &f->wanted;
 	arena_on_free(&cmd->arena, free_answer, &f->answer);
 	/* "*" is the last message to the one, the last UID that ever was to what is gone. */

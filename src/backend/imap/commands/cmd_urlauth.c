@@ -306,14 +306,15 @@ struct url_fetch {
 	bool is_open;
 	struct arena arena; /* of that URL */
 	struct imap_url url;
-	struct section_reader section;
+	struct body_reader reader;
+	struct part_reader section;
 };
 
 static void close_url(void *arg)
 {
 	struct url_fetch *f = arg;
 
-	section_close(&f->section);
+	part_close(&f->section);
 	arena_fini(&f->arena);
 	f->is_open = false;
 }
@@ -346,11 +347,11 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 			return false;
 	}
 	f->url = u;
-	return url_open(v, &reader, &f->url, &f->section, &why) == URL_READ;
+	return url_open(v, &reader, &f->url, &f->reader, &f->section, &why) == URL_READ;
 }
 
 /* Send the next piece of the present URL's bytes, or the end of its response. */
-static void send_url_piece(struct session *s, struct store_view *v, struct url_fetch *f)
+static void send_url_piece(struct session *s, struct url_fetch *f)
 {
 	struct buffer piece = { 0 };
 	struct fault why;
@@ -360,10 +361,13 @@ static void send_url_piece(struct session *s, struct store_view *v, struct url_f
 		session_write_piece(s, &piece, false);
 		close_url(f);
 		f->at++;
-	} else if (section_read(&f->section, v, section_piece_size(s->client.conn), &piece, &why) == STORE_OK) {
-		session_write_piece(s, &piece, true);
 	} else {
-		session_bye(s, "[UNAVAILABLE] the message cannot be read any more");
+		const enum body_result result = part_read(&f->section, part_piece_size(&f->section), &piece, &why);
+
+		if (result == BODY_OK)
+			session_write_piece(s, &piece, true);
+		else if (result != BODY_PENDING)
+			session_bye(s, "[UNAVAILABLE] the message cannot be read any more");
 	}
 	buffer_fini(&piece);
 }
@@ -373,8 +377,10 @@ static void prepare_url(struct session *s, struct command *cmd, struct store_vie
 {
 	struct buffer line = { 0 };
 	struct fault why;
+	const enum body_result result = f->is_open || open_url(s, cmd, v, f) ? part_measure(&f->section, &why)
+	                                                                     : BODY_GONE;
 
-	f->is_open = (f->is_open || open_url(s, cmd, v, f)) && section_measure(&f->section, v, &why) == STORE_OK &&
+	f->is_open = (result == BODY_OK || result == BODY_PENDING) &&
 	             f->section.size <= s->backend->limits->max_message;
 	if (f->is_open && !f->section.is_measured)
 		return;
@@ -405,13 +411,15 @@ static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	}
 	while (f->at < cmd->c.word_count && s->state != SESSION_ENDING && !session_is_full(s) &&
-	       clock_mono_ns() < until) {
+	       !body_read_is_pending(&f->reader) && clock_mono_ns() < until) {
 		if (s->is_in_response)
-			send_url_piece(s, v, f);
+			send_url_piece(s, f);
 		else
 			prepare_url(s, cmd, v, f);
 	}
 	store_view_close(&v);
+	if (body_read_is_pending(&f->reader))
+		return CMD_WANT_BODY;
 	if (f->at < cmd->c.word_count)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	return answer_ok(cmd, "done");
@@ -419,7 +427,9 @@ static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 
 enum cmd_step cmd_urlfetch(struct session *s, struct command *cmd)
 {
-	cmd->state = arena_zalloc(&cmd->arena, sizeof(struct url_fetch));
-	arena_on_free(&cmd->arena, close_url, cmd->state);
+	struct url_fetch *f = cmd->state = arena_zalloc(&cmd->arena, sizeof(*f));
+
+	f->reader = session_body_reader(s);
+	arena_on_free(&cmd->arena, close_url, f);
 	return fetch_some(s, cmd);
 }

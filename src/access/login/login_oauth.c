@@ -17,13 +17,14 @@
 #include "backoff.h"
 #include "clock.h"
 #include "file.h"
+#include "http_head.h"
 #include "jwt.h"
 #include "list.h"
 #include "log.h"
-#include "reload_state.h"
 #include "login_http.h"
 #include "map.h"
 #include "oauth_message.h"
+#include "reload_state.h"
 
 #define HASH_SIZE 32
 #define TOKENS_MAX 4096        /* answers that are remembered */
@@ -348,7 +349,7 @@ static enum oauth_result without_its_key(bool is_away, struct fault *why)
 static bool fetch(struct oauth *o, struct worker *on, struct fault *why)
 {
 	const struct http_request r = {
-		.url = o->keys_url, .ca_file = o->ca_file, .timeout_ms = o->timeout_ms, .max = JWKS_SIZE_MAX
+		.url = o->keys_url, .tls.ca_file = o->ca_file, .timeout_ms = o->timeout_ms, .max_body = JWKS_SIZE_MAX
 	};
 	struct buffer text = { 0 };
 	struct jwks *keys = NULL;
@@ -414,7 +415,7 @@ static char *encoded(const struct config *c, const char *key)
 
 	if (value == NULL)
 		return NULL;
-	login_http_encode(&text, bytes_of(value));
+	http_percent_encode(&text, bytes_of(value));
 	copy = bytes_to_str(buffer_bytes(&text));
 	buffer_fini(&text);
 	return copy;
@@ -427,18 +428,19 @@ static enum oauth_result introspect(struct oauth *o, struct bytes token, struct 
 	struct http_request r = { .url = o->ask_url,
 		                  .user = client,
 		                  .password = secret,
-		                  .ca_file = o->ca_file,
+		                  .tls.ca_file = o->ca_file,
 		                  .timeout_ms = o->timeout_ms,
-		                  .max = ANSWER_MAX };
+		                  .max_body = ANSWER_MAX,
+		                  .is_post = true };
 	enum oauth_result result = OAUTH_UNAVAILABLE;
 	struct buffer form = { 0 }, answer = { 0 };
 	struct jwt_claims claims = { 0 };
 	uint8_t hash[HASH_SIZE];
 
 	buffer_add_str(&form, "token=");
-	login_http_encode(&form, token);
+	http_percent_encode(&form, token);
 	buffer_add_str(&form, "&token_type_hint=access_token");
-	r.form = buffer_bytes(&form);
+	r.body = buffer_bytes(&form);
 	if (login_http(&r, on, &answer, why))
 		result = result_of(jwt_introspected(buffer_bytes(&answer), &o->rules, clock_wall_s(), &claims, why));
 	else if (jwt_not_introspected(buffer_bytes(&answer), why))

@@ -10,4 +10,4 @@ layer_sources += files(
   'login_throttle.c',
   'login_workers.c',
 )
-layer_deps = [dep_ssl, dep_curl, dep_jansson]
+layer_deps = [dep_ssl, dep_jansson]

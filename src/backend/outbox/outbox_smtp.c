@@ -1,13 +1,12 @@
-/* outbox_smtp.c - sends one message to smtp_host. libcurl connects, greets, starts TLS and logs in. The transaction is
- * done here, because libcurl cannot add BODY=8BITMIME to MAIL. */
-#include <curl/curl.h>
+/* outbox_smtp.c - sends one message to smtp_host. The stream connects, greets, starts TLS and logs in; the mail
+ * transaction is done here. */
 #include <idn2.h>
 #include <netdb.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "client_stream.h"
 #include "clock.h"
 #include "file.h"
 #include "lmtp_reply.h"
@@ -17,22 +16,19 @@
 #include "utf8.h"
 
 #define SMTP_LOGIN_NEEDED 530 /* the operator's to repair, and no verdict on the message */
-#define SMTP_POLL_MS 100
+#define SMTP_MAX_REPLY_LINE 4096
 #define SMTP_QUIT_MS 1000
 #define SMTP_CHUNK 16384
 
 struct smtp_client {
 	struct outbox *outbox;
 	struct arena *arena;
-	CURL *curl;
-	uint64_t deadline_ms;
+	struct client_stream *stream;
 	bool offers_8bitmime, offers_smtputf8;
 	bool has_sent_all;
 	unsigned code;       /* of the reply to the transaction's last command; 0: it has none */
 	char refusal[200];   /* the server's first; empty: none */
 	const char *problem; /* other than a refusal; NULL: none */
-	char input[4096];
-	size_t input_size;
 };
 
 /* ---- the name in EHLO (RFC 5321 section 4.1.4) ---- */
@@ -99,11 +95,10 @@ static void note_smtp_refusal(struct smtp_client *s, struct bytes line)
 		(void)snprintf(s->refusal, sizeof(s->refusal), "%.*s", BYTES_FMT(line));
 }
 
-/* Gets each line that libcurl receives. After the 220 to STARTTLS the server lists its extensions again. */
-static size_t note_opening_line(const char *data, size_t size, size_t count, void *arg)
+/* After the 220 to STARTTLS the server lists its extensions again. */
+static void note_opening_line(void *arg, struct bytes line)
 {
 	struct smtp_client *s = arg;
-	const struct bytes line = bytes_trim(bytes_make(data, size * count));
 	struct lmtp_reply reply;
 
 	note_smtp_refusal(s, line);
@@ -113,117 +108,76 @@ static size_t note_opening_line(const char *data, size_t size, size_t count, voi
 		s->offers_smtputf8 = reply.code != 220 &&
 		                     (s->offers_smtputf8 || bytes_equal_nocase_str(reply.text, "SMTPUTF8"));
 	}
-	return size * count;
 }
 
-static int is_smtp_broken_off(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+static bool is_smtp_broken_off(void *arg)
 {
-	(void)to_get, (void)got, (void)to_send, (void)sent;
-	return ((struct outbox *)arg)->is_broken_off;
+	return ((const struct smtp_client *)arg)->outbox->is_broken_off;
+}
+
+/* Returns IS_OK, the result of a call on the stream. */
+static bool check_smtp_stream(struct smtp_client *s, bool is_ok)
+{
+	if (!is_ok)
+		s->problem = client_stream_error(s->stream);
+	return is_ok;
 }
 
 static bool open_smtp(struct smtp_client *s)
 {
 	const struct config *c = s->outbox->backend->cfg;
+	const uint64_t timeout_ms = config_number(c, "outbox_timeout_s") * 1000;
+	const uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
 	const struct bytes value = bytes_of(config_string(c, "smtp_host"));
 	const struct bytes host = bytes_sub(value, 0, bytes_find(value, '/'));
-	const char *ca = config_string(c, "smtp_ca_file");
-	CURL *curl = s->curl;
-	char *name = curl_easy_escape(curl, helo_name(c, host, s->arena), 0);
-	CURLcode result;
+	const struct client_stream_options options = {
+		.scheme = "smtp",
+		.address = arena_str(s->arena, host),
+		.helo_name = helo_name(c, host, s->arena),
+		.is_plain = host.n == value.n,
+		.tls = { .ca_file = config_string(c, "smtp_ca_file"), .allows_old_versions = true },
+		.user = config_string(c, "smtp_auth_authname"),
+		.password = config_string(c, "smtp_auth_password"),
+		.open_timeout_ms = timeout_ms,
+		.idle_timeout_ms = timeout_ms,
+		.is_cancelled = is_smtp_broken_off,
+		.on_opening_line = note_opening_line,
+		.arg = s,
+	};
 
-	(void)curl_easy_setopt(curl, CURLOPT_URL,
-	                       arena_printf(s->arena, "smtp://%.*s/%s", BYTES_FMT(host), name != NULL ? name : ""));
-	curl_free(name);
-	(void)curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
-	(void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
-	(void)curl_easy_setopt(curl, CURLOPT_USE_SSL, (long)(host.n < value.n ? CURLUSESSL_ALL : CURLUSESSL_NONE));
-	if (ca != NULL)
-		(void)curl_easy_setopt(curl, CURLOPT_CAINFO, ca);
-	(void)curl_easy_setopt(curl, CURLOPT_USERNAME, config_string(c, "smtp_auth_authname"));
-	(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, config_string(c, "smtp_auth_password"));
-	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)config_number(c, "outbox_timeout_s"));
-	(void)curl_easy_setopt(curl, CURLOPT_SERVER_RESPONSE_TIMEOUT, (long)config_number(c, "outbox_timeout_s"));
-	(void)curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-	(void)curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, is_smtp_broken_off);
-	(void)curl_easy_setopt(curl, CURLOPT_XFERINFODATA, s->outbox);
-	(void)curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, note_opening_line);
-	(void)curl_easy_setopt(curl, CURLOPT_HEADERDATA, s);
-	result = curl_easy_perform(curl);
-	if (result != CURLE_OK)
-		s->problem = curl_easy_strerror(result);
-	else
-		s->refusal[0] = '\0'; /* a server may have refused EHLO and accepted HELO */
-	return result == CURLE_OK;
-}
-
-/* After a read or write with RESULT: waits a moment for EVENTS if it would have blocked. False: the attempt is over. */
-static bool continue_smtp(struct smtp_client *s, CURLcode result, short events)
-{
-	curl_socket_t fd = CURL_SOCKET_BAD;
-
-	if (result == CURLE_AGAIN) {
-		(void)curl_easy_getinfo(s->curl, CURLINFO_ACTIVESOCKET, &fd);
-		(void)poll(&(struct pollfd){ .fd = fd, .events = events }, 1, SMTP_POLL_MS);
-	} else if (result != CURLE_OK) {
-		s->problem = curl_easy_strerror(result);
-	}
-	if (s->problem == NULL && (clock_mono_ms() >= s->deadline_ms || s->outbox->is_broken_off))
-		s->problem = "it did not answer in time";
-	return s->problem == NULL;
+	s->stream = client_stream_new(&options);
+	client_stream_set_deadline(s->stream, deadline_ms);
+	if (!check_smtp_stream(s, client_stream_open(s->stream, NULL)))
+		return false;
+	s->refusal[0] = '\0'; /* a server may have refused EHLO and accepted HELO */
+	return true;
 }
 
 static bool write_smtp(struct smtp_client *s, struct bytes data)
 {
-	CURLcode result = CURLE_OK;
-
 	s->code = 0;
-	while (data.n > 0 && continue_smtp(s, result, POLLOUT)) {
-		size_t n = 0;
-
-		result = curl_easy_send(s->curl, data.p, data.n, &n);
-		data = bytes_from(data, result == CURLE_OK ? n : 0);
-	}
-	return data.n == 0;
+	return check_smtp_stream(s, client_stream_write(s->stream, data, NULL));
 }
 
-/* Takes the complete lines off the input, up to the end of a reply. */
-static void take_smtp_lines(struct smtp_client *s)
+/* Whether the next reply has the first digit WANTED. */
+static bool expect_smtp_reply(struct smtp_client *s, unsigned wanted)
 {
-	struct bytes rest = bytes_make(s->input, s->input_size);
+	struct buffer input = { 0 };
 	struct lmtp_reply reply;
 
-	while (s->code == 0 && s->problem == NULL && bytes_find(rest, '\n') < rest.n) {
-		const struct bytes line = bytes_trim(bytes_sub(rest, 0, bytes_find(rest, '\n')));
+	while (s->code == 0 &&
+	       check_smtp_stream(s, client_stream_read_line(s->stream, SMTP_MAX_REPLY_LINE, &input, NULL))) {
+		const struct bytes line = bytes_trim(buffer_bytes(&input));
 
-		rest = bytes_from(rest, bytes_find(rest, '\n') + 1);
 		if (!lmtp_reply_parse(line, &reply)) {
 			s->problem = "its reply is not SMTP";
 			break;
 		}
 		note_smtp_refusal(s, line);
 		s->code = reply.is_last ? reply.code : 0;
+		buffer_clear(&input);
 	}
-	if (rest.n == sizeof(s->input))
-		s->problem = "a line of its reply is too long";
-	memmove(s->input, s->input + s->input_size - rest.n, rest.n);
-	s->input_size = rest.n;
-}
-
-/* Whether the next reply has the first digit WANTED. */
-static bool expect_smtp_reply(struct smtp_client *s, unsigned wanted)
-{
-	CURLcode result = CURLE_OK;
-
-	for (take_smtp_lines(s); s->code == 0 && continue_smtp(s, result, POLLIN); take_smtp_lines(s)) {
-		size_t n = 0;
-
-		result = curl_easy_recv(s->curl, s->input + s->input_size, sizeof(s->input) - s->input_size, &n);
-		if (result == CURLE_OK && n == 0)
-			s->problem = "it has closed the connection";
-		s->input_size += result == CURLE_OK ? n : 0;
-	}
+	buffer_fini(&input);
 	return s->code / 100 == wanted;
 }
 
@@ -346,20 +300,14 @@ static enum attempt explain_smtp_failure(const struct smtp_client *s, struct fau
 
 enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)
 {
-	struct smtp_client s = { .outbox = o,
-		                 .arena = a,
-		                 .curl = curl_easy_init(),
-		                 .deadline_ms = clock_mono_ms() +
-		                                config_number(o->backend->cfg, "outbox_timeout_s") * 1000 };
+	struct smtp_client s = { .outbox = o, .arena = a };
 	enum attempt result = ATTEMPT_DONE;
 
-	if (s.curl == NULL)
-		s.problem = curl_easy_strerror(CURLE_FAILED_INIT);
-	if (s.curl == NULL || !open_smtp(&s) || !send_smtp_message(&s, mail))
+	if (!open_smtp(&s) || !send_smtp_message(&s, mail))
 		result = explain_smtp_failure(&s, why);
-	s.deadline_ms = clock_mono_ms() + SMTP_QUIT_MS;
+	client_stream_set_deadline(s.stream, clock_mono_ms() + SMTP_QUIT_MS);
 	if (s.problem == NULL)
 		(void)run_smtp_command(&s, "QUIT\r\n", 2);
-	curl_easy_cleanup(s.curl);
+	client_stream_free(&s.stream);
 	return result;
 }

@@ -50,11 +50,9 @@ struct etcd *etcd_open(const struct etcd_options *o, struct fault *why)
 	e->key_file = copy_or_null(o->key_file);
 	e->user = copy_or_null(o->user);
 	e->password = copy_or_null(o->password);
-	e->timeout_ms = (long)o->timeout_ms;
-	e->curl = curl_easy_init();
-	if (e->curl == NULL)
-		(void)fault_set(why, FAULT_OPERATOR, "libcurl cannot be used");
-	if (e->curl == NULL || !take_endpoints(e, o->endpoints, why))
+	e->timeout_ms = o->timeout_ms;
+	e->http = http_client_new();
+	if (!take_endpoints(e, o->endpoints, why))
 		etcd_close(&e);
 	return e;
 }
@@ -66,8 +64,7 @@ void etcd_close(struct etcd **ep)
 	if (e == NULL)
 		return;
 	*ep = NULL;
-	if (e->curl != NULL)
-		curl_easy_cleanup(e->curl);
+	http_client_free(&e->http);
 	for (size_t i = 0; i < e->endpoint_count; i++)
 		free(e->endpoints[i]);
 	free(e->ca_file);
@@ -76,7 +73,6 @@ void etcd_close(struct etcd **ep)
 	free(e->user);
 	free(e->password);
 	free(e->token);
-	buffer_fini(&e->answer);
 	free(e);
 }
 
@@ -93,55 +89,23 @@ void etcd_switch(struct etcd *e)
 	e->at = (e->at + 1) % e->endpoint_count;
 }
 
-static size_t on_body(char *p, size_t size, size_t n, void *arg)
+bool etcd_post(struct etcd *e, const char *path, struct http_request request, struct http_response *response_r)
 {
-	struct etcd *e = arg;
-
-	if (e->answer.n + size * n > ETCD_ANSWER_MAX)
-		return 0;
-	buffer_add(&e->answer, bytes_make(p, size * n));
-	return size * n;
-}
-
-struct curl_slist *etcd_prepare(struct etcd *e, const char *path, struct bytes body)
-{
-	CURL *c = e->curl;
-	struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
 	char *url = must_printf("%s%s", e->endpoints[e->at], path);
+	char *authorization = e->token != NULL ? must_printf("Authorization: %s", e->token) : NULL;
+	bool ok;
 
-	/* A body over 1 kB would otherwise wait for "100 Continue". */
-	headers = curl_slist_append(headers, "Expect:");
-	if (e->token != NULL) {
-		char *line = must_printf("Authorization: %s", e->token);
-
-		headers = curl_slist_append(headers, line);
-		free(line);
-	}
-	curl_easy_reset(c); /* keeps connections */
-	(void)curl_easy_setopt(c, CURLOPT_URL, url);
-	(void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-	(void)curl_easy_setopt(c, CURLOPT_NOPROXY, "*");
-	(void)curl_easy_setopt(c, CURLOPT_TCP_NODELAY, 1L);
-	(void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-	(void)curl_easy_setopt(c, CURLOPT_POST, 1L);
-	(void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.n);
-	(void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, body.p);
-	(void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
-	(void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT_MS, e->timeout_ms);
-	(void)curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, e->timeout_ms);
-	(void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, e->error);
-	(void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
-	(void)curl_easy_setopt(c, CURLOPT_WRITEDATA, e);
-	if (e->ca_file != NULL)
-		(void)curl_easy_setopt(c, CURLOPT_CAINFO, e->ca_file);
-	if (e->cert_file != NULL)
-		(void)curl_easy_setopt(c, CURLOPT_SSLCERT, e->cert_file);
-	if (e->key_file != NULL)
-		(void)curl_easy_setopt(c, CURLOPT_SSLKEY, e->key_file);
+	request.url = url;
+	request.is_post = true;
+	request.headers[0] = "Content-Type: application/json";
+	request.headers[1] = authorization;
+	request.tls = (struct client_tls){ .ca_file = e->ca_file, .cert_file = e->cert_file, .key_file = e->key_file };
+	request.timeout_ms = e->timeout_ms;
+	request.max_body = ETCD_ANSWER_MAX;
+	ok = http_client_send(e->http, &request, response_r);
 	free(url);
-	e->error[0] = '\0';
-	buffer_clear(&e->answer);
-	return headers;
+	free(authorization);
+	return ok;
 }
 
 int64_t etcd_int(const json_t *object, const char *key)
@@ -177,53 +141,28 @@ void etcd_add_int(struct buffer *to, const char *key, int64_t value)
 	buffer_addf(to, "\"%" PRId64 "\"", value);
 }
 
-static size_t read_body(char *to, size_t size, size_t n, void *arg)
-{
-	struct bytes *left = arg, piece = bytes_sub(*left, 0, size * n);
-
-	if (piece.n > 0)
-		memcpy(to, piece.p, piece.n);
-	*left = bytes_from(*left, piece.n);
-	return piece.n;
-}
-
 /* One exchange with the present endpoint. *SENT_R: the request may have arrived. */
 static enum etcd_result exchange(struct etcd *e, const char *path, struct bytes body, bool is_write, json_t **answer_r,
                                  bool *sent_r, struct fault *why)
 {
-	struct curl_slist *headers = etcd_prepare(e, path, body);
-	CURLcode rc;
+	/* A write that was applied twice would look like another client's. */
+	const struct http_request request = { .body = body, .is_never_repeated = is_write };
 	enum etcd_result result = ETCD_OK;
-	json_error_t bad;
-	long status = 0;
+	struct http_response r;
 
-	if (is_write) {
-		/* When a connection that was kept dies without an answer, libcurl sends a body that it has once more,
-		 * and nobody hears that it did: what is made twice then looks like another's. One that it reads piece
-		 * by piece it cannot. */
-		(void)curl_easy_setopt(e->curl, CURLOPT_POSTFIELDS, NULL);
-		(void)curl_easy_setopt(e->curl, CURLOPT_READFUNCTION, read_body);
-		(void)curl_easy_setopt(e->curl, CURLOPT_READDATA, &body);
-	}
-	rc = curl_easy_perform(e->curl);
-	curl_slist_free_all(headers);
 	*answer_r = NULL;
-	*sent_r = rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST && rc != CURLE_SSL_CONNECT_ERROR &&
-	          rc != CURLE_PEER_FAILED_VERIFICATION && rc != CURLE_SSL_CERTPROBLEM && rc != CURLE_SSL_CACERT_BADFILE;
-	if (rc != CURLE_OK) {
-		(void)fault_set(why, FAULT_TRANSIENT, "etcd at %s: %s", etcd_endpoint(e),
-		                e->error[0] != '\0' ? e->error : curl_easy_strerror(rc));
-		return ETCD_UNKNOWN;
-	}
-	(void)curl_easy_getinfo(e->curl, CURLINFO_RESPONSE_CODE, &status);
-	*answer_r = json_loadb((const char *)e->answer.p, e->answer.n, 0, &bad);
-	if (*answer_r == NULL)
-		return etcd_not_json(e, status, buffer_bytes(&e->answer), why);
-	if (status != 200) {
-		result = etcd_error(e, status, *answer_r, why);
+	if (!etcd_post(e, path, request, &r)) {
+		(void)fault_set(why, FAULT_TRANSIENT, "etcd at %s: %s", etcd_endpoint(e), r.detail);
+		result = ETCD_UNKNOWN;
+	} else if ((*answer_r = json_loadb((const char *)r.body.p, r.body.n, 0, NULL)) == NULL) {
+		result = etcd_not_json(e, r.status, buffer_bytes(&r.body), why);
+	} else if (r.status != 200) {
+		result = etcd_error(e, r.status, *answer_r, why);
 		json_decref(*answer_r);
 		*answer_r = NULL;
 	}
+	*sent_r = r.result != HTTP_NOT_SENT && r.result != HTTP_UNTRUSTED;
+	http_response_fini(&r);
 	return result;
 }
 

@@ -2,35 +2,34 @@
 #ifndef ROOST_ETCD_PRIVATE_H
 #define ROOST_ETCD_PRIVATE_H
 
-#include <curl/curl.h>
 #include <jansson.h>
 
 #include "etcd.h"
+#include "http_client.h"
 
 #define ETCD_ENDPOINTS_MAX 16
 /* Longest answer, or line of a watch. */
 #define ETCD_ANSWER_MAX (256u << 20)
 
 struct etcd {
-	CURL *curl;
+	struct http_client *http;
 	char *endpoints[ETCD_ENDPOINTS_MAX];
 	size_t endpoint_count, at; /* AT is in use */
 	char *ca_file, *cert_file, *key_file, *user, *password;
-	long timeout_ms;
+	uint64_t timeout_ms;
 	char *token;      /* of the present login; NULL: none */
 	bool is_open;     /* authentication was not enabled when we last tried to log in */
 	bool wants_login; /* what was refused may be allowed with a new token */
 	struct etcd_history history;
-	struct buffer answer;
-	char error[CURL_ERROR_SIZE];
 };
 
 /* POST BODY to PATH ("/v3/kv/txn") and parse the answer; the caller json_decref()s *ANSWER_R. Endpoints are tried in
  * turn, each once: after the first that may have got a write (IS_WRITE), no other. */
 enum etcd_result etcd_call(struct etcd *e, const char *path, struct bytes body, bool is_write, json_t **answer_r,
                            struct fault *why);
-/* Set up e->curl for a POST of BODY to PATH at the present endpoint; the caller frees the list after the transfer. */
-struct curl_slist *etcd_prepare(struct etcd *e, const char *path, struct bytes body);
+/* POST to PATH at the present endpoint. REQUEST holds the body and any further options; this adds the address, the
+ * token, TLS and the limits. The result is that of http_client_send(). */
+bool etcd_post(struct etcd *e, const char *path, struct http_request request, struct http_response *response_r);
 /* Have a token where there is a user. */
 enum etcd_result etcd_login(struct etcd *e, struct fault *why);
 /* Have a new token before the next call. */

@@ -8,7 +8,6 @@ struct stream {
 	const struct etcd_watch *w;
 	struct buffer line;
 	enum etcd_result result; /* ETCD_OK while it goes on */
-	bool is_stopped;
 	struct fault *why;
 };
 
@@ -82,38 +81,37 @@ enum etcd_result etcd_take_line(struct etcd *e, const struct etcd_watch *w, stru
 	return result;
 }
 
-static size_t on_body(char *p, size_t size, size_t n, void *arg)
+static bool on_body(void *arg, struct bytes data)
 {
 	struct stream *s = arg;
 	size_t at;
 
-	if (s->line.n + size * n > ETCD_ANSWER_MAX) {
+	if (s->line.n + data.n > ETCD_ANSWER_MAX) {
 		(void)fault_set(s->why, FAULT_TRANSIENT, "etcd at %s: an event too large", etcd_endpoint(s->e));
 		s->result = ETCD_UNKNOWN;
-		return 0;
+		return false;
 	}
-	buffer_add(&s->line, bytes_make(p, size * n));
+	buffer_add(&s->line, data);
 	while (s->result == ETCD_OK && (at = bytes_find(buffer_bytes(&s->line), '\n')) < s->line.n) {
 		s->result = etcd_take_line(s->e, s->w, bytes_sub(buffer_bytes(&s->line), 0, at), s->why);
 		buffer_drop_front(&s->line, at + 1);
 	}
-	return s->result == ETCD_OK ? size * n : 0;
+	return s->result == ETCD_OK;
 }
 
-static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+static bool is_watch_stopped(void *arg)
 {
-	struct stream *s = arg;
+	const struct stream *s = arg;
 
-	s->is_stopped = s->is_stopped || !s->w->go_on(s->w->arg);
-	return s->is_stopped ? 1 : 0;
+	return !s->w->go_on(s->w->arg);
 }
 
 enum etcd_result etcd_watch(struct etcd *e, const struct etcd_watch *w, struct fault *why)
 {
 	struct stream s = { .e = e, .w = w, .result = etcd_login(e, why), .why = why };
 	struct buffer body = { 0 };
-	struct curl_slist *headers;
-	CURLcode rc;
+	struct http_request request = { .on_body = on_body, .is_cancelled = is_watch_stopped, .arg = &s };
+	struct http_response r;
 
 	if (s.result != ETCD_OK)
 		return s.result;
@@ -124,22 +122,14 @@ enum etcd_result etcd_watch(struct etcd *e, const struct etcd_watch *w, struct f
 	 * begin without a word, though they have lost its deletions. So that beginning is refused as compacted. */
 	etcd_add_int(&body, "startRevision", w->start > 1 ? w->start - 1 : w->start);
 	buffer_add_str(&body, "}}");
-	headers = etcd_prepare(e, "/v3/watch", buffer_bytes(&body));
-	(void)curl_easy_setopt(e->curl, CURLOPT_TIMEOUT_MS, 0L);
-	(void)curl_easy_setopt(e->curl, CURLOPT_WRITEFUNCTION, on_body);
-	(void)curl_easy_setopt(e->curl, CURLOPT_WRITEDATA, &s);
-	(void)curl_easy_setopt(e->curl, CURLOPT_NOPROGRESS, 0L);
-	(void)curl_easy_setopt(e->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-	(void)curl_easy_setopt(e->curl, CURLOPT_XFERINFODATA, &s);
-	rc = curl_easy_perform(e->curl);
-	curl_slist_free_all(headers);
+	request.body = buffer_bytes(&body);
+	(void)etcd_post(e, "/v3/watch", request, &r);
+	http_response_fini(&r);
 	buffer_fini(&body);
 	buffer_fini(&s.line);
-	if (s.result != ETCD_OK || s.is_stopped)
+	if (r.result == HTTP_CANCELLED)
 		return s.result;
 	(void)fault_set(why, FAULT_TRANSIENT, "etcd at %s: %s", etcd_endpoint(e),
-	                rc == CURLE_OK        ? "the stream ended"
-	                : e->error[0] != '\0' ? e->error
-	                                      : curl_easy_strerror(rc));
+	                r.result == HTTP_ANSWERED ? "the stream ended" : r.detail);
 	return ETCD_UNKNOWN;
 }

@@ -5,4 +5,4 @@ layer_sources += files(
   'etcd_lease.c',
   'etcd_watch.c',
 )
-layer_deps = [dep_curl, dep_jansson]
+layer_deps = [dep_jansson]

@@ -7,4 +7,4 @@ layer_sources += files(
 )
 layer_sources += configure_file(input: ['status.css', 'status.js'], output: 'page_files.c', capture: true,
   command: [find_program('embed-files'), '@INPUT@'])
-layer_deps = [dep_microhttpd, dep_curl]
+layer_deps = [dep_microhttpd]

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "clock.h"
+#include "http_client.h"
 #include "thread.h"
 
 #define BATCH_BYTES (256u * 1024)
@@ -103,7 +104,7 @@ static struct event_receiver current_receiver(struct event_sender *s, struct bac
 }
 
 /* The last answer. */
-static struct event_answer post_batch(struct event_sender *s, const struct event_batch *b, struct event_post *post,
+static struct event_answer post_batch(struct event_sender *s, const struct event_batch *b, struct http_client *post,
                                       struct backoff *trouble)
 {
 	for (;;) {
@@ -135,7 +136,7 @@ static struct event_answer post_batch(struct event_sender *s, const struct event
 static void *send_batches(void *arg)
 {
 	struct event_sender *s = arg;
-	struct event_post *post = event_post_new();
+	struct http_client *post = http_client_new();
 	struct event_batch *b;
 	struct backoff trouble;
 
@@ -147,7 +148,7 @@ static void *send_batches(void *arg)
 		log_loss(s, lost, a.result == EVENT_TAKEN ? "the collector rejected them" : a.why.what);
 		free_batch(s, b, lost);
 	}
-	event_post_free(&post);
+	http_client_free(&post);
 	return NULL;
 }
 

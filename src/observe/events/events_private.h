@@ -40,8 +40,8 @@ struct event_receiver {
 	uint64_t timeout_ms, retry_ms, queue_bytes;
 };
 
-/* event_post.c. Keeps its connection; for one thread. */
-struct event_post;
+/* event_post.c */
+struct http_client;
 
 struct event_answer {
 	enum { EVENT_TAKEN, EVENT_TRY_AGAIN, EVENT_REFUSED } result;
@@ -52,10 +52,8 @@ struct event_answer {
 
 /* Whether URL can be posted to. *IS_PRIVATE_R: by TLS, or within this machine. */
 bool event_post_check_url(const char *url, bool *is_private_r, struct fault *why);
-struct event_post *event_post_new(void);
-void event_post_free(struct event_post **p);
 /* Gives up at *END_MS on the monotonic clock, which another thread may change. */
-struct event_answer event_post(struct event_post *p, const struct event_receiver *to, struct bytes body,
+struct event_answer event_post(struct http_client *http, const struct event_receiver *to, struct bytes body,
                                const _Atomic uint64_t *end_ms);
 
 /* event_sender.c. A queue and the thread that empties it. */

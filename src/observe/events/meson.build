@@ -4,4 +4,4 @@ layer_sources += files(
   'event_sender.c',
   'events.c',
 )
-layer_deps = [dep_curl, dep_jansson]
+layer_deps = [dep_jansson]

@@ -1,6 +1,8 @@
 /* imap_response.c - a response by its first words only: the rest goes through a proxy unread. */
 #include "imap_response.h"
 
+#include "words.h"
+
 static bool announced(struct bytes line, uint64_t *n_r)
 {
 	size_t open;
@@ -58,4 +60,9 @@ bool imap_response_parse(struct bytes segment, struct imap_response *r_r)
 		r_r->text = bytes_trim(bytes_from(rest, end + 1));
 	}
 	return r_r->word.n > 0;
+}
+
+bool imap_response_is_status(const struct imap_response *r)
+{
+	return words_have(BYTES_LIT("OK NO BAD BYE PREAUTH"), r->word);
 }

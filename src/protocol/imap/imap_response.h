@@ -1,5 +1,5 @@
-/* imap_response.h - a server's responses, as a proxy reads them: segment by segment, a segment being the bytes up to a
- * line end, which may announce a literal (RFC 3501 section 4.3). Pure. */
+/* imap_response.h - one segment of a server's response: the bytes up to a line end, which may announce a literal
+ * (RFC 3501 section 4.3). To read responses from a connection, use imap_reader.h. Pure. */
 #ifndef ROOST_IMAP_RESPONSE_H
 #define ROOST_IMAP_RESPONSE_H
 
@@ -19,5 +19,7 @@ struct imap_response {
 	struct bytes text; /* of a status: behind the code */
 };
 bool imap_response_parse(struct bytes segment, struct imap_response *r_r);
+/* Whether R is OK, NO, BAD, BYE or PREAUTH. */
+bool imap_response_is_status(const struct imap_response *r);
 
 #endif

@@ -1,0 +1,75 @@
+/* client_curl.c - every libcurl handle of the program is created here, with the restrictions that all clients share. */
+#include "client_private.h"
+
+#include <pthread.h>
+
+static void init_libcurl(void)
+{
+	(void)curl_global_init(CURL_GLOBAL_DEFAULT); /* after a failure, creating a handle fails */
+}
+
+static void init_libcurl_once(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	(void)pthread_once(&once, init_libcurl);
+}
+
+/* By default libcurl writes to the standard output. */
+static size_t discard_data(char *data, size_t size, size_t count, void *arg)
+{
+	(void)data;
+	(void)arg;
+	return size * count;
+}
+
+static void set_tls_options(CURL *curl, const struct client_tls *tls)
+{
+	(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, tls->is_unverified ? 0L : 1L);
+	(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, tls->is_unverified ? 0L : 2L);
+	if (!tls->allows_old_versions)
+		(void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	if (tls->ca_file != NULL)
+		(void)curl_easy_setopt(curl, CURLOPT_CAINFO, tls->ca_file);
+	if (tls->ca_file != NULL && tls->ignores_ca_directory)
+		(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+	if (tls->cert_file != NULL)
+		(void)curl_easy_setopt(curl, CURLOPT_SSLCERT, tls->cert_file);
+	if (tls->key_file != NULL)
+		(void)curl_easy_setopt(curl, CURLOPT_SSLKEY, tls->key_file);
+}
+
+CURL *client_curl_new(const struct client_curl_options *o)
+{
+	const long timeout_ms = o->timeout_ms != 0 ? (long)o->timeout_ms : CLIENT_DEFAULT_TIMEOUT_MS;
+	CURL *curl;
+
+	init_libcurl_once();
+	curl = curl_easy_init();
+	if (curl == NULL)
+		return NULL;
+	(void)curl_easy_setopt(curl, CURLOPT_URL, o->url);
+	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, o->protocols);
+	(void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
+	(void)curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
+	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+	(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
+	(void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
+	                       o->connect_timeout_ms != 0 ? (long)o->connect_timeout_ms : timeout_ms);
+	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, o->error);
+	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_data);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+	(void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);       /* a silent name server cannot delay a timeout */
+	(void)curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* the CA file may have been replaced */
+#endif
+	set_tls_options(curl, &o->tls);
+	(void)curl_easy_setopt(curl, CURLOPT_USERNAME, o->user);
+	(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, o->password);
+	return curl;
+}
+
+CURLM *client_curl_new_multi(void)
+{
+	init_libcurl_once();
+	return curl_multi_init();
+}

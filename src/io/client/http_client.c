@@ -1,0 +1,315 @@
+/* http_client.c - requests run through libcurl's multi interface, which holds the connections and lets a wait be
+ * interrupted. Each request has a handle of its own, so no option or secret outlives it. */
+#include "http_client.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "client_private.h"
+
+#define MAX_CONCURRENT_REQUESTS 128
+#define DEFAULT_MAX_BODY ((size_t)1 << 20)
+#define MAX_STORED_HEAD 65536 /* later header fields are ignored */
+#define DEFAULT_CHECK_MS 1000
+
+_Static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors into http_response.detail");
+
+struct http_client {
+	CURLM *multi; /* NULL: libcurl cannot be used */
+	atomic_bool is_cancelled;
+};
+
+struct http_transfer {
+	const struct http_request *request;
+	struct http_response *response;
+	CURL *curl; /* NULL: not running */
+	struct curl_slist *headers, *connect_to;
+	struct bytes unsent;
+};
+
+struct http_client *http_client_new(void)
+{
+	struct http_client *c = must_calloc(1, sizeof(*c));
+
+	c->multi = client_curl_new_multi();
+	return c;
+}
+
+void http_client_free(struct http_client **c)
+{
+	if (*c != NULL && (*c)->multi != NULL)
+		(void)curl_multi_cleanup((*c)->multi);
+	free(*c);
+	*c = NULL;
+}
+
+void http_client_cancel(struct http_client *c)
+{
+	if (!atomic_exchange(&c->is_cancelled, true) && c->multi != NULL)
+		(void)curl_multi_wakeup(c->multi);
+}
+
+void http_response_fini(struct http_response *r)
+{
+	buffer_fini(&r->head);
+	buffer_fini(&r->body);
+}
+
+static size_t receive_http_head(char *data, size_t size, size_t count, void *arg)
+{
+	const struct bytes line = bytes_make(data, size * count);
+	struct buffer *head = arg;
+
+	if (bytes_starts(line, BYTES_LIT("HTTP/")))
+		buffer_clear(head); /* the previous response was an interim one */
+	if (line.n <= MAX_STORED_HEAD - head->n)
+		buffer_add(head, line);
+	return line.n;
+}
+
+static size_t receive_http_body(char *data, size_t size, size_t count, void *arg)
+{
+	const struct http_transfer *t = arg;
+	const struct http_request *r = t->request;
+	const struct bytes piece = bytes_make(data, size * count);
+	const size_t room = (r->max_body != 0 ? r->max_body : DEFAULT_MAX_BODY) - t->response->body.n;
+
+	if (r->on_body != NULL)
+		return r->on_body(r->arg, piece) ? piece.n : 0;
+	if (piece.n > room && !r->truncates_body)
+		return 0;
+	buffer_add(&t->response->body, bytes_sub(piece, 0, room));
+	return piece.n;
+}
+
+static size_t supply_http_body(char *to, size_t size, size_t count, void *arg)
+{
+	struct bytes *unsent = arg;
+	const struct bytes piece = bytes_sub(*unsent, 0, size * count);
+
+	if (piece.n > 0)
+		memcpy(to, piece.p, piece.n);
+	*unsent = bytes_from(*unsent, piece.n);
+	return piece.n;
+}
+
+static void set_post_options(struct http_transfer *t)
+{
+	const struct http_request *r = t->request;
+
+	(void)curl_easy_setopt(t->curl, CURLOPT_POST, 1L);
+	(void)curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.n);
+	if (r->is_never_repeated) {
+		/* libcurl silently repeats a request whose body it can rewind. It cannot rewind a callback. */
+		t->unsent = r->body;
+		(void)curl_easy_setopt(t->curl, CURLOPT_READFUNCTION, supply_http_body);
+		(void)curl_easy_setopt(t->curl, CURLOPT_READDATA, &t->unsent);
+	} else {
+		(void)curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body.n > 0 ? (const char *)r->body.p : "");
+	}
+	/* Without the empty field, libcurl would decide by the size of the body. */
+	t->headers = curl_slist_append(t->headers, r->waits_for_continue ? "Expect: 100-continue" : "Expect:");
+	(void)curl_easy_setopt(t->curl, CURLOPT_EXPECT_100_TIMEOUT_MS,
+	                       r->timeout_ms != 0 ? (long)r->timeout_ms : (long)CLIENT_DEFAULT_TIMEOUT_MS);
+}
+
+/* The server acts as its own proxy. The certificate is still checked against the URL's host. */
+static void set_tunnel_options(struct http_transfer *t)
+{
+	const struct bytes url = bytes_of(t->request->url);
+	const struct bytes rest = bytes_from(url, bytes_search(url, BYTES_LIT("://")) + 3);
+	char *server = must_printf("http://%.*s", BYTES_FMT(bytes_sub(rest, 0, bytes_find(rest, '/'))));
+	char *target = must_printf("::%s", t->request->tunnel);
+
+	t->connect_to = curl_slist_append(NULL, target);
+	(void)curl_easy_setopt(t->curl, CURLOPT_PROXY, server);
+	(void)curl_easy_setopt(t->curl, CURLOPT_NOPROXY, "");
+	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPPROXYTUNNEL, 1L);
+	(void)curl_easy_setopt(t->curl, CURLOPT_CONNECT_TO, t->connect_to);
+	free(server);
+	free(target);
+}
+
+static void set_request_options(struct http_transfer *t)
+{
+	const struct http_request *r = t->request;
+
+	for (size_t i = 0; i < HTTP_MAX_HEADERS; i++) {
+		if (r->headers[i] != NULL)
+			t->headers = curl_slist_append(t->headers, r->headers[i]);
+	}
+	if (r->is_post)
+		set_post_options(t);
+	if (r->tunnel != NULL)
+		set_tunnel_options(t);
+	if (r->on_body != NULL)
+		(void)curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, 0L);
+	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
+	(void)curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, r->closes_connection ? 1L : 0L);
+	(void)curl_easy_setopt(t->curl, CURLOPT_HEADERFUNCTION, receive_http_head);
+	(void)curl_easy_setopt(t->curl, CURLOPT_HEADERDATA, &t->response->head);
+	(void)curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, receive_http_body);
+	(void)curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
+	(void)curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
+}
+
+static enum http_result classify_curl_code(const struct http_request *r, CURLcode code)
+{
+	switch (code) {
+	case CURLE_OK:
+		return HTTP_ANSWERED;
+	case CURLE_FAILED_INIT:
+	case CURLE_COULDNT_CONNECT:
+	case CURLE_COULDNT_RESOLVE_HOST:
+	case CURLE_COULDNT_RESOLVE_PROXY:
+	case CURLE_SSL_CONNECT_ERROR:
+	case CURLE_SSL_CERTPROBLEM:
+	case CURLE_SSL_CACERT_BADFILE:
+		return HTTP_NOT_SENT;
+	case CURLE_PEER_FAILED_VERIFICATION:
+		return HTTP_UNTRUSTED;
+	case CURLE_WRITE_ERROR:
+		return r->on_body != NULL ? HTTP_CANCELLED : HTTP_TOO_LARGE;
+	case CURLE_ABORTED_BY_CALLBACK:
+		return HTTP_CANCELLED;
+	case CURLE_OPERATION_TIMEDOUT:
+		return HTTP_TIMED_OUT;
+	default:
+		return HTTP_FAILED;
+	}
+}
+
+static void end_http_transfer(struct http_client *c, struct http_transfer *t, CURLcode code)
+{
+	struct http_response *r = t->response;
+	curl_off_t retry_after_s = 0;
+	bool is_ours;
+
+	if (t->curl != NULL) {
+		(void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
+		(void)curl_easy_getinfo(t->curl, CURLINFO_HTTP_CONNECTCODE, &r->tunnel_status);
+		(void)curl_easy_getinfo(t->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
+		(void)curl_multi_remove_handle(c->multi, t->curl);
+		curl_easy_cleanup(t->curl);
+		t->curl = NULL;
+	}
+	curl_slist_free_all(t->headers);
+	curl_slist_free_all(t->connect_to);
+	r->retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
+	r->result = classify_curl_code(t->request, code);
+	is_ours = r->result == HTTP_TOO_LARGE || r->result == HTTP_CANCELLED;
+	r->error = !is_ours                      ? curl_easy_strerror(code)
+	           : r->result == HTTP_TOO_LARGE ? "the answer is too long"
+	                                         : "the request was cancelled";
+	if (is_ours || r->detail[0] == '\0')
+		(void)snprintf(r->detail, sizeof(r->detail), "%s", r->error);
+}
+
+/* Returns whether T is running; otherwise its response is final. */
+static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
+{
+	const struct http_request *r = t->request;
+	const struct client_curl_options options = { .url = r->url,
+		                                     .protocols = "http,https",
+		                                     .tls = r->tls,
+		                                     .user = r->user,
+		                                     .password = r->password,
+		                                     .timeout_ms = r->timeout_ms,
+		                                     .connect_timeout_ms = r->connect_timeout_ms,
+		                                     .error = t->response->detail };
+
+	*t->response = (struct http_response){ 0 };
+	if (!c->is_cancelled && c->multi != NULL && (t->curl = client_curl_new(&options)) != NULL) {
+		set_request_options(t);
+		if (curl_multi_add_handle(c->multi, t->curl) == CURLM_OK)
+			return true;
+	}
+	end_http_transfer(c, t, c->is_cancelled ? CURLE_ABORTED_BY_CALLBACK : CURLE_FAILED_INIT);
+	return false;
+}
+
+/* Make progress without blocking, and end the transfers that are complete or cancelled. Returns how many still run;
+ * *WAIT_MS_R is the longest time until the next call. */
+static size_t advance_http_transfers(struct http_client *c, struct http_transfer *all, size_t count, int *wait_ms_r)
+{
+	int unused;
+	const bool is_broken = curl_multi_perform(c->multi, &unused) != CURLM_OK;
+	size_t running = 0;
+
+	for (const CURLMsg *done; (done = curl_multi_info_read(c->multi, &unused)) != NULL;) {
+		char *transfer = NULL;
+
+		(void)curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &transfer);
+		end_http_transfer(c, (void *)transfer, done->data.result);
+	}
+	*wait_ms_r = DEFAULT_CHECK_MS;
+	for (struct http_transfer *t = all; t < all + count; t++) {
+		const struct http_request *r = t->request;
+
+		if (t->curl == NULL)
+			continue;
+		if (is_broken || c->is_cancelled || (r->is_cancelled != NULL && r->is_cancelled(r->arg))) {
+			end_http_transfer(c, t, is_broken ? CURLE_RECV_ERROR : CURLE_ABORTED_BY_CALLBACK);
+			continue;
+		}
+		running++;
+		if (r->check_ms != 0 && r->check_ms < (unsigned)*wait_ms_r)
+			*wait_ms_r = (int)r->check_ms;
+	}
+	return running;
+}
+
+void http_client_send_all(struct http_client *c, const struct http_request *requests, struct http_response *responses_r,
+                          size_t count)
+{
+	struct http_transfer *all = must_calloc(count + 1, sizeof(*all));
+	size_t begun = 0, running = 0;
+	int wait_ms = 0;
+
+	while (begun < count || running > 0) {
+		if (begun == count || running == MAX_CONCURRENT_REQUESTS)
+			(void)curl_multi_poll(c->multi, NULL, 0, wait_ms, NULL);
+		for (; begun < count && running < MAX_CONCURRENT_REQUESTS; begun++) {
+			all[begun].request = &requests[begun];
+			all[begun].response = &responses_r[begun];
+			running += begin_http_transfer(c, &all[begun]);
+		}
+		if (running > 0)
+			running = advance_http_transfers(c, all, begun, &wait_ms);
+	}
+	free(all);
+}
+
+bool http_client_send(struct http_client *c, const struct http_request *request, struct http_response *response_r)
+{
+	struct http_client *temporary = c == NULL ? http_client_new() : NULL;
+
+	http_client_send_all(c != NULL ? c : temporary, request, response_r, 1);
+	http_client_free(&temporary);
+	return response_r->result == HTTP_ANSWERED;
+}
+
+bool http_url_parse(const char *url, struct http_url *url_r)
+{
+	CURLU *parsed = curl_url();
+	char *scheme = NULL, *host = NULL, *user = NULL;
+	bool ok = curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	          curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+	          curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK && strlen(host) < sizeof(url_r->host);
+
+	*url_r = (struct http_url){ 0 };
+	if (ok) {
+		url_r->is_tls = strcmp(scheme, "https") == 0;
+		url_r->has_user = curl_url_get(parsed, CURLUPART_USER, &user, 0) == CURLUE_OK;
+		memcpy(url_r->host, host, strlen(host));
+		ok = url_r->is_tls || strcmp(scheme, "http") == 0;
+	}
+	curl_free(scheme);
+	curl_free(host);
+	curl_free(user);
+	curl_url_cleanup(parsed);
+	return ok;
+}

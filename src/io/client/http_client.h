@@ -1,0 +1,88 @@
+/* http_client.h - the HTTP client. Its calls block, so they are for tools and worker threads, never for an event loop.
+ *
+ * A request with only a URL is a GET over http or https that uses no proxy, follows no redirect, verifies the server
+ * (client_tls.h), and is limited to two minutes and 1 MiB. A client keeps its connections open between requests, and is
+ * used by one thread at a time. */
+#ifndef ROOST_CLIENT_HTTP_CLIENT_H
+#define ROOST_CLIENT_HTTP_CLIENT_H
+
+#include "buffer.h"
+#include "client_tls.h"
+
+#define HTTP_MAX_HEADERS 4
+#define HTTP_DETAIL_SIZE 256
+
+/* All pointers are borrowed until the call returns. */
+struct http_request {
+	const char *url;
+	const char *headers[HTTP_MAX_HEADERS]; /* "Name: value"; unused ones are NULL */
+	const char *user, *password;           /* for Basic authentication; NULL: none */
+	struct client_tls tls;
+	/* HOST:PORT. If set, the client first sends CONNECT with this target to the URL's own host and port, in plain
+	 * text. This starts TLS on a port that otherwise serves plain HTTP. */
+	const char *tunnel;
+
+	bool is_post;
+	struct bytes body;
+	bool is_never_repeated;  /* do not send the body again if a reused connection closes without a response */
+	bool waits_for_continue; /* send the body only after "100 Continue" */
+	bool closes_connection;  /* do not keep the connection for later requests */
+
+	uint64_t timeout_ms;         /* for the complete exchange; with ON_BODY only for connecting */
+	uint64_t connect_timeout_ms; /* 0: as TIMEOUT_MS */
+	size_t max_body;             /* bytes of the response's body; 0: 1 MiB */
+	bool truncates_body;         /* the excess is discarded, instead of failing the request */
+	/* If set, receives the body as it arrives, without a limit on size or time. False cancels the request. */
+	bool (*on_body)(void *arg, struct bytes data);
+	/* If set, is called after all activity and at least every CHECK_MS (0: 1,000). True cancels the request. */
+	bool (*is_cancelled)(void *arg);
+	unsigned check_ms;
+	void *arg;
+};
+
+enum http_result {
+	HTTP_ANSWERED,  /* there is a complete response, with any status */
+	HTTP_NOT_SENT,  /* connecting or TLS failed, so the server has not received the request */
+	HTTP_UNTRUSTED, /* the same, because the server's certificate was rejected */
+	HTTP_TOO_LARGE, /* the body exceeds max_body */
+	HTTP_CANCELLED,
+	HTTP_TIMED_OUT,
+	HTTP_FAILED,
+};
+
+struct http_response {
+	enum http_result result;
+	long status;                   /* with HTTP_ANSWERED */
+	long tunnel_status;            /* of the response to CONNECT; 0: none */
+	struct buffer head;            /* for http_head_field() */
+	struct buffer body;            /* as far as it was received */
+	uint64_t retry_after_s;        /* 0: the server did not ask for a delay */
+	const char *error;             /* unless HTTP_ANSWERED: a fixed text, which contains nothing of the URL */
+	char detail[HTTP_DETAIL_SIZE]; /* the same with particulars, such as host and port */
+};
+
+struct http_client;
+
+/* Never fails: if libcurl cannot be used, each request does. */
+struct http_client *http_client_new(void);
+/* Sets *C to NULL; NULL is allowed. */
+void http_client_free(struct http_client **c);
+/* Cancel the running requests and all later ones. Any thread. */
+void http_client_cancel(struct http_client *c);
+
+/* Send REQUEST and wait for the response. C may be NULL for a single request. Returns whether the result is
+ * HTTP_ANSWERED; in either case the caller calls http_response_fini(). */
+bool http_client_send(struct http_client *c, const struct http_request *request, struct http_response *response_r);
+/* The same for COUNT requests, up to 128 of them concurrently. */
+void http_client_send_all(struct http_client *c, const struct http_request *requests, struct http_response *responses_r,
+                          size_t count);
+void http_response_fini(struct http_response *r);
+
+struct http_url {
+	bool is_tls, has_user;
+	char host[256];
+};
+/* Parse URL as a request would. Returns false unless it is an http or https URL with a host. */
+bool http_url_parse(const char *url, struct http_url *url_r);
+
+#endif

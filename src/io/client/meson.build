@@ -1,0 +1,7 @@
+layer_sources += files(
+  'client_curl.c',
+  'client_stream.c',
+  'http_client.c',
+  'imap_client.c',
+)
+layer_deps = [dep_curl]

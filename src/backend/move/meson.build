@@ -1,7 +1,6 @@
 layer_sources += files(
   'move_gate.c',
   'move_leftovers.c',
-  'move_link.c',
   'move_partition.c',
   'move_purge.c',
   'move_removal.c',

@@ -19,11 +19,12 @@
 #include "alloc.h"
 #include "base64.h"
 #include "clock.h"
+#include "imap_peer.h"
 #include "move_gate.h"
-#include "move_link.h"
 #include "move_partition.h"
 #include "move_source.h"
 #include "parcel.h"
+#include "role.h"
 #include "server_addresses.h"
 #include "user_jobs.h"
 
@@ -55,7 +56,7 @@ static void say(struct arriving *a, const char *what, const struct bytes *more, 
 		words[2 + i] = more[i];
 	a->is_saying = true;
 	a->held_ms = clock_mono_ms();
-	move_link_say(a->link, words, 2 + count);
+	imap_peer_command(a->link, "XCARRY", words, 2 + count);
 }
 
 static void freeze(struct arriving *a)
@@ -187,7 +188,7 @@ static void round_over(struct arriving *a)
 {
 	a->rounds++;
 	if (a->is_stale && a->rounds >= ROUNDS_MOST) {
-		move_link_free(&a->link);
+		imap_peer_free(&a->link);
 		drop_some(a);
 	} else if (a->is_stale || (!a->is_frozen && a->round_bytes > LITTLE_BYTES && a->rounds < ROUNDS_MOST)) {
 		begin_round(a);
@@ -227,16 +228,15 @@ static void parcel_journaled(void *arg)
 	}
 	if (!a->is_over && a->link != NULL) {
 		tell_progress(a);
-		move_link_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
+		imap_peer_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
 		if (a->is_read && a->in_flight == 0)
 			round_over(a);
 	}
 	arriving_free_if_over(a);
 }
 
-static void parcel_came(void *arg, struct buffer parcel)
+static void parcel_came(struct arriving *a, struct buffer parcel)
 {
-	struct arriving *a = arg;
 	struct arrived *p = must_calloc(1, sizeof(*p));
 
 	p->arriving = a;
@@ -252,7 +252,7 @@ static void parcel_came(void *arg, struct buffer parcel)
 	a->open++;
 	a->in_flight++;
 	backend_submit_to(a->backend, a->partition, &p->request);
-	move_link_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
+	imap_peer_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
 }
 
 /* ---- progress ---- */
@@ -292,9 +292,19 @@ static void ready(void *arg)
 	begin_round(arg);
 }
 
-static void total_told(void *arg, uint64_t bytes)
+/* READ is answered with "* XCARRY TOTAL bytes", and then with "* XCARRY {n}" for each batch. */
+static void read_carried(void *arg, const struct imap_response *r)
 {
-	((struct arriving *)arg)->total = bytes;
+	const struct bytes total = BYTES_LIT("TOTAL ");
+	struct arriving *a = arg;
+	uint64_t bytes;
+
+	if (!bytes_equal_nocase_str(r->word, "XCARRY"))
+		return;
+	if (bytes_starts(r->rest, BYTES_LIT("{")))
+		parcel_came(a, imap_peer_detach_literal(a->link));
+	else if (bytes_starts_nocase(r->rest, total) && bytes_to_u64(bytes_from(r->rest, total.n), UINT64_MAX, &bytes))
+		a->total = bytes;
 }
 
 /* "XFROZEN attempt epoch" */
@@ -348,8 +358,8 @@ static void lost(void *arg, const char *why)
 	arriving_free_if_over(a);
 }
 
-static const struct move_link_events link_events = {
-	.ready = ready, .total = total_told, .parcel = parcel_came, .answered = answered, .lost = lost
+static const struct imap_peer_class source_class = {
+	.max_literal = PARCEL_MAX, .ready = ready, .untagged = read_carried, .answered = answered, .lost = lost
 };
 
 /* ---- the beginning ---- */
@@ -377,7 +387,7 @@ static void start(void *arg)
 	} else if (server_addresses_find(a->backend->server_addresses, a->source, address)) {
 		a->timer = timer_new(loop_current(), tick, a);
 		timer_start(a->timer, AGAIN_MS, AGAIN_MS);
-		a->link = move_link_new(a->backend, address, &link_events, a);
+		a->link = imap_peer_new(&source_class, a->backend->cfg, a->backend->role->tls_client, address, a);
 	} else {
 		arriving_fail(a, "its server has no master now");
 	}

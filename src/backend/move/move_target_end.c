@@ -34,7 +34,7 @@ static void end_attempt(struct arriving *a, enum user_part_result result)
 	if (a->holds_gate)
 		(void)move_gate_hold(a->backend->move_gate, bytes_of(a->root), false);
 	timer_free(&a->timer);
-	move_link_free(&a->link);
+	imap_peer_free(&a->link);
 }
 
 void arriving_fail(struct arriving *a, const char *why)
@@ -68,7 +68,7 @@ void arriving_give_up(struct arriving *a, const char *why)
 {
 	log_event(LOG_WARNING, "backend.move.refused", LOG_STR("mbox", a->root), LOG_STR("why", why));
 	(void)snprintf(a->note, sizeof(a->note), "%s", why);
-	move_link_free(&a->link);
+	imap_peer_free(&a->link);
 	a->open++;
 	a->directory = (struct member_directory_request){ .verb = MEMBER_MOVE_STATE,
 		                                          .name = bytes_of(a->root),

@@ -2,8 +2,9 @@
 #ifndef ROOST_BACKEND_USER_MOVE_TARGET_PRIVATE_H
 #define ROOST_BACKEND_USER_MOVE_TARGET_PRIVATE_H
 
+#include "backend_private.h"
+#include "imap_peer.h"
 #include "move_gate.h"
-#include "move_link.h"
 #include "move_target.h"
 
 enum arriving_phase {
@@ -32,7 +33,7 @@ struct arriving {
 	enum user_part_result result;
 	size_t open;
 
-	struct move_link *link; /* NULL: lost */
+	struct imap_peer *link; /* NULL: lost */
 	bool is_saying;         /* a command is not answered yet */
 	struct buffer position; /* what has arrived, as the source is told; from POSITION_AT on it was not */
 	size_t position_at;

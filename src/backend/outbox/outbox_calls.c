@@ -1,6 +1,7 @@
 /* outbox_calls.c - a thread of the outbox has a loop ask the writer, the directory or another server, and waits. */
-#include "move_link.h"
+#include "imap_peer.h"
 #include "outbox_private.h"
+#include "role.h"
 #include "server_addresses.h"
 
 #define XFILE_LOOK_MS 100
@@ -77,7 +78,7 @@ struct xfile_call {
 	char address[SERVICE_ADDRESS_MAX + 1];
 	const struct bytes *words;
 	size_t count;
-	struct move_link *link;
+	struct imap_peer *link;
 	struct timer *timer;
 	enum attempt result;
 	struct buffer *answer;
@@ -88,7 +89,7 @@ static void end_xfile_call(struct xfile_call *c, enum attempt result, struct byt
 {
 	c->result = result;
 	(void)fault_set(c->why, FAULT_TRANSIENT, "%s: %.*s", c->server, BYTES_FMT(text));
-	move_link_free(&c->link);
+	imap_peer_free(&c->link);
 	timer_free(&c->timer);
 	end_loop_call(c);
 }
@@ -97,7 +98,7 @@ static void xfile_link_ready(void *arg)
 {
 	struct xfile_call *c = arg;
 
-	move_link_command(c->link, "XFILE", c->words, c->count);
+	imap_peer_command(c->link, "XFILE", c->words, c->count);
 }
 
 /* Whether a mailbox is gone, or has only moved, the directory tells the next attempt. An older server, which does not
@@ -134,12 +135,13 @@ static void look_at_xfile_call(void *arg)
 
 static void begin_xfile_call(void *arg)
 {
-	static const struct move_link_events events = { .ready = xfile_link_ready,
-		                                        .answered = xfile_link_answered,
-		                                        .lost = xfile_link_lost };
+	static const struct imap_peer_class xfile_class = { .ready = xfile_link_ready,
+		                                            .answered = xfile_link_answered,
+		                                            .lost = xfile_link_lost };
 	struct xfile_call *c = arg;
+	const struct backend *b = c->call.outbox->backend;
 
-	c->link = move_link_new(c->call.outbox->backend, c->address, &events, c);
+	c->link = imap_peer_new(&xfile_class, b->cfg, b->role->tls_client, c->address, c);
 	c->timer = timer_new(loop_current(), look_at_xfile_call, c);
 	timer_start(c->timer, XFILE_LOOK_MS, XFILE_LOOK_MS);
 }

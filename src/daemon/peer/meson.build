@@ -2,6 +2,7 @@ layer_sources += files(
   'advertised.c',
   'config_advice.c',
   'imap_login.c',
+  'imap_peer.c',
   'instance.c',
   'mupdate_client.c',
   'mupdate_follow.c',

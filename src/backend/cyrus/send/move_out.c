@@ -15,10 +15,11 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cyrus_copy.h"
+#include "imap_peer.h"
 #include "log.h"
-#include "move_link.h"
 #include "move_source_private.h"
 #include "option_words.h"
+#include "role.h"
 #include "user_jobs.h"
 
 #define OUT_SHORT_PASS_MS 300
@@ -39,7 +40,7 @@ struct move_out {
 	void *arg;
 
 	struct cyrus_copy copy;
-	struct move_link *link; /* NULL: not dialled, or lost */
+	struct imap_peer *link; /* NULL: not dialled, or lost */
 	bool awaits_cyrus;
 	move_out_fn *after_task, *after_directory;
 	struct member_directory_request directory;
@@ -123,7 +124,7 @@ static void out_end(struct move_out *o, enum user_part_result result)
 
 	if (map_get(running, o->copy.root) == o)
 		(void)map_take(running, o->copy.root);
-	move_link_free(&o->link);
+	imap_peer_free(&o->link);
 	cyrus_copy_fini(&o->copy);
 	arena_fini(&o->arena);
 	o->done(o->arg, result);
@@ -188,7 +189,7 @@ static void out_batch_made(void *arg)
 		o->after_task(o);
 	} else {
 		o->awaits_cyrus = true;
-		move_link_write(o->link, &o->copy.out);
+		imap_peer_write_raw(o->link, &o->copy.out);
 	}
 }
 
@@ -427,7 +428,7 @@ void move_out_break_off(struct backend *b)
 
 		if (o->link == NULL)
 			continue;
-		move_link_free(&o->link);
+		imap_peer_free(&o->link);
 		out_lost(o, "left to the next master");
 	}
 }
@@ -436,14 +437,14 @@ static void out_refused(void *arg, const char *why)
 {
 	struct move_out *o = arg;
 
-	move_link_free(&o->link);
+	imap_peer_free(&o->link);
 	out_fail(o, true, arena_printf(&o->arena, "proxy_authname cannot log in at %s: %s", o->target, why));
 }
 
 static void out_dial(void *arg)
 {
-	static const struct move_link_events events = {
-		.ready = out_ready, .lost = out_lost, .input = out_input, .refused = out_refused
+	static const struct imap_peer_class cyrus_class = {
+		.is_cyrus = true, .ready = out_ready, .lost = out_lost, .raw_input = out_input, .refused = out_refused
 	};
 	struct move_out *o = arg;
 	struct backend *b = o->backend;
@@ -457,8 +458,8 @@ static void out_dial(void *arg)
 	} else {
 		(void)map_put(&b->move_source->outgoing, o->copy.root, o);
 		o->awaits_cyrus = true;
-		o->link = move_link_new(b, arena_printf(&o->arena, "%s:%u", o->target, service_port(SERVICE_IMAP)),
-		                        &events, o);
+		o->link = imap_peer_new(&cyrus_class, b->cfg, b->role->tls_client,
+		                        arena_printf(&o->arena, "%s:%u", o->target, service_port(SERVICE_IMAP)), o);
 	}
 }
 

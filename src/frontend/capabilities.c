@@ -16,6 +16,7 @@
 #include "backoff.h"
 #include "capabilities_merge.h"
 #include "frontend_private.h"
+#include "imap_reader.h"
 #include "imap_response.h"
 #include "log.h"
 #include "reach.h"
@@ -48,6 +49,7 @@ struct look {
 	struct conn *conn;
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
+	struct imap_collector input;
 	bool is_done;
 	const char *refusal; /* why the login failed */
 };
@@ -244,22 +246,17 @@ static void on_input(struct conn *conn, void *arg)
 	struct look *l = arg;
 
 	while (l->known != NULL && !l->is_done) {
-		struct bytes in = conn_input(conn);
-		size_t n = bytes_find(in, '\n');
-		struct buffer line = { 0 };
+		struct bytes rest = conn_input(conn);
+		const size_t available = rest.n;
+		const enum imap_collect_result collected = imap_collect(&l->input, &rest);
+		enum imap_login_result result = IMAP_LOGIN_FAILED;
 		const char *why = "a line without end";
-		enum imap_login_result result;
 
-		if (n == in.n) {
-			if (in.n > LINE_MAX_BYTES)
-				go_on(l, IMAP_LOGIN_FAILED, why);
+		conn_consume(conn, available - rest.n);
+		if (collected == IMAP_COLLECT_MORE)
 			return;
-		}
-		/* The connection's input may go with a TLS handshake: take the line first. */
-		buffer_add(&line, bytes_sub(in, 0, n + 1));
-		conn_consume(conn, n + 1);
-		result = imap_login_line(&l->login, conn, buffer_bytes(&line), &why);
-		buffer_fini(&line);
+		if (collected == IMAP_COLLECTED)
+			result = imap_login_line(&l->login, conn, buffer_bytes(&l->input.response), &why);
 		go_on(l, result, why);
 		if (result == IMAP_LOGIN_FAILED)
 			return;
@@ -295,6 +292,7 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		look_is_over(k->owner, k, l->is_done && !will_offer_more(k));
 	}
 	imap_login_fini(&l->login);
+	imap_collector_fini(&l->input);
 	free(l);
 }
 
@@ -321,6 +319,7 @@ static void try_look(void *arg)
 	l->known = k;
 	(void)snprintf(l->address, sizeof(l->address), "%s", address);
 	l->login = frontend_imap_login(c->fe, l->address, "");
+	l->input.limits = (struct imap_limits){ .line = LINE_MAX_BYTES, .response = LINE_MAX_BYTES };
 	k->look = l;
 	c->looks++;
 	l->conn = conn_dial(c->fe->home, l->address, NULL, DIAL_MS, &look_events, l);

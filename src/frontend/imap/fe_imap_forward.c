@@ -144,7 +144,7 @@ static void finish(struct fe_imap *s, struct imap_link *l, struct bytes segment,
 static void pass_segment(struct fe_imap *s, struct imap_link *l, struct bytes segment, const struct imap_response *r,
                          bool is_first, bool has_more)
 {
-	const struct fe_segment seg = { segment, is_first, has_more, l->is_in_line, l->literal };
+	const struct fe_segment seg = { segment, is_first, has_more, l->reader.is_in_line, l->reader.literal_left };
 	bool is_answer = s->cmd.link == l && s->cmd.is_sent;
 	enum fe_again again = FE_AGAIN_PASS;
 

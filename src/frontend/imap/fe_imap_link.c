@@ -16,7 +16,6 @@
 #define SEGMENT_MAX (1024 * 1024) /* of what is not passed on as it comes */
 #define PIECE (64 * 1024)
 #define AGAIN_MAX 100 /* of a loop's sessions that lost their server together log in at its next master at once */
-#define END_MAX 64    /* a line's end and the announcement of a literal before it are longer in no line */
 
 static void logged_in_or_not(struct imap_link *l)
 {
@@ -213,11 +212,10 @@ static void login_stepped(struct imap_link *l, enum imap_login_result result, co
 	}
 }
 
-static void pass_segment(struct imap_link *l, struct bytes seg, bool has_literal)
+static void pass_segment(struct imap_link *l, struct bytes seg, bool is_first)
 {
-	bool is_first = !l->in_response;
+	const bool has_literal = l->reader.is_in_response;
 
-	l->in_response = has_literal;
 	if (is_first && is_asked_for_more(l, seg))
 		return;
 	if (is_first && (is_of_enable(l, seg) || fe_notify_is_answer(l, seg)))
@@ -236,29 +234,34 @@ static void pass_segment(struct imap_link *l, struct bytes seg, bool has_literal
 	fe_imap_link_segment(l->session, l, seg, is_first, has_literal);
 }
 
-/* PIECE is of a long line, such as the structure of a message of ten thousand parts: it goes on without waiting for the
- * line's end. */
-static bool pass_piece(struct imap_link *l, struct bytes piece)
+static void pass_literal(struct imap_link *l, struct bytes piece)
 {
-	conn_want(l->conn, 0);
-	l->is_in_line = true;
-	pass_segment(l, piece, true);
-	if (l->state == LINK_ENDED)
-		return false;
-	conn_consume(l->conn, piece.n);
-	return true;
+	if (l->has_news)
+		buffer_add(&l->collect, piece);
+	else if (!l->is_swallowing)
+		fe_imap_link_literal(l->session, l, piece);
+}
+
+/* The line is consumed first, because a TLS handshake may discard the connection's input. */
+static void read_login_line(struct imap_link *l, struct bytes line)
+{
+	struct buffer copy = { 0 };
+	enum imap_login_result result;
+	const char *why = NULL;
+
+	buffer_add(&copy, line);
+	conn_consume(l->conn, line.n);
+	result = imap_login_line(&l->login, l->conn, buffer_bytes(&copy), &why);
+	login_stepped(l, result, why);
+	buffer_fini(&copy);
 }
 
 /* False: no more can be taken now. */
 static bool read_response(struct imap_link *l)
 {
 	struct bytes in = conn_input(l->conn);
-	enum imap_login_result result;
-	struct buffer copy = { 0 };
-	const char *why = NULL;
-	bool has_literal;
-	uint64_t literal;
-	size_t n;
+	struct imap_piece piece;
+	bool may_split;
 
 	if (l->state == LINK_ENDED || in.n == 0)
 		return false;
@@ -273,21 +276,9 @@ static bool read_response(struct imap_link *l)
 		conn_pause(l->conn, true);
 		return false;
 	}
-	if (l->literal > 0) {
-		struct bytes piece = bytes_sub(in, 0, l->literal < in.n ? (size_t)l->literal : in.n);
-
-		l->literal -= piece.n;
-		if (l->has_news)
-			buffer_add(&l->collect, piece);
-		else if (!l->is_swallowing)
-			fe_imap_link_literal(l->session, l, piece);
-		if (l->state != LINK_ENDED)
-			conn_consume(l->conn, piece.n);
-		return l->state != LINK_ENDED;
-	}
-	if (!imap_response_segment(in, &n, &has_literal, &literal)) {
-		if (in.n > PIECE && l->state == LINK_READY && !fe_operation_uses(l->session, l))
-			return pass_piece(l, bytes_sub(in, 0, in.n - END_MAX));
+	/* A long line, such as the structure of a message with ten thousand parts, is passed on before its end. */
+	may_split = in.n > PIECE && l->state == LINK_READY && !fe_operation_uses(l->session, l);
+	if (!imap_reader_next(&l->reader, in, may_split ? PIECE : SIZE_MAX, &piece)) {
 		if (in.n > SEGMENT_MAX)
 			lost(l, "a line without end");
 		else
@@ -296,22 +287,19 @@ static bool read_response(struct imap_link *l)
 	}
 	conn_want(l->conn, 0);
 	if (l->state != LINK_READY) {
-		/* The connection's input may go with a TLS handshake: take the line first. */
-		buffer_add(&copy, bytes_sub(in, 0, n));
-		conn_consume(l->conn, n);
-		result = imap_login_line(&l->login, l->conn, buffer_bytes(&copy), &why);
-		login_stepped(l, result, why);
-		buffer_fini(&copy);
+		l->reader = (struct imap_reader){ 0 }; /* the responses of a login have no literals */
+		read_login_line(l, piece.data);
 		return l->state != LINK_ENDED;
 	}
-	l->literal = has_literal ? literal : 0;
-	l->is_in_line = false;
-	pass_segment(l, bytes_sub(in, 0, n), has_literal);
+	if (piece.is_literal)
+		pass_literal(l, piece.data);
+	else
+		pass_segment(l, piece.data, piece.is_first);
 	if (l->state == LINK_ENDED)
 		return false;
-	if (!l->in_response && l->collect.cap > PIECE)
+	if (!l->reader.is_in_response && l->collect.cap > PIECE)
 		buffer_fini(&l->collect); /* an idle link does not keep a message's memory */
-	conn_consume(l->conn, n);
+	conn_consume(l->conn, piece.data.n);
 	return true;
 }
 

@@ -6,8 +6,9 @@
 #define ROOST_FRONTEND_IMAP_FE_IMAP_LINK_H
 
 #include "buffer.h"
-#include "imap_login.h"
 #include "frontend_private.h"
+#include "imap_login.h"
+#include "imap_reader.h"
 #include "imap_response.h"
 #include "list.h"
 
@@ -31,12 +32,10 @@ struct imap_link {
 	bool is_again; /* the session lost its server: it counts in the shard's dialled_again until it is logged in */
 
 	/* What comes. */
-	uint64_t literal;      /* bytes of the present literal still to come */
-	bool in_response;      /* the next segment goes on with a response */
+	struct imap_reader reader;
 	bool is_last_segment;  /* the segment at hand began with the awaited tag */
 	struct buffer collect; /* a response to an operation's command, or news */
 	bool is_relayed;       /* the response to an operation's command is not collected, but passed on */
-	bool is_in_line;       /* a line is passed on piece by piece */
 
 	/* fe_imap_resume.c: */
 	bool does_once;       /* it does a command once that is sent twice: fe_imap_once.c */

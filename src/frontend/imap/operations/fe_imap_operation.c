@@ -162,8 +162,8 @@ void fe_operation_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 		return;
 	buffer_add(&l->collect, segment);
 	if (has_literal) {
-		if (l->collect.n + l->literal > SMALL_RESPONSE &&
-		    !imap_input_hold(&s->input, s->cmd.raw.n + op->held + l->collect.n + l->literal)) {
+		if (l->collect.n + l->reader.literal_left > SMALL_RESPONSE &&
+		    !imap_input_hold(&s->input, s->cmd.raw.n + op->held + l->collect.n + l->reader.literal_left)) {
 			op->no_room = s->input.share.refusal;
 			op->is_discarding = true;
 		}

@@ -11,6 +11,8 @@ layer_sources += files(
   'successor.c',
   'supervisor.c',
   'takeover.c',
+  'trace_http.c',
+  'trace_legacy.c',
   'trace_port.c',
   'traffic.c',
   'watchdog.c',

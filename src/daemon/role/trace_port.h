@@ -6,7 +6,7 @@
 #include "role.h"
 
 /* For admin_source; ROLE has loops, and they run. */
-void trace_port_accept(void *role, int fd);
+void trace_port_accept(void *role, int fd, struct buffer head);
 /* End all sessions: after the admin port has stopped, and before the loops do. */
 void trace_port_close(struct role *r);
 

@@ -126,21 +126,39 @@ static enum MHD_Result answer_of_murder(const struct admin *a, struct MHD_Connec
 	                  "not here: try /healthz /readyz /role /metrics /status.json /health.json /");
 }
 
-/* libmicrohttpd shuts down the socket of a connection that it ends, so it is given another file in its place. */
-static enum MHD_Result hand_over_trace(const struct admin *a, struct MHD_Connection *conn)
+static bool is_trace_request(struct MHD_Connection *conn, const char *method, const char *url)
 {
-	const char *protocol = MHD_lookup_connection_value(conn, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
-	const int fd = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-	int copy, nothing;
+	const char *upgrade = MHD_lookup_connection_value(conn, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
 
-	if (protocol == NULL || strcmp(protocol, "roost-trace") != 0)
-		return reply_text(a, conn, MHD_HTTP_FORBIDDEN, "the record is for administrators: use `roost trace`");
-	copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-	nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	if (copy >= 0 && nothing >= 0 && dup3(nothing, fd, O_CLOEXEC) >= 0)
-		a->source->trace(a->source->trace_arg, copy);
-	else
+	if (strcmp(method, "CONNECT") == 0)
+		return strcmp(url, ADMIN_TRACE_TUNNEL) == 0;
+	return strcmp(url, "/trace") == 0 &&
+	       (strcmp(method, "POST") == 0 || bytes_equal_str(bytes_of(upgrade), "roost-trace"));
+}
+
+static enum MHD_Result copy_header_field(void *head, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+	(void)kind;
+	buffer_addf(head, "%s: %s\r\n", name, value != NULL ? value : "");
+	return MHD_YES;
+}
+
+/* libmicrohttpd shuts down the socket of a connection that it ends, so it is given another file in its place. */
+static enum MHD_Result hand_over_trace(const struct admin *a, struct MHD_Connection *conn, const char *method,
+                                       const char *url, const char *version)
+{
+	const int fd = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+	int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0), nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	struct buffer head = { 0 };
+
+	if (copy >= 0 && nothing >= 0 && dup3(nothing, fd, O_CLOEXEC) >= 0) {
+		buffer_addf(&head, "%s %s %s\r\n", method, url, version);
+		(void)MHD_get_connection_values(conn, MHD_HEADER_KIND, copy_header_field, &head);
+		buffer_add_str(&head, "\r\n");
+		a->source->trace(a->source->trace_arg, copy, head);
+	} else {
 		file_close(&copy);
+	}
 	file_close(&nothing);
 	return MHD_NO;
 }
@@ -156,7 +174,7 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 	if (strcmp(url, "/readyz") == 0)
 		return reply_ready(a, conn);
 	if (strcmp(url, "/trace") == 0 && s->trace != NULL)
-		return hand_over_trace(a, conn);
+		return reply_text(a, conn, MHD_HTTP_FORBIDDEN, "the record is for administrators: use `roost trace`");
 	if (strcmp(url, "/role") == 0)
 		return reply_role(a, conn, s->role(s->arg));
 	if (strncmp(url, "/role/", 6) == 0 && s->role_of != NULL && (role = s->role_of(s->arg, url + 6)) != NULL)
@@ -183,8 +201,9 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *conn, const 
 	struct admin *a = arg;
 	enum MHD_Result result;
 
-	(void)version;
 	(void)data;
+	if (a->source->trace != NULL && is_trace_request(conn, method, url))
+		return hand_over_trace(a, conn, method, url, version);
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
 		*data_size = 0;
 		return reply_text(a, conn, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET is served here");

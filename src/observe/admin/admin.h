@@ -7,6 +7,11 @@
 #include "fault.h"
 #include "net_address.h"
 
+/* The target of the CONNECT request that starts TLS for POST /trace, and the challenge with which that path asks for
+ * credentials (docs/reference/formats.md "Trace record"). */
+#define ADMIN_TRACE_TUNNEL "trace.roost.invalid:443"
+#define ADMIN_TRACE_CHALLENGE "Basic realm=\"Roost trace\""
+
 /* What is the same for all roles. */
 struct admin_daemon {
 	/* Append the murder's daemons, as health.h wants them. */
@@ -35,8 +40,9 @@ struct admin_source {
 	void (*probe)(void *arg);
 	void *arg;
 	struct admin_daemon daemon;
-	/* Take over the socket FD of a GET /trace that asks for an upgrade, and answer it. NULL: there is no record. */
-	void (*trace)(void *trace_arg, int fd);
+	/* Take over the socket FD of a request for the trace record, and answer it. HEAD, the request's line and header
+	 * fields, is given. NULL: there is no record. */
+	void (*trace)(void *trace_arg, int fd, struct buffer head);
 	void *trace_arg;
 };
 

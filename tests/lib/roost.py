@@ -13,6 +13,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import signal
 import socket
 import subprocess
@@ -98,6 +99,7 @@ free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
 FORMAT_LEVEL = 6  # that the daemons read and write (STORE_FORMAT_LEVEL)
+NO_WAIT_FOR_MASTER_S = 25  # a deadline that a command misses if the frontend waits its 30 seconds for a master
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
 NO_LOGINS_NOTED = {"lastlogin_interval_s": 0}
 # Tests start thousands of daemons, so they use small journal segments and cheap password hashes. Benchmarks measure the defaults.
@@ -217,6 +219,11 @@ class Daemon:
 
     def tail(self, lines=30):
         return "\n".join(self.text().splitlines()[-lines:])
+
+
+def processor_time(daemon):
+    """The seconds for which DAEMON has computed. Unlike elapsed time, they do not grow on a busy machine."""
+    return time.clock_gettime(~daemon.process.pid << 3 | 2)  # the result of clock_getcpuclockid(3)
 
 
 def send_signal(pid, signo):
@@ -391,6 +398,12 @@ class Raw:
     def line(self):
         return self.f.readline().decode("utf-8", "replace").rstrip("\r\n")
 
+    def is_unanswered(self):
+        """Whether nothing has arrived since the last complete answer was read."""
+        poll = select.poll()
+        poll.register(self.s, select.POLLIN)
+        return not poll.poll(0)
+
     def read(self, n):
         return self.f.read(n)
 
@@ -430,6 +443,10 @@ class Raw:
     def close(self):
         self.f.close()
         self.s.close()
+
+
+def metric(daemon, name):
+    return int(re.search(rf"^{re.escape(name)} (\d+)$", http(f"127.0.0.1:{daemon.admin}", "/metrics")[1], re.M)[1])
 
 
 def reload(daemon, **values):

@@ -6,7 +6,7 @@ import threading
 
 class Fake:
     """Answers each question as `behave` says: a function of (name, password, service, realm) that gives octets, None to say nothing, or
-    a float to sleep before an OK. It reads STRINGS strings: 4 as saslauthd 2.1, 5 as later ones."""
+    an Event to wait for before an OK. It reads STRINGS strings: 4 as saslauthd 2.1, 5 as later ones."""
 
     def __init__(self, path):
         self.path, self.asked, self.strings, self.clients = path, [], 4, []
@@ -37,9 +37,9 @@ class Fake:
             self.asked.append(tuple(question))
             answer = self.behave(*question)
             if answer is None:
-                self.over.wait(30)
-            elif isinstance(answer, float):
-                self.over.wait(answer)
+                self.over.wait()
+            elif isinstance(answer, threading.Event):
+                answer.wait()
                 s.sendall(struct.pack(">H", 2) + b"OK")
             elif isinstance(answer, tuple):
                 s.sendall(answer[0])  # as it is

@@ -11,7 +11,7 @@ from mupdate import Mupdate, state
 from roost import wait_for
 
 A, B = "backenda!default", "backendb!default"
-PATIENCE_S = 14  # within which every command is answered, or the connection is closed
+PATIENCE_S = 20  # of a session: every command is answered, or the connection is closed
 
 
 @pytest.fixture(scope="module")
@@ -37,18 +37,15 @@ def faulty(etcd, request):
 
 
 def session(d, i, who="admin"):
-    return Mupdate(At(d.ports[i]), who, timeout=PATIENCE_S + 6)
+    return Mupdate(At(d.ports[i]), who, timeout=PATIENCE_S)
 
 
-def timed(c, *args):
-    """The answer, "" where the connection was closed instead; in time."""
-    began = time.monotonic()
+def outcome(c, *args):
+    """The answer, or "" if the connection was closed instead. Silence raises TimeoutError."""
     try:
-        done = c.do(*args)[1]
+        return c.do(*args)[1]
     except (EOFError, ConnectionError):
-        done = ""
-    assert time.monotonic() - began < PATIENCE_S, args
-    return done
+        return ""
 
 
 def test_an_answer_that_is_lost(faulty):
@@ -58,7 +55,7 @@ def test_an_answer_that_is_lost(faulty):
                               ("DEACTIVATE", (A,), ("RESERVE", A)), ("DELETE", (), None)):
         fault, met = once("user.lost", "lose")
         faulty.proxy.set(fault)
-        assert timed(a, verb, "user.lost", *args).startswith("OK"), verb
+        assert outcome(a, verb, "user.lost", *args).startswith("OK"), verb
         assert met
         faulty.proxy.mend()
         assert state(b, "user.lost") == after and state(a, "user.lost") == after, verb
@@ -66,8 +63,8 @@ def test_an_answer_that_is_lost(faulty):
     b.ok("RESERVE", "user.other", B)
     fault, met = once("user.other", "lose")
     faulty.proxy.set(fault)
-    assert timed(a, "RESERVE", "user.other", A).startswith("NO")
-    assert timed(a, "DEACTIVATE", "user.other", A).startswith("NO")
+    assert outcome(a, "RESERVE", "user.other", A).startswith("NO")
+    assert outcome(a, "DEACTIVATE", "user.other", A).startswith("NO")
 
 
 def test_an_answer_that_is_lost_and_a_rival(faulty):
@@ -77,10 +74,10 @@ def test_an_answer_that_is_lost_and_a_rival(faulty):
         fault, met = once(name, what)
         faulty.proxy.set(fault)
         a, b, got = session(faulty, 0), session(faulty, 1), {}
-        t = threading.Thread(target=lambda: got.update(a=timed(a, "RESERVE", name, A)))
+        t = threading.Thread(target=lambda: got.update(a=outcome(a, "RESERVE", name, A)))
         t.start()
         wait_for(lambda: met, "it is on its way")
-        got["b"] = timed(b, "RESERVE", name, B)
+        got["b"] = outcome(b, "RESERVE", name, B)
         t.join()
         assert sorted(x[:2] for x in got.values()) == ["NO", "OK"], (what, got)
         assert state(b, name) == ("RESERVE", A if got["a"].startswith("OK") else B)
@@ -92,7 +89,7 @@ def test_a_write_that_comes_late(faulty):
     a, b = session(faulty, 0), session(faulty, 1)
     fault, met = once("user.late", ("late", 3.5))
     faulty.proxy.set(fault)
-    assert timed(a, "RESERVE", "user.late", A).startswith("OK")
+    assert outcome(a, "RESERVE", "user.late", A).startswith("OK")
     b.ok("DELETE", "user.late")
     b.ok("RESERVE", "user.late", B)
     b.ok("DELETE", "user.late")
@@ -136,11 +133,11 @@ def test_nonsense(faulty):
             return answer if len(count) <= 2 else None
         faulty.proxy.set(fault)
         a = session(faulty, 0)
-        done = timed(a, "RESERVE", name, A)
+        done = outcome(a, "RESERVE", name, A)
         assert state(b, name) == (("RESERVE", A) if done.startswith("OK") else None), (answer[:60], done)
         assert count
         faulty.proxy.mend()
-        assert timed(a, "RESERVE", name, A).startswith("OK")
+        assert outcome(a, "RESERVE", name, A).startswith("OK")
         a.close()
     assert faulty.is_ready(0)
 
@@ -179,7 +176,7 @@ def test_an_etcd_that_hangs(faulty):
     clients = [(session(faulty, 0), args) for args in (("RESERVE", "user.hung", A), ("ACTIVATE", "user.before", A, "x lrs"), ("DELETE", "user.before"),
                                                        ("FIND", "user.before"), ("FIND", "user.none"))]
     got = {}
-    threads = [threading.Thread(target=lambda c=c, args=args: got.update({args: timed(c, *args)})) for c, args in clients]
+    threads = [threading.Thread(target=lambda c=c, args=args: got.update({args: outcome(c, *args)})) for c, args in clients]
     for t in threads:
         t.start()
     for t in threads:

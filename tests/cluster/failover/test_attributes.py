@@ -2,10 +2,11 @@ r"""Metadata and special uses across failovers: what was acknowledged is there a
 copy; both members' dumps are equal. And LIST while the server that knows what mailboxes are for is away."""
 import re
 import shutil
-import time
+from concurrent.futures import ThreadPoolExecutor
 
 from imap_commands import ok
 from local import LocalMurder, connect, partition_of, take_over
+from roost import NO_WAIT_FOR_MASTER_S
 
 
 def value(c, mailbox, name):
@@ -66,6 +67,4 @@ def test_what_is_set_survives():
             m.roost("verify", "-C", m.daemon(name)["config"])
         # With nobody to ask LIST says what the names do, and does not wait for long.
         m.kill(m.master("backenda"))
-        c, began = connect(m), time.monotonic()
-        assert uses(c) == {"Sent": {r"\Sent"}}
-        assert time.monotonic() - began < 8
+        assert ThreadPoolExecutor().submit(uses, connect(m)).result(NO_WAIT_FOR_MASTER_S) == {"Sent": {r"\Sent"}}

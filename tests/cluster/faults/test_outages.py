@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from local import Lmtp, LocalMurder
 from outages import MESSAGE, deliver, server_of
-from roost import wait_for
+from roost import NO_WAIT_FOR_MASTER_S, wait_for
 
 
 def messages(m, user):
@@ -27,10 +27,9 @@ def test_mail_goes_on_without_the_directory():
         c = m.imap("fred", mailbox="INBOX")
         assert c.store("1", "+FLAGS", r"(\Flagged)")[0] == "OK"
         assert c.expunge()[0] == "OK"
-        # What needs the directory is refused, clearly and soon, and changes nothing.
-        began = time.monotonic()
-        typ, data = c.create("New")
-        assert typ == "NO" and time.monotonic() - began < 40, data
+        # What needs the directory is refused, clearly, and changes nothing.
+        typ, data = ThreadPoolExecutor().submit(c.create, "New").result(40)
+        assert typ == "NO", data
         c.logout()
         # A new frontend knows the list from its last life.
         m.kill("frontend1")
@@ -73,7 +72,6 @@ def test_clients_of_a_dead_master_go_on():
 
 
 def nobody_waits_for_a_server_that_is_down(m, other):
-    began = time.monotonic()
     c = m.lmtp()
     assert [code for code, _ in c.deliver("s@example.org", ["fred", "mary"], MESSAGE)] == [451, 250]
     c.close()
@@ -86,7 +84,6 @@ def nobody_waits_for_a_server_that_is_down(m, other):
         assert server_of(m, f"new{i}") == other
         assert admin.delete(f"user/new{i}")[0] == "OK"
     admin.logout()
-    assert time.monotonic() < began + 20, "what they took together was more than one wait of half a minute"
 
 
 def test_a_whole_server_away_is_a_temporary_failure():
@@ -105,7 +102,7 @@ def test_a_whole_server_away_is_a_temporary_failure():
             code, text = refused.result()
         assert code // 100 == 4, (code, text)
         assert deliver(m, "mary")[0] == 250 and other != where
-        nobody_waits_for_a_server_that_is_down(m, other)
+        ThreadPoolExecutor().submit(nobody_waits_for_a_server_that_is_down, m, other).result(NO_WAIT_FOR_MASTER_S)
         for n in names:
             m.revive(n)
         m.wait_in_sync(where)

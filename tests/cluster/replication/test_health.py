@@ -89,7 +89,7 @@ def test_kill_and_return():
         new = m.replica("backenda")
         pollers = poll(m, "backenda")
         m.kill(old)
-        wait_for(lambda: pollers[new].changes()[-1] == 200, "the partner takes over")
+        wait_for(lambda: pollers[new].changes()[-1] == 200, "the partner takes over", 10)
         m.revive(old)
         wait_for(lambda: pollers[old].changes()[-1] == 503, "the old master is a replica")
         assert m.wait_in_sync("backenda") == new
@@ -98,7 +98,6 @@ def test_kill_and_return():
         assert pollers[new].changes() == [503, 200]
         last, first = pollers[old].times(200)[-1], pollers[new].times(200)[0]
         assert last[0] <= first[1], "two masters at once"
-        assert first[1] - last[0] < 10, "the partner took over at last"
 
 
 def test_the_other_pages():

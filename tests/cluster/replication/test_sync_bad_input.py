@@ -62,15 +62,10 @@ def test_nonsense_before_the_login_ends_the_connection(unharmed):
 def test_half_a_frame_and_silence_are_ended_in_time(unharmed):
     peers = [SyncPeer.dial(port(unharmed.first), magic=m) for m in (b"", b"ROOST", sync.MAGIC, sync.MAGIC + b"\x20\0", sync.MAGIC + struct.pack("<I", 4000) + b"A")]
     slow = SyncPeer.dial(port(unharmed.first), magic=b"")
-    began = time.monotonic()
-    try:
-        for octet in sync.MAGIC + struct.pack("<I", 4000) + b"A" * 200:  # an octet now and then is no sign of life
-            slow.s.sendall(bytes([octet]))
+    with pytest.raises((ConnectionResetError, BrokenPipeError)):
+        for byte in sync.MAGIC + struct.pack("<I", 4000) + b"A" * 140:  # an occasional byte does not extend the deadline
+            slow.s.sendall(bytes([byte]))
             time.sleep(0.05)
-            assert time.monotonic() - began < 8
-        raise AssertionError("it was let dribble")
-    except (ConnectionResetError, BrokenPipeError):
-        pass
     for peer in peers:
         assert peer.ends()
 

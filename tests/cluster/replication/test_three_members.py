@@ -117,11 +117,10 @@ def test_a_remote_member_costs_nobody_anything():
         c = s.lmtp()
         message = b"Subject: x\r\n\r\n" + (b"x" * 76 + b"\r\n") * 4000
         c.deliver("s@example.org", ["fred"], message)
-        before, began = memory_kb(one), time.monotonic()
+        before = memory_kb(one)
         for i in range(100):
             assert c.deliver("s@example.org", [USERS[i % 4]], message)[0][0] == 250
-        took = time.monotonic() - began
-        assert took < 40, f"31 MB took {took} s: they waited for the slow line"
+        assert s.status(three)["applied"] < s.status(one)["applied"] - 30, "the deliveries waited for the slow line"
         c.close()
         assert memory_kb(one) - before < 60_000, "what it has not got is kept in memory"
         lag = s.status(one)["peers"]["backenda3"]

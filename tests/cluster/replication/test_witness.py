@@ -56,10 +56,8 @@ def test_partner_of_a_killed_master_does_not_wait_for_its_lease():
             assert server.imap("fred").subscribe(f"turn{turn}")[0] == "OK"
             server.dumps_equal()  # the partner has heard that something of this term is committed
             witness = witness_of(master)
-            began = time.monotonic()
             master.kill()
-            wait_for(lambda: server.master() is partner, "the partner serves")
-            assert time.monotonic() - began < lease
+            wait_for(lambda: server.master() is partner, "the partner serves before the lease is over", lease)
             wait_for(lambda: f"driver.witness.told name={partner.name} member={master.name}" in partner.text(), "the witness has told")
             wait_for(lambda: not is_there(witness), "the witness has ended")
             server.wait_out(master)

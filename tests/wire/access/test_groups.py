@@ -2,7 +2,6 @@
 import grp
 import shutil
 import signal
-import time
 
 import pytest
 
@@ -108,20 +107,22 @@ def test_groups_of_the_system():
 @pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 def test_groups_in_ldap():
     s = Slapd()
-    p = Place({"auth_mech": "pts", "ldap_uri": f"ldap://127.0.0.1:{s.port}/", "ldap_base": "dc=example", "ldap_member_base": "dc=example",
-               "ldap_member_method": "filter", "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_timeout": "1",
-               "ptscache_timeout": "1"})
+    keys = {"auth_mech": "pts", "ldap_uri": f"ldap://127.0.0.1:{s.port}/", "ldap_base": "dc=example", "ldap_member_base": "dc=example",
+            "ldap_member_method": "filter", "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_timeout": "1",
+            "ptscache_timeout": "1"}
+    p = Place(keys)
     try:
+        p.daemons["patient"] = p.m.add_frontend({**keys, "ldap_timeout": "600"})
         for where in p.daemons:
             p.grant(**{"group:staff": "lr"})
             assert p.readers(where) == ["bob"]
             p.grant(**{"group:crowd": "lr"})
             assert p.readers(where) == ["cleo"], "one of 10,000"
         send_signal(s.process.pid, signal.SIGSTOP)  # it takes connections, and says nothing
-        begin = time.monotonic()
+        assert p.readers("patient") == ["cleo"], "users with cached groups do not wait for LDAP"
+        del p.daemons["patient"]
         for where in p.daemons:
             assert p.readers(where) == ["cleo"], "what was known last is in force"
-        assert time.monotonic() - begin < 15, "nobody waits for LDAP who was here before"
         for where, daemon in p.daemons.items():
             wait_for(lambda: p.may_read("cleo", where) and "groups.source.failed" in daemon.text(), "the log says so")
         s.stop()

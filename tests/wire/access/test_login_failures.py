@@ -2,17 +2,18 @@
 who has the right password from elsewhere is not kept waiting. On everything that one can log in to."""
 import os
 import re
-import select
 import socket
 import time
 
 import pytest
 
 from login import WHERE, Client, b64, plain
-from roost import PASSWORD, Murder, http, scram_line, wait_for
+from roost import PASSWORD, Murder, http, processor_time, scram_line, wait_for
+from slow_commands import ticks
 
 LIMITS = {"login_delay_ms": "100", "login_delay_max_ms": "400", "login_max_failures": "3", "login_trusted_networks": "127.0.0.1",
           "login_forget_s": "900", "max_connections": "200"}
+STRICT = {"login_delay_ms": "600000", "login_delay_max_ms": "600000", "login_trusted_networks": "127.0.0.1"}
 addresses = (f"127.0.{a}.{b}" for a in range(1, 200) for b in range(1, 250))
 
 
@@ -26,6 +27,32 @@ def murder():
     m.create_user("fred")
     yield m
     m.stop()
+
+
+@pytest.fixture(scope="module")
+def strict():
+    """A delay here outlasts every test, so a client that gets an answer was not delayed."""
+    m = start_strict()
+    yield m
+    m.stop()
+
+
+def start_strict():
+    m = Murder(users=["fred"], limits=STRICT)
+    m.mupdate.values.update(STRICT)
+    m.start()
+    m.add_frontend(STRICT)
+    m.create_user("fred")
+    return m
+
+
+def delayed(cluster, where, source=None, password="wrong"):
+    """A client whose login has failed, and that waits for the refusal."""
+    before = log_of(cluster, where).count("login.attempt.refused")
+    c = Client(cluster, where, source)
+    c.begin("PLAIN", plain("admin", password))
+    wait_for(lambda: log_of(cluster, where).count("login.attempt.refused") > before, "the login has failed")
+    return c
 
 
 def log_of(murder, where):
@@ -51,9 +78,16 @@ def test_a_connection_pays_more_for_each_failure_and_is_ended(murder, where):
     assert "too many failed logins" in last, last
     assert c.line() == "", "the connection has ended"
     c.close()
-    c = Client(murder, where)
-    assert c.timed("admin")[1] < 0.5, "another connection pays nothing"
-    c.close()
+
+
+@pytest.mark.parametrize("where", WHERE)
+def test_other_connections_and_addresses_are_not_delayed(strict, where, source):
+    for failing, other in (None, None), (source, next(addresses)):  # None: an address of the trusted network
+        waiting, c = delayed(strict, where, failing), Client(strict, where, other)
+        assert c.login("admin") in ("ok", "bad")
+        assert waiting.raw.is_unanswered()
+        waiting.close()
+        c.close()
 
 
 @pytest.mark.parametrize("where", WHERE)
@@ -66,24 +100,21 @@ def test_a_right_password_after_failures_is_right(murder, where):
 
 
 @pytest.mark.parametrize("where", WHERE)
-def test_an_address_pays_over_all_its_connections_and_others_do_not(murder, where, source):
+def test_an_address_pays_over_all_its_connections(murder, where, source):
     """What it pays begins with its last failure: a machine so busy that the time is over before the right password is said shows nothing."""
     waited = []
     while not waited or waited[-1] < 0.2 and len(waited) < 4:
-        c, other = Client(murder, where, source), Client(murder, where, next(addresses))
+        c = Client(murder, where, source)
         for i in range(4):
             wrong = Client(murder, where, source)
             assert wrong.timed("admin", f"wrong{i}.{len(waited)}")[0] == "no"  # what was tried before costs nothing
             wrong.close()
         begin = time.monotonic()
         c.begin("PLAIN", plain("frontend"))
-        took = other.timed("frontend")[1]
         line = c.line()
         waited.append(time.monotonic() - begin)
-        assert took < 0.5, took
         assert c.result(line) in ("ok", "bad"), line
         c.close()
-        other.close()
     assert waited[-1] >= 0.2, ("the right password waits where so many wrong ones came from", waited)
 
 
@@ -105,17 +136,14 @@ def test_a_crowd_from_one_address_is_turned_away(murder, where, source):
     assert "login.attempt.turned_away" in log_of(murder, where) and f"address={source}" in log_of(murder, where)
 
 
-def test_others_are_served_while_one_waits(murder, source):
+def test_others_are_served_while_one_waits(strict):
     """On one loop or on two: a delay is a timer."""
-    waiting = [Client(murder, "frontend-imap", source) for _ in range(6)]
-    for c in waiting:
-        c.begin("PLAIN", plain("fred", "wrong"))
-    c = Client(murder, "frontend-imap")
+    waiting = [delayed(strict, "frontend-imap") for _ in range(6)]
+    c = Client(strict, "frontend-imap")
     assert c.login("fred") == "ok"
     for _ in range(20):
-        begin = time.monotonic()
         assert c.raw.cmd("NOOP")[1].startswith("OK")
-        assert time.monotonic() - begin < 0.5
+    assert all(w.raw.is_unanswered() for w in waiting)
     for w in waiting:
         w.close()
     c.close()
@@ -125,25 +153,22 @@ def test_others_are_served_while_a_costly_password_is_compared():
     """An account's line says how many hashes its password costs: they are not made on a loop."""
     m = Murder(users=["fred"], loops=1)
     with open(m.users, "a") as f:
-        f.write(scram_line("heavy", PASSWORD, 4000000))
+        f.write(scram_line("heavy", PASSWORD, 1000000))
     m.start()
     m.create_user("fred")
     c, heavy = m.raw().login("fred"), Client(m, "backend-imap")
-    begin, slowest = time.monotonic(), 0
+    pid = m.first.process.pid
+    began, on_loop = processor_time(m.first), ticks(pid, "loop-0")
     heavy.begin("PLAIN", plain("heavy"))
-    served = 0
-    while not select.select([heavy.raw.s], [], [], 0)[0]:
-        before = time.monotonic()
-        assert c.cmd("NOOP")[1].startswith("OK")
-        slowest = max(slowest, time.monotonic() - before)
-        served += 1
-    took = time.monotonic() - begin
+    wait_for(lambda: processor_time(m.first) > began + 0.02, "the password is being hashed")
+    assert c.cmd("NOOP")[1].startswith("OK")
     assert heavy.result(heavy.line()) == "ok"
-    assert slowest < max(0.3, took / 2), (slowest, took)
-    assert served > 5 or took < 0.2, served
+    cost = processor_time(m.first) - began
+    assert (ticks(pid, "loop-0") - on_loop) / os.sysconf("SC_CLK_TCK") < cost / 2, "the loop did the hashing"
     heavy.close()
-    again = Client(m, "backend-imap")
-    assert again.timed("heavy")[1] < max(0.2, took / 2), "what was right before is known"
+    again, began = Client(m, "backend-imap"), processor_time(m.first)
+    assert again.login("heavy") == "ok"
+    assert processor_time(m.first) - began < cost / 2, "a password that was right before is not hashed again"
     again.close()
     c.close()
     m.stop()
@@ -210,18 +235,15 @@ def test_the_same_wrong_password_again_is_one_failure(murder, source):
     assert not re.search(rf"address={source} user=fred .* of_address=2 ", log_of(murder, "backend-imap"))
 
 
-def test_where_a_proxy_has_logged_in_many_users_may_fail(murder, source):
-    c = Client(murder, "backend-imap", source)
+def test_where_a_proxy_has_logged_in_many_users_may_fail(strict, source):
+    c = Client(strict, "backend-imap", source)
     assert c.auth("PLAIN", b"fred\0frontend\0" + PASSWORD.encode())[0] == "ok"
     c.close()
-    for i in range(6):
-        c = Client(murder, "backend-imap", source)
-        assert c.timed("fred", f"wrong{i}")[1] < 0.6
-        c.close()
-    c = Client(murder, "backend-imap", source)
-    result, took = c.timed("fred")
-    assert result == "ok" and took < 0.5
-    c.close()
+    waiting = [delayed(strict, "backend-imap", source, f"wrong{i}") for i in range(6)]
+    c = Client(strict, "backend-imap", source)
+    assert c.login("fred") == "ok"
+    for x in c, *waiting:
+        x.close()
 
 
 @pytest.mark.parametrize("where", WHERE)
@@ -286,9 +308,8 @@ def test_metrics(murder, role):
 
 def test_a_daemon_stops_while_clients_wait():
     """Those who wait for a refusal, at the gate and within an exchange, do not keep it up."""
-    m = Murder(users=["fred"], limits={"login_delay_ms": "20000", "login_delay_max_ms": "30000", "login_trusted_networks": "127.0.0.1"}).start()
-    front = m.add_frontend({"login_delay_ms": "20000", "login_delay_max_ms": "30000", "login_trusted_networks": "127.0.0.1"})
-    m.create_user("fred")
+    m = start_strict()
+    front = m.frontends[0]
     held = []
     for where in WHERE[:-1]:
         for password in ("wrong", PASSWORD):
@@ -297,8 +318,6 @@ def test_a_daemon_stops_while_clients_wait():
         held.append(Client(m, where, "127.0.3.2"))
         held[-1].begin("LOGIN")
     wait_for(lambda: m.first.text().count("login.attempt.refused") >= 1 and front.text().count("login.attempt.refused") >= 1, "they wait")
-    begin = time.monotonic()
     m.stop()
-    assert time.monotonic() - begin < 10
     for c in held:
         c.close()

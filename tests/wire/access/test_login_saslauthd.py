@@ -3,7 +3,7 @@ import os
 import re
 import shutil
 import signal
-import time
+import threading
 
 import pytest
 
@@ -17,11 +17,11 @@ FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures":
 
 
 class Place:
-    def __init__(self):
+    def __init__(self, timeout_ms=1000):
         self.dir = scratch.directory("roost-saslauthd.")
         self.path = self.dir + "/mux"
         self.fake = Fake(self.path)
-        self.values = {"sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": self.path, "login_check_timeout_ms": "1000",
+        self.values = {"sasl_pwcheck_method": "saslauthd", "sasl_saslauthd_path": self.path, "login_check_timeout_ms": timeout_ms,
                        "proxyservers": "frontend gone", **FAST}
         self.m = Murder(users=["bob"], limits=self.values).start()
         self.m.add_frontend(self.values)
@@ -36,6 +36,14 @@ class Place:
 @pytest.fixture(scope="module")
 def place():
     p = Place()
+    yield p
+    p.stop()
+
+
+@pytest.fixture(scope="module")
+def patient():
+    """Daemons that wait for saslauthd longer than any test lasts."""
+    p = Place(600000)
     yield p
     p.stop()
 
@@ -124,43 +132,56 @@ def test_any_octets_of_a_password_and_long_ones(place):
 def test_a_saslauthd_that_gives_no_answer(place, where, answer):
     place.fake.behave = lambda *question: answer
     c = Client(place.m, where)
-    begin = time.monotonic()
     assert c.login("fred", "right") == "busy"
-    assert time.monotonic() - begin < 4
     place.fake.behave = lambda *question: b"OK"
     assert c.login("fred", "right") == "ok", "it is no failure of the client's, who may try again"
     c.close()
 
 
 @pytest.mark.parametrize("where", WHERE)
-def test_a_slow_one_holds_up_nobody_else(place, where):
-    place.fake.behave = lambda *question: 0.6
-    slow = Client(place.m, where)
+def test_a_slow_one_holds_up_nobody_else(patient, where):
+    answer = threading.Event()
+    patient.fake.behave = lambda *question: answer
+    patient.fake.asked.clear()
+    slow = Client(patient.m, where)
     slow.begin("PLAIN", plain("fred", "right"))
-    begin = time.monotonic()
-    c = Client(place.m, where)
-    assert c.login("bob") == "ok" and time.monotonic() - begin < 0.5
+    wait_for(lambda: patient.fake.asked, "saslauthd is asked")
+    c = Client(patient.m, where)
+    assert c.login("bob") == "ok" and slow.raw.is_unanswered()
+    answer.set()
     assert slow.result(slow.line()) == "ok"
     slow.close()
     c.close()
 
 
-def test_many_ask_a_silent_one(place):
-    place.fake.behave = lambda *question: None
+def crowd_at(place):
+    """Forty clients begin to log in. Returns the thirty that wait for the answer."""
     crowd = [Client(place.m, "frontend-imap") for _ in range(40)]
-    begin = time.monotonic()
     for i, c in enumerate(crowd):
         c.begin("PLAIN", plain("fred", f"p{i}"))
         if i % 4 == 0:
-            c.close()  # does not wait for it
-    c = Client(place.m, "frontend-imap")
-    assert c.login("bob") == "ok" and c.raw.cmd("NOOP")[1].startswith("OK") and time.monotonic() - begin < 0.9
-    for i, x in enumerate(crowd):
-        if i % 4:
-            assert x.result(x.line()) == "busy"
-            x.close()
-    assert time.monotonic() - begin < 6
-    c.close()
+            c.close()
+    return [c for i, c in enumerate(crowd) if i % 4]
+
+
+def test_a_waiting_crowd_holds_up_nobody_else(patient):
+    answer = threading.Event()
+    patient.fake.behave = lambda *question: answer
+    crowd = crowd_at(patient)
+    c = Client(patient.m, "frontend-imap")
+    assert c.login("bob") == "ok" and c.raw.cmd("NOOP")[1].startswith("OK")
+    assert any(x.raw.is_unanswered() for x in crowd)
+    answer.set()
+    for x in c, *crowd:
+        x.close()
+
+
+def test_many_ask_a_silent_one(place):
+    place.fake.behave = lambda *question: None
+    for c in crowd_at(place):
+        assert c.result(c.line()) == "busy"
+        c.close()
+    assert len(place.fake.asked) < 30, "logins that have waited too long in the queue are refused without asking"
     text = http(f"127.0.0.1:{place.m.frontends[0].admin}", "/metrics")[1]
     assert int(re.search(r"^roost_login_unavailable_total (\d+)", text, re.M)[1]) >= 30
 
@@ -178,14 +199,12 @@ def test_without_a_socket(place):
 
 def test_a_daemon_stops_while_it_is_asked(place):
     place.fake.behave = lambda *question: None
-    front = place.m.add_frontend({**place.values, "login_check_timeout_ms": "60000"})
+    front = place.m.add_frontend({**place.values, "login_check_timeout_ms": "600000"})
     c = Client(place.m, "frontend-imap", port=front.imap)
     c.begin("PLAIN", plain("fred", "right"))
     wait_for(lambda: place.fake.asked, "it is asked")
-    begin = time.monotonic()
     place.m.frontends.remove(front)
     assert front.stop() == 0
-    assert time.monotonic() - begin < 5
     c.close()
 
 

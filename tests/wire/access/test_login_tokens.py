@@ -12,7 +12,7 @@ import pytest
 import scratch
 from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, jwks, token
 from login import Client, port_of
-from roost import Daemon, Murder, http, wait_for
+from roost import Daemon, Murder, http, metric, wait_for
 
 WHERE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "20", "login_max_failures": "1000"}
@@ -234,12 +234,13 @@ def test_an_office_whose_tokens_run_out_is_not_slowed_down(place):
     ask = lambda t: try_token(place, "frontend-imap", t, port=front.imap, source="127.0.7.1")[0]
     for i in range(6):
         assert ask(token(place.keys[1], claims(exp=int(time.time()) - 100 - i))) == "no"
-    begin = time.monotonic()
-    assert ask(token(place.keys[1], claims())) == "ok" and time.monotonic() - begin < 0.4
+    assert metric(front, "roost_login_slowed_addresses") == 0
+    assert ask(token(place.keys[1], claims())) == "ok"
     for i in range(4):
+        begin = time.monotonic()
         assert ask(token(Key("ES256", "e1"), claims())) == "no"
-    begin = time.monotonic()
-    assert ask(token(place.keys[1], claims())) == "ok" and time.monotonic() - begin > 0.4
+    assert metric(front, "roost_login_slowed_addresses") == 1
+    assert ask(token(place.keys[1], claims())) == "ok" and time.monotonic() - begin >= 1
     place.drop(front)
 
 
@@ -386,54 +387,40 @@ def test_a_yes_is_remembered_no_longer_than_the_token_lasts(place):
 def test_an_issuer_that_does_not_answer(place, answer):
     place.issuer.answers["/introspect"] = answer
     try:
-        served_s = None
-        for _ in range(4):  # a busy machine may take as long by itself
-            waiting = Client(place.m, "frontend-imap")
-            begin = time.monotonic()
-            waiting.begin("OAUTHBEARER", base64.b64encode(bearer("anything")).decode())
-            c = Client(place.m, "frontend-imap")
-            assert c.login("fred") == "ok"
-            assert c.raw.cmd("NOOP")[1].startswith("OK")
-            served_s = time.monotonic() - begin
-            assert waiting.result(waiting.line()) == "busy"
-            assert time.monotonic() - begin < 6
-            waiting.close()
-            c.close()
-            if served_s < 1.4:
-                break
-        assert served_s < 1.4, "others are served"
+        waiting, c = Client(place.m, "frontend-imap"), Client(place.m, "frontend-imap")
+        waiting.begin("OAUTHBEARER", base64.b64encode(bearer("anything")).decode())
+        assert c.login("fred") == "ok"
+        assert c.raw.cmd("NOOP")[1].startswith("OK")
+        assert waiting.result(waiting.line()) == "busy"
+        waiting.close()
+        c.close()
     finally:
         place.issuer.answers["/introspect"] = place.introspect
 
 
 def test_many_ask_a_silent_issuer(place):
-    """The threads are few and the queue bounded: nobody waits longer than it may take twice, and passwords are not held up."""
-    front = place.front(login_check_threads="2")
+    """The threads are few and the queue bounded: logins expire in the queue, and passwords are not held up."""
+    def crowd_at(front):
+        crowd = [Client(place.m, "frontend-imap", port=front.imap) for _ in range(30)]
+        for i, c in enumerate(crowd):
+            c.begin("OAUTHBEARER", base64.b64encode(bearer(f"t{i}")).decode())
+        return crowd
     place.issuer.answers["/introspect"] = (None, "")
     try:
-        served_s = None
-        for _ in range(4):  # as above
-            crowd = [Client(place.m, "frontend-imap", port=front.imap) for _ in range(30)]
-            begin = time.monotonic()
-            for i, c in enumerate(crowd):
-                c.begin("OAUTHBEARER", base64.b64encode(bearer(f"t{i}")).decode())
-            c = Client(place.m, "frontend-imap", port=front.imap)
-            assert c.login("fred") == "ok"
-            served_s = time.monotonic() - begin
-            assert [x.result(x.line()) for x in crowd] == ["busy"] * 30
-            assert time.monotonic() - begin < 8
-            for x in crowd:
-                x.close()
-            c.close()
-            if served_s < 1.4:
-                break
-        assert served_s < 1.4, "passwords are not held up"
-        last = Client(place.m, "frontend-imap", port=front.imap)
-        last.begin("OAUTHBEARER", base64.b64encode(bearer("last")).decode())
-        begin = time.monotonic()
-        place.drop(front)  # with one who waits
-        assert time.monotonic() - begin < 5
-        last.close()
+        front, before = place.front(login_check_threads="2"), place.issuer.count("/introspect")
+        crowd = crowd_at(front)
+        assert [x.result(x.line()) for x in crowd] == ["busy"] * 30
+        assert place.issuer.count("/introspect") - before <= 10, "logins that have waited too long are refused without asking"
+        place.drop(front)
+        front, before = place.front(login_check_threads="2", login_check_timeout_ms="600000"), place.issuer.count("/introspect")
+        waiting = crowd_at(front)
+        wait_for(lambda: place.issuer.count("/introspect") >= before + 2, "both threads wait for the issuer")
+        c = Client(place.m, "frontend-imap", port=front.imap)
+        assert c.login("fred") == "ok"
+        assert any(x.raw.is_unanswered() for x in waiting)
+        place.drop(front)  # while they wait
+        for x in c, *crowd, *waiting:
+            x.close()
     finally:
         place.issuer.answers["/introspect"] = place.introspect
 

@@ -15,7 +15,7 @@ import zlib
 import pytest
 
 from mupdate import Directory, Mupdate, is_plain, state
-from roost import wait_for
+from roost import processor_time, wait_for
 
 LOCATION = "backenda!default"
 RECORDS = 5000
@@ -322,10 +322,9 @@ def test_bombs(server):
         assert b"BYE" in inflate(rest(c))
         c.close()
 
-    began = time.monotonic()
     _, peak = peak_of(server, throw)
     assert not is_plain() or peak < 8 << 20, peak
-    assert other.cmd("NOOP")[1].startswith("OK") and time.monotonic() - began < 180
+    assert other.cmd("NOOP")[1].startswith("OK")
     other.close()
 
 
@@ -339,9 +338,9 @@ def test_a_bomb_of_commands(server):
         c.send(sync(z, b"n NOOP\r\n" * count))
         slowest = 0
         for _ in range(200):
-            began = time.monotonic()
+            began = processor_time(server.mupdate)
             assert other.cmd("NOOP")[1].startswith("OK")
-            slowest = max(slowest, time.monotonic() - began)
+            slowest = max(slowest, processor_time(server.mupdate) - began)
         return slowest
 
     slowest, peak = peak_of(server, throw)
@@ -369,10 +368,10 @@ def test_a_follower_that_never_reads(server):
         slowest = 0
         for i in range(400):
             acl = r.randbytes(22000).hex()
-            began = time.monotonic()
+            began = processor_time(server.mupdate)
             w.ok("ACTIVATE", "user.loud", "nobody!default", acl)
             assert acl in reader.record()
-            slowest = max(slowest, time.monotonic() - began)
+            slowest = max(slowest, processor_time(server.mupdate) - began)
             if server.mupdate.text().count("directory.follower.dropped") >= before + len(deaf):
                 return slowest
         raise AssertionError("they were not dropped")

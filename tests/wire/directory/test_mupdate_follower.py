@@ -2,12 +2,11 @@
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 
 from mupdate import Directory, Mupdate, is_plain, state
-from roost import PASSWORD, ROOST, Raw, free_port, http, wait_for
+from roost import PASSWORD, ROOST, Raw, free_port, http, processor_time, wait_for
 
 
 def follower_of(master, **values):
@@ -238,11 +237,11 @@ def test_many_records(pair):
     m = Mupdate(master, "admin")
     for i in range(0, 40000, 4000):
         fill(m, i, i + 4000)
-    began = time.monotonic()
+    began = processor_time(follower.mupdate)
     f = Mupdate(follower, "frontend")
     f.ok("NOOP")
     assert len(names(f.ok("LIST"))) == 40000
-    assert not is_plain() or time.monotonic() - began < 10
+    assert not is_plain() or processor_time(follower.mupdate) - began < 10
     m.close()
     f.follow()
     # Another master, all but empty, at the same place.

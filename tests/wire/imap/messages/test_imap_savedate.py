@@ -5,6 +5,7 @@ import time
 import pytest
 
 from imap_commands import fill, ok
+from roost import processor_time
 
 DAY = 86400
 
@@ -111,7 +112,7 @@ def test_preview_with_other_modifiers(c):
     assert len([x for x in lines if "PREVIEW" in x]) == 2
 
 
-def test_preview_of_odd_messages(c):
+def test_preview_of_odd_messages(c, fronted):
     """Nested deeper than is looked at, of many parts, of a header without end: an answer, quickly."""
     deep = "".join(f"Content-Type: multipart/mixed; boundary=b{i}\r\n\r\n--b{i}\r\n" for i in range(300)) + "\r\ninnermost\r\n"
     parts = "Content-Type: multipart/mixed; boundary=b\r\n\r\n" + "--b\r\nContent-Type: image/x\r\n\r\nx\r\n" * 3000 + "--b--\r\n"
@@ -120,9 +121,9 @@ def test_preview_of_odd_messages(c):
     for text in (deep, parts, header, base64):
         add(c, text)
     ok(c.cmd("NOOP"))
-    began = time.monotonic()
+    began = processor_time(fronted.first)
     assert preview(c, 4) == ""
     assert preview(c, 5) == "text"
     assert preview(c, 6) == ""
     assert preview(c, 3) is not None
-    assert time.monotonic() - began < 10
+    assert processor_time(fronted.first) - began < 10

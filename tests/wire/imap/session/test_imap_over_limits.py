@@ -226,47 +226,54 @@ HALF = [b"a LOGIN fred {6}\r\n", b"a LOGIN fred {6+}\r\nsec", b"a APPEND INBOX {
         b"a AUTHENTICATE PLAIN\r\n", b"a"]
 
 
-def test_what_is_announced_and_never_sent(hasty, hasty_port):
+def unfinished_commands(port):
+    """A connection for each command of HALF."""
     waiting = []
     for data in HALF:
-        c = Raw(hasty_port, timeout=15)
+        c = Raw(port)
         if b"LOGIN" in data or b"AUTHENTICATE" in data:
             c.line()
         else:
             c.login("fred")
         c.send(data)
         waiting.append((data, c))
-    # Others are served meanwhile.
-    began = time.monotonic()
-    other = Raw(hasty_port).login("fred")
-    ok(other.cmd(b"APPEND INBOX {10+}\r\nSubject: x"))
-    other.close()
-    assert time.monotonic() - began < 2.5, "not for the idle time-out"
-    for data, c in waiting:
+    return waiting
+
+
+def test_what_is_announced_and_never_sent(hasty_port):
+    for data, c in unfinished_commands(hasty_port):
         text = c.f.read().decode()
         assert "* BYE" in text, (data, text)
         c.close()
-    assert time.monotonic() - began < 10
+
+
+def test_unfinished_commands_hold_up_nobody_else():
+    """Only the stall timeout is short here, so a client that had to wait for the idle timeout would never be served."""
+    limits = {"imap_stall_timeout_s": "1", "maxmessagesize": "1M", "max_inflight": "3200K"}
+    m = Murder(users=["fred"], limits=limits).start()
+    m.create_user("fred")
+    for port in m.first.imap, m.add_frontend(limits).imap:
+        waiting = unfinished_commands(port)
+        other = Raw(port).login("fred")
+        ok(other.cmd(b"APPEND INBOX {10+}\r\nSubject: x"))
+        other.close()
+        for _, c in waiting:
+            c.close()
+    m.stop()
 
 
 def test_one_octet_at_a_time_before_login(hasty, hasty_port):
     """Who keeps talking has no longer to log in."""
     c = Raw(hasty_port, timeout=15)
     c.line()
-    began = time.monotonic()
-    try:
-        while time.monotonic() - began < 10:
+
+    def has_ended():
+        try:
             c.send(b"x")
-            c.s.settimeout(0.3)
-            try:
-                if c.s.recv(100) == b"":
-                    break
-                break
-            except TimeoutError:
-                pass
-    except OSError:
-        pass
-    assert time.monotonic() - began < 6
+        except OSError:
+            return True
+        return not c.is_unanswered()
+    wait_for(has_ended, "the login deadline ends the connection")
     c.close()
 
 

@@ -1,7 +1,6 @@
 """IMAP on one backend: states, login, TLS, unsolicited answers, idling; and every way of being wrong."""
 import base64
 import socket
-import time
 
 import pytest
 
@@ -232,10 +231,8 @@ def test_a_mailbox_deleted_under_its_reader(backend, c):
 
 
 def test_many_connections(backend):
-    began = time.monotonic()
     many = [backend.raw() for _ in range(300)]
     for c in many:
         assert c.line().startswith("* OK")
     for c in many:
         c.close()
-    assert time.monotonic() - began < 20

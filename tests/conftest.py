@@ -12,6 +12,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 
 import scratch  # noqa: E402
+from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
@@ -35,6 +36,7 @@ class ScratchHooks:
         before = scratch.owner
         if fixturedef.scope != "function":
             scratch.owner = fixturedef
+            scratch.failed.discard(fixturedef)  # it may have served another file before
         yield
         scratch.owner = before
 

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from cyrus_murder import CyrusMurder, Directory, available
+from imap_commands import ok
 from local import Lmtp
 from relay import Relay
 from roost import PASSWORD, Daemon, Raw, free_port, http, scram_line, wait_for
@@ -70,7 +71,7 @@ class Frontend(Daemon):
 
 
 @pytest.fixture(scope="module")
-def murder():
+def cyrus_cluster():
     """The mailboxes are there before the frontend starts."""
     d = Directory().start()
     m = CyrusMurder(d.mupdate_port, users=USERS).start()
@@ -92,24 +93,18 @@ def murder():
 
 
 @pytest.fixture
-def c(murder):
-    c = Raw(murder.front.imap).login("u1")
+def c(cyrus_cluster):
+    c = Raw(cyrus_cluster.front.imap).login("u1")
     yield c
     c.close()
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), done
-    return lines
 
 
 def words(line):
     return set(re.search(r"CAPABILITY ([^\]]*)", line).group(1).split())
 
 
-def test_it_offers_what_cyrus_can(murder, c):
-    own = {x.upper() for x in murder.a1.imap("u1").capability()[1][0].decode().split()}
+def test_it_offers_what_cyrus_can(cyrus_cluster, c):
+    own = {x.upper() for x in cyrus_cluster.a1.imap("u1").capability()[1][0].decode().split()}
     offered = words(ok(c.cmd("CAPABILITY"))[0])
     assert {"UIDPLUS", "MOVE", "CONDSTORE", "QRESYNC", "ESEARCH", "SORT", "THREAD=REFERENCES", "ACL", "UNSELECT", "IDLE"} <= offered
     assert [x in offered for x in ("IMAP4rev2", "PARTIAL")] == [x in own for x in ("IMAP4REV2", "PARTIAL")]
@@ -122,15 +117,15 @@ MESSAGES = [f"From: a@example.org\r\nTo: b@example.org\r\nSubject: number {i}\r\
             f"Message-ID: <{i}@example.org>\r\n\r\nbody {i}\r\n" for i in range(5)]
 
 
-def test_a_days_work(murder, c):
-    assert [Lmtp(f"127.0.0.1:{murder.front.lmtp}").deliver("s@example.org", ["u1"], m.encode())[0][0] for m in MESSAGES[:2]] == [250, 250]
+def test_a_days_work(cyrus_cluster, c):
+    assert [Lmtp(f"127.0.0.1:{cyrus_cluster.front.lmtp}").deliver("s@example.org", ["u1"], m.encode())[0][0] for m in MESSAGES[:2]] == [250, 250]
     for m in MESSAGES:
         assert "APPENDUID" in c.cmd(f"APPEND INBOX/Work (\\Flagged) {{{len(m)}+}}\r\n{m}")[1]
     found = " ".join(ok(c.cmd('LIST "" * RETURN (CHILDREN STATUS (MESSAGES) MYRIGHTS)')))
     assert "* STATUS INBOX/Work (MESSAGES 5)" in found and "* STATUS shared (MESSAGES 0)" in found and "* MYRIGHTS" in found
     ok(c.cmd("SUBSCRIBE INBOX/Work"))
     assert r"\Subscribed" in " ".join(ok(c.cmd('LIST (SUBSCRIBED) "" *')))
-    has_rev2 = b"IMAP4rev2" in murder.a1.imap("u1").capability()[1][0]
+    has_rev2 = b"IMAP4rev2" in cyrus_cluster.a1.imap("u1").capability()[1][0]
     assert ok(c.cmd("ENABLE QRESYNC IMAP4rev2")) == ["* ENABLED CONDSTORE QRESYNC" + " IMAP4rev2" * has_rev2]
     assert "* 5 EXISTS" in ok(c.cmd("SELECT INBOX/Work"))
     assert ok(c.cmd("SORT (REVERSE DATE) UTF-8 ALL")) == ["* SORT 5 4 3 2 1"]
@@ -147,7 +142,7 @@ def test_a_days_work(murder, c):
     ok(c.cmd("DELETE INBOX/Newer"))
 
 
-def test_copies_to_the_other_server(murder, c):
+def test_copies_to_the_other_server(cyrus_cluster, c):
     m = MESSAGES[0]
     ok(c.cmd("CREATE INBOX/From"))
     for _ in range(3):
@@ -157,22 +152,22 @@ def test_copies_to_the_other_server(murder, c):
     lines, done = c.cmd("MOVE 3 shared")
     assert done.startswith("OK"), done
     assert any(x.startswith("* 3 EXPUNGE") for x in lines), lines
-    other = Raw(murder.front.imap).login("u2")
+    other = Raw(cyrus_cluster.front.imap).login("u2")
     assert "* 3 EXISTS" in ok(other.cmd("SELECT shared"))
     other.close()
 
 
-def test_an_administrator_chooses_the_server(murder):
-    admin = Raw(murder.front.imap).login("cyrus")
+def test_an_administrator_chooses_the_server(cyrus_cluster):
+    admin = Raw(cyrus_cluster.front.imap).login("cyrus")
     ok(admin.cmd("CREATE user/u3 backendb"))
     ok(admin.cmd("CREATE user/u4"))
-    assert b"user/u3" in b" ".join(murder.b.imap().list()[1])
+    assert b"user/u3" in b" ".join(cyrus_cluster.b.imap().list()[1])
     assert admin.cmd("CREATE user/u5 nowhere!default")[1].startswith("NO [CANNOT] no such server")
     assert admin.cmd("CREATE user/u5 nowhere")[1].startswith("NO"), "neither a server nor a partition"
     admin.close()
 
 
-def test_a_backend_that_asks_for_large_literals(murder, c):
+def test_a_backend_that_asks_for_large_literals(cyrus_cluster, c):
     ok(c.cmd("CREATE INBOX/Large"))
     before = int(re.search(r"MESSAGES (\d+)", ok(c.cmd("STATUS shared (MESSAGES)"))[0])[1])
     sizes = [4096, 4097, 100_000]
@@ -189,4 +184,4 @@ def test_a_backend_that_asks_for_large_literals(murder, c):
     # What it refuses is answered, and the rest of it is not taken for a command.
     assert c.cmd(f"APPEND user/u2/nowhere {{9000+}}\r\n{'x' * 9000}")[1].startswith("NO")
     ok(c.cmd("NOOP"))
-    assert murder.b.imap_before.refused == 0
+    assert cyrus_cluster.b.imap_before.refused == 0

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from cyrus_murder import available, message, ok
+from fixtures import murder  # noqa: F401
 from managesieve import install
 from receiving import Receiving, cyrus_sender, sync_client
 from roost import wait_for
@@ -14,12 +15,10 @@ USERS = ["ann", "bob", "cleo", "dave", "eve"]
 SCRIPT = 'if header :contains "subject" "junk" { discard; }\r\n'
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Receiving(USERS, altnamespace="yes").start().wait_receiving()
     pathlib.Path(m.dir, "secret").write_text("secret\n")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(scope="module")

@@ -55,7 +55,7 @@ def directory():
 
 
 @pytest.fixture(scope="module")
-def murder(directory, request):
+def cyrus_pair(directory, request):
     before = request.session.testsfailed
     m = CyrusMurder(directory.mupdate_port, pair=True, users=USERS).start()
     m.follower = Follower(directory, "frontend")
@@ -70,45 +70,45 @@ def role(directory, member):
     return http(f"127.0.0.1:{directory.admin_port}", f"/role/backenda/{member}")
 
 
-def test_the_members_configurations_are_the_same(murder):
+def test_the_members_configurations_are_the_same(cyrus_pair):
     for path in ("imapd.conf", "cyrus.conf"):
-        assert without_own(path, murder, "backenda1") == without_own(path, murder, "backenda2")
+        assert without_own(path, cyrus_pair, "backenda1") == without_own(path, cyrus_pair, "backenda2")
 
 
-def test_both_members_take_part(directory, murder):
-    admin = murder.imap("cyrus")
+def test_both_members_take_part(directory, cyrus_pair):
+    admin = cyrus_pair.imap("cyrus")
     for user in ("u1", "u2"):
         ok(admin.create(f"user/{user} backenda!default"))
     ok(admin.create("user/u3 backendb!default"))
-    c = murder.imap("u1")
+    c = cyrus_pair.imap("u1")
     for name in ("old", "shared", "brief"):
         ok(c.create(f"INBOX/{name}"))
     ok(c.setacl("INBOX/shared", "u3", "lrs"))
-    replicated(murder.a2, "user.u1", "user.u2", "user.u1.old", "user.u1.shared", "user.u1.brief")
+    replicated(cyrus_pair.a2, "user.u1", "user.u2", "user.u1.old", "user.u1.shared", "user.u1.brief")
     ok(c.rename("INBOX/old", "INBOX/new"))
     ok(c.delete("INBOX/brief"))
-    replicated(murder.a2, "user.u1.new")
-    gone(murder.a2, "user.u1.old", "user.u1.brief")
-    assert b"user/u1/shared" in b" ".join(ok(murder.imap("u3").list('""', "*")))
+    replicated(cyrus_pair.a2, "user.u1.new")
+    gone(cyrus_pair.a2, "user.u1.old", "user.u1.brief")
+    assert b"user/u1/shared" in b" ".join(ok(cyrus_pair.imap("u3").list('""', "*")))
     found = records(directory)
     assert {n for n, r in found.items() if r[1].startswith("backenda!") and not n.startswith("DELETED.")} == {
         "user.u1", "user.u2", "user.u1.new", "user.u1.shared"}
     for member in ("backenda1", "backenda2"):
-        said = told(murder, member)
+        said = told(cyrus_pair, member)
         assert {verb for verb, _, _ in said} >= {"RESERVE", "ACTIVATE", "DELETE"}, said
         assert {status for _, _, status in said} == {"OK"}, said
 
 
-def test_a_follower_sees_each_mailbox_once(directory, murder):
+def test_a_follower_sees_each_mailbox_once(directory, cyrus_pair):
     """Never inactive after it was active, never missing: the replica's words do not show."""
     c = Mupdate(directory, "backenda", source=MEMBER_ADDRESSES["backenda2"])
     c.ok("RESERVE", "user.u2", "backenda!default")
     assert state(c, "user.u2") == ("MAILBOX", "backenda!default")
     for name in ("user.u1", "user.u2", "user.u1.shared", "user.u1.new"):
-        kinds = murder.follower.of(name)
+        kinds = cyrus_pair.follower.of(name)
         assert kinds[0] in ("RESERVE", "MAILBOX") and set(kinds[1:]) == {"MAILBOX"}, (name, kinds)
     for name in ("user.u1.old", "user.u1.brief"):
-        assert murder.follower.of(name).count("DELETE") == 1 and murder.follower.of(name)[-1] == "DELETE"
+        assert cyrus_pair.follower.of(name).count("DELETE") == 1 and cyrus_pair.follower.of(name)[-1] == "DELETE"
 
 
 def test_roles(directory):
@@ -117,22 +117,22 @@ def test_roles(directory):
     assert re.search(r"backenda1\s+master", shown) and re.search(r"backenda2\s+replica", shown), shown
 
 
-def test_the_master_dies_and_the_service_address_moves(directory, murder):
+def test_the_master_dies_and_the_service_address_moves(directory, cyrus_pair):
     for n in range(5):
-        assert deliver(murder, "u1", f"before{n}") == 250
-    ok(murder.imap("u1").create("INBOX/last"))
-    replicated(murder.a2, "user.u1.last")
-    wait_for(lambda: ok(murder.a2.imap("u1").select("INBOX")) == [b"5"], "the mail is on both", 40)
+        assert deliver(cyrus_pair, "u1", f"before{n}") == 250
+    ok(cyrus_pair.imap("u1").create("INBOX/last"))
+    replicated(cyrus_pair.a2, "user.u1.last")
+    wait_for(lambda: ok(cyrus_pair.a2.imap("u1").select("INBOX")) == [b"5"], "the mail is on both", 40)
 
     def promote():
         done = directory.roost("promote", "backenda", "backenda2")
         assert done.returncode == 0, done.stderr
 
-    fail_over(murder, promote)
+    fail_over(cyrus_pair, promote)
     assert role(directory, "backenda2")[0] == 200 and role(directory, "backenda1") == (503, "replica\n")
-    wait_for(lambda: ok(murder.imap("u1").select("INBOX")) == [b"5"], "all mail is there")
-    wait_for(lambda: deliver(murder, "u1", "after") == 250, "mail flows")
-    c = murder.imap("u1")
+    wait_for(lambda: ok(cyrus_pair.imap("u1").select("INBOX")) == [b"5"], "all mail is there")
+    wait_for(lambda: deliver(cyrus_pair, "u1", "after") == 250, "mail flows")
+    c = cyrus_pair.imap("u1")
     assert ok(c.select("INBOX")) == [b"6"]
     ok(c.append("INBOX", None, None, message("appended")))
     for name in ("made-since", "gone-since"):
@@ -140,38 +140,38 @@ def test_the_master_dies_and_the_service_address_moves(directory, murder):
     ok(c.delete("INBOX/gone-since"))
     ok(c.delete("INBOX/last"))
     ok(c.rename("INBOX/new", "INBOX/newer"))
-    ok(murder.imap("cyrus").create("user/u4 backenda!default"))
-    ok(murder.imap("u4").select("INBOX"))
-    assert deliver(murder, "u4", "hello") == 250
+    ok(cyrus_pair.imap("cyrus").create("user/u4 backenda!default"))
+    ok(cyrus_pair.imap("u4").select("INBOX"))
+    assert deliver(cyrus_pair, "u4", "hello") == 250
 
 
-def test_the_old_master_comes_back_and_changes_nothing(directory, murder):
+def test_the_old_master_comes_back_and_changes_nothing(directory, cyrus_pair):
     before = records(directory)
-    asked = len(told(murder, "backenda1"))
+    asked = len(told(cyrus_pair, "backenda1"))
     assert {"user.u1.made-since", "user.u1.newer", "user.u4"} <= set(before)
     assert not {"user.u1.last", "user.u1.new", "user.u1.gone-since"} & set(before)
-    come_back(murder)
+    come_back(cyrus_pair)
     # Its ctl_mboxlist -m at the start, and once more by hand: it deletes what it does not know, and makes known what it has.
-    assert murder.a1.run("ctl_mboxlist", "-m").returncode == 0
-    said = told(murder, "backenda1")[asked:]
+    assert cyrus_pair.a1.run("ctl_mboxlist", "-m").returncode == 0
+    said = told(cyrus_pair, "backenda1")[asked:]
     assert ("DELETE", "user.u1.made-since", "OK") in said and ("ACTIVATE", "user.u1.last", "OK") in said, said
     assert {status for _, _, status in said} == {"OK"}
-    murder.follower.flush()
+    cyrus_pair.follower.flush()
     assert records(directory) == before
     # Its successor's changes come to it, and it may repeat them all.
-    ok(murder.imap("u1").create("INBOX/both"))
-    replicated(murder.a1, "user.u1.both", "user.u1.made-since", "user.u1.newer", "user.u4")
-    wait_for(lambda: ok(murder.a1.imap("u4").select("INBOX")) == [b"1"], "the mail is on both again", 40)
+    ok(cyrus_pair.imap("u1").create("INBOX/both"))
+    replicated(cyrus_pair.a1, "user.u1.both", "user.u1.made-since", "user.u1.newer", "user.u4")
+    wait_for(lambda: ok(cyrus_pair.a1.imap("u4").select("INBOX")) == [b"1"], "the mail is on both again", 40)
     assert {**before, "user.u1.both": ("MAILBOX", "backenda!default")} == records(directory)
-    assert "DELETE" not in murder.follower.of("user.u1.made-since") + murder.follower.of("user.u4")
+    assert "DELETE" not in cyrus_pair.follower.of("user.u1.made-since") + cyrus_pair.follower.of("user.u4")
 
 
-def test_nothing_was_rewritten_or_restarted(murder):
-    assert murder.config_hashes() == murder.hashes
-    for i in murder.all:
+def test_nothing_was_rewritten_or_restarted(cyrus_pair):
+    assert cyrus_pair.config_hashes() == cyrus_pair.hashes
+    for i in cyrus_pair.all:
         assert i.process.poll() is None
-        if i is not murder.a1:
-            assert i.process.pid == murder.started[i.name]
+        if i is not cyrus_pair.a1:
+            assert i.process.pid == cyrus_pair.started[i.name]
         assert "signaled to death" not in i.text(), i.tail()
 
 

@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from cyrus_murder import available, message, ok, records
+from fixtures import murder  # noqa: F401
 from local import Lmtp
 from managesieve import ManageSieve
 from receiving import Receiving, cyrus_sender, give_script, sync_client
@@ -17,12 +18,10 @@ USERS = ["ann", "bob", "cleo", "dave", "eve", "v17", "v12", "v9", "loss", "again
 SCRIPT = 'if header :contains "subject" "junk" { discard; }\r\n'
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Receiving(USERS).start().wait_receiving()
     m.add_frontend({"altnamespace": "no"})
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(scope="module")

@@ -46,7 +46,7 @@ class Page:
 
 
 @pytest.fixture
-def murder(request):
+def cyrus_cluster(request):
     before = request.session.testsfailed
     m = CyrusMurder(None, users=USERS).start()
     yield m
@@ -55,8 +55,8 @@ def murder(request):
     m.stop()
 
 
-def test_it_goes_word_for_word(murder, tmp_path):
-    m = murder
+def test_it_goes_word_for_word(cyrus_cluster, tmp_path):
+    m = cyrus_cluster
     admin = m.imap("cyrus")
     for n, user in enumerate(USERS[:6]):
         ok(admin.create(f"user/{user} backend{'ab'[n % 2]}!default"))

@@ -8,25 +8,21 @@ import subprocess
 import threading
 import time
 
-import pytest
-
+from fixtures import murder  # noqa: F401
 from local import LocalMurder, password_of
 from mail import Source
 from mbsync import Sync, add, address
 from model_faults import Faults
 from offlineimap_client import Offline, add as append, all_marks, content
-from roost import wait_for
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
+from roost import SEED, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     """Both servers are needed: each has two of the users."""
     print("ROOST_SEED", SEED)
-    with LocalMurder(["ann", "bob", "cleo", "dave"], restart=False) as m:
-        m.faults = Faults(m, SEED, ["kill"])
-        yield m
+    m = LocalMurder(["ann", "bob", "cleo", "dave"], restart=False).start()
+    m.faults = Faults(m, SEED, ["kill"])
+    return m
 
 
 def kill_master_of(murder, user):

@@ -1,4 +1,5 @@
 """Self-signed certificates, and a cluster that uses TLS on every link."""
+import pathlib
 import ssl
 import subprocess
 
@@ -9,10 +10,11 @@ from network import own_address
 from roost import PASSWORD, Daemon, Murder, free_port
 
 
-def certificate(directory, address, names=None):
-    cert, key = directory / "cert.pem", directory / "key.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=roost", "-addext",
-                    f"subjectAltName={names or f'IP:{address},IP:127.0.0.1'}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
+def certificate(directory, address="127.0.0.1", names=None):
+    """The paths of a new certificate and of its key."""
+    cert, key = pathlib.Path(directory, "cert.pem"), pathlib.Path(directory, "key.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=roost",
+                    "-addext", f"subjectAltName={names or f'IP:{address},IP:127.0.0.1'}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
     return cert, key
 
 

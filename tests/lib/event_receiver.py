@@ -1,7 +1,6 @@
 """A webhook or OpenTelemetry collector on loopback, which answers as a test tells it."""
 import http.server
 import json
-import signal
 import ssl
 import threading
 
@@ -50,16 +49,6 @@ class Receiver(http.server.ThreadingHTTPServer):
 
     def wait(self, name, **values):
         return wait_for(lambda: self.events(name, **values), f"{name} {values}")[0]
-
-
-def reconfigure(daemon, **values):
-    """Set VALUES (None: remove the key) and send SIGHUP; what the daemon logs."""
-    daemon.values = {k: v for k, v in {**daemon.values, **values}.items() if v is not None}
-    daemon.write()
-    before = len(daemon.text())
-    daemon.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: ".role.reloaded" in daemon.text()[before:], "it is read again")
-    return daemon.text()[before:]
 
 
 def samples(daemon):

@@ -8,13 +8,13 @@ import subprocess
 import pytest
 
 from roost import PASSWORD, ROOST, Murder
+from tools import write_admin_config
 
 NUMBERS = itertools.count()
 
 
 def write_cli_conf(m):
-    with open(m.dir + "/cli.conf", "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.dir + "/cli.conf", m.mupdate_port)
 
 
 @pytest.fixture(scope="module")

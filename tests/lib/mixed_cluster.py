@@ -10,7 +10,8 @@ import pytest
 from cyrus_murder import TRIES, CyrusMurder, is_unavailable, message, ok, records
 from local import Lmtp
 from relay import Relay
-from roost import PASSWORD, ROOST, Murder, Raw, wait_for
+from roost import ROOST, Murder, Raw, wait_for
+from tools import write_admin_config
 
 USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn", "thread"]
 SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "INBOX/Work"; }'
@@ -31,8 +32,7 @@ class Mixed(Murder):
             member.values["mupdate_port"] = self.to_directory.port
         with open(self.dir + "/names", "w") as f:
             f.write(f"backendb 143 127.0.0.1 {self.to_cyrus.port}\nbackendb 2003 127.0.0.1 {self.b.ports['lmtp']}\n")
-        with open(self.dir + "/cli.conf", "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(self.dir + "/cli.conf", self.mupdate_port)
         with self.names():
             self.start_pair()
             self.front = self.add_frontend(both)

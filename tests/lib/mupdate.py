@@ -167,3 +167,10 @@ def is_plain():
 def join(server, account, member, name="backenda", epoch="0", master="", in_sync=""):
     c = Mupdate(server, account, member)
     return c, c.do("XJOIN", name, member, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4", epoch, master, in_sync)
+
+
+def heard(c, start):
+    """The next line that begins so."""
+    while not (line := c.record()).startswith(start):
+        assert line, start
+    return line

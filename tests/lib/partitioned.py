@@ -2,21 +2,16 @@
 import collections
 import contextlib
 import itertools
-import json
 import re
 import shutil
 import threading
 
 import disk
 from local import Lmtp, Refused
-from roost import Daemon, Murder, agreed_master, http, wait_for
+from roost import Daemon, Murder, agreed_master, http, status, wait_for
 from tools import run_on
 
 HOMES = {"fred": "default", "bob": "two", "mary": "three"}
-
-
-def status(d):
-    return json.loads(http(f"127.0.0.1:{d.admin}", "/status.json")[1] or "{}")
 
 
 def metric(d, name, partition):

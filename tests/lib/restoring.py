@@ -4,7 +4,8 @@ import re
 import subprocess
 
 from imap_commands import must
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, status, wait_for
+from roost import FORMAT_LEVEL, ROOST, Murder, status, wait_for
+from tools import write_admin_config
 
 
 class World:
@@ -25,8 +26,7 @@ class World:
         must(self.admin, "CREATE user/fred backenda")
         must(self.admin, "CREATE user/bob backendb")
         self.config = os.path.join(self.m.dir, "admin.conf")
-        with open(self.config, "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(self.config, self.m.mupdate_port)
 
     def at(self, user, frontend=None):
         return self.m.raw((frontend or self.front).imap).login(user)

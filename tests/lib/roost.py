@@ -26,6 +26,7 @@ import scratch
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 ROOST = os.environ.get("ROOST", os.path.join(ROOT, "build", "src", "roost"))
 PASSWORD = "secret"
+SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))  # of the random choices of a test
 
 
 class Ports:
@@ -470,3 +471,16 @@ def wait_for_level(m):
 def status(daemon):
     code, body = http(f"127.0.0.1:{daemon.admin}", "/status.json")
     return json.loads(body) if code == 200 else {}
+
+
+def terminate(d):
+    d.process.terminate()
+    wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 503, "it says that it stops")
+
+
+def is_running(pid):
+    try:
+        with open(f"/proc/{pid}/stat") as f:
+            return f.read().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False

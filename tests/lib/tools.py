@@ -1,4 +1,5 @@
 """Run the commands of `roost` and check their exit status."""
+import os
 import re
 import subprocess
 
@@ -42,3 +43,9 @@ def roost(*words, status=0, env=None):
     r = subprocess.run([ROOST, *words], capture_output=True, text=True, timeout=120, check=False, env=env)
     assert r.returncode == status, r.stdout + r.stderr
     return r.stdout + r.stderr
+
+
+def write_admin_config(path, port):
+    """The configuration of an administrator's tools for the mupdate server at PORT."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
+        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")

@@ -3,13 +3,9 @@ import contextlib
 import re
 import socket
 
+from imap_commands import literal
 from mupdate import Mupdate
 from roost import PASSWORD
-
-
-def literal(data):
-    data = data if isinstance(data, bytes) else data.encode()
-    return b"{%d+}\r\n%s" % (len(data), data)
 
 
 def external(name):

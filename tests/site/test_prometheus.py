@@ -22,7 +22,7 @@ def promtool(*args, text=""):
 
 
 @pytest.fixture(scope="module")
-def murder():
+def monitored():
     with Receiver() as hook:
         keys = {"metrics_labels": "yes", "webhook_url": hook.url}
         m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits=keys, partitions=["fast"])
@@ -36,12 +36,12 @@ def murder():
 
 
 @pytest.fixture(scope="module")
-def prometheus(murder):
-    address, config = f"127.0.0.1:{free_port()}", pathlib.Path(murder.dir, "prometheus.yml")
+def prometheus(monitored):
+    address, config = f"127.0.0.1:{free_port()}", pathlib.Path(monitored.dir, "prometheus.yml")
     config.write_text(json.dumps({
         "global": {"scrape_interval": "2s", "evaluation_interval": "2s"}, "rule_files": [str(FILES / "alerts.yml")],
-        "scrape_configs": [{"job_name": "roost", "static_configs": [{"targets": murder.targets}]}]}))
-    p = scratch.popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={murder.dir}/tsdb", f"--web.listen-address={address}"])
+        "scrape_configs": [{"job_name": "roost", "static_configs": [{"targets": monitored.targets}]}]}))
+    p = scratch.popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={monitored.dir}/tsdb", f"--web.listen-address={address}"])
     wait_for(lambda: http(address, "/-/ready")[0] == 200 and query(address, "sum(up) == 4"), "all are scraped", 90)
     yield address
     p.terminate()
@@ -61,19 +61,19 @@ def test_rules():
     promtool("test", "rules", pathlib.Path(__file__).with_name("alerts_test.yml"))
 
 
-def test_each_role_keeps_the_conventions(murder):
-    for target in murder.targets:
+def test_each_role_keeps_the_conventions(monitored):
+    for target in monitored.targets:
         page = http(target, "/metrics")[1]
         assert "roost_build_info" in page
         promtool("check", "metrics", text=page)
 
 
-def test_a_dead_member_raises_alerts_and_every_panel_has_data(murder, prometheus):
+def test_a_dead_member_raises_alerts_and_every_panel_has_data(monitored, prometheus):
     wait_for(lambda: not query(prometheus, "ALERTS"), "all is well")
-    c = Lmtp(f"127.0.0.1:{murder.front.lmtp}")
+    c = Lmtp(f"127.0.0.1:{monitored.front.lmtp}")
     assert c.deliver("s@example.org", ["fred"], b"a: b\r\n\r\nc\r\n")[0][0] == 250
     c.close()
-    murder.members["backenda2"].kill()
+    monitored.members["backenda2"].kill()
     for alert in "RoostProblem", "RoostDaemonDown":
         wait_for(lambda: query(prometheus, f'ALERTS{{alertname="{alert}",alertstate="firing"}}'), alert, 150)
     dashboard = json.loads((FILES / "dashboard.json").read_text())

@@ -8,9 +8,10 @@ from datetime import datetime, timedelta, timezone
 import pytest
 
 import scratch
+from imap_commands import must
 from pop3 import Pop3
 from roost import PASSWORD, ROOST, Murder, wait_for
-from tools import dump
+from tools import dump, write_admin_config
 
 # A clock that is AHEAD seconds fast.
 FAST_CLOCK = r"""
@@ -35,27 +36,18 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 USERS = ("ann", "bea", "carl", "dan", "eve", "fay", "gus")
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(users=USERS, notes_logins=True, backends={"backendb": ["backendb1"], "backenda": ["backenda1", "backenda2"]})
     m.start()
     m.add_frontend()
     m.conf = m.dir + "/admin.conf"
-    with open(m.conf, "w", encoding="utf-8") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.conf, m.mupdate_port)
     for server in m.servers:
         wait_for(lambda s=server: (d := m.in_sync_master(s)) and "driver.level.raised" in d.text(), "all members are in sync and take a user's rename")
     admin = m.raw(m.frontends[0].imap).login("admin")
     for user in USERS:
         must(admin, f"CREATE user/{user} {'backendb' if user == 'eve' else 'backenda'}")
-    yield m
-    m.stop()
-
-
-def must(c, command):
-    lines, end = c.cmd(command)
-    assert end.startswith("OK"), (command, end)
-    return lines
+    return m
 
 
 def tool(m, *words):

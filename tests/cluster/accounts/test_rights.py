@@ -93,8 +93,7 @@ def make(admin, place, sets):
         done(admin, [f"CREATE {box}", f'SETACL {box} bob "{SETS[name]}"', f"SETQUOTA {box} (MESSAGE 1000)", f"APPEND {box}" + f" {LITERAL}" * MESSAGES])
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["alice", "bob", "carol"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}).start()
     m.add_frontend()
     admin = m.raw(m.frontends[0].imap).login("admin")
@@ -105,9 +104,7 @@ def murder():
     for place in ("Near", "Far"):
         make(admin, place, SETS)
     m.admin = admin
-    yield m
-    admin.close()
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend-Near", "frontend-Near", "frontend-Far"])

@@ -40,8 +40,7 @@ def run(m, *words):
     return text
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
+def start_cluster():
     """The released version has stored Léa, Jörg and Åsa under their encoded names, and Zoë under both."""
     m = Murder(users=["bob", "r&-d", "léa", "rené", *USERS], notes_logins=True, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.first.executable = released.executable()
@@ -59,8 +58,7 @@ def murder():
     wait_for(lambda: all(m.is_master(n) and f'"format_level":{FORMAT_LEVEL}' in http(f"127.0.0.1:{d.admin}", "/status.json")[1].replace(" ", "")
                          for n, d in m.members.items()), "the format level is in force")
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.mark.parametrize("user", ["müller", "r&d", "jörg"])

@@ -1,29 +1,10 @@
 """A job to rename a user is one job for all mupdate servers that share an etcd."""
 import re
 
-import pytest
-
-from etcd import Directories, Etcd
-from mupdate import Mupdate
+from etcd import At
+from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
+from mupdate import Mupdate, heard
 from roost import wait_for
-
-
-class At:
-    """What Mupdate() needs of a server."""
-
-    def __init__(self, port):
-        self.mupdate_port = port
-
-
-@pytest.fixture
-def pair():
-    etcd = Etcd(1).start()
-    d = Directories(etcd, 2)
-    try:
-        yield d.start()
-    finally:
-        d.stop()
-        etcd.stop()
 
 
 def join(d, i, name):
@@ -32,12 +13,6 @@ def join(d, i, name):
     if f'* XSERVER "{name}" "1"' not in "\n".join(told):
         heard(c, f'* XSERVER "{name}" "1"')
     return c
-
-
-def heard(c, start):
-    while not (line := c.record()).startswith(start):
-        assert line, start
-    return line
 
 
 def test_job_begins_at_one_and_ends_at_the_other(pair):

@@ -61,15 +61,13 @@ def test_renamed_user_has_all_and_the_old_name_nothing(single):
     assert "mine" not in "".join(must(bea, 'GETMETADATA "" /private/vendor/x/note'))
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     """Two servers and a frontend."""
     m = Murder(users=("dan", "dana", "eve", "eva", "finn", "gus", "gil"), backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.start()
     wait_for_level(m)
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 def person(m, name, far):

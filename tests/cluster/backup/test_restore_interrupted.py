@@ -7,8 +7,8 @@ from pathlib import Path
 from imap_commands import must, rights
 from relay import Relay
 from restoring import fill
-from roost import PASSWORD, ROOST, Murder
-from tools import roost
+from roost import ROOST, Murder
+from tools import roost, write_admin_config
 
 WRITES = re.compile(rb"(?m)^(?:R\d+ )?(CREATE|SETACL|DELETEACL|SETMETADATA|RENAME|APPEND) ")
 
@@ -51,7 +51,7 @@ def test_a_user_restore_can_be_interrupted_at_every_command(tmp_path):
     directory = Redirect(m.mupdate_port, m.first.imap, line.port)
     try:
         config = Path(m.dir, "admin.conf")
-        config.write_text(f"mupdate_server: 127.0.0.1\nmupdate_port: {directory.port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(config, directory.port)
         m.create_user("bob")
         admin, bob = m.raw().login("admin"), m.raw().login("bob")
         for command in "SETACL INBOX anyone lr", "SETACL INBOX -fred r":

@@ -3,16 +3,15 @@ import os
 import shutil
 import subprocess
 
-from roost import PASSWORD, ROOST, Murder, free_port, http, wait_for
-from tools import run
+from roost import ROOST, Murder, free_port, http, wait_for
+from tools import run, write_admin_config
 
 
 def test_status_recommends_replace_after_an_exact_restore():
     m = Murder(backends={"backenda": ["a1", "a2"]})
     m.mupdate.values["admin_listen"] = page = f"127.0.0.1:{free_port()}"
     admin, backup = m.dir + "/admin.conf", m.dir + "/backup"
-    with open(admin, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(admin, m.mupdate_port)
 
     def status():
         return subprocess.run([ROOST, "status", "-C", admin], capture_output=True, text=True, timeout=60).stdout

@@ -17,10 +17,8 @@ from roost import ROOST, wait_for
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module")
-def murder():
-    with LocalMurder(users=("fred", "mary", "paul")) as m:
-        yield m
+def start_cluster():
+    return LocalMurder(users=("fred", "mary", "paul")).start()
 
 
 class Site(Source):

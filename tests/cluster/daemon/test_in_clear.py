@@ -12,8 +12,7 @@ from pop3 import Pop3
 from roost import PASSWORD, Murder, http, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     """The backend is at an address that is not loopback, and may speak in the clear; the mupdate server and frontends are at loopback."""
     address = own_address()
     if address is None:
@@ -28,8 +27,7 @@ def murder():
     wait_for(lambda: m.is_master("backenda1"), "the backend serves")
     for event in "peer.link.in_clear", "login.daemon.in_clear", "peer.link.no_certificate", "frontend.imap.auth_refused":
         m.expect_event(event)
-    yield m
-    m.stop()
+    return m
 
 
 def refused(front, service, port):

@@ -4,7 +4,7 @@ import contextlib
 import pytest
 
 from partitioned import Server, said
-from roost import PASSWORD, Raw, http, wait_for
+from roost import PASSWORD, Raw, terminate, wait_for
 
 LONG = {"drain_at_stop": "yes", "drain_commands_ms": 600000}
 
@@ -32,11 +32,6 @@ def begin_delivery(c):
 def end_delivery(c):
     c.send("text\r\n.\r\n")
     assert c.reply()[0] == 250
-
-
-def terminate(d):
-    d.process.terminate()
-    wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 503, "it says that it stops")
 
 
 def ends(d):

@@ -4,19 +4,15 @@ import select
 import socket
 import subprocess
 
-import pytest
-
 import scratch
 import threads
 from roost import ROOST, Murder, Raw, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(backends={"backenda": ["a1", "a2"]})
     m.start_pair()
-    yield m
-    m.stop()
+    return m
 
 
 def wait(member, *words):

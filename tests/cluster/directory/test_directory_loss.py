@@ -9,7 +9,7 @@ import time
 import pytest
 
 from local import LocalMurder
-from roost import wait_for
+from roost import is_running, wait_for
 
 MESSAGE = b"From: a@example.org\r\nSubject: x\r\n\r\nbody\r\n"
 USERS = ["fred", "mary"]
@@ -71,30 +71,21 @@ def stop_directory(m):
     wait_for(lambda: not is_running(pid), "the mupdate server ends")
 
 
-def is_running(pid):
-    try:
-        with open(f"/proc/{pid}/stat") as f:
-            return f.read().rsplit(")", 1)[1].split()[0] != "Z"
-    except FileNotFoundError:
-        return False
-
-
 def awaited(m):
     """The servers that the first frontend waits for; None where it is not connected."""
     status = m.own_status("frontend1")
     return status["awaited"] if status.get("directory") else None
 
 
-@pytest.fixture(scope="module")
-def murder():
-    with LocalMurder(USERS, restart=False) as m:
-        for s in ("backenda", "backendb"):
-            m.wait_in_sync(s)
-        for user in USERS:
-            c = m.imap(user)
-            assert c.create("Sent")[0] == "OK"
-            c.logout()
-        yield m
+def start_cluster():
+    m = LocalMurder(USERS, restart=False).start()
+    for s in ("backenda", "backendb"):
+        m.wait_in_sync(s)
+    for user in USERS:
+        c = m.imap(user)
+        assert c.create("Sent")[0] == "OK"
+        c.logout()
+    return m
 
 
 def settles(m, expected):

@@ -11,9 +11,7 @@ import pytest
 
 from etcd import At, Directories, Etcd, session
 from mupdate import Mupdate, serves, state
-from roost import Daemon, Murder, free_port, send_signal, wait_for
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
+from roost import SEED, Daemon, Murder, free_port, send_signal, wait_for
 
 
 @pytest.fixture(scope="module")

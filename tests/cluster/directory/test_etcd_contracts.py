@@ -9,6 +9,7 @@ import pytest
 
 from etcd import Directories, Etcd, session
 from etcd_proxy import EtcdProxy, once
+from fixtures import single_etcd as plain  # noqa: F401
 from mupdate import state
 from roost import send_signal, wait_for
 
@@ -48,13 +49,6 @@ def test_accounts_that_change(tmp_path):
     finally:
         d.stop()
         etcd.stop()
-
-
-@pytest.fixture(scope="module")
-def plain():
-    e = Etcd(1).start()
-    yield e
-    e.stop()
 
 
 @pytest.fixture

@@ -5,20 +5,14 @@ import time
 
 import pytest
 
-from etcd import At, Directories, Etcd
+from etcd import At, Directories
 from etcd_proxy import EtcdProxy, once, writes
+from fixtures import single_etcd as etcd  # noqa: F401
 from mupdate import Mupdate, state
 from roost import wait_for
 
 A, B = "backenda!default", "backendb!default"
 PATIENCE_S = 20  # of a session: every command is answered, or the connection is closed
-
-
-@pytest.fixture(scope="module")
-def etcd():
-    e = Etcd(1).start()
-    yield e
-    e.stop()
 
 
 @pytest.fixture

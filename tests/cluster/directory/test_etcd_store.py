@@ -6,15 +6,9 @@ import pytest
 
 from certificates import certificate
 from etcd import At, Directories, Etcd, session
+from fixtures import single_etcd as plain  # noqa: F401
 from mupdate import Directory, Mupdate, state
 from roost import ROOST, wait_for
-
-
-@pytest.fixture(scope="module")
-def plain():
-    e = Etcd(1).start()
-    yield e
-    e.stop()
 
 
 def test_tls_and_a_password(tmp_path):

@@ -9,7 +9,8 @@ import pytest
 
 from etcd import Etcd
 from partitioned import Server, put_disk, said, status
-from roost import PASSWORD, ROOST, free_port, http, kill_together, wait_for
+from roost import ROOST, free_port, http, kill_together, wait_for
+from tools import write_admin_config
 
 
 class Site(Server):
@@ -18,8 +19,7 @@ class Site(Server):
         self.mupdate.admin = free_port()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
         self.store = self.dir + "/mupdate/directory"
-        with open(os.open(self.dir + "/admin.conf", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(self.dir + "/admin.conf", self.mupdate_port)
 
     def __enter__(self):
         self.begin()

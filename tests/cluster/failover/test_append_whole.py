@@ -3,21 +3,15 @@ command all is there or nothing, what was answered OK is there, and both members
 
 ROOST_SEED replays a seed.
 """
-import os
 import random
 import re
 import threading
 import time
 from collections import Counter
 
+from imap_commands import literal
 from local import LocalMurder, password_of
-from roost import Raw, wait_for
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
-
-
-def literal(text):
-    return b"{%d+}\r\n%s" % (len(text), text)
+from roost import SEED, Raw, wait_for
 
 
 class Client(threading.Thread):

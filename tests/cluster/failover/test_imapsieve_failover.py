@@ -9,6 +9,7 @@ import pytest
 
 from managesieve import ManageSieve, install
 from roost import PASSWORD, ROOST, Murder, http, wait_for
+from tools import write_admin_config
 
 COPIES = 512
 
@@ -19,8 +20,7 @@ def start():
                limits={"proxy_authname": "frontend", "proxy_password": PASSWORD, "log_level": "info"}).start()
     m.front = m.add_frontend({"log_level": "info"})
     m.cli = m.dir + "/cli.conf"
-    with open(m.cli, "w", encoding="utf-8") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.cli, m.mupdate_port)
     admin = m.raw(m.front.imap).login("admin")
     for user in "fred", "bob", "ann", "carl":
         ok(admin, f"CREATE user/{user} backenda")

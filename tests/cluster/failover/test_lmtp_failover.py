@@ -4,7 +4,6 @@ once.
 ROOST_SEED replays a seed.
 """
 import collections
-import os
 import random
 import re
 import threading
@@ -13,23 +12,17 @@ import pytest
 
 from local import LocalMurder
 from model_faults import Faults
+from roost import SEED
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 USERS = [f"u{i}" for i in range(6)]
 LARGE = 16 << 20
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     print("ROOST_SEED", SEED)
     m = LocalMurder(USERS, restart=False).start()
-    try:
-        lengthen_leases(m)
-        yield m
-    except BaseException as e:
-        m.__exit__(type(e), e, None)
-        raise
-    m.stop()
+    lengthen_leases(m)
+    return m
 
 
 def lengthen_leases(m):

@@ -10,13 +10,10 @@ import re
 import subprocess
 import time
 
-import pytest
-
 from local import LocalMurder, password_of
 from pop3 import Pop3
-from roost import wait_for
+from roost import SEED, wait_for
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 BIG = b"Subject: big\r\n\r\n" + b"".join(b".line %07d %s\r\n" % (i, b"x" * 60) for i in range(30000))
 
 
@@ -24,10 +21,8 @@ def body(i):
     return b"Subject: number %d\r\n\r\n.\r\n..body of %d\r\n" % (i, i)
 
 
-@pytest.fixture(scope="module")
-def murder():
-    with LocalMurder(["fred", "mary"], pairs=1) as m:
-        yield m
+def start_cluster():
+    return LocalMurder(["fred", "mary"], pairs=1).start()
 
 
 def deliver(m, user, bodies):

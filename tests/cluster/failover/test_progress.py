@@ -3,13 +3,8 @@ import json
 import os
 import signal
 
+from imap_commands import ok
 from roost import Murder, http, send_signal, wait_for
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), answer
-    return lines
 
 
 def test_waiting_is_told():

@@ -2,25 +2,11 @@
 
 ROOST_SEED replays a seed.
 """
-import os
 import random
 
-from imap_commands import Picture
-from local import LocalMurder
-from roost import Raw, wait_for
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), answer
-    return lines
-
-
-def connect(murder, user="fred"):
-    host, port = murder.info["frontends"][0]["imap"].rsplit(":", 1)
-    return Raw(int(port), timeout=60).login(user, "pw-" + user)
+from imap_commands import Picture, ok
+from local import LocalMurder, connect
+from roost import SEED, wait_for
 
 
 def change_at_random(c, rng, keyword):

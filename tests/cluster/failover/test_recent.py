@@ -4,25 +4,17 @@ import smtplib
 import time
 from pathlib import Path
 
-import pytest
-
+from fixtures import own_murder as m  # noqa: F401
+from imap_commands import must
 from roost import Murder, wait_for
 
 
-def must(c, command):
-    lines, end = c.cmd(command)
-    assert end.startswith("OK"), (command, end)
-    return lines
-
-
-@pytest.fixture
-def m():
+def start_cluster():
     m = Murder(backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}).start()
     m.add_frontend()
     for server in m.servers:
         wait_for(lambda s=server: (d := m.in_sync_master(s)) and "driver.level.raised" in d.text(), "all members are in sync")
-    yield m
-    m.stop()
+    return m
 
 
 def test_recent_survives_a_failover_a_move_and_a_restart(m):

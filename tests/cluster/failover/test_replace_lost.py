@@ -5,13 +5,9 @@ import threading
 
 import pytest
 
+from imap_commands import literal, ok
 from local import LocalMurder, password_of
 from roost import Raw, wait_for
-
-
-def ok(answer):
-    assert answer[1].startswith("OK"), answer
-    return answer[0]
 
 
 def connect(m, user="fred", password=None):
@@ -27,12 +23,8 @@ def subjects(m, mailbox):
     return re.findall(r"Subject: (\w+)", "\n".join(lines))
 
 
-def literal(text):
-    return b"{%d+}\r\n%s" % (len(text), text)
-
-
 @pytest.fixture(scope="module")
-def murder():
+def two_servers():
     with LocalMurder(["fred"], pairs=2) as m:
         admin = connect(m, "admin", "adminsecret")
         home = next(s for s in ("backenda", "backendb") if re.search(r"user\.fred\b.*" + s, m.roost("mailbox", "list", "--murder", m.dir).stdout))
@@ -44,8 +36,8 @@ def murder():
 
 
 @pytest.mark.parametrize("dies", ["source", "target"])
-def test_a_server_dies_in_the_midst(murder, dies):
-    m, home, other = murder
+def test_a_server_dies_in_the_midst(two_servers, dies):
+    m, home, other = two_servers
     new, old = f"new{dies}", f"old{dies}"
     for s in (home, other):
         m.wait_in_sync(s)

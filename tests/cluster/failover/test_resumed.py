@@ -7,25 +7,17 @@ import subprocess
 
 import pytest
 
+from imap_commands import ok
 from roost import ROOST, Murder, send_signal, wait_for
-
-
-def ok(answer):
-    lines, done = answer
-    assert done.startswith("OK"), answer
-    return lines
-
 
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]})
     m.start_pair()
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 def both_in_sync(m):

@@ -1,7 +1,6 @@
 """The search index when members die, disks are full, spoilt or lose power, and copies are taken: results are right throughout, and the
 index comes back by itself."""
 import errno
-import json
 import os
 import random
 import re
@@ -13,7 +12,7 @@ import pytest
 
 from async_pair import Pair
 from disk import Disk
-from roost import ROOST, Murder, Raw, http, wait_for
+from roost import ROOST, Murder, Raw, http, metric, status, wait_for
 from server import Server
 
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
@@ -59,16 +58,6 @@ def log_in(port):
     c = Raw(port).login("fred")
     assert c.cmd("SELECT INBOX")[1].startswith("OK")
     return c
-
-
-def status(d):
-    code, body = http(f"127.0.0.1:{d.admin}", "/status.json")
-    return json.loads(body) if code == 200 else {}
-
-
-def metric(d, name):
-    body = http(f"127.0.0.1:{d.admin}", "/metrics")[1]
-    return int(re.search(rf"^{name} (\d+)$", body if isinstance(body, str) else body.decode(), re.M).group(1))
 
 
 def wait_current(d, texts=0):

@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+from fixtures import own_murder as murder  # noqa: F401
 from local import LocalMurder
 from outages import deliver, server_of
 from roost import wait_for
@@ -11,17 +12,16 @@ from roost import wait_for
 QUESTION = b'ESEARCH IN (mailboxes (INBOX "Other Users/mary")) RETURN (COUNT) ALL\r\n'
 
 
-@pytest.fixture
-def murder():
-    with LocalMurder(["fred", "mary"], restart=False) as m:
-        for user in ("fred", "mary"):
-            m.wait_in_sync(server_of(m, user))
-            assert deliver(m, user)[0] == 250
-        assert server_of(m, "fred") != server_of(m, "mary")
-        c = m.imap("mary")
-        assert c.setacl("INBOX", "fred", "lr")[0] == "OK"
-        c.logout()
-        yield m
+def start_cluster():
+    m = LocalMurder(["fred", "mary"], restart=False).start()
+    for user in ("fred", "mary"):
+        m.wait_in_sync(server_of(m, user))
+        assert deliver(m, user)[0] == 250
+    assert server_of(m, "fred") != server_of(m, "mary")
+    c = m.imap("mary")
+    assert c.setacl("INBOX", "fred", "lr")[0] == "OK"
+    c.logout()
+    return m
 
 
 def ask(c, tag):

@@ -9,11 +9,10 @@ import time
 
 import scratch
 from local import LocalMurder
-from roost import ROOST, wait_for
+from roost import ROOST, SEED, wait_for
 
 LOAD = os.path.join(os.path.dirname(os.path.dirname(os.path.realpath(ROOST))), "bench", "load")
 USERS = [f"user{i}" for i in range(8)]
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 
 
 class Load:

@@ -9,9 +9,8 @@ import pytest
 
 from load import USERS, Load, check
 from local import LocalMurder
-from roost import wait_for
+from roost import SEED, wait_for
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 ROUNDS = int(os.environ.get("ROOST_ROUNDS", "1"))
 
 

@@ -3,17 +3,15 @@
 And each kind of network that it may have: what it cuts is cut, one way or both, and comes back.
 """
 import os
-import random
 import socket
 import threading
 
 import pytest
 
 from network import Namespaces, Relays, has_namespaces
+from roost import SEED, wait_for
 from torture import torture
-from roost import wait_for
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 SECONDS = int(os.environ.get("ROOST_TORTURE_S", "60"))
 
 

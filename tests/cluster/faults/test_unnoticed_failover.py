@@ -5,12 +5,11 @@ By a new seed each time, which is printed; ROOST_SEED replays one. `make unnotic
 less than all.
 """
 import os
-import random
 
 from model_kinds import KINDS
+from roost import SEED
 from unnoticed import unnoticed
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 IS_LONG = os.environ.get("ROOST_UNNOTICED") == "long"
 CLIENTS, FAULTS = (200, 120) if IS_LONG else (45, 4)
 

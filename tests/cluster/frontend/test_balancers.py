@@ -14,8 +14,8 @@ import pytest
 import scratch
 from afternoon import HAPROXY
 from certificates import certificate
-from event_receiver import reconfigure
-from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, wait_for
+from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, reload, terminate, wait_for
+from tools import write_admin_config
 
 BALANCER, CLIENT = "127.0.0.41", "127.0.0.77"
 PORTS = {"143": "imap", "993": "imaps", "110": "pop3", "995": "pop3s", "24": "lmtp", "4190": "sieve", "8080": "admin"}
@@ -56,18 +56,13 @@ def m(tmp_path_factory):
     yield m
     for d in m.frontends:
         if d.process:
-            reconfigure(d, drain_at_stop="no")
+            reload(d, drain_at_stop="no")
     m.stop()
 
 
 @pytest.fixture(params=["frontend", "backend"])
 def daemon(m, request):
     return m.first if request.param == "backend" else m.frontends[0]
-
-
-def terminate(d):
-    d.process.terminate()
-    wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 503, "it says that it stops")
 
 
 @pytest.fixture
@@ -109,7 +104,7 @@ def haproxy(m, text):
 
 def sessions(m):
     conf = pathlib.Path(m.dir, "admin.conf")
-    conf.write_text(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(conf, m.mupdate_port)
     return subprocess.run([ROOST, "session", "list", "-C", conf], capture_output=True, text=True, check=True).stdout
 
 

@@ -7,10 +7,8 @@ from local import LocalMurder, password_of
 from roost import Raw
 
 
-@pytest.fixture(scope="module")
-def murder():
-    with LocalMurder(users=("fred",), pairs=1, frontends=1) as m:
-        yield m
+def start_cluster():
+    return LocalMurder(users=("fred",), pairs=1, frontends=1).start()
 
 
 def connect(murder):

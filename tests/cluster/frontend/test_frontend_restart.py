@@ -9,13 +9,13 @@ import signal
 import socket
 import ssl
 import struct
-import subprocess
 import threading
 import time
 
 import pytest
 
 import released
+from certificates import certificate
 from roost import PASSWORD, Daemon, Murder, Raw, free_port, http as get, send_signal, wait_for
 
 # What a client sends at each port, one line after the other, and how each answer begins.
@@ -26,21 +26,12 @@ TALKS = {
 }
 
 
-def certificate(where):
-    cert, key = f"{where}/cert.pem", f"{where}/key.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=localhost", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], check=True, capture_output=True)
-    return cert, key
-
-
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder()
     m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
     m.start()
     m.create_user("fred")
-    yield m
-    m.stop()
+    return m
 
 
 def successor(m, old, executable=None, **values):

@@ -4,8 +4,6 @@ import os
 import random
 import re
 
-import pytest
-
 from imap_commands import append, must
 from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
 from retrying import retried
@@ -15,11 +13,8 @@ from tools import tool
 KILLS = 8
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
-    m = start()
-    yield m
-    m.stop()
+def start_cluster():
+    return start()
 
 
 def server_of(m, box):

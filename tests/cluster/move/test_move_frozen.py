@@ -10,8 +10,8 @@ from roost import Murder, wait_for, wait_for_level
 from tools import tool
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
+@pytest.fixture(scope="module")
+def m():
     m = Murder(users=["late", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
                backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.relay = Relay(m.mupdate_port)

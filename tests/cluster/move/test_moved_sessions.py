@@ -1,24 +1,21 @@
 """Who waits for news through a frontend hears of them for as long as he likes, however often his mailbox moves to another server."""
 import subprocess
 
-import pytest
-
+from fixtures import own_murder as murder  # noqa: F401
 from local import Lmtp
-from roost import PASSWORD, ROOST, Murder
+from roost import ROOST, Murder
+from tools import write_admin_config
 
 
-@pytest.fixture
-def murder():
+def start_cluster():
     m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}).start()
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 def move(m, server):
     config = m.dir + "/cli.conf"
-    with open(config, "w", encoding="utf-8") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(config, m.mupdate_port)
     r = subprocess.run([ROOST, "user", "move", "fred", server, "-C", config], capture_output=True, text=True, timeout=60, check=False)
     assert (r.returncode, r.stderr) == (0, "") and r.stdout.endswith(f"user.fred is on {server}\n")
 

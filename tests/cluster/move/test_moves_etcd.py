@@ -3,29 +3,12 @@ import re
 
 import pytest
 
-from etcd import Directories, Etcd
-from mupdate import Mupdate, state
+from etcd import At
+from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
+from mupdate import Mupdate, heard, state
 from roost import wait_for
 
 FOLDERS = [f"user.fred.{i:03}" for i in range(300)]
-
-
-class At:
-    """What Mupdate() needs of a server."""
-
-    def __init__(self, port):
-        self.mupdate_port = port
-
-
-@pytest.fixture
-def pair():
-    etcd = Etcd(1).start()
-    d = Directories(etcd, 2)
-    try:
-        yield d.start()
-    finally:
-        d.stop()
-        etcd.stop()
 
 
 def join(d, i, name):
@@ -34,12 +17,6 @@ def join(d, i, name):
     if f'* XSERVER "{name}" "1"' not in "\n".join(told):
         heard(c, f'* XSERVER "{name}" "1"')
     return c
-
-
-def heard(c, start):
-    while not (line := c.record()).startswith(start):
-        assert line, start
-    return line
 
 
 def begin(c):

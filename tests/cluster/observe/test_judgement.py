@@ -10,8 +10,6 @@ import subprocess
 import termios
 import threading
 
-import pytest
-
 import released
 import scratch
 from local import Lmtp
@@ -19,11 +17,8 @@ from roost import ROOST, Daemon, Murder, wait_for
 from watched import VALID_S, WatchedMurder, get, problems, wait_problems
 
 
-@pytest.fixture(scope="module")
-def m():
-    murder = WatchedMurder(["backenda"], 1)
-    yield murder
-    murder.stop()
+def start_cluster():
+    return WatchedMurder(["backenda"], 1)
 
 
 def wait_text(daemon, path, text):

@@ -13,11 +13,8 @@ from roost import http, wait_for
 from watched import VALID_S, WatchedMurder, get, wait_problems
 
 
-@pytest.fixture(scope="module")
-def m():
-    cluster = WatchedMurder(["backenda"], 1)
-    yield cluster
-    cluster.stop()
+def start_cluster():
+    return WatchedMurder(["backenda"], 1)
 
 
 def test_a_refused_reload_lasts_until_one_succeeds(m):

@@ -25,8 +25,7 @@ if exists "X-Reject" { ereject "go away"; }
 """
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(backends={"backenda": ["a1", "a2"], "backendb": ["b1"]},
                limits={"log_level": "info", "journal_segment_size": "1M", "duplicatesuppression": "yes", "search_index": "no", "lease_ms": 5000})
     path = pathlib.Path(m.dir)
@@ -47,8 +46,7 @@ def m():
     with session(m.b, "admin") as c:
         ok(c, "CREATE user/bob two", "CREATE user/bob/Lists")
     m.front = m.add_frontend({"log_level": "info"})
-    yield m
-    m.stop()
+    return m
 
 
 def master(m):

@@ -17,11 +17,8 @@ SERIAL = itertools.count()
 both_commands = pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
-    m = start(partitions=("two", "three"), limits={**SMALL_BATCHES, "imap_progress_ms": "1"})
-    yield m
-    m.stop()
+def start_cluster():
+    return start(partitions=("two", "three"), limits={**SMALL_BATCHES, "imap_progress_ms": "1"})
 
 
 class Boxes:

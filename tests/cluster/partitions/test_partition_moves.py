@@ -15,11 +15,8 @@ from roost import Murder, wait_for, wait_for_level
 from tools import tool
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
-    m = start(partitions=("two", "three"))
-    yield m
-    m.stop()
+def start_cluster():
+    return start(partitions=("two", "three"))
 
 
 @pytest.fixture(name="pair", scope="module")

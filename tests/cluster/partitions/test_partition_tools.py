@@ -5,8 +5,6 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
-
 from imap_commands import append, must
 from roost import PASSWORD, Daemon, Murder, wait_for
 from tools import headings, run_on
@@ -54,8 +52,7 @@ def stop_replica(m):
     return d
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob", "ann", "eve", "joe", "kim"], backends={"backenda": ["backenda1", "backenda2"]}, partitions=NAMES[1:])
     m.cli = Daemon(m.dir, "", "cli", {"mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port, "mupdate_authname": "admin",
                                       "mupdate_password": PASSWORD})
@@ -63,8 +60,7 @@ def murder():
     m.start_pair()
     make_user(m, "bob", "fast")
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 def test_lists_show_the_partition(m):

@@ -9,9 +9,7 @@ import threading
 
 from async_pair import Pair, held_files, message
 from local import Lmtp
-from roost import PASSWORD, ROOST, Daemon, free_port, send_signal, wait_for
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
+from roost import PASSWORD, ROOST, SEED, Daemon, free_port, send_signal, wait_for
 
 
 def marks(c):

@@ -13,11 +13,9 @@ import pytest
 
 from load import USERS, Load, check
 from relay import Relay
-from roost import kill_together, wait_for
+from roost import SEED, kill_together, wait_for
 from server import Server
 from snapshots import LIMITS, MESSAGE, fill
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 
 
 def begun(member):

@@ -6,6 +6,7 @@ import sync_peer as sync
 from repair import Pair, bodies
 from roost import ROOST, http, status, wait_for
 from sync_peer import FakeMaster
+from tools import write_admin_config
 
 
 def test_a_pair_compares_and_finds_nothing():
@@ -44,8 +45,7 @@ def test_a_difference_is_told_with_its_mailbox_and_stops_nothing():
         wait_for(lambda: status(f.real)["differs_in"] == "user.fred" and status(f.real)["differences"] == 3, "it is told")
         text = f.real.text()
         assert 'store.digest.differs' in text and 'mailbox=user.fred' in text and "its messages and the master's" in text
-        with open(f.m.dir + "/cli.conf", "w") as cli:
-            cli.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {f.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {sync.PASSWORD}\n")
+        write_admin_config(f.m.dir + "/cli.conf", f.m.mupdate_port)
         r = subprocess.run([ROOST, "status", "-C", f.m.dir + "/cli.conf"], capture_output=True, text=True)
         assert "backenda1 differs from its master, last in user.fred" in r.stdout, r
         peer.close()

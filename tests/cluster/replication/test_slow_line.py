@@ -1,18 +1,13 @@
 """The members of a server are joined by a slow line, and a message comes that it carries for many leases: nobody gives up what moves."""
-import json
 import re
 
 import damage
 from local import Lmtp
 from relay import Relay
-from roost import Murder, http, wait_for
+from roost import Murder, status, wait_for
 
 RATE = 250_000
 MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 76 + b"\r\n") * 25000 + b"the end\r\n"  # 8 seconds, as 27 leases
-
-
-def status(member):
-    return json.loads(http(f"127.0.0.1:{member.admin}", "/status.json")[1] or "{}")
 
 
 def test_large_message_reaches_the_replica():

@@ -267,8 +267,8 @@ def test_an_entry_that_cannot_be_applied_stops_the_follower_and_not_the_process(
 
 def certificate(directory, name, address):
     cert, key = directory / f"{name}.pem", directory / f"{name}.key"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=" + name, "-addext",
-                    f"subjectAltName=IP:{address}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=" + name,
+                    "-addext", f"subjectAltName=IP:{address}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
     return cert, key
 
 

@@ -2,7 +2,6 @@
 
 ROOST_SEED replays a seed.
 """
-import os
 import random
 import shutil
 import threading
@@ -10,10 +9,8 @@ import time
 
 from load import USERS, Load, check
 from relay import Relay
-from roost import free_port, http, wait_for
+from roost import SEED, free_port, http, wait_for
 from server import Server
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 
 
 def started(s, *members):

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from roost import wait_for
+from roost import is_running, wait_for
 from server import Server
 
 LEASE = 60  # seconds: longer than any test waits
@@ -32,14 +32,6 @@ def witness_of(member):
     return None
 
 
-def is_there(pid):
-    try:
-        with open(f"/proc/{pid}/stat") as f:
-            return f.read().rsplit(")", 1)[1].split()[0] != "Z"
-    except OSError:
-        return False
-
-
 def other_than(server, member):
     return next(m for m in server.members.values() if m is not member)
 
@@ -59,7 +51,7 @@ def test_partner_of_a_killed_master_does_not_wait_for_its_lease():
             master.kill()
             wait_for(lambda: server.master() is partner, "the partner serves before the lease is over", lease)
             wait_for(lambda: f"driver.witness.told name={partner.name} member={master.name}" in partner.text(), "the witness has told")
-            wait_for(lambda: not is_there(witness), "the witness has ended")
+            wait_for(lambda: not is_running(witness), "the witness has ended")
             server.wait_out(master)
             master.start()
         server.wait_in_sync(2)
@@ -73,9 +65,9 @@ def test_witness_has_nothing_of_the_daemon_and_ends_with_it(server):
     assert files[0].startswith("pipe:") and files[1] == files[2] == "/dev/null" and files[3] == "anon_inode:[pidfd]"
     for signo in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):  # as a supervisor sends them to all of a service
         os.kill(pid, signo)
-    assert is_there(pid)
+    assert is_running(pid)
     server.first.stop()
-    assert not is_there(pid)
+    assert not is_running(pid)
 
 
 def test_without_a_witness_the_lease_counts():

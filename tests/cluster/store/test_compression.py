@@ -6,8 +6,6 @@ import poplib
 import random
 import subprocess
 
-import pytest
-
 from local import Lmtp
 from move_workload import start
 from receiving import Receiving, Sender
@@ -35,15 +33,13 @@ def bodies(m, user, member=None, item="BODY.PEEK[]"):
         return [part[1] for part in c.fetch("1:*", f"({item})")[1] if isinstance(part, tuple)]
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
+def start_cluster():
     m = start(PAIRS, limits={"compression_level": 1, "journal_segment_size": "1M"})
     with m.imap("admin", member=m.frontends[0]) as admin:
         for user in "fred", "bob", "ann":
             assert admin.xatom("CREATE", f"user/{user}", "backenda")[0] == "OK"
     wait_for(m.in_sync_master, "the pair is in sync")
-    yield m
-    m.stop()
+    return m
 
 
 def test_delivered_mail_is_read_in_all_ways(m):

@@ -1,14 +1,6 @@
 """The replica's disk is full, the master's is not: mail goes on without it, and it comes back when there is room."""
-import json
-import urllib.request
-
 from local import Lmtp
-from roost import Murder, wait_for
-
-
-def status(member):
-    with urllib.request.urlopen(f"http://127.0.0.1:{member.admin}/status.json", timeout=5) as r:
-        return json.load(r)
+from roost import Murder, status, wait_for
 
 
 def test_full_replica(small_disk):

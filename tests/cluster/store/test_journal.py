@@ -1,23 +1,11 @@
 """What keeps a running member's journal in shape: checkpoints beside the writing."""
-import json
 import os
 import re
 import subprocess
-import urllib.request
 
 from local import Lmtp
-from roost import ROOST, Murder, kill_together, wait_for
-
-
-def roost(*args):
-    r = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=60)
-    assert r.returncode == 0, f"roost {args}: {r.stdout}{r.stderr}"
-    return r.stdout
-
-
-def status(member):
-    with urllib.request.urlopen(f"http://127.0.0.1:{member.admin}/status.json", timeout=5) as r:
-        return json.load(r)
+from roost import ROOST, Murder, kill_together, status, wait_for
+from tools import run
 
 
 def deliver(member, count, size=20000, user="fred"):
@@ -41,7 +29,7 @@ def wait_same(one, two):
     """Both are in sync and have the same content, which is returned. A status page is renewed at ticks, so what it says may be of
     before the last write; a dump is of now."""
     def same():
-        dumps = [roost("dump", "-C", d.config) for d in (one, two)]
+        dumps = [run("dump", "-C", d.config) for d in (one, two)]
         return dumps[0] if dumps[0] == dumps[1] else None
     wait_for(lambda: len(status(one)["in_sync"].split()) == 2 and status(one)["applied"] == status(two)["applied"],
              "both have applied the same", 60)
@@ -73,7 +61,7 @@ def test_members_make_checkpoints_and_start_from_them():
         assert wait_same(one, two).count("message uid=") == 130
         assert re.search(r"store\.checkpoint\.loaded .* lsn=[1-9]", two.text()), two.text()
         for d in (one, two):
-            roost("verify", "-C", d.config)
+            run("verify", "-C", d.config)
         m.stop()
         m = None
     finally:
@@ -121,7 +109,7 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
             wait_for(lambda: journal_size(member) < 10 << 20, "what was expunged is given back", 30)
         assert wait_same(one, two).count("message uid=") == 20
         for d in (one, two):
-            roost("verify", "-C", d.config)
+            run("verify", "-C", d.config)
         c = m.imap("fred", mailbox="INBOX")
         typ, data = c.fetch("1:*", "(BODY.PEEK[])")
         assert typ == "OK" and sum(1 for d in data if isinstance(d, tuple) and len(d[1]) > 19000) == 20
@@ -179,14 +167,14 @@ def restored(m, name, backup, lsn=None):
     config = f"{m.dir}/{name}.conf"
     with open(config, "w") as f:
         f.writelines(f"{k}: {v}\n" for k, v in values.items())
-    roost("restore", "--from", backup, *(["--lsn", str(lsn)] if lsn else []), "-C", config)
+    run("restore", "--from", backup, *(["--lsn", str(lsn)] if lsn else []), "-C", config)
     assert "already" in refused("restore", "--from", backup, "-C", config)
-    roost("verify", "-C", config)
-    return roost("dump", "-C", config)
+    run("verify", "-C", config)
+    return run("dump", "-C", config)
 
 
 def dump_at(member):
-    text = roost("dump", "-C", member.config)
+    text = run("dump", "-C", member.config)
     return int(text.split("\n")[1].split()[1]), text
 
 
@@ -196,9 +184,9 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
     try:
         seen = []
         churn(m, one, 2)
-        assert roost("backup", backup, "-C", one.config).startswith("base ")
+        assert run("backup", backup, "-C", one.config).startswith("base ")
         seen.append(dump_at(one))
-        assert "nothing to add" in roost("backup", backup, "-C", one.config)
+        assert "nothing to add" in run("backup", backup, "-C", one.config)
         for _ in range(2):
             deliver(one, 7)
             c = m.imap("fred", mailbox="INBOX")
@@ -208,7 +196,7 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
             deliver(one, 1)
             # The replica's entries are the same.
             wait_for(lambda: dump_at(two) == dump_at(one), "the replica has applied the same")
-            assert "added" in roost("backup", backup, "-C", two.config)
+            assert "added" in run("backup", backup, "-C", two.config)
         seen.append(dump_at(one))
         for i, (lsn, text) in enumerate(seen):
             assert restored(m, f"r{i}", backup, lsn) == text
@@ -216,12 +204,12 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
         # So much that the journal does not reach back: a new base, and the old one stays.
         churn(m, one, 7)
         wait_for(lambda: status(one)["journal_first"] > seen[-1][0], "the journal does not reach back")
-        text = roost("backup", backup, "-C", one.config)
+        text = run("backup", backup, "-C", one.config)
         assert "whole only from entry" in text and "\nbase " in text, text
         seen.append(dump_at(one))
         assert restored(m, "old", backup, seen[1][0]) == seen[1][1]
         assert restored(m, "new", backup) == seen[-1][1]
-        assert roost("backup", "--verify", backup).count("whole") == 2
+        assert run("backup", "--verify", backup).count("whole") == 2
         base = sorted(n for n in os.listdir(backup) if len(n) == 16)[0]
         name = sorted(n for n in os.listdir(f"{backup}/{base}") if n.endswith(".seg"))[0]
         with open(f"{backup}/{base}/{name}", "r+b") as f:
@@ -248,7 +236,7 @@ def test_restored_pair_never_names_another_message_as_before():
 
     try:
         deliver(one, 3, size=200)
-        roost("backup", f"{m.dir}/backup", "-C", one.config)
+        run("backup", f"{m.dir}/backup", "-C", one.config)
         lsn, text = dump_at(one)
         deliver(one, 2, size=300)
         was = seen()
@@ -256,8 +244,8 @@ def test_restored_pair_never_names_another_message_as_before():
         kill_together(two, one)
         for d in (two, one):
             os.rename(d.values["partition-default"], d.values["partition-default"] + ".lost")
-        assert "new UIDVALIDITY" in roost("restore", "--from", f"{m.dir}/backup", "-C", one.config)
-        assert roost("dump", "-C", one.config) == text
+        assert "new UIDVALIDITY" in run("restore", "--from", f"{m.dir}/backup", "-C", one.config)
+        assert run("dump", "-C", one.config) == text
         one.start()
         wait_for(lambda: m.imap("fred"), "the restored one serves", 30).logout()
         two.start()
@@ -287,12 +275,12 @@ def test_expunged_messages_are_had_back_from_a_running_master_and_go_in_time():
         deliver(one, 5, size=200)
         c = m.imap("fred", mailbox="INBOX")
         expunge_all_but(c, 2)
-        assert roost("undelete", "user.fred", "--list", "-C", one.config).count("uid ") == 3
+        assert run("undelete", "user.fred", "--list", "-C", one.config).count("uid ") == 3
         assert "not the master" in refused("undelete", "user.fred", "-C", two.config)
         assert "no mailbox" in refused("undelete", "user.nobody", "-C", one.config)
-        assert "1 messages are back, under the UIDs 6:6" in roost("undelete", "user.fred", "--uid", "2", "-C", one.config)
-        assert "nothing" in roost("undelete", "user.fred", "--since", "2200-01-01", "-C", one.config)
-        assert "2 messages" in roost("undelete", "user.fred", "--since", "2020-01-01", "-C", one.config)
+        assert "1 messages are back, under the UIDs 6:6" in run("undelete", "user.fred", "--uid", "2", "-C", one.config)
+        assert "nothing" in run("undelete", "user.fred", "--since", "2200-01-01", "-C", one.config)
+        assert "2 messages" in run("undelete", "user.fred", "--since", "2020-01-01", "-C", one.config)
         c.noop()
         typ, data = c.uid("SEARCH", "UNDELETED")
         assert data[0].split() == [b"4", b"5", b"6", b"7", b"8"]
@@ -312,7 +300,7 @@ def test_expunged_messages_are_had_back_from_a_running_master_and_go_in_time():
         wait_for(lambda: len(status(one)["in_sync"].split()) == 2, "in sync", 30)
         wait_for(lambda: "expunged" not in dump_at(one)[1] and dump_at(two) == dump_at(one), "what is over is gone on both", 30)
         for d in (one, two):
-            roost("verify", "-C", d.config)
+            run("verify", "-C", d.config)
         m.stop()
         m = None
     finally:
@@ -339,7 +327,7 @@ def test_member_that_the_journal_does_not_reach_back_to_takes_a_copy():
         churn(m, one, 1)
         wait_for(lambda: dump_at(two) == dump_at(one), "it follows")
         for d in (one, two):
-            roost("verify", "-C", d.config)
+            run("verify", "-C", d.config)
         m.stop()
         m = None
     finally:

@@ -1,5 +1,4 @@
 """Files of a member's journal are gone, empty or unreadable when it starts: they are named, and made again from the other member's."""
-import glob
 import os
 import re
 import socket
@@ -8,13 +7,10 @@ import threading
 import pytest
 
 import sync_peer as sync
+from damage import segments
 from repair import Pair, bodies
 from roost import kill_together, status, wait_for
 from sync_peer import SyncPeer
-
-
-def segments(member):
-    return sorted(glob.glob(member.values["partition-default"] + "/journal/*.seg"))
 
 
 def remove(path):

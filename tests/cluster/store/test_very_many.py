@@ -1,21 +1,15 @@
 """One command over very many messages while the disk is nearly full: it is done or refused, as a whole, and the member goes on; so at a replica whose
 disk is fuller than the master's. What makes room is always done."""
-import json
 import os
 import re
 import subprocess
-import urllib.request
 
-from roost import ROOST, Murder, Raw, wait_for
+from imap_commands import ok
+from roost import ROOST, Murder, Raw, status, wait_for
 
 COUNT = 1 << 18
 LIMITS = {"journal_segment_size": "1M", "log_level": "info", "index_map_size": "4G", "expunge_delay": "0"}
 TEXT = b"Subject: x\r\n\r\nx\r\n"
-
-
-def ok(answer):
-    assert answer[1].startswith("OK"), answer[1]
-    return answer[0]
 
 
 def fill(c, mailbox, count=COUNT):
@@ -100,11 +94,6 @@ def test_a_nearly_full_disk(small_disk):
     c.close()
     m.stop()
     subprocess.run([ROOST, "verify", "-C", m.first.config], check=True, timeout=60)
-
-
-def status(member):
-    with urllib.request.urlopen(f"http://127.0.0.1:{member.admin}/status.json", timeout=5) as r:
-        return json.load(r)
 
 
 def test_a_replica_whose_disk_is_fuller(small_disk):

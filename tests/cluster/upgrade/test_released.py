@@ -2,19 +2,13 @@
 import json
 import os
 import re
-import subprocess
 import tarfile
 
 import pytest
 
 from local import Lmtp
-from roost import ROOST, ROOT, Murder, http, wait_for
-
-
-def roost(*args):
-    r = subprocess.run([ROOST, *args], capture_output=True, text=True)
-    assert r.returncode == 0, r.stdout + r.stderr
-    return r.stdout
+from roost import ROOT, Murder, http, wait_for
+from tools import run
 
 
 @pytest.fixture(params=["stored", "level-4"])
@@ -48,9 +42,9 @@ def emailids(m):
 
 def test_stored_data_is_read_and_written_to(stored):
     m, config = stored, stored.first.config
-    assert roost("dump", "-C", config) == text(m, "dump")
-    assert roost("mupdate", "export", "-C", m.mupdate.config) == text(m, "export")
-    roost("verify", "-C", config)
+    assert run("dump", "-C", config) == text(m, "dump")
+    assert run("mupdate", "export", "-C", m.mupdate.config) == text(m, "export")
+    run("verify", "-C", config)
     m.start()
     f = m.add_frontend()
     before = text(m, "emailids").splitlines()
@@ -66,10 +60,10 @@ def test_stored_data_is_read_and_written_to(stored):
     c.logout()
     # What was expunged under the released version is had back, and what was expunged since.
     count = len(emailids(m))
-    roost("undelete", "user.fred", "-C", config)
+    run("undelete", "user.fred", "-C", config)
     assert len(emailids(m)) == count + 2
     m.first.stop()
-    roost("verify", "-C", config)
+    run("verify", "-C", config)
 
 
 def test_compacted_partition_without_an_index_is_made_from_its_checkpoint(stored):
@@ -79,22 +73,22 @@ def test_compacted_partition_without_an_index_is_made_from_its_checkpoint(stored
     assert status(m)["journal_first"] > 1
     assert re.search(r"store\.checkpoint\.loaded .* lsn=[1-9]", m.first.text()), m.first.tail()
     assert len(emailids(m)) > 0
-    dump = roost("dump", "-C", config)
+    dump = run("dump", "-C", config)
     assert dump.split("\n", 2)[2] == text(m, "dump").split("\n", 2)[2]
     m.first.stop()
-    roost("rebuild", "-C", config)
+    run("rebuild", "-C", config)
 
 
 def test_backup_is_restored(stored):
     m, config = stored, stored.first.config
-    roost("backup", "--verify", f"{m.dir}/backup")
+    run("backup", "--verify", f"{m.dir}/backup")
     os.rename(f"{m.dir}/backenda1", f"{m.dir}/old")
-    roost("restore", "--from", f"{m.dir}/backup", "--exact", "-C", config)
-    assert roost("dump", "-C", config) == text(m, "dump")
+    run("restore", "--from", f"{m.dir}/backup", "--exact", "-C", config)
+    assert run("dump", "-C", config) == text(m, "dump")
     if os.path.exists(f"{m.dir}/old/mail/identity"):
         m.mupdate.start()
         wait_for(lambda: "directory.role.started" in m.mupdate.text(), "the mupdate server listens")
-        roost("replace", "--yes", "-C", config)
+        run("replace", "--yes", "-C", config)
         m.mupdate.stop()
     m.start()
     wait_for(lambda: emailids(m) == text(m, "emailids").splitlines(), "it is as it was")

@@ -4,8 +4,6 @@ import re
 import subprocess
 import tarfile
 
-import pytest
-
 import calendars
 from calendars import PROPERTIES, TYPED, listed, stored_properties, types_of
 from cyrus_murder import ok
@@ -15,8 +13,7 @@ TYPES = {name: row[2] for name, row in TYPED.items()}
 MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = calendars.cluster()
     os.rmdir(f"{m.dir}/mupdate")
     with tarfile.open(f"{ROOT}/tests/released/calendars.tar.xz") as tar:
@@ -26,8 +23,7 @@ def murder():
     m.first.start()
     m.wait_receiving().verb("mailbox", "give-up", "backendb")
     wait_for(lambda: m.first.text().count("csync.type.converted") == 15, "all are converted")
-    yield m
-    m.stop()
+    return m
 
 
 def types(murder, user):

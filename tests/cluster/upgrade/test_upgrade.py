@@ -4,7 +4,6 @@ each step; and what older members could not read begins with the last one's upgr
 One pair is upgraded master first, the other replica first; there is a frontend of each version all the time; and the mupdate server is
 upgraded last, or before all others."""
 import imaplib
-import json
 import re
 import shutil
 import smtplib
@@ -13,15 +12,10 @@ import subprocess
 import pytest
 
 import released
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, wait_for
+from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, status, wait_for
 
 LONG = "".join(f"X-{i}: {'x' * 900}\r\n" for i in range(12))  # so that few messages make a checkpoint
 USERS = {"fred": "backenda", "bob": "backendb"}
-
-
-def status(daemon):
-    code, body = http(f"127.0.0.1:{daemon.admin}", "/status.json")
-    return json.loads(body) if code == 200 else {}
 
 
 def text(n):

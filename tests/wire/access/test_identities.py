@@ -12,8 +12,7 @@ LOGINS = {"lmtp_admins": "mta", "autocreate": "yes"}
 PEOPLE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["x.y", "x^y", "mta", "webmail"], limits=LOGINS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.first.values["lmtp_listen"] = f"0.0.0.0:{m.first.lmtp}"
     m.start()
@@ -21,8 +20,7 @@ def murder():
     m.create_user("x.y")
     for port in m.first.imap, front.imap:
         wait_for(lambda p=port: m.raw(p).login("x.y").cmd("SELECT INBOX")[1].startswith("OK"), "x.y reads his mail")
-    yield m
-    m.stop()
+    return m
 
 
 def refused(murder, where, login):

@@ -17,16 +17,14 @@ STRICT = {"login_delay_ms": "600000", "login_delay_max_ms": "600000", "login_tru
 addresses = (f"127.0.{a}.{b}" for a in range(1, 200) for b in range(1, 250))
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob"])
     for d in (m.mupdate, *m.members.values()):
         d.values.update(LIMITS)
     m.start()
     m.add_frontend(LIMITS)
     m.create_user("fred")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(scope="module")

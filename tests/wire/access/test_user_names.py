@@ -3,8 +3,7 @@ name with capitals before is still found."""
 import re
 import subprocess
 
-import pytest
-
+from fixtures import each_role as daemon  # noqa: F401
 from imap_commands import messages, no, ok
 from lmtp_commands import post
 from login import Client, plain
@@ -12,8 +11,7 @@ from pop3 import Pop3
 from roost import PASSWORD, ROOST, Murder, scram_line, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     """Greta's mailboxes were made by a daemon that took names as they are written. Both of Carl and carl have an account."""
     m = Murder(users=["mia", "Otto", "bob", "Carl", "carl"], limits={"username_tolower": "no", "autocreate": "yes"}).start()
     with open(m.users, "a") as f:
@@ -29,13 +27,7 @@ def murder():
     m.first.start()
     wait_for(lambda: m.imap("admin"), "the backend serves").logout()
     m.add_frontend({"autocreate": "yes"})
-    yield m
-    m.stop()
-
-
-@pytest.fixture(params=["backend", "frontend"])
-def daemon(request, murder):
-    return murder.first if request.param == "backend" else murder.frontends[0]
+    return m
 
 
 def test_every_mechanism_leads_to_one_inbox(murder, daemon):

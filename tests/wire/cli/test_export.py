@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from roost import PASSWORD, ROOST, Murder, wait_for
+from roost import ROOST, Murder, wait_for
+from tools import write_admin_config
 
 TRICKY = b"Status: forged\r\nSubject: one\r\n\r\nFrom here\r\n>>From there\r\nStatus: text\r\n"
 LARGE = b"Subject: large\r\n\r\n" + b"From \r\n" * 320_000
@@ -23,11 +24,9 @@ def literal(text):
     return f"{{{len(text)}+}}\r\n{text.decode()}"
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder().start()
-    with open(m.dir + "/cli.conf", "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.dir + "/cli.conf", m.mupdate_port)
     admin = m.raw().login("admin")
     say(admin, "CREATE user/fred", "CREATE news", "CREATE news/old", "CREATE newsroom", "SETACL news fred lr",
         "APPEND news/old" + f" {literal(TRICKY)}" * 1001)
@@ -35,8 +34,7 @@ def murder():
     say(m.raw().login("fred"), rf"APPEND INBOX (\Deleted) {literal(TRICKY)} {literal(LARGE)} (\Flagged $Work) {DATE} {literal(TRICKY)}",
         "SELECT INBOX", "EXPUNGE", r"STORE 2 +FLAGS (\Seen)", "CREATE a/b", "CREATE a.b", 'CREATE "../.."', "CREATE " + "x" * 300,
         f"APPEND a/b ({' '.join(f'k{i}' for i in range(28))}) {literal(TRICKY)}", "SUBSCRIBE a/b", 'SUBSCRIBE "Shared Folders/news"')
-    yield m
-    m.stop()
+    return m
 
 
 def export(m, *args, status=0, **more):

@@ -5,7 +5,8 @@ import subprocess
 import pytest
 
 from moving import Moving
-from roost import PASSWORD, ROOST, wait_for
+from roost import ROOST, wait_for
+from tools import write_admin_config
 
 
 @pytest.fixture
@@ -22,8 +23,7 @@ class Tool:
 
     def __init__(self, moving, *words):
         config = moving.m.dir + "/cli.conf"
-        with open(config, "w", encoding="utf-8") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {moving.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(config, moving.m.mupdate_port)
         self.moving = moving
         self.process = subprocess.Popen([ROOST, *words, "-C", config], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 

@@ -2,23 +2,20 @@
 import imaplib
 import subprocess
 
-import pytest
-
+from fixtures import own_murder as m  # noqa: F401
 from roost import PASSWORD, ROOST, Murder, wait_for
+from tools import write_admin_config
 
 FOLDERS = 450  # more than are asked for at once
 
 
-@pytest.fixture
-def m():
+def start_cluster():
     m = Murder(users=("olga", "piet"), backends={"backenda": ["backenda1"], "backendab": ["backendab1"]})
     m.start()
     m.add_frontend()
     m.conf = m.dir + "/admin.conf"
-    with open(m.conf, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
-    yield m
-    m.stop()
+    write_admin_config(m.conf, m.mupdate_port)
+    return m
 
 
 def roost(m, *args):

@@ -7,10 +7,10 @@ import time
 import pytest
 
 from roost import PASSWORD, ROOST, Murder, wait_for
+from tools import write_admin_config
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(users=("fred", "ann.lee"))
     m.start()
     for _ in range(2):
@@ -18,10 +18,8 @@ def m():
     for name in "fred", "ann.lee":
         m.create_user(name)
     m.admin_conf = m.dir + "/admin.conf"
-    with open(m.admin_conf, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
-    yield m
-    m.stop()
+    write_admin_config(m.admin_conf, m.mupdate_port)
+    return m
 
 
 def session(m, *args):

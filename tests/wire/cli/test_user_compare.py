@@ -3,20 +3,16 @@ import contextlib
 import pathlib
 import re
 
-import pytest
-
 from managesieve import install
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
 from roost import PASSWORD
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Receiving(["ann", "bob", "cleo", "dave", "eve", "fay", "gus"]).start().wait_receiving()
     pathlib.Path(m.dir, "secret").write_text(PASSWORD + "\n")
-    yield m
-    m.stop()
+    return m
 
 
 def run(murder, user, *commands):

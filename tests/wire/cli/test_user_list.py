@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from roost import PASSWORD, ROOST, Murder
+from tools import write_admin_config
 
 TEXT = b"Subject: x\r\n\r\n" + b"y" * 2000 + b"\r\n"
 
@@ -18,8 +19,7 @@ def m(request):
     m.add_frontend(sep)
     m.sep = "/" if request.param == "yes" else "."
     m.conf = m.dir + "/admin.conf"
-    with open(m.conf, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.conf, m.mupdate_port)
     admin = imap(m, "admin")
     for name, server in (("karl", "backenda"), ("karl-heinz", "backendb")):
         assert admin.create(f"user{m.sep}{name} {server}")[0] == "OK"

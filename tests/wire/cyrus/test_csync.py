@@ -21,7 +21,7 @@ A, B, C = mail("a"), mail("bb"), mail("ccc")
 
 
 @pytest.fixture(scope="module")
-def murder():
+def receiver():
     m = Receiving(["ann", "fred", "pop", "old", "reader", "heir"], members=2, partitions=["fast"],
                   uidl_format="dovecot", virtdomains="userid").start().wait_receiving()
     m.add_frontend()
@@ -32,26 +32,26 @@ def murder():
 
 
 @pytest.fixture
-def s(murder):
-    sender = Sender(murder.first)
+def s(receiver):
+    sender = Sender(receiver.first)
     yield sender
     sender.close()
 
 
-def uids(murder, name, key="ALL"):
-    return [int(uid) for uid in ok(murder.imap("fred", mailbox=name).uid("SEARCH", key))[0].split()]
+def uids(receiver, name, key="ALL"):
+    return [int(uid) for uid in ok(receiver.imap("fred", mailbox=name).uid("SEARCH", key))[0].split()]
 
 
-def at_cyrus(murder, command):
-    c = Mupdate(murder, "backendb")
+def at_cyrus(receiver, command):
+    c = Mupdate(receiver, "backendb")
     c.ok(command)
     c.close()
 
 
-def test_who_may_replicate(murder):
+def test_who_may_replicate(receiver):
     for user in "fred", "frontend":
-        assert Sender(murder.first, user).ask("GET USER fred") == "NO log in first"
-    backend, frontend = murder.first.imap, murder.frontends[0].imap
+        assert Sender(receiver.first, user).ask("GET USER fred") == "NO log in first"
+    backend, frontend = receiver.first.imap, receiver.frontends[0].imap
     for port, who, may in [(backend, "\0admin", True), (backend, "\0frontend", True), (backend, "\0fred", False),
                            (backend, "admin\0frontend", False), (backend, "fred\0admin", False), (frontend, "\0admin", False)]:
         c = Raw(port)
@@ -62,47 +62,47 @@ def test_who_may_replicate(murder):
         c.close()
 
 
-def test_pushes_go_on_into_a_live_mailbox_and_spare_other_mail(murder, s):
+def test_pushes_go_on_into_a_live_mailbox_and_spare_other_mail(receiver, s):
     s.push("user.live", A, B, PARTITION="fast")
-    assert "user.live" not in records(murder)
+    assert "user.live" not in records(receiver)
     s.ok("RESTART")
-    assert records(murder)["user.live"] == ("MAILBOX", "roost!fast")
-    c = Raw(murder.first.imap).login("fred")
+    assert records(receiver)["user.live"] == ("MAILBOX", "roost!fast")
+    c = Raw(receiver.first.imap).login("fred")
     c.cmd("SELECT user/live")
     for keyword in "abcde":
         c.cmd(f"STORE 2 FLAGS ({keyword})")
     s.upload(C)
     s.ok(mailbox("user.live", 3, [record(1, A, r"\Expunged", 4), record(3, C)]))
     assert "* 1 EXPUNGE" in c.cmd("NOOP")[0]
-    ok(murder.imap("fred").append("user/live", None, None, mail("own")))
+    ok(receiver.imap("fred").append("user/live", None, None, mail("own")))
     assert "LAST_UID 3 HIGHESTMODSEQ 4 " in s.ok("GET MAILBOXES (user.live)")
     for command in (mailbox("user.live", 4, [record(4, C)]), mailbox("user.live", 4, [record(4, A, r"\Expunged")]),
                     mailbox("user.live", 5, [record(5, C)]), "APPLY UNMAILBOX user.live", "APPLY UNUSER live"):
         assert "came here in another way" in s.ask(command)
     assert "newer state" in s.ask(mailbox("user.live", 2, []))
-    assert uids(murder, "user/live") == [2, 3, 4]
+    assert uids(receiver, "user/live") == [2, 3, 4]
 
 
-def test_live_folders_are_renamed_and_deleted(murder, s):
+def test_live_folders_are_renamed_and_deleted(receiver, s):
     for name in "user.ren", "user.ren.a", "user.ren.b":
         s.push(name, A)
     s.ok("RESTART")
     s.ok("APPLY RENAME %(OLDMBOXNAME user.ren.a NEWMBOXNAME user.ren.c PARTITION default)")
     s.ok("APPLY UNMAILBOX user.ren.b")
-    assert {name for name in records(murder) if "ren" in name} == {"user.ren", "user.ren.c"}
+    assert {name for name in records(receiver) if "ren" in name} == {"user.ren", "user.ren.c"}
     assert "DELETED" not in s.ok("GET USER ren")
     s.ok("APPLY UNUSER ren")
-    assert not [name for name in records(murder) if "ren" in name]
+    assert not [name for name in records(receiver) if "ren" in name]
 
 
-def test_names_with_domains(murder, s):
+def test_names_with_domains(receiver, s):
     deleted = f"ex.org!DELETED.user.j^o.Gone.{int(time.time()):X}"
     for name in "ex.org!user.j^o", deleted, "user.fred", "user.fred.to a@b":
         s.push(name, A)
     assert deleted in s.ok("GET USER j.o@ex.org")
-    assert uids(murder, '"INBOX/to a@b"') == [1]
-    murder.verb("undelete", "ex.org!user.j^o.Gone")
-    assert "ex.org!user.j^o.Gone" in records(murder)
+    assert uids(receiver, '"INBOX/to a@b"') == [1]
+    receiver.verb("undelete", "ex.org!user.j^o.Gone")
+    assert "ex.org!user.j^o.Gone" in records(receiver)
 
 
 def old_dump(name, count, **more):
@@ -116,50 +116,50 @@ def old_dump(name, count, **more):
     return b"(NIL %s)" % b" ".join(literal(k) + b" " + literal(v) for k, v in files.items()), [b"anyone", b"lrs"]
 
 
-def test_undump_of_an_old_index(murder):
+def test_undump_of_an_old_index(receiver):
     folder = {"user.ann.x@y_z": old_dump("at", 1100)}
-    assert "has no \\Seen" in xfer(murder, folder)
-    assert "the seen file: it is no" in xfer(murder, {**folder, "user.ann": old_dump("ann", 2, SEEN=b"\0")})
-    assert xfer(murder, {**folder, "user.ann": old_dump("ann", 2, SEEN="at\t1 0 0 0 1:3,1100\n", SUBS="user.ann.x@y_z\t\n")}) == ""
-    c = murder.imap("ann", mailbox="INBOX/x@y_z")
+    assert "has no \\Seen" in xfer(receiver, folder)
+    assert "the seen file: it is no" in xfer(receiver, {**folder, "user.ann": old_dump("ann", 2, SEEN=b"\0")})
+    assert xfer(receiver, {**folder, "user.ann": old_dump("ann", 2, SEEN="at\t1 0 0 0 1:3,1100\n", SUBS="user.ann.x@y_z\t\n")}) == ""
+    c = receiver.imap("ann", mailbox="INBOX/x@y_z")
     assert c.uid("SEARCH", "SEEN FLAGGED KEYWORD two")[1] == [b"2 3 1100"]
     assert "x@y_z" in str(c.lsub())
-    with contextlib.closing(Link(murder.first.imap, "admin")) as link:
+    with contextlib.closing(Link(receiver.first.imap, "admin")) as link:
         assert "no LOCALCREATE" in link.ask(b"LOCALDELETE user/ann")
         assert "not reserved" in link.ask(b"LOCALCREATE user/ann")
-    with contextlib.closing(Link(murder.first.imap, "ann")) as link:
+    with contextlib.closing(Link(receiver.first.imap, "ann")) as link:
         assert "BAD" in link.ask(b"LOCALCREATE user/ann/x")
 
 
-def test_user_who_exists_here(murder, s):
+def test_user_who_exists_here(receiver, s):
     for name in "empty", "taken":
-        murder.create_user(name)
+        receiver.create_user(name)
     s.push("user.empty", A)
-    assert uids(murder, "user/empty") == [1]
-    assert Lmtp(f"127.0.0.1:{murder.first.lmtp}").deliver("a@b", ["taken"], B)[0][0] == 250
+    assert uids(receiver, "user/empty") == [1]
+    assert Lmtp(f"127.0.0.1:{receiver.first.lmtp}").deliver("a@b", ["taken"], B)[0][0] == 250
     assert s.ok("GET USER taken") == ""
     assert "user.taken: it exists here with other mail" in s.ask(mailbox("user.taken", 0, []))
     assert "was made here" in s.ask("APPLY UNUSER taken")
     s.ok("RESTART")
     s.push("user.taken.Private", A)
     s.ok("RESTART")
-    assert "user.taken.Private" not in records(murder)
+    assert "user.taken.Private" not in records(receiver)
 
 
-def test_two_senders(murder, s):
+def test_two_senders(receiver, s):
     s.push("user.two", A)
-    other = Sender(murder.first)
+    other = Sender(receiver.first)
     assert "IMAP_MAILBOX_LOCKED" in other.ask("GET USER two")
     s.close()
     wait_for(lambda: other.ask("GET USER two").startswith("OK"), "the first has gone")
     assert "another source" in other.ask(mailbox("user.two", 0, [], UNIQUEID="other"))
     other.ok("EXIT")
-    assert "user.two" not in records(murder)
+    assert "user.two" not in records(receiver)
 
 
-def test_a_sender_that_is_silent_after_a_subscription_holds_nobody(murder, s):
+def test_a_sender_that_is_silent_after_a_subscription_holds_nobody(receiver, s):
     s.ok("APPLY SUB %(USERID quiet MBOXNAME user.quiet)")
-    with contextlib.closing(Sender(murder.first)) as other:
+    with contextlib.closing(Sender(receiver.first)) as other:
         other.ok("GET USER quiet")
 
 
@@ -179,11 +179,11 @@ BAD = [
 ]
 
 
-def test_bad_commands_are_refused_with_the_cause(murder, s):
+def test_bad_commands_are_refused_with_the_cause(receiver, s):
     for command, cause in BAD:
         assert cause in s.ask(command), command
     s.ok("RESTART")
-    assert not [name for name in records(murder) if "bad" in name]
+    assert not [name for name in records(receiver) if "bad" in name]
     for noun in "MAILBOX RENAME UNMAILBOX UNUSER QUOTA UNQUOTA SUB ANNOTATION SEEN SIEVE UNSIEVE ACTIVATE_SIEVE RESERVE XADOPT XDROP".split():
         for argument in '""', "(())", "%(USERID nobody)":
             assert s.ask(f"APPLY {noun} {argument}")
@@ -191,76 +191,76 @@ def test_bad_commands_are_refused_with_the_cause(murder, s):
     assert s.line() == ""
 
 
-def test_odd_messages_and_keywords_are_kept(murder, s):
+def test_odd_messages_and_keywords_are_kept(receiver, s):
     bodies = [b"Subject: lf\n\nbare\n", b"Subject: nul\r\n\r\n\0\r\n", b""]
     s.upload(*bodies)
     flags = " ".join(f"k{i}" for i in range(66)) + ' "a]b"'
     s.ok(mailbox("odd", 9, [record(i + 1, b, flags) for i, b in enumerate(bodies)] + [record(7, A, r"\Expunged")]))
     s.ok("EXIT")
-    c = murder.imap("fred", mailbox="odd")
+    c = receiver.imap("fred", mailbox="odd")
     assert [part[1] for part in ok(c.fetch("1:2", "BODY.PEEK[]"))[::2]] == bodies[:2]
-    assert uids(murder, "odd", "KEYWORD k63") == [1, 2, 3]
+    assert uids(receiver, "odd", "KEYWORD k63") == [1, 2, 3]
     assert b"k64 k65 a]b" in ok(c.fetch("1", "(ANNOTATION (/vendor/roost/keywords value.shared))"))[0]
-    assert "3 messages have keywords" in wait_for(lambda: "have keywords" in murder.first.text() and murder.first.text(), "it is logged")
-    raw = Raw(murder.first.imap).login("fred")
+    assert "3 messages have keywords" in wait_for(lambda: "have keywords" in receiver.first.text() and receiver.first.text(), "it is logged")
+    raw = Raw(receiver.first.imap).login("fred")
     raw.cmd("ENABLE QRESYNC")
     assert "* VANISHED (EARLIER) 7" in raw.cmd("SELECT odd (QRESYNC (77 5))")[0]
 
 
-def test_uidls_and_scripts_stay_after_a_move(murder, s):
+def test_uidls_and_scripts_stay_after_a_move(receiver, s):
     s.upload(A, B)
     s.ok(mailbox("user.pop", 2, [record(1, A), record(2, B, more='ANNOTATIONS (%(ENTRY /vendor/roost/uidl USERID "" VALUE mine))')]))
     s.ok('APPLY SIEVE %(USERID pop FILENAME main.script CONTENT "keep;")')
     s.ok("APPLY ACTIVATE_SIEVE %(USERID pop FILENAME main.bc)")
     s.push("user.old", A, OPTIONS='""')
     s.ok("RESTART")
-    murder.verb("user", "move", "pop", "roost!fast")
-    c = Pop3(murder.first.pop3, "pop")
+    receiver.verb("user", "move", "pop", "roost!fast")
+    c = Pop3(receiver.first.pop3, "pop")
     assert (c.cmd("UIDL 1"), c.cmd("UIDL 2")) == ("+OK 1 000000010000004d", "+OK 2 mine")
-    assert Pop3(murder.first.pop3, "old").cmd("UIDL 1") == "+OK 1 1"
+    assert Pop3(receiver.first.pop3, "old").cmd("UIDL 1") == "+OK 1 1"
     assert f"main.bc LAST_UPDATE 0 GUID {guid(b'keep;')} ISACTIVE 1" in s.ok("GET USER pop")
 
 
-def test_xfer_that_breaks_off_keeps_the_only_copy(murder, s):
-    at_cyrus(murder, 'RESERVE "user.half" "backendb!default"')
+def test_xfer_that_breaks_off_keeps_the_only_copy(receiver, s):
+    at_cyrus(receiver, 'RESERVE "user.half" "backendb!default"')
     s.push("user.half", A)
     s.ok("RESTART")
     assert "only copy" in s.ask("APPLY UNUSER half")
     s.ok("RESTART")
-    assert "only copy" in murder.roost("standby", "drop", "user.half").stderr
-    murder.verb("user", "adopt", "half")
+    assert "only copy" in receiver.roost("standby", "drop", "user.half").stderr
+    receiver.verb("user", "adopt", "half")
     s.ok("APPLY UNUSER half")
-    assert uids(murder, "user/half") == [1]
+    assert uids(receiver, "user/half") == [1]
 
 
-def test_copy_of_a_user_who_was_deleted_stays_hidden(murder, s):
-    at_cyrus(murder, 'ACTIVATE "user.left" "backendb!default" ""')
+def test_copy_of_a_user_who_was_deleted_stays_hidden(receiver, s):
+    at_cyrus(receiver, 'ACTIVATE "user.left" "backendb!default" ""')
     s.push("user.left", A)
     s.ok("RESTART")
-    at_cyrus(murder, 'DELETE "user.left"')
+    at_cyrus(receiver, 'DELETE "user.left"')
     assert s.ok("GET MAILBOXES (user.left)")
     s.ok("RESTART")
-    assert "user.left" not in records(murder)
+    assert "user.left" not in records(receiver)
 
 
-def test_purge_leaves_nothing_of_a_user(murder, s):
-    murder.create_user("purged")
+def test_purge_leaves_nothing_of_a_user(receiver, s):
+    receiver.create_user("purged")
     s.push("user.purged.Folder", A)
     s.ok("APPLY SEEN %(USERID purged UNIQUEID elsewhere SEENUIDS 1)")
     s.ok("RESTART")
-    assert "user.purged" in murder.verb("standby", "list")
-    murder.verb("user", "delete", "purged", "--purge")
+    assert "user.purged" in receiver.verb("standby", "list")
+    receiver.verb("user", "delete", "purged", "--purge")
     assert s.ok("GET USER purged") == ""
-    assert b"purged" not in subprocess.check_output([ROOST, "dump", "-C", murder.first.config, "--partition", "default"])
+    assert b"purged" not in subprocess.check_output([ROOST, "dump", "-C", receiver.first.config, "--partition", "default"])
 
 
-def test_seen_state_that_waits_follows_a_renamed_reader(murder, s):
-    murder.create_user("reader")
+def test_seen_state_that_waits_follows_a_renamed_reader(receiver, s):
+    receiver.create_user("reader")
     s.ok("APPLY SEEN %(USERID reader UNIQUEID board SEENUIDS 2)")
-    murder.verb("user", "rename", "reader", "heir")
+    receiver.verb("user", "rename", "reader", "heir")
     s.push("board", A, B, UNIQUEID="board")
     s.ok("RESTART")
-    assert [ok(murder.imap(user, mailbox="board").search(None, "SEEN")) for user in ("reader", "heir")] == [[b""], [b"2"]]
+    assert [ok(receiver.imap(user, mailbox="board").search(None, "SEEN")) for user in ("reader", "heir")] == [[b""], [b"2"]]
 
 
 class LosesActivation(Relay):
@@ -294,23 +294,23 @@ def test_adoption_is_finished_after_a_crash():
 
 
 @pytest.mark.parametrize("signo", [signal.SIGKILL, signal.SIGTERM])
-def test_push_goes_on_at_the_next_master(murder, s, signo):
-    user, old = f"cut{signo:d}", murder.first
+def test_push_goes_on_at_the_next_master(receiver, s, signo):
+    user, old = f"cut{signo:d}", receiver.first
     s.push(f"user.{user}", A, PARTITION="fast")
     many = [record(uid, A) for uid in range(1, 1501)]
     s.send(mailbox(f"user.{user}.big", 1500, many)[:-500])
-    wait_for(lambda: "1001  incomplete" in murder.verb("standby", "list"), "a batch is committed")
+    wait_for(lambda: "1001  incomplete" in receiver.verb("standby", "list"), "a batch is committed")
     if signo == signal.SIGKILL:
         old.kill()
     else:
         assert old.stop() == 0
         assert b"standby copies of 2" in subprocess.run([ROOST, "partition", "remove", "fast", "-C", old.config], capture_output=True).stderr
-    wait_for(lambda: any(murder.is_master(name) for name in murder.members), "the other takes over")
+    wait_for(lambda: any(receiver.is_master(name) for name in receiver.members), "the other takes over")
     old.start()
-    again = Sender(murder.wait_receiving().first)
-    assert "is incomplete" in murder.roost("user", "adopt", user).stderr
+    again = Sender(receiver.wait_receiving().first)
+    assert "is incomplete" in receiver.roost("user", "adopt", user).stderr
     assert again.ok(f"GET USER {user}").count("* MAILBOX") == 1
     again.upload(A)
     again.ok(mailbox(f"user.{user}.big", 1500, many[1:]))
     again.ok("EXIT")
-    assert uids(murder, f"user/{user}/big") == list(range(2, 1501))
+    assert uids(receiver, f"user/{user}/big") == list(range(2, 1501))

@@ -13,11 +13,8 @@ A, B = mail("a"), mail("bb")
 HERE = ("MAILBOX", "roost!default")
 
 
-@pytest.fixture(scope="module")
-def murder():
-    m = Receiving(["fred"]).start().wait_receiving()
-    yield m
-    m.stop()
+def start_cluster():
+    return Receiving(["fred"]).start().wait_receiving()
 
 
 @pytest.fixture

@@ -6,15 +6,14 @@ import signal
 
 import pytest
 
-from event_receiver import Receiver, reconfigure, samples
+from event_receiver import Receiver, samples
 from issuer import Authority
 from local import Lmtp
 from pop3 import Pop3
-from roost import Murder, free_port, http, wait_for
+from roost import Murder, free_port, http, reload, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(limits={"log_level": "info"})
     m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
     m.start()
@@ -22,8 +21,7 @@ def murder():
     m.create_user("bob")
     m.front = m.add_frontend({"log_level": "info"})
     m.expect_event("config.file.refused")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture
@@ -33,7 +31,7 @@ def hook(murder):
         yield r
         for d, values in before.items():
             d.values = values
-            reconfigure(d)
+            reload(d)
             assert "hush" not in d.text()
 
 
@@ -57,7 +55,7 @@ def count(murder, what, receiver="webhook"):
 
 def test_messages_and_mailboxes(murder, hook):
     for d in murder.first, murder.front:
-        reconfigure(d, webhook_url=hook.url)
+        reload(d, webhook_url=hook.url)
     assert deliver(murder, "fred", b"Message-ID: <one@example.org>\r\n\r\nb\r\n") == 250
     do(murder, "fred", "CREATE a", "APPEND a {3+}\r\na\r\n", "SELECT INBOX", "MOVE 1 a", "RENAME a b", "DELETE b")
     assert hook.wait("MailboxDelete")["mailboxID"].startswith("imap://backenda/user/fred/b")
@@ -72,7 +70,7 @@ def test_messages_and_mailboxes(murder, hook):
 
 def test_flags_and_subscriptions(murder, hook):
     do(murder, "fred", "CREATE f", *["APPEND f {3+}\r\na\r\n"] * 3)
-    reconfigure(murder.first, webhook_url=hook.url, webhook_events="MessageRead MessageTrash *Flags* *Subscribe")
+    reload(murder.first, webhook_url=hook.url, webhook_events="MessageRead MessageTrash *Flags* *Subscribe")
     do(murder, "fred", "SELECT f", "FETCH 2 BODY[]", *[r"STORE 1:3 +FLAGS (\Seen)"] * 2, r"STORE 1 +FLAGS (\Deleted \Flagged x)",
        r"STORE 1:2 -FLAGS (\Seen)", "STORE 3 FLAGS (y)", 'SUBSCRIBE "&APw- ;"', 'UNSUBSCRIBE "&APw- ;"')
     assert hook.wait("MailboxUnSubscribe", user="fred")["mailboxID"] == "imap://backenda/user/fred/%C3%BC%20%3B"
@@ -82,7 +80,7 @@ def test_flags_and_subscriptions(murder, hook):
 
 
 def test_quota(murder, hook):
-    reconfigure(murder.first, webhook_url=hook.url, lmtp_strict_quota="yes")
+    reload(murder.first, webhook_url=hook.url, lmtp_strict_quota="yes")
     do(murder, "admin", "SETQUOTA user/bob (STORAGE 1)")
     assert "maxMessages" not in hook.wait("QuotaChange", uri="imap://backenda/user/bob", diskQuota=1)
     assert deliver(murder, "bob", b"a: b\r\n" * 500) == 452
@@ -91,7 +89,7 @@ def test_quota(murder, hook):
 
 def test_a_login_is_told_once_and_lasts_as_long_as_its_session(murder, hook):
     for d in murder.first, murder.front:
-        reconfigure(d, webhook_url=hook.url)
+        reload(d, webhook_url=hook.url)
     pop = Pop3(murder.front.pop3, "bob")
     do(murder, "bob", "SUBSCRIBE x")
     hook.wait("Logout", service="imap", user="bob")
@@ -103,7 +101,7 @@ def test_a_login_is_told_once_and_lasts_as_long_as_its_session(murder, hook):
 
 
 def test_any_bytes_make_valid_json(murder, hook):
-    reconfigure(murder.first, webhook_url=hook.url, webhook_events="vnd.roost.*.refused")
+    reload(murder.first, webhook_url=hook.url, webhook_events="vnd.roost.*.refused")
     odd = b'"\\\xff\xed\xa0\x80\xc0\xaf'
     with open(murder.first.config, "ab") as f:
         f.write(b"events_ca_file: " + odd + b"\n")
@@ -115,10 +113,10 @@ def test_any_bytes_make_valid_json(murder, hook):
 
 def test_no_secret_goes_in_the_clear(murder, hook):
     """This spelling of the receiver's address does not count as loopback."""
-    reconfigure(murder.first, webhook_url=hook.url, webhook_events="error")
+    reload(murder.first, webhook_url=hook.url, webhook_events="error")
     address = f"[::ffff:127.0.0.1]:{hook.server_port}"
-    assert "in the clear" in reconfigure(murder.first, otlp_url=f"http://me:hush@{address}/")
-    assert "in the clear" in reconfigure(murder.first, otlp_url=f"http://{address}/", otlp_authorization="hush")
+    assert "in the clear" in reload(murder.first, otlp_url=f"http://me:hush@{address}/")
+    assert "in the clear" in reload(murder.first, otlp_url=f"http://{address}/", otlp_authorization="hush")
     wait_for(lambda: len(hook.events("vnd.roost.config.file.refused")) == 2, "both errors")
     assert sum(len(body) for _, _, body in hook.requests) == 2
 
@@ -126,7 +124,7 @@ def test_no_secret_goes_in_the_clear(murder, hook):
 @pytest.mark.parametrize("status", [500, 401, None])
 def test_what_fails_is_sent_again_in_order(murder, hook, status):
     hook.status = status
-    reconfigure(murder.first, webhook_url=hook.url, events_timeout_ms=200)
+    reload(murder.first, webhook_url=hook.url, events_timeout_ms=200)
     do(murder, "fred", *[f"SUBSCRIBE s{i}" for i in range(5)])
     wait_for(lambda: hook.requests, "an attempt")
     hook.status = 200
@@ -138,7 +136,7 @@ def test_what_fails_is_sent_again_in_order(murder, hook, status):
 @pytest.mark.parametrize("receiver, status, retry_s", [("webhook", 400, 99), ("webhook", 503, 0), ("otlp", 500, 99)])
 def test_what_is_given_up_is_counted(murder, hook, receiver, status, retry_s):
     hook.status, hook.answer = status, b"hush" * 50000
-    reconfigure(murder.first, events_retry_s=retry_s, **{receiver + "_url": hook.url, receiver + "_events": "Mailbox*"})
+    reload(murder.first, events_retry_s=retry_s, **{receiver + "_url": hook.url, receiver + "_events": "Mailbox*"})
     lost = count(murder, "lost_total", receiver)
     do(murder, "fred", "SUBSCRIBE x")
     wait_for(lambda: count(murder, "lost_total", receiver) == lost + 1, "it is counted")
@@ -149,13 +147,13 @@ def test_what_is_given_up_is_counted(murder, hook, receiver, status, retry_s):
 def test_the_queue_is_bounded_and_follows_a_new_url(murder, hook):
     with Receiver(429) as busy:
         busy.headers["Retry-After"] = 200
-        reconfigure(murder.first, webhook_url=busy.url, events_queue_size="4K")
+        reload(murder.first, webhook_url=busy.url, events_queue_size="4K")
         lost = count(murder, "lost_total")
         do(murder, "fred", *["SUBSCRIBE x"] * 40)
         wait_for(lambda: "HTTP 429" in murder.first.text(), "it pauses")
         waiting = count(murder, "waiting")
         assert 5 < waiting < 20 and count(murder, "lost_total") == lost + 40 - waiting
-        reconfigure(murder.first, webhook_url=hook.url)
+        reload(murder.first, webhook_url=hook.url)
         wait_for(lambda: len(hook.events("MailboxSubscribe")) == waiting, "all that waited")
         wait_for(lambda: "the queue is full" in murder.first.text(), "it is logged")
         assert len(busy.requests) == 1
@@ -176,7 +174,7 @@ def test_a_stop_sends_what_waits_but_does_not_hang(murder, status):
 def test_https_needs_the_authority(murder, hook):
     ca = Authority()
     with Receiver(certificate=ca.issue(murder.dir, "hook", ["hook"], addresses=["127.0.0.1"], client=False)[:2]) as r:
-        reconfigure(murder.first, webhook_url=r.url, webhook_authorization="Bearer hush", events_ca_file=Authority("other").write(murder.dir + "/ca"))
+        reload(murder.first, webhook_url=r.url, webhook_authorization="Bearer hush", events_ca_file=Authority("other").write(murder.dir + "/ca"))
         do(murder, "fred", "SUBSCRIBE x")
         wait_for(lambda: "check events_ca_file" in murder.first.text(), "it is not trusted")
         assert not r.requests
@@ -187,7 +185,7 @@ def test_https_needs_the_authority(murder, hook):
 
 def test_otlp_records_and_partial_success(murder, hook):
     hook.answer = b'{"partialSuccess": {"rejectedLogRecords": "1"}}'
-    reconfigure(murder.first, otlp_url=hook.url, otlp_events="Quota*")
+    reload(murder.first, otlp_url=hook.url, otlp_events="Quota*")
     do(murder, "admin", "SETQUOTA user/bob (MESSAGE 7)")
     wait_for(lambda: 'count=1 why="the collector rejected' in murder.first.text(), "the loss is logged")
     logs, = hook.requests[0][2]["resourceLogs"]
@@ -200,9 +198,9 @@ def test_otlp_records_and_partial_success(murder, hook):
 def test_a_thread_exists_only_with_a_receiver(murder, hook):
     def threads():
         return {p.read_text().strip() for p in pathlib.Path(f"/proc/{murder.first.process.pid}/task").glob("*/comm")} & {"webhook", "otlp"}
-    reconfigure(murder.first, webhook_url=hook.url)
+    reload(murder.first, webhook_url=hook.url)
     wait_for(lambda: threads() == {"webhook"}, "it runs")
-    reconfigure(murder.first, webhook_url=None)
+    reload(murder.first, webhook_url=None)
     wait_for(lambda: not threads(), "it ends")
 
 
@@ -211,7 +209,7 @@ def test_a_thread_exists_only_with_a_receiver(murder, hook):
     ("webhook_events", "Login MessageNwe", "MessageNwe"), ("webhook_authorization", "hush\u00fc", "byte 5"),
     ("events_ca_file", "missing.pem", "No such file"), ("log_socket", "relative", "absolute")])
 def test_bad_values_are_named(murder, hook, key, value, words):
-    said = reconfigure(murder.first, **{"webhook_url": hook.url, key: value.format(port=hook.server_port)})
+    said = reload(murder.first, **{"webhook_url": hook.url, key: value.format(port=hook.server_port)})
     assert re.search(rf"config.file.refused .*line \d+: {key}: .*{words}", said)
 
 
@@ -227,7 +225,7 @@ def test_every_metric_has_help_and_type(murder):
 def test_labels_are_added_on_request(murder, hook):
     assert "roost_master" in samples(murder.first)
     for d in murder.first, murder.mupdate:
-        reconfigure(d, metrics_labels="yes")
+        reload(d, metrics_labels="yes")
     assert all('{server="backenda",member="backenda1"' in name for name in samples(murder.first))
     assert {'roost_directory_master{server="backenda",member="backenda1"}', 'process_max_fds{member="mupdate"}'} <= set(samples(murder.mupdate))
-    reconfigure(murder.mupdate, metrics_labels=None)
+    reload(murder.mupdate, metrics_labels=None)

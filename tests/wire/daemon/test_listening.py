@@ -5,17 +5,16 @@ import subprocess
 
 import pytest
 
+from fixtures import own_murder as murder  # noqa: F401
 from network import has_ipv6
 from roost import PASSWORD, ROOST, Murder, Raw, free_port, http, wait_for
 
 
-@pytest.fixture
-def murder():
+def start_cluster():
     """Not started yet: a test changes what its backend listens at."""
     m = Murder()
     m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
-    yield m
-    m.stop()
+    return m
 
 
 def start(m, **values):

@@ -6,14 +6,12 @@ import socket
 
 import pytest
 
+from fixtures import own_murder as murder  # noqa: F401
 from roost import Murder, wait_for
 
 
-@pytest.fixture
-def murder():
-    m = Murder()
-    yield m
-    m.stop()
+def start_cluster():
+    return Murder()
 
 
 def listen(path):

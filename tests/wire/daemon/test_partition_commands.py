@@ -13,14 +13,12 @@ USERS = [f"u{i}" for i in range(60)]
 PARTITIONS = "default", "two", "three"
 
 
-@pytest.fixture(name="m", scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=USERS, partitions=PARTITIONS[1:], limits={**SMALL_BATCHES, "placement-three": "user.t[a-m]* archive*"}).start()
     wait_for(lambda: len(re.findall(rf"driver.level.raised.*level={FORMAT_LEVEL}", m.first.text())) == 3, "the format level is in force")
     m.add_frontend()
     m.unused = iter(USERS)
-    yield m
-    m.stop()
+    return m
 
 
 class Site:

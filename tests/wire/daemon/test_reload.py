@@ -21,8 +21,7 @@ def certificate(path, days, name="roost"):
                    check=True, capture_output=True)
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob"])
     certificate(m.dir + "/first", 30)
     tls = {"tls_server_cert": m.dir + "/first.pem", "tls_server_key": m.dir + "/first.key"}
@@ -46,8 +45,7 @@ def murder():
     wait_for(lambda: http(follower.values["admin_listen"], "/readyz")[0] == 200, "the follower serves")
     for event in "config.file.refused", "backend.tls.unreadable", "frontend.tls.unreadable", "directory.tls.unreadable":
         m.expect_event(event)
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=ROLES)

@@ -1,19 +1,11 @@
 """Which servers have yet to tell their mailboxes to a directory that has none, or too few: the line that says so, and what ends it."""
 import re
 
-import pytest
-
-from mupdate import Directory, Mupdate, serves, state
+from fixtures import own_directory as server  # noqa: F401
+from mupdate import Mupdate, serves, state
 from roost import Raw, wait_for
 
 AT = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"]
-
-
-@pytest.fixture
-def server():
-    d = Directory().start()
-    yield d
-    d.stop()
 
 
 def told(d):

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from imap_commands import literal
 from mupdate import Directory, Mupdate, is_plain, state
 
 MAX_STRING = 4096
@@ -54,11 +55,6 @@ def c(server):
     c = Mupdate(server, "admin")
     yield c
     c.close()
-
-
-def literal(text):
-    octets = text if isinstance(text, bytes) else text.encode()
-    return b"{%d+}\r\n%s" % (len(octets), octets)
 
 
 def line(tag, verb, args):

@@ -7,13 +7,13 @@ import resource
 import selectors
 import socket
 import ssl
-import subprocess
 import threading
 import time
 import zlib
 
 import pytest
 
+from certificates import certificate
 from mupdate import Directory, Mupdate, is_plain, state
 from roost import processor_time, wait_for
 
@@ -25,10 +25,7 @@ LOST = "directory.session.lost"
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    where = tmp_path_factory.mktemp("tls")
-    cert, key = where / "cert.pem", where / "key.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=localhost", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
+    cert, key = certificate(tmp_path_factory.mktemp("tls"))
     m = Directory(log_level="info", mupdate_max_pending="1M", index_map_size="256M", tls_server_cert=cert, tls_server_key=key)
     m.start()
     m.client_tls = ssl.create_default_context(cafile=str(cert))

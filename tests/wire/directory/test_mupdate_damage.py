@@ -10,9 +10,8 @@ import subprocess
 import pytest
 
 from mupdate import Directory, Mupdate
-from roost import PASSWORD, ROOST, Murder, Raw, wait_for
+from roost import PASSWORD, ROOST, SEED, Murder, Raw, wait_for
 
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
 PAGE = 4096
 ROUNDS = int(os.environ.get("ROOST_ROUNDS", 8))
 A, B = "backenda!default", "backendb!default"

@@ -1,17 +1,9 @@
 """With which partition a member may join, as the mupdate server has it on record."""
-import pytest
-
-from mupdate import Directory, Mupdate, serves
+from fixtures import own_directory as server  # noqa: F401
+from mupdate import Mupdate, serves
 from roost import wait_for
 
 AT = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"]
-
-
-@pytest.fixture
-def server():
-    d = Directory().start()
-    yield d
-    d.stop()
 
 
 def joins(d, member, partition, epoch, in_sync=""):

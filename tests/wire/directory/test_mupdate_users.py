@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from mupdate import Mupdate, state
+from mupdate import Mupdate, heard, state
 from roost import Murder, Raw, wait_for
 
 
@@ -23,13 +23,6 @@ def join(m, name, options="level=3"):
     if not re.search(rf'XSERVER "{name}" "\d+" "{name}1"', "\n".join(c.told)):
         c.told += [heard(c, f'* XSERVER "{name}" "1"')]
     return c
-
-
-def heard(c, start):
-    """The next line that begins so."""
-    while not (line := c.record()).startswith(start):
-        assert line, start
-    return line
 
 
 def begin(c, *args):

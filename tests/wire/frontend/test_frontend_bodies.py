@@ -11,13 +11,11 @@ from roost import PASSWORD, Murder, wait_for
 LIMITS = {"maxmessagesize": "8M"}
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=LIMITS).start()
     m.add_frontend(LIMITS)
     m.create_user("fred")
-    yield m
-    m.stop()
+    return m
 
 
 def body(size):

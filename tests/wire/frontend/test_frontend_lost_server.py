@@ -32,7 +32,7 @@ class SlowDirectory(Relay):
 
 
 @pytest.fixture
-def murder():
+def slow_directory():
     m = Murder(users=["fred"]).start()
     directory = SlowDirectory(m.mupdate_port)
     m.add_frontend({"mupdate_port": directory.port, "peer_timeout_ms": "60000"})  # it neither asks by itself nor gives up
@@ -42,9 +42,9 @@ def murder():
     directory.close()
 
 
-def test_a_command_that_was_done_is_not_said_to_have_an_unknown_outcome(murder):
+def test_a_command_that_was_done_is_not_said_to_have_an_unknown_outcome(slow_directory):
     """The answer waits only for the frontend's mailbox list; the next command has its own."""
-    m, directory = murder
+    m, directory = slow_directory
     c = m.raw(m.frontends[0].imap).login("fred")
     there = m.raw(m.first.imap).login("fred")
     ok(c.cmd("STATUS INBOX (MESSAGES)"))
@@ -64,9 +64,9 @@ def test_a_command_that_was_done_is_not_said_to_have_an_unknown_outcome(murder):
     ok(c.cmd("LIST \"\" *"))
 
 
-def test_list_shows_what_was_acknowledged_before(murder):
+def test_list_shows_what_was_acknowledged_before(slow_directory):
     """The frontend's copy of the directory is behind when LIST arrives."""
-    m, directory = murder
+    m, directory = slow_directory
     c = m.raw(m.frontends[0].imap).login("fred")
     there = m.raw(m.first.imap).login("fred")
     ok(c.cmd("CREATE old"))
@@ -79,8 +79,8 @@ def test_list_shows_what_was_acknowledged_before(murder):
     assert [line.split()[-1] for line in c.until("a")[0]] == ["INBOX", "new"]
 
 
-def test_list_does_not_need_a_directory_that_hangs(murder):
-    m, directory = murder
+def test_list_does_not_need_a_directory_that_hangs(slow_directory):
+    m, directory = slow_directory
     clients = [m.raw(m.frontends[0].imap).login("fred") for _ in range(3)]
     ok(clients[0].cmd('LIST "" *'))
     directory.is_open.clear()

@@ -3,6 +3,7 @@ import imaplib
 import subprocess
 
 from roost import PASSWORD, ROOST, Murder
+from tools import write_admin_config
 
 
 def test_an_empty_server_is_filled_first():
@@ -21,8 +22,7 @@ def test_an_empty_server_is_filled_first():
             for i in range(count):
                 assert c.create(f"user/new{number}{i}")[0] == "OK"
         conf = m.dir + "/admin.conf"
-        with open(conf, "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        write_admin_config(conf, m.mupdate_port)
         rows = [x.split() for x in subprocess.run([ROOST, "user", "list", "-C", conf], capture_output=True, text=True).stdout.splitlines()[1:]]
         assert {x[1].lower() for x in rows if x[0].startswith("new")} == {"backendb"} and len(rows) == 38, rows
     finally:

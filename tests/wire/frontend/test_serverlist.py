@@ -1,6 +1,7 @@
 """`serverlist` names the servers on which a frontend puts what is new."""
 import pytest
 
+from fixtures import own_murder as m  # noqa: F401
 from imap_commands import ok
 from lmtp_commands import deliver, post, say
 from roost import Murder, Raw, reload
@@ -8,12 +9,10 @@ from roost import Murder, Raw, reload
 AUTOCREATE = {"autocreate": "yes", "autocreate_post": "yes"}
 
 
-@pytest.fixture(name="m")
-def murder():
+def start_cluster():
     m = Murder(users=["ann", "bob"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=AUTOCREATE).start()
     m.add_frontend(AUTOCREATE)
-    yield m
-    m.stop()
+    return m
 
 
 def stored_on(m, server):

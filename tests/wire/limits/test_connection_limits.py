@@ -5,35 +5,25 @@ import json
 import re
 import resource
 import select
-import signal
 
 import pytest
 
 from receiving import Receiving
-from roost import PASSWORD, Raw, free_port, http, wait_for
+from roost import PASSWORD, Raw, free_port, http, reload, wait_for
 from watched import WatchedMurder, get, problems
 
 BALANCER = "127.0.0.77"
 GREETINGS = {"imap": "* OK", "pop3": "+OK", "sieve": '"IMPLEMENTATION"'}
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     cluster = WatchedMurder(["backenda"], 0, sieve=True)
     backend, cluster.imaps = cluster.pair()[0], free_port()
     assert cluster.imap("admin", member=backend).create("user/fred")[0] == "OK"
     front = cluster.add_frontend({"tls_server_cert": cluster.dir + "/tls.pem", "tls_server_key": cluster.dir + "/tls.pem",
                                   "imaps_listen": f"127.0.0.1:{cluster.imaps}"})
     cluster.roles = {"backend": backend, "frontend": front}
-    yield cluster
-    cluster.stop()
-
-
-def reload(daemon):
-    done = daemon.text().count(".role.reloaded")
-    daemon.write()
-    daemon.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: daemon.text().count(".role.reloaded") > done, "the reload is done")
+    return cluster
 
 
 @contextlib.contextmanager

@@ -2,7 +2,6 @@
 import base64
 import contextlib
 import os
-import subprocess
 
 import pytest
 
@@ -11,7 +10,8 @@ from imap_commands import no
 from local import Lmtp
 from managesieve import ManageSieve, install
 from partitions import said, status
-from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, reload, wait_for
+from roost import FORMAT_LEVEL, PASSWORD, Murder, reload, wait_for
+from tools import run, write_admin_config
 from user_limits import KILO, deliver, sent_to
 
 USERS = [f"u{i}" for i in range(12)]
@@ -29,8 +29,7 @@ def start():
                  "the format level is in force")
     m.add_frontend()
     m.smtp, m.unused, m.root, m.config = smtp, iter(USERS), m.raw().login("admin"), m.dir + "/admin.conf"
-    with open(m.config, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(m.config, m.mupdate_port)
     yield m
     m.stop()
     smtp.close()
@@ -40,11 +39,6 @@ def new_user(m):
     name = next(m.unused)
     said(m.root, f"CREATE user/{name} default")
     return name, m.raw().login(name)
-
-
-def roost(*args):
-    done = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, done
 
 
 def test_a_move_to_another_partition_is_not_growth(m):
@@ -67,12 +61,12 @@ def test_mail_is_restored_for_a_user_who_is_over_the_limits(m):
         said(c, f"CREATE {folder}")
         said(c, f"APPEND {folder} ANNOTATION (/comment (value.shared {KILO})) {{4+}}\r\na: b")
     os.mkdir(backup := m.dir + "/backup")
-    roost("backup", backup, "-C", m.first.config)
+    run("backup", backup, "-C", m.first.config)
     for command in "DELETE Restored", "DELETE Undeleted", "CREATE A", "CREATE B", f"SETMETADATA A (/shared/a {KILO} /shared/b {KILO})":
         said(c, command)
-    roost("undelete", f"user.{name}.Undeleted", "-C", m.config)
+    run("undelete", f"user.{name}.Undeleted", "-C", m.config)
     assert status(c, "Undeleted") == 1
-    roost("restore", "--from", backup, "--user", name, "-C", m.config)
+    run("restore", "--from", backup, "--user", name, "-C", m.config)
     assert (status(c, "Restored"), status(c, "Undeleted")) == (1, 1)
     for folder in "AB":
         said(c, f"DELETE {folder}")

@@ -9,12 +9,12 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
 import time
 
 import pytest
 
 import damage
+from certificates import certificate
 from pop3 import Pop3
 from roost import PASSWORD, Murder, free_port, http, processor_time, send_signal, wait_for
 
@@ -24,15 +24,7 @@ MESSAGES = [b"Subject: one\r\n\r\nfirst\r\n", b"Subject: two\r\n\r\n.\r\n..\r\n.
 BIG = b"Subject: big\r\n\r\n" + b"".join(b".line %07d %s\r\n" % (i, b"x" * 60) for i in range(12000))
 
 
-def certificate(where):
-    cert, key = where + "/cert.pem", where + "/key.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=roost", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], check=True, capture_output=True)
-    return cert, key
-
-
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob", "nobox"], limits=LIMITS)
     cert, key = certificate(m.dir)
     tls = {"tls_server_cert": cert, "tls_server_key": key, "tls_client_ca_file": cert}
@@ -41,8 +33,7 @@ def murder():
     m.add_frontend({**LIMITS, **tls})
     for u in ("fred", "bob"):
         m.create_user(u)
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])

@@ -5,14 +5,12 @@ from pop3 import Pop3
 from roost import Murder
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob"], limits={"pop3_max_messages": "5"}).start()
     m.add_frontend()
     for u in ("fred", "bob"):
         m.create_user(u)
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture

@@ -1,13 +1,12 @@
 """A script that takes long to compile does not hold up a loop."""
 import contextlib
-import pathlib
 
 import pytest
 
 from local import Lmtp
 from managesieve import ManageSieve, literal
 from roost import Murder
-from threads import threads
+from slow_commands import ticks
 
 SLOW = 'require "regex"; if header :regex "subject" "' + r"[!-\\x{10ffff}]" * 14 + '" { discard; }'
 
@@ -22,14 +21,10 @@ def start():
 
 @contextlib.contextmanager
 def mostly_on_the_pool(m):
-    def ticks(name):
-        pid = m.first.process.pid
-        stats = [pathlib.Path(f"/proc/{pid}/task/{t}/stat").read_text().rpartition(") ")[2].split() for t in threads(pid, name)]
-        return sum(int(fields[11]) + int(fields[12]) for fields in stats)
-
-    before = ticks("user-pool") - ticks("loop")
+    pid = m.first.process.pid
+    before = ticks(pid, "user-pool") - ticks(pid, "loop")
     yield
-    assert ticks("user-pool") - ticks("loop") > before
+    assert ticks(pid, "user-pool") - ticks(pid, "loop") > before
 
 
 @pytest.mark.parametrize("active", [SLOW, 'require "include"; include "slow";'], ids=["active", "included"])

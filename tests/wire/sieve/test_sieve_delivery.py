@@ -9,7 +9,8 @@ import pytest
 import mta
 from local import Lmtp
 from managesieve import install
-from roost import PASSWORD, ROOST, Murder, wait_for
+from roost import ROOST, Murder, wait_for
+from tools import write_admin_config
 
 USERS = [f"u{i}" for i in range(50)]
 REQUIRE = """require ["fileinto", "imap4flags", "copy", "envelope", "subaddress", "mailbox", "mailboxid", "special-use", "vacation", "fcc", "reject",
@@ -204,7 +205,7 @@ def sieve(*words):
 
 def test_roost_sieve_lists(world, tmp_path):
     u, config = User(world), tmp_path / "admin.conf"
-    config.write_text(f"mupdate_server: 127.0.0.1\nmupdate_port: {world.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    write_admin_config(config, world.m.mupdate_port)
     assert sieve("list", u.name, "-C", config) == (0, f"{u.name} has no scripts\n")
     u.install("keep;\n", "für später")
     u.install("stop;")

@@ -13,13 +13,11 @@ ALL = {"INBOX", "Drafts", "Gesendet", "Mist", "Entw&APw-rfe", "Entw&APw-rfe/Alt"
 USERS = ["fred", "bob", "ann", "cleo", "dora", "emil", "gus", "hans"]
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=dict(KEYS)).start()
     m.add_frontend({"autocreate": "yes", "autocreate_post": "yes"})
     m.add_frontend({"autocreate": "yes", "autocreate_post": "yes"})
-    yield m
-    m.stop()
+    return m
 
 
 def send(port, *to):

@@ -14,14 +14,12 @@ BOX = '"Other Users/fred/Box"'
 MISSING = '"Other Users/fred/Nowhere"'
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob", "ann"]).start()
     m.add_frontend()
     for u in ("fred", "bob", "ann"):
         m.create_user(u)
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])

@@ -8,6 +8,7 @@ import pytest
 import released
 from calendars import DAV, EVENT, PROPERTIES, TYPED, dump_of, listed, push_user, stored_properties, types_of, undump_user
 from cyrus_murder import ok
+from fixtures import each_role as daemon  # noqa: F401
 from local import Lmtp
 from managesieve import ManageSieve
 from mupdate import Mupdate
@@ -19,8 +20,7 @@ TYPES = {name: row[2] for name, row in TYPED.items()}
 MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Receiving(["ann", "bob", "cat", "dan", "eve", "far"], members=2, partitions=["fast"], lmtp_fuzzy_mailbox_match="yes")
     m.start().wait_receiving()
     m.verb("mailbox", "give-up", "backendb")
@@ -31,13 +31,7 @@ def murder():
         s.ok("RESTART")
         push_user(s, "ann")
     wait_for(lambda: listed(m.frontends[0].imap, "ann") == MAIL, "the frontend knows the user")
-    yield m
-    m.stop()
-
-
-@pytest.fixture(params=["backend", "frontend"])
-def daemon(request, murder):
-    return murder.first if request.param == "backend" else murder.frontends[0]
+    return m
 
 
 def types(murder, user):

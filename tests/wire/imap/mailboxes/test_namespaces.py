@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from imap_commands import no, ok
+from imap_commands import messages, no, ok
 from lmtp_commands import deliver, say
 from pop3 import Pop3
 from roost import PASSWORD, Murder, Raw
@@ -111,10 +111,6 @@ def names_of(lines, word="LIST"):
         assert name not in found, "told twice: " + name
         found[name] = set(m.group(1).split())
     return found
-
-
-def count(c, mailbox):
-    return int(re.search(r"MESSAGES (\d+)", ok(c.cmd(f'STATUS "{mailbox}" (MESSAGES)'))[0]).group(1))
 
 
 def test_namespace(world, at):
@@ -268,9 +264,9 @@ def test_lmtp_addresses(world, at):
         return answers[0][0]
 
     def grows(mailbox, session, *address):
-        before = count(session, mailbox)
+        before = messages(session, mailbox)
         assert send(*address) == 250, address
-        assert count(session, mailbox) == before + 1, address
+        assert messages(session, mailbox) == before + 1, address
     grows("INBOX", c, "fred")
     grows("INBOX", c, "FRED")
     grows("INBOX", c, "fred+")
@@ -300,7 +296,7 @@ def test_pop3_has_the_inbox(world, at):
     c = at(world.fred)
     ok(c.cmd(b"APPEND INBOX {14+}\r\nSubject: x\r\n\r\n"))
     p = Pop3(at.daemon.pop3, world.fred)
-    assert p.ok("STAT").split()[0] == str(count(c, "INBOX"))
+    assert p.ok("STAT").split()[0] == str(messages(c, "INBOX"))
     p.ok("QUIT")
     p.close()
     p = Pop3(at.daemon.pop3)

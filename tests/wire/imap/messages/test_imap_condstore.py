@@ -3,16 +3,8 @@ import re
 
 import pytest
 
-from imap_commands import code, esearch, fill, modseqs, no, ok
-
-
-@pytest.fixture
-def c(session):
-    c = session()
-    fill(c)
-    yield c
-    c.cmd("UNSELECT")
-    c.cmd("DELETE Box")
+from fixtures import with_box as c  # noqa: F401
+from imap_commands import code, esearch, modseqs, no, ok
 
 
 def test_select_and_status_tell_the_highest(c):

@@ -15,15 +15,13 @@ TEAM = '"Shared Folders/team"'
 OPTION = "/shared/vendor/cmu/cyrus-imapd/sharedseen"
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=list(USERS)).start()
     m.add_frontend()
     for u in USERS:
         m.create_user(u)
     wait_for(lambda: json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])["format_level"] >= 2, "readers can have their own")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])

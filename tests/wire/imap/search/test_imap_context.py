@@ -4,16 +4,8 @@ import re
 
 import pytest
 
-from imap_commands import fill, no, ok
-
-
-@pytest.fixture
-def c(session):
-    c = session()
-    fill(c)
-    yield c
-    c.cmd("UNSELECT")
-    c.cmd("DELETE Box")
+from fixtures import with_box as c  # noqa: F401
+from imap_commands import no, ok
 
 
 @pytest.fixture

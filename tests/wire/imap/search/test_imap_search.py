@@ -1,16 +1,8 @@
 """SEARCH's extensions, on a backend and through a frontend: ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032)."""
 import pytest
 
-from imap_commands import esearch, fetch, fill, no, ok
-
-
-@pytest.fixture
-def c(session):
-    c = session()
-    fill(c)
-    yield c
-    c.cmd("UNSELECT")
-    c.cmd("DELETE Box")
+from fixtures import with_box as c  # noqa: F401
+from imap_commands import esearch, fetch, no, ok
 
 
 @pytest.mark.parametrize("program,wanted", [

@@ -4,12 +4,11 @@ import json
 import os
 import quopri
 import random
-import re
 
 import pytest
 
 from imap_commands import ok
-from roost import Murder, http, wait_for
+from roost import Murder, http, metric, wait_for
 
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
 MESSAGES = 330
@@ -130,11 +129,6 @@ def search(c, program, command=b"UID SEARCH"):
 
 def status(m):
     return json.loads(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1])
-
-
-def metric(m, name):
-    body = http(f"127.0.0.1:{m.first.admin}", "/metrics")[1]
-    return int(re.search(rf"^{name} (\d+)$", body if isinstance(body, str) else body.decode(), re.M).group(1))
 
 
 def wait_current(m):

@@ -8,6 +8,7 @@ import threading
 
 import pytest
 
+from fixtures import own_murder as murder  # noqa: F401
 from imap_commands import ok
 from mupdate import Mupdate
 from roost import PASSWORD, Murder, http, wait_for
@@ -81,13 +82,11 @@ def may_listen_there():
 pytestmark = pytest.mark.skipif(not may_listen_there(), reason="port 143 is not to be had")
 
 
-@pytest.fixture
-def murder():
+def start_cluster():
     m = Murder(users=["fred"]).start()
     m.create_user("fred")
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture

@@ -10,14 +10,12 @@ from roost import Murder
 LIMIT = 5
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     limits = {"imap_message_limit": LIMIT, "imap_progress_ms": 1, "imap_max_search_mailboxes": 3, "imap_max_notify_mailboxes": 4}
     m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=limits).start()
     m.add_frontend({"imap_progress_ms": 1, "imap_max_search_mailboxes": 3})
     m.create_user("fred")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])

@@ -1,22 +1,17 @@
 """XRESUME: what a backend makes of tickets, its own and others. ROOST_SEED replays the random ones."""
-import os
 import random
 import re
 
 import pytest
 
 from operation import Proxy
-from roost import Murder
-
-SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
+from roost import SEED, Murder
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder().start()
     m.create_user("fred")
-    yield m
-    m.stop()
+    return m
 
 
 def told(c, command):

@@ -4,7 +4,8 @@ import re
 
 import pytest
 
-from imap_commands import esearch, fill, no, ok
+from fixtures import with_box as c  # noqa: F401
+from imap_commands import esearch, no, ok
 from mail import crlf
 
 PARTS = crlf(b"""From: a@example.org
@@ -33,15 +34,6 @@ Content-Type: text/plain
 plain
 --b--
 """)
-
-
-@pytest.fixture
-def c(session):
-    c = session()
-    fill(c)
-    yield c
-    c.cmd("UNSELECT")
-    c.cmd("DELETE Box")
 
 
 @pytest.fixture

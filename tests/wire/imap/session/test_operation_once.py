@@ -7,14 +7,12 @@ from operation import COMMANDS, MAIL, Proxy, literal, messages, session_id, stat
 from roost import Murder, wait_for
 
 
-@pytest.fixture(scope="module")
-def murder():
+def start_cluster():
     m = Murder(users=["fred", "bob"]).start()
     m.create_user("fred")
     m.create_user("bob")
     wait_for(lambda: "XOPERATION" in Proxy(m.first.imap).capabilities, "the format level is in force")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture

@@ -13,15 +13,13 @@ def must(c, command):
     return "\n".join(lines)
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(users=["fred"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits={"virtdomains": "userid"}).start()
     admin = m.raw(m.add_frontend({"virtdomains": "userid"}).imap).login("admin")
     for words in "user/fred backenda", "user/fred/Far backendb", "user/ute@xn--strae-oqa.example backenda", "user/ute/B&APw-ro@xn--strae-oqa.example":
         must(admin, "CREATE " + words)
     must(admin, "SETACL user/ute/B&APw-ro@xn--strae-oqa.example anyone p")
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=["backend", "frontend"])

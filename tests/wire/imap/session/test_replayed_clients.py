@@ -210,12 +210,10 @@ def check_parts(items):
     assert [part["type"] for part in items["BODYSTRUCTURE"]["parts"]] == [(b"text", b"plain"), (b"application", b"octet-stream")]
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(users=[f"{client}_{where}" for client in CLIENTS for where in SERVERS], backends={s: [s + "1"] for s in SERVERS.values()}).start()
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture(params=SERVERS)

@@ -163,14 +163,12 @@ class Session:
         assert found(self.answer), f"{commands!r} is answered {self.answer!r}"
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     users = ["bob", *(f"{place[0]}{n}" for place in PLACES for n in range(len(ROWS)))]
     m = Murder(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}).start()
     m.create_user("bob")
     m.add_frontend()
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.mark.parametrize("place", PLACES)

@@ -210,12 +210,10 @@ ROWS = [
 ]
 
 
-@pytest.fixture(scope="module")
-def m():
+def start_cluster():
     m = Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=SOON).start()
     by("admin", "CREATE user/fred backenda", "CREATE user/bob backenda")(Talk(m, m.add_frontend(SOON)))
-    yield m
-    m.stop()
+    return m
 
 
 @pytest.fixture

@@ -1,7 +1,77 @@
-"""One mupdate server and one backend for all tests of this folder that do not break things."""
+"""Fixtures of more than one test file. tests/conftest.py makes the common ones available everywhere; a file imports the others.
+
+A test that leaves the daemons alone uses the clusters of the session, `fronted` or `backend`. A file that needs other settings, or that
+harms daemons, defines `start_cluster()`: its tests then share `murder` (or `m` for short), or get a cluster each from `own_murder`.
+"""
 import pytest
 
+from etcd import Directories, Etcd
+from imap_commands import fill
+from local import LocalMurder
+from mupdate import Directory
 from roost import Murder
+
+
+def running(cluster):
+    """stop() also fails the test if a daemon has crashed or has logged an unexpected error."""
+    yield cluster
+    cluster.stop()
+
+
+@pytest.fixture(scope="module")
+def murder(request):
+    """The cluster that the test file's start_cluster() returns."""
+    yield from running(request.module.start_cluster())
+
+
+@pytest.fixture(scope="module")
+def m(murder):
+    return murder
+
+
+@pytest.fixture
+def own_murder(request):
+    """Like `murder`, but for one test only."""
+    yield from running(request.module.start_cluster())
+
+
+@pytest.fixture(scope="session")
+def stock_clients_cluster():
+    """For the stock mail clients. Each test has its own users."""
+    yield from running(LocalMurder(["fred", "mary", "ann", "bob", "cleo", "dave", "eve", "gus", "hal", "ida", "jon"]).start())
+
+
+@pytest.fixture
+def own_directory():
+    """A mupdate server for one test."""
+    yield from running(Directory().start())
+
+
+@pytest.fixture(scope="module")
+def single_etcd():
+    yield from running(Etcd(1).start())
+
+
+@pytest.fixture
+def directories_on_etcd(single_etcd, request):
+    """Two mupdate servers that share an etcd, under a prefix of their own."""
+    yield from running(Directories(single_etcd, 2, extra={"etcd_prefix": f"/{request.node.name}/"}).start())
+
+
+@pytest.fixture(params=["backend", "frontend"])
+def each_role(request, murder):
+    """The first backend of `murder`, and its first frontend."""
+    return murder.first if request.param == "backend" else murder.frontends[0]
+
+
+@pytest.fixture
+def with_box(session):
+    """A session of Fred in which Box, with the messages of fill(), is selected."""
+    c = session()
+    fill(c)
+    yield c
+    c.cmd("UNSELECT")
+    c.cmd("DELETE Box")
 
 
 @pytest.fixture(scope="session")

@@ -8,7 +8,7 @@ import urllib.request
 
 import scratch
 from mupdate import Mupdate
-from roost import PASSWORD, Daemon, free_port, scram_line, send_signal, wait_for
+from roost import PASSWORD, Daemon, free_port, http, scram_line, send_signal, wait_for
 
 
 class Etcd:
@@ -36,7 +36,9 @@ class Etcd:
         self.processes[i] = scratch.popen(argv + self.options, cwd=self.dir, stdout=subprocess.DEVNULL, stderr=open(f"{self.dir}/n{i}.log", "ab"))
 
     def healthy(self, i):
-        context = ssl.create_default_context(cafile=str(self.tls[0])) if self.tls else None
+        if not self.tls:
+            return '"true"' in http(f"127.0.0.1:{self.ports[i][0]}", "/health", 2)[1]
+        context = ssl.create_default_context(cafile=str(self.tls[0]))
         try:
             with urllib.request.urlopen(self.endpoints[i] + "/health", timeout=2, context=context) as r:
                 return b'"true"' in r.read()
@@ -105,11 +107,7 @@ class Directories:
         return self
 
     def is_ready(self, i):
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.admins[i]}/readyz", timeout=5) as r:
-                return r.status == 200
-        except (urllib.error.URLError, OSError):
-            return False
+        return http(f"127.0.0.1:{self.admins[i]}", "/readyz")[0] == 200
 
     def wait_ready(self, i, timeout=20):
         try:

@@ -1,6 +1,9 @@
 """IMAP answers read strictly: values by RFC 3501 section 9, what is in them by envelope and body. Anything that the grammar does not have is a
 ValueError that says where."""
+import functools
 import re
+
+compiled = functools.cache(lambda pattern: re.compile(pattern, re.S))
 
 
 class Reader:
@@ -16,12 +19,12 @@ class Reader:
         return self.data.startswith(text, self.at)
 
     def take(self, text):
-        if not self.peek(text):
+        if not self.data.startswith(text, self.at):
             self.fail(f"no {text!r}")
         self.at += len(text)
 
     def match(self, pattern, what):
-        m = re.compile(pattern, re.S).match(self.data, self.at)
+        m = compiled(pattern).match(self.data, self.at)
         if not m:
             self.fail(f"no {what}")
         self.at = m.end()
@@ -29,7 +32,8 @@ class Reader:
 
     def string(self):
         if self.peek(b'"'):
-            return re.sub(rb"\\(.)", rb"\1", self.match(rb'"((?:[^"\\\r\n\0\x80-\xff]|\\["\\])*)"', "quoted string")[1])
+            text = self.match(rb'"((?:[^"\\\r\n\0\x80-\xff]++|\\["\\])*)"', "quoted string")[1]
+            return re.sub(rb"\\(.)", rb"\1", text) if b"\\" in text else text
         n = int(self.match(rb"\{(\d+)\}\r\n", "literal")[1])
         octets = self.data[self.at:self.at + n]
         if len(octets) != n or b"\0" in octets:

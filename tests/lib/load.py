@@ -1,14 +1,19 @@
-"""Deliveries at full speed, and whether what was accepted is there: exactly once what was answered 250, at most once what was not."""
+"""Concurrent deliveries, and whether what was accepted is there: exactly once what was answered 250, at most once what was not.
+
+The senders run at full speed while a test waits for deliveries, and for a while afterwards, when it causes its fault. While it waits for
+something else they slow down, but never stop.
+"""
 import random
 import re
 import threading
-import time
 
 from mail import Source
 from roost import wait_for
 
 USERS = ["fred", "mary", "ann", "bob"]
 SENDERS = 6
+BEYOND_GOAL = 10  # deliveries of each sender at full speed after a wait is over
+PAUSE_S = 0.1
 
 
 class Sender(threading.Thread):
@@ -21,6 +26,7 @@ class Sender(threading.Thread):
         self.stopping = threading.Event()
         self.answers, self.bodies = [], {}
         self.failure = None
+        self.full_speed_until = BEYOND_GOAL  # a number of messages
 
     def run(self):
         try:
@@ -35,7 +41,7 @@ class Sender(threading.Thread):
                 try:
                     c = self.murder.lmtp()
                 except (OSError, EOFError):
-                    time.sleep(0.01)  # between two tries to connect
+                    self.stopping.wait(PAUSE_S)
                     continue
             mark, message = self.source.take()
             users = self.rng.sample(USERS, self.rng.choice([1, 1, 1, 2]))
@@ -46,6 +52,8 @@ class Sender(threading.Thread):
                 codes = [None] * len(users)
                 c = None
             self.answers += [(mark, u, code) for u, code in zip(users, codes)]
+            if self.source.n > self.full_speed_until or 250 not in codes:
+                self.stopping.wait(PAUSE_S)
         if c:
             c.close()
 
@@ -61,7 +69,11 @@ class Load:
 
     def wait_for_more(self, n, what, timeout=60):
         goal = self.accepted() + n
-        wait_for(lambda: self.accepted() >= goal, what, timeout)
+        for s in self.senders:
+            s.full_speed_until = s.source.n + n + BEYOND_GOAL
+        wait_for(lambda: self.accepted() >= goal, what, timeout, pause=0.01)
+        for s in self.senders:
+            s.full_speed_until = s.source.n + BEYOND_GOAL
 
     def stop(self):
         for s in self.senders:

@@ -14,7 +14,7 @@ import socket
 import subprocess
 
 import scratch
-from roost import ROOST, Raw, agreed_master, http, ports, send_signal, wait_for
+from roost import ROOST, SMALL_SEGMENTS, Raw, agreed_master, http, ports, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -33,9 +33,9 @@ def has_ended(pid):
 
 
 class LocalMurder:
-    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2):
-        """CORES: what the murder takes for those of the machine, which decide about its writers."""
-        self.cores = cores
+    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS):
+        """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members."""
+        self.cores, self.settings = cores, settings
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
         self.expected = set()
@@ -49,6 +49,9 @@ class LocalMurder:
             self.port_base = ports.block()
         argv = [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
                 "--port-base", str(self.port_base), "--user", "admin:" + ADMIN]
+        env = {**os.environ, "ROOST_CORES": str(self.cores)}
+        if self.settings and not os.path.exists(self.dir + "/mupdate.conf"):
+            self.configure(argv, env)
         for u in self.users:
             argv += ["--user", f"{u}:{password_of(u)}"]
         for u in self.asked:
@@ -59,7 +62,7 @@ class LocalMurder:
             os.unlink(os.path.join(self.dir, "murder.json"))  # of one that was killed
         self.output = open(os.path.join(self.dir, "supervisor.out"), "ab")
         self.process = scratch.popen(argv, stdin=subprocess.PIPE, stdout=self.output, stderr=self.output,
-                                     process_group=0, env={**os.environ, "ROOST_CORES": str(self.cores)})
+                                     process_group=0, env=env)
         self.process.stdin.write("".join(password_of(u) + "\n" for u in self.asked).encode())
         self.process.stdin.close()
 
@@ -71,6 +74,15 @@ class LocalMurder:
             self.wait_master(server)  # a replica is ready as soon as it follows, before it is in sync
         self.hashes = self.config_hashes()
         return self
+
+    def configure(self, argv, env):
+        """Has `roost murder` write its files, and adds the settings. It starts no daemon, because it finds its first port in use."""
+        with socket.create_server(("127.0.0.1", self.port_base)):
+            done = subprocess.run(argv, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        assert done.returncode == 1 and str(self.port_base) in done.stderr, done
+        for path in glob.glob(self.dir + "/backend*.conf"):
+            with open(path, "a") as f:
+                f.writelines(f"{key}: {value}\n" for key, value in self.settings.items())
 
     def supervisor_text(self):
         with open(os.path.join(self.dir, "supervisor.out"), errors="replace") as f:

@@ -1,9 +1,12 @@
 """Messages to deliver: the e-mail samples of Python's own tests, and generated ones of realistic sizes and shapes."""
 import email.message
 import email.policy
+import functools
 import glob
 import random
 import re
+
+from roost import SEED
 
 SAMPLES = "/usr/lib/python3.11/test/test_email/data/msg_*.txt"
 
@@ -46,23 +49,21 @@ def generated(rng):
     return crlf(m.as_bytes())
 
 
-class Source:
-    """Messages by a seed, each marked by a header of its own: take() gives (id, octets). After GENERATED of them the rest of a message is
-    one that was there before."""
+@functools.cache
+def numbered(number):
+    """Generating a message takes far longer than delivering it, so all sources draw from the same hundred."""
+    return generated(random.Random(SEED * 100 + number))
 
-    GENERATED = 100
+
+class Source:
+    """Messages by a seed, each marked by a header of its own: take() gives (id, octets)."""
 
     def __init__(self, seed, run):
         self.rng, self.run, self.n = random.Random(seed), run, 0
-        self.samples, self.generated = samples(), []
+        self.samples = samples()
 
     def body(self):
-        if self.rng.random() < 0.4:
-            return self.rng.choice(self.samples)
-        if len(self.generated) == self.GENERATED:
-            return self.rng.choice(self.generated)
-        self.generated.append(generated(self.rng))
-        return self.generated[-1]
+        return self.rng.choice(self.samples) if self.rng.random() < 0.4 else numbered(self.rng.randrange(100))
 
     def take(self):
         self.n += 1

@@ -118,9 +118,10 @@ def scram_line(name, password, iterations=SCRAM_ITERATIONS):
     return f"{name}:SCRAM-SHA-256${iterations}:{b64(salt)}${b64(stored)}:{b64(server)}\n"
 
 
-def wait_for(condition, what, timeout=30):
+def wait_for(condition, what, timeout=30, pause=None):
     """Poll CONDITION until it is true; its value. An exception counts as not yet, as does a status page without the key that is looked for:
-    that of a daemon that is about to start or to end. The polling slows down as the wait gets longer, and if CONDITION is expensive."""
+    that of a daemon that is about to start or to end. The polling slows down as the wait gets longer, and if CONDITION is expensive.
+    A test that has to catch a passing state sets a fixed PAUSE."""
     began = time.monotonic()
     last = None
     while (asked := time.monotonic()) < began + timeout:
@@ -131,7 +132,7 @@ def wait_for(condition, what, timeout=30):
         except (OSError, imaplib.IMAP4.error, HTTPException, EOFError, KeyError) as e:
             last = e
         now = time.monotonic()
-        time.sleep(max(0.01, min(0.1, (now - began) / 10), min(0.25, 3 * (now - asked))))
+        time.sleep(pause or max(0.01, min(0.1, (now - began) / 10), min(0.25, 3 * (now - asked))))
     raise AssertionError(f"{what}: not within {timeout} s ({last!r})")
 
 

@@ -25,7 +25,7 @@ def refused(*args, words=()):
 
 
 def test_interrupt_leaves_nothing_and_the_mail_stays():
-    m = LocalMurder(["fred"]).start()
+    m = LocalMurder(["fred"], settings={}).start()
     c = m.imap("fred")
     c.append("INBOX", None, None, b"Subject: kept\r\n\r\n")
     c.logout()
@@ -49,7 +49,7 @@ def test_interrupt_leaves_nothing_and_the_mail_stays():
 
 
 def test_a_killed_supervisor_takes_its_daemons_along():
-    m = LocalMurder(["fred"]).start()
+    m = LocalMurder(["fred"], settings={}).start()
     pids = pids_of(m.dir)  # a process loses its command line before it closes its ports
     m.process.kill()
     m.process.wait()
@@ -97,7 +97,7 @@ def test_made_up_users_and_status(tmp_path):
 
 
 def test_more_users_later():
-    m = LocalMurder(["fred"]).start()
+    m = LocalMurder(["fred"], settings={}).start()
     m.stop(keep=True)
     m.users.append("late")
     m.asked.append("later")

@@ -1,6 +1,7 @@
 """Every command of every protocol, with its most expensive legal arguments (tests/lib/expensive.py): under a memory cap with clients
 that do not read, after a move, and during a failover. A command that is added to a table fails here until it is added to that list."""
 import concurrent.futures
+import pathlib
 import re
 import resource
 import signal
@@ -17,19 +18,19 @@ from roost import PASSWORD, ROOST, ROOT, Daemon, Murder, Raw, free_port, send_si
 MB = 1 << 20
 BUDGET = 128 * MB  # of each daemon; the answers together are three times as large
 TABLES = {
-    "imap": ("imap/imap_command.c", r'\[IMAP_\w+\] = \{ "(\w+)"'),
-    "pop3": ("pop3/pop3_command.c", r'\[POP3_\w+\] = \{ "(\w+)"'),
-    "lmtp": ("lmtp/lmtp_command.c", r'\{ "([\w-]+)", LMTP_'),
-    "sieve": ("managesieve/managesieve_command.c", r'\[MANAGESIEVE_\w+\] = \{ "(\w+)"'),
-    "mupdate": ("directory/dir_commands.c", r'\{ "([A-Z]+)", (\d+), '),
-    "csync": ("backend/receive/receive_command.c", r'\{ "([A-Z]+)", (?:NULL|"(\w+)"), receive_'),
+    "imap": ("imap_command.c", r'\[IMAP_\w+\] = \{ "(\w+)"'),
+    "pop3": ("pop3_command.c", r'\[POP3_\w+\] = \{ "(\w+)"'),
+    "lmtp": ("lmtp_command.c", r'\{ "([\w-]+)", LMTP_'),
+    "sieve": ("managesieve_command.c", r'\[MANAGESIEVE_\w+\] = \{ "(\w+)"'),
+    "mupdate": ("dir_commands.c", r'\{ "([A-Z]+)", (\d+), '),
+    "csync": ("receive_command.c", r'\{ "([A-Z]+)", (?:NULL|"(\w+)"), receive_'),
 }
 
 
 def table(protocol):
-    path, row = TABLES[protocol]
-    with open(f"{ROOT}/src/{path}") as f:
-        rows = re.findall(row, f.read())
+    name, row = TABLES[protocol]
+    path, = pathlib.Path(ROOT, "src").rglob(name)
+    rows = re.findall(row, path.read_text())
     assert len(rows) >= 10, f"the table in {path} has changed its form"
     return rows
 

@@ -66,7 +66,7 @@ def stop(pollers):
 
 
 def test_orderly_hand_over():
-    with LocalMurder() as m:
+    with LocalMurder(pairs=1) as m:
         old = m.wait_in_sync("backenda")
         new = m.replica("backenda")
         pollers = poll(m, "backenda")
@@ -84,7 +84,7 @@ def test_orderly_hand_over():
 
 
 def test_kill_and_return():
-    with LocalMurder(restart=False) as m:
+    with LocalMurder(pairs=1, restart=False) as m:
         old = m.wait_in_sync("backenda")
         new = m.replica("backenda")
         pollers = poll(m, "backenda")

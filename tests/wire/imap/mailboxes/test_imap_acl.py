@@ -15,7 +15,7 @@ MISSING = '"Other Users/fred/Nowhere"'
 
 
 def start_cluster():
-    m = Murder(users=["fred", "bob", "ann"]).start()
+    m = Murder(users=["fred", "bob", "ann"], limits={"delete_mode": "immediate", "log_level": "info"}).start()
     m.add_frontend()
     for u in ("fred", "bob", "ann"):
         m.create_user(u)
@@ -32,10 +32,10 @@ def at(request, murder):
         made.append(murder.raw(daemon.imap).login(user))
         return made[-1]
     log_in.daemon = daemon
+    a = log_in.admin = murder.raw().login("admin")
     yield log_in
     for c in made:
         c.close()
-    a = murder.raw().login("admin")
     for u in ("fred", "bob", "ann"):
         ok(a.cmd(f"DELETE user/{u}"))
         ok(a.cmd(f"CREATE user/{u}"))
@@ -62,23 +62,34 @@ class World:
     """Fred's Box, with a message of each kind, and what Bob does to it."""
 
     def __init__(self, at):
-        self.fred, self.bob = at("fred"), at("bob")
+        self.fred, self.bob, self.admin = at("fred"), at("bob"), at.admin
+        self.built = {}
+
+    def state(self, user):
+        """Differs after every change to the user's mailboxes and messages."""
+        return ok(self.admin.cmd(f'LIST "" user/{user}/* RETURN (STATUS (UIDVALIDITY MESSAGES UIDNEXT HIGHESTMODSEQ))'))
 
     def reset(self, rights):
+        """Most commands change the mailboxes of one user or of neither, so only changed ones are created again."""
         f, b = self.fred, self.bob
         b.cmd("UNSELECT")
-        for c, name in ((f, "Box/sub"), (f, "Box/Mine"), (f, "Box"), (b, "Mine"), (b, "Keep")):
-            c.cmd(f"DELETE {name}")
-        ok(f.cmd("CREATE Box"))
-        # So that Fred sees it when Bob marks a message as seen.
-        ok(f.cmd('SETMETADATA Box (/shared/vendor/cmu/cyrus-imapd/sharedseen "true")'))
-        ok(append(f, "Box"))
-        ok(append(f, "Box", r"\Deleted"))
-        ok(b.cmd("CREATE Keep"))
-        ok(append(b, "Keep", r"\Seen \Flagged \Deleted word"))
-        if rights:
-            ok(f.cmd(f"SETACL Box bob {rights}"))
-            b.cmd("NOOP")
+        if self.built.get("fred") != self.state("fred"):
+            for name in "Box/sub", "Box/Mine", "Box":
+                f.cmd(f"DELETE {name}")
+            ok(f.cmd("CREATE Box"))
+            # So that Fred sees it when Bob marks a message as seen.
+            ok(f.cmd('SETMETADATA Box (/shared/vendor/cmu/cyrus-imapd/sharedseen "true")'))
+            ok(append(f, "Box"))
+            ok(append(f, "Box", r"\Deleted"))
+        if self.built.get("bob") != self.state("bob"):
+            for name in "Mine", "Keep":
+                b.cmd(f"DELETE {name}")
+            ok(b.cmd("CREATE Keep"))
+            ok(append(b, "Keep", r"\Seen \Flagged \Deleted word"))
+            self.built["bob"] = self.state("bob")
+        ok(f.cmd(f"SETACL Box bob {rights}" if rights else "DELETEACL Box bob"))
+        b.cmd("NOOP")
+        self.built["fred"] = self.state("fred")
 
     def select(self, verb="SELECT", name=BOX):
         return self.bob.cmd(f"{verb} {name}")[1]

@@ -172,15 +172,15 @@ def clients(two):
 def test_the_index_changes_no_result(two, clients):
     """Random mail in random charsets and encodings, random programs."""
     rng = random.Random(SEED + 1)
-    before, found = metric(two[0], "roost_search_answered_total"), 0
+    before, found = metric(two[0].first, "roost_search_answered_total"), 0
     for _ in range(150):
         program = key(rng) + (b" " + key(rng) if rng.random() < 0.3 else b"")
         answers = [search(c, program) for c in clients]
         assert answers[0] == answers[1] == answers[2], (SEED, program, answers)
         found += answers[0][0] != "* SEARCH"
     assert found > 40, SEED
-    assert metric(two[0], "roost_search_answered_total") > before + 100
-    assert metric(two[0], "roost_search_failures_total") == 0
+    assert metric(two[0].first, "roost_search_answered_total") > before + 100
+    assert metric(two[0].first, "roost_search_failures_total") == 0
 
 
 def test_sort_and_thread_find_the_same(clients):
@@ -251,4 +251,4 @@ def test_status_tells_of_it(two):
     s = status(two[0])
     assert s["search_texts"] >= MESSAGES - 1 and s["search_octets"] > 10000
     for name in ("lag", "texts", "octets", "anew_total", "asked_total"):
-        assert metric(two[0], "roost_search_" + name) >= 0
+        assert metric(two[0].first, "roost_search_" + name) >= 0

@@ -12,19 +12,14 @@ struct check {
 	uint64_t missing;
 };
 
-static bool check_record(void *arg, size_t table, struct bytes key, struct bytes value, struct fault *why)
+static void check_body(void *arg, lsn_t lsn, const struct index_body *b)
 {
 	struct check *c = arg;
 	struct bytes head, body;
-	struct index_body b;
 	struct fault ignored;
 
-	(void)why;
-	if (table == T_BODY &&
-	    (!index_decode_body(value, &b) || !journal_find(c->j, key_read_u64(key, 0), &head, &body, &ignored) ||
-	     body.n != b.stored))
+	if (b == NULL || !journal_find(c->j, lsn, &head, &body, &ignored) || body.n != b->stored)
 		c->missing++;
-	return true;
 }
 
 /* WRITTEN: the last entry according to the manifest. */
@@ -33,7 +28,7 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 	char *path = must_printf("%s/%016llx", dir, (unsigned long long)base);
 	struct journal j;
 	struct check c = { .j = &j };
-	struct checkpoint_reader r = { .record = check_record, .arg = &c };
+	struct checkpoint_reader r = { .body = check_body, .arg = &c };
 	struct fault why;
 	uint64_t problems = 0;
 

@@ -15,6 +15,7 @@
 #include "checkpoint_file.h"
 #include "file.h"
 #include "index.h"
+#include "index_term.h"
 #include "partition_files.h"
 #include "sparse.h"
 #include "store_checkpoint.h"
@@ -71,16 +72,14 @@ static bool add_entry(struct backup *b, lsn_t lsn, struct fault *why)
 /* The bodies that the snapshot refers to. */
 static bool list_bodies(struct kv_txn *t, lsn_t **lsns_r, size_t *count_r)
 {
-	size_t cap = kv_count(t, T_BODY) + 1;
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_BODY, BYTES_NONE, &key, &value);
-	bool has = c != NULL;
+	const size_t cap = index_count_bodies(t) + 1;
+	struct index_scan scan;
 
 	*lsns_r = must_calloc(cap, sizeof(**lsns_r));
-	for (*count_r = 0; has && *count_r < cap; has = kv_next(c, &key, &value))
-		(*lsns_r)[(*count_r)++] = key_read_u64(key, 0);
-	kv_cursor_end(&c);
-	return !kv_has_failed(t);
+	index_scan_bodies(t, 0, &scan);
+	for (*count_r = 0; *count_r < cap && index_next_body(&scan, &(*lsns_r)[*count_r]);)
+		++*count_r;
+	return index_scan_end(&scan);
 }
 
 static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)

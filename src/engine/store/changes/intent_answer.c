@@ -2,7 +2,6 @@
 #include "intent_answer.h"
 
 #include "cursor.h"
-#include "entry.h"
 
 /* Each range by its distance from the one before, and its length. */
 static void write_ranges(struct buffer *to, const struct uid_range *r, size_t count)

@@ -3,6 +3,7 @@
 #include "clock.h"
 #include "imap_flags.h"
 #include "index.h"
+#include "index_delivery.h"
 #include "index_quota.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
@@ -15,27 +16,10 @@
 #include "quota.h"
 #include "store_level.h"
 #include "store_private.h"
-#include "store_turn.h"
 
 static bool was_delivered(struct store *s, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
 {
-	struct buffer key = { 0 };
-	uint8_t be[8];
-	struct bytes value;
-	enum kv_result r;
-
-	if (op_id.n == 0)
-		return false;
-	(void)key_u64(be, mailbox);
-	buffer_add(&key, bytes_make(be, 8));
-	buffer_add(&key, op_id);
-	r = kv_get(s->turn.txn, T_OP, buffer_bytes(&key), &value);
-	buffer_fini(&key);
-	if (r != KV_OK || value.n != 12)
-		return false;
-	*uid_r = (uint32_t)value.p[8] | (uint32_t)value.p[9] << 8 | (uint32_t)value.p[10] << 16 |
-	         (uint32_t)value.p[11] << 24;
-	return true;
+	return op_id.n > 0 && index_delivered(s->turn.txn, mailbox, op_id, uid_r) == KV_OK;
 }
 
 /* What an intent's earlier targets bring to a root: the entry is applied only when all are known. */

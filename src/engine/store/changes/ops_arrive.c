@@ -109,14 +109,14 @@ static enum store_result check_messages(struct store *s, const struct parcel_hea
 {
 	for (size_t i = 0; i < h->message_count; i++) {
 		const struct parcel_message *p = &h->messages[i];
-		uint8_t key[KEY_MAX];
-		struct bytes k = bytes_make(key, key_message(key, mailbox, p->of.uid)), value;
+		struct message here;
+		int64_t time;
 		enum kv_result r = KV_OK;
 
 		if (p->body == 0 && !p->is_kept)
-			r = kv_get(s->turn.txn, T_MESSAGE, k, &value);
+			r = index_message(s->turn.txn, mailbox, p->of.uid, &here);
 		if (r == KV_NOT_FOUND)
-			r = kv_get(s->turn.txn, T_EXPUNGED, k, &value);
+			r = index_kept(s->turn.txn, mailbox, p->of.uid, &here, &time);
 		if (r != KV_OK)
 			return r == KV_NOT_FOUND ? STORE_CONFLICT : result_of_kv(r);
 	}

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "arena_grow.h"
-#include "cursor.h"
 #include "index.h"
 #include "index_attribute.h"
+#include "index_grants.h"
 #include "intent_row.h"
 #include "map.h"
 #include "ops_limit.h"
@@ -87,15 +87,13 @@ static bool have_a_word_in_common(struct bytes a, struct bytes b)
 	return false;
 }
 
-/* Whether the mailbox that the record of T_NAME, KEY and VALUE, is of has a word of C's value. */
-static bool has_word(struct store *s, struct bytes value, mailbox_id_t except, const struct attribute_change *c)
+/* Whether mailbox ID, unless it is EXCEPT, has a word of C's value. */
+static bool has_word(struct store *s, mailbox_id_t id, mailbox_id_t except, const struct attribute_change *c)
 {
 	const struct attribute of = { .user = c->user, .name = c->name };
-	struct cursor at = cursor_of(value);
-	mailbox_id_t id;
 	struct bytes has;
 
-	return cursor_u64le(&at, &id) && id != except && index_attribute(s->turn.txn, id, &of, &has) == KV_OK &&
+	return id != 0 && id != except && index_attribute(s->turn.txn, id, &of, &has) == KV_OK &&
 	       have_a_word_in_common(has, c->value);
 }
 
@@ -104,24 +102,21 @@ static enum store_result check_words(struct store *s, mailbox_id_t except, const
 {
 	struct bytes root = c->words_unique_below;
 	struct buffer below = { 0 };
-	struct bytes key, value;
-	struct kv_cursor *k;
-	bool has;
+	struct index_names names;
+	mailbox_id_t id;
 
-	if (kv_get(s->turn.txn, T_NAME, root, &value) == KV_OK && has_word(s, value, except, c)) {
+	if (index_name(s->turn.txn, root, &id) == KV_OK && has_word(s, id, except, c)) {
 		out->taken_by = arena_copy(a, root);
 		return STORE_CONFLICT;
 	}
 	buffer_add(&below, root);
 	buffer_add_u8(&below, '.');
-	k = kv_seek(s->turn.txn, T_NAME, buffer_bytes(&below), &key, &value);
-	for (has = k != NULL; has && bytes_starts(key, buffer_bytes(&below)); has = kv_next(k, &key, &value)) {
-		if (!has_word(s, value, except, c))
-			continue;
-		out->taken_by = arena_copy(a, key);
-		break;
-	}
-	kv_cursor_end(&k);
+	index_names_begin(s->turn.txn, buffer_bytes(&below), buffer_bytes(&below), NULL, &names);
+	while (names.has_name && !has_word(s, names.id, except, c))
+		index_names_advance(&names);
+	if (names.has_name)
+		out->taken_by = arena_copy(a, names.name);
+	index_names_end(&names);
 	buffer_fini(&below);
 	return out->taken_by.n > 0 ? STORE_CONFLICT : kv_has_failed(s->turn.txn) ? STORE_FAILED : STORE_OK;
 }
@@ -346,28 +341,22 @@ static bool goes_along(const struct intent_copy *in, const struct attribute *of)
 enum store_result attributes_gather(struct store *s, const struct intent_copy *in, mailbox_id_t from, uint64_t most,
                                     struct arena *a, struct entry *e)
 {
-	uint8_t start[KV_KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *k = kv_seek(s->turn.txn, T_ATTRIBUTE, bytes_make(start, key_message(start, from, 1)), &key,
-	                              &value);
+	struct index_scan scan;
+	struct attribute of;
 	uint64_t bytes = 0;
 	size_t cap = 0;
-	bool has = k != NULL;
 
+	index_scan_mailbox_attributes(s->turn.txn, from, 1, &scan);
 	/* Both are in the order of the sources' UIDs. */
-	for (size_t i = 0; has && bytes <= most && i < e->count && key_read_u64(key, 0) == from;
-	     has = kv_next(k, &key, &value)) {
-		struct attribute of;
-
-		while (i < e->count && e->copies[i].source < key_read_u32(key, 8))
+	for (size_t i = 0; bytes <= most && i < e->count && index_next_attribute(&scan, &of);) {
+		while (i < e->count && e->copies[i].source < of.uid)
 			i++;
-		if (i == e->count || e->copies[i].source > key_read_u32(key, 8) ||
-		    !index_decode_attribute(key, value, &of) || !goes_along(in, &of))
+		if (i == e->count || e->copies[i].source > of.uid || !goes_along(in, &of))
 			continue;
-		bytes += 17 + key.n + value.n;
+		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		add_given(e, &cap, a, (uint32_t)i, &of);
 	}
-	kv_cursor_end(&k);
+	(void)index_scan_end(&scan);
 	if (kv_has_failed(s->turn.txn))
 		return STORE_FAILED;
 	return bytes > most
@@ -377,25 +366,21 @@ enum store_result attributes_gather(struct store *s, const struct intent_copy *i
 
 enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, struct arena *a, struct entry *e)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value, prefix = bytes_make(start, key_u64(start, from));
-	struct kv_cursor *k = kv_seek(s->turn.txn, T_ATTRIBUTE, prefix, &key, &value);
+	struct index_scan scan;
+	struct attribute of;
 	uint64_t bytes = 0;
 	size_t cap = 0;
-	bool has = k != NULL;
 
-	for (; has && bytes <= RENAMED_BYTES_MAX && bytes_starts(key, prefix); has = kv_next(k, &key, &value)) {
-		struct attribute of;
-
+	index_scan_mailbox_attributes(s->turn.txn, from, 0, &scan);
+	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
 		/* What Sieve keeps is the user's, not the mailbox's. */
-		if (!index_decode_attribute(key, value, &of) || bytes_equal_str(of.user, SCRIPTS_USER) ||
-		    bytes_equal_str(of.user, MEMORY_USER))
+		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER))
 			continue;
-		bytes += 17 + key.n + value.n;
+		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		if (of.uid == 0)
 			add_given(e, &cap, a, 0, &of);
 	}
-	kv_cursor_end(&k);
+	(void)index_scan_end(&scan);
 	if (kv_has_failed(s->turn.txn))
 		return STORE_FAILED;
 	return bytes > RENAMED_BYTES_MAX ? limit_reached(s, "the INBOX has too many bytes of metadata to be renamed",

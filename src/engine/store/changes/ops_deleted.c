@@ -91,31 +91,30 @@ static enum store_result purge_messages(struct store *s, const struct mailbox *m
                                         size_t *count_r)
 {
 	struct entry kept = { .type = ENTRY_RECLAIM }, e = { .type = ENTRY_EXPUNGE, .mailbox = m->id };
-	size_t table = T_EXPUNGED;
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
+	struct index_scan scan;
+	struct message msg;
+	int64_t time;
 
 	e.modseq = m->highestmodseq + 1;
 	e.uids = kept.uids = arena_array(a, most, sizeof(*e.uids));
 	kept.mailboxes = arena_array(a, most, sizeof(*kept.mailboxes));
-	for (;;) {
-		struct kv_cursor *c = kv_seek(s->turn.txn, table, bytes_make(start, key_message(start, m->id, 0)), &key,
-		                              &value);
-		bool has = c != NULL;
-
-		for (; has && e.count < most && key_read_u64(key, 0) == m->id; has = kv_next(c, &key, &value)) {
-			kept.mailboxes[e.count] = m->id;
-			e.uids[e.count++] = key_read_u32(key, 8);
-		}
-		kv_cursor_end(&c);
-		if (kv_has_failed(s->turn.txn))
-			return STORE_FAILED;
-		if (e.count > 0 || table == T_MESSAGE)
-			break;
-		table = T_MESSAGE;
+	index_scan_kept(s->turn.txn, m->id, 0, &scan);
+	while (kept.count < most && index_next_kept(&scan, &msg, &time)) {
+		kept.mailboxes[kept.count] = m->id;
+		kept.uids[kept.count++] = msg.uid;
 	}
-	*count_r = kept.count = e.count;
-	return e.count == 0 ? STORE_OK : turn_entry(s, table == T_EXPUNGED ? &kept : &e);
+	if (!index_scan_end(&scan))
+		return STORE_FAILED;
+	*count_r = kept.count;
+	if (kept.count > 0)
+		return turn_entry(s, &kept);
+	index_scan_messages(s->turn.txn, m->id, 0, &scan);
+	while (e.count < most && index_next_message(&scan, &msg))
+		e.uids[e.count++] = msg.uid;
+	if (!index_scan_end(&scan))
+		return STORE_FAILED;
+	*count_r = e.count;
+	return e.count == 0 ? STORE_OK : turn_entry(s, &e);
 }
 
 static enum store_result purge_one(struct store *s, mailbox_id_t id, size_t most, struct arena *a, size_t *count_r)

@@ -20,33 +20,34 @@ static bool is_needed_by_events(struct kv_txn *t, mailbox_id_t id)
 	return imap_events_wait(t, id) || (index_mailbox(t, id, &m) == KV_OK && names_is_moving(m.name));
 }
 
-/* Advance *C, which is at *KEY in the order of time, past the messages that events still need. False: no more are due.
+/* Advance SCAN, which is in the order of time, to the next message that events do not need. False: no more are due.
  * A full disk asks with a time in the future and gets those too, since no script can run until there is room. */
-static bool find_reclaimable(struct kv_txn *t, int64_t before, struct kv_cursor **c, struct bytes *key)
+static bool next_reclaimable(struct kv_txn *t, int64_t before, struct index_scan *scan, struct kept_message *k_r)
 {
-	while (*c != NULL && key_read_u64(*key, 0) == KEPT_FOR_EVENTS) {
-		const mailbox_id_t id = key_read_u64(*key, 8);
-		uint8_t next[16];
-		struct bytes value;
-
-		if (before > clock_wall_s() || !is_needed_by_events(t, id))
+	while (index_next_kept_by_time(scan, k_r)) {
+		if (k_r->time != KEPT_FOR_EVENTS)
+			return k_r->time < before;
+		if (before > clock_wall_s() || !is_needed_by_events(t, k_r->mailbox))
 			return true;
-		(void)key_u64(next + key_u64(next, KEPT_FOR_EVENTS), id + 1);
-		kv_cursor_end(c);
-		*c = kv_seek(t, T_EXPUNGED_ORDER, bytes_make(next, sizeof(next)), key, &value);
+		(void)index_scan_end(scan);
+		index_scan_kept_by_time(t, KEPT_FOR_EVENTS, k_r->mailbox + 1, scan);
 	}
-	return *c != NULL && (int64_t)key_read_u64(*key, 0) < before;
+	return false;
 }
 
 bool store_has_reclaimable(struct store *s, int64_t before)
 {
 	struct fault ignored;
 	struct kv_txn *t = kv_read(s->kv, &ignored);
-	struct bytes key, value;
-	struct kv_cursor *c = t == NULL ? NULL : kv_seek(t, T_EXPUNGED_ORDER, BYTES_NONE, &key, &value);
-	bool has = find_reclaimable(t, before, &c, &key);
+	struct index_scan scan;
+	struct kept_message k;
+	bool has;
 
-	kv_cursor_end(&c);
+	if (t == NULL)
+		return false;
+	index_scan_kept_by_time(t, 0, 0, &scan);
+	has = next_reclaimable(t, before, &scan, &k);
+	(void)index_scan_end(&scan);
 	kv_end(&t);
 	return has;
 }
@@ -55,19 +56,17 @@ static enum store_result run_reclaim(struct store *s, struct intent *intent, str
 {
 	const struct intent_reclaim *in = &intent->reclaim;
 	struct entry e = { .type = ENTRY_RECLAIM };
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(s->turn.txn, T_EXPUNGED_ORDER, BYTES_NONE, &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct kept_message k;
 
 	e.mailboxes = arena_array(a, in->most, sizeof(*e.mailboxes));
 	e.uids = arena_array(a, in->most, sizeof(*e.uids));
-	for (; has && e.count < in->most && find_reclaimable(s->turn.txn, in->before, &c, &key);
-	     has = kv_next(c, &key, &value)) {
-		e.mailboxes[e.count] = key_read_u64(key, 8);
-		e.uids[e.count++] = key_read_u32(key, 16);
+	index_scan_kept_by_time(s->turn.txn, 0, 0, &scan);
+	while (e.count < in->most && next_reclaimable(s->turn.txn, in->before, &scan, &k)) {
+		e.mailboxes[e.count] = k.mailbox;
+		e.uids[e.count++] = k.uid;
 	}
-	kv_cursor_end(&c);
-	if (kv_has_failed(s->turn.txn))
+	if (!index_scan_end(&scan))
 		return STORE_FAILED;
 	out->message_count = e.count;
 	return e.count == 0 ? STORE_OK : turn_entry(s, &e);
@@ -85,18 +84,12 @@ static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t ti
 /* What of mailbox M is wanted, as copies that get the next UIDs. */
 static bool pick_expunged(struct store *s, const struct intent_undelete *in, const struct mailbox *m, struct entry *e)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(s->turn.txn, T_EXPUNGED, bytes_make(start, key_message(start, m->id, 0)), &key,
-	                              &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct message msg;
+	int64_t time;
 
-	for (; has && key_read_u64(key, 0) == m->id && e->count < UNDELETE_MOST; has = kv_next(c, &key, &value)) {
-		struct message msg;
-		int64_t time;
-
-		if (!index_decode_kept(key, value, &msg, &time))
-			break;
+	index_scan_kept(s->turn.txn, m->id, 0, &scan);
+	while (e->count < UNDELETE_MOST && index_next_kept(&scan, &msg, &time) && !scan.is_damaged) {
 		if (is_wanted(in, msg.uid, time)) {
 			e->copies[e->count] = (struct entry_copy){
 				msg.uid,          m->uidnext + (uint32_t)e->count,
@@ -107,7 +100,7 @@ static bool pick_expunged(struct store *s, const struct intent_undelete *in, con
 			e->count++;
 		}
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	return !kv_has_failed(s->turn.txn);
 }
 

@@ -3,7 +3,6 @@
 
 #include "apply_private.h"
 #include "index_attribute.h"
-#include "index_seen.h"
 #include "intent_row.h"
 #include "names.h"
 #include "ops_attribute.h"

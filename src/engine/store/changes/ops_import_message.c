@@ -106,17 +106,18 @@ static void add_imported_value(struct importing *w, struct entry *e, size_t *cap
 
 static void remove_old_values(struct importing *w, struct entry *e, size_t *cap, uint32_t uid)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes prefix = bytes_make(start, key_message(start, w->m.id, uid)), key, value;
-	struct kv_cursor *c = kv_seek(w->s->turn.txn, T_ATTRIBUTE, prefix, &key, &value);
+	struct index_scan scan;
 	struct attribute of;
 
-	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &value)) {
-		if (index_decode_attribute(arena_copy(w->a, key), BYTES_NONE, &of) &&
-		    !bytes_equal_str(of.name, IMPORT_OWN_UIDL))
-			add_imported_value(w, e, cap, of, false);
+	index_scan_attributes(w->s->turn.txn, w->m.id, uid, &scan);
+	while (index_next_attribute(&scan, &of)) {
+		if (!bytes_equal_str(of.name, IMPORT_OWN_UIDL))
+			add_imported_value(w, e, cap,
+			                   (struct attribute){ uid, arena_copy(w->a, of.user),
+			                                       arena_copy(w->a, of.name), BYTES_NONE },
+			                   false);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 /* In a live mailbox annotations that the source does not name may be a user's, and stay. */

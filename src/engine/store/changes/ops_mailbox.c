@@ -279,20 +279,14 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 	const struct intent_subscribe *in = &intent->subscribe;
 	const bool is_on = intent->op == INTENT_SUBSCRIBE;
 	struct entry e = { .type = ENTRY_SUBSCRIBE, .user = in->user, .name = in->name, .is_on = is_on };
-	struct buffer key = { 0 };
-	struct bytes value;
 	enum store_result result;
 	enum kv_result r;
 
 	(void)a;
 	(void)out;
-	if (!is_good_name(in->user) || !is_good_name(in->name) || in->user.n + in->name.n + 1 > KV_KEY_MAX)
+	if (!is_good_name(in->user) || !is_good_name(in->name) || !index_subscription_fits(in->user, in->name))
 		return STORE_BAD;
-	buffer_add(&key, in->user);
-	buffer_add_u8(&key, '\0');
-	buffer_add(&key, in->name);
-	r = kv_get(s->turn.txn, T_SUBSCRIPTION, buffer_bytes(&key), &value);
-	buffer_fini(&key);
+	r = index_subscription(s->turn.txn, in->user, in->name);
 	if (r == KV_FAILED)
 		return STORE_FAILED;
 	if ((r == KV_OK) == is_on)
@@ -313,7 +307,7 @@ static enum store_result run_epoch(struct store *s, struct intent *intent, struc
 	if (!store_new_term_id(s, &e.term_id))
 		return STORE_FAILED;
 	if (store_is_restored(s)) {
-		uint64_t count = kv_count(s->turn.txn, T_MAILBOX);
+		uint64_t count = index_count_mailboxes(s->turn.txn);
 		enum store_result result = next_uidvalidity(s, UIDVALIDITY_AHEAD, count, &e.uidvalidity);
 
 		if (result != STORE_OK)

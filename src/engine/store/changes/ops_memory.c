@@ -2,8 +2,6 @@
  * Keys are hashes, so it is the turn of each. */
 #include "ops_memory.h"
 
-#include <string.h>
-
 #include "index_attribute.h"
 #include "store_private.h"
 
@@ -31,21 +29,15 @@ static bool is_being_remembered(const struct entry *e, mailbox_id_t inbox, struc
 static void forget_behind(struct kv_txn *t, struct bytes name, const struct entry *e, struct arena *a,
                           struct entry_decision *d)
 {
-	uint8_t start[KV_KEY_MAX];
-	struct bytes prefix = bytes_make(start, key_attributes(start, d->inbox, 0, BYTES_LIT(MEMORY_USER))), key, value;
-	struct kv_cursor *c;
-	struct attribute of;
+	struct attribute of = { .user = BYTES_LIT(MEMORY_USER), .name = name };
+	struct index_scan scan;
 
-	memcpy(start + prefix.n, name.p, name.n);
-	c = kv_seek(t, T_ATTRIBUTE, bytes_make(start, prefix.n + name.n), &key, &value);
-	for (int i = 0; c != NULL && i < MEMORIES_LOOKED_AT && bytes_starts(key, prefix); i++) {
-		if (index_decode_attribute(key, value, &of) && !memory_holds(of.value, e->time) &&
-		    !is_being_remembered(e, d->inbox, of.name))
+	index_scan_user_attributes(t, d->inbox, &of, &scan);
+	for (int i = 0; i < MEMORIES_LOOKED_AT && index_next_attribute(&scan, &of); i++) {
+		if (!memory_holds(of.value, e->time) && !is_being_remembered(e, d->inbox, of.name))
 			d->memories[d->memory_count++] = (struct entry_memory){ .key = arena_copy(a, of.name) };
-		if (!kv_next(c, &key, &value))
-			break;
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 enum store_result memories_decide(struct store *s, const struct append_decision *wanted, const struct entry *e,

@@ -116,7 +116,7 @@ enum store_result check_quota_of_rename(struct store *s, const struct intent_ren
 	bool last_goes = false;
 	size_t count = 0;
 
-	if (kv_count(s->turn.txn, T_QUOTA) == 0)
+	if (!index_has_quotas(s->turn.txn))
 		return STORE_OK;
 	list = arena_array(a, in->count, sizeof(*list));
 	for (size_t i = 0; i < in->count; i++) {

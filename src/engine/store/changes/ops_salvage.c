@@ -21,14 +21,7 @@ static const struct bytes op_prefix = { (const uint8_t *)"salvage:", 8 };
 
 static enum store_result find_mark(struct store *s, struct bytes key, uint64_t *value_r)
 {
-	struct bytes value;
-	enum kv_result r = kv_get(s->turn.txn, T_SALVAGED, key, &value);
-	struct cursor c;
-
-	if (r != KV_OK)
-		return result_of_kv(r);
-	c = cursor_of(value);
-	return cursor_u64le(&c, value_r) ? STORE_OK : STORE_FAILED;
+	return result_of_kv(index_salvaged(s->turn.txn, key, value_r));
 }
 
 static enum store_result mark(struct store *s, struct bytes key, uint64_t value)

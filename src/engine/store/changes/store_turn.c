@@ -14,7 +14,6 @@
 #include "intent_answer.h"
 #include "intent_row.h"
 #include "log.h"
-#include "ops_attribute.h"
 #include "ops_limit.h"
 #include "store_entry.h"
 #include "store_level.h"

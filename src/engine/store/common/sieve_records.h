@@ -2,6 +2,8 @@
 #ifndef ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 #define ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 
+#include "store_types.h"
+
 /* From this format level on. */
 #define STORE_LEVEL_SIEVE 4
 

@@ -139,4 +139,24 @@ struct renewed {
 	struct bytes structure;
 };
 
+struct mailbox {
+	mailbox_id_t id;
+	struct bytes name; /* lent */
+	struct bytes acl;
+	struct bytes partition;
+	uint32_t uidvalidity;
+	uint32_t uidnext;
+	modseq_t highestmodseq;
+	modseq_t resync_modseq; /* who was told one up to this may have seen, of a master that is lost, what is not so:
+	                           tell it all */
+	uint32_t exists;
+	uint32_t unseen;        /* messages without \Seen */
+	uint32_t deleted;       /* messages with \Deleted */
+	uint64_t bytes;         /* sum of the sizes */
+	uint64_t digest;        /* over the messages' records */
+	struct bytes object_id; /* its MAILBOXID, if that came from another server; else empty: mailbox_object_id() */
+	unsigned keyword_count;
+	struct bytes keywords[KEYWORDS_MAX]; /* names, lent; index I is bit I */
+};
+
 #endif

@@ -12,6 +12,7 @@
 
 #include "alloc.h"
 #include "index.h"
+#include "index_digest.h"
 #include "intent_row.h"
 #include "log.h"
 #include "store_private.h"
@@ -19,39 +20,6 @@
 
 #define SLICE_ROWS 2000
 #define SLICE_MAILBOXES 64
-#define ODD 0x9e3779b97f4a7c15u
-
-uint64_t digest_of(struct bytes key, struct bytes value)
-{
-	return (entry_hash(key) + ODD) * ODD + entry_hash(value);
-}
-
-/* Sum of the messages of MAILBOX from UID FIRST to LAST, of at most MOST: *last_r is the last looked at, UINT32_MAX at
- * the end. */
-static uint64_t sum_rows(struct kv_txn *t, mailbox_id_t mailbox, uint32_t first, uint32_t last, size_t most,
-                         size_t *rows_r, uint32_t *last_r)
-{
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, first)), &key,
-	                              &value);
-	uint64_t sum = 0;
-	bool has = c != NULL;
-
-	*last_r = last;
-	for (*rows_r = 0; has && key_read_u64(key, 0) == mailbox && key_read_u32(key, 8) <= last;
-	     has = kv_next(c, &key, &value)) {
-		if (*rows_r == most)
-			break;
-		sum += digest_of(key, value);
-		++*rows_r;
-		*last_r = key_read_u32(key, 8);
-	}
-	if (!has || key_read_u64(key, 0) != mailbox || key_read_u32(key, 8) > last)
-		*last_r = last;
-	kv_cursor_end(&c);
-	return sum;
-}
 
 static void differs(struct store *s, lsn_t lsn, struct bytes mailbox, const char *what)
 {
@@ -78,17 +46,16 @@ static void check_own(struct store *s, struct kv_txn *t, lsn_t lsn, const struct
 
 static void check_slice(struct store *s, struct kv_txn *t, lsn_t lsn, const struct entry_digest *g)
 {
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_u64(key, g->mailbox)), value = BYTES_NONE;
 	struct mailbox m = { 0 };
+	uint64_t record;
 	size_t rows;
 	uint32_t last;
-	bool has = kv_get(t, T_MAILBOX, k, &value) == KV_OK && index_mailbox(t, g->mailbox, &m) == KV_OK;
-	uint64_t sum = sum_rows(t, g->mailbox, g->first, g->last, SIZE_MAX, &rows, &last);
+	bool has = index_mailbox_digest(t, g->mailbox, &record) == KV_OK && index_mailbox(t, g->mailbox, &m) == KV_OK;
+	uint64_t sum = index_sum_messages(t, g->mailbox, g->first, g->last, SIZE_MAX, &rows, &last);
 
 	if (!has)
 		differs(s, lsn, BYTES_LIT("?"), "a mailbox of the master's is not here");
-	else if (digest_of(k, value) != g->record)
+	else if (record != g->record)
 		differs(s, lsn, m.name, "its record and the master's");
 	if (sum != g->rows)
 		differs(s, lsn, m.name, "its messages and the master's");
@@ -112,31 +79,26 @@ void digest_check(struct store *s, struct kv_txn *t, const struct entry *e)
 static size_t take_slice(struct store *s, struct entry_digest *slice)
 {
 	struct store_digest *d = &s->digest;
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(s->turn.txn, T_MAILBOX, bytes_make(start, key_u64(start, d->next_mailbox)), &key,
-	                              &value);
+	mailbox_id_t id = index_next_mailbox(s->turn.txn, d->next_mailbox > 0 ? d->next_mailbox - 1 : 0);
 	size_t count = 0, left = SLICE_ROWS;
-	bool has = c != NULL;
 
-	for (; has && count < SLICE_MAILBOXES && left > 0; has = kv_next(c, &key, &value)) {
+	for (; id != 0 && count < SLICE_MAILBOXES && left > 0; id = index_next_mailbox(s->turn.txn, id)) {
 		struct entry_digest *g = &slice[count++];
 		size_t rows;
 
-		g->mailbox = key_read_u64(key, 0);
+		g->mailbox = id;
 		g->first = g->mailbox == d->next_mailbox && d->next_uid > 0 ? d->next_uid : 1;
-		g->record = digest_of(key, value);
-		g->rows = sum_rows(s->turn.txn, g->mailbox, g->first, UINT32_MAX, left, &rows, &g->last);
+		(void)index_mailbox_digest(s->turn.txn, id, &g->record);
+		g->rows = index_sum_messages(s->turn.txn, g->mailbox, g->first, UINT32_MAX, left, &rows, &g->last);
 		left -= rows;
 		d->next_mailbox = g->last == UINT32_MAX ? g->mailbox + 1 : g->mailbox;
 		d->next_uid = g->last == UINT32_MAX ? 0 : g->last + 1;
 		check_own(s, s->turn.txn, s->journal.last + 1, g, g->rows);
 	}
-	if (!has && (count == 0 || slice[count - 1].last == UINT32_MAX)) {
+	if (id == 0 && (count == 0 || slice[count - 1].last == UINT32_MAX)) {
 		d->next_mailbox = 0;
 		d->next_uid = 0;
 	}
-	kv_cursor_end(&c);
 	return count;
 }
 

@@ -8,8 +8,6 @@ struct entry;
 struct kv_txn;
 struct store;
 
-/* Of one record. */
-uint64_t digest_of(struct bytes key, struct bytes value);
 /* Compare what the DIGEST entry E says with what T has; what differs is logged and counted. */
 void digest_check(struct store *s, struct kv_txn *t, const struct entry *e);
 

@@ -10,7 +10,6 @@
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
-#include "index_tables.h"
 #include "journal_private.h"
 #include "sparse.h"
 #include "store_entry.h"
@@ -56,19 +55,16 @@ struct store_gap *store_gap_begin(struct store *s, struct fault *why)
 /* The first entry from FROM on whose body the index refers to. */
 static bool find_wanted(struct store_gap *g, lsn_t from, struct fault *why)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
 	struct kv_txn *t = kv_read(g->store->kv, why);
-	struct kv_cursor *c;
+	lsn_t body;
 	bool ok;
 
 	if (t == NULL)
 		return false;
-	c = kv_seek(t, T_BODY, bytes_make(start, key_u64(start, from)), &key, &value);
-	g->wanted = c == NULL || key_read_u64(key, 0) > g->last ? 0 : key_read_u64(key, 0);
+	body = index_first_body(t, from);
+	g->wanted = body > g->last ? 0 : body;
 	ok = !kv_has_failed(t) ||
 	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", g->store->dir);
-	kv_cursor_end(&c);
 	kv_end(&t);
 	return ok;
 }

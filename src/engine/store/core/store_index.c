@@ -10,8 +10,8 @@
 #include "compaction.h"
 #include "file.h"
 #include "index.h"
+#include "index_file.h"
 #include "index_grants.h"
-#include "index_tables.h"
 #include "kv_boot.h"
 #include "log.h"
 #include "store_checkpoint.h"
@@ -19,8 +19,6 @@
 #include "store_private.h"
 #include "store_room.h"
 #include "store_term.h"
-
-#define LOAD_BYTES (8u << 20)
 
 /* "index.boot" beside the index is its mark (kv_boot.h): another boot's index is thrown away. */
 static bool index_may_be_used(const char *dir)
@@ -70,8 +68,7 @@ bool store_open_kv(struct store *s, const struct store_options *o, bool is_reade
 {
 	char *dir = must_printf("%s/index", o->dir);
 
-	s->kv = kv_open(dir, store_map_of(o->map_size == 0 ? MAP_DEFAULT : o->map_size), store_tables, T_COUNT, false,
-	                is_reader, why);
+	s->kv = index_open(dir, store_map_of(o->map_size == 0 ? MAP_DEFAULT : o->map_size), is_reader, why);
 	free(dir);
 	if (s->kv == NULL)
 		return fault_context(why, "the index (\"roost rebuild\" makes it anew from the journal)");
@@ -124,14 +121,10 @@ static bool begin_again(struct store *s, const struct store_options *o, struct f
 static bool empty_in_place(struct store *s, struct fault *why)
 {
 	struct kv_txn *t = kv_write(s->kv, why);
-	bool ok = t != NULL;
 
-	for (size_t i = 0; ok && i < T_COUNT; i++)
-		ok = kv_clear(t, i) == KV_OK;
-	ok = ok && index_put_meta(t, "format", INDEX_FORMAT) == KV_OK;
 	if (t == NULL)
 		return false;
-	if (!ok) {
+	if (index_clear(t) != KV_OK) {
 		kv_end(&t);
 		return fault_set(why, FAULT_OPERATOR, "%s/index: cannot be cleared: see the line before", s->dir);
 	}
@@ -140,49 +133,16 @@ static bool empty_in_place(struct store *s, struct fault *why)
 	return kv_commit(&t, why);
 }
 
-struct load {
-	struct store *s;
-	struct kv_txn *t;
-	size_t bytes;
-	lsn_t applied;
-};
-
-static bool load_record(void *arg, size_t table, struct bytes key, struct bytes value, struct fault *why)
-{
-	struct load *l = arg;
-	enum kv_result r;
-
-	if (table >= T_COUNT)
-		return fault_set(why, FAULT_OPERATOR, "has a table that this program does not know");
-	/* The form is there already; how far the index goes is said when all of it is there. */
-	if (table == T_META && (bytes_equal_str(key, "format") || bytes_equal_str(key, "applied")))
-		return true;
-	if (l->bytes > LOAD_BYTES) {
-		l->bytes = 0;
-		if (!kv_commit(&l->t, why) || (l->t = kv_write(l->s->kv, why)) == NULL)
-			return false;
-	}
-	l->bytes += key.n + value.n;
-	/* "meta" alone has something before. */
-	r = table == T_META ? kv_put(l->t, table, key, value) : kv_put_last(l->t, table, key, value);
-	return r == KV_OK || fault_set(why, FAULT_OPERATOR, "the index cannot be written: see the line before");
-}
-
 bool store_load_checkpoint(struct store *s, const struct store_options *o, lsn_t lsn, struct fault *why)
 {
-	struct load l = { .s = s };
-	struct checkpoint_reader r = { .record = load_record, .arg = &l };
-	bool ok = (o != NULL ? begin_again(s, o, why) : empty_in_place(s, why)) &&
-	          (l.t = kv_write(s->kv, why)) != NULL && checkpoint_file_read(s->journal.dir, lsn, &r, why);
+	struct kv_txn *t = NULL;
+	bool ok = (o != NULL ? begin_again(s, o, why) : empty_in_place(s, why)) && (t = kv_write(s->kv, why)) != NULL &&
+	          index_load(s->kv, &t, s->journal.dir, lsn, why);
 
-	if (ok && r.head.format != INDEX_FORMAT)
-		ok = fault_set(why, FAULT_OPERATOR, "%s/%016llx.ckp: has records of form %u, this program reads %d",
-		               s->journal.dir, (unsigned long long)lsn, r.head.format, INDEX_FORMAT);
-	if (ok && index_put_meta(l.t, "applied", lsn) != KV_OK)
+	if (ok && index_put_meta(t, "applied", lsn) != KV_OK)
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: cannot be written", s->dir);
-	ok = ok && store_level_read(s, l.t, why) && kv_commit(&l.t, why);
-	kv_end(&l.t);
-	checkpoint_reader_fini(&r);
+	ok = ok && store_level_read(s, t, why) && kv_commit(&t, why);
+	kv_end(&t);
 	if (ok)
 		atomic_store(&s->applied, lsn);
 	return ok;

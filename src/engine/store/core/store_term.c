@@ -7,16 +7,11 @@
 
 #include "alloc.h"
 #include "cursor.h"
-#include "index.h"
+#include "index_term.h"
 #include "store_entry.h"
 #include "store_level.h"
 #include "store_private.h"
 #include "words.h"
-
-/* The ids are rows of u64 epoch and u64 id, in ascending order. */
-#define IDS_KEY BYTES_LIT("terms")
-#define ID_ROW 16
-#define MAX_IDS 1000
 
 struct store_term store_term_of(const struct entry *e)
 {
@@ -38,66 +33,9 @@ static void set_newest(struct store *s, const struct store_term *r)
 		                              bytes_make(text + r->master.n, r->in_sync.n) };
 }
 
-/* The row that ends at byte END of IDS. */
-static epoch_t read_id_row(const struct buffer *ids, size_t end, uint64_t *id_r)
-{
-	struct cursor c = cursor_of(bytes_sub(buffer_bytes(ids), end - ID_ROW, ID_ROW));
-	epoch_t epoch = 0;
-
-	*id_r = 0;
-	(void)(cursor_u64le(&c, &epoch) && cursor_u64le(&c, id_r));
-	return epoch;
-}
-
-/* Rows of E's epoch or a later one belong to entries that have been truncated. */
-static void add_id(struct buffer *ids, const struct entry *e)
-{
-	uint64_t id;
-
-	while (ids->n > 0 && read_id_row(ids, ids->n, &id) >= e->epoch)
-		ids->n -= ID_ROW;
-	if (e->term_id == 0)
-		return;
-	if (ids->n >= (size_t)MAX_IDS * ID_ROW) {
-		ids->n -= ID_ROW;
-		memmove(ids->p, ids->p + ID_ROW, ids->n);
-	}
-	buffer_add_u64le(ids, e->epoch);
-	buffer_add_u64le(ids, e->term_id);
-}
-
-static bool read_ids(struct kv_txn *t, struct buffer *ids)
-{
-	struct bytes value;
-	enum kv_result r = kv_get(t, T_META, IDS_KEY, &value);
-
-	buffer_clear(ids);
-	if (r != KV_OK || value.n % ID_ROW != 0)
-		return r == KV_NOT_FOUND;
-	buffer_add(ids, value);
-	return true;
-}
-
-bool store_index_term_id(struct kv_txn *t, const struct entry *e)
-{
-	struct buffer ids = { 0 };
-	bool ok = read_ids(t, &ids);
-
-	add_id(&ids, e);
-	ok = ok && kv_put(t, T_META, IDS_KEY, buffer_bytes(&ids)) == KV_OK;
-	buffer_fini(&ids);
-	return ok;
-}
-
 uint64_t store_term_id(const struct store *s, epoch_t epoch)
 {
-	uint64_t id;
-
-	for (size_t end = s->term.ids.n; end > 0; end -= ID_ROW) {
-		if (read_id_row(&s->term.ids, end, &id) == epoch)
-			return id;
-	}
-	return 0;
+	return term_ids_find(&s->term.ids, epoch);
 }
 
 bool store_new_term_id(const struct store *s, uint64_t *id_r)
@@ -143,7 +81,7 @@ void store_note_term(struct store *s, const struct entry *e)
 	const struct store_term term = store_term_of(e);
 
 	set_newest(s, &term);
-	add_id(&s->term.ids, e);
+	term_ids_add(&s->term.ids, e->epoch, e->term_id);
 }
 
 /* The terms that have been applied. */
@@ -157,7 +95,7 @@ static bool read_indexed_terms(struct store *s, struct fault *why)
 		return false;
 	if (index_term(t, &term) == KV_OK)
 		set_newest(s, &term);
-	ok = read_ids(t, &s->term.ids) ||
+	ok = index_term_ids(t, &s->term.ids) ||
 	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; run \"roost rebuild\"", s->dir);
 	kv_end(&t);
 	return ok;

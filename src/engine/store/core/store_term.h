@@ -11,8 +11,6 @@
 
 #define STORE_LEVEL_TERM_IDS 6
 
-struct kv_txn;
-
 struct store_term store_term_of(const struct entry *e);
 /* The EPOCH entry E was appended to the journal. */
 void store_note_term(struct store *s, const struct entry *e);
@@ -24,8 +22,6 @@ void store_forget_terms(struct store *s);
 /* Choose the id for an EPOCH entry of the open turn: 0 below STORE_LEVEL_TERM_IDS. False: the system provides no random
  * bytes. */
 bool store_new_term_id(const struct store *s, uint64_t *id_r);
-/* Add the id of the EPOCH entry E to the index. False: it cannot be read or written. */
-bool store_index_term_id(struct kv_txn *t, const struct entry *e);
 /* The id of the journal's term EPOCH; 0: it has none, or is not among the newest 1000 that have one. */
 uint64_t store_term_id(const struct store *s, epoch_t epoch);
 /* Whether the newest term begins after entry AFTER, and its in-sync set lacks MEMBER. */

@@ -91,15 +91,12 @@ static enum kv_result remove_message(struct modseq_batch *modseqs, struct mailbo
                                      struct store_changes *changes)
 {
 	struct kv_txn *t = modseqs->t;
-	uint8_t key[KEY_MAX];
 	struct message msg;
 	enum kv_result r = index_message(t, m->id, uid, &msg);
 
 	if (r != KV_OK)
 		return r;
-	r = kv_del(t, T_MESSAGE, bytes_make(key, key_message(key, m->id, uid)));
-	if (r == KV_OK)
-		r = index_drop_attributes(t, bytes_make(key, key_message(key, m->id, uid)));
+	r = index_del_message(t, m->id, uid);
 	if (r == KV_OK)
 		r = modseq_batch_remove(modseqs, msg.modseq, uid);
 	if (r == KV_OK)

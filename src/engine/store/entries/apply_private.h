@@ -19,8 +19,5 @@ enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const 
                                      const modseq_t *modseq, const int64_t *kept, struct store_changes *changes);
 /* Set the attributes that come with what E makes. A message's modseq is that with which it comes. */
 enum kv_result apply_given(struct kv_txn *t, const struct entry *e);
-/* Message UID of MAILBOX was delivered under OP_ID by entry LSN, at TIME: once only. */
-enum kv_result apply_note_delivery(struct kv_txn *t, lsn_t lsn, int64_t time, struct bytes op_id, mailbox_id_t mailbox,
-                                   uint32_t uid);
 
 #endif

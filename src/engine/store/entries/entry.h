@@ -8,6 +8,7 @@
 
 #include "arena.h"
 #include "buffer.h"
+#include "index_operation.h"
 #include "store_types.h"
 
 /* All types: the number in the journal, which stays, and the row in the file of that name (entry_row.h). */
@@ -57,8 +58,6 @@ enum entry_type {
 #define ENTRY_HEAD_MAX (64u << 20)
 #define ENTRY_BODY_MAX (1u << 30)
 #define SALVAGED_KEY_MAX 64
-/* An answer of more is kept without its lists of UIDs. */
-#define OPERATION_ANSWER_MAX (64u << 10)
 /* A longer body has a hash for each block of so many bytes, the last may be shorter: a part is checked without the
  * rest. */
 #define ENTRY_BLOCK (64u << 10)
@@ -134,13 +133,6 @@ struct entry_digest {
 	uint64_t record;
 	uint32_t first, last;
 	uint64_t rows;
-};
-
-/* Whose effect it is, and what was answered: an intent with that id finds it (index_operation.h). */
-struct entry_operation {
-	struct operation_id id; /* number 0: it carries none */
-	int64_t time;           /* seconds since 1970 UTC: older ones expire by it */
-	struct bytes answer;    /* as intent_answer_write() has it */
 };
 
 /* Of a body that is stored as frames (compressed_body.h). */

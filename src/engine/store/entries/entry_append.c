@@ -1,18 +1,12 @@
 /* entry_append.c - APPEND: a message's bytes, and the mailboxes that it is delivered to. To none: they wait for the
  * PLACE behind (settle_waiting() in apply.c). */
-#include <string.h>
 
 #include "apply_private.h"
 #include "compressed_body.h"
 #include "entry_decisions.h"
 #include "entry_row.h"
-#include "index_operation.h"
+#include "index_delivery.h"
 #include "salvage_private.h"
-
-/* Deliveries are remembered by their operation ids for so many LSNs, and for so long: twice as long as frontends send
- * them again. */
-#define OP_KEEP_LSNS 100000
-#define OP_KEEP_S 60
 
 static void write_append(struct buffer *to, const struct entry *e)
 {
@@ -93,67 +87,11 @@ static bool made_by_append(const struct entry *e, size_t at, mailbox_id_t *mailb
 	return true;
 }
 
-/* Whether the delivery with this row in "op-order" is remembered no more when E is applied. Rows of earlier versions
- * have no time. */
-static bool is_forgotten(struct bytes key, struct bytes value, const struct entry *e)
-{
-	struct cursor c = cursor_of(value);
-	int64_t time;
-
-	return key_read_u64(key, 0) < e->lsn - OP_KEEP_LSNS &&
-	       (!entry_read_time(&c, &time) || operation_is_old(time, e->time, OP_KEEP_S));
-}
-
-static enum kv_result forget_ops(struct kv_txn *t, const struct entry *e)
+static enum kv_result expire_deliveries(struct kv_txn *t, const struct entry *e)
 {
 	/* Older members forget four, and all have to forget the same. */
-	const size_t most = 4 + (e->decision_count > 0 ? e->decision_count + e->count : 0);
-	struct bytes key, value;
-	enum kv_result r = KV_OK;
-
-	for (size_t i = 0; r == KV_OK && i < most && e->lsn > OP_KEEP_LSNS; i++) {
-		uint8_t order[KV_KEY_MAX];
-		struct kv_cursor *c = kv_seek(t, T_OP_ORDER, BYTES_NONE, &key, &value);
-		bool is_old;
-
-		if (c == NULL)
-			break;
-		is_old = is_forgotten(key, value, e);
-		memcpy(order, key.p, key.n);
-		key.p = order;
-		kv_cursor_end(&c);
-		if (!is_old)
-			break;
-		r = kv_del(t, T_OP_ORDER, key);
-		if (r == KV_OK)
-			r = kv_del(t, T_OP, bytes_from(key, 8));
-	}
-	return r == KV_NOT_FOUND ? KV_OK : r;
-}
-
-/* "op": mailbox, operation id -> u64 LSN, u32 UID. "op-order": LSN, then the same key -> i64 time. */
-enum kv_result apply_note_delivery(struct kv_txn *t, lsn_t lsn, int64_t time, struct bytes op_id, mailbox_id_t mailbox,
-                                   uint32_t uid)
-{
-	struct buffer key = { 0 }, value = { 0 };
-	uint8_t be[8];
-	enum kv_result r;
-
-	(void)key_u64(be, lsn);
-	buffer_add(&key, bytes_make(be, 8));
-	(void)key_u64(be, mailbox);
-	buffer_add(&key, bytes_make(be, 8));
-	buffer_add(&key, op_id);
-	buffer_add_u64le(&value, lsn);
-	buffer_add_u32le(&value, uid);
-	r = kv_put(t, T_OP, bytes_from(buffer_bytes(&key), 8), buffer_bytes(&value));
-	buffer_clear(&value);
-	buffer_add_u64le(&value, (uint64_t)time);
-	if (r == KV_OK)
-		r = kv_put(t, T_OP_ORDER, buffer_bytes(&key), buffer_bytes(&value));
-	buffer_fini(&key);
-	buffer_fini(&value);
-	return r;
+	return index_expire_deliveries(t, e->lsn, e->time,
+	                               4 + (e->decision_count > 0 ? e->decision_count + e->count : 0));
 }
 
 static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -180,12 +118,13 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 		if (r == KV_OK)
 			r = index_put_mailbox(t, &m);
 		if (r == KV_OK && e->op_id.n > 0)
-			r = apply_note_delivery(t, e->lsn, e->time, e->op_id, d->mailbox, d->uid);
+			r = index_put_delivery(t, d->mailbox,
+			                       &(struct index_delivery){ e->op_id, d->uid, e->lsn, e->time });
 		changes_note(changes, d->mailbox, STORE_CHANGE_MESSAGES);
 	}
 	if (r == KV_OK)
 		r = apply_given(t, e);
-	return r == KV_OK ? forget_ops(t, e) : r;
+	return r == KV_OK ? expire_deliveries(t, e) : r;
 }
 
 static bool salvage_append(struct salvage *s, const struct entry *e, struct fault *why)

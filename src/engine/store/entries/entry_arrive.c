@@ -3,12 +3,12 @@
  *
  * What it says of a message, a mailbox or a user takes the place of what was there, so that the source tells what is,
  * not what has happened. */
-#include <string.h>
 
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_arriving.h"
 #include "index_attribute.h"
+#include "index_delivery.h"
 #include "index_modseq.h"
 #include "index_operation.h"
 #include "index_seen.h"
@@ -73,36 +73,6 @@ static uint64_t count_records(struct kv_txn *t, const struct entry *e)
 	return e->count + parcel_records(e->parcel);
 }
 
-/* ---- records as the source has them ---- */
-
-/* Of those that count in the digest: ROWS take the place of all whose keys begin with PREFIX. */
-static enum kv_result replace_rows(struct kv_txn *t, size_t table, struct bytes prefix, const struct parcel_rows *rows)
-{
-	uint8_t copy[KV_KEY_MAX];
-	struct bytes key, value;
-	enum kv_result r = KV_OK;
-
-	while (r == KV_OK) {
-		struct kv_cursor *c = kv_seek(t, table, prefix, &key, &value);
-		const bool is_one = c != NULL && bytes_starts(key, prefix);
-
-		if (is_one)
-			memcpy(copy, key.p, key.n);
-		kv_cursor_end(&c);
-		if (!is_one)
-			break;
-		r = index_del_counted(t, table, bytes_make(copy, key.n));
-	}
-	memcpy(copy, prefix.p, prefix.n);
-	for (size_t i = 0; r == KV_OK && i < rows->count; i++) {
-		const struct parcel_row *row = &rows->at[i];
-
-		memcpy(copy + prefix.n, row->key.p, row->key.n);
-		r = index_put_counted(t, table, bytes_make(copy, prefix.n + row->key.n), row->value);
-	}
-	return r == KV_OK && kv_has_failed(t) ? KV_FAILED : r;
-}
-
 /* ---- a mailbox ---- */
 
 /* What the parcel changes, one message after the other. */
@@ -119,29 +89,20 @@ struct arrival {
 /* Message UID as it is here: there, or KEPT. */
 static enum kv_result find_old(const struct arrival *w, uint32_t uid, struct message *old_r, bool *is_kept_r)
 {
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, w->m->id, uid)), value;
-	enum kv_result r = index_message(w->t, w->m->id, uid, old_r);
-	int64_t ignored;
+	const enum kv_result r = index_message(w->t, w->m->id, uid, old_r);
+	int64_t time;
 
 	*is_kept_r = r == KV_NOT_FOUND;
-	if (r != KV_NOT_FOUND)
-		return r;
-	r = kv_get(w->t, T_EXPUNGED, k, &value);
-	return r == KV_OK && !index_decode_kept(k, value, old_r, &ignored) ? KV_FAILED : r;
+	return *is_kept_r ? index_kept(w->t, w->m->id, uid, old_r, &time) : r;
 }
 
 static enum kv_result remove_old(struct arrival *w, const struct message *old, bool was_kept)
 {
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, w->m->id, old->uid));
 	enum kv_result r;
 
 	if (was_kept)
 		return index_drop(w->t, w->m->id, old->uid, &w->changes->freed);
-	r = kv_del(w->t, T_MESSAGE, k);
-	if (r == KV_OK)
-		r = index_drop_attributes(w->t, k);
+	r = index_del_message(w->t, w->m->id, old->uid);
 	if (r == KV_OK)
 		r = index_del_modseq(w->t, w->m->id, old->modseq, old->uid);
 	apply_count(w->m, old, -1);
@@ -150,8 +111,7 @@ static enum kv_result remove_old(struct arrival *w, const struct message *old, b
 
 static enum kv_result add_new(struct arrival *w, const struct parcel_message *p, const struct message *msg)
 {
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, w->m->id, msg->uid));
+	struct index_scan range;
 	enum kv_result r;
 
 	if (p->is_kept)
@@ -160,7 +120,10 @@ static enum kv_result add_new(struct arrival *w, const struct parcel_message *p,
 	if (r == KV_OK)
 		r = index_put_modseq(w->t, w->m->id, msg->modseq, msg->uid, false);
 	apply_count(w->m, msg, 1);
-	return r == KV_OK && p->attributes.count > 0 ? replace_rows(w->t, T_ATTRIBUTE, k, &p->attributes) : r;
+	if (r != KV_OK || p->attributes.count == 0)
+		return r;
+	index_scan_attributes(w->t, w->m->id, msg->uid, &range);
+	return index_replace_rows(&range, p->attributes.at, p->attributes.count);
 }
 
 static enum kv_result put_message(struct arrival *w, const struct parcel_message *p)
@@ -198,50 +161,49 @@ static enum kv_result put_gone(struct arrival *w, const struct parcel_gone *g)
 
 static enum kv_result put_delivered(struct arrival *w, const struct parcel_delivered *d)
 {
-	uint8_t key[8 + OP_ID_MAX];
-	struct bytes ignored;
-	enum kv_result r;
+	const struct index_delivery here = { d->id, d->uid, w->e->lsn, d->time };
+	uint32_t uid;
+	const enum kv_result r = index_delivered(w->t, w->m->id, d->id, &uid);
 
-	(void)key_u64(key, w->m->id);
-	memcpy(key + 8, d->id.p, d->id.n);
-	r = kv_get(w->t, T_OP, bytes_make(key, 8 + d->id.n), &ignored);
-	return r == KV_NOT_FOUND ? apply_note_delivery(w->t, w->e->lsn, d->time, d->id, w->m->id, d->uid) : r;
+	return r == KV_NOT_FOUND ? index_put_delivery(w->t, w->m->id, &here) : r;
 }
 
 /* Of expunged messages only those in the list are kept. */
 static enum kv_result let_go(struct arrival *w)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
+	struct message m = { .uid = 0 };
 	enum kv_result r = KV_OK;
-	uint32_t uid = 0;
 
 	for (size_t i = 0; r == KV_OK;) {
-		struct kv_cursor *c = kv_seek(w->t, T_EXPUNGED,
-		                              bytes_make(start, key_message(start, w->m->id, uid + 1)), &key, &value);
-		const bool has = c != NULL && key_read_u64(key, 0) == w->m->id;
+		struct index_scan scan;
+		int64_t time;
+		bool has;
 
-		uid = has ? key_read_u32(key, 8) : 0;
-		kv_cursor_end(&c);
+		index_scan_kept(w->t, w->m->id, m.uid + 1, &scan);
+		has = index_next_kept(&scan, &m, &time);
+		if (!index_scan_end(&scan))
+			return KV_FAILED;
 		if (!has)
 			break;
-		while (i < w->h->kept_count && w->h->kept[i] < uid)
+		while (i < w->h->kept_count && w->h->kept[i] < m.uid)
 			i++;
-		if (i == w->h->kept_count || w->h->kept[i] != uid)
-			r = index_drop(w->t, w->m->id, uid, &w->changes->freed);
+		if (i == w->h->kept_count || w->h->kept[i] != m.uid)
+			r = index_drop(w->t, w->m->id, m.uid, &w->changes->freed);
 	}
-	return r == KV_OK && kv_has_failed(w->t) ? KV_FAILED : r;
+	return r;
 }
 
 static enum kv_result put_rest(struct arrival *w)
 {
-	uint8_t key[KEY_MAX];
+	struct index_scan range;
 	enum kv_result r = KV_OK;
 
 	if (w->h->has_rest) {
-		r = replace_rows(w->t, T_ATTRIBUTE, bytes_make(key, key_message(key, w->m->id, 0)), &w->h->attributes);
+		index_scan_attributes(w->t, w->m->id, 0, &range);
+		r = index_replace_rows(&range, w->h->attributes.at, w->h->attributes.count);
+		index_scan_seen(w->t, w->m->id, &range);
 		if (r == KV_OK)
-			r = replace_rows(w->t, T_SEEN, bytes_make(key, key_u64(key, w->m->id)), &w->h->readers);
+			r = index_replace_rows(&range, w->h->readers.at, w->h->readers.count);
 	}
 	return r == KV_OK && w->h->has_kept ? let_go(w) : r;
 }
@@ -310,7 +272,7 @@ static enum kv_result apply_mailbox(struct kv_txn *t, const struct entry *e, con
 static enum kv_result make_mailbox(struct kv_txn *t, const struct entry *e, mailbox_id_t id,
                                    const struct parcel_name *n)
 {
-	struct buffer name = { 0 }, value = { 0 };
+	struct buffer name = { 0 };
 	struct mailbox m = { .id = id,
 		             .partition = e->partition,
 		             .uidvalidity = n->uidvalidity,
@@ -323,9 +285,8 @@ static enum kv_result make_mailbox(struct kv_txn *t, const struct entry *e, mail
 	names_add_moving(n->name, id, &name);
 	m.name = buffer_bytes(&name);
 	r = index_put_mailbox(t, &m);
-	buffer_add_u64le(&value, id);
 	if (r == KV_OK)
-		r = kv_put(t, T_NAME, m.name, buffer_bytes(&value));
+		r = index_put_name(t, m.name, id);
 	if (r == KV_OK)
 		r = index_meta(t, "mailbox", &last);
 	if (r == KV_OK && id > last)
@@ -335,7 +296,6 @@ static enum kv_result make_mailbox(struct kv_txn *t, const struct entry *e, mail
 	if (r == KV_OK && n->uidvalidity > validity && n->uidvalidity < UIDVALIDITY_LAST)
 		r = index_put_meta(t, "uidvalidity", n->uidvalidity);
 	buffer_fini(&name);
-	buffer_fini(&value);
 	return r;
 }
 
@@ -380,14 +340,13 @@ static enum kv_result forget_others(struct kv_txn *t, const struct entry *e, con
 
 static enum kv_result put_user(struct kv_txn *t, const struct parcel_head *h)
 {
-	uint8_t prefix[KV_KEY_MAX];
+	struct index_scan range;
 
 	if (h->user.n == 0)
 		return KV_OK;
-	memcpy(prefix, h->user.p, h->user.n);
-	prefix[h->user.n] = '\0';
+	index_scan_subscriptions(t, h->user, BYTES_NONE, &range);
 	/* His attributes of the server are the murder's (`metadata_server`), and stay where they are. */
-	return replace_rows(t, T_SUBSCRIPTION, bytes_make(prefix, h->user.n + 1), &h->subscriptions);
+	return index_replace_rows(&range, h->subscriptions.at, h->subscriptions.count);
 }
 
 static enum kv_result apply_tree(struct kv_txn *t, const struct entry *e, const struct parcel_head *h, struct arena *a)

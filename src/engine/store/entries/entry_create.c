@@ -43,16 +43,13 @@ static enum kv_result apply_create(struct kv_txn *t, const struct entry *e, stru
 		             .uidvalidity = e->uidvalidity,
 		             .uidnext = 1,
 		             .highestmodseq = 1 };
-	struct buffer id = { 0 };
 	uint64_t last;
 	enum kv_result r = index_put_mailbox(t, &m);
 
 	(void)a;
 	changes_note(changes, e->mailbox, STORE_CHANGE_CREATED | (e->given_count > 0 ? STORE_CHANGE_ATTRIBUTES : 0));
-	buffer_add_u64le(&id, e->mailbox);
 	if (r == KV_OK)
-		r = kv_put(t, T_NAME, e->name, buffer_bytes(&id));
-	buffer_fini(&id);
+		r = index_put_name(t, e->name, e->mailbox);
 	if (r == KV_OK)
 		r = index_put_meta(t, "mailbox", e->mailbox);
 	if (r == KV_OK)

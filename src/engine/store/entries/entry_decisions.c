@@ -7,6 +7,7 @@
 
 #include "apply_private.h"
 #include "index_attribute.h"
+#include "index_delivery.h"
 #include "sieve_records.h"
 
 #define DECISION_LEAST (8 + 8 + 1 + 4)
@@ -94,6 +95,8 @@ enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
 
 	for (size_t i = 0; r == KV_OK && i < e->decision_count; i++) {
 		const struct entry_decision *d = &e->decisions[i];
+		const struct index_delivery done = { e->op_id, d->is_rejected ? UID_OF_REJECTED : UID_OF_FILTERED,
+			                             e->lsn, e->time };
 		struct mailbox inbox;
 
 		if (d->memory_count > 0)
@@ -101,8 +104,7 @@ enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
 		for (size_t k = 0; r == KV_OK && k < d->memory_count; k++)
 			r = apply_memory(t, d->inbox, &d->memories[k]);
 		if (r == KV_OK && e->op_id.n > 0 && !delivers_to(e, d->mailbox))
-			r = apply_note_delivery(t, e->lsn, e->time, e->op_id, d->mailbox,
-			                        d->is_rejected ? UID_OF_REJECTED : UID_OF_FILTERED);
+			r = index_put_delivery(t, d->mailbox, &done);
 	}
 	return r;
 }

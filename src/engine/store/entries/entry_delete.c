@@ -5,6 +5,7 @@
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_attribute.h"
+#include "index_modseq.h"
 #include "index_quota.h"
 #include "index_seen.h"
 #include "salvage_private.h"
@@ -51,50 +52,6 @@ static bool collect_uid(void *arg, const struct message *m)
 	return true;
 }
 
-/* Remove all keys of TABLE that begin with MAILBOX. */
-static enum kv_result clear_prefix(struct kv_txn *t, size_t table, mailbox_id_t mailbox)
-{
-	uint8_t prefix[8], copy[KV_KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, mailbox)), key, value;
-	enum kv_result r = KV_OK;
-
-	while (r == KV_OK) {
-		struct kv_cursor *c = kv_seek(t, table, start, &key, &value);
-
-		if (c == NULL)
-			break;
-		if (!bytes_starts(key, start)) {
-			kv_cursor_end(&c);
-			break;
-		}
-		memcpy(copy, key.p, key.n);
-		key.p = copy;
-		kv_cursor_end(&c);
-		r = kv_del(t, table, key);
-	}
-	return r;
-}
-
-/* What was kept of a mailbox goes with it. */
-static enum kv_result drop_kept(struct kv_txn *t, mailbox_id_t mailbox, struct store_changes *changes)
-{
-	uint8_t prefix[8];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, mailbox)), key, value;
-	enum kv_result r = KV_OK;
-
-	while (r == KV_OK) {
-		struct kv_cursor *c = kv_seek(t, T_EXPUNGED, start, &key, &value);
-		bool is_one = c != NULL && bytes_starts(key, start);
-		uint32_t uid = is_one ? key_read_u32(key, 8) : 0;
-
-		kv_cursor_end(&c);
-		if (!is_one)
-			break;
-		r = index_drop(t, mailbox, uid, &changes->freed);
-	}
-	return r;
-}
-
 static enum kv_result apply_delete(struct kv_txn *t, const struct entry *e, struct arena *a,
                                    struct store_changes *changes)
 {
@@ -108,18 +65,15 @@ static enum kv_result apply_delete(struct kv_txn *t, const struct entry *e, stru
 	index_each(t, e->mailbox, NULL, 0, true, collect_uid, &c);
 	r = apply_remove_messages(t, &m, c.uids, c.count, NULL, NULL, changes);
 	if (r == KV_OK)
-		r = drop_kept(t, e->mailbox, changes);
+		r = index_drop_all(t, e->mailbox, &changes->freed);
 	if (r == KV_OK)
-		r = clear_prefix(t, T_MODSEQ, e->mailbox);
+		r = index_drop_modseqs(t, e->mailbox);
 	if (r == KV_OK)
 		r = index_drop_seen(t, e->mailbox);
-	if (r == KV_OK) {
-		uint8_t prefix[8];
-
-		r = index_drop_attributes(t, bytes_make(prefix, key_u64(prefix, e->mailbox)));
-	}
 	if (r == KV_OK)
-		r = kv_del(t, T_NAME, m.name);
+		r = index_drop_attributes(t, e->mailbox);
+	if (r == KV_OK)
+		r = index_del_name(t, m.name);
 	if (r == KV_OK)
 		r = index_del_mailbox(t, e->mailbox);
 	return r == KV_OK ? index_tidy_quotas(t, m.name) : r;

@@ -2,6 +2,7 @@
  * a restore, and leave numbers out that an earlier master may have given. */
 #include "apply_private.h"
 #include "entry_row.h"
+#include "index_term.h"
 #include "store_term.h"
 
 static void write_epoch(struct buffer *to, const struct entry *e)
@@ -30,30 +31,26 @@ static bool read_epoch(struct cursor *c, struct arena *a, const struct entry_hea
 }
 
 /* All mailboxes get a UIDVALIDITY again, in the order of their ids. */
-static enum kv_result renew_uidvalidity(struct kv_txn *t, const struct entry *e, struct arena *a)
+static enum kv_result renew_uidvalidity(struct kv_txn *t, const struct entry *e)
 {
-	size_t cap = kv_count(t, T_MAILBOX), count = 0;
-	mailbox_id_t *ids = arena_array(a, cap + 1, sizeof(*ids));
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_MAILBOX, BYTES_NONE, &key, &value);
+	uint32_t next = e->uidvalidity;
 	enum kv_result r = KV_OK;
 
-	for (bool has = c != NULL; has && count < cap; has = kv_next(c, &key, &value))
-		ids[count++] = key_read_u64(key, 0);
-	kv_cursor_end(&c);
-	if (kv_has_failed(t) || count > UINT32_MAX - e->uidvalidity)
+	if (index_count_mailboxes(t) > UINT32_MAX - next)
 		return KV_FAILED;
-	for (size_t i = 0; r == KV_OK && i < count; i++) {
+	for (mailbox_id_t id = index_next_mailbox(t, 0); r == KV_OK && id != 0; id = index_next_mailbox(t, id)) {
 		struct mailbox m;
 		struct arena one = { 0 };
 
-		r = apply_read_mailbox(t, ids[i], &one, &m);
-		m.uidvalidity = e->uidvalidity + (uint32_t)i;
+		r = apply_read_mailbox(t, id, &one, &m);
+		m.uidvalidity = next++;
 		if (r == KV_OK)
 			r = index_put_mailbox(t, &m);
 		arena_fini(&one);
 	}
-	return r == KV_OK ? index_put_meta(t, "uidvalidity", e->uidvalidity + (uint64_t)count) : r;
+	if (r == KV_OK && kv_has_failed(t))
+		return KV_FAILED;
+	return r == KV_OK ? index_put_meta(t, "uidvalidity", next) : r;
 }
 
 /* The mailboxes follow when they are next looked at: index_mailbox(). */
@@ -80,10 +77,10 @@ static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struc
 	enum kv_result r = index_put_term(t, &term);
 
 	(void)changes;
-	if (r == KV_OK && e->term_id != 0 && !store_index_term_id(t, e))
+	if (r == KV_OK && e->term_id != 0 && !index_add_term_id(t, e->epoch, e->term_id))
 		r = KV_FAILED;
 	if (r == KV_OK && e->uidvalidity != 0)
-		r = renew_uidvalidity(t, e, a);
+		r = renew_uidvalidity(t, e);
 	return r == KV_OK && e->skipped != 0 ? skip_numbers(t, e) : r;
 }
 

@@ -43,7 +43,7 @@ static enum kv_result rename_quotas(struct kv_txn *t, const struct entry *e, con
 {
 	enum kv_result r = KV_OK;
 
-	if (kv_count(t, T_QUOTA) == 0)
+	if (!index_has_quotas(t))
 		return KV_OK;
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		if (!names_is_deleted(e->names[i], NULL, NULL) || !index_has_below(t, from[i]))
@@ -70,20 +70,17 @@ static enum kv_result apply_rename(struct kv_txn *t, const struct entry *e, stru
 	enum kv_result r = KV_OK;
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		struct buffer id = { 0 };
 		struct mailbox m;
 
 		r = apply_read_mailbox(t, e->mailboxes[i], a, &m);
 		if (r == KV_OK)
-			r = kv_del(t, T_NAME, m.name);
+			r = index_del_name(t, m.name);
 		from[i] = m.name;
 		m.name = e->names[i];
 		if (r == KV_OK)
 			r = index_put_mailbox(t, &m);
-		buffer_add_u64le(&id, m.id);
 		if (r == KV_OK)
-			r = kv_put(t, T_NAME, m.name, buffer_bytes(&id));
-		buffer_fini(&id);
+			r = index_put_name(t, m.name, m.id);
 		if (r == KV_OK)
 			changes_note(changes, e->mailboxes[i], change_of(from[i], e->names[i]));
 	}

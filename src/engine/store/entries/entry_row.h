@@ -7,6 +7,7 @@
 
 #include "cursor.h"
 #include "entry.h"
+#include "intent_row.h"
 #include "kv.h"
 
 struct salvage;

@@ -16,19 +16,10 @@ static bool read_salvaged(struct cursor *c, struct arena *a, const struct entry_
 	return cursor_bytes32(c, SALVAGED_KEY_MAX, &e->key) && e->key.n > 0 && cursor_u64le(c, &e->value);
 }
 
-/* "salvaged": what names an item -> u64: of a mailbox, its id here. */
 static enum kv_result apply_salvaged(struct kv_txn *t, const struct entry *e, struct arena *a,
                                      struct store_changes *changes)
 {
-	struct buffer value = { 0 };
-	enum kv_result r;
-
-	(void)a;
-	(void)changes;
-	buffer_add_u64le(&value, e->value);
-	r = kv_put(t, T_SALVAGED, e->key, buffer_bytes(&value));
-	buffer_fini(&value);
-	return r;
+	return index_put_salvaged(t, e->key, e->value);
 }
 
 const struct entry_row entry_salvaged = {

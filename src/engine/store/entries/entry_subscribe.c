@@ -33,15 +33,8 @@ static void make_key(struct buffer *key, const struct entry *e)
 static enum kv_result apply_subscribe(struct kv_txn *t, const struct entry *e, struct arena *a,
                                       struct store_changes *changes)
 {
-	struct buffer key = { 0 };
-	enum kv_result r;
-
-	(void)a;
-	make_key(&key, e);
-	r = key.n > KV_KEY_MAX ? KV_FAILED : index_subscribe(t, buffer_bytes(&key), e->is_on);
-	buffer_fini(&key);
 	changes_note(changes, store_change_of_user(e->user), STORE_CHANGE_SUBSCRIPTIONS);
-	return r;
+	return index_subscribe(t, e->user, e->name, e->is_on);
 }
 
 static bool salvage_subscribe(struct salvage *s, const struct entry *e, struct fault *why)

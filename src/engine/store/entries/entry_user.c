@@ -3,7 +3,6 @@
  * reader is found in the few mailboxes that have readers.
  *
  * Lists of rights and subscriptions are not its business: they have entries of their own. */
-#include <string.h>
 
 #include "apply_private.h"
 #include "entry_row.h"
@@ -47,34 +46,30 @@ static bool check_user(const struct entry *e)
 	return entry_is_name(e->user) && (e->name.n == 0 || entry_is_name(e->name)) && !bytes_equal(e->user, e->name);
 }
 
-/* Give the first attribute at KEY's place to E's new name, or remove it. NOT_FOUND: there is none. */
-static enum kv_result move_attribute(struct kv_txn *t, const struct entry *e, mailbox_id_t mailbox, struct bytes prefix)
+/* Give the user's first attribute at place number AT of E to the new name, or remove it. NOT_FOUND: there is none. */
+static enum kv_result move_attribute(struct kv_txn *t, const struct entry *e, size_t at)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_ATTRIBUTE, prefix, &key, &value);
-	bool is_one = c != NULL && bytes_starts(key, prefix);
-	struct buffer old_key = { 0 }, old_value = { 0 };
-	struct attribute of;
+	struct attribute of = { .uid = e->uids[at], .user = e->user };
+	struct arena a = { 0 };
+	struct index_scan scan;
 	enum kv_result r = KV_NOT_FOUND;
 
-	if (is_one) {
-		/* What is lent ends with the first change. */
-		buffer_add(&old_key, key);
-		buffer_add(&old_value, value);
+	index_scan_user_attributes(t, e->mailboxes[at], &of, &scan);
+	if (index_next_attribute(&scan, &of)) {
+		/* A write invalidates pointers into the index. */
+		of = (struct attribute){ of.uid, e->user, arena_copy(&a, of.name), arena_copy(&a, of.value) };
+		r = KV_OK;
 	}
-	kv_cursor_end(&c);
-	if (is_one) {
-		r = index_decode_attribute(buffer_bytes(&old_key), buffer_bytes(&old_value), &of) ? KV_OK : KV_FAILED;
-		if (r == KV_OK)
-			r = index_del_counted(t, T_ATTRIBUTE, buffer_bytes(&old_key));
-		of.user = e->name;
-		/* A name so long that the attribute has no key under it: it goes, on every member. */
-		if (r == KV_OK && e->name.n > 0 && entry_is_attribute(of.user, of.name))
-			r = index_put_attribute(t, mailbox, &of, true);
-	}
-	buffer_fini(&old_key);
-	buffer_fini(&old_value);
-	return r == KV_NOT_FOUND && kv_has_failed(t) ? KV_FAILED : r;
+	if (!index_scan_end(&scan))
+		r = KV_FAILED;
+	if (r == KV_OK)
+		r = index_put_attribute(t, e->mailboxes[at], &of, false);
+	of.user = e->name;
+	/* A name so long that the attribute has no key under it: it goes, on every member. */
+	if (r == KV_OK && e->name.n > 0 && entry_is_attribute(of.user, of.name))
+		r = index_put_attribute(t, e->mailboxes[at], &of, true);
+	arena_fini(&a);
+	return r;
 }
 
 static enum kv_result apply_user(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -84,10 +79,7 @@ static enum kv_result apply_user(struct kv_txn *t, const struct entry *e, struct
 
 	(void)a;
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		uint8_t start[KV_KEY_MAX];
-		struct bytes prefix = bytes_make(start, key_attributes(start, e->mailboxes[i], e->uids[i], e->user));
-
-		while (prefix.n > 0 && (r = move_attribute(t, e, e->mailboxes[i], prefix)) == KV_OK)
+		while ((r = move_attribute(t, e, i)) == KV_OK)
 			continue;
 		if (r == KV_NOT_FOUND)
 			r = KV_OK;

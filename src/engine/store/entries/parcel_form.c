@@ -6,7 +6,6 @@
 
 #include "entry.h"
 #include "index.h"
-#include "index_attribute.h"
 #include "index_operation.h"
 #include "index_seen.h"
 #include "quota.h"
@@ -67,21 +66,8 @@ static bool are_names(const struct parcel_rows *r, size_t prefix)
 
 static bool are_readers(const struct parcel_rows *r)
 {
-	uint8_t key[KV_KEY_MAX] = { 0 };
-
 	for (size_t i = 0; i < r->count; i++) {
-		const struct bytes rest = r->at[i].key;
-		struct seen_block block;
-		struct bytes user;
-		uint32_t seen;
-		modseq_t modseq;
-		bool is_block;
-
-		if (rest.n == 0 || rest.n > KV_KEY_MAX - 8)
-			return false;
-		memcpy(key + 8, rest.p, rest.n);
-		if (!index_decode_seen(bytes_make(key, 8 + rest.n), r->at[i].value, &user, &is_block, &block, &seen,
-		                       &modseq))
+		if (!index_is_seen_row(&r->at[i]))
 			return false;
 	}
 	return true;
@@ -136,18 +122,16 @@ static bool read_tree(struct cursor *c, struct arena *a, struct parcel_head *h)
 
 static bool read_message(struct cursor *c, struct arena *a, const struct parcel_head *h, struct parcel_message *m)
 {
-	uint8_t is_kept, key[KEY_MAX];
+	uint8_t is_kept;
 	uint32_t uid;
-	struct bytes record, k;
+	struct bytes record;
 
 	if (!cursor_u8(c, &is_kept) || is_kept > 1 || !cursor_u32le(c, &uid) || uid == 0 || uid == UINT32_MAX ||
 	    !cursor_bytes32(c, 4096, &record) || !cursor_u32le(c, &m->body) || m->body > h->body_count ||
 	    !read_rows(c, a, &m->attributes) || !are_attributes(&m->attributes))
 		return false;
 	m->is_kept = is_kept != 0;
-	k = bytes_make(key, key_message(key, 0, uid));
-	return m->is_kept ? index_decode_kept(k, record, &m->of, &m->expunged)
-	                  : index_decode_message(k, record, &m->of);
+	return index_read_message(record, uid, &m->of, m->is_kept ? &m->expunged : NULL);
 }
 
 static bool read_messages(struct cursor *c, struct arena *a, struct parcel_head *h)

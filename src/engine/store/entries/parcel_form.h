@@ -9,6 +9,8 @@
 #include "arena.h"
 #include "buffer.h"
 #include "cursor.h"
+#include "index.h"
+#include "parcel.h"
 #include "store_types.h"
 
 enum parcel_kind {
@@ -17,11 +19,8 @@ enum parcel_kind {
 	PARCEL_ANSWERS = 3, /* what sessions' last commands were answered */
 };
 
-struct parcel_row {
-	struct bytes key, value; /* the key from behind what all have */
-};
 struct parcel_rows {
-	struct parcel_row *at;
+	struct index_row *at;
 	size_t count;
 };
 

@@ -8,7 +8,7 @@
 #include "alloc.h"
 #include "cursor.h"
 #include "entry.h"
-#include "index_grants.h"
+#include "index_tables.h"
 
 #define FILE_HEADER 32
 #define BLOCK_HEADER 32
@@ -211,6 +211,11 @@ static bool read_records(struct checkpoint_reader *r, struct bytes data, struct 
 		buffer_clear(&r->last_key);
 		buffer_add(&r->last_key, key);
 		r->records[table]++;
+		if (r->body != NULL && table == T_BODY) {
+			struct index_body b;
+
+			r->body(r->arg, key_read_u64(key, 0), index_decode_body(value, &b) ? &b : NULL);
+		}
 		if (r->record != NULL && !r->record(r->arg, table, key, value, why)) {
 			r->is_bad = true;
 			return false;

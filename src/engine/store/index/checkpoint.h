@@ -36,9 +36,15 @@ bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpo
 /* Called with each record in the order of tables and keys. KEY and VALUE are lent during the call. */
 typedef bool checkpoint_record_fn(void *arg, size_t table, struct bytes key, struct bytes value, struct fault *why);
 
-/* Reading: zero-initialise, set RECORD (NULL: only check) and ARG, feed, and free with checkpoint_reader_fini(). */
+/* Called with each body that the checkpoint refers to. B is NULL if its record is damaged. */
+struct index_body;
+typedef void checkpoint_body_fn(void *arg, lsn_t body, const struct index_body *b);
+
+/* Reading: zero-initialise, set ARG and RECORD (for index/ only) or BODY, or neither to only check, feed, and free with
+ * checkpoint_reader_fini(). */
 struct checkpoint_reader {
 	checkpoint_record_fn *record;
+	checkpoint_body_fn *body;
 	void *arg;
 
 	struct checkpoint_head head; /* once HAS_HEAD */

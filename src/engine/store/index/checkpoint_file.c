@@ -9,7 +9,7 @@
 
 #include "alloc.h"
 #include "file.h"
-#include "index.h"
+#include "index_tables.h"
 #include "partition_files.h"
 
 #define READ_PIECE (256u << 10)

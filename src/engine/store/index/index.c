@@ -4,19 +4,8 @@
 #include <endian.h>
 #include <string.h>
 
-#include "compressed_body.h"
 #include "cursor.h"
-#include "entry.h"
-#include "index_grants.h"
-#include "index_quota.h"
-#include "index_usage.h"
-#include "store_digest.h"
-#include "store.h"
-
-const char *const store_tables[T_COUNT] = { "meta",     "name",           "mailbox",   "message",  "modseq",
-	                                    "body",     "subscription",   "op",        "op-order", "salvaged",
-	                                    "expunged", "expunged-order", "attribute", "quota",    "operation",
-	                                    "seen",     "arriving" };
+#include "index_tables.h"
 
 /* The lowest WIDTH bytes of V. */
 static size_t put_be(uint8_t *to, uint64_t v, size_t width)
@@ -64,71 +53,62 @@ uint32_t key_read_u32(struct bytes key, size_t at)
 	return (uint32_t)read_be(key, at, 4);
 }
 
-enum kv_result index_meta(struct kv_txn *t, const char *key, uint64_t *v_r)
+/* A record whose value is one u64. */
+static enum kv_result get_number(struct kv_txn *t, size_t table, struct bytes key, uint64_t *v_r)
 {
 	struct bytes value;
-	enum kv_result r = kv_get(t, T_META, bytes_of(key), &value);
+	const enum kv_result r = kv_get(t, table, key, &value);
 	struct cursor c;
 
-	*v_r = 0;
-	if (r == KV_NOT_FOUND)
-		return KV_OK;
 	if (r != KV_OK)
 		return r;
 	c = cursor_of(value);
 	return cursor_u64le(&c, v_r) ? KV_OK : KV_FAILED;
 }
 
-enum kv_result index_put_meta(struct kv_txn *t, const char *key, uint64_t v)
+static enum kv_result put_number(struct kv_txn *t, size_t table, struct bytes key, uint64_t v)
 {
-	struct buffer b = { 0 };
+	v = htole64(v);
+	return kv_put(t, table, key, bytes_make((const uint8_t *)&v, sizeof(v)));
+}
+
+enum kv_result index_meta(struct kv_txn *t, const char *key, uint64_t *v_r)
+{
 	enum kv_result r;
 
-	buffer_add_u64le(&b, v);
-	r = kv_put(t, T_META, bytes_of(key), buffer_bytes(&b));
-	buffer_fini(&b);
-	return r;
+	*v_r = 0;
+	r = get_number(t, T_META, bytes_of(key), v_r);
+	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
-enum kv_result index_term(struct kv_txn *t, struct store_term *r_r)
+enum kv_result index_put_meta(struct kv_txn *t, const char *key, uint64_t v)
 {
-	struct bytes value;
-	enum kv_result r = kv_get(t, T_META, BYTES_LIT("reign"), &value);
-	struct cursor c;
-
-	if (r != KV_OK)
-		return r;
-	c = cursor_of(value);
-	return cursor_u64le(&c, &r_r->lsn) && cursor_u64le(&c, &r_r->epoch) && cursor_bytes32(&c, 4096, &r_r->master) &&
-	                       cursor_bytes32(&c, 65536, &r_r->in_sync)
-	               ? KV_OK
-	               : KV_FAILED;
+	return put_number(t, T_META, bytes_of(key), v);
 }
 
-enum kv_result index_put_term(struct kv_txn *t, const struct store_term *r)
+enum kv_result index_salvaged(struct kv_txn *t, struct bytes key, uint64_t *value_r)
 {
-	struct buffer b = { 0 };
-	enum kv_result result;
+	return get_number(t, T_SALVAGED, key, value_r);
+}
 
-	buffer_add_u64le(&b, r->lsn);
-	buffer_add_u64le(&b, r->epoch);
-	buffer_add_bytes32(&b, r->master);
-	buffer_add_bytes32(&b, r->in_sync);
-	result = kv_put(t, T_META, BYTES_LIT("reign"), buffer_bytes(&b));
-	buffer_fini(&b);
-	return result;
+enum kv_result index_put_salvaged(struct kv_txn *t, struct bytes key, uint64_t value)
+{
+	return put_number(t, T_SALVAGED, key, value);
 }
 
 enum kv_result index_name(struct kv_txn *t, struct bytes name, mailbox_id_t *id_r)
 {
-	struct bytes value;
-	enum kv_result r = kv_get(t, T_NAME, name, &value);
-	struct cursor c;
+	return get_number(t, T_NAME, name, id_r);
+}
 
-	if (r != KV_OK)
-		return r;
-	c = cursor_of(value);
-	return cursor_u64le(&c, id_r) ? KV_OK : KV_FAILED;
+enum kv_result index_put_name(struct kv_txn *t, struct bytes name, mailbox_id_t id)
+{
+	return put_number(t, T_NAME, name, id);
+}
+
+enum kv_result index_del_name(struct kv_txn *t, struct bytes name)
+{
+	return kv_del(t, T_NAME, name);
 }
 
 /* "skipped" in meta counts the numbers that were left out when asynchronous masters were replaced. A record that was
@@ -300,277 +280,71 @@ enum kv_result index_del_mailbox(struct kv_txn *t, mailbox_id_t id)
 	return r == KV_OK ? index_del_counted(t, T_MAILBOX, bytes_make(key, key_u64(key, id))) : r;
 }
 
-enum kv_result index_subscribe(struct kv_txn *t, struct bytes key, bool is_on)
+uint64_t index_count_mailboxes(struct kv_txn *t)
 {
-	enum kv_result r = is_on ? index_put_counted(t, T_SUBSCRIPTION, key, BYTES_NONE)
-	                         : index_del_counted(t, T_SUBSCRIPTION, key);
+	return kv_count(t, T_MAILBOX);
+}
 
+mailbox_id_t index_next_mailbox(struct kv_txn *t, mailbox_id_t after)
+{
+	return scan_first_number(t, T_MAILBOX, after + 1);
+}
+
+/* User, NUL, name; truncated to a length that no key has if they do not fit. */
+static struct bytes key_subscription(uint8_t to[INDEX_SCAN_KEY], struct bytes user, struct bytes name)
+{
+	user = bytes_sub(user, 0, INDEX_SCAN_KEY - 1);
+	name = bytes_sub(name, 0, INDEX_SCAN_KEY - 1 - user.n);
+	if (user.n > 0)
+		memcpy(to, user.p, user.n);
+	to[user.n] = '\0';
+	if (name.n > 0)
+		memcpy(to + user.n + 1, name.p, name.n);
+	return bytes_make(to, user.n + 1 + name.n);
+}
+
+bool index_subscription_fits(struct bytes user, struct bytes name)
+{
+	return user.n + 1 + name.n <= KV_KEY_MAX;
+}
+
+enum kv_result index_subscription(struct kv_txn *t, struct bytes user, struct bytes name)
+{
+	uint8_t key[INDEX_SCAN_KEY];
+	struct bytes value;
+
+	return kv_get(t, T_SUBSCRIPTION, key_subscription(key, user, name), &value);
+}
+
+enum kv_result index_subscribe(struct kv_txn *t, struct bytes user, struct bytes name, bool is_on)
+{
+	uint8_t room[INDEX_SCAN_KEY];
+	const struct bytes key = key_subscription(room, user, name);
+	enum kv_result r;
+
+	if (!index_subscription_fits(user, name))
+		return KV_FAILED;
+	r = is_on ? index_put_counted(t, T_SUBSCRIPTION, key, BYTES_NONE) : index_del_counted(t, T_SUBSCRIPTION, key);
 	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
-#define MESSAGE_RECORD 45 /* at most */
-
-static uint64_t get_le(const uint8_t *from, size_t width)
+void index_scan_subscriptions(struct kv_txn *t, struct bytes user, struct bytes from, struct index_scan *s_r)
 {
-	uint64_t v = 0;
+	uint8_t start[INDEX_SCAN_KEY];
 
-	memcpy(&v, from, width);
-	return le64toh(v);
+	scan_begin(t, T_SUBSCRIPTION, key_subscription(start, user, from), user.n + 1, s_r);
 }
 
-/* A message: u64 modseq, u64 body, i64 internaldate, u32 size, u8 flags, u64 keywords, i64 savedate unless that is 0.
- */
-bool index_decode_message(struct bytes key, struct bytes value, struct message *m)
+void index_scan_all_subscriptions(struct kv_txn *t, struct index_scan *s_r)
 {
-	m->uid = key_read_u32(key, 8);
-	if (value.n < MESSAGE_RECORD && value.n != MESSAGE_RECORD - 8)
+	scan_begin(t, T_SUBSCRIPTION, BYTES_NONE, 0, s_r);
+}
+
+bool index_next_subscription(struct index_scan *s, struct bytes *user_r, struct bytes *name_r)
+{
+	if (!scan_next(s))
 		return false;
-	m->modseq = get_le(value.p, 8);
-	m->body = get_le(value.p + 8, 8);
-	m->internaldate = (int64_t)get_le(value.p + 16, 8);
-	m->size = (uint32_t)get_le(value.p + 24, 4);
-	m->flags = value.p[28];
-	m->keywords = get_le(value.p + 29, 8);
-	m->savedate = value.n < MESSAGE_RECORD ? 0 : (int64_t)get_le(value.p + 37, 8);
+	*user_r = bytes_sub(s->key, 0, bytes_find(s->key, '\0'));
+	*name_r = bytes_from(s->key, user_r->n + 1);
 	return true;
-}
-
-typedef enum kv_result get_fn(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
-
-static enum kv_result message_by(get_fn *get, struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, mailbox, uid)), value;
-	enum kv_result r = get(t, T_MESSAGE, k, &value);
-
-	if (r == KV_OK && !index_decode_message(k, value, m_r))
-		return KV_FAILED;
-	return r;
-}
-
-enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	return message_by(kv_get, t, mailbox, uid, m_r);
-}
-
-enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	return message_by(kv_get_next, t, mailbox, uid, m_r);
-}
-
-static uint8_t *put_le(uint8_t *to, uint64_t v, size_t width)
-{
-	v = htole64(v);
-	memcpy(to, &v, width);
-	return to + width;
-}
-
-/* Into TO, of MESSAGE_RECORD bytes; the record. Often done: for each change, and the digests of before and after. */
-static struct bytes encode_message(uint8_t *to, const struct message *m)
-{
-	uint8_t *at = to;
-
-	at = put_le(at, m->modseq, 8);
-	at = put_le(at, m->body, 8);
-	at = put_le(at, (uint64_t)m->internaldate, 8);
-	at = put_le(at, m->size, 4);
-	at = put_le(at, (uint8_t)m->flags, 1);
-	at = put_le(at, m->keywords, 8);
-	if (m->savedate != 0)
-		at = put_le(at, (uint64_t)m->savedate, 8);
-	return bytes_make(to, (size_t)(at - to));
-}
-
-uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m)
-{
-	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
-
-	return digest_of(bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
-}
-
-/* The key's share of digest_of() is the same in both. */
-uint64_t index_message_digest_change(const struct message *before, const struct message *after)
-{
-	uint8_t was[MESSAGE_RECORD], is[MESSAGE_RECORD];
-	const struct bytes old = encode_message(was, before), new = encode_message(is, after);
-
-	return entry_hash(new) - entry_hash(old);
-}
-
-enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
-{
-	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
-
-	return kv_put(t, T_MESSAGE, bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
-}
-
-enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
-{
-	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
-
-	return kv_put_here(t, T_MESSAGE, bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
-}
-
-static size_t key_kept_order(uint8_t *to, int64_t time, mailbox_id_t mailbox, uint32_t uid)
-{
-	return put_be(to, (uint64_t)time, 8) + put_be(to + 8, mailbox, 8) + put_be(to + 16, uid, 4);
-}
-
-enum kv_result index_keep(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m, int64_t time)
-{
-	uint8_t key[KEY_MAX], value[8 + MESSAGE_RECORD];
-	struct bytes record = encode_message(put_le(value, (uint64_t)time, 8), m);
-	enum kv_result r = kv_put(t, T_EXPUNGED, bytes_make(key, key_message(key, mailbox, m->uid)),
-	                          bytes_make(value, 8 + record.n));
-
-	if (r != KV_OK)
-		return r;
-	return kv_put(t, T_EXPUNGED_ORDER, bytes_make(key, key_kept_order(key, time, mailbox, m->uid)), BYTES_NONE);
-}
-
-bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r, int64_t *time_r)
-{
-	struct cursor c = cursor_of(value);
-	uint64_t time;
-
-	if (!cursor_u64le(&c, &time) || !index_decode_message(key, cursor_rest(&c), m_r))
-		return false;
-	*time_r = (int64_t)time;
-	return true;
-}
-
-enum kv_result index_drop(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, uint64_t *freed)
-{
-	uint8_t key[KEY_MAX], order[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, mailbox, uid)), value;
-	struct message m;
-	int64_t time;
-	enum kv_result r = kv_get(t, T_EXPUNGED, k, &value);
-
-	if (r == KV_OK && !index_decode_kept(k, value, &m, &time))
-		r = KV_FAILED;
-	if (r == KV_OK)
-		r = kv_del(t, T_EXPUNGED, k);
-	if (r == KV_OK)
-		r = kv_del(t, T_EXPUNGED_ORDER, bytes_make(order, key_kept_order(order, time, mailbox, uid)));
-	return r == KV_OK ? index_ref_body(t, m.body, -1, freed) : r;
-}
-
-/* In the size of a body's record: the stored size follows the count of references. */
-#define BODY_IS_COMPRESSED (1u << 31)
-
-bool index_decode_body(struct bytes value, struct index_body *b_r)
-{
-	struct cursor c = cursor_of(value);
-
-	if (!cursor_u32le(&c, &b_r->size) || !cursor_u64le(&c, &b_r->hash) || !cursor_u32le(&c, &b_r->refs))
-		return false;
-	b_r->stored = b_r->size;
-	if ((b_r->size & BODY_IS_COMPRESSED) != 0 && !cursor_u32le(&c, &b_r->stored))
-		return false;
-	b_r->size &= ~BODY_IS_COMPRESSED;
-	b_r->structure = cursor_rest(&c);
-	return true;
-}
-
-bool index_body_is(const struct index_body *b, struct bytes stored)
-{
-	struct buffer message = { 0 };
-	bool is = stored.n == b->stored;
-
-	if (b->stored == b->size)
-		return is && entry_hash(stored) == b->hash;
-	is = is && body_decompress(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
-	buffer_fini(&message);
-	return is;
-}
-
-enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r)
-{
-	uint8_t key[KEY_MAX];
-	struct bytes value;
-	enum kv_result r = kv_get(t, T_BODY, bytes_make(key, key_u64(key, body)), &value);
-
-	if (r != KV_OK)
-		return r;
-	return index_decode_body(value, b_r) ? KV_OK : KV_FAILED;
-}
-
-enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_body *b)
-{
-	uint8_t key[KEY_MAX];
-	struct buffer v = { 0 };
-	enum kv_result r;
-
-	buffer_add_u32le(&v, b->stored != b->size ? b->size | BODY_IS_COMPRESSED : b->size);
-	buffer_add_u64le(&v, b->hash);
-	buffer_add_u32le(&v, b->refs);
-	if (b->stored != b->size)
-		buffer_add_u32le(&v, b->stored);
-	buffer_add(&v, b->structure);
-	r = kv_put(t, T_BODY, bytes_make(key, key_u64(key, body)), buffer_bytes(&v));
-	buffer_fini(&v);
-	return r;
-}
-
-enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *freed)
-{
-	uint8_t key[KEY_MAX];
-	struct index_body b;
-	enum kv_result r = index_body(t, body, &b);
-
-	if (r != KV_OK)
-		return r == KV_NOT_FOUND ? KV_FAILED : r;
-	b.refs = (uint32_t)((int64_t)b.refs + by);
-	if (b.refs == 0)
-		*freed += b.stored;
-	if (b.refs == 0)
-		return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
-	return index_put_body(t, body, &b);
-}
-
-enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed)
-{
-	uint8_t key[KEY_MAX];
-	struct index_body b;
-	enum kv_result r = index_body(t, body, &b);
-
-	if (r != KV_OK)
-		return r;
-	*freed += b.stored;
-	return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
-}
-
-static bool each_range(struct kv_txn *t, mailbox_id_t mailbox, struct uid_range r, index_each_fn *fn, void *arg)
-{
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, r.first)), &key,
-	                              &value);
-	bool go_on = true;
-
-	if (c == NULL)
-		return true;
-	do {
-		struct message m;
-
-		if (key_read_u64(key, 0) != mailbox || key_read_u32(key, 8) > r.last)
-			break;
-		go_on = index_decode_message(key, value, &m) && fn(arg, &m);
-	} while (go_on && kv_next(c, &key, &value));
-	kv_cursor_end(&c);
-	return go_on;
-}
-
-void index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
-                index_each_fn *fn, void *arg)
-{
-	if (is_all) {
-		(void)each_range(t, mailbox, (struct uid_range){ 1, UINT32_MAX }, fn, arg);
-		return;
-	}
-	for (size_t i = 0; i < count; i++) {
-		if (!each_range(t, mailbox, ranges[i], fn, arg))
-			return;
-	}
 }

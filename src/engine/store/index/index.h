@@ -1,29 +1,55 @@
-/* index.h - the index's records of mailboxes, messages, bodies and subscriptions, and what "meta" says.
+/* index.h - the index's records of mailboxes, messages, bodies and subscriptions, and the numbers in "meta".
  *
- * NOT_FOUND where there is no such record. Bytes are lent as long as the transaction's page. Only apply.c writes, and
- * what makes an index new. */
+ * The other parts of the store use the index only through the headers of this folder, and know neither its tables nor
+ * its keys. A lookup returns NOT_FOUND if there is no such record. A write invalidates pointers into the index and open
+ * scans. Only the code that applies entries, or that rebuilds an index, may write.
+ *
+ * Ranges of records are read with a scan:
+ *
+ *	struct index_scan scan;
+ *	index_scan_messages(t, mailbox, 1, &scan);
+ *	while (index_next_message(&scan, &m))
+ *		...
+ *	index_scan_end(&scan);
+ *
+ * A scan copies its arguments. It skips records that cannot be decoded, and then sets scan.is_damaged. */
 #ifndef ROOST_STORE_INDEX_INDEX_H
 #define ROOST_STORE_INDEX_INDEX_H
 
-#include "index_tables.h"
-#include "store_view.h"
+#include "buffer.h"
+#include "index_scan.h"
+#include "kv.h"
 
-struct store_term;
+/* End a scan, complete or not. False: it has skipped a damaged record, or the transaction has failed. */
+bool index_scan_end(struct index_scan *s);
+
+/* ---- mailboxes ---- */
 
 enum kv_result index_mailbox(struct kv_txn *t, mailbox_id_t id, struct mailbox *m_r);
 enum kv_result index_put_mailbox(struct kv_txn *t, const struct mailbox *m);
 /* The record as bytes that another server can read, and without ID. */
 void index_write_mailbox(struct buffer *to, const struct mailbox *m);
 bool index_read_mailbox(struct bytes b, struct mailbox *m_r);
-/* Name and ACL of a RECORD in the table of mailboxes; they are parts of it. */
-bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r);
 enum kv_result index_del_mailbox(struct kv_txn *t, mailbox_id_t id);
+uint64_t index_count_mailboxes(struct kv_txn *t);
+/* The lowest id above AFTER; 0: there is none. */
+mailbox_id_t index_next_mailbox(struct kv_txn *t, mailbox_id_t after);
+
+/* The id of the mailbox NAME. index_grants.h has walks over names. */
 enum kv_result index_name(struct kv_txn *t, struct bytes name, mailbox_id_t *id_r);
-/* KEY is user, NUL, name. */
-enum kv_result index_subscribe(struct kv_txn *t, struct bytes key, bool is_on);
-/* Records that count in the digest of all. */
-enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
-enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes key);
+enum kv_result index_put_name(struct kv_txn *t, struct bytes name, mailbox_id_t id);
+enum kv_result index_del_name(struct kv_txn *t, struct bytes name);
+/* ---- subscriptions ---- */
+
+/* Whether the names of a user and a mailbox are short enough to be stored together. */
+bool index_subscription_fits(struct bytes user, struct bytes name);
+/* OK if USER is subscribed to NAME. */
+enum kv_result index_subscription(struct kv_txn *t, struct bytes user, struct bytes name);
+enum kv_result index_subscribe(struct kv_txn *t, struct bytes user, struct bytes name, bool is_on);
+/* USER's subscriptions from the name FROM on; or those of all users. */
+void index_scan_subscriptions(struct kv_txn *t, struct bytes user, struct bytes from, struct index_scan *s_r);
+void index_scan_all_subscriptions(struct kv_txn *t, struct index_scan *s_r);
+bool index_next_subscription(struct index_scan *s, struct bytes *user_r, struct bytes *name_r);
 
 /* ---- messages ---- */
 
@@ -31,9 +57,10 @@ enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes ke
 uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m);
 /* What that changes by when a message changes from BEFORE to AFTER: half the work. */
 uint64_t index_message_digest_change(const struct message *before, const struct message *after);
-bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r);
 enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
 enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
+/* Delete a message's record and its attributes. The caller releases its body and its modseq. */
+enum kv_result index_del_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid);
 /* The same as index_message() and index_put_message(), quicker for one message behind the other: see kv_get_next(). */
 enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
 enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
@@ -41,11 +68,35 @@ enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, co
 typedef bool index_each_fn(void *arg, const struct message *m);
 void index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
                 index_each_fn *fn, void *arg);
+/* The messages of MAILBOX from UID FROM on. */
+void index_scan_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r);
+bool index_next_message(struct index_scan *s, struct message *m_r);
+/* A message's record, without its UID, as bytes that another server can read. EXPUNGED is the time as of which the
+ * message is kept, or NULL if it has not been expunged. */
+void index_write_message(struct buffer *to, const struct message *m, const int64_t *expunged);
+bool index_read_message(struct bytes b, uint32_t uid, struct message *m_r, int64_t *expunged_r);
+
+/* ---- expunged messages ---- */
+
 /* Messages that were expunged and can be restored, with their reference to the body: in order of mailboxes and UIDs,
  * and of time. index_keep() takes over the reference; index_drop() gives it back. */
 enum kv_result index_keep(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m, int64_t time);
 enum kv_result index_drop(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, uint64_t *freed);
-bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r, int64_t *time_r);
+/* Drop all that are kept of MAILBOX. */
+enum kv_result index_drop_all(struct kv_txn *t, mailbox_id_t mailbox, uint64_t *freed);
+enum kv_result index_kept(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r, int64_t *time_r);
+/* Those of MAILBOX from UID FROM on. */
+void index_scan_kept(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r);
+bool index_next_kept(struct index_scan *s, struct message *m_r, int64_t *time_r);
+
+/* Those of all mailboxes, ordered by time, mailbox and UID, from TIME and MAILBOX on. */
+struct kept_message {
+	int64_t time;
+	mailbox_id_t mailbox;
+	uint32_t uid;
+};
+void index_scan_kept_by_time(struct kv_txn *t, int64_t time, mailbox_id_t mailbox, struct index_scan *s_r);
+bool index_next_kept_by_time(struct index_scan *s, struct kept_message *k_r);
 
 /* ---- bodies ---- */
 
@@ -56,7 +107,6 @@ struct index_body {
 	uint32_t refs;
 	struct bytes structure;
 };
-bool index_decode_body(struct bytes value, struct index_body *b_r);
 /* Whether STORED, an entry's body, holds the message that B speaks of. */
 bool index_body_is(const struct index_body *b, struct bytes stored);
 enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r);
@@ -66,12 +116,44 @@ enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *fr
 /* The same for a body that nothing refers to. */
 enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed);
 
+uint64_t index_count_bodies(struct kv_txn *t);
+/* The first body from FROM on; 0: there is none. */
+lsn_t index_first_body(struct kv_txn *t, lsn_t from);
+/* The bodies from FROM on. This scan skips nothing: index_scanned_body() decodes the current record, and returns false
+ * if it is damaged. */
+void index_scan_bodies(struct kv_txn *t, lsn_t from, struct index_scan *s_r);
+bool index_next_body(struct index_scan *s, lsn_t *body_r);
+bool index_scanned_body(const struct index_scan *s, struct index_body *b_r);
+
+/* Looks up many bodies in one read transaction, fastest in ascending order. Zero-initialize it. */
+struct index_body_finder {
+	struct kv_cursor *cursor;
+	lsn_t ahead_body; /* the body that the cursor is at, unless it is 0, and its record */
+	struct bytes ahead;
+};
+enum kv_result index_find_body(struct kv_txn *t, struct index_body_finder *f, lsn_t body, struct index_body *b_r);
+void index_body_finder_end(struct index_body_finder *f);
+
+/* ---- salvaged items ---- */
+
+/* KEY names an item of a lost suffix that has been merged. The value is its id or UID on this server, or 0. */
+enum kv_result index_salvaged(struct kv_txn *t, struct bytes key, uint64_t *value_r);
+enum kv_result index_put_salvaged(struct kv_txn *t, struct bytes key, uint64_t value);
+
+/* ---- records that move to another server ---- */
+
+/* An opaque record of a scan. Its key lacks what all records of the scan share, so it does not depend on the id that
+ * the mailbox has on this server. */
+struct index_row {
+	struct bytes key, value;
+};
+bool index_next_row(struct index_scan *s, struct index_row *row_r);
+/* Replace all records of RANGE, a scan of attributes, seen state or subscriptions that has not been advanced. */
+enum kv_result index_replace_rows(const struct index_scan *range, const struct index_row *rows, size_t count);
+
 /* ---- "meta" ---- */
 
 enum kv_result index_meta(struct kv_txn *t, const char *key, uint64_t *v_r); /* 0 where not set */
 enum kv_result index_put_meta(struct kv_txn *t, const char *key, uint64_t v);
-/* The newest EPOCH entry that was applied. NOT_FOUND: none. */
-enum kv_result index_term(struct kv_txn *t, struct store_term *r_r);
-enum kv_result index_put_term(struct kv_txn *t, const struct store_term *r);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "buffer.h"
 #include "cursor.h"
+#include "index_tables.h"
 
 static struct bytes make_key(uint8_t to[KV_KEY_MAX], struct bytes root, mailbox_id_t source)
 {
@@ -110,4 +111,24 @@ enum kv_result index_drop_arriving(struct kv_txn *t, struct bytes root)
 	}
 	r = r == KV_NOT_FOUND ? index_del_arriving(t, root, 0) : r;
 	return r == KV_NOT_FOUND ? KV_OK : r;
+}
+
+bool index_next_arriving_root(struct kv_txn *t, struct bytes after, struct buffer *root_r)
+{
+	uint8_t start[KV_KEY_MAX];
+	struct bytes from = BYTES_NONE, key, value;
+	struct kv_cursor *c;
+	size_t end;
+
+	/* Behind all that begins with the root and NUL. */
+	if (after.n > 0 && after.n < KV_KEY_MAX) {
+		memcpy(start, after.p, after.n);
+		start[after.n] = '\1';
+		from = bytes_make(start, after.n + 1);
+	}
+	c = kv_seek(t, T_ARRIVING, from, &key, &value);
+	end = c == NULL ? 0 : bytes_find(key, '\0');
+	buffer_add(root_r, bytes_sub(c == NULL ? BYTES_NONE : key, 0, end));
+	kv_cursor_end(&c);
+	return end > 0;
 }

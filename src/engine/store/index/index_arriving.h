@@ -3,7 +3,7 @@
 #ifndef ROOST_STORE_INDEX_INDEX_ARRIVING_H
 #define ROOST_STORE_INDEX_INDEX_ARRIVING_H
 
-#include "index_tables.h"
+#include "index.h"
 
 /* Of a whole tree. */
 struct arriving_tree {
@@ -26,6 +26,8 @@ enum kv_result index_put_arriving(struct kv_txn *t, struct bytes root, const str
 enum kv_result index_del_arriving(struct kv_txn *t, struct bytes root, mailbox_id_t source);
 /* The mailbox with the lowest number above AFTER, 0: the first. NOT_FOUND: there is none. */
 enum kv_result index_next_arriving(struct kv_txn *t, struct bytes root, mailbox_id_t after, struct arriving *r_r);
+/* Append the first root after AFTER (empty: of all) that has records. False: there is none. */
+bool index_next_arriving_root(struct kv_txn *t, struct bytes after, struct buffer *root_r);
 /* All records of ROOT go. */
 enum kv_result index_drop_arriving(struct kv_txn *t, struct bytes root);
 

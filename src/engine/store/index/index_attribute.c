@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "index.h"
+#include "index_tables.h"
 #include "sieve_records.h"
 
 _Static_assert(8 + 4 + 1 + ATTRIBUTE_USER_AND_NAME_MAX <= KV_KEY_MAX, "an attribute's key must fit");
@@ -65,24 +65,63 @@ enum kv_result index_put_attribute(struct kv_txn *t, mailbox_id_t mailbox, const
 	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
-enum kv_result index_drop_attributes(struct kv_txn *t, struct bytes prefix)
+enum kv_result index_drop_attributes(struct kv_txn *t, mailbox_id_t mailbox)
 {
-	uint8_t copy[KV_KEY_MAX];
-	struct bytes key, value;
-	enum kv_result r = KV_OK;
+	uint8_t prefix[KEY_MAX];
 
-	while (r == KV_OK) {
-		struct kv_cursor *c = kv_seek(t, T_ATTRIBUTE, prefix, &key, &value);
-		bool is_one = c != NULL && bytes_starts(key, prefix);
+	return index_del_prefix(t, T_ATTRIBUTE, bytes_make(prefix, key_u64(prefix, mailbox)), true);
+}
 
-		if (is_one)
-			memcpy(copy, key.p, key.n);
-		kv_cursor_end(&c);
-		if (!is_one)
-			break;
-		r = index_del_counted(t, T_ATTRIBUTE, bytes_make(copy, key.n));
+void index_scan_all_attributes(struct kv_txn *t, struct index_scan *s_r)
+{
+	scan_begin(t, T_ATTRIBUTE, BYTES_NONE, 0, s_r);
+}
+
+void index_scan_mailbox_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r)
+{
+	uint8_t start[KEY_MAX];
+
+	scan_begin(t, T_ATTRIBUTE, bytes_make(start, key_message(start, mailbox, from)), 8, s_r);
+}
+
+void index_scan_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct index_scan *s_r)
+{
+	uint8_t prefix[KEY_MAX];
+	const size_t n = key_message(prefix, mailbox, uid);
+
+	scan_begin(t, T_ATTRIBUTE, bytes_make(prefix, n), n, s_r);
+}
+
+void index_scan_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *from,
+                                struct index_scan *s_r)
+{
+	uint8_t start[INDEX_SCAN_KEY];
+	const size_t n = key_attributes(start, mailbox, from->uid, from->user);
+	const struct bytes name = bytes_sub(from->name, 0, sizeof(start) - n);
+
+	if (name.n > 0)
+		memcpy(start + n, name.p, name.n);
+	scan_begin(t, T_ATTRIBUTE, bytes_make(start, n + name.n), n, s_r);
+	s_r->is_started = n == 0; /* a user whose name fits no key has no attributes */
+}
+
+bool index_next_attribute(struct index_scan *s, struct attribute *of_r)
+{
+	for (; scan_next(s); s->is_damaged = true) {
+		if (index_decode_attribute(s->key, s->value, of_r))
+			return true;
 	}
-	return r;
+	return false;
+}
+
+mailbox_id_t index_scanned_mailbox(const struct index_scan *s)
+{
+	return key_read_u64(s->key, 0);
+}
+
+mailbox_id_t index_first_with_attributes(struct kv_txn *t, mailbox_id_t from)
+{
+	return scan_first_number(t, T_ATTRIBUTE, from);
 }
 
 enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,

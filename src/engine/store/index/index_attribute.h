@@ -2,19 +2,31 @@
 #ifndef ROOST_STORE_INDEX_INDEX_ATTRIBUTE_H
 #define ROOST_STORE_INDEX_INDEX_ATTRIBUTE_H
 
-#include "index_tables.h"
+#include "index.h"
 
-/* What the keys of all attributes of one user (empty: the shared ones) begin with. Returns the length; 0: that cannot
- * be a key. */
-size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid, struct bytes user);
-bool index_decode_attribute(struct bytes key, struct bytes value, struct attribute *of_r);
 /* What OF's value is. */
 enum kv_result index_attribute(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *of,
                                struct bytes *value_r);
 /* Set or remove it. */
 enum kv_result index_put_attribute(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *of, bool is_set);
-/* Remove all whose keys begin with PREFIX. */
-enum kv_result index_drop_attributes(struct kv_txn *t, struct bytes prefix);
+/* Remove all of MAILBOX and of its messages. */
+enum kv_result index_drop_attributes(struct kv_txn *t, mailbox_id_t mailbox);
+
+/* Scans are ordered by mailbox (0: the server), UID (0: the mailbox itself), user and name. */
+void index_scan_all_attributes(struct kv_txn *t, struct index_scan *s_r);
+/* Those of one mailbox, from UID FROM on. */
+void index_scan_mailbox_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r);
+/* Those of one UID, of all users. */
+void index_scan_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct index_scan *s_r);
+/* Those of FROM's UID and user, from its name on. */
+void index_scan_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *from,
+                                struct index_scan *s_r);
+bool index_next_attribute(struct index_scan *s, struct attribute *of_r);
+/* The mailbox of the attribute that index_next_attribute() has returned. */
+mailbox_id_t index_scanned_mailbox(const struct index_scan *s);
+/* The first mailbox from FROM on that has attributes, or whose messages have; 0: there is none. */
+mailbox_id_t index_first_with_attributes(struct kv_txn *t, mailbox_id_t from);
+
 /* Count those of one user (empty: the shared ones), up to MOST. */
 enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                                       size_t most, size_t *count_r);

@@ -1,9 +1,9 @@
 /* index_grants.c - the keys follow each change of a mailbox's name or ACL, in its transaction. */
 #include "index_grants.h"
 
+#include "cursor.h"
 #include "grants.h"
-#include "index.h"
-#include "index_usage.h"
+#include "index_tables.h"
 
 /* Versions that keep no usage counters have another mark, so each version rebuilds the keys that the other has kept. */
 #define MARK_KEY GRANTS_MARK "\x02"
@@ -171,4 +171,51 @@ bool index_grants_complete(struct kv *kv, struct fault *why)
 	        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) &&
 	        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_attribute_usage, why) &&
 	        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_subscription_usage, why) && write_mark(kv, why));
+}
+
+void index_grants_add_groups(struct kv_txn *t, struct grants_scope *scope)
+{
+	grants_scope_add_groups(scope, t, T_META);
+}
+
+void index_names_end(struct index_names *w)
+{
+	w->has_name = false;
+	kv_cursor_end(&w->cursor);
+	grants_walk_close(&w->walk);
+}
+
+static void accept_name(struct index_names *w, bool is_found, struct bytes value)
+{
+	struct cursor c = cursor_of(value);
+
+	w->has_name = is_found && bytes_starts(w->name, w->prefix);
+	if (!w->has_name)
+		index_names_end(w);
+	else if (!cursor_u64le(&c, &w->id))
+		w->id = 0;
+}
+
+void index_names_advance(struct index_names *w)
+{
+	struct bytes value = BYTES_NONE;
+	const bool is_found = w->walk != NULL ? grants_walk_next(w->walk, &w->name, &value)
+	                                      : kv_next(w->cursor, &w->name, &value);
+
+	accept_name(w, is_found, value);
+}
+
+void index_names_begin(struct kv_txn *t, struct bytes prefix, struct bytes from, const struct grants_scope *scope,
+                       struct index_names *w_r)
+{
+	struct bytes value = BYTES_NONE;
+
+	*w_r = (struct index_names){ .prefix = prefix };
+	if (scope != NULL && index_grants_are_complete(t)) {
+		w_r->walk = grants_walk_open(t, T_NAME, T_META, scope, from);
+		index_names_advance(w_r);
+		return;
+	}
+	w_r->cursor = kv_seek(t, T_NAME, from, &w_r->name, &value);
+	accept_name(w_r, w_r->cursor != NULL, value);
 }

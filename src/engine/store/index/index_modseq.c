@@ -5,7 +5,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "index.h"
+#include "index_tables.h"
 
 #define LEVEL_OF_SHARED_ROWS 5
 #define MORE_MAX 64
@@ -181,6 +181,13 @@ enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t
 	enum kv_result r = modseq_batch_remove(&b, modseq, uid);
 
 	return r == KV_OK ? modseq_batch_end(&b) : r;
+}
+
+enum kv_result index_drop_modseqs(struct kv_txn *t, mailbox_id_t mailbox)
+{
+	uint8_t prefix[KEY_MAX];
+
+	return index_del_prefix(t, T_MODSEQ, bytes_make(prefix, key_u64(prefix, mailbox)), false);
 }
 
 static void walk_to_row(struct modseq_walk *w, bool has, struct bytes key, struct bytes value)

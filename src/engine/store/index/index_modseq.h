@@ -5,14 +5,16 @@
 #ifndef ROOST_STORE_INDEX_INDEX_MODSEQ_H
 #define ROOST_STORE_INDEX_INDEX_MODSEQ_H
 
-#include "kv.h"
-#include "store_view.h"
+#include "index.h"
 
 enum kv_result index_put_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, bool is_gone);
 /* The same, quicker, for a message whose UID is above all that the mailbox has had. */
 enum kv_result index_put_new_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
 /* NOT_FOUND: the table does not have that change. */
 enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
+
+/* Delete all rows of MAILBOX. */
+enum kv_result index_drop_modseqs(struct kv_txn *t, mailbox_id_t mailbox);
 
 /* As index_put_modseq() for COUNT messages of M, which is as it was before they got MODSEQ. They share rows if they
  * ascend, and M has not had that modseq. */

@@ -120,6 +120,11 @@ enum kv_result index_operation(struct kv_txn *t, const struct operation_id *id, 
 	return KV_OK;
 }
 
+void index_scan_operations(struct kv_txn *t, struct bytes session, struct index_scan *s_r)
+{
+	scan_begin(t, T_OPERATION, session, 0, s_r);
+}
+
 /* The next intent of a record: its number, and its answer as the mailbox it begins with and the rest. */
 static bool next_step(struct cursor *c, uint8_t *step_r, mailbox_id_t *mailbox_r, struct bytes *rest_r)
 {

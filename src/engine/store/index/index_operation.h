@@ -7,8 +7,17 @@
 #ifndef ROOST_STORE_INDEX_INDEX_OPERATION_H
 #define ROOST_STORE_INDEX_INDEX_OPERATION_H
 
-#include "entry.h"
-#include "kv.h"
+#include "index.h"
+
+/* An answer of more is kept without its lists of UIDs. */
+#define OPERATION_ANSWER_MAX (64u << 10)
+
+/* Whose effect it is, and what was answered: an intent with that id finds it. */
+struct entry_operation {
+	struct operation_id id; /* number 0: it carries none */
+	int64_t time;           /* seconds since 1970 UTC: older ones expire by it */
+	struct bytes answer;    /* as intent_answer_write() has it */
+};
 
 /* Frontends send a command again for 30 s. */
 #define OPERATION_KEEP_S 600
@@ -23,6 +32,9 @@ enum kv_result index_operation(struct kv_txn *t, const struct operation_id *id, 
                                struct bytes *answer_r);
 
 /* A session's record, for another server. */
+
+/* The records from that of SESSION on (empty: all), for index_next_row(). The key of a row is its session. */
+void index_scan_operations(struct kv_txn *t, struct bytes session, struct index_scan *s_r);
 
 /* The numbers of mailboxes at another server, or at this one. 0: it is none of those that move. */
 typedef mailbox_id_t operation_mailbox_fn(void *arg, mailbox_id_t mailbox);

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "index.h"
 #include "index_attribute.h"
+#include "index_tables.h"
 #include "quota.h"
 
 /* ROOT is borrowed by q_r. */
@@ -33,7 +33,7 @@ enum kv_result index_quota_of(struct kv_txn *t, struct bytes mailbox, struct quo
 {
 	enum kv_result r;
 
-	if (kv_count(t, T_QUOTA) == 0)
+	if (!index_has_quotas(t))
 		return KV_NOT_FOUND;
 	do {
 		r = index_quota(t, mailbox, q_r);
@@ -84,7 +84,7 @@ enum kv_result index_recount(struct kv_txn *t, mailbox_id_t id, const struct mai
 	uint64_t by[QUOTA_RESOURCES] = { 0 };
 	enum kv_result r;
 
-	if (kv_count(t, T_QUOTA) == 0)
+	if (!index_has_quotas(t))
 		return KV_OK;
 	r = index_mailbox(t, id, &old);
 	if (r == KV_FAILED)
@@ -243,7 +243,7 @@ enum kv_result index_tidy_quotas(struct kv_txn *t, struct bytes name)
 {
 	enum kv_result r = KV_OK;
 
-	if (kv_count(t, T_QUOTA) == 0)
+	if (!index_has_quotas(t))
 		return KV_OK;
 	do {
 		struct quota q;
@@ -253,4 +253,23 @@ enum kv_result index_tidy_quotas(struct kv_txn *t, struct bytes name)
 			r = kv_has_failed(t) ? KV_FAILED : drop_root(t, &q);
 	} while ((r == KV_OK || r == KV_NOT_FOUND) && quota_above(&name));
 	return r == KV_NOT_FOUND ? KV_OK : r;
+}
+
+bool index_has_quotas(struct kv_txn *t)
+{
+	return kv_count(t, T_QUOTA) > 0;
+}
+
+void index_scan_quotas(struct kv_txn *t, struct bytes prefix, struct index_scan *s_r)
+{
+	scan_begin(t, T_QUOTA, prefix, prefix.n, s_r);
+}
+
+bool index_next_quota(struct index_scan *s, struct quota *q_r)
+{
+	for (; scan_next(s); s->is_damaged = true) {
+		if (index_quota(s->txn, s->key, q_r) == KV_OK)
+			return true;
+	}
+	return false;
 }

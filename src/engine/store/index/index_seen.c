@@ -10,8 +10,8 @@
 #include "buffer.h"
 #include "cursor.h"
 #include "imap_flags.h"
-#include "index.h"
 #include "index_attribute.h"
+#include "index_tables.h"
 
 #define SHARED_SEEN "/shared/vendor/cmu/cyrus-imapd/sharedseen"
 
@@ -116,20 +116,46 @@ static bool read_block(struct bytes value, struct seen_block *b)
 	return true;
 }
 
-bool index_decode_seen(struct bytes key, struct bytes value, struct bytes *user_r, bool *is_block_r,
-                       struct seen_block *block_r, uint32_t *seen_r, modseq_t *modseq_r)
+static bool decode_seen_row(const struct index_row *row, struct seen_record *r_r)
 {
-	struct bytes rest = bytes_from(key, 8);
-	size_t end = bytes_find(rest, '\0');
+	const size_t end = bytes_find(row->key, '\0');
 
-	if (end == rest.n || (rest.n != end + 1 && rest.n != end + 5))
+	if (end == row->key.n || (row->key.n != end + 1 && row->key.n != end + 5))
 		return false;
-	*user_r = bytes_sub(rest, 0, end);
-	*is_block_r = rest.n > end + 1;
-	if (!*is_block_r)
-		return read_reader(value, seen_r, modseq_r);
-	block_r->first = key_read_u32(rest, end + 1);
-	return block_r->first % SEEN_BLOCK == 0 && value.n > 0 && read_block(value, block_r);
+	r_r->user = bytes_sub(row->key, 0, end);
+	r_r->is_block = row->key.n > end + 1;
+	if (!r_r->is_block)
+		return read_reader(row->value, &r_r->seen, &r_r->modseq);
+	r_r->block.first = key_read_u32(row->key, end + 1);
+	return r_r->block.first % SEEN_BLOCK == 0 && row->value.n > 0 && read_block(row->value, &r_r->block);
+}
+
+bool index_decode_seen(struct bytes key, struct bytes value, struct seen_record *r_r)
+{
+	return decode_seen_row(&(struct index_row){ bytes_from(key, 8), value }, r_r);
+}
+
+bool index_is_seen_row(const struct index_row *row)
+{
+	struct seen_record record;
+
+	return row->key.n <= KV_KEY_MAX - 8 && decode_seen_row(row, &record);
+}
+
+void index_scan_seen(struct kv_txn *t, mailbox_id_t mailbox, struct index_scan *s_r)
+{
+	uint8_t prefix[KEY_MAX];
+
+	scan_begin(t, T_SEEN, bytes_make(prefix, key_u64(prefix, mailbox)), 8, s_r);
+}
+
+bool index_next_seen(struct index_scan *s, struct seen_record *r_r)
+{
+	for (; scan_next(s); s->is_damaged = true) {
+		if (index_decode_seen(s->key, s->value, r_r))
+			return true;
+	}
+	return false;
 }
 
 /* A block that there is not is one of which nothing is known. */
@@ -484,25 +510,13 @@ enum kv_result index_drop_seen(struct kv_txn *t, mailbox_id_t mailbox)
 	                                : move_records(t, bytes_make(prefix, key_u64(prefix, mailbox)), BYTES_NONE);
 }
 
-/* The first mailbox from MAILBOX on in which anybody has records; 0: there is none. */
-static mailbox_id_t next_mailbox(struct kv_txn *t, mailbox_id_t mailbox)
-{
-	uint8_t start[8];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_SEEN, bytes_make(start, key_u64(start, mailbox)), &key, &value);
-	mailbox_id_t next = c == NULL ? 0 : key_read_u64(key, 0);
-
-	kv_cursor_end(&c);
-	return next;
-}
-
 bool index_is_reader(struct kv_txn *t, struct bytes user)
 {
 	uint32_t seen;
 	modseq_t modseq;
 	bool is = false;
 
-	for (mailbox_id_t m = next_mailbox(t, 1); !is && m != 0; m = next_mailbox(t, m + 1))
+	for (mailbox_id_t m = scan_first_number(t, T_SEEN, 1); !is && m != 0; m = scan_first_number(t, T_SEEN, m + 1))
 		is = get_reader(t, m, user, &seen, &modseq) == KV_OK;
 	return is;
 }
@@ -513,7 +527,8 @@ enum kv_result index_rename_reader(struct kv_txn *t, struct bytes from, struct b
 
 	if (from.n == 0 || bytes_equal(from, to))
 		return KV_OK;
-	for (mailbox_id_t m = next_mailbox(t, 1); r == KV_OK && m != 0; m = next_mailbox(t, m + 1)) {
+	for (mailbox_id_t m = scan_first_number(t, T_SEEN, 1); r == KV_OK && m != 0;
+	     m = scan_first_number(t, T_SEEN, m + 1)) {
 		uint8_t old[KV_KEY_MAX], new[KV_KEY_MAX];
 		struct bytes prefix = bytes_make(old, key_reader(old, m, from));
 		struct bytes other = to.n == 0 ? BYTES_NONE : bytes_make(new, key_reader(new, m, to));

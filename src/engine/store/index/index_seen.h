@@ -6,8 +6,7 @@
 #ifndef ROOST_STORE_INDEX_INDEX_SEEN_H
 #define ROOST_STORE_INDEX_INDEX_SEEN_H
 
-#include "index_tables.h"
-#include "store_view.h"
+#include "index.h"
 
 /* One record speaks of so many UIDs. */
 #define SEEN_BLOCK 256
@@ -68,10 +67,18 @@ bool index_is_reader(struct kv_txn *t, struct bytes user);
  * dropped. */
 enum kv_result index_rename_reader(struct kv_txn *t, struct bytes from, struct bytes to);
 
-/* One record. BLOCK_R is filled where it is one of a block; else *is_block_r is false, and SEEN_R and MODSEQ_R are the
- * reader's. False: damaged. */
-bool index_decode_seen(struct bytes key, struct bytes value, struct bytes *user_r, bool *is_block_r,
-                       struct seen_block *block_r, uint32_t *seen_r, modseq_t *modseq_r);
+/* Each reader has a summary, followed by blocks. */
+struct seen_record {
+	struct bytes user;
+	bool is_block;
+	uint32_t seen; /* of a summary, as in struct seen_reader */
+	modseq_t modseq;
+	struct seen_block block;
+};
+void index_scan_seen(struct kv_txn *t, mailbox_id_t mailbox, struct index_scan *s_r);
+bool index_next_seen(struct index_scan *s, struct seen_record *r_r);
+/* Whether ROW can have come from such a scan. */
+bool index_is_seen_row(const struct index_row *row);
 
 /* Call FN for what the reader has changed since modseq SINCE, in the order of UIDs. */
 typedef void seen_change_fn(void *arg, uint32_t uid, modseq_t modseq);

@@ -6,7 +6,7 @@
 
 #include "entry.h"
 #include "grants.h"
-#include "index.h"
+#include "index_tables.h"
 #include "names.h"
 #include "sieve_records.h"
 

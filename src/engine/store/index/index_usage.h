@@ -8,7 +8,7 @@
 #ifndef ROOST_STORE_INDEX_INDEX_USAGE_H
 #define ROOST_STORE_INDEX_INDEX_USAGE_H
 
-#include "index_tables.h"
+#include "index.h"
 
 enum usage_kind { USAGE_FOLDERS, USAGE_SUBSCRIPTIONS, USAGE_METADATA };
 
@@ -22,10 +22,5 @@ uint64_t index_usage_size(struct bytes user, struct bytes name, struct bytes val
 enum kv_result index_usage(struct kv_txn *t, enum usage_kind kind, account_t account, uint64_t *used_r);
 /* The bytes of the shared attributes of mailbox ID and of its messages. */
 enum kv_result index_usage_shared(struct kv_txn *t, mailbox_id_t id, uint64_t *bytes_r);
-
-/* The record KEY of TABLE, whose value has SIZE bytes, was added or removed. T must not have lent KEY. */
-enum kv_result index_usage_count_record(struct kv_txn *t, size_t table, struct bytes key, size_t size, bool is_added);
-/* Mailbox ID gets or loses NAME. */
-enum kv_result index_usage_count_mailbox(struct kv_txn *t, mailbox_id_t id, struct bytes name, bool is_added);
 
 #endif

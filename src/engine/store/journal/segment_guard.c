@@ -5,8 +5,8 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "journal.h"
 #include "log.h"
+#include "segment.h"
 
 /* Segments beyond so many are not looked after. */
 #define GUARDED_MAX 16384

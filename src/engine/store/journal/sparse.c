@@ -3,12 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
-#include "journal.h"
+#include "segment.h"
 
 #define BATCH_USUAL (1u << 20)
 

@@ -212,6 +212,6 @@ void store_get_stats(struct store *s, struct store_stats *st)
 		                    .differences = s->digest.differences,
 		                    .differs = s->digest.differs,
 		                    .differs_in = s->digest.mailbox,
-		                    .mailboxes = t == NULL ? 0 : kv_count(t, T_MAILBOX) };
+		                    .mailboxes = t == NULL ? 0 : index_count_mailboxes(t) };
 	kv_end(&t);
 }

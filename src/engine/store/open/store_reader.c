@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "index.h"
+#include "index_file.h"
 #include "restore_marker.h"
 #include "store_index.h"
 #include "store_private.h"

@@ -64,16 +64,8 @@ static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 static bool before_is_subscribed(void *arg, struct bytes user, struct bytes name)
 {
 	struct before *b = arg;
-	struct buffer key = { 0 };
-	struct bytes value;
-	bool is;
 
-	buffer_add(&key, user);
-	buffer_add_u8(&key, '\0');
-	buffer_add(&key, name);
-	is = kv_get(b->t, T_SUBSCRIPTION, buffer_bytes(&key), &value) == KV_OK;
-	buffer_fini(&key);
-	return is;
+	return index_subscription(b->t, user, name) == KV_OK;
 }
 
 static enum kv_result before_seen(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *of)

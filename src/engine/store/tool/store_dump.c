@@ -1,7 +1,7 @@
 /* store_dump.c - a partition's logical content as sorted text (docs/reference/formats.md, "Dump"). */
 #include "recent_record.h"
-#include "store_dump.h"
 
+#include "dump_text.h"
 #include "index.h"
 #include "index_attribute.h"
 #include "index_quota.h"
@@ -9,17 +9,6 @@
 #include "store_private.h"
 #include "store_reader.h"
 #include "store_tool.h"
-
-/* A text of one line: bytes outside of printable ASCII, and '%', as %XX. */
-void dump_text(FILE *out, struct bytes b)
-{
-	for (size_t i = 0; i < b.n; i++) {
-		if (b.p[i] > ' ' && b.p[i] <= '~' && b.p[i] != '%')
-			(void)fputc(b.p[i], out);
-		else
-			(void)fprintf(out, "%%%02X", b.p[i]);
-	}
-}
 
 static void dump_messages(struct store_view *v, struct kv_txn *t, const struct mailbox *m, FILE *out)
 {
@@ -52,36 +41,28 @@ static void dump_messages(struct store_view *v, struct kv_txn *t, const struct m
 /* What was expunged and is kept of mailbox M. */
 static void dump_kept(struct kv_txn *t, const struct mailbox *m, FILE *out)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_EXPUNGED, bytes_make(start, key_message(start, m->id, 0)), &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct message msg;
+	int64_t time;
 
-	for (; has && key_read_u64(key, 0) == m->id; has = kv_next(c, &key, &value)) {
-		struct message msg;
-		int64_t time;
-
-		if (index_decode_kept(key, value, &msg, &time))
-			(void)fprintf(out, "expunged uid=%u time=%lld internaldate=%lld size=%u body=%llu\n", msg.uid,
-			              (long long)time, (long long)msg.internaldate, msg.size,
-			              (unsigned long long)msg.body);
+	index_scan_kept(t, m->id, 0, &scan);
+	while (index_next_kept(&scan, &msg, &time)) {
+		(void)fprintf(out, "expunged uid=%u time=%lld internaldate=%lld size=%u body=%llu\n", msg.uid,
+		              (long long)time, (long long)msg.internaldate, msg.size, (unsigned long long)msg.body);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 /* Of mailbox ID and its messages; 0: of the server. */
 static void dump_attributes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_ATTRIBUTE, bytes_make(start, key_u64(start, id)), &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct attribute of;
 
-	for (; has && key_read_u64(key, 0) == id; has = kv_next(c, &key, &value)) {
-		struct attribute of;
-
+	index_scan_mailbox_attributes(t, id, 0, &scan);
+	while (index_next_attribute(&scan, &of)) {
 		/* Dumps are compared, and reading mail must not change them. */
-		if (!index_decode_attribute(key, value, &of) || bytes_equal_str(of.user, RECENT_USER))
+		if (bytes_equal_str(of.user, RECENT_USER))
 			continue;
 		(void)fprintf(out, "attribute uid=%u user=", of.uid);
 		dump_text(out, of.user);
@@ -95,7 +76,7 @@ static void dump_attributes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 		dump_text(out, of.value);
 		(void)fputc('\n', out);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 static void dump_block(const struct seen_block *b, FILE *out)
@@ -113,26 +94,20 @@ static void dump_block(const struct seen_block *b, FILE *out)
 /* What readers have seen of mailbox M. */
 static void dump_seen(struct kv_txn *t, const struct mailbox *m, FILE *out)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value, user;
-	struct kv_cursor *c = kv_seek(t, T_SEEN, bytes_make(start, key_u64(start, m->id)), &key, &value);
-	struct seen_block block;
-	uint32_t seen;
-	modseq_t modseq;
-	bool has = c != NULL, is_block;
+	struct index_scan scan;
+	struct seen_record r;
 
-	for (; has && key_read_u64(key, 0) == m->id; has = kv_next(c, &key, &value)) {
-		if (!index_decode_seen(key, value, &user, &is_block, &block, &seen, &modseq))
-			continue;
-		if (is_block) {
-			dump_block(&block, out);
+	index_scan_seen(t, m->id, &scan);
+	while (index_next_seen(&scan, &r)) {
+		if (r.is_block) {
+			dump_block(&r.block, out);
 			continue;
 		}
 		(void)fprintf(out, "reader user=");
-		dump_text(out, user);
-		(void)fprintf(out, " seen=%u modseq=%llu\n", seen, (unsigned long long)modseq);
+		dump_text(out, r.user);
+		(void)fprintf(out, " seen=%u modseq=%llu\n", r.seen, (unsigned long long)r.modseq);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 static void put_limit(FILE *out, const char *name, const struct quota_limits *l, enum quota_resource r)
@@ -145,16 +120,13 @@ static void put_limit(FILE *out, const char *name, const struct quota_limits *l,
 
 static void dump_quotas(struct kv_txn *t, FILE *out)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_QUOTA, BYTES_NONE, &key, &value);
+	struct index_scan scan;
+	struct quota q;
 
-	for (bool has = c != NULL; has; has = kv_next(c, &key, &value)) {
-		struct quota q;
-
-		if (index_quota(t, key, &q) != KV_OK)
-			continue;
+	index_scan_quotas(t, BYTES_NONE, &scan);
+	while (index_next_quota(&scan, &q)) {
 		(void)fprintf(out, "quota ");
-		dump_text(out, key);
+		dump_text(out, q.root);
 		put_limit(out, "storage", &q.limits, QUOTA_STORAGE);
 		put_limit(out, "message", &q.limits, QUOTA_MESSAGE);
 		put_limit(out, "mailbox", &q.limits, QUOTA_MAILBOX);
@@ -162,7 +134,23 @@ static void dump_quotas(struct kv_txn *t, FILE *out)
 		              (unsigned long long)q.used[QUOTA_STORAGE], (unsigned long long)q.used[QUOTA_MESSAGE],
 		              (unsigned long long)q.used[QUOTA_MAILBOX]);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
+}
+
+static void dump_subscriptions(struct kv_txn *t, FILE *out)
+{
+	struct index_scan scan;
+	struct bytes user, name;
+
+	index_scan_all_subscriptions(t, &scan);
+	while (index_next_subscription(&scan, &user, &name)) {
+		(void)fputs("subscription ", out);
+		dump_text(out, user);
+		(void)fputs("%00", out);
+		dump_text(out, name);
+		(void)fputc('\n', out);
+	}
+	(void)index_scan_end(&scan);
 }
 
 static bool dump_view(struct store *s, FILE *out, struct fault *why)
@@ -170,8 +158,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	struct store_view *v = store_view_open(s, why);
 	struct kv_txn *t;
 	struct view_names it;
-	struct bytes name, key, value;
-	struct kv_cursor *c;
+	struct bytes name;
 	mailbox_id_t id;
 	bool is_whole;
 
@@ -207,15 +194,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	}
 	view_names_end(&it);
 	dump_quotas(t, out);
-	c = kv_seek(t, T_SUBSCRIPTION, BYTES_NONE, &key, &value);
-	if (c != NULL) {
-		do {
-			(void)fprintf(out, "subscription ");
-			dump_text(out, key);
-			(void)fputc('\n', out);
-		} while (kv_next(c, &key, &value));
-	}
-	kv_cursor_end(&c);
+	dump_subscriptions(t, out);
 	is_whole = !kv_has_failed(t) && it.result == STORE_OK;
 	store_view_close(&v);
 	if (!is_whole)

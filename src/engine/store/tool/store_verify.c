@@ -1,115 +1,20 @@
 /* store_verify.c - checking the index against itself and the journal. */
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "checkpoint_file.h"
-#include "imap_flags.h"
 #include "index.h"
-#include "index_attribute.h"
-#include "index_quota.h"
-#include "index_seen.h"
-#include "map.h"
-#include "store_digest.h"
-#include "store_dump.h"
+#include "index_verify.h"
 #include "store_private.h"
 #include "store_reader.h"
 #include "store_tool.h"
 
-/* Counters of a mailbox against its messages, and references of bodies. */
 struct verify {
 	struct store *s;
 	struct kv_txn *t;
 	FILE *out;
-	uint64_t problems, mailboxes, messages, bodies;
-	uint64_t digest;  /* of the records seen */
-	struct map roots; /* quota roots by name -> what their mailboxes come to, in ARENA */
-	struct arena arena;
+	uint64_t problems, bodies;
 };
-
-/* What the root of M has to have. */
-static void add_to_root(struct verify *v, const struct mailbox *m)
-{
-	struct quota q;
-	uint64_t *sum;
-
-	if (index_quota_of(v->t, m->name, &q) != KV_OK)
-		return;
-	sum = map_get(&v->roots, q.root);
-	if (sum == NULL) {
-		sum = arena_zalloc(&v->arena, QUOTA_RESOURCES * sizeof(*sum));
-		(void)map_put(&v->roots, q.root, sum);
-	}
-	sum[QUOTA_STORAGE] += m->bytes;
-	sum[QUOTA_MESSAGE] += m->exists;
-	sum[QUOTA_MAILBOX]++;
-}
-
-static void verify_quotas(struct verify *v)
-{
-	static const uint64_t none[QUOTA_RESOURCES];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_QUOTA, BYTES_NONE, &key, &value);
-
-	for (bool has = c != NULL; has; has = kv_next(c, &key, &value)) {
-		struct quota q;
-		const uint64_t *sum = map_get(&v->roots, key);
-
-		v->digest += digest_of(key, value);
-		if (index_quota(v->t, key, &q) == KV_OK &&
-		    memcmp(q.used, sum == NULL ? none : sum, sizeof(q.used)) == 0 && index_has_below(v->t, key))
-			continue;
-		v->problems++;
-		(void)fprintf(v->out, "quota root ");
-		dump_text(v->out, key);
-		(void)fprintf(v->out, ": its record is damaged, or its counters differ from its mailboxes\n");
-	}
-	kv_cursor_end(&c);
-	map_fini(&v->roots);
-	arena_fini(&v->arena);
-}
-
-static void report_problem(struct verify *v, const struct mailbox *m, const char *what)
-{
-	v->problems++;
-	(void)fprintf(v->out, "mailbox ");
-	dump_text(v->out, m->name);
-	(void)fprintf(v->out, ": %s\n", what);
-}
-
-static void verify_mailbox(struct verify *v, const struct mailbox *m)
-{
-	struct mailbox sum = { 0 };
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_MESSAGE, bytes_make(start, key_message(start, m->id, 0)), &key, &value);
-	bool has = c != NULL;
-
-	for (; has && key_read_u64(key, 0) == m->id; has = kv_next(c, &key, &value)) {
-		struct message msg;
-		struct index_body b;
-
-		if (!index_decode_message(key, value, &msg)) {
-			report_problem(v, m, "a message's record is damaged");
-			continue;
-		}
-		v->messages++;
-		sum.exists++;
-		sum.bytes += msg.size;
-		sum.digest += digest_of(key, value);
-		sum.unseen += (msg.flags & IMAP_FLAG_SEEN) == 0;
-		sum.deleted += (msg.flags & IMAP_FLAG_DELETED) != 0;
-		if (msg.uid >= m->uidnext || msg.modseq > m->highestmodseq)
-			report_problem(v, m, "a message is beyond UIDNEXT or HIGHESTMODSEQ");
-		if (index_body(v->t, msg.body, &b) != KV_OK || b.size != msg.size)
-			report_problem(v, m, "a message has no body, or one of another size");
-	}
-	kv_cursor_end(&c);
-	v->mailboxes++;
-	if (sum.exists != m->exists || sum.bytes != m->bytes || sum.unseen != m->unseen || sum.deleted != m->deleted ||
-	    sum.digest != m->digest)
-		report_problem(v, m, "the counters or the digest differ from the messages");
-}
 
 /* The bytes themselves were checked with the journal: what is left is that the index speaks of the same. */
 static bool is_body(struct verify *v, lsn_t lsn)
@@ -144,13 +49,11 @@ static bool is_still_there(const struct verify *v, lsn_t body)
 
 static void verify_bodies(struct verify *v)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_BODY, BYTES_NONE, &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	lsn_t lsn;
 
-	for (; has; has = kv_next(c, &key, &value)) {
-		lsn_t lsn = key_read_u64(key, 0);
-
+	index_scan_bodies(v->t, 0, &scan);
+	while (index_next_body(&scan, &lsn)) {
 		v->bodies++;
 		if (!is_body(v, lsn)) {
 			if (!is_still_there(v, lsn))
@@ -160,36 +63,7 @@ static void verify_bodies(struct verify *v)
 			              (unsigned long long)lsn);
 		}
 	}
-	kv_cursor_end(&c);
-}
-
-/* What is kept has its body, and its row in the order of time. */
-static void verify_kept(struct verify *v)
-{
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_EXPUNGED, BYTES_NONE, &key, &value);
-	uint64_t rows = 0;
-	bool has = c != NULL;
-
-	for (; has; has = kv_next(c, &key, &value)) {
-		struct message m;
-		struct index_body b;
-		int64_t time;
-
-		rows++;
-		if (index_decode_kept(key, value, &m, &time) && index_body(v->t, m.body, &b) == KV_OK &&
-		    b.size == m.size)
-			continue;
-		v->problems++;
-		(void)fprintf(v->out, "mailbox %llu: expunged message %u has no body, or one of another size\n",
-		              (unsigned long long)key_read_u64(key, 0), key_read_u32(key, 8));
-	}
-	kv_cursor_end(&c);
-	if (rows == kv_count(v->t, T_EXPUNGED_ORDER))
-		return;
-	v->problems++;
-	(void)fprintf(v->out, "%llu expunged messages are kept, but their order has %llu\n", (unsigned long long)rows,
-	              (unsigned long long)kv_count(v->t, T_EXPUNGED_ORDER));
+	(void)index_scan_end(&scan);
 }
 
 /* A damaged checkpoint is only passed over, but whoever looks should know. */
@@ -216,126 +90,19 @@ static void verify_checkpoints(struct verify *v)
 	free(lsns);
 }
 
-/* What is said of something that is not there. */
-static void verify_attributes(struct verify *v)
-{
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_ATTRIBUTE, BYTES_NONE, &key, &value);
-
-	for (bool has = c != NULL; has; has = kv_next(c, &key, &value)) {
-		mailbox_id_t id = key_read_u64(key, 0);
-		struct attribute of;
-		struct mailbox m;
-		struct message msg;
-
-		v->digest += digest_of(key, value);
-		if (index_decode_attribute(key, value, &of) &&
-		    (id == 0 ? of.uid == 0 : index_mailbox(v->t, id, &m) == KV_OK) &&
-		    (of.uid == 0 || index_message(v->t, id, of.uid, &msg) == KV_OK))
-			continue;
-		v->problems++;
-		(void)fprintf(v->out, "mailbox %llu: an attribute of what is not there (message %u)\n",
-		              (unsigned long long)id, key_read_u32(key, 8));
-	}
-	kv_cursor_end(&c);
-}
-
-/* How many messages of mailbox ID a block says are seen. UINT32_MAX: it speaks of one that is not there. */
-static uint32_t count_seen(struct verify *v, mailbox_id_t id, const struct seen_block *b)
-{
-	struct message msg;
-	uint32_t count = 0;
-
-	for (unsigned i = 0; i < SEEN_BLOCK; i++) {
-		if ((b->is_seen[i] || b->modseqs[i] != 0) && index_message(v->t, id, b->first + i, &msg) != KV_OK)
-			return UINT32_MAX;
-		count += b->is_seen[i];
-	}
-	return count;
-}
-
-/* A reader's own record comes first, then his blocks: LEFT is what it says and they have not said yet. */
-static void verify_seen(struct verify *v)
-{
-	struct bytes key, value, user;
-	struct kv_cursor *c = kv_seek(v->t, T_SEEN, BYTES_NONE, &key, &value);
-	struct seen_block block;
-	uint32_t left = 0, seen;
-	modseq_t modseq;
-	bool is_block, is_good = true;
-
-	for (bool has = c != NULL; has; has = kv_next(c, &key, &value)) {
-		v->digest += digest_of(key, value);
-		if (!index_decode_seen(key, value, &user, &is_block, &block, &seen, &modseq)) {
-			is_good = false;
-			continue;
-		}
-		if (!is_block)
-			is_good = is_good && left == 0;
-		else
-			seen = count_seen(v, key_read_u64(key, 0), &block);
-		is_good = is_good && seen != UINT32_MAX && (!is_block || seen <= left);
-		left = is_block ? left - seen : seen;
-	}
-	kv_cursor_end(&c);
-	if (is_good && left == 0)
-		return;
-	v->problems++;
-	(void)fprintf(v->out, "what readers have seen: a record is damaged, or differs from the messages\n");
-}
-
-/* The records of mailboxes, attributes, readers and quota roots, summed up already, and of subscriptions against their
- * sum. */
-static void verify_digest(struct verify *v)
-{
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_SUBSCRIPTION, BYTES_NONE, &key, &value);
-	uint64_t all;
-
-	for (bool has = c != NULL; has; has = kv_next(c, &key, &value))
-		v->digest += digest_of(key, value);
-	kv_cursor_end(&c);
-	if (index_meta(v->t, "digest", &all) == KV_OK && all == v->digest)
-		return;
-	v->problems++;
-	(void)fprintf(
-		v->out,
-		"the digest of all mailboxes, subscriptions, attributes, readers and quota roots is not that of their records\n");
-}
-
 bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(options, &t, why);
 	struct verify v = { .s = s, .t = t, .out = out };
+	struct index_findings found;
 	struct pace pace;
-	struct bytes key, value;
-	struct kv_cursor *c;
-	bool has;
 
 	if (s == NULL)
 		return false;
-	c = kv_seek(v.t, T_MAILBOX, BYTES_NONE, &key, &value);
-	for (has = c != NULL; has; has = kv_next(c, &key, &value)) {
-		struct mailbox m;
-
-		v.digest += digest_of(key, value);
-		if (index_mailbox(v.t, key_read_u64(key, 0), &m) == KV_OK) {
-			verify_mailbox(&v, &m);
-			add_to_root(&v, &m);
-		} else {
-			v.problems++;
-			(void)fprintf(out, "mailbox %llu: its record is damaged\n",
-			              (unsigned long long)key_read_u64(key, 0));
-		}
-	}
-	kv_cursor_end(&c);
-	verify_attributes(&v);
-	verify_seen(&v);
-	verify_quotas(&v);
-	verify_digest(&v);
+	found = index_verify(t, out);
+	v.problems = found.problems;
 	verify_bodies(&v);
-	verify_kept(&v);
 	verify_checkpoints(&v);
 	if (kv_has_failed(v.t)) {
 		v.problems++;
@@ -350,7 +117,7 @@ bool store_verify(const struct store_options *options, FILE *out, uint64_t *prob
 	if (v.problems == 0)
 		(void)fprintf(out, "ok: %llu entries, %llu applied, %llu mailboxes, %llu messages, %llu bodies\n",
 		              (unsigned long long)s->journal.last, (unsigned long long)store_applied_lsn(s),
-		              (unsigned long long)v.mailboxes, (unsigned long long)v.messages,
+		              (unsigned long long)found.mailboxes, (unsigned long long)found.messages,
 		              (unsigned long long)v.bodies);
 	*problems_r = v.problems;
 	store_close_reader(s);

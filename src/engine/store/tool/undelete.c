@@ -172,23 +172,18 @@ bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, 
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(o, &t, why);
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c;
-	mailbox_id_t id;
-	bool has, ok;
+	struct index_scan scan;
+	struct message m;
+	mailbox_id_t id = 0;
+	int64_t time;
+	bool ok;
 
 	if (s == NULL)
 		return false;
 	ok = index_name(t, name, &id) == KV_OK ||
 	     fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(name));
-	c = ok ? kv_seek(t, T_EXPUNGED, bytes_make(start, key_message(start, id, 0)), &key, &value) : NULL;
-	for (has = c != NULL; has && key_read_u64(key, 0) == id; has = kv_next(c, &key, &value)) {
-		struct message m;
-		int64_t time;
-
-		if (!index_decode_kept(key, value, &m, &time))
-			break;
+	index_scan_kept(t, id, 0, &scan);
+	while (ok && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
 		if (time == KEPT_FOR_EVENTS)
 			continue;
 		(void)fprintf(out, "uid %u size %u expunged ", m.uid, m.size);
@@ -197,7 +192,7 @@ bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, 
 		print_time(out, m.internaldate);
 		(void)fputc('\n', out);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	if (ok && kv_has_failed(t))
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", o->dir);
 	kv_end(&t);

@@ -7,12 +7,14 @@
 #include "parcel_source_private.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
 #include "entry.h"
 #include "index.h"
+#include "index_attribute.h"
+#include "index_delivery.h"
 #include "index_modseq.h"
+#include "index_seen.h"
 #include "store_reader.h"
 
 /* A parcel of one, while it is filled. */
@@ -74,49 +76,37 @@ static uint32_t number_body(struct filling *f, lsn_t number, const struct index_
 	return (uint32_t)++f->body_count;
 }
 
-/* RECORD: the index's, of a message that is there or KEPT. BODY: as in struct parcel_message. */
-static void add_message(struct filling *f, bool is_kept, uint32_t uid, struct bytes record, uint32_t body)
+/* EXPUNGED: as for index_write_message(). BODY: as in struct parcel_message. */
+static void add_message(struct filling *f, const struct message *m, const int64_t *expunged, uint32_t body)
 {
-	uint8_t key[KEY_MAX];
 	struct parcel_list attributes = { 0 };
+	struct buffer record = { 0 };
+	struct index_scan scan;
 
-	if (is_kept)
-		f->at.kept += hash_of_uid(uid);
-	else
-		parcel_list_rows(f->t, T_ATTRIBUTE, bytes_make(key, key_message(key, f->m.id, uid)), &attributes);
-	buffer_add_u8(&f->messages.b, is_kept);
-	buffer_add_u32le(&f->messages.b, uid);
-	buffer_add_bytes32(&f->messages.b, record);
+	if (expunged != NULL) {
+		f->at.kept += hash_of_uid(m->uid);
+	} else {
+		index_scan_attributes(f->t, f->m.id, m->uid, &scan);
+		parcel_list_rows(&scan, &attributes);
+	}
+	index_write_message(&record, m, expunged);
+	buffer_add_u8(&f->messages.b, expunged != NULL);
+	buffer_add_u32le(&f->messages.b, m->uid);
+	buffer_add_bytes32(&f->messages.b, buffer_bytes(&record));
 	buffer_add_u32le(&f->messages.b, body);
 	parcel_list_write(&f->messages.b, &attributes);
 	f->messages.count++;
+	buffer_fini(&record);
 	buffer_fini(&attributes.b);
 }
 
-/* The tables of messages that are there and of those that are kept, by UID. */
-struct both {
-	struct kv_cursor *cursors[2];
-	struct bytes keys[2], values[2];
-	bool has[2];
-};
-
-static void begin_both(struct filling *f, struct both *b)
-{
-	static const size_t tables[2] = { T_MESSAGE, T_EXPUNGED };
-	uint8_t start[KEY_MAX];
-
-	for (int i = 0; i < 2; i++) {
-		b->cursors[i] = kv_seek(f->t, tables[i], bytes_make(start, key_message(start, f->m.id, f->at.next_uid)),
-		                        &b->keys[i], &b->values[i]);
-		b->has[i] = b->cursors[i] != NULL && key_read_u64(b->keys[i], 0) == f->m.id;
-	}
-}
-
-/* Step 1. False: there are more. */
+/* Step 1: the messages that are there and those that are kept, merged by UID. False: there are more. */
 static bool add_new_messages(struct filling *f, enum kv_result *r)
 {
-	struct both b;
-	bool is_done = true;
+	struct index_scan live_scan, kept_scan;
+	struct message live, kept;
+	int64_t expunged;
+	bool has_live, has_kept, is_done = true;
 
 	if (f->at.next_uid >= f->m.uidnext)
 		return true;
@@ -124,31 +114,33 @@ static bool add_new_messages(struct filling *f, enum kv_result *r)
 		f->at.pass_uid = f->at.next_uid;
 		f->at.pass = f->m.highestmodseq;
 	}
-	begin_both(f, &b);
-	while (*r == KV_OK && (b.has[0] || b.has[1])) {
-		const int i = !b.has[0] || (b.has[1] && key_read_u32(b.keys[1], 8) < key_read_u32(b.keys[0], 8));
-		const uint32_t uid = key_read_u32(b.keys[i], 8);
+	index_scan_messages(f->t, f->m.id, f->at.next_uid, &live_scan);
+	index_scan_kept(f->t, f->m.id, f->at.next_uid, &kept_scan);
+	has_live = index_next_message(&live_scan, &live);
+	has_kept = index_next_kept(&kept_scan, &kept, &expunged);
+	while (has_live || has_kept) {
+		const bool is_kept = !has_live || (has_kept && kept.uid < live.uid);
+		const struct message *m = is_kept ? &kept : &live;
 		struct index_body body;
-		struct message msg;
-		int64_t ignored;
 
-		if (!(i == 0 ? index_decode_message(b.keys[i], b.values[i], &msg)
-		             : index_decode_kept(b.keys[i], b.values[i], &msg, &ignored)))
-			*r = KV_FAILED;
-		else
-			*r = index_body(f->t, msg.body, &body);
+		*r = index_body(f->t, m->body, &body);
 		if (*r != KV_OK)
 			break;
 		if (is_full(f, body.size + body.structure.n)) {
 			is_done = false;
 			break;
 		}
-		add_message(f, i == 1, uid, b.values[i], number_body(f, msg.body, &body));
-		f->at.next_uid = uid + 1;
-		b.has[i] = kv_next(b.cursors[i], &b.keys[i], &b.values[i]) && key_read_u64(b.keys[i], 0) == f->m.id;
+		add_message(f, m, is_kept ? &expunged : NULL, number_body(f, m->body, &body));
+		f->at.next_uid = m->uid + 1;
+		if (is_kept)
+			has_kept = index_next_kept(&kept_scan, &kept, &expunged);
+		else
+			has_live = index_next_message(&live_scan, &live);
 	}
-	kv_cursor_end(&b.cursors[0]);
-	kv_cursor_end(&b.cursors[1]);
+	if (!index_scan_end(&live_scan))
+		*r = KV_FAILED;
+	if (!index_scan_end(&kept_scan))
+		*r = KV_FAILED;
 	if (is_done)
 		f->at.next_uid = f->m.uidnext;
 	return is_done;
@@ -158,8 +150,8 @@ static bool add_new_messages(struct filling *f, enum kv_result *r)
  * parcel: the target refuses a change of a message that it does not have yet. */
 static enum kv_result add_change(struct filling *f, modseq_t modseq, uint32_t uid, bool is_gone)
 {
-	uint8_t key[KEY_MAX];
-	struct bytes value;
+	struct message m;
+	int64_t expunged;
 	const bool has_come = uid >= f->first_uid ||
 	                      (f->at.pass_uid != 0 && uid >= f->at.pass_uid && modseq <= f->at.pass);
 	enum kv_result r = KV_NOT_FOUND;
@@ -170,10 +162,9 @@ static enum kv_result add_change(struct filling *f, modseq_t modseq, uint32_t ui
 		f->gone.count++;
 	}
 	if (!has_come)
-		r = kv_get(f->t, is_gone ? T_EXPUNGED : T_MESSAGE, bytes_make(key, key_message(key, f->m.id, uid)),
-		           &value);
+		r = is_gone ? index_kept(f->t, f->m.id, uid, &m, &expunged) : index_message(f->t, f->m.id, uid, &m);
 	if (r == KV_OK)
-		add_message(f, is_gone, uid, value, 0);
+		add_message(f, &m, is_gone ? &expunged : NULL, 0);
 	return r == KV_FAILED ? r : KV_OK;
 }
 
@@ -201,48 +192,34 @@ static bool add_changes(struct filling *f, enum kv_result *r)
 /* Under which operation ids new messages were delivered, also those that scripts have put elsewhere. */
 static void add_delivered(struct filling *f)
 {
-	uint8_t prefix[KEY_MAX], order[KV_KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, f->m.id)), key, value;
-	struct kv_cursor *c = kv_seek(f->t, T_OP, start, &key, &value);
+	struct index_scan scan;
+	struct index_delivery d;
 
-	for (bool has = c != NULL; has && bytes_starts(key, start); has = kv_next(c, &key, &value)) {
-		struct cursor in = cursor_of(value);
-		uint64_t lsn, time = 0;
-		uint32_t uid;
-		struct bytes when;
-
-		if (!cursor_u64le(&in, &lsn) || !cursor_u32le(&in, &uid) || lsn <= f->at.delivered)
-			continue;
-		(void)key_u64(order, lsn);
-		memcpy(order + 8, key.p, key.n);
-		if (kv_get(f->t, T_OP_ORDER, bytes_make(order, 8 + key.n), &when) == KV_OK) {
-			in = cursor_of(when);
-			(void)cursor_u64le(&in, &time);
-		}
-		buffer_add_bytes32(&f->delivered.b, bytes_from(key, 8));
-		buffer_add_u32le(&f->delivered.b, uid);
-		buffer_add_u64le(&f->delivered.b, time);
+	index_scan_deliveries(f->t, f->m.id, &scan);
+	while (index_next_delivery(&scan, f->at.delivered, &d)) {
+		buffer_add_bytes32(&f->delivered.b, d.op_id);
+		buffer_add_u32le(&f->delivered.b, d.uid);
+		buffer_add_u64le(&f->delivered.b, (uint64_t)d.time);
 		f->delivered.count++;
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	f->at.delivered = store_view_lsn(f->view);
 }
 
 static void add_kept(struct filling *f)
 {
-	uint8_t prefix[KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, f->m.id)), key, value;
-	struct kv_cursor *c = kv_seek(f->t, T_EXPUNGED, start, &key, &value);
+	struct index_scan scan;
+	struct message m;
+	int64_t expunged;
 	uint64_t sum = 0;
 
-	for (bool has = c != NULL; has && bytes_starts(key, start); has = kv_next(c, &key, &value)) {
-		const uint32_t uid = key_read_u32(key, 8);
-
-		buffer_add_u32le(&f->kept.b, uid);
+	index_scan_kept(f->t, f->m.id, 0, &scan);
+	while (index_next_kept(&scan, &m, &expunged)) {
+		buffer_add_u32le(&f->kept.b, m.uid);
 		f->kept.count++;
-		sum += hash_of_uid(uid);
+		sum += hash_of_uid(m.uid);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	f->has_kept = sum != f->at.kept;
 	f->at.kept = sum;
 }
@@ -250,7 +227,7 @@ static void add_kept(struct filling *f)
 /* Step 3: what has no modseq, if it is not as it was. */
 static void add_rest(struct filling *f)
 {
-	uint8_t key[KEY_MAX];
+	struct index_scan scan;
 	struct buffer all = { 0 };
 	uint64_t hash;
 
@@ -259,8 +236,10 @@ static void add_rest(struct filling *f)
 	f->at.pass = 0;
 	f->at.changed = f->m.highestmodseq;
 	f->at.changed_uid = UINT32_MAX - 1;
-	parcel_list_rows(f->t, T_ATTRIBUTE, bytes_make(key, key_message(key, f->m.id, 0)), &f->attributes);
-	parcel_list_rows(f->t, T_SEEN, bytes_make(key, key_u64(key, f->m.id)), &f->readers);
+	index_scan_attributes(f->t, f->m.id, 0, &scan);
+	parcel_list_rows(&scan, &f->attributes);
+	index_scan_seen(f->t, f->m.id, &scan);
+	parcel_list_rows(&scan, &f->readers);
 	parcel_list_write(&all, &f->attributes);
 	parcel_list_write(&all, &f->readers);
 	hash = entry_hash(buffer_bytes(&all));

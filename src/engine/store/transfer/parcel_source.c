@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "index.h"
 #include "index_attribute.h"
+#include "index_grants.h"
 #include "index_operation.h"
 #include "index_quota.h"
 #include "names.h"
@@ -45,17 +46,16 @@ void parcel_list_write(struct buffer *to, const struct parcel_list *l)
 	buffer_add(to, buffer_bytes(&l->b));
 }
 
-void parcel_list_rows(struct kv_txn *t, size_t table, struct bytes prefix, struct parcel_list *to)
+void parcel_list_rows(struct index_scan *scan, struct parcel_list *to)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, table, prefix, &key, &value);
+	struct index_row row;
 
-	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &value)) {
-		buffer_add_bytes32(&to->b, bytes_from(key, prefix.n));
-		buffer_add_bytes32(&to->b, value);
+	while (index_next_row(scan, &row)) {
+		buffer_add_bytes32(&to->b, row.key);
+		buffer_add_bytes32(&to->b, row.value);
 		to->count++;
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(scan);
 }
 
 void parcel_source_write(struct parcel_source *p, struct parcel_head *h, struct bytes data, struct buffer *to)
@@ -69,27 +69,26 @@ void parcel_source_write(struct parcel_source *p, struct parcel_head *h, struct 
 
 /* ---- the list of mailboxes ---- */
 
-/* Calls FN for the records of TABLE whose key is the tree's root, or a name below it. */
-typedef void name_fn(void *arg, struct bytes name, struct bytes value);
-static void each_name(struct kv_txn *t, size_t table, struct bytes root, name_fn *fn, void *arg)
+static bool is_in_tree(struct bytes name, struct bytes root)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, table, root, &key, &value);
-
-	for (bool has = c != NULL; has && bytes_starts(key, root); has = kv_next(c, &key, &value)) {
-		if (bytes_equal(key, root) || names_is_below(key, root))
-			fn(arg, key, value);
-	}
-	kv_cursor_end(&c);
+	return bytes_equal(name, root) || names_is_below(name, root);
 }
 
-static void add_limits(void *arg, struct bytes name, struct bytes value)
+/* False: the index is damaged. */
+static bool list_limits(struct kv_txn *t, struct bytes root, struct parcel_list *to)
 {
-	struct parcel_list *to = arg;
+	struct index_scan scan;
+	struct quota q;
 
-	buffer_add_bytes32(&to->b, name);
-	buffer_add(&to->b, bytes_from(value, 8 * QUOTA_RESOURCES)); /* behind what is used */
-	to->count++;
+	index_scan_quotas(t, root, &scan);
+	while (index_next_quota(&scan, &q)) {
+		if (!is_in_tree(q.root, root))
+			continue;
+		buffer_add_bytes32(&to->b, q.root);
+		quota_limits_write(&to->b, &q.limits);
+		to->count++;
+	}
+	return index_scan_end(&scan);
 }
 
 struct numbers {
@@ -97,18 +96,19 @@ struct numbers {
 	size_t count, cap;
 };
 
-static void add_number(void *arg, struct bytes name, struct bytes value)
+static void list_numbers(struct kv_txn *t, struct bytes root, struct numbers *n)
 {
-	struct numbers *n = arg;
-	struct cursor c = cursor_of(value);
+	struct index_names names;
 
-	(void)name;
-	if (n->count == n->cap) {
-		n->cap = n->cap == 0 ? 64 : 2 * n->cap;
-		n->at = must_realloc(n->at, n->cap, sizeof(*n->at));
+	for (index_names_begin(t, root, root, NULL, &names); names.has_name; index_names_advance(&names)) {
+		if (names.id == 0 || !is_in_tree(names.name, root))
+			continue;
+		if (n->count == n->cap) {
+			n->cap = n->cap == 0 ? 64 : 2 * n->cap;
+			n->at = must_realloc(n->at, n->cap, sizeof(*n->at));
+		}
+		n->at[n->count++] = names.id;
 	}
-	if (cursor_u64le(&c, &n->at[n->count]))
-		n->count++;
 }
 
 static int compare_numbers(const void *a, const void *b)
@@ -139,15 +139,15 @@ static enum kv_result add_names(struct parcel_source *p, struct kv_txn *t, const
 
 static void add_user(const struct parcel_source *p, struct kv_txn *t, struct buffer *to)
 {
-	uint8_t prefix[KV_KEY_MAX];
+	struct index_scan scan;
 	struct parcel_list subscriptions = { 0 }, attributes = { 0 };
 	const struct bytes user = p->tree.user;
 
 	if (user.n > 0) {
-		memcpy(prefix, user.p, user.n);
-		prefix[user.n] = '\0';
-		parcel_list_rows(t, T_SUBSCRIPTION, bytes_make(prefix, user.n + 1), &subscriptions);
-		parcel_list_rows(t, T_ATTRIBUTE, bytes_make(prefix, key_attributes(prefix, 0, 0, user)), &attributes);
+		index_scan_subscriptions(t, user, BYTES_NONE, &scan);
+		parcel_list_rows(&scan, &subscriptions);
+		index_scan_user_attributes(t, 0, &(struct attribute){ .user = user }, &scan);
+		parcel_list_rows(&scan, &attributes);
 	}
 	buffer_add_bytes32(to, user);
 	parcel_list_write(to, &subscriptions);
@@ -185,14 +185,14 @@ static enum parcel_next read_list(struct parcel_source *p, struct kv_txn *t, str
 	struct parcel_list limits = { 0 };
 	struct buffer data = { 0 };
 	enum parcel_next next = PARCEL_END;
+	const bool has_limits = list_limits(t, p->tree.root, &limits);
 	uint64_t hash;
 
-	each_name(t, T_NAME, p->tree.root, add_number, &numbers);
+	list_numbers(t, p->tree.root, &numbers);
 	if (numbers.count > 0)
 		qsort(numbers.at, numbers.count, sizeof(*numbers.at), compare_numbers);
-	each_name(t, T_QUOTA, p->tree.root, add_limits, &limits);
 	parcel_list_write(&data, &limits);
-	if (add_names(p, t, &numbers, &data) != KV_OK || kv_has_failed(t)) {
+	if (!has_limits || add_names(p, t, &numbers, &data) != KV_OK || kv_has_failed(t)) {
 		next = PARCEL_FAILED;
 	} else {
 		add_user(p, t, &data);
@@ -239,21 +239,22 @@ static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, 
 	struct parcel_head h = { .kind = PARCEL_ANSWERS };
 	struct parcel_list answers = { 0 };
 	struct buffer data = { 0 };
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_OPERATION, p->is_answering ? last : BYTES_NONE, &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct index_row row;
+	bool has;
 
-	for (; has && answers.b.n < PARCEL_SIZE; has = kv_next(c, &key, &value)) {
-		if (key.n != SESSION_ID_SIZE || (p->is_answering && bytes_equal(key, last)) ||
-		    !operation_is_about(value, since, mailbox_of_tree, p))
+	index_scan_operations(t, p->is_answering ? last : BYTES_NONE, &scan);
+	while ((has = index_next_row(&scan, &row)) && answers.b.n < PARCEL_SIZE) {
+		if (row.key.n != SESSION_ID_SIZE || (p->is_answering && bytes_equal(row.key, last)) ||
+		    !operation_is_about(row.value, since, mailbox_of_tree, p))
 			continue;
-		buffer_add_bytes32(&answers.b, key);
-		buffer_add_bytes32(&answers.b, value);
+		buffer_add_bytes32(&answers.b, row.key);
+		buffer_add_bytes32(&answers.b, row.value);
 		answers.count++;
-		memcpy(p->answered, key.p, SESSION_ID_SIZE);
+		memcpy(p->answered, row.key.p, SESSION_ID_SIZE);
 		p->is_answering = true;
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	p->has_answered = !has;
 	if (answers.count > 0) {
 		h.records = answers.count;

@@ -24,8 +24,8 @@ struct parcel_list {
 	uint32_t count;
 };
 void parcel_list_write(struct buffer *to, const struct parcel_list *l);
-/* Add the records of TABLE whose keys begin with PREFIX. */
-void parcel_list_rows(struct kv_txn *t, size_t table, struct bytes prefix, struct parcel_list *to);
+/* Add all records of SCAN, and end it. */
+void parcel_list_rows(struct index_scan *scan, struct parcel_list *to);
 
 /* Append H, which is the next parcel, with DATA behind what all heads have. */
 void parcel_source_write(struct parcel_source *p, struct parcel_head *h, struct bytes data, struct buffer *to);

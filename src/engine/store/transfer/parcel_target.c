@@ -1,6 +1,5 @@
 /* parcel_target.c - what has arrived at the target, and whether it can settle. The parcels themselves are taken by
  * changes/ops_arrive.c. */
-#include <string.h>
 
 #include "index.h"
 #include "index_arriving.h"
@@ -110,20 +109,5 @@ enum store_result parcel_check(struct store_view *v, struct bytes root, struct f
 
 bool parcel_next_root(struct store_view *v, struct bytes after, struct buffer *root_r)
 {
-	uint8_t start[KV_KEY_MAX];
-	struct bytes from = BYTES_NONE, key, value;
-	struct kv_cursor *c;
-	size_t end;
-
-	/* Behind all that begins with the root and NUL. */
-	if (after.n > 0 && after.n < KV_KEY_MAX) {
-		memcpy(start, after.p, after.n);
-		start[after.n] = '\1';
-		from = bytes_make(start, after.n + 1);
-	}
-	c = kv_seek(store_view_txn(v), T_ARRIVING, from, &key, &value);
-	end = c == NULL ? 0 : bytes_find(key, '\0');
-	buffer_add(root_r, bytes_sub(c == NULL ? BYTES_NONE : key, 0, end));
-	kv_cursor_end(&c);
-	return end > 0;
+	return index_next_arriving_root(store_view_txn(v), after, root_r);
 }

@@ -12,6 +12,8 @@
 #include "checkpoint_file.h"
 #include "file.h"
 #include "index.h"
+#include "index_file.h"
+#include "index_term.h"
 #include "log.h"
 #include "store_copy.h"
 #include "store_private.h"
@@ -273,24 +275,22 @@ static bool add_entry(struct store *s, lsn_t lsn, struct bytes head, struct byte
 
 bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r, struct fault *why)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
 	struct kv_txn *t = kv_read(src->s->kv, why);
-	struct kv_cursor *c;
-	bool has;
+	struct index_scan scan;
+	lsn_t lsn;
 
 	*bytes_r = 0;
 	if (t == NULL)
 		return false;
-	c = kv_seek(t, T_BODY, bytes_make(start, key_u64(start, from)), &key, &value);
-	for (has = c != NULL; has && key_read_u64(key, 0) <= src->lsn; has = kv_next(c, &key, &value)) {
+	index_scan_bodies(t, from, &scan);
+	while (index_next_body(&scan, &lsn) && lsn <= src->lsn) {
 		struct index_body b;
 
 		/* The head of an entry is little more than the structure, which the record has, too. */
-		if (index_decode_body(value, &b))
+		if (index_scanned_body(&scan, &b))
 			*bytes_r += b.stored + b.structure.n + ENTRY_HEADER;
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	kv_end(&t);
 	return true;
 }
@@ -299,13 +299,12 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
                          struct fault *why)
 {
 	struct store *s = src->s;
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
 	struct journal_pin pin;
 	struct kv_txn *t;
-	struct kv_cursor *c;
+	struct index_scan scan;
+	lsn_t lsn;
 	size_t before = out->n;
-	bool has, ok = true;
+	bool ok = true;
 
 	*next_r = 0;
 	journal_pin(&s->journal, &pin);
@@ -314,13 +313,10 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 		journal_unpin(&s->journal, &pin);
 		return false;
 	}
-	c = kv_seek(t, T_BODY, bytes_make(start, key_u64(start, from)), &key, &value);
-	for (has = c != NULL; ok && has; has = kv_next(c, &key, &value)) {
-		lsn_t lsn = key_read_u64(key, 0);
+	index_scan_bodies(t, from, &scan);
+	while (ok && index_next_body(&scan, &lsn) && lsn <= src->lsn) {
 		struct bytes head, body;
 
-		if (lsn > src->lsn)
-			break;
 		ok = journal_find(&s->journal, lsn, &head, &body, why);
 		if (ok && out->n > before && out->n - before + head.n + body.n > max_bytes) {
 			*next_r = lsn;
@@ -328,8 +324,7 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 		}
 		ok = ok && add_entry(s, lsn, head, body, out, why);
 	}
-	kv_cursor_end(&c);
-	if (ok && kv_has_failed(t))
+	if (!index_scan_end(&scan) && ok)
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
 	kv_end(&t);
 	journal_unpin(&s->journal, &pin);

@@ -222,19 +222,17 @@ static struct old_segment *segment_of(struct compaction *c, lsn_t lsn, size_t *a
 /* Count live bytes of bodies from *NEXT on, some records of the index. *next is 0 at the end. */
 static bool count_some(struct store *s, struct compaction *c, lsn_t *next, size_t *at)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
 	struct kv_txn *t = kv_read(s->kv, &c->why);
-	struct kv_cursor *cursor;
+	struct index_scan scan;
 	size_t n = 0;
-	bool has;
+	lsn_t lsn;
+	bool ok;
 
 	if (t == NULL)
 		return false;
-	cursor = kv_seek(t, T_BODY, bytes_make(start, key_u64(start, *next)), &key, &value);
+	index_scan_bodies(t, *next, &scan);
 	*next = 0;
-	for (has = cursor != NULL; has; has = kv_next(cursor, &key, &value)) {
-		lsn_t lsn = key_read_u64(key, 0);
+	while (index_next_body(&scan, &lsn)) {
 		struct old_segment *of = segment_of(c, lsn, at);
 		struct index_body b;
 
@@ -244,13 +242,12 @@ static bool count_some(struct store *s, struct compaction *c, lsn_t *next, size_
 			*next = lsn;
 			break;
 		}
-		if (of != NULL && index_decode_body(value, &b))
+		if (of != NULL && index_scanned_body(&scan, &b))
 			of->live += journal_padded(ENTRY_REST + (uint64_t)b.stored + b.structure.n);
 	}
-	kv_cursor_end(&cursor);
-	has = !kv_has_failed(t);
+	ok = index_scan_end(&scan);
 	kv_end(&t);
-	return has || fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+	return ok || fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
 }
 
 static bool is_damaged(const struct compaction *c, const struct old_segment *o)
@@ -397,34 +394,27 @@ static bool copy_entry(struct store *s, struct compaction *c, struct sparse_writ
 
 static bool copy_some(struct store *s, struct compaction *c, struct sparse_writer *w, lsn_t last, lsn_t *next)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
 	struct journal_pin pin;
 	struct kv_txn *t;
-	struct kv_cursor *cursor = NULL;
+	struct index_scan scan;
 	uint64_t bytes = 0;
 	size_t n = 0;
-	bool has, ok;
+	lsn_t lsn;
+	bool ok;
 
 	journal_pin(&s->journal, &pin);
 	t = kv_read(s->kv, &c->why);
 	ok = t != NULL;
-	if (ok)
-		cursor = kv_seek(t, T_BODY, bytes_make(start, key_u64(start, *next)), &key, &value);
+	index_scan_bodies(t, *next, &scan);
 	*next = 0;
-	for (has = cursor != NULL; ok && has; has = kv_next(cursor, &key, &value)) {
-		lsn_t lsn = key_read_u64(key, 0);
-
-		if (lsn > last)
-			break;
+	while (ok && index_next_body(&scan, &lsn) && lsn <= last) {
 		if (n++ == COPY_RECORDS || bytes >= COPY_BYTES) {
 			*next = lsn;
 			break;
 		}
 		ok = copy_entry(s, c, w, lsn, &bytes);
 	}
-	kv_cursor_end(&cursor);
-	if (ok && kv_has_failed(t))
+	if (!index_scan_end(&scan) && ok)
 		ok = fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
 	kv_end(&t);
 	journal_unpin(&s->journal, &pin);

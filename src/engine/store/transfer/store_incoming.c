@@ -12,7 +12,7 @@
 #include "alloc.h"
 #include "checkpoint_file.h"
 #include "file.h"
-#include "index_tables.h"
+#include "index_file.h"
 #include "log.h"
 #include "partition_files.h"
 #include "sparse.h"

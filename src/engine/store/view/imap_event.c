@@ -1,6 +1,7 @@
 /* imap_event.c - the bytes of an event (docs/reference/formats.md, "Sieve"), and the limits on those that wait. */
 #include "imap_event.h"
 
+#include <endian.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,17 +32,22 @@ struct bytes imap_event_name(modseq_t modseq, struct arena *a)
 /* The first event from modseq FROM on. False: there is none. */
 static bool seek_event(struct kv_txn *t, mailbox_id_t mailbox, modseq_t from, modseq_t *modseq_r, struct bytes *value_r)
 {
-	uint8_t start[KV_KEY_MAX], number[8];
-	const size_t name_at = key_attributes(start, mailbox, 0, BYTES_LIT(SCRIPTS_USER));
-	const size_t length = name_at + format_event_name((char *)start + name_at, from).n;
-	struct bytes key;
-	struct kv_cursor *c = kv_seek(t, T_ATTRIBUTE, bytes_make(start, length), &key, value_r);
-	const bool is_found = c != NULL && key.n == length && bytes_starts(key, bytes_make(start, length - 16)) &&
-	                      bytes_read_hex(bytes_from(key, length - 16), number, sizeof(number));
+	char name[EVENT_NAME_SIZE];
+	struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = format_event_name(name, from) };
+	const size_t length = of.name.n;
+	struct index_scan scan;
+	uint64_t number;
+	bool is_found;
 
-	kv_cursor_end(&c);
-	if (is_found)
-		*modseq_r = key_read_u64(bytes_make(number, sizeof(number)), 0);
+	index_scan_user_attributes(t, mailbox, &of, &scan);
+	is_found = index_next_attribute(&scan, &of) && of.name.n == length &&
+	           bytes_starts(of.name, BYTES_LIT(SCRIPT_EVENT)) &&
+	           bytes_read_hex(bytes_from(of.name, length - 16), (uint8_t *)&number, sizeof(number));
+	(void)index_scan_end(&scan);
+	if (is_found) {
+		*modseq_r = be64toh(number);
+		*value_r = of.value;
+	}
 	return is_found;
 }
 
@@ -109,15 +115,12 @@ enum store_result store_view_event_message(struct store_view *v, mailbox_id_t ma
                                            struct message *m_r, struct fault *why)
 {
 	const enum store_result result = store_view_message(v, mailbox, uid, m_r, why);
-	uint8_t room[KEY_MAX];
-	struct bytes key, value;
 	int64_t time;
 
 	if (result != STORE_NO_MAILBOX)
 		return result;
 	v = view_part(v, &mailbox);
-	key = bytes_make(room, key_message(room, mailbox, uid));
-	if (kv_get(v->txn, T_EXPUNGED, key, &value) != KV_OK || !index_decode_kept(key, value, m_r, &time))
+	if (index_kept(v->txn, mailbox, uid, m_r, &time) != KV_OK)
 		return STORE_NO_MAILBOX;
 	m_r->body = tagged(v->number, m_r->body);
 	return STORE_OK;

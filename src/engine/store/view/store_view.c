@@ -2,23 +2,19 @@
 #include "store_view.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
-#include "cursor.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "index_attribute.h"
 #include "index_operation.h"
 #include "index_quota.h"
 #include "index_seen.h"
+#include "index_term.h"
 #include "names.h"
 #include "store_private.h"
 #include "store_reader.h"
 #include "store_view_private.h"
-
-#define AHEAD_MAX 2048
-#define CACHE_LINE 64
 
 static bool count_view_in(struct store *s, struct fault *why)
 {
@@ -63,7 +59,7 @@ void store_view_close(struct store_view **v)
 	if (*v == NULL)
 		return;
 	store_view_close(&(*v)->next);
-	kv_cursor_end(&(*v)->bodies);
+	index_body_finder_end(&(*v)->bodies);
 	seen_close(&(*v)->reader);
 	kv_end(&(*v)->txn);
 	journal_unpin(&(*v)->store->journal, &(*v)->pin);
@@ -228,47 +224,32 @@ enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox
 	return result(v, index_quota_in_use(v->txn, mailbox, q_r), why);
 }
 
-/* Step an iterator's cursor: to START at first, then on. */
-static bool advance(struct store_view *v, size_t table, struct kv_cursor **c, bool *is_started, struct bytes start,
-                    struct bytes *key_r, struct bytes *value_r)
-{
-	if (!*is_started) {
-		*is_started = true;
-		*c = kv_seek(v->txn, table, start, key_r, value_r);
-		return *c != NULL;
-	}
-	return *c != NULL && kv_next(*c, key_r, value_r);
-}
-
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r)
 {
 	v = view_part(v, &mailbox);
-	*it_r = (struct view_messages){ .view = v, .mailbox = mailbox, .from = from };
+	it_r->view = v;
+	it_r->mailbox = mailbox;
+	it_r->result = STORE_OK;
+	index_scan_messages(v->txn, mailbox, from, &it_r->scan);
 }
 
 bool view_messages_next(struct view_messages *it, struct message *m_r)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
+	const bool has = index_next_message(&it->scan, m_r);
 
-	if (!advance(it->view, T_MESSAGE, &it->cursor, &it->is_started,
-	             it->is_started ? BYTES_NONE : bytes_make(start, key_message(start, it->mailbox, it->from)), &key,
-	             &value) ||
-	    key_read_u64(key, 0) != it->mailbox)
+	if (it->scan.is_damaged)
+		it->result = STORE_FAILED;
+	if (!has || it->scan.is_damaged)
 		return false;
-	if (index_decode_message(key, value, m_r)) {
-		m_r->body = tagged(it->view->number, m_r->body);
-		if (it->view->names != NULL)
-			seen_look(store_view_reader(it->view, it->mailbox), m_r);
-		return true;
-	}
-	it->result = STORE_FAILED;
-	return false;
+	m_r->body = tagged(it->view->number, m_r->body);
+	if (it->view->names != NULL)
+		seen_look(store_view_reader(it->view, it->mailbox), m_r);
+	return true;
 }
 
 void view_messages_end(struct view_messages *it)
 {
-	kv_cursor_end(&it->cursor);
+	(void)index_scan_end(&it->scan);
 }
 
 enum store_result store_view_message(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct message *m_r,
@@ -306,52 +287,13 @@ enum store_result store_view_deleted(struct store_view *v, const struct mailbox 
 	return result(v, it.result == STORE_OK ? KV_OK : KV_FAILED, why);
 }
 
-/* Bodies are mostly asked for in their order: the record behind the one that is told is looked up already, and on its
- * way from memory while this one is worked on. */
-static void look_ahead(struct store_view *v)
-{
-	struct bytes key, value;
-
-	v->ahead_body = 0;
-	if (!kv_next(v->bodies, &key, &value))
-		return;
-	for (size_t i = 0; i < value.n && i < AHEAD_MAX; i += CACHE_LINE)
-		__builtin_prefetch(value.p + i);
-	v->ahead_body = key_read_u64(key, 0);
-	v->ahead = value;
-}
-
-static enum kv_result find_body(struct store_view *v, lsn_t body, struct index_body *b_r)
-{
-	uint8_t start[KEY_MAX];
-	struct bytes at = bytes_make(start, key_u64(start, body)), key, value;
-	bool found;
-
-	if (v->bodies != NULL && v->ahead_body == body) {
-		value = v->ahead;
-	} else {
-		if (v->bodies == NULL) {
-			v->bodies = kv_seek(v->txn, T_BODY, at, &key, &value);
-			found = v->bodies != NULL;
-		} else {
-			found = kv_reseek(v->bodies, at, &key, &value);
-		}
-		if (!found && kv_has_failed(v->txn))
-			return KV_FAILED;
-		if (!found || !bytes_equal(key, at))
-			return KV_NOT_FOUND;
-	}
-	look_ahead(v);
-	return index_decode_body(value, b_r) ? KV_OK : KV_FAILED;
-}
-
 enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why)
 {
 	enum kv_result r = KV_OK;
 
 	v = view_part(v, &body);
 	if (v->last_body == 0 || v->last_body != body)
-		r = find_body(v, body, &v->last);
+		r = index_find_body(v->txn, &v->bodies, body, &v->last);
 	v->last_body = r == KV_OK ? body : 0;
 	*b_r = v->last;
 	return result(v, r, why);
@@ -368,13 +310,7 @@ enum store_result store_view_structure(struct store_view *v, lsn_t body, struct 
 
 lsn_t store_view_next_body(struct store_view *v, lsn_t after)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->txn, T_BODY, bytes_make(start, key_u64(start, after + 1)), &key, &value);
-	lsn_t body = c == NULL ? 0 : key_read_u64(key, 0);
-
-	kv_cursor_end(&c);
-	return body;
+	return index_first_body(v->txn, after + 1);
 }
 
 uint64_t store_view_renewed(struct store_view *v)
@@ -386,7 +322,7 @@ uint64_t store_view_renewed(struct store_view *v)
 
 uint64_t store_view_bodies(const struct store_view *v)
 {
-	return kv_count(v->txn, T_BODY);
+	return index_count_bodies(v->txn);
 }
 
 enum store_result store_view_body_size(struct store_view *v, lsn_t body, uint32_t *size_r, struct fault *why)
@@ -411,76 +347,52 @@ enum store_result store_view_body_hash(struct store_view *v, lsn_t body, uint64_
 
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r)
 {
-	*it_r = (struct view_subscriptions){ .view = view_numbered(v, store_view_home(v, user)) };
-	if (user.n > MAILBOX_NAME_MAX)
-		user.n = MAILBOX_NAME_MAX;
-	memcpy(it_r->key, user.p, user.n);
-	it_r->key[user.n] = '\0';
-	it_r->key_length = user.n + 1;
+	store_view_subscriptions_from(v, user, BYTES_NONE, it_r);
 }
 
 void store_view_subscriptions_from(struct store_view *v, struct bytes user, struct bytes from,
                                    struct view_subscriptions *it_r)
 {
-	store_view_subscriptions(v, user, it_r);
-	it_r->from_length = from.n < MAILBOX_NAME_MAX ? from.n : MAILBOX_NAME_MAX;
-	if (from.n > 0)
-		memcpy(it_r->key + it_r->key_length, from.p, it_r->from_length);
+	v = view_numbered(v, store_view_home(v, user));
+	it_r->result = STORE_OK;
+	index_scan_subscriptions(v->txn, bytes_sub(user, 0, MAILBOX_NAME_MAX), bytes_sub(from, 0, MAILBOX_NAME_MAX),
+	                         &it_r->scan);
 }
 
 bool view_subscriptions_next(struct view_subscriptions *it, struct bytes *name_r)
 {
-	struct bytes prefix = bytes_make(it->key, it->key_length), key, value;
+	struct bytes user;
 
-	if (!advance(it->view, T_SUBSCRIPTION, &it->cursor, &it->is_started,
-	             bytes_make(it->key, it->key_length + it->from_length), &key, &value) ||
-	    !bytes_starts(key, prefix))
-		return false;
-	*name_r = bytes_from(key, prefix.n);
-	return true;
+	return index_next_subscription(&it->scan, &user, name_r);
 }
 
 void view_subscriptions_end(struct view_subscriptions *it)
 {
-	kv_cursor_end(&it->cursor);
+	(void)index_scan_end(&it->scan);
 }
 
 bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct bytes name)
 {
-	struct buffer key = { 0 };
-	struct bytes value;
-	bool is;
-
-	v = view_numbered(v, store_view_home(v, user));
-	buffer_add(&key, user);
-	buffer_add_u8(&key, '\0');
-	buffer_add(&key, name);
-	is = key.n <= KV_KEY_MAX && kv_get(v->txn, T_SUBSCRIPTION, buffer_bytes(&key), &value) == KV_OK;
-	buffer_fini(&key);
-	return is;
+	return index_subscription(view_numbered(v, store_view_home(v, user))->txn, user, name) == KV_OK;
 }
 
 void store_view_attributes(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                            struct view_attributes *it_r)
 {
 	v = view_part(v, &mailbox);
-	*it_r = (struct view_attributes){ .view = v, .mailbox = mailbox, .uid = uid, .user = user };
+	it_r->view = v;
+	it_r->result = STORE_OK;
+	index_scan_user_attributes(v->txn, mailbox, &(struct attribute){ .uid = uid, .user = user }, &it_r->scan);
 }
 
 bool view_attributes_next(struct view_attributes *it, struct attribute *of_r)
 {
-	uint8_t start[KV_KEY_MAX];
-	struct bytes prefix = bytes_make(start, key_attributes(start, it->mailbox, it->uid, it->user)), key, value;
-
-	if (prefix.n == 0 || !advance(it->view, T_ATTRIBUTE, &it->cursor, &it->is_started, prefix, &key, &value) ||
-	    !bytes_starts(key, prefix))
-		return false;
-	return index_decode_attribute(key, value, of_r);
+	return index_next_attribute(&it->scan, of_r) && !it->scan.is_damaged;
 }
 
 void view_attributes_end(struct view_attributes *it)
 {
-	kv_cursor_end(&it->cursor);
+	(void)index_scan_end(&it->scan);
 	it->result = kv_has_failed(it->view->txn) ? STORE_FAILED : STORE_OK;
 }
 
@@ -493,29 +405,25 @@ enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbo
 
 bool view_everyone_subscription(struct view_everyone *it, struct bytes *user_r, struct bytes *name_r)
 {
-	struct bytes key, value;
-	size_t end;
-
-	if (!advance(it->view, T_SUBSCRIPTION, &it->cursor, &it->is_started, BYTES_NONE, &key, &value))
-		return false;
-	end = bytes_find(key, '\0');
-	*user_r = bytes_sub(key, 0, end);
-	*name_r = bytes_from(key, end + 1);
-	return true;
+	if (!it->is_started)
+		index_scan_all_subscriptions(it->view->txn, &it->scan);
+	it->is_started = true;
+	return index_next_subscription(&it->scan, user_r, name_r);
 }
 
 bool view_everyone_attribute(struct view_everyone *it, mailbox_id_t *mailbox_r, struct attribute *of_r)
 {
-	struct bytes key, value;
-
-	if (!advance(it->view, T_ATTRIBUTE, &it->cursor, &it->is_started, BYTES_NONE, &key, &value))
+	if (!it->is_started)
+		index_scan_all_attributes(it->view->txn, &it->scan);
+	it->is_started = true;
+	if (!index_next_attribute(&it->scan, of_r) || it->scan.is_damaged)
 		return false;
-	*mailbox_r = key_read_u64(key, 0);
-	return index_decode_attribute(key, value, of_r);
+	*mailbox_r = index_scanned_mailbox(&it->scan);
+	return true;
 }
 
 void view_everyone_end(struct view_everyone *it)
 {
-	kv_cursor_end(&it->cursor);
+	(void)index_scan_end(&it->scan);
 	it->result = kv_has_failed(it->view->txn) ? STORE_FAILED : STORE_OK;
 }

@@ -11,6 +11,7 @@
 
 #include "arena.h"
 #include "buffer.h"
+#include "index_scan.h"
 #include "store_types.h"
 
 struct grants_scope;
@@ -36,25 +37,6 @@ lsn_t store_view_lsn(const struct store_view *v);
  * there, but for its flags, every other view of that epoch says. */
 uint64_t store_view_epoch(const struct store_view *v);
 
-struct mailbox {
-	mailbox_id_t id;
-	struct bytes name; /* lent */
-	struct bytes acl;
-	struct bytes partition;
-	uint32_t uidvalidity;
-	uint32_t uidnext;
-	modseq_t highestmodseq;
-	modseq_t resync_modseq; /* who was told one up to this may have seen, of a master that is lost, what is not so:
-	                           tell it all */
-	uint32_t exists;
-	uint32_t unseen;        /* messages without \Seen */
-	uint32_t deleted;       /* messages with \Deleted */
-	uint64_t bytes;         /* sum of the sizes */
-	uint64_t digest;        /* over the messages' records */
-	struct bytes object_id; /* its MAILBOXID, if that came from another server; else empty: mailbox_object_id() */
-	unsigned keyword_count;
-	struct bytes keywords[KEYWORDS_MAX]; /* names, lent; index I is bit I */
-};
 /* Append M's MAILBOXID (RFC 8474), which no other mailbox ever had: where it was made its number, its UIDVALIDITY and
  * the server's name. SERVER: this one's. */
 void mailbox_object_id(const struct mailbox *m, struct bytes server, struct buffer *to);
@@ -76,7 +58,7 @@ bool store_view_has_changed(struct store_view *v, const struct mailbox *m, modse
  * PREFIX is borrowed until view_names_end(). it.result is OK or FAILED afterwards. */
 struct view_names {
 	struct store_view *view;
-	struct names_head *heads; /* owned; one for each partition */
+	struct index_names *heads; /* owned; one for each partition */
 	size_t count;
 	struct bytes prefix, from;
 	const struct grants_scope *scope; /* set it to leave out names that a user cannot look up; NULL: all */
@@ -96,11 +78,9 @@ const struct grants_scope *store_view_scope(struct store_view *v, const struct n
 /* Messages of a mailbox by UID, from UID FROM on. */
 struct view_messages {
 	struct store_view *view;
-	struct kv_cursor *cursor;
 	mailbox_id_t mailbox;
-	uint32_t from;
-	bool is_started;
 	enum store_result result;
+	struct index_scan scan;
 };
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r);
 bool view_messages_next(struct view_messages *it, struct message *m_r);
@@ -112,25 +92,6 @@ enum store_result store_view_message(struct store_view *v, mailbox_id_t mailbox,
 
 /* What changed with a modseq above SINCE, in order of modseq: messages that are there (new, or with other flags) and
  * UIDs that are gone. A message that came and went since appears only as gone. */
-struct view_change {
-	uint32_t uid;
-	modseq_t modseq;
-	bool is_gone;
-};
-/* The store's own (index_modseq.h). */
-struct modseq_row {
-	modseq_t modseq;
-	uint32_t uid;
-	bool is_gone;
-	uint64_t more; /* bit I: UID + 1 + I, too */
-};
-struct modseq_walk {
-	struct kv_cursor *cursor; /* NULL: it is over */
-	mailbox_id_t mailbox;
-	modseq_t modseq; /* where it began */
-	uint32_t uid;
-	struct modseq_row row; /* what is left of the cursor's */
-};
 struct view_changes {
 	struct store_view *view;
 	struct modseq_walk common;
@@ -185,12 +146,8 @@ enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off
 
 /* Names USER subscribed to, in byte order. */
 struct view_subscriptions {
-	struct store_view *view;
-	struct kv_cursor *cursor;
-	uint8_t key[2 + 2 * MAILBOX_NAME_MAX];
-	size_t key_length, from_length;
-	bool is_started;
 	enum store_result result;
+	struct index_scan scan;
 };
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r);
 /* The same from the name FROM on, which an earlier walk has returned, or is empty. */
@@ -201,15 +158,11 @@ void view_subscriptions_end(struct view_subscriptions *it);
 bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct bytes name);
 
 /* Attributes of MAILBOX (0: the server) or of its message UID (0: of itself): those that are USER's (empty: the shared
- * ones), in the byte order of their names. USER is borrowed until the end. */
+ * ones), in the byte order of their names. */
 struct view_attributes {
 	struct store_view *view;
-	struct kv_cursor *cursor;
-	mailbox_id_t mailbox;
-	uint32_t uid;
-	struct bytes user;
-	bool is_started;
 	enum store_result result;
+	struct index_scan scan;
 };
 void store_view_attributes(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                            struct view_attributes *it_r);
@@ -224,9 +177,9 @@ enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbo
  * tables. Begin with { .view = v }. */
 struct view_everyone {
 	struct store_view *view;
-	struct kv_cursor *cursor;
 	bool is_started;
 	enum store_result result;
+	struct index_scan scan;
 };
 bool view_everyone_subscription(struct view_everyone *it, struct bytes *user_r, struct bytes *name_r);
 bool view_everyone_attribute(struct view_everyone *it, mailbox_id_t *mailbox_r, struct attribute *of_r);

@@ -15,9 +15,7 @@ struct store_view {
 	lsn_t last_body; /* the record of the body that was asked for last: a body and its structure are asked for in
 	                    turn */
 	struct index_body last;
-	lsn_t ahead_body; /* where BODIES stands, if not 0, and its record */
-	struct bytes ahead;
-	struct kv_cursor *bodies;  /* stands where the last one was found: the next is often on the same page */
+	struct index_body_finder bodies;
 	const struct names *names; /* whose view it is; NULL: nobody's */
 	struct seen_reader reader; /* as he sees the mailbox that was asked for last; mailbox 0: none was */
 

@@ -7,35 +7,28 @@
 void store_view_each_attribute(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, view_attribute_fn *fn,
                                void *arg)
 {
-	struct kv_txn *t = view_part(v, &mailbox)->txn;
-	uint8_t prefix[KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_message(prefix, mailbox, uid)), key, value;
-	struct kv_cursor *c = kv_seek(t, T_ATTRIBUTE, start, &key, &value);
+	struct index_scan scan;
 	struct attribute of;
 
-	for (bool has = c != NULL; has && bytes_starts(key, start); has = kv_next(c, &key, &value)) {
-		if (index_decode_attribute(key, value, &of))
-			fn(arg, &of);
-	}
-	kv_cursor_end(&c);
+	v = view_part(v, &mailbox);
+	index_scan_attributes(v->txn, mailbox, uid, &scan);
+	while (index_next_attribute(&scan, &of))
+		fn(arg, &of);
+	(void)index_scan_end(&scan);
 }
 
 void store_view_each_reader(struct store_view *v, mailbox_id_t mailbox, view_reader_fn *fn, void *arg)
 {
-	struct kv_txn *t = view_part(v, &mailbox)->txn;
-	uint8_t prefix[KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, mailbox)), key, value, user;
-	struct kv_cursor *c = kv_seek(t, T_SEEN, start, &key, &value);
-	struct seen_block block;
-	modseq_t modseq;
-	uint32_t seen;
-	bool is_block;
+	struct index_scan scan;
+	struct seen_record r;
 
-	for (bool has = c != NULL; has && bytes_starts(key, start); has = kv_next(c, &key, &value)) {
-		if (index_decode_seen(key, value, &user, &is_block, &block, &seen, &modseq) && !is_block && user.n > 0)
-			fn(arg, user, modseq);
+	v = view_part(v, &mailbox);
+	index_scan_seen(v->txn, mailbox, &scan);
+	while (index_next_seen(&scan, &r)) {
+		if (!r.is_block && r.user.n > 0)
+			fn(arg, r.user, r.modseq);
 	}
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 }
 
 bool store_view_shares_seen(struct store_view *v, mailbox_id_t mailbox)
@@ -46,27 +39,22 @@ bool store_view_shares_seen(struct store_view *v, mailbox_id_t mailbox)
 
 uint64_t store_view_count_kept(struct store_view *v, mailbox_id_t mailbox)
 {
-	struct kv_txn *t = view_part(v, &mailbox)->txn;
-	uint8_t prefix[KEY_MAX];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, mailbox)), key, value;
-	struct kv_cursor *c = kv_seek(t, T_EXPUNGED, start, &key, &value);
+	struct index_scan scan;
+	struct message m;
+	int64_t time;
 	uint64_t count = 0;
 
-	for (bool has = c != NULL; has && bytes_starts(key, start); has = kv_next(c, &key, &value))
+	v = view_part(v, &mailbox);
+	index_scan_kept(v->txn, mailbox, 0, &scan);
+	while (index_next_kept(&scan, &m, &time))
 		count++;
-	kv_cursor_end(&c);
+	(void)index_scan_end(&scan);
 	return count;
 }
 
 mailbox_id_t store_view_next_mailbox(struct store_view *v, mailbox_id_t after)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->txn, T_MAILBOX, bytes_make(start, key_u64(start, after + 1)), &key, &value);
-	const mailbox_id_t id = c == NULL ? 0 : key_read_u64(key, 0);
-
-	kv_cursor_end(&c);
-	return id;
+	return index_next_mailbox(v->txn, after);
 }
 
 bool store_view_has_failed(const struct store_view *v)

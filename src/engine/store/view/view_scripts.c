@@ -1,6 +1,7 @@
 /* view_scripts.c - reads the attributes that sieve_records.h describes. */
 #include "view_scripts.h"
 
+#include "index_attribute.h"
 #include "sieve_records.h"
 #include "store_view_private.h"
 
@@ -37,17 +38,10 @@ mailbox_id_t store_view_next_with_attributes(struct store_view *v, mailbox_id_t 
 {
 	for (; v != NULL; v = v->next) {
 		const mailbox_id_t from = v->number == partition_of(after) ? untagged(after) + 1 : 1;
-		uint8_t start[8];
-		struct bytes key, value;
-		struct kv_cursor *c;
+		const mailbox_id_t id = v->number < partition_of(after) ? 0 : index_first_with_attributes(v->txn, from);
 
-		if (v->number < partition_of(after))
-			continue;
-		c = kv_seek(v->txn, T_ATTRIBUTE, bytes_make(start, key_u64(start, from)), &key, &value);
-		if (c != NULL) {
-			kv_cursor_end(&c);
-			return tagged(v->number, key_read_u64(key, 0));
-		}
+		if (id != 0)
+			return tagged(v->number, id);
 	}
 	return 0;
 }

@@ -1,9 +1,11 @@
-/* index_tables.h - the tables of the index, and their keys (docs/reference/formats.md, "Index"). */
+/* index_tables.h - the tables of the index, and their keys (docs/reference/formats.md, "Index").
+ * Only the files of index/ can include it. */
 #ifndef ROOST_STORE_INDEX_INDEX_TABLES_H
 #define ROOST_STORE_INDEX_INDEX_TABLES_H
 
-#include "kv.h"
-#include "store_types.h"
+#include "index.h"
+
+struct seen_record;
 
 enum {
 	T_META,
@@ -33,19 +35,57 @@ extern const char *const store_tables[T_COUNT];
 #define T_COUNT_LEVEL_1 (T_OPERATION + 1)
 #define T_COUNT_LEVEL_2 (T_SEEN + 1)
 
-/* The form of the records, in "meta". An index of another form is rebuilt from the newest checkpoint, and a compacted
- * partition has nothing else to be rebuilt from: so whoever changes a record's form converts those of older checkpoints
- * in load_record() (store_index.c), and goes on writing the old form for members of a lower format level. What is added
- * behind a record or in a table of its own needs neither. */
-#define INDEX_FORMAT 2
-
 #define KEY_MAX 64
 
 /* Keys are big-endian, so that they sort. These return the length. */
 size_t key_u64(uint8_t *to, uint64_t v);
 size_t key_message(uint8_t *to, mailbox_id_t mailbox, uint32_t uid);
 size_t key_modseq(uint8_t *to, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
+/* What the keys of all attributes of one user (empty: the shared ones) begin with. Returns the length; 0: that cannot
+ * be a key. */
+size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid, struct bytes user);
+
 uint64_t key_read_u64(struct bytes key, size_t at);
 uint32_t key_read_u32(struct bytes key, size_t at);
+
+/* ---- records ---- */
+
+/* Name and ACL of a RECORD in the table of mailboxes; they are parts of it. */
+bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r);
+bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r);
+bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r, int64_t *time_r);
+bool index_decode_body(struct bytes value, struct index_body *b_r);
+bool index_decode_attribute(struct bytes key, struct bytes value, struct attribute *of_r);
+bool index_decode_seen(struct bytes key, struct bytes value, struct seen_record *r_r);
+
+/* What one record adds to a digest. */
+uint64_t digest_of(struct bytes key, struct bytes value);
+/* Records that count in the digest of all. */
+enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
+enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes key);
+
+/* ---- scans ---- */
+
+/* Prepare a scan of TABLE from the key START on, over the keys that begin with its first PREFIX_LENGTH bytes. */
+void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefix_length, struct index_scan *s_r);
+/* Advance to the next record, which is then in S's key and value. False: the range has ended. */
+bool scan_next(struct index_scan *s);
+/* The number that the first key of TABLE from FROM on begins with; 0: there is no such key. */
+uint64_t scan_first_number(struct kv_txn *t, size_t table, uint64_t from);
+/* Delete the records of TABLE whose keys begin with PREFIX. IS_COUNTED: they count in the digest. */
+enum kv_result index_del_prefix(struct kv_txn *t, size_t table, struct bytes prefix, bool is_counted);
+
+/* ---- derived records, which follow each change of the others ---- */
+
+/* Mailbox ID is about to have record M (NULL: none any more): its roots are charged with the difference. */
+enum kv_result index_recount(struct kv_txn *t, mailbox_id_t id, const struct mailbox *m);
+/* Whether KEY of TABLE is a grant, a usage counter, or their mark. */
+bool index_grants_own(size_t table, struct bytes key);
+/* The record with KEY in the table of mailboxes is about to become RECORD, which T does not lend; empty: it goes. */
+enum kv_result index_grants_change(struct kv_txn *t, struct bytes key, struct bytes record);
+/* The record KEY of TABLE, whose value has SIZE bytes, was added or removed. T must not have lent KEY. */
+enum kv_result index_usage_count_record(struct kv_txn *t, size_t table, struct bytes key, size_t size, bool is_added);
+/* Mailbox ID gets or loses NAME. */
+enum kv_result index_usage_count_mailbox(struct kv_txn *t, mailbox_id_t id, struct bytes name, bool is_added);
 
 #endif

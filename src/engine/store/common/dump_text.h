@@ -1,6 +1,6 @@
-/* store_dump.h - text as the dump has it; the dump itself is in store_tool.h. */
-#ifndef ROOST_STORE_TOOL_STORE_DUMP_H
-#define ROOST_STORE_TOOL_STORE_DUMP_H
+/* dump_text.h - names and values in the output of dump and verify. */
+#ifndef ROOST_STORE_COMMON_DUMP_TEXT_H
+#define ROOST_STORE_COMMON_DUMP_TEXT_H
 
 #include <stdio.h>
 

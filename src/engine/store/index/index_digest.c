@@ -1,0 +1,47 @@
+/* index_digest.c - a sum does not depend on the order of its records, so each change can update it. */
+#include "index_digest.h"
+
+#include "entry.h"
+#include "index_tables.h"
+
+#define ODD 0x9e3779b97f4a7c15u
+
+uint64_t digest_of(struct bytes key, struct bytes value)
+{
+	return (entry_hash(key) + ODD) * ODD + entry_hash(value);
+}
+
+enum kv_result index_mailbox_digest(struct kv_txn *t, mailbox_id_t id, uint64_t *digest_r)
+{
+	uint8_t room[KEY_MAX];
+	struct bytes key = bytes_make(room, key_u64(room, id)), value;
+	const enum kv_result r = kv_get(t, T_MAILBOX, key, &value);
+
+	*digest_r = r == KV_OK ? digest_of(key, value) : 0;
+	return r;
+}
+
+uint64_t index_sum_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t first, uint32_t last, size_t max,
+                            size_t *rows_r, uint32_t *last_r)
+{
+	uint8_t start[KEY_MAX];
+	struct bytes key, value;
+	struct kv_cursor *c = kv_seek(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, first)), &key,
+	                              &value);
+	uint64_t sum = 0;
+	bool has = c != NULL;
+
+	*last_r = last;
+	for (*rows_r = 0; has && key_read_u64(key, 0) == mailbox && key_read_u32(key, 8) <= last;
+	     has = kv_next(c, &key, &value)) {
+		if (*rows_r == max)
+			break;
+		sum += digest_of(key, value);
+		++*rows_r;
+		*last_r = key_read_u32(key, 8);
+	}
+	if (!has || key_read_u64(key, 0) != mailbox || key_read_u32(key, 8) > last)
+		*last_r = last;
+	kv_cursor_end(&c);
+	return sum;
+}

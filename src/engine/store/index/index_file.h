@@ -1,0 +1,22 @@
+/* index_file.h - opening the index, emptying it, and filling it from a checkpoint. */
+#ifndef ROOST_STORE_INDEX_INDEX_FILE_H
+#define ROOST_STORE_INDEX_INDEX_FILE_H
+
+#include "index.h"
+
+/* The form of the records, in "meta". An index of another form is rebuilt from the newest checkpoint, and a compacted
+ * partition has nothing else to be rebuilt from: so whoever changes a record's form converts those of older checkpoints
+ * in load_record() (index_file.c), and goes on writing the old form for members of a lower format level. What is added
+ * behind a record or in a table of its own needs neither. */
+#define INDEX_FORMAT 2
+
+/* Open the index in DIR, with a map of MAP_SIZE bytes. NULL with WHY. */
+struct kv *index_open(const char *dir, uint64_t map_size, bool is_reader, struct fault *why);
+/* Delete all records, and store INDEX_FORMAT. */
+enum kv_result index_clear(struct kv_txn *t);
+/* Add the records of checkpoint LSN in DIR to the empty index KV, except for "applied". This commits the write
+ * transaction *T from time to time and replaces it; the caller ends the last one. False with WHY: the checkpoint is
+ * damaged or of another format, or the index cannot be written. */
+bool index_load(struct kv *kv, struct kv_txn **t, const char *dir, lsn_t lsn, struct fault *why);
+
+#endif

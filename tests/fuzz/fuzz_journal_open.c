@@ -37,9 +37,9 @@ static bool append(struct journal *j, const char *text, struct fault *why)
 	struct entry e = { .type = ENTRY_APPEND,
 		           .lsn = j->last + 1,
 		           .epoch = journal_epoch_at(j, j->last) + 1,
-		           .structure = BYTES_LIT("s"),
+		           .append.structure = BYTES_LIT("s"),
 		           .body = bytes_of(text),
-		           .body_hash = entry_hash(bytes_of(text)) };
+		           .append.body_hash = entry_hash(bytes_of(text)) };
 	struct buffer head = { 0 };
 	bool ok;
 

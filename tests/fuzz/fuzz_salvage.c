@@ -92,25 +92,54 @@ static void add(struct salvage *s, const uint8_t *p, lsn_t lsn)
 		           .epoch = 2,
 		           .mailbox = mailbox,
 		           .modseq = 9,
-		           .seen = { &seen, 1 },
-		           .name = name,
-		           .user = name,
-		           .acl = name,
-		           .is_on = p[3] & 1,
-		           .source = p[3] & 1 ? p[4] % MAILBOXES : 0,
-		           .replaced = uid,
 		           .count = p[7] % 2 + 1u,
-		           .deliveries = d,
-		           .flags = f,
-		           .uids = uids,
-		           .copies = c,
-		           .mailboxes = mailboxes,
-		           .attributes = t,
-		           .names = names,
-		           .body = bytes_make(p, 8),
-		           .limits = { .is_limited = { (p[3] & 2) != 0 }, .limit = { (p[3] & 2) != 0 ? p[4] : 0 } } };
+		           .body = bytes_make(p, 8) };
 	struct fault why;
 
+	switch (e.type) {
+	case ENTRY_CREATE:
+		e.create = (struct entry_create){ .name = name, .acl = name };
+		break;
+	case ENTRY_RENAME:
+		e.rename = (struct entry_rename){ mailboxes, names };
+		break;
+	case ENTRY_ACL:
+		e.acl = name;
+		break;
+	case ENTRY_KEYWORDS:
+		e.keywords = names;
+		break;
+	case ENTRY_APPEND:
+		e.append.deliveries = d;
+		break;
+	case ENTRY_FLAGS:
+	case ENTRY_SEEN:
+		e.flags = (struct entry_flags){ f, name, { &seen, 1 }, p[3] & 1 };
+		break;
+	case ENTRY_EXPUNGE:
+	case ENTRY_RETAIN:
+		e.expunge.uids = uids;
+		break;
+	case ENTRY_COPY:
+	case ENTRY_PLACE:
+		e.copy = (struct entry_copies){ .copies = c,
+			                        .source = p[3] & 1 ? p[4] % MAILBOXES : 0,
+			                        .replaced = uid };
+		break;
+	case ENTRY_SUBSCRIBE:
+		e.subscribe = (struct entry_subscribe){ name, name, p[3] & 1 };
+		break;
+	case ENTRY_ATTRIBUTE:
+		e.attributes = t;
+		break;
+	case ENTRY_QUOTA:
+		e.quota = (struct entry_quota){
+			name, { .is_limited = { (p[3] & 2) != 0 }, .limit = { (p[3] & 2) != 0 ? p[4] : 0 } }
+		};
+		break;
+	default:
+		break;
+	}
 	(void)salvage_add(s, &e, &why);
 }
 

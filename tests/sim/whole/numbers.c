@@ -70,11 +70,11 @@ void check_numbers(const struct whole_member *m, struct bytes raw)
 	}
 	if (e.type == ENTRY_CREATE) {
 		give(m, &e, hash, NUMBER_MAILBOX, 0, e.mailbox);
-		give(m, &e, hash, NUMBER_UIDVALIDITY, 0, e.uidvalidity);
+		give(m, &e, hash, NUMBER_UIDVALIDITY, 0, e.create.uidvalidity);
 	}
 	for (size_t i = 0; i < e.count && e.type == ENTRY_APPEND; i++) {
-		give(m, &e, hash, NUMBER_UID, e.deliveries[i].mailbox, e.deliveries[i].uid);
-		give(m, &e, hash, NUMBER_MODSEQ, e.deliveries[i].mailbox, e.deliveries[i].modseq);
+		give(m, &e, hash, NUMBER_UID, e.append.deliveries[i].mailbox, e.append.deliveries[i].uid);
+		give(m, &e, hash, NUMBER_MODSEQ, e.append.deliveries[i].mailbox, e.append.deliveries[i].modseq);
 	}
 	if (e.modseq != 0)
 		give(m, &e, hash, NUMBER_MODSEQ, e.mailbox, e.modseq);

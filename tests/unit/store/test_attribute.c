@@ -603,19 +603,16 @@ static void what_is_given_has_one_form(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
 		struct entry_given given[2] = { good, good };
-		struct entry e = { .type = types[i],
-			           .lsn = 9,
-			           .epoch = 1,
-			           .mailbox = 2,
-			           .name = BYTES_LIT("user.fred"),
-			           .given = given };
+		struct entry e = { .type = types[i], .lsn = 9, .epoch = 1, .mailbox = 2, .given = given };
 
-		if (types[i] != ENTRY_CREATE) {
+		if (types[i] == ENTRY_CREATE) {
+			e.create.name = BYTES_LIT("user.fred");
+		} else {
 			e.modseq = 3;
 			e.count = 1;
-			e.deliveries = &delivery;
-			e.copies = &copy;
-			e.flags = &flag;
+			e.append.deliveries = &delivery;
+			e.copy.copies = &copy;
+			e.flags.changes = &flag;
 		}
 		assert_true(reads(&e, &head));
 		e.given_count = 2;
@@ -634,7 +631,7 @@ static void what_is_given_has_one_form(void **state)
 			           .lsn = 9,
 			           .epoch = 1,
 			           .mailbox = 2,
-			           .name = BYTES_LIT("n"),
+			           .create.name = BYTES_LIT("n"),
 			           .given = &given,
 			           .given_count = 1 };
 		struct entry plain = e, read;

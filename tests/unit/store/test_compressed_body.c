@@ -215,7 +215,7 @@ static void frames_that_do_not_fit_their_body_are_refused(void **state)
 		struct entry e = { .type = ENTRY_APPEND,
 			           .lsn = 1,
 			           .body = BYTES_LIT("ten bytes."),
-			           .compressed = { rows[i].size, 7, { end, sizeof(end) } } };
+			           .append.compressed = { rows[i].size, 7, { end, sizeof(end) } } };
 		struct buffer head = { 0 };
 		struct arena a = { 0 };
 		struct fault why;

@@ -183,9 +183,9 @@ static bool gets_event(modseq_t modseq, uint32_t count)
 	struct kv_txn *t = kv_read(store->kv, &why);
 	bool gets;
 
-	e.flags = arena_array(&arena, count, sizeof(*e.flags));
+	e.flags.changes = arena_array(&arena, count, sizeof(*e.flags.changes));
 	for (uint32_t i = 0; i < count; i++)
-		e.flags[i] = (struct entry_flag){ .uid = 1 + 2 * i };
+		e.flags.changes[i] = (struct entry_flag){ .uid = 1 + 2 * i };
 	imap_event_write(t, &e, &(struct intent_event){ EVENT_FLAG, BYTES_LIT("fred") }, &event);
 	gets = event.n > 0;
 	kv_end(&t);

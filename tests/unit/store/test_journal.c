@@ -58,28 +58,49 @@ static struct entry entry_of(lsn_t lsn)
 		           .committed = lsn / 2,
 		           .mailbox = 1,
 		           .modseq = 2,
-		           .uidvalidity = 1000,
-		           .acl = BYTES_LIT("fred\tlrs\t"),
-		           .name = BYTES_LIT("user.fred"),
-		           .partition = BYTES_LIT("default"),
-		           .user = BYTES_LIT("fred"),
-		           .is_on = true,
-		           .master = BYTES_LIT("a1"),
-		           .in_sync = BYTES_LIT("a1 a2"),
-		           .op_id = BYTES_LIT("op"),
-		           .structure = BYTES_LIT("structure"),
-		           .count = 1,
-		           .deliveries = &delivery,
-		           .flags = &flag,
-		           .uids = &uid,
-		           .copies = &copy,
-		           .names = names,
-		           .mailboxes = ids };
+		           .count = 1 };
+	const struct bytes name = BYTES_LIT("user.fred"), acl = BYTES_LIT("fred\tlrs\t");
 
 	names[0] = BYTES_LIT("name");
-	if (e.type == ENTRY_APPEND) {
+	switch (e.type) {
+	case ENTRY_EPOCH:
+		e.term = (struct entry_epoch){ .master = BYTES_LIT("a1"),
+			                       .in_sync = BYTES_LIT("a1 a2"),
+			                       .uidvalidity = 1000 };
+		break;
+	case ENTRY_CREATE:
+		e.create = (struct entry_create){ name, acl, BYTES_LIT("default"), 1000 };
+		break;
+	case ENTRY_RENAME:
+		e.rename = (struct entry_rename){ ids, names };
+		break;
+	case ENTRY_ACL:
+		e.acl = acl;
+		break;
+	case ENTRY_KEYWORDS:
+		e.keywords = names;
+		break;
+	case ENTRY_APPEND:
 		e.body = BYTES_LIT("Subject: x\r\n\r\nHello\r\n");
-		e.body_hash = entry_hash(e.body);
+		e.append = (struct entry_append){ .body_hash = entry_hash(e.body),
+			                          .op_id = BYTES_LIT("op"),
+			                          .structure = BYTES_LIT("structure"),
+			                          .deliveries = &delivery };
+		break;
+	case ENTRY_FLAGS:
+		e.flags.changes = &flag;
+		break;
+	case ENTRY_EXPUNGE:
+		e.expunge.uids = &uid;
+		break;
+	case ENTRY_COPY:
+		e.copy.copies = &copy;
+		break;
+	case ENTRY_SUBSCRIBE:
+		e.subscribe = (struct entry_subscribe){ BYTES_LIT("fred"), name, true };
+		break;
+	default:
+		break;
 	}
 	return e;
 }

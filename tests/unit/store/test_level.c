@@ -183,7 +183,7 @@ static void a_term_begins_though_no_uidvalidities_are_left(void **state)
 /* As a later version would write it. */
 static void what_is_newer_is_refused_by_its_name(void **state)
 {
-	struct entry e = { .type = ENTRY_LEVEL, .lsn = 1, .epoch = 1, .value = STORE_FORMAT_LEVEL + 1 };
+	struct entry e = { .type = ENTRY_LEVEL, .lsn = 1, .epoch = 1, .level = STORE_FORMAT_LEVEL + 1 };
 	struct store *s = must_open("level-n");
 	struct store_options o = options("level-n");
 	struct buffer b = { 0 };

@@ -209,9 +209,9 @@ static void a_uid_that_was_given_is_not_given_again(void **state)
 			           .epoch = 1,
 			           .count = 1,
 			           .modseq = 9,
-			           .copies = &copy,
-			           .deliveries = &delivery,
-			           .body_hash = entry_hash(BYTES_NONE) };
+			           .copy.copies = &copy,
+			           .append.deliveries = &delivery,
+			           .append.body_hash = entry_hash(BYTES_NONE) };
 		struct buffer raw = { 0 };
 		struct fault why;
 		char *was, *is;
@@ -246,13 +246,13 @@ static void the_head_has_one_form(void **state)
 		           .epoch = 1,
 		           .mailbox = 2,
 		           .modseq = 8,
-		           .source = 4,
-		           .replaced = 6,
-		           .source_modseq = 5,
-		           .value = 77,
+		           .copy.source = 4,
+		           .copy.replaced = 6,
+		           .copy.source_modseq = 5,
+		           .copy.kept_at = 77,
 		           .time = 88,
 		           .count = 1,
-		           .copies = copies },
+		           .copy.copies = copies },
 		     again;
 	struct buffer head = { 0 }, second = { 0 };
 	struct arena a = { 0 };
@@ -261,8 +261,8 @@ static void the_head_has_one_form(void **state)
 	(void)state;
 	entry_write(&head, &e);
 	assert_true(entry_read(buffer_bytes(&head), BYTES_NONE, false, &a, &again, &why));
-	assert_true(again.replaced == 6 && again.value == 77 && again.time == 88 && again.copies[0].uid == 7 &&
-	            again.copies[0].body == 3);
+	assert_true(again.copy.replaced == 6 && again.copy.kept_at == 77 && again.time == 88 &&
+	            again.copy.copies[0].uid == 7 && again.copy.copies[0].body == 3);
 	entry_write(&second, &again);
 	assert_true(bytes_equal(buffer_bytes(&head), buffer_bytes(&second)));
 	/* What no master writes. */
@@ -271,7 +271,7 @@ static void the_head_has_one_form(void **state)
 
 		copies[0].body = i == 0 ? 9 : 3; /* of an entry that is not before it */
 		copies[0].uid = i == 1 ? 0 : 7;
-		bad.replaced = i == 2 ? 0 : 6;
+		bad.copy.replaced = i == 2 ? 0 : 6;
 		bad.mailbox = i == 3 ? 0 : 2;
 		buffer_clear(&head);
 		entry_write(&head, &bad);

@@ -684,8 +684,8 @@ static void an_entry_is_read_as_it_was_written_and_nothing_else(void **state)
 	struct entry e = { .type = ENTRY_QUOTA,
 		           .lsn = 5,
 		           .epoch = 1,
-		           .name = BYTES_LIT("user.fred"),
-		           .limits = limits(1, -1, INT64_MAX) };
+		           .quota.root = BYTES_LIT("user.fred"),
+		           .quota.limits = limits(1, -1, INT64_MAX) };
 	struct buffer b = { 0 };
 	struct arena a = { 0 };
 	struct entry back;
@@ -695,14 +695,15 @@ static void an_entry_is_read_as_it_was_written_and_nothing_else(void **state)
 	entry_write(&b, &e);
 	assert_int_equal(b.n, ENTRY_HEADER + 4 + 9 + 1 + 16);
 	assert_true(entry_read(buffer_bytes(&b), BYTES_NONE, true, &a, &back, &why));
-	assert_true(quota_limits_equal(&e.limits, &back.limits) && bytes_equal(e.name, back.name));
+	assert_true(quota_limits_equal(&e.quota.limits, &back.quota.limits) &&
+	            bytes_equal(e.quota.root, back.quota.root));
 	buffer_fini(&b);
-	e.name = BYTES_NONE;
+	e.quota.root = BYTES_NONE;
 	entry_write(&b, &e);
 	assert_false(entry_read(buffer_bytes(&b), BYTES_NONE, true, &a, &back, &why));
 	buffer_fini(&b);
-	e.name = BYTES_LIT("x");
-	e.limits.limit[QUOTA_MAILBOX] = (uint64_t)INT64_MAX + 1;
+	e.quota.root = BYTES_LIT("x");
+	e.quota.limits.limit[QUOTA_MAILBOX] = (uint64_t)INT64_MAX + 1;
 	entry_write(&b, &e);
 	assert_false(entry_read(buffer_bytes(&b), BYTES_NONE, true, &a, &back, &why));
 	buffer_fini(&b);

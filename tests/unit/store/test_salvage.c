@@ -136,23 +136,26 @@ static const struct salvage_before before = { was_mailbox,   was_message, was_bo
 
 #define APPEND_TO(m, u, f) \
 	{ \
-		.type = ENTRY_APPEND, .count = 1, .deliveries = DELIVERY(m, u, f), BODY \
+		.type = ENTRY_APPEND, .count = 1, .append.deliveries = DELIVERY(m, u, f), BODY \
 	}
 #define FLAGS_OF(m, u, f, k) \
 	{ \
-		.type = ENTRY_FLAGS, .mailbox = m, .modseq = 9, .count = 1, .flags = FLAG(u, f, k) \
+		.type = ENTRY_FLAGS, .mailbox = m, .modseq = 9, .count = 1, .flags.changes = FLAG(u, f, k) \
 	}
 #define EXPUNGE_OF(m, u) \
 	{ \
-		.type = ENTRY_EXPUNGE, .mailbox = m, .modseq = 9, .count = 1, .uids = UID(u) \
+		.type = ENTRY_EXPUNGE, .mailbox = m, .modseq = 9, .count = 1, .expunge.uids = UID(u) \
 	}
 #define CREATE_OF(m, n) \
 	{ \
-		.type = ENTRY_CREATE, .mailbox = m, .uidvalidity = 7, .name = {(const uint8_t *)(n), sizeof(n) - 1 } \
+		.type = ENTRY_CREATE, .mailbox = m, .create.uidvalidity = 7, .create.name = { \
+			(const uint8_t *)(n), \
+			sizeof(n) - 1 \
+		} \
 	}
 #define RENAME_OF(m, n) \
 	{ \
-		.type = ENTRY_RENAME, .count = 1, .mailboxes = ID(m), .names = NAME(n) \
+		.type = ENTRY_RENAME, .count = 1, .rename.mailboxes = ID(m), .rename.names = NAME(n) \
 	}
 #define DELETE_OF(m) \
 	{ \
@@ -160,8 +163,8 @@ static const struct salvage_before before = { was_mailbox,   was_message, was_bo
 	}
 #define SUBSCRIBE_TO(n, on) \
 	{ \
-		.type = ENTRY_SUBSCRIBE, .user = { (const uint8_t *)"fred", 4 }, \
-		.name = { (const uint8_t *)(n), sizeof(n) - 1 }, .is_on = on \
+		.type = ENTRY_SUBSCRIBE, .subscribe.user = { (const uint8_t *)"fred", 4 }, \
+		.subscribe.name = { (const uint8_t *)(n), sizeof(n) - 1 }, .subscribe.is_on = on \
 	}
 
 #define LIT(s) \
@@ -183,7 +186,7 @@ static const struct salvage_before before = { was_mailbox,   was_message, was_bo
 	}
 #define QUOTA_OF(n, l) \
 	{ \
-		.type = ENTRY_QUOTA, .name = { (const uint8_t *)(n), sizeof(n) - 1 }, .limits = { \
+		.type = ENTRY_QUOTA, .quota.root = { (const uint8_t *)(n), sizeof(n) - 1 }, .quota.limits = { \
 			.is_limited = { true }, \
 			.limit = { l } \
 		} \
@@ -204,14 +207,14 @@ static const struct net_case net_cases[] = {
 	{ "a message and a mailbox that came with attributes",
 	  { { .type = ENTRY_APPEND,
 	      .count = 1,
-	      .deliveries = DELIVERY(1, 4, 0),
+	      .append.deliveries = DELIVERY(1, 4, 0),
 	      BODY,
 	      .given = GIVEN("fred", "b", "x"),
 	      .given_count = 1 },
 	    { .type = ENTRY_CREATE,
 	      .mailbox = 2,
-	      .uidvalidity = 7,
-	      .name = LIT("new"),
+	      .create.uidvalidity = 7,
+	      .create.name = LIT("new"),
 	      .given = GIVEN("", "a", "y"),
 	      .given_count = 1 } },
 	  "mailbox new was created\na message of 9 octets arrived in user.fred (UID 4 there, 1970-01-01T00:16:40Z)\n"
@@ -258,17 +261,17 @@ static const struct net_case net_cases[] = {
 	  { APPEND_TO(1, 4, 0), DELETE_OF(1) },
 	  "mailbox user.fred was deleted\n" },
 	{ "a copy of an old message",
-	  { CREATE_OF(2, "b"), { .type = ENTRY_COPY, .mailbox = 2, .count = 1, .copies = COPY_OF(1, 1, 3) } },
+	  { CREATE_OF(2, "b"), { .type = ENTRY_COPY, .mailbox = 2, .count = 1, .copy.copies = COPY_OF(1, 1, 3) } },
 	  "mailbox b was created\na message of 8 octets arrived in b (UID 1 there, 1970-01-01T00:16:40Z)\n" },
 	{ "a move",
 	  { CREATE_OF(2, "b"),
-	    { .type = ENTRY_COPY, .mailbox = 2, .source = 1, .count = 1, .copies = COPY_OF(1, 1, 3) } },
+	    { .type = ENTRY_COPY, .mailbox = 2, .copy.source = 1, .count = 1, .copy.copies = COPY_OF(1, 1, 3) } },
 	  "mailbox b was created\na message of 8 octets arrived in b (UID 1 there, 1970-01-01T00:16:40Z)\n"
 	  "UID 1 in user.fred was expunged\n" },
 	{ "a move of one that had arrived",
 	  { APPEND_TO(1, 4, 0),
 	    CREATE_OF(2, "b"),
-	    { .type = ENTRY_COPY, .mailbox = 2, .source = 1, .count = 1, .copies = COPY_OF(4, 1, 10) } },
+	    { .type = ENTRY_COPY, .mailbox = 2, .copy.source = 1, .count = 1, .copy.copies = COPY_OF(4, 1, 10) } },
 	  "mailbox b was created\na message of 9 octets arrived in b (UID 1 there, 1970-01-01T00:16:40Z)\n" },
 	{ "access rights",
 	  { { .type = ENTRY_ACL, .mailbox = 1, .acl = { (const uint8_t *)"x", 1 } } },
@@ -336,7 +339,7 @@ static void suffix_that_does_not_fit_is_told(void **state)
 		DELETE_OF(4),
 		ATTRIBUTE_OF(4, 0, "", "a", "x", true),
 		ATTRIBUTE_OF(1, 4, "", "a", "x", true),
-		{ .type = ENTRY_COPY, .mailbox = 1, .source = 4, .count = 1, .copies = COPY_OF(4, 4, 3) },
+		{ .type = ENTRY_COPY, .mailbox = 1, .copy.source = 4, .count = 1, .copy.copies = COPY_OF(4, 4, 3) },
 	};
 
 	(void)state;

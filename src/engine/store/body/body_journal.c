@@ -26,12 +26,14 @@ static void narrow_piece(struct body_piece *p, const struct body_handle *h, stru
 	struct entry e;
 	struct fault ignored;
 
-	if (entry_read(head, BYTES_NONE, false, &a, &e, &ignored) && e.sums.n > 0 && e.body_hash == h->hash) {
-		p->sums = e.sums;
+	if (entry_read(head, BYTES_NONE, false, &a, &e, &ignored) && e.type == ENTRY_APPEND && e.append.sums.n > 0 &&
+	    e.append.body_hash == h->hash) {
+		p->sums = e.append.sums;
 		p->first = (uint64_t)first * ENTRY_BLOCK;
 		p->end = (uint64_t)end * ENTRY_BLOCK < h->size ? (uint64_t)end * ENTRY_BLOCK : h->size;
-		p->stored_first = e.compressed.size > 0 ? body_frame_start(e.compressed.ends, first) : p->first;
-		p->stored_end = e.compressed.size > 0 ? body_frame_start(e.compressed.ends, end) : p->end;
+		p->stored_first = e.append.compressed.size > 0 ? body_frame_start(e.append.compressed.ends, first)
+		                                               : p->first;
+		p->stored_end = e.append.compressed.size > 0 ? body_frame_start(e.append.compressed.ends, end) : p->end;
 	}
 	arena_fini(&a);
 }

@@ -110,7 +110,7 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 {
 	const bool is_outbox = bytes_equal_str(t->mailbox, OUTBOX_NAME);
 	struct entry *e = &p->e;
-	struct entry_delivery *d = &e->deliveries[e->count];
+	struct entry_delivery *d = &e->append.deliveries[e->count];
 	struct metadata_growth growth = { 0 };
 	struct mailbox m;
 	uint64_t keywords;
@@ -128,8 +128,8 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 		return limit_uids_reached(s);
 	/* The same mailbox twice in one intent is one delivery. */
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->deliveries[i].mailbox == m.id) {
-			t->uid = e->deliveries[i].uid;
+		if (e->append.deliveries[i].mailbox == m.id) {
+			t->uid = e->append.deliveries[i].uid;
 			return STORE_OK;
 		}
 	}
@@ -202,7 +202,7 @@ static enum store_result prepare_decision(struct store *s, const struct intent_a
 	const struct append_decision *wanted = t->decision;
 	const size_t count = p->e.count, made_count = p->made_count;
 	struct root_sum *const sums = p->sums;
-	struct entry_decision *d = &p->e.decisions[p->e.decision_count];
+	struct entry_decision *d = &p->e.append.decisions[p->e.append.decision_count];
 	enum store_result result = store_level_in_turn(s) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
 
 	*d = (struct entry_decision){ .is_rejected = wanted->is_rejected };
@@ -225,7 +225,7 @@ static enum store_result prepare_decision(struct store *s, const struct intent_a
 			result = prepare_target(s, in, &wanted->filings[i], true, p);
 	}
 	if (result == STORE_OK) {
-		p->e.decision_count++;
+		p->e.append.decision_count++;
 	} else {
 		p->e.count = count;
 		p->made_count = made_count;
@@ -265,7 +265,7 @@ static void give_to_deliveries(struct appending *p)
 		const struct append_target *t = p->made[i];
 		uint32_t at = 0;
 
-		while (e->deliveries[at].mailbox != t->mailbox_id)
+		while (e->append.deliveries[at].mailbox != t->mailbox_id)
 			at++;
 		attributes_add_new(e, at, &t->attributes);
 	}
@@ -277,8 +277,8 @@ static void make_room_for_targets(const struct intent_append *in, struct appendi
 
 	for (size_t i = 0; i < in->target_count; i++)
 		deliveries += in->targets[i].decision != NULL ? in->targets[i].decision->filing_count : 0;
-	p->e.deliveries = arena_array(&p->a, deliveries, sizeof(*p->e.deliveries));
-	p->e.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.decisions));
+	p->e.append.deliveries = arena_array(&p->a, deliveries, sizeof(*p->e.append.deliveries));
+	p->e.append.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.append.decisions));
 }
 
 static enum store_result write_appended(struct store *s, const struct intent *intent, struct appending *p)
@@ -286,7 +286,7 @@ static enum store_result write_appended(struct store *s, const struct intent *in
 	enum store_result result;
 
 	if (p->e.count == 0) /* it is discarded */
-		p->e.body = p->e.structure = BYTES_NONE;
+		p->e.body = p->e.append.structure = BYTES_NONE;
 	give_to_deliveries(p);
 	result = turn_message(s, &p->e, intent, 0);
 	return result == STORE_OK ? note_seen(s, p) : result;
@@ -297,8 +297,8 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	struct intent_append *in = &intent->append;
 	struct appending p = { .e = { .type = ENTRY_APPEND,
 		                      .body = in->body,
-		                      .op_id = in->op_id,
-		                      .structure = in->structure,
+		                      .append.op_id = in->op_id,
+		                      .append.structure = in->structure,
 		                      .time = clock_wall_s() } };
 	enum store_result result = STORE_NO_MAILBOX;
 	bool any_ok = false;
@@ -328,7 +328,7 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 		result = STORE_OK;
 	else if (in->target_count > 0)
 		result = in->targets[0].result;
-	if (p.e.count > 0 || p.e.decision_count > 0)
+	if (p.e.count > 0 || p.e.append.decision_count > 0)
 		result = write_appended(s, intent, &p);
 	arena_fini(&p.a);
 	return result;

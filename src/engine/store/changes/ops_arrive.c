@@ -38,7 +38,7 @@ static enum store_result check_order(struct store *s, const struct parcel_head *
  * was deleted in 1970 says that nobody has it back. */
 static enum store_result put_away(struct store *s, mailbox_id_t id, struct arena *a)
 {
-	struct entry e = { .type = ENTRY_RENAME, .count = 1, .mailboxes = &id };
+	struct entry e = { .type = ENTRY_RENAME, .count = 1, .rename.mailboxes = &id };
 	struct buffer b = { 0 };
 	struct mailbox m;
 	struct bytes name;
@@ -49,7 +49,7 @@ static enum store_result put_away(struct store *s, mailbox_id_t id, struct arena
 	names_add_deleted(bytes_of(arena_printf(a, "MOVING.%llX", (unsigned long long)id)), 0, &b);
 	name = arena_copy(a, buffer_bytes(&b));
 	buffer_fini(&b);
-	e.names = &name;
+	e.rename.names = &name;
 	return turn_entry(s, &e);
 }
 
@@ -84,7 +84,7 @@ static enum store_result number_mailboxes(struct store *s, const struct parcel_h
 	enum kv_result r = index_meta(s->turn.txn, "mailbox", &last);
 
 	e->count = h->name_count;
-	e->mailboxes = arena_array(a, e->count, sizeof(*e->mailboxes));
+	e->arrive.mailboxes = arena_array(a, e->count, sizeof(*e->arrive.mailboxes));
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		struct arriving row;
 		struct mailbox m;
@@ -96,7 +96,7 @@ static enum store_result number_mailboxes(struct store *s, const struct parcel_h
 			r = KV_NOT_FOUND; /* it was put away */
 		if (r == KV_OK && !names_is_moving(m.name))
 			return STORE_CONFLICT; /* it has settled */
-		e->mailboxes[i] = r == KV_OK ? row.mailbox : ++last;
+		e->arrive.mailboxes[i] = r == KV_OK ? row.mailbox : ++last;
 		r = r == KV_NOT_FOUND ? KV_OK : r;
 	}
 	return result_of_kv(r);
@@ -143,7 +143,7 @@ static enum store_result add_bodies(struct store *s, const struct intent *intent
 
 	for (size_t i = 0; result == STORE_OK && i < h->body_count; i++) {
 		const struct parcel_body *b = &h->bodies[i];
-		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .structure = b->structure };
+		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .append.structure = b->structure };
 
 		result = turn_message(s, &e, intent, i);
 	}
@@ -168,7 +168,7 @@ static enum store_result check_complete(struct store *s, const struct parcel_hea
 static enum store_result take_parcel(struct store *s, const struct intent *intent, struct arena *a)
 {
 	const struct intent_arrive *in = &intent->arrive;
-	struct entry e = { .type = ENTRY_ARRIVE, .name = in->root, .partition = in->partition };
+	struct entry e = { .type = ENTRY_ARRIVE, .arrive.root = in->root, .arrive.partition = in->partition };
 	struct parcel_head h;
 	struct fault why;
 	bool is_new;
@@ -176,7 +176,7 @@ static enum store_result take_parcel(struct store *s, const struct intent *inten
 
 	if (in->partition.n > 255)
 		return STORE_BAD;
-	if (!parcel_read(in->parcel, a, &e.parcel, &h, &why) ||
+	if (!parcel_read(in->parcel, a, &e.arrive.parcel, &h, &why) ||
 	    (!bytes_equal(h.root, in->root) && !fault_set(&why, FAULT_CLIENT, "it is of another tree"))) {
 		log_event(LOG_WARNING, "store.parcel.refused", LOG_BYTES("root", in->root), LOG_FAULT(&why));
 		return STORE_BAD;
@@ -185,7 +185,7 @@ static enum store_result take_parcel(struct store *s, const struct intent *inten
 	if (result != STORE_OK || !is_new)
 		return result;
 	result = index_check_room(s, h.records);
-	if (result == STORE_OK && e.parcel.n > ENTRY_HEAD_MAX - 4096 - 8 * h.name_count)
+	if (result == STORE_OK && e.arrive.parcel.n > ENTRY_HEAD_MAX - 4096 - 8 * h.name_count)
 		result = STORE_LIMIT;
 	if (result == STORE_OK && h.kind == PARCEL_TREE)
 		result = put_away_others(s, &h, a);
@@ -211,7 +211,7 @@ static enum store_result take_parcel(struct store *s, const struct intent *inten
 
 static enum store_result forget(struct store *s, struct bytes root)
 {
-	struct entry e = { .type = ENTRY_ARRIVE, .name = root };
+	struct entry e = { .type = ENTRY_ARRIVE, .arrive.root = root };
 
 	return turn_entry(s, &e);
 }
@@ -228,8 +228,8 @@ static enum store_result list_names(struct store *s, struct bytes root, struct a
 		cap++;
 	if (r != KV_NOT_FOUND)
 		return result_of_kv(r);
-	e->mailboxes = arena_array(a, cap, sizeof(*e->mailboxes));
-	e->names = arena_array(a, cap, sizeof(*e->names));
+	e->rename.mailboxes = arena_array(a, cap, sizeof(*e->rename.mailboxes));
+	e->rename.names = arena_array(a, cap, sizeof(*e->rename.names));
 	row.source = 0;
 	while (index_next_arriving(s->turn.txn, root, row.source, &row) == KV_OK) {
 		struct mailbox m;
@@ -243,8 +243,8 @@ static enum store_result list_names(struct store *s, struct bytes root, struct a
 			out->taken_by = arena_copy(a, row.name);
 		if (result != STORE_NO_MAILBOX)
 			return result == STORE_OK ? STORE_EXISTS : result;
-		e->mailboxes[e->count] = row.mailbox;
-		e->names[e->count++] = arena_copy(a, row.name);
+		e->rename.mailboxes[e->count] = row.mailbox;
+		e->rename.names[e->count++] = arena_copy(a, row.name);
 	}
 	return STORE_OK;
 }
@@ -257,9 +257,9 @@ static enum store_result set_limits(struct store *s, struct bytes limits)
 	while (result == STORE_OK && !cursor_at_end(&c)) {
 		struct entry e = { .type = ENTRY_QUOTA };
 
-		if (!cursor_bytes32(&c, MAILBOX_NAME_MAX, &e.name) || !quota_limits_read(&c, &e.limits))
+		if (!cursor_bytes32(&c, MAILBOX_NAME_MAX, &e.quota.root) || !quota_limits_read(&c, &e.quota.limits))
 			return STORE_FAILED;
-		if (index_has_below(s->turn.txn, e.name))
+		if (index_has_below(s->turn.txn, e.quota.root))
 			result = turn_entry(s, &e);
 	}
 	return result;

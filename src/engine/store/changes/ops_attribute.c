@@ -349,9 +349,9 @@ enum store_result attributes_gather(struct store *s, const struct intent_copy *i
 	index_scan_mailbox_attributes(s->turn.txn, from, 1, &scan);
 	/* Both are in the order of the sources' UIDs. */
 	for (size_t i = 0; bytes <= most && i < e->count && index_next_attribute(&scan, &of);) {
-		while (i < e->count && e->copies[i].source < of.uid)
+		while (i < e->count && e->copy.copies[i].source < of.uid)
 			i++;
-		if (i == e->count || e->copies[i].source > of.uid || !goes_along(in, &of))
+		if (i == e->count || e->copy.copies[i].source > of.uid || !goes_along(in, &of))
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		add_given(e, &cap, a, (uint32_t)i, &of);

@@ -76,11 +76,12 @@ enum store_result turn_message(struct store *s, const struct entry *e, const str
 	struct buffer sums = { 0 };
 	enum store_result result;
 
-	stored.body_hash = entry_hash(e->body);
+	stored.append.body_hash = entry_hash(e->body);
 	entry_sums(e->body, &sums);
-	stored.sums = buffer_bytes(&sums);
+	stored.append.sums = buffer_bytes(&sums);
 	if (c != NULL && c->frames.n > 0 && e->body.n > 0 && store_level_in_turn(s) >= STORE_LEVEL_COMPRESSED) {
-		stored.compressed = (struct entry_compressed){ (uint32_t)e->body.n, entry_hash(c->frames), c->ends };
+		stored.append.compressed = (struct entry_compressed){ (uint32_t)e->body.n, entry_hash(c->frames),
+			                                              c->ends };
 		stored.body = c->frames;
 	}
 	result = turn_entry(s, &stored);

@@ -18,7 +18,7 @@ static enum store_result find_deleted(struct store *s, struct bytes name, int64_
 	names_add_deleted(name, time, name_r);
 	/* Only names that were cut can be alike. */
 	for (size_t i = 0; name_r->n > NAMES_MAX - 8 && i < e->count; i++) {
-		if (bytes_equal(e->names[i], buffer_bytes(name_r)))
+		if (bytes_equal(e->rename.names[i], buffer_bytes(name_r)))
 			return STORE_OK;
 	}
 	return find_mailbox(s, buffer_bytes(name_r), &ignored);
@@ -50,7 +50,7 @@ static enum store_result choose_name(struct store *s, struct bytes name, int64_t
 	}
 	buffer_clear(&b);
 	names_add_deleted(name, free, &b);
-	e->names[e->count] = arena_copy(a, buffer_bytes(&b));
+	e->rename.names[e->count] = arena_copy(a, buffer_bytes(&b));
 	buffer_fini(&b);
 	return result == STORE_NO_MAILBOX ? STORE_OK : result;
 }
@@ -64,8 +64,8 @@ static enum store_result run_set_aside(struct store *s, struct intent *intent, s
 
 	if (store_format_level(s) < STORE_LEVEL_SET_ASIDE)
 		return STORE_BAD;
-	e.mailboxes = arena_array(a, in->count, sizeof(*e.mailboxes));
-	e.names = arena_array(a, in->count, sizeof(*e.names));
+	e.rename.mailboxes = arena_array(a, in->count, sizeof(*e.rename.mailboxes));
+	e.rename.names = arena_array(a, in->count, sizeof(*e.rename.names));
 	for (size_t i = 0; i < in->count; i++) {
 		struct mailbox m;
 		enum store_result result = find_mailbox(s, in->names[i], &m);
@@ -73,7 +73,7 @@ static enum store_result run_set_aside(struct store *s, struct intent *intent, s
 		if (result == STORE_NO_MAILBOX)
 			continue;
 		if (result == STORE_OK) {
-			e.mailboxes[e.count] = m.id;
+			e.rename.mailboxes[e.count] = m.id;
 			result = choose_name(s, in->names[i], now, &e, a);
 		}
 		if (result != STORE_OK)
@@ -82,7 +82,7 @@ static enum store_result run_set_aside(struct store *s, struct intent *intent, s
 	}
 	if (e.count == 0)
 		return STORE_NO_MAILBOX;
-	out->mailbox = e.mailboxes[0];
+	out->mailbox = e.rename.mailboxes[0];
 	return turn_entry(s, &e);
 }
 
@@ -96,12 +96,12 @@ static enum store_result purge_messages(struct store *s, const struct mailbox *m
 	int64_t time;
 
 	e.modseq = m->highestmodseq + 1;
-	e.uids = kept.uids = arena_array(a, most, sizeof(*e.uids));
-	kept.mailboxes = arena_array(a, most, sizeof(*kept.mailboxes));
+	e.expunge.uids = kept.reclaim.uids = arena_array(a, most, sizeof(*e.expunge.uids));
+	kept.reclaim.mailboxes = arena_array(a, most, sizeof(*kept.reclaim.mailboxes));
 	index_scan_kept(s->turn.txn, m->id, 0, &scan);
 	while (kept.count < most && index_next_kept(&scan, &msg, &time)) {
-		kept.mailboxes[kept.count] = m->id;
-		kept.uids[kept.count++] = msg.uid;
+		kept.reclaim.mailboxes[kept.count] = m->id;
+		kept.reclaim.uids[kept.count++] = msg.uid;
 	}
 	if (!index_scan_end(&scan))
 		return STORE_FAILED;
@@ -110,7 +110,7 @@ static enum store_result purge_messages(struct store *s, const struct mailbox *m
 		return turn_entry(s, &kept);
 	index_scan_messages(s->turn.txn, m->id, 0, &scan);
 	while (e.count < most && index_next_message(&scan, &msg))
-		e.uids[e.count++] = msg.uid;
+		e.expunge.uids[e.count++] = msg.uid;
 	if (!index_scan_end(&scan))
 		return STORE_FAILED;
 	*count_r = e.count;

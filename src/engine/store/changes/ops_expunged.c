@@ -59,12 +59,12 @@ static enum store_result run_reclaim(struct store *s, struct intent *intent, str
 	struct index_scan scan;
 	struct kept_message k;
 
-	e.mailboxes = arena_array(a, in->most, sizeof(*e.mailboxes));
-	e.uids = arena_array(a, in->most, sizeof(*e.uids));
+	e.reclaim.mailboxes = arena_array(a, in->most, sizeof(*e.reclaim.mailboxes));
+	e.reclaim.uids = arena_array(a, in->most, sizeof(*e.reclaim.uids));
 	index_scan_kept_by_time(s->turn.txn, 0, 0, &scan);
 	while (e.count < in->most && next_reclaimable(s->turn.txn, in->before, &scan, &k)) {
-		e.mailboxes[e.count] = k.mailbox;
-		e.uids[e.count++] = k.uid;
+		e.reclaim.mailboxes[e.count] = k.mailbox;
+		e.reclaim.uids[e.count++] = k.uid;
 	}
 	if (!index_scan_end(&scan))
 		return STORE_FAILED;
@@ -91,7 +91,7 @@ static bool pick_expunged(struct store *s, const struct intent_undelete *in, con
 	index_scan_kept(s->turn.txn, m->id, 0, &scan);
 	while (e->count < UNDELETE_MOST && index_next_kept(&scan, &msg, &time) && !scan.is_damaged) {
 		if (is_wanted(in, msg.uid, time)) {
-			e->copies[e->count] = (struct entry_copy){
+			e->copy.copies[e->count] = (struct entry_copy){
 				msg.uid,          m->uidnext + (uint32_t)e->count,
 				msg.body,         msg.size,
 				msg.internaldate, (uint8_t)(msg.flags & ~(uint32_t)IMAP_FLAG_DELETED),
@@ -120,7 +120,7 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 	back.mailbox = out->mailbox = m.id;
 	back.modseq = m.highestmodseq + 1;
 	out->uidvalidity = m.uidvalidity;
-	back.copies = arena_array(a, UNDELETE_MOST, sizeof(*back.copies));
+	back.copy.copies = arena_array(a, UNDELETE_MOST, sizeof(*back.copy.copies));
 	if (!pick_expunged(s, in, &m, &back))
 		return STORE_FAILED;
 	out->message_count = back.count;
@@ -128,14 +128,14 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 		return STORE_OK;
 	out->modseq = back.modseq;
 	out->new_uids = arena_array(a, 1, sizeof(*out->new_uids));
-	out->new_uids[0] = (struct uid_range){ back.copies[0].uid, back.copies[back.count - 1].uid };
+	out->new_uids[0] = (struct uid_range){ back.copy.copies[0].uid, back.copy.copies[back.count - 1].uid };
 	out->new_uid_count = 1;
-	gone.mailboxes = arena_array(a, back.count, sizeof(*gone.mailboxes));
-	gone.uids = arena_array(a, back.count, sizeof(*gone.uids));
+	gone.reclaim.mailboxes = arena_array(a, back.count, sizeof(*gone.reclaim.mailboxes));
+	gone.reclaim.uids = arena_array(a, back.count, sizeof(*gone.reclaim.uids));
 	for (size_t i = 0; i < back.count; i++) {
-		gone.mailboxes[i] = m.id;
-		gone.uids[i] = back.copies[i].source;
-		uid_list_add(&old, gone.uids[i]);
+		gone.reclaim.mailboxes[i] = m.id;
+		gone.reclaim.uids[i] = back.copy.copies[i].source;
+		uid_list_add(&old, gone.reclaim.uids[i]);
 	}
 	out->uids = old.at;
 	out->uid_count = old.count;

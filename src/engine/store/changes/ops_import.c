@@ -42,11 +42,13 @@ static enum store_result set_imported(struct importing *w, struct bytes name, st
 static enum store_result make_standby(struct importing *w)
 {
 	const struct intent_import *in = w->in;
-	struct entry e = { .type = ENTRY_CREATE, .name = in->name, .acl = in->acl, .partition = in->partition };
+	struct entry e = {
+		.type = ENTRY_CREATE, .create.name = in->name, .create.acl = in->acl, .create.partition = in->partition
+	};
 	enum store_result result = result_of_kv(index_meta(w->s->turn.txn, "mailbox", &e.mailbox));
 
 	e.mailbox++;
-	e.uidvalidity = in->uidvalidity < UIDVALIDITY_LAST ? in->uidvalidity : 1;
+	e.create.uidvalidity = in->uidvalidity < UIDVALIDITY_LAST ? in->uidvalidity : 1;
 	if (result == STORE_OK)
 		result = turn_entry(w->s, &e);
 	return result == STORE_OK ? open_imported(w, in->name) : result;
@@ -67,10 +69,11 @@ static enum store_result import_identity(struct importing *w)
 {
 	const struct intent_import *in = w->in;
 
-	w->numbers = (struct entry){
-		.type = ENTRY_IMPORT, .mailbox = w->m.id, .name = in->object_id, .uidvalidity = in->uidvalidity
-	};
-	w->numbers.gone = arena_array(w->a, in->count, sizeof(*w->numbers.gone));
+	w->numbers = (struct entry){ .type = ENTRY_IMPORT,
+		                     .mailbox = w->m.id,
+		                     .import.object_id = in->object_id,
+		                     .import.uidvalidity = in->uidvalidity };
+	w->numbers.import.gone = arena_array(w->a, in->count, sizeof(*w->numbers.import.gone));
 	if (bytes_equal(w->m.object_id, in->object_id) && w->m.uidvalidity == in->uidvalidity)
 		return STORE_OK;
 	if (w->m.uidnext == 1)
@@ -88,7 +91,7 @@ static enum store_result note_imported(struct importing *w)
 	enum store_result result;
 
 	c.value = bytes_of(arena_printf(w->a, "%u", w->last_uid));
-	w->numbers.value = w->last_uid + 1;
+	w->numbers.import.uidnext = w->last_uid + 1;
 	result = turn_entry(w->s, &w->numbers);
 	return result == STORE_OK ? set_imported(w, w->m.name, (struct attribute_changes){ .at = &c, .count = 1 })
 	                          : result;
@@ -147,11 +150,13 @@ static enum store_result import_seen(struct importing *w)
 	index_each(w->s->turn.txn, w->m.id, &range, 1, false, note_seen_difference, &d);
 	result = seen_begin(w->s, w->m.id, w->in->reader, w->a);
 	for (int i = 0; result == STORE_OK && i < 2; i++) {
-		struct entry e = { .type = ENTRY_SEEN, .mailbox = w->m.id, .user = w->in->reader, .is_on = i == 1 };
+		struct entry e = {
+			.type = ENTRY_SEEN, .mailbox = w->m.id, .flags.reader = w->in->reader, .flags.is_seen = i == 1
+		};
 
 		e.modseq = w->m.highestmodseq + w->is_live;
-		e.seen = (struct entry_seen){ d.lists[i].at, d.lists[i].count };
-		if (e.seen.count > 0)
+		e.flags.seen = (struct entry_seen){ d.lists[i].at, d.lists[i].count };
+		if (e.flags.seen.count > 0)
 			result = turn_entry(w->s, &e);
 	}
 	return result;
@@ -179,12 +184,12 @@ static enum store_result import_rename(struct importing *w)
 	struct entry e = { .type = ENTRY_RENAME, .count = w->in->rename.count };
 	enum store_result result = STORE_OK;
 
-	e.mailboxes = arena_array(w->a, e.count, sizeof(*e.mailboxes));
-	e.names = arena_array(w->a, e.count, sizeof(*e.names));
+	e.rename.mailboxes = arena_array(w->a, e.count, sizeof(*e.rename.mailboxes));
+	e.rename.names = arena_array(w->a, e.count, sizeof(*e.rename.names));
 	for (size_t i = 0; result == STORE_OK && i < e.count; i++) {
 		result = check_imported_pair(w, &pairs[i]);
-		e.mailboxes[i] = w->m.id;
-		e.names[i] = pairs[i].to;
+		e.rename.mailboxes[i] = w->m.id;
+		e.rename.names[i] = pairs[i].to;
 	}
 	for (size_t i = 0; result == STORE_OK && i < e.count; i++)
 		result = set_imported(w, pairs[i].from, w->in->attributes);

@@ -80,9 +80,11 @@ static enum store_result import_new(struct importing *w, const struct import_mes
 	struct entry_delivery d = {
 		w->m.id, p->of.uid, imported_modseq(w, p->of.modseq), p->of.internaldate, (uint8_t)p->of.flags, 0
 	};
-	struct entry e = {
-		.type = ENTRY_APPEND, .body = p->body, .structure = p->structure, .count = 1, .deliveries = &d
-	};
+	struct entry e = { .type = ENTRY_APPEND,
+		           .body = p->body,
+		           .append.structure = p->structure,
+		           .count = 1,
+		           .append.deliveries = &d };
 	struct bytes rest;
 	enum store_result result = import_keywords(w, p, &d.keywords, &rest);
 
@@ -128,7 +130,7 @@ static enum store_result import_change(struct importing *w, const struct import_
 		                .mailbox = w->m.id,
 		                .modseq = imported_modseq(w, p->of.modseq) };
 	struct entry flags = {
-		.type = ENTRY_FLAGS, .mailbox = w->m.id, .modseq = values.modseq, .count = 1, .flags = &f
+		.type = ENTRY_FLAGS, .mailbox = w->m.id, .modseq = values.modseq, .count = 1, .flags.changes = &f
 	};
 	struct bytes rest;
 	size_t cap = 0;
@@ -152,11 +154,13 @@ static enum store_result import_change(struct importing *w, const struct import_
 
 static enum store_result import_expunge(struct importing *w, uint32_t uid, modseq_t modseq, int64_t time)
 {
-	struct entry e = {
-		.type = ENTRY_RETAIN, .mailbox = w->m.id, .modseq = imported_modseq(w, modseq), .count = 1, .uids = &uid
-	};
+	struct entry e = { .type = ENTRY_RETAIN,
+		           .mailbox = w->m.id,
+		           .modseq = imported_modseq(w, modseq),
+		           .count = 1,
+		           .expunge.uids = &uid };
 
-	e.value = (uint64_t)not_after_now(time > 0 ? time : INT64_MAX);
+	e.expunge.kept_at = (uint64_t)not_after_now(time > 0 ? time : INT64_MAX);
 	return turn_entry(w->s, &e);
 }
 
@@ -185,7 +189,7 @@ static enum store_result import_absent(struct importing *w, const struct import_
 	if (!p->has_body) {
 		const modseq_t modseq = imported_modseq(w, p->of.modseq);
 
-		w->numbers.gone[w->numbers.count++] = (struct entry_gone){ uid, modseq };
+		w->numbers.import.gone[w->numbers.count++] = (struct entry_gone){ uid, modseq };
 		w->numbers.modseq = modseq > w->numbers.modseq ? modseq : w->numbers.modseq;
 		return STORE_OK;
 	}

@@ -77,8 +77,10 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
                                       struct arena *a, struct intent_answer *out)
 {
 	static const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_MAILBOX] = 1 };
-	struct entry e = { .type = ENTRY_CREATE, .name = in->name, .acl = in->acl, .partition = in->partition };
-	struct entry limits = { .type = ENTRY_QUOTA, .name = in->name };
+	struct entry e = {
+		.type = ENTRY_CREATE, .create.name = in->name, .create.acl = in->acl, .create.partition = in->partition
+	};
+	struct entry limits = { .type = ENTRY_QUOTA, .quota.root = in->name };
 	struct mailbox m;
 	struct quota ignored;
 	enum store_result result;
@@ -97,16 +99,16 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 	if (result == STORE_OK)
 		result = attributes_check_size(s, &in->attributes);
 	if (result == STORE_OK)
-		result = next_uidvalidity(s, 0, 1, &e.uidvalidity);
-	if (e.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
-		e.uidvalidity = in->uidvalidity_above + 1;
+		result = next_uidvalidity(s, 0, 1, &e.create.uidvalidity);
+	if (e.create.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
+		e.create.uidvalidity = in->uidvalidity_above + 1;
 	if (result == STORE_OK)
 		result = result_of_kv(index_meta(s->turn.txn, "mailbox", &last));
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = last + 1;
 	out->mailbox = e.mailbox;
-	out->uidvalidity = e.uidvalidity;
+	out->uidvalidity = e.create.uidvalidity;
 	if (in->attributes.count > 0) {
 		e.given = arena_array(a, in->attributes.count, sizeof(*e.given));
 		attributes_add_new(&e, 0, &in->attributes);
@@ -119,7 +121,7 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 		result = turn_entry(s, &e);
 	/* Made, but without its limits: only a turn that is dropped undoes that. */
 	if (result == STORE_OK && in->limits != NULL && index_quota(s->turn.txn, in->name, &ignored) != KV_OK) {
-		limits.limits = *in->limits;
+		limits.quota.limits = *in->limits;
 		result = turn_entry(s, &limits) == STORE_OK ? STORE_OK : STORE_FAILED;
 	}
 	return result;
@@ -172,8 +174,8 @@ static enum store_result run_rename(struct store *s, struct intent *intent, stru
 	struct entry e = { .type = ENTRY_RENAME, .count = in->count };
 	enum store_result result;
 
-	e.mailboxes = arena_array(a, in->count, sizeof(*e.mailboxes));
-	e.names = arena_array(a, in->count, sizeof(*e.names));
+	e.rename.mailboxes = arena_array(a, in->count, sizeof(*e.rename.mailboxes));
+	e.rename.names = arena_array(a, in->count, sizeof(*e.rename.names));
 	for (size_t i = 0; i < in->count; i++) {
 		struct mailbox m;
 
@@ -184,8 +186,8 @@ static enum store_result run_rename(struct store *s, struct intent *intent, stru
 			result = check_free(s, in, i);
 		if (result != STORE_OK)
 			return result;
-		e.mailboxes[i] = m.id;
-		e.names[i] = in->pairs[i].to;
+		e.rename.mailboxes[i] = m.id;
+		e.rename.names[i] = in->pairs[i].to;
 		out->mailbox = i == 0 ? m.id : out->mailbox;
 	}
 	if (in->count == 0)
@@ -278,7 +280,10 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 {
 	const struct intent_subscribe *in = &intent->subscribe;
 	const bool is_on = intent->op == INTENT_SUBSCRIBE;
-	struct entry e = { .type = ENTRY_SUBSCRIBE, .user = in->user, .name = in->name, .is_on = is_on };
+	struct entry e = { .type = ENTRY_SUBSCRIBE,
+		           .subscribe.user = in->user,
+		           .subscribe.name = in->name,
+		           .subscribe.is_on = is_on };
 	enum store_result result;
 	enum kv_result r;
 
@@ -298,33 +303,33 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 static enum store_result run_epoch(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
 {
 	const struct intent_epoch *in = &intent->epoch;
-	struct entry e = { .type = ENTRY_EPOCH, .master = in->master, .in_sync = in->in_sync };
+	struct entry e = { .type = ENTRY_EPOCH, .term.master = in->master, .term.in_sync = in->in_sync };
 
 	(void)a;
 	(void)out;
 	if (in->epoch < s->turn.epoch)
 		return STORE_BAD;
-	if (!store_new_term_id(s, &e.term_id))
+	if (!store_new_term_id(s, &e.term.id))
 		return STORE_FAILED;
 	if (store_is_restored(s)) {
 		uint64_t count = index_count_mailboxes(s->turn.txn);
-		enum store_result result = next_uidvalidity(s, UIDVALIDITY_AHEAD, count, &e.uidvalidity);
+		enum store_result result = next_uidvalidity(s, UIDVALIDITY_AHEAD, count, &e.term.uidvalidity);
 
 		if (result != STORE_OK)
 			return result;
 		log_event(LOG_WARNING, "store.uidvalidity.renewed", LOG_STR("dir", s->dir),
 		          LOG_U64("lsn", s->origin.restored), LOG_U64("mailboxes", count),
-		          LOG_U64("from", e.uidvalidity));
+		          LOG_U64("from", e.term.uidvalidity));
 	}
 	if (in->skipped > 0 && store_level_in_turn(s) > 0) {
-		enum store_result result = next_uidvalidity(s, in->skipped + CLOCKS_APART, 1, &e.validities);
+		enum store_result result = next_uidvalidity(s, in->skipped + CLOCKS_APART, 1, &e.term.validities);
 
 		/* Better a server that makes no mailboxes any more than one without a master. */
 		if (result == STORE_LIMIT)
-			e.validities = UINT32_MAX - 1;
+			e.term.validities = UINT32_MAX - 1;
 		else if (result != STORE_OK)
 			return result;
-		e.skipped = in->skipped;
+		e.term.skipped = in->skipped;
 		log_event(LOG_INFO, "store.numbers.skipped", LOG_STR("dir", s->dir), LOG_U64("epoch", in->epoch),
 		          LOG_U64("count", in->skipped));
 	}

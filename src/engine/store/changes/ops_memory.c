@@ -17,7 +17,8 @@ bool memory_holds(struct bytes value, int64_t now)
 /* By an earlier decision of E, which is not applied yet. */
 static bool is_being_remembered(const struct entry *e, mailbox_id_t inbox, struct bytes key)
 {
-	for (const struct entry_decision *d = e->decisions; d < e->decisions + e->decision_count; d++) {
+	for (const struct entry_decision *d = e->append.decisions; d < e->append.decisions + e->append.decision_count;
+	     d++) {
 		for (size_t i = 0; d->inbox == inbox && i < d->memory_count; i++) {
 			if (d->memories[i].until > e->time && bytes_equal(d->memories[i].key, key))
 				return true;

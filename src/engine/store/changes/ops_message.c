@@ -76,7 +76,7 @@ enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct 
 	}
 	if (m->keyword_count == known)
 		return STORE_OK;
-	e.names = m->keywords;
+	e.keywords = m->keywords;
 	e.count = m->keyword_count;
 	return turn_entry(s, &e);
 }
@@ -133,8 +133,9 @@ static bool change_flags(void *arg, const struct message *common)
 		op->changes_common = op->changes_common || is_seen_other;
 	}
 	if (f.flags != common->flags || f.keywords != common->keywords) {
-		op->e.flags = arena_grow(op->a, op->e.flags, op->e.count, &op->cap, sizeof(*op->e.flags));
-		op->e.flags[op->e.count++] = f;
+		op->e.flags.changes = arena_grow(op->a, op->e.flags.changes, op->e.count, &op->cap,
+		                                 sizeof(*op->e.flags.changes));
+		op->e.flags.changes[op->e.count++] = f;
 	} else if (!op->is_own || !is_seen_other) {
 		return true;
 	}
@@ -150,9 +151,9 @@ static enum store_result write_change(struct store *s, struct store_op *op)
 
 	if (op->seen.count > 0) {
 		op->e.type = ENTRY_SEEN;
-		op->e.user = in->reader;
-		op->e.seen = (struct entry_seen){ op->seen.at, op->seen.count };
-		op->e.is_on = in->how != INTENT_FLAGS_TAKE && (in->flags & IMAP_FLAG_SEEN) != 0;
+		op->e.flags.reader = in->reader;
+		op->e.flags.seen = (struct entry_seen){ op->seen.at, op->seen.count };
+		op->e.flags.is_seen = in->how != INTENT_FLAGS_TAKE && (in->flags & IMAP_FLAG_SEEN) != 0;
 		result = seen_begin(s, in->mailbox, in->reader, op->a);
 	} else if (op->changes_common) {
 		result = seen_keep_common(s, in->mailbox, op->a);
@@ -239,17 +240,17 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 		return STORE_OK;
 	most = index_most_at_once(s, p.count);
 	out->is_partial = most < p.count;
-	e.uids = arena_array(a, most, sizeof(*e.uids));
+	e.expunge.uids = arena_array(a, most, sizeof(*e.expunge.uids));
 	while (e.count < most) {
 		uid_list_add(&gone, p.at[e.count].uid);
-		e.uids[e.count] = p.at[e.count].uid;
+		e.expunge.uids[e.count] = p.at[e.count].uid;
 		e.count++;
 	}
 	if (e.type == ENTRY_RETAIN)
-		e.value = (uint64_t)clock_wall_s();
+		e.expunge.kept_at = (uint64_t)clock_wall_s();
 	if (e.type == ENTRY_EXPUNGE && imap_events_wait(s->turn.txn, m.id)) {
 		e.type = ENTRY_RETAIN;
-		e.value = KEPT_FOR_EVENTS;
+		e.expunge.kept_at = KEPT_FOR_EVENTS;
 	}
 	e.modseq = out->modseq = m.highestmodseq + 1;
 	out->uids = gone.at;
@@ -311,7 +312,7 @@ static enum store_result split_seen(struct store *s, const struct intent_copy *i
 	bool is_own = seen_is_own(s, e->mailbox, in->target_reader), has_seen = false;
 
 	for (size_t i = 0; i < e->count; i++) {
-		struct entry_copy *k = &e->copies[i];
+		struct entry_copy *k = &e->copy.copies[i];
 
 		if ((k->flags & IMAP_FLAG_SEEN) == 0)
 			continue;
@@ -374,24 +375,24 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	e.mailbox = to.id;
 	e.modseq = to.highestmodseq + 1;
 	e.count = p.count;
-	e.copies = arena_array(a, p.count, sizeof(*e.copies));
+	e.copy.copies = arena_array(a, p.count, sizeof(*e.copy.copies));
 	for (size_t i = 0; i < p.count; i++) {
 		const struct message *m = &p.at[i];
 
-		e.copies[i] = (struct entry_copy){ m->uid,
-			                           to.uidnext + (uint32_t)i,
-			                           m->body,
-			                           m->size,
-			                           m->internaldate,
-			                           (uint8_t)m->flags,
-			                           translate(&from, &to, m->keywords, NULL, NULL) };
+		e.copy.copies[i] = (struct entry_copy){ m->uid,
+			                                to.uidnext + (uint32_t)i,
+			                                m->body,
+			                                m->size,
+			                                m->internaldate,
+			                                (uint8_t)m->flags,
+			                                translate(&from, &to, m->keywords, NULL, NULL) };
 		uid_list_add(&sources, m->uid);
-		uid_list_add(&made, e.copies[i].uid);
+		uid_list_add(&made, e.copy.copies[i].uid);
 	}
 	if (is_move) {
-		e.source = from.id;
+		e.copy.source = from.id;
 		/* Within one mailbox the arrival comes first, then the departure, each with its modseq. */
-		e.source_modseq = from.id == to.id ? e.modseq + 1 : from.highestmodseq + 1;
+		e.copy.source_modseq = from.id == to.id ? e.modseq + 1 : from.highestmodseq + 1;
 	}
 	out->modseq = e.modseq;
 	out->uids = sources.at;

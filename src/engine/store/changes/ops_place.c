@@ -179,11 +179,13 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 		return result;
 	e.mailbox = to.id;
 	e.modseq = to.highestmodseq + 1;
-	e.copies = arena_array(a, in->count, sizeof(*e.copies));
+	e.copy.copies = arena_array(a, in->count, sizeof(*e.copy.copies));
 	give_attributes(in, a, &e);
 	for (size_t i = 0; i < in->count; i++) {
 		const struct place_message *m = &in->messages[i];
-		const struct entry waiting = { .type = ENTRY_APPEND, .body = m->body, .structure = m->structure };
+		const struct entry waiting = { .type = ENTRY_APPEND,
+			                       .body = m->body,
+			                       .append.structure = m->structure };
 		uint64_t mask;
 
 		result = keyword_mask(s, &to, m->keywords, m->keyword_count, false, &mask);
@@ -191,19 +193,19 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 			result = turn_message(s, &waiting, intent, i);
 		if (result != STORE_OK)
 			return whole(result);
-		e.copies[i] = (struct entry_copy){ .uid = to.uidnext + (uint32_t)i,
-			                           .body = s->journal.last,
-			                           .size = (uint32_t)m->body.n,
-			                           .internaldate = m->internaldate,
-			                           .flags = (uint8_t)(m->flags & IMAP_FLAGS_ALL),
-			                           .keywords = mask };
+		e.copy.copies[i] = (struct entry_copy){ .uid = to.uidnext + (uint32_t)i,
+			                                .body = s->journal.last,
+			                                .size = (uint32_t)m->body.n,
+			                                .internaldate = m->internaldate,
+			                                .flags = (uint8_t)(m->flags & IMAP_FLAGS_ALL),
+			                                .keywords = mask };
 	}
 	if (in->source != 0) {
-		e.source = in->source;
-		e.replaced = in->replaced;
+		e.copy.source = in->source;
+		e.copy.replaced = in->replaced;
 		/* Within one mailbox the arrival comes first, then the departure, each with its modseq. */
-		e.source_modseq = from.id == to.id ? e.modseq + 1 : from.highestmodseq + 1;
-		e.value = s->expunge_delay > 0 ? (uint64_t)clock_wall_s() : 0;
+		e.copy.source_modseq = from.id == to.id ? e.modseq + 1 : from.highestmodseq + 1;
+		e.copy.kept_at = s->expunge_delay > 0 ? (uint64_t)clock_wall_s() : 0;
 		out->uids = arena_array(a, 1, sizeof(*out->uids));
 		out->uids[0] = (struct uid_range){ in->replaced, in->replaced };
 		out->uid_count = 1;

@@ -14,7 +14,7 @@ static enum store_result run_set_quota(struct store *s, struct intent *intent, s
                                        struct intent_answer *out)
 {
 	const struct intent_set_quota *in = &intent->set_quota;
-	struct entry e = { .type = ENTRY_QUOTA, .name = in->name, .limits = in->limits };
+	struct entry e = { .type = ENTRY_QUOTA, .quota.root = in->name, .quota.limits = in->limits };
 	struct quota q;
 	enum kv_result r;
 

@@ -26,7 +26,7 @@ static enum store_result find_mark(struct store *s, struct bytes key, uint64_t *
 
 static enum store_result mark(struct store *s, struct bytes key, uint64_t value)
 {
-	struct entry e = { .type = ENTRY_SALVAGED, .key = key, .value = value };
+	struct entry e = { .type = ENTRY_SALVAGED, .salvaged.key = key, .salvaged.value = value };
 
 	return turn_entry(s, &e);
 }

@@ -39,12 +39,12 @@ static enum store_result write_beginning(struct store *s, mailbox_id_t mailbox, 
                                          struct seen_reader *r, struct arena *a)
 {
 	struct gathering g = { r, { .a = a } };
-	struct entry e = { .type = ENTRY_SEEN, .mailbox = mailbox, .user = user, .is_on = true };
+	struct entry e = { .type = ENTRY_SEEN, .mailbox = mailbox, .flags.reader = user, .flags.is_seen = true };
 	enum store_result result;
 	struct fault why;
 
 	index_each(s->turn.txn, mailbox, NULL, 0, true, gather_seen, &g);
-	e.seen = (struct entry_seen){ g.seen.at, g.seen.count };
+	e.flags.seen = (struct entry_seen){ g.seen.at, g.seen.count };
 	/* Nobody could know how much this is. */
 	result = journal_reserve(&s->journal, 4096 + 8 * (uint64_t)g.seen.count, false, &why);
 	if (result != STORE_OK)
@@ -87,7 +87,7 @@ enum store_result seen_keep_common(struct store *s, mailbox_id_t mailbox, struct
 
 enum store_result seen_keep_from(struct store *s, const struct mailbox *m, struct bytes acl)
 {
-	struct entry e = { .type = ENTRY_SEEN, .mailbox = m->id, .is_on = true };
+	struct entry e = { .type = ENTRY_SEEN, .mailbox = m->id, .flags.is_seen = true };
 
 	if (store_format_level(s) < LEVEL_OF_SEEN || is_shared_with_others(m->name, m->acl) ||
 	    !is_shared_with_others(m->name, acl) || index_has_beginning(s->turn.txn, m->id))
@@ -112,9 +112,9 @@ enum store_result seen_come(struct store *s, mailbox_id_t mailbox, struct bytes 
 	struct entry e = { .type = ENTRY_SEEN,
 		           .mailbox = mailbox,
 		           .modseq = modseq,
-		           .user = reader,
-		           .is_on = true,
-		           .seen = { uids->at, uids->count } };
+		           .flags.reader = reader,
+		           .flags.is_seen = true,
+		           .flags.seen = { uids->at, uids->count } };
 	enum store_result result = uids->count == 0 ? STORE_OK : seen_begin(s, mailbox, reader, a);
 
 	return uids->count == 0 || result != STORE_OK ? result : turn_entry(s, &e);

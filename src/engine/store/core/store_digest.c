@@ -68,11 +68,11 @@ void digest_check(struct store *s, struct kv_txn *t, const struct entry *e)
 	bool was = s->digest.differs;
 
 	s->digest.lsn = e->lsn;
-	s->digest.differs = index_meta(t, "digest", &all) != KV_OK || all != e->value;
+	s->digest.differs = index_meta(t, "digest", &all) != KV_OK || all != e->digest.all;
 	if (s->digest.differs && !was)
 		differs(s, e->lsn, BYTES_NONE, "all mailboxes, subscriptions and attributes, and the master's");
 	for (size_t i = 0; i < e->count; i++)
-		check_slice(s, t, e->lsn, &e->digests[i]);
+		check_slice(s, t, e->lsn, &e->digest.slice[i]);
 }
 
 /* The next slice, from where the last ended; at the end from the beginning. */
@@ -105,13 +105,13 @@ static size_t take_slice(struct store *s, struct entry_digest *slice)
 static enum store_result run_digest(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
 {
 	struct entry_digest slice[SLICE_MAILBOXES];
-	struct entry e = { .type = ENTRY_DIGEST, .digests = slice };
+	struct entry e = { .type = ENTRY_DIGEST, .digest.slice = slice };
 	enum store_result result;
 
 	(void)in;
 	(void)a;
 	(void)out;
-	if (index_meta(s->turn.txn, "digest", &e.value) != KV_OK)
+	if (index_meta(s->turn.txn, "digest", &e.digest.all) != KV_OK)
 		return STORE_FAILED;
 	e.count = take_slice(s, slice);
 	result = turn_entry(s, &e);

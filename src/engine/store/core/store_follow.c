@@ -3,6 +3,7 @@
 
 #include "alloc.h"
 #include "apply.h"
+#include "entry_row.h"
 #include "store_digest.h"
 #include "store_entry.h"
 #include "store_index.h"
@@ -75,12 +76,9 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 /* About how many bytes of the index it changes, where that is many. */
 static uint64_t weight_of(const struct entry *e)
 {
-	uint64_t bytes = e->structure.n + e->count * 32;
+	const struct entry_row *row = entry_row(e->type);
+	uint64_t bytes = e->count * 32 + (row->value_bytes != NULL ? row->value_bytes(e) : 0);
 
-	for (size_t i = 0; e->attributes != NULL && i < e->count; i++)
-		bytes += e->attributes[i].of.value.n;
-	for (size_t i = 0; e->renewed != NULL && i < e->count; i++)
-		bytes += e->renewed[i].structure.n;
 	for (size_t i = 0; i < e->given_count; i++)
 		bytes += e->given[i].value.n;
 	return bytes;

@@ -18,7 +18,7 @@ uint64_t store_format_level(const struct store *s)
 void store_level_note(struct store *s, const struct entry *e)
 {
 	if (e->type == ENTRY_LEVEL)
-		s->level.next = e->value;
+		s->level.next = e->level;
 }
 
 void store_level_reached(struct store *s)
@@ -49,7 +49,7 @@ bool store_level_read(struct store *s, struct kv_txn *t, struct fault *why)
 static enum store_result run_level(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
 {
 	const uint64_t level = in->level.level;
-	struct entry e = { .type = ENTRY_LEVEL, .value = level };
+	struct entry e = { .type = ENTRY_LEVEL, .level = level };
 
 	(void)a;
 	(void)out;

@@ -18,7 +18,7 @@ static bool fits_index(struct store *s, const struct entry *e, struct fault *why
 	t = kv_read(s->kv, why);
 	if (t == NULL)
 		return false;
-	if (index_body(t, e->lsn, &b) == KV_OK && (b.hash != e->body_hash || b.stored != e->body.n))
+	if (index_body(t, e->lsn, &b) == KV_OK && (b.hash != e->append.body_hash || b.stored != e->body.n))
 		ok = fault_set(why, FAULT_OPERATOR, "%s: entry %llu has another message than the index says", s->dir,
 		               (unsigned long long)e->lsn);
 	kv_end(&t);

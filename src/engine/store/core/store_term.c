@@ -15,7 +15,7 @@
 
 struct store_term store_term_of(const struct entry *e)
 {
-	return (struct store_term){ e->lsn, e->epoch, e->master, e->in_sync };
+	return (struct store_term){ e->lsn, e->epoch, e->term.master, e->term.in_sync };
 }
 
 static void set_newest(struct store *s, const struct store_term *r)
@@ -81,7 +81,7 @@ void store_note_term(struct store *s, const struct entry *e)
 	const struct store_term term = store_term_of(e);
 
 	set_newest(s, &term);
-	term_ids_add(&s->term.ids, e->epoch, e->term_id);
+	term_ids_add(&s->term.ids, e->epoch, e->term.id);
 }
 
 /* The terms that have been applied. */

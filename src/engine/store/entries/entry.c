@@ -86,12 +86,9 @@ void entry_write(struct buffer *to, const struct entry *e)
 	buffer_add_u32le(to, 0);
 	buffer_add_u32le(to, (uint32_t)e->body.n);
 	buffer_add_u8(to, (uint8_t)e->type);
-	buffer_add_u8(to,
-	              (uint8_t)((e->sums.n > 0 ? ENTRY_PART_SUMS : 0) | (e->time != 0 ? ENTRY_PART_TIME : 0) |
-	                        (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) | (e->skipped != 0 ? ENTRY_PART_SKIPS : 0) |
-	                        (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
-	                        (e->decision_count > 0 ? ENTRY_PART_DECISIONS : 0) |
-	                        (e->compressed.size > 0 ? ENTRY_PART_COMPRESSED : 0)));
+	buffer_add_u8(to, (uint8_t)((e->time != 0 ? ENTRY_PART_TIME : 0) | (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) |
+	                            (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
+	                            (row != NULL && row->own_parts != NULL ? row->own_parts(e) : 0)));
 	buffer_add_u16le(to, e->event.n > 0 ? HEADER_HAS_EVENT : 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
@@ -249,15 +246,17 @@ static bool read_data(struct cursor *c, struct arena *a, const struct entry_head
 
 static bool body_is_whole(const struct entry *e)
 {
-	if (e->compressed.size > 0)
-		return entry_hash(e->body) == e->compressed.hash;
-	return (entry_row(e->type)->parts & ENTRY_PART_BODY) == 0 ||
-	       (entry_hash(e->body) == e->body_hash && (e->sums.n == 0 || entry_blocks_are_whole(e->sums, 0, e->body)));
+	if (e->type != ENTRY_APPEND)
+		return true;
+	if (e->append.compressed.size > 0)
+		return entry_hash(e->body) == e->append.compressed.hash;
+	return entry_hash(e->body) == e->append.body_hash &&
+	       (e->append.sums.n == 0 || entry_blocks_are_whole(e->append.sums, 0, e->body));
 }
 
 uint32_t entry_message_size(const struct entry *e)
 {
-	return e->compressed.size > 0 ? e->compressed.size : (uint32_t)e->body.n;
+	return e->append.compressed.size > 0 ? e->append.compressed.size : (uint32_t)e->body.n;
 }
 
 bool entry_read(struct bytes head, struct bytes body, bool check_body, struct arena *a, struct entry *e_r,
@@ -277,8 +276,8 @@ bool entry_read(struct bytes head, struct bytes body, bool check_body, struct ar
 	c = cursor_of(bytes_from(head, ENTRY_HEADER));
 	if (!read_data(&c, a, &h, e_r))
 		return fault_set(why, FAULT_OPERATOR, "entry %llu is malformed", (unsigned long long)h.lsn);
-	if (h.type == ENTRY_LEVEL && e_r->value > STORE_FORMAT_LEVEL)
-		return fault_set(why, FAULT_OPERATOR, STORE_LEVEL_UNKNOWN, (unsigned long long)e_r->value,
+	if (h.type == ENTRY_LEVEL && e_r->level > STORE_FORMAT_LEVEL)
+		return fault_set(why, FAULT_OPERATOR, STORE_LEVEL_UNKNOWN, (unsigned long long)e_r->level,
 		                 STORE_FORMAT_LEVEL);
 	if (check_body && (body.n != h.body_size || !body_is_whole(e_r)))
 		return fault_set(why, FAULT_OPERATOR, "the body of entry %llu has a wrong checksum",

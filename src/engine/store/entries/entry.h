@@ -6,6 +6,8 @@
 #ifndef ROOST_STORE_ENTRIES_ENTRY_H
 #define ROOST_STORE_ENTRIES_ENTRY_H
 
+#include <stddef.h>
+
 #include "arena.h"
 #include "buffer.h"
 #include "index_operation.h"
@@ -142,65 +144,168 @@ struct entry_compressed {
 	struct bytes ends; /* u32 each */
 };
 
-/* Which fields a type uses stands behind them; the rest is zero. */
+/* ---- the fields of each type. "COUNT" marks the arrays whose length is the entry's count. ---- */
+
+/* APPEND */
+struct entry_append {
+	uint64_t body_hash; /* of the message, as the sums are */
+	struct bytes
+		sums; /* u64 each, the hashes of the body's blocks; none if it is one block, or of an old version */
+	struct entry_compressed compressed;
+	struct bytes op_id, structure;
+	struct entry_delivery *deliveries; /* COUNT */
+	struct entry_decision *decisions;
+	size_t decision_count;
+};
+
+/* EPOCH */
+struct entry_epoch {
+	struct bytes master, in_sync;
+	uint64_t id; /* random, from STORE_LEVEL_TERM_IDS on; else 0 */
+	uint32_t
+		uidvalidity; /* unless 0, the new one of the mailbox with the lowest id; the others get the following */
+	uint32_t skipped;    /* how many numbers of each kind are left out (intent.h) */
+	uint32_t validities; /* with SKIPPED: the last UIDVALIDITY that is left out */
+};
+
+/* CREATE */
+struct entry_create {
+	struct bytes name, acl, partition;
+	uint32_t uidvalidity;
+};
+
+/* RENAME */
+struct entry_rename {
+	mailbox_id_t *mailboxes; /* COUNT */
+	struct bytes *names;     /* COUNT: their new names */
+};
+
+/* FLAGS; and SEEN, which also changes the \Seen of a reader (index_seen.h). */
+struct entry_flags {
+	struct entry_flag *changes; /* COUNT */
+	struct bytes reader;        /* SEEN only, as the next two */
+	struct entry_seen seen;
+	bool is_seen;
+};
+
+/* EXPUNGE, RETAIN */
+struct entry_expunge {
+	uint32_t *uids;   /* COUNT */
+	uint64_t kept_at; /* RETAIN: when the messages were expunged, in seconds since 1970 UTC */
+};
+
+/* COPY, PLACE */
+struct entry_copies {
+	struct entry_copy *copies; /* COUNT */
+	mailbox_id_t source;       /* the mailbox that loses the moved messages, or the replaced one; 0: none does */
+	modseq_t source_modseq;
+	uint32_t replaced; /* PLACE: the UID in SOURCE */
+	uint64_t kept_at;  /* PLACE: as for RETAIN; 0: the replaced message is not kept */
+};
+
+/* SUBSCRIBE */
+struct entry_subscribe {
+	struct bytes user, name;
+	bool is_on;
+};
+
+/* RECLAIM */
+struct entry_reclaim {
+	mailbox_id_t *mailboxes; /* COUNT */
+	uint32_t *uids;          /* COUNT */
+};
+
+/* DIGEST */
+struct entry_digests {
+	uint64_t all;               /* over all records that count */
+	struct entry_digest *slice; /* COUNT */
+};
+
+/* SALVAGED: see index_salvaged(). */
+struct entry_salvaged {
+	struct bytes key;
+	uint64_t value;
+};
+
+/* QUOTA */
+struct entry_quota {
+	struct bytes root;
+	struct quota_limits limits;
+};
+
+/* USER */
+struct entry_user {
+	struct bytes from, to;   /* TO is empty if the user is deleted */
+	mailbox_id_t *mailboxes; /* COUNT: where the user has attributes */
+	uint32_t *uids;          /* COUNT */
+};
+
+/* ARRIVE */
+struct entry_arrive {
+	struct bytes root, partition;
+	mailbox_id_t *mailboxes; /* COUNT: the ids here of a tree's list, in its order */
+	struct bytes parcel;     /* its head (parcel_form.h); empty: the tree has settled */
+};
+
+/* RENEW */
+struct entry_renew {
+	uint64_t progress;
+	const struct renewed *bodies; /* COUNT */
+};
+
+/* IMPORT */
+struct entry_import {
+	struct bytes object_id;
+	uint32_t uidvalidity;
+	uint64_t uidnext;        /* a lower bound */
+	struct entry_gone *gone; /* COUNT */
+};
+
 struct entry {
 	enum entry_type type;
 	lsn_t lsn;
 	epoch_t epoch;
-	lsn_t committed;    /* known when it was made: that of the master */
-	struct bytes body;  /* APPEND: as it is stored */
-	uint64_t body_hash; /* APPEND: of the message, as SUMS are */
-	int64_t time;       /* APPEND COPY PLACE: when, seconds since 1970 UTC; 0: of an old version */
-	struct bytes sums;  /* APPEND: u64 each, the hashes of the body's blocks; none if it is one block, or of an old
-	                       version */
-	struct entry_compressed compressed; /* APPEND */
+	lsn_t committed; /* known when it was made: that of the master */
 
-	struct entry_given *given; /* CREATE APPEND COPY PLACE: attributes of what it makes, there from the beginning */
+	/* What most types have. It is zero in the others. */
+	mailbox_id_t mailbox; /* that is changed; of COPY and PLACE the target; of ATTRIBUTE 0 for the server */
+	modseq_t modseq;      /* of the changed messages; a SEEN without one records what a reader begins with */
+	size_t count;         /* the length of the type's list */
+
+	/* Optional parts. ENTRY_TYPES lists which type may have which. */
+	struct bytes body;         /* as it is stored */
+	int64_t time;              /* when its messages were added, in seconds since 1970 UTC; 0: of an old version */
+	struct entry_given *given; /* attributes that what it creates has from the beginning */
 	size_t given_count;
+	struct entry_operation operation;
+	struct bytes event; /* entry_event.h; empty: none */
 
-	struct entry_decision *decisions; /* APPEND */
-	size_t decision_count;
-
-	struct entry_operation operation; /* of what sessions ask for: ENTRY_PART_OPERATION in the row */
-	struct bytes event;               /* APPEND COPY PLACE FLAGS SEEN: as in imap_event.h; empty: none */
-
-	mailbox_id_t mailbox; /* CREATE DELETE ACL KEYWORDS FLAGS EXPUNGE SEEN; COPY PLACE: the target; ATTRIBUTE: 0:
-	                         the server */
-	modseq_t modseq;      /* FLAGS EXPUNGE RETAIN COPY PLACE; ATTRIBUTE: of the messages named in it, 0 if there are
-	                         none;      SEEN: 0: it says what the reader begins with */
-	uint32_t skipped;     /* EPOCH: numbers that are left out (intent.h); then */
-	uint32_t validities;  /* the last UIDVALIDITY that is left out */
-	uint32_t uidvalidity; /* CREATE; EPOCH: not 0: that of the mailbox with the lowest id, the next has the next,
-	                         and so on */
-	struct bytes name, acl, partition; /* CREATE (all), ACL (acl), SUBSCRIBE and QUOTA (name) */
-	struct bytes
-		user; /* SUBSCRIBE; USER, whose NAME is the new one, empty: none; SEEN: the reader (index_seen.h) */
-	bool is_on;   /* SUBSCRIBE; SEEN: he has seen them */
-	struct entry_seen seen;        /* SEEN */
-	struct bytes master, in_sync;  /* EPOCH */
-	uint64_t term_id;              /* EPOCH: random, from STORE_LEVEL_TERM_IDS on; else 0 */
-	struct bytes op_id, structure; /* APPEND */
-	struct bytes key;              /* SALVAGED */
-	struct quota_limits limits;    /* QUOTA, of the root "name" */
-	uint64_t value; /* SALVAGED; LEVEL; RENEW; DIGEST: all records; RETAIN, PLACE: as of when what goes can be had
-	                  back, seconds since 1970 UTC; PLACE: 0: it cannot */
-	mailbox_id_t source; /* COPY: where from, if it is a move; PLACE: where a message goes, if one does; else 0 */
-	modseq_t source_modseq;
-	uint32_t replaced; /* PLACE: that message's UID */
-
-	size_t count;                       /* of what the type has several of: */
-	struct entry_delivery *deliveries;  /* APPEND */
-	struct entry_flag *flags;           /* FLAGS; SEEN: what else the command has changed */
-	uint32_t *uids;                     /* EXPUNGE RETAIN RECLAIM USER */
-	struct entry_copy *copies;          /* COPY PLACE */
-	const struct renewed *renewed;      /* RENEW */
-	struct entry_gone *gone;            /* IMPORT, whose NAME is the MAILBOXID and VALUE the least UIDNEXT */
-	struct entry_digest *digests;       /* DIGEST */
-	struct entry_attribute *attributes; /* ATTRIBUTE */
-	struct bytes *names;                /* KEYWORDS: all of the mailbox; RENAME: the new names */
-	mailbox_id_t *mailboxes;            /* RENAME RECLAIM USER; ARRIVE: of a tree's list, in its order */
-	struct bytes parcel; /* ARRIVE: its head (transfer/parcel_form.h), for the tree NAME; empty: it has settled */
+	/* Only the member of its type may be read. The first is the largest, so that an initializer clears all. */
+	union {
+		struct entry_append append;
+		struct entry_epoch term;
+		struct entry_create create;
+		struct entry_rename rename;
+		struct bytes acl;
+		struct bytes *keywords; /* COUNT: all of the mailbox */
+		struct entry_flags flags;
+		struct entry_expunge expunge;
+		struct entry_copies copy;
+		struct entry_subscribe subscribe;
+		struct entry_reclaim reclaim;
+		struct entry_digests digest;
+		struct entry_salvaged salvaged;
+		struct entry_attribute *attributes; /* COUNT */
+		struct entry_quota quota;
+		uint64_t level;
+		struct entry_user user;
+		struct entry_arrive arrive;
+		struct entry_renew renew;
+		struct entry_import import;
+	};
 };
+_Static_assert(sizeof(struct entry) == offsetof(struct entry, append) + sizeof(struct entry_append),
+               "the first member of the union must be the largest");
 
 /* Append the head of E; the body is given beside it. */
 void entry_write(struct buffer *to, const struct entry *e);

@@ -8,21 +8,33 @@
 #include "index_delivery.h"
 #include "salvage_private.h"
 
+static uint8_t parts_of_append(const struct entry *e)
+{
+	return (uint8_t)((e->append.sums.n > 0 ? ENTRY_PART_SUMS : 0) |
+	                 (e->append.decision_count > 0 ? ENTRY_PART_DECISIONS : 0) |
+	                 (e->append.compressed.size > 0 ? ENTRY_PART_COMPRESSED : 0));
+}
+
+static uint64_t value_bytes_of_append(const struct entry *e)
+{
+	return e->append.structure.n;
+}
+
 static void write_append(struct buffer *to, const struct entry *e)
 {
-	buffer_add_u64le(to, e->body_hash);
-	buffer_add_bytes32(to, e->op_id);
-	buffer_add_bytes32(to, e->structure);
-	if (e->compressed.size > 0) {
-		buffer_add_u32le(to, e->compressed.size);
-		buffer_add_u64le(to, e->compressed.hash);
-		buffer_add(to, e->compressed.ends);
+	buffer_add_u64le(to, e->append.body_hash);
+	buffer_add_bytes32(to, e->append.op_id);
+	buffer_add_bytes32(to, e->append.structure);
+	if (e->append.compressed.size > 0) {
+		buffer_add_u32le(to, e->append.compressed.size);
+		buffer_add_u64le(to, e->append.compressed.hash);
+		buffer_add(to, e->append.compressed.ends);
 	}
-	if (e->sums.n > 0)
-		buffer_add(to, e->sums);
+	if (e->append.sums.n > 0)
+		buffer_add(to, e->append.sums);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		const struct entry_delivery *d = &e->deliveries[i];
+		const struct entry_delivery *d = &e->append.deliveries[i];
 
 		buffer_add_u64le(to, d->mailbox);
 		buffer_add_u32le(to, d->uid);
@@ -31,7 +43,7 @@ static void write_append(struct buffer *to, const struct entry *e)
 		buffer_add_u8(to, d->flags);
 		buffer_add_u64le(to, d->keywords);
 	}
-	if (e->decision_count > 0)
+	if (e->append.decision_count > 0)
 		decisions_write(to, e);
 }
 
@@ -50,17 +62,17 @@ static bool read_compressed(struct cursor *c, const struct entry_header *h, stru
 
 static bool read_append(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
-	if (!cursor_u64le(c, &e->body_hash) || !cursor_bytes32(c, OP_ID_MAX, &e->op_id) ||
-	    !cursor_bytes32(c, STRUCTURE_MAX, &e->structure) ||
-	    (h->is_compressed && !read_compressed(c, h, &e->compressed)))
+	if (!cursor_u64le(c, &e->append.body_hash) || !cursor_bytes32(c, OP_ID_MAX, &e->append.op_id) ||
+	    !cursor_bytes32(c, STRUCTURE_MAX, &e->append.structure) ||
+	    (h->is_compressed && !read_compressed(c, h, &e->append.compressed)))
 		return false;
-	if ((h->has_sums &&
-	     !cursor_bytes(c, 8 * blocks_of(h->is_compressed ? e->compressed.size : h->body_size), &e->sums)) ||
+	if ((h->has_sums && !cursor_bytes(c, 8 * blocks_of(h->is_compressed ? e->append.compressed.size : h->body_size),
+	                                  &e->append.sums)) ||
 	    !entry_read_count(c, 8 + 4 + 8 + 8 + 1 + 8, e))
 		return false;
-	e->deliveries = arena_array(a, e->count, sizeof(*e->deliveries));
+	e->append.deliveries = arena_array(a, e->count, sizeof(*e->append.deliveries));
 	for (size_t i = 0; i < e->count; i++) {
-		struct entry_delivery *d = &e->deliveries[i];
+		struct entry_delivery *d = &e->append.deliveries[i];
 
 		if (!cursor_u64le(c, &d->mailbox) || !cursor_u32le(c, &d->uid) || !cursor_u64le(c, &d->modseq) ||
 		    !entry_read_time(c, &d->internaldate) || !cursor_u8(c, &d->flags) || !cursor_u64le(c, &d->keywords))
@@ -72,7 +84,7 @@ static bool read_append(struct cursor *c, struct arena *a, const struct entry_he
 static bool check_append(const struct entry *e)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->deliveries[i].mailbox == 0 || e->deliveries[i].uid == 0)
+		if (e->append.deliveries[i].mailbox == 0 || e->append.deliveries[i].uid == 0)
 			return false;
 	}
 	return true;
@@ -82,8 +94,8 @@ static bool made_by_append(const struct entry *e, size_t at, mailbox_id_t *mailb
 {
 	if (at >= e->count)
 		return false;
-	*mailbox_r = e->deliveries[at].mailbox;
-	*uid_r = e->deliveries[at].uid;
+	*mailbox_r = e->append.deliveries[at].mailbox;
+	*uid_r = e->append.deliveries[at].uid;
 	return true;
 }
 
@@ -91,7 +103,7 @@ static enum kv_result expire_deliveries(struct kv_txn *t, const struct entry *e)
 {
 	/* Older members forget four, and all have to forget the same. */
 	return index_expire_deliveries(t, e->lsn, e->time,
-	                               4 + (e->decision_count > 0 ? e->decision_count + e->count : 0));
+	                               4 + (e->append.decision_count > 0 ? e->append.decision_count + e->count : 0));
 }
 
 static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -99,15 +111,15 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 {
 	const struct index_body body = { .size = entry_message_size(e),
 		                         .stored = (uint32_t)e->body.n,
-		                         .hash = e->body_hash,
+		                         .hash = e->append.body_hash,
 		                         .refs = (uint32_t)e->count,
-		                         .structure = e->structure };
+		                         .structure = e->append.structure };
 	enum kv_result r = index_put_body(t, e->lsn, &body);
 
 	if (r == KV_OK)
 		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		const struct entry_delivery *d = &e->deliveries[i];
+		const struct entry_delivery *d = &e->append.deliveries[i];
 		const struct message msg = { d->uid,          d->flags,  d->keywords, d->modseq,
 			                     d->internaldate, body.size, e->lsn,      e->time };
 		struct mailbox m;
@@ -117,9 +129,9 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 			r = apply_add_message(t, &m, &msg);
 		if (r == KV_OK)
 			r = index_put_mailbox(t, &m);
-		if (r == KV_OK && e->op_id.n > 0)
+		if (r == KV_OK && e->append.op_id.n > 0)
 			r = index_put_delivery(t, d->mailbox,
-			                       &(struct index_delivery){ e->op_id, d->uid, e->lsn, e->time });
+			                       &(struct index_delivery){ e->append.op_id, d->uid, e->lsn, e->time });
 		changes_note(changes, d->mailbox, STORE_CHANGE_MESSAGES);
 	}
 	if (r == KV_OK)
@@ -131,14 +143,14 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 {
 	struct body *body = arena_zalloc(&s->arena, sizeof(*body));
 
-	*body = (struct body){ e->body, e->structure, e->compressed.size };
+	*body = (struct body){ e->body, e->append.structure, e->append.compressed.size };
 	(void)map_put_u64(&s->bodies, e->lsn, body);
 	for (size_t i = 0; i < e->count; i++) {
-		const struct entry_delivery *d = &e->deliveries[i];
+		const struct entry_delivery *d = &e->append.deliveries[i];
 		const struct mail m = { .uid = d->uid,
 			                .body = e->lsn,
 			                .internaldate = d->internaldate,
-			                .op_id = e->op_id,
+			                .op_id = e->append.op_id,
 			                .flags = d->flags,
 			                .keywords = d->keywords };
 
@@ -152,11 +164,13 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 const struct entry_row entry_append = {
 	.parts = ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION |
 	         ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED,
+	.own_parts = parts_of_append,
 	.write = write_append,
 	.read = read_append,
 	.check = check_append,
 	.apply = apply_append,
 	.made = made_by_append,
 	.index_bytes = ENTRY_RECORD_BYTES,
+	.value_bytes = value_bytes_of_append,
 	.salvage = salvage_append,
 };

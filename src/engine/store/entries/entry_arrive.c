@@ -19,50 +19,50 @@
 
 static void write_arrive(struct buffer *to, const struct entry *e)
 {
-	buffer_add_bytes32(to, e->name);
+	buffer_add_bytes32(to, e->arrive.root);
 	buffer_add_u64le(to, e->mailbox);
-	buffer_add_bytes32(to, e->partition);
+	buffer_add_bytes32(to, e->arrive.partition);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++)
-		buffer_add_u64le(to, e->mailboxes[i]);
-	buffer_add_bytes32(to, e->parcel);
+		buffer_add_u64le(to, e->arrive.mailboxes[i]);
+	buffer_add_bytes32(to, e->arrive.parcel);
 }
 
 static bool read_arrive(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_bytes32(c, MAILBOX_NAME_MAX, &e->name) || !cursor_u64le(c, &e->mailbox) ||
-	    !cursor_bytes32(c, 255, &e->partition) || !entry_read_count(c, 8, e))
+	if (!cursor_bytes32(c, MAILBOX_NAME_MAX, &e->arrive.root) || !cursor_u64le(c, &e->mailbox) ||
+	    !cursor_bytes32(c, 255, &e->arrive.partition) || !entry_read_count(c, 8, e))
 		return false;
-	e->mailboxes = arena_array(a, e->count, sizeof(*e->mailboxes));
+	e->arrive.mailboxes = arena_array(a, e->count, sizeof(*e->arrive.mailboxes));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u64le(c, &e->mailboxes[i]))
+		if (!cursor_u64le(c, &e->arrive.mailboxes[i]))
 			return false;
 	}
-	return cursor_bytes32(c, ENTRY_HEAD_MAX, &e->parcel);
+	return cursor_bytes32(c, ENTRY_HEAD_MAX, &e->arrive.parcel);
 }
 
 static bool read_parcel(const struct entry *e, struct arena *a, struct parcel_head *h)
 {
-	struct cursor c = cursor_of(e->parcel);
+	struct cursor c = cursor_of(e->arrive.parcel);
 	struct fault ignored;
 
-	return parcel_read_head(&c, a, h, &ignored) && cursor_at_end(&c) && bytes_equal(h->root, e->name);
+	return parcel_read_head(&c, a, h, &ignored) && cursor_at_end(&c) && bytes_equal(h->root, e->arrive.root);
 }
 
 static bool check_arrive(const struct entry *e)
 {
 	struct arena a = { 0 };
 	struct parcel_head h;
-	bool ok = entry_is_name(e->name);
+	bool ok = entry_is_name(e->arrive.root);
 
-	if (ok && e->parcel.n == 0)
+	if (ok && e->arrive.parcel.n == 0)
 		ok = e->mailbox == 0 && e->count == 0;
 	else if (ok)
 		ok = read_parcel(e, &a, &h) && e->lsn > h.body_count && e->count == h.name_count &&
 		     (e->mailbox > 0) == (h.kind == PARCEL_MAILBOX);
 	for (size_t i = 0; ok && i < e->count; i++)
-		ok = e->mailboxes[i] > 0;
+		ok = e->arrive.mailboxes[i] > 0;
 	arena_fini(&a);
 	return ok;
 }
@@ -70,7 +70,7 @@ static bool check_arrive(const struct entry *e)
 static uint64_t count_records(struct kv_txn *t, const struct entry *e)
 {
 	(void)t;
-	return e->count + parcel_records(e->parcel);
+	return e->count + parcel_records(e->arrive.parcel);
 }
 
 /* ---- a mailbox ---- */
@@ -259,12 +259,12 @@ static enum kv_result apply_mailbox(struct kv_txn *t, const struct entry *e, con
 	m.digest = here.digest;
 	r = index_put_mailbox(t, &m);
 	if (r == KV_OK)
-		r = index_arriving(t, e->name, h->source, &row);
+		r = index_arriving(t, e->arrive.root, h->source, &row);
 	if (r != KV_OK)
 		return r;
 	row.name = arena_copy(a, row.name);
 	row.place = h->position;
-	return index_put_arriving(t, e->name, &row);
+	return index_put_arriving(t, e->arrive.root, &row);
 }
 
 /* ---- the tree ---- */
@@ -274,7 +274,7 @@ static enum kv_result make_mailbox(struct kv_txn *t, const struct entry *e, mail
 {
 	struct buffer name = { 0 };
 	struct mailbox m = { .id = id,
-		             .partition = e->partition,
+		             .partition = e->arrive.partition,
 		             .uidvalidity = n->uidvalidity,
 		             .uidnext = 1,
 		             .highestmodseq = 1,
@@ -309,14 +309,14 @@ static enum kv_result put_name(struct kv_txn *t, const struct entry *e, mailbox_
 	if (r == KV_NOT_FOUND) {
 		r = make_mailbox(t, e, id, n);
 	} else if (r == KV_OK) {
-		r = index_arriving(t, e->name, n->id, &row);
+		r = index_arriving(t, e->arrive.root, n->id, &row);
 		row.place = r == KV_OK ? arena_copy(a, row.place) : BYTES_NONE;
 		r = r == KV_NOT_FOUND ? KV_OK : r;
 	}
 	row.source = n->id;
 	row.mailbox = id;
 	row.name = n->name;
-	return r == KV_OK ? index_put_arriving(t, e->name, &row) : r;
+	return r == KV_OK ? index_put_arriving(t, e->arrive.root, &row) : r;
 }
 
 /* Mailboxes that the source has no more were deleted before. */
@@ -326,12 +326,12 @@ static enum kv_result forget_others(struct kv_txn *t, const struct entry *e, con
 	enum kv_result r;
 	size_t i = 0;
 
-	while ((r = index_next_arriving(t, e->name, row.source, &row)) == KV_OK) {
+	while ((r = index_next_arriving(t, e->arrive.root, row.source, &row)) == KV_OK) {
 		while (i < h->name_count && h->names[i].id < row.source)
 			i++;
 		if (i < h->name_count && h->names[i].id == row.source)
 			continue;
-		r = index_del_arriving(t, e->name, row.source);
+		r = index_del_arriving(t, e->arrive.root, row.source);
 		if (r != KV_OK)
 			return r;
 	}
@@ -354,7 +354,7 @@ static enum kv_result apply_tree(struct kv_txn *t, const struct entry *e, const 
 	enum kv_result r = KV_OK;
 
 	for (size_t i = 0; r == KV_OK && i < h->name_count; i++)
-		r = put_name(t, e, e->mailboxes[i], &h->names[i], a);
+		r = put_name(t, e, e->arrive.mailboxes[i], &h->names[i], a);
 	if (r == KV_OK)
 		r = forget_others(t, e, h);
 	return r == KV_OK ? put_user(t, h) : r;
@@ -402,7 +402,7 @@ static enum kv_result note_parcel(struct kv_txn *t, const struct entry *e, const
 {
 	struct arriving_tree tree = { 0 };
 	struct buffer limits = { 0 };
-	enum kv_result r = index_arriving_tree(t, e->name, &tree);
+	enum kv_result r = index_arriving_tree(t, e->arrive.root, &tree);
 
 	if (r == KV_OK || r == KV_NOT_FOUND) {
 		buffer_add(&limits, tree.limits);
@@ -419,7 +419,7 @@ static enum kv_result note_parcel(struct kv_txn *t, const struct entry *e, const
 	tree.serial = h->serial;
 	tree.last = h->own;
 	tree.limits = buffer_bytes(&limits);
-	r = r == KV_OK ? index_put_arriving_tree(t, e->name, &tree) : r;
+	r = r == KV_OK ? index_put_arriving_tree(t, e->arrive.root, &tree) : r;
 	buffer_fini(&limits);
 	return r;
 }
@@ -430,8 +430,8 @@ static enum kv_result apply_arrive(struct kv_txn *t, const struct entry *e, stru
 	struct parcel_head h;
 	enum kv_result r;
 
-	if (e->parcel.n == 0)
-		return index_drop_arriving(t, e->name);
+	if (e->arrive.parcel.n == 0)
+		return index_drop_arriving(t, e->arrive.root);
 	if (!read_parcel(e, a, &h))
 		return KV_FAILED;
 	r = apply_parcel(t, e, &h, a, changes);
@@ -444,7 +444,7 @@ static bool salvage_arrive(struct salvage *s, const struct entry *e, struct faul
 {
 	struct parcel_head h;
 
-	if (e->parcel.n == 0)
+	if (e->arrive.parcel.n == 0)
 		return true;
 	if (!read_parcel(e, &s->arena, &h) || h.name_count != e->count)
 		return salvage_unfit(why, e, "its parcel is malformed");
@@ -452,15 +452,15 @@ static bool salvage_arrive(struct salvage *s, const struct entry *e, struct faul
 		struct buffer name = { 0 };
 		struct box *b;
 
-		if (salvage_find_box(s, e->mailboxes[i]) != NULL)
+		if (salvage_find_box(s, e->arrive.mailboxes[i]) != NULL)
 			continue;
-		names_add_moving(h.names[i].name, e->mailboxes[i], &name);
+		names_add_moving(h.names[i].name, e->arrive.mailboxes[i], &name);
 		b = arena_zalloc(&s->arena, sizeof(*b));
-		b->id = e->mailboxes[i];
+		b->id = e->arrive.mailboxes[i];
 		b->made_epoch = b->name_epoch = e->epoch;
 		b->made_lsn = b->name_lsn = e->lsn;
 		b->name = arena_copy(&s->arena, buffer_bytes(&name));
-		b->partition = arena_copy(&s->arena, e->partition);
+		b->partition = arena_copy(&s->arena, e->arrive.partition);
 		(void)map_put_u64(&s->mailboxes, b->id, b);
 		buffer_fini(&name);
 	}

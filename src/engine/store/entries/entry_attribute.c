@@ -123,6 +123,15 @@ static bool salvage_attribute(struct salvage *s, const struct entry *e, struct f
 	return true;
 }
 
+static uint64_t value_bytes_of_attribute(const struct entry *e)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < e->count; i++)
+		bytes += e->attributes[i].of.value.n;
+	return bytes;
+}
+
 const struct entry_row entry_attribute = {
 	.parts = ENTRY_PART_OPERATION,
 	.write = write_attribute,
@@ -130,5 +139,6 @@ const struct entry_row entry_attribute = {
 	.check = check_attribute,
 	.apply = apply_attribute,
 	.index_bytes = ENTRY_RECORD_BYTES,
+	.value_bytes = value_bytes_of_attribute,
 	.salvage = salvage_attribute,
 };

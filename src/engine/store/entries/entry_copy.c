@@ -29,24 +29,24 @@ static void write_copy(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u64le(to, e->mailbox);
 	buffer_add_u64le(to, e->modseq);
-	buffer_add_u64le(to, e->source);
-	buffer_add_u64le(to, e->source_modseq);
+	buffer_add_u64le(to, e->copy.source);
+	buffer_add_u64le(to, e->copy.source_modseq);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u32le(to, e->copies[i].source);
-		write_copied(to, &e->copies[i]);
+		buffer_add_u32le(to, e->copy.copies[i].source);
+		write_copied(to, &e->copy.copies[i]);
 	}
 }
 
 static bool read_copy(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_u64le(c, &e->mailbox) || !cursor_u64le(c, &e->modseq) || !cursor_u64le(c, &e->source) ||
-	    !cursor_u64le(c, &e->source_modseq) || !entry_read_count(c, 4 + COPIED_BYTES, e))
+	if (!cursor_u64le(c, &e->mailbox) || !cursor_u64le(c, &e->modseq) || !cursor_u64le(c, &e->copy.source) ||
+	    !cursor_u64le(c, &e->copy.source_modseq) || !entry_read_count(c, 4 + COPIED_BYTES, e))
 		return false;
-	e->copies = arena_array(a, e->count, sizeof(*e->copies));
+	e->copy.copies = arena_array(a, e->count, sizeof(*e->copy.copies));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u32le(c, &e->copies[i].source) || !read_copied(c, &e->copies[i]))
+		if (!cursor_u32le(c, &e->copy.copies[i].source) || !read_copied(c, &e->copy.copies[i]))
 			return false;
 	}
 	return true;
@@ -56,25 +56,25 @@ static void write_place(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u64le(to, e->mailbox);
 	buffer_add_u64le(to, e->modseq);
-	buffer_add_u64le(to, e->source);
-	buffer_add_u32le(to, e->replaced);
-	buffer_add_u64le(to, e->source_modseq);
-	buffer_add_u64le(to, e->value);
+	buffer_add_u64le(to, e->copy.source);
+	buffer_add_u32le(to, e->copy.replaced);
+	buffer_add_u64le(to, e->copy.source_modseq);
+	buffer_add_u64le(to, e->copy.kept_at);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++)
-		write_copied(to, &e->copies[i]);
+		write_copied(to, &e->copy.copies[i]);
 }
 
 static bool read_place(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_u64le(c, &e->mailbox) || !cursor_u64le(c, &e->modseq) || !cursor_u64le(c, &e->source) ||
-	    !cursor_u32le(c, &e->replaced) || !cursor_u64le(c, &e->source_modseq) || !cursor_u64le(c, &e->value) ||
-	    !entry_read_count(c, COPIED_BYTES, e))
+	if (!cursor_u64le(c, &e->mailbox) || !cursor_u64le(c, &e->modseq) || !cursor_u64le(c, &e->copy.source) ||
+	    !cursor_u32le(c, &e->copy.replaced) || !cursor_u64le(c, &e->copy.source_modseq) ||
+	    !cursor_u64le(c, &e->copy.kept_at) || !entry_read_count(c, COPIED_BYTES, e))
 		return false;
-	e->copies = arena_array(a, e->count, sizeof(*e->copies));
+	e->copy.copies = arena_array(a, e->count, sizeof(*e->copy.copies));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!read_copied(c, &e->copies[i]))
+		if (!read_copied(c, &e->copy.copies[i]))
 			return false;
 	}
 	return true;
@@ -83,7 +83,7 @@ static bool read_place(struct cursor *c, struct arena *a, const struct entry_hea
 static bool check_copy(const struct entry *e)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->copies[i].uid == 0 || e->copies[i].body == 0)
+		if (e->copy.copies[i].uid == 0 || e->copy.copies[i].body == 0)
 			return false;
 	}
 	return e->mailbox > 0;
@@ -92,10 +92,10 @@ static bool check_copy(const struct entry *e)
 static bool check_place(const struct entry *e)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->copies[i].body >= e->lsn)
+		if (e->copy.copies[i].body >= e->lsn)
 			return false;
 	}
-	return check_copy(e) && (e->source > 0) == (e->replaced > 0);
+	return check_copy(e) && (e->copy.source > 0) == (e->copy.replaced > 0);
 }
 
 static bool made_by_copy(const struct entry *e, size_t at, mailbox_id_t *mailbox_r, uint32_t *uid_r)
@@ -103,7 +103,7 @@ static bool made_by_copy(const struct entry *e, size_t at, mailbox_id_t *mailbox
 	if (at >= e->count)
 		return false;
 	*mailbox_r = e->mailbox;
-	*uid_r = e->copies[at].uid;
+	*uid_r = e->copy.copies[at].uid;
 	return true;
 }
 
@@ -115,7 +115,7 @@ static size_t leaving_count(const struct entry *e)
 
 static uint32_t leaving_uid(const struct entry *e, size_t i)
 {
-	return e->type == ENTRY_PLACE ? e->replaced : e->copies[i].source;
+	return e->type == ENTRY_PLACE ? e->copy.replaced : e->copy.copies[i].source;
 }
 
 /* seen_next_fn */
@@ -127,23 +127,23 @@ static uint32_t next_leaving(const void *arg, size_t at)
 static enum kv_result apply_leaving(struct kv_txn *t, const struct entry *e, struct arena *a,
                                     struct store_changes *changes)
 {
-	int64_t kept = (int64_t)e->value; /* of a COPY always 0: its messages are still there */
+	int64_t kept = (int64_t)e->copy.kept_at; /* of a COPY always 0: its messages are still there */
 	uint32_t *uids = arena_array(a, leaving_count(e), sizeof(*uids));
 	struct mailbox m;
-	enum kv_result r = apply_read_mailbox(t, e->source, a, &m);
+	enum kv_result r = apply_read_mailbox(t, e->copy.source, a, &m);
 
 	for (size_t i = 0; i < leaving_count(e); i++)
 		uids[i] = leaving_uid(e, i);
-	if (kept == 0 && imap_events_wait(t, e->source))
+	if (kept == 0 && imap_events_wait(t, e->copy.source))
 		kept = KEPT_FOR_EVENTS;
 	if (r == KV_OK)
-		r = apply_remove_messages(t, &m, uids, leaving_count(e), &e->source_modseq, kept != 0 ? &kept : NULL,
-		                          changes);
+		r = apply_remove_messages(t, &m, uids, leaving_count(e), &e->copy.source_modseq,
+		                          kept != 0 ? &kept : NULL, changes);
 	if (r == KV_OK)
 		r = index_expunge_seen(t, m.id, next_leaving, e);
 	if (r == KV_OK)
 		r = index_put_mailbox(t, &m);
-	changes_note(changes, e->source, STORE_CHANGE_MESSAGES);
+	changes_note(changes, e->copy.source, STORE_CHANGE_MESSAGES);
 	return r;
 }
 
@@ -154,7 +154,7 @@ static enum kv_result apply_copy(struct kv_txn *t, const struct entry *e, struct
 	enum kv_result r = apply_read_mailbox(t, e->mailbox, a, &m);
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		const struct entry_copy *k = &e->copies[i];
+		const struct entry_copy *k = &e->copy.copies[i];
 		const struct message msg = { k->uid,          k->flags, k->keywords, e->modseq,
 			                     k->internaldate, k->size,  k->body,     e->time };
 
@@ -167,20 +167,20 @@ static enum kv_result apply_copy(struct kv_txn *t, const struct entry *e, struct
 	if (r == KV_OK)
 		r = apply_given(t, e);
 	changes_note(changes, e->mailbox, STORE_CHANGE_MESSAGES);
-	return r == KV_OK && e->source != 0 ? apply_leaving(t, e, a, changes) : r;
+	return r == KV_OK && e->copy.source != 0 ? apply_leaving(t, e, a, changes) : r;
 }
 
 /* What a PLACE replaces is as if it had been expunged. */
 static bool salvage_copy(struct salvage *s, const struct entry *e, struct fault *why)
 {
-	struct box *source = e->source == 0 ? NULL : salvage_find_living_box(s, e->source);
+	struct box *source = e->copy.source == 0 ? NULL : salvage_find_living_box(s, e->copy.source);
 
-	if (e->source != 0 && source == NULL)
+	if (e->copy.source != 0 && source == NULL)
 		return salvage_unfit(why, e,
 		                     e->type == ENTRY_PLACE ? "it replaces a message in a mailbox that is not there"
 		                                            : "it moves messages from a mailbox that is not there");
 	for (size_t i = 0; i < e->count; i++) {
-		const struct entry_copy *k = &e->copies[i];
+		const struct entry_copy *k = &e->copy.copies[i];
 		const struct mail m = { .uid = k->uid,
 			                .body = k->body,
 			                .internaldate = k->internaldate,

@@ -6,24 +6,24 @@
 static void write_create(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u64le(to, e->mailbox);
-	buffer_add_u32le(to, e->uidvalidity);
-	buffer_add_bytes32(to, e->name);
-	buffer_add_bytes32(to, e->acl);
-	buffer_add_bytes32(to, e->partition);
+	buffer_add_u32le(to, e->create.uidvalidity);
+	buffer_add_bytes32(to, e->create.name);
+	buffer_add_bytes32(to, e->create.acl);
+	buffer_add_bytes32(to, e->create.partition);
 }
 
 static bool read_create(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)a;
 	(void)h;
-	return cursor_u64le(c, &e->mailbox) && cursor_u32le(c, &e->uidvalidity) &&
-	       cursor_bytes32(c, MAILBOX_NAME_MAX, &e->name) && cursor_bytes32(c, MAILBOX_ACL_MAX, &e->acl) &&
-	       cursor_bytes32(c, 255, &e->partition);
+	return cursor_u64le(c, &e->mailbox) && cursor_u32le(c, &e->create.uidvalidity) &&
+	       cursor_bytes32(c, MAILBOX_NAME_MAX, &e->create.name) &&
+	       cursor_bytes32(c, MAILBOX_ACL_MAX, &e->create.acl) && cursor_bytes32(c, 255, &e->create.partition);
 }
 
 static bool check_create(const struct entry *e)
 {
-	return e->mailbox > 0 && entry_is_name(e->name);
+	return e->mailbox > 0 && entry_is_name(e->create.name);
 }
 
 static bool made_by_create(const struct entry *e, size_t at, mailbox_id_t *mailbox_r, uint32_t *uid_r)
@@ -37,10 +37,10 @@ static enum kv_result apply_create(struct kv_txn *t, const struct entry *e, stru
                                    struct store_changes *changes)
 {
 	struct mailbox m = { .id = e->mailbox,
-		             .name = e->name,
-		             .acl = e->acl,
-		             .partition = e->partition,
-		             .uidvalidity = e->uidvalidity,
+		             .name = e->create.name,
+		             .acl = e->create.acl,
+		             .partition = e->create.partition,
+		             .uidvalidity = e->create.uidvalidity,
 		             .uidnext = 1,
 		             .highestmodseq = 1 };
 	uint64_t last;
@@ -49,13 +49,13 @@ static enum kv_result apply_create(struct kv_txn *t, const struct entry *e, stru
 	(void)a;
 	changes_note(changes, e->mailbox, STORE_CHANGE_CREATED | (e->given_count > 0 ? STORE_CHANGE_ATTRIBUTES : 0));
 	if (r == KV_OK)
-		r = index_put_name(t, e->name, e->mailbox);
+		r = index_put_name(t, e->create.name, e->mailbox);
 	if (r == KV_OK)
 		r = index_put_meta(t, "mailbox", e->mailbox);
 	if (r == KV_OK)
 		r = index_meta(t, "uidvalidity", &last);
-	if (r == KV_OK && e->uidvalidity > last)
-		r = index_put_meta(t, "uidvalidity", e->uidvalidity);
+	if (r == KV_OK && e->create.uidvalidity > last)
+		r = index_put_meta(t, "uidvalidity", e->create.uidvalidity);
 	return r == KV_OK ? apply_given(t, e) : r;
 }
 
@@ -69,9 +69,9 @@ static bool salvage_create(struct salvage *s, const struct entry *e, struct faul
 	b->id = e->mailbox;
 	b->made_epoch = b->name_epoch = e->epoch;
 	b->made_lsn = b->name_lsn = e->lsn;
-	b->name = arena_copy(&s->arena, e->name);
-	b->acl = arena_copy(&s->arena, e->acl);
-	b->partition = arena_copy(&s->arena, e->partition);
+	b->name = arena_copy(&s->arena, e->create.name);
+	b->acl = arena_copy(&s->arena, e->create.acl);
+	b->partition = arena_copy(&s->arena, e->create.partition);
 	(void)map_put_u64(&s->mailboxes, b->id, b);
 	salvage_given(s, e);
 	return true;

@@ -15,9 +15,9 @@
 
 void decisions_write(struct buffer *to, const struct entry *e)
 {
-	buffer_add_u32le(to, (uint32_t)e->decision_count);
-	for (size_t i = 0; i < e->decision_count; i++) {
-		const struct entry_decision *d = &e->decisions[i];
+	buffer_add_u32le(to, (uint32_t)e->append.decision_count);
+	for (size_t i = 0; i < e->append.decision_count; i++) {
+		const struct entry_decision *d = &e->append.decisions[i];
 
 		buffer_add_u64le(to, d->mailbox);
 		buffer_add_u64le(to, d->inbox);
@@ -58,10 +58,10 @@ bool decisions_read(struct cursor *c, struct arena *a, struct entry *e)
 
 	if (!cursor_u32le(c, &count) || count == 0 || count > cursor_left(c) / DECISION_LEAST)
 		return false;
-	e->decision_count = count;
-	e->decisions = arena_array(a, count, sizeof(*e->decisions));
+	e->append.decision_count = count;
+	e->append.decisions = arena_array(a, count, sizeof(*e->append.decisions));
 	for (size_t i = 0; i < count; i++) {
-		if (!read_decision(c, a, &e->decisions[i]))
+		if (!read_decision(c, a, &e->append.decisions[i]))
 			return false;
 	}
 	return true;
@@ -83,7 +83,7 @@ static enum kv_result apply_memory(struct kv_txn *t, mailbox_id_t inbox, const s
 static bool delivers_to(const struct entry *e, mailbox_id_t mailbox)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->deliveries[i].mailbox == mailbox)
+		if (e->append.deliveries[i].mailbox == mailbox)
 			return true;
 	}
 	return false;
@@ -93,17 +93,18 @@ enum kv_result decisions_apply(struct kv_txn *t, const struct entry *e)
 {
 	enum kv_result r = KV_OK;
 
-	for (size_t i = 0; r == KV_OK && i < e->decision_count; i++) {
-		const struct entry_decision *d = &e->decisions[i];
-		const struct index_delivery done = { e->op_id, d->is_rejected ? UID_OF_REJECTED : UID_OF_FILTERED,
-			                             e->lsn, e->time };
+	for (size_t i = 0; r == KV_OK && i < e->append.decision_count; i++) {
+		const struct entry_decision *d = &e->append.decisions[i];
+		const struct index_delivery done = { e->append.op_id,
+			                             d->is_rejected ? UID_OF_REJECTED : UID_OF_FILTERED, e->lsn,
+			                             e->time };
 		struct mailbox inbox;
 
 		if (d->memory_count > 0)
 			r = index_mailbox(t, d->inbox, &inbox);
 		for (size_t k = 0; r == KV_OK && k < d->memory_count; k++)
 			r = apply_memory(t, d->inbox, &d->memories[k]);
-		if (r == KV_OK && e->op_id.n > 0 && !delivers_to(e, d->mailbox))
+		if (r == KV_OK && e->append.op_id.n > 0 && !delivers_to(e, d->mailbox))
 			r = index_put_delivery(t, d->mailbox, &done);
 	}
 	return r;

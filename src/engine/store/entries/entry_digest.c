@@ -5,10 +5,10 @@
 
 static void write_digest(struct buffer *to, const struct entry *e)
 {
-	buffer_add_u64le(to, e->value);
+	buffer_add_u64le(to, e->digest.all);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		const struct entry_digest *g = &e->digests[i];
+		const struct entry_digest *g = &e->digest.slice[i];
 
 		buffer_add_u64le(to, g->mailbox);
 		buffer_add_u64le(to, g->record);
@@ -21,11 +21,11 @@ static void write_digest(struct buffer *to, const struct entry *e)
 static bool read_digest(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_u64le(c, &e->value) || !entry_read_count(c, 8 + 8 + 4 + 4 + 8, e))
+	if (!cursor_u64le(c, &e->digest.all) || !entry_read_count(c, 8 + 8 + 4 + 4 + 8, e))
 		return false;
-	e->digests = arena_array(a, e->count, sizeof(*e->digests));
+	e->digest.slice = arena_array(a, e->count, sizeof(*e->digest.slice));
 	for (size_t i = 0; i < e->count; i++) {
-		struct entry_digest *g = &e->digests[i];
+		struct entry_digest *g = &e->digest.slice[i];
 
 		if (!cursor_u64le(c, &g->mailbox) || !cursor_u64le(c, &g->record) || !cursor_u32le(c, &g->first) ||
 		    !cursor_u32le(c, &g->last) || !cursor_u64le(c, &g->rows))

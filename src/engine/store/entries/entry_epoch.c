@@ -5,35 +5,40 @@
 #include "index_term.h"
 #include "store_term.h"
 
+static uint8_t parts_of_epoch(const struct entry *e)
+{
+	return e->term.skipped != 0 ? ENTRY_PART_SKIPS : 0;
+}
+
 static void write_epoch(struct buffer *to, const struct entry *e)
 {
-	buffer_add_bytes32(to, e->master);
-	buffer_add_bytes32(to, e->in_sync);
-	if (e->uidvalidity != 0)
-		buffer_add_u32le(to, e->uidvalidity);
-	if (e->skipped != 0) {
-		buffer_add_u32le(to, e->skipped);
-		buffer_add_u32le(to, e->validities);
+	buffer_add_bytes32(to, e->term.master);
+	buffer_add_bytes32(to, e->term.in_sync);
+	if (e->term.uidvalidity != 0)
+		buffer_add_u32le(to, e->term.uidvalidity);
+	if (e->term.skipped != 0) {
+		buffer_add_u32le(to, e->term.skipped);
+		buffer_add_u32le(to, e->term.validities);
 	}
-	if (e->term_id != 0)
-		buffer_add_u64le(to, e->term_id);
+	if (e->term.id != 0)
+		buffer_add_u64le(to, e->term.id);
 }
 
 /* The UIDVALIDITY has four bytes and the other optional fields eight, so the length shows whether it is present. */
 static bool read_epoch(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)a;
-	return cursor_bytes32(c, 4096, &e->master) && cursor_bytes32(c, 65536, &e->in_sync) &&
-	       (cursor_left(c) % 8 == 0 || (cursor_u32le(c, &e->uidvalidity) && e->uidvalidity != 0)) &&
+	return cursor_bytes32(c, 4096, &e->term.master) && cursor_bytes32(c, 65536, &e->term.in_sync) &&
+	       (cursor_left(c) % 8 == 0 || (cursor_u32le(c, &e->term.uidvalidity) && e->term.uidvalidity != 0)) &&
 	       (!h->has_skips ||
-	        (cursor_u32le(c, &e->skipped) && e->skipped != 0 && cursor_u32le(c, &e->validities))) &&
-	       (cursor_at_end(c) || (cursor_u64le(c, &e->term_id) && e->term_id != 0));
+	        (cursor_u32le(c, &e->term.skipped) && e->term.skipped != 0 && cursor_u32le(c, &e->term.validities))) &&
+	       (cursor_at_end(c) || (cursor_u64le(c, &e->term.id) && e->term.id != 0));
 }
 
 /* All mailboxes get a UIDVALIDITY again, in the order of their ids. */
 static enum kv_result renew_uidvalidity(struct kv_txn *t, const struct entry *e)
 {
-	uint32_t next = e->uidvalidity;
+	uint32_t next = e->term.uidvalidity;
 	enum kv_result r = KV_OK;
 
 	if (index_count_mailboxes(t) > UINT32_MAX - next)
@@ -64,10 +69,11 @@ static enum kv_result skip_numbers(struct kv_txn *t, const struct entry *e)
 	if (r == KV_OK)
 		r = index_meta(t, "uidvalidity", &uidvalidity);
 	if (r == KV_OK)
-		r = index_put_meta(t, "skipped", skipped + e->skipped);
+		r = index_put_meta(t, "skipped", skipped + e->term.skipped);
 	if (r == KV_OK)
-		r = index_put_meta(t, "mailbox", mailbox + e->skipped);
-	return r == KV_OK && e->validities > uidvalidity ? index_put_meta(t, "uidvalidity", e->validities) : r;
+		r = index_put_meta(t, "mailbox", mailbox + e->term.skipped);
+	return r == KV_OK && e->term.validities > uidvalidity ? index_put_meta(t, "uidvalidity", e->term.validities)
+	                                                      : r;
 }
 
 static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -77,15 +83,16 @@ static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struc
 	enum kv_result r = index_put_term(t, &term);
 
 	(void)changes;
-	if (r == KV_OK && e->term_id != 0 && !index_add_term_id(t, e->epoch, e->term_id))
+	if (r == KV_OK && e->term.id != 0 && !index_add_term_id(t, e->epoch, e->term.id))
 		r = KV_FAILED;
-	if (r == KV_OK && e->uidvalidity != 0)
+	if (r == KV_OK && e->term.uidvalidity != 0)
 		r = renew_uidvalidity(t, e);
-	return r == KV_OK && e->skipped != 0 ? skip_numbers(t, e) : r;
+	return r == KV_OK && e->term.skipped != 0 ? skip_numbers(t, e) : r;
 }
 
 const struct entry_row entry_epoch = {
 	.parts = ENTRY_PART_SKIPS,
+	.own_parts = parts_of_epoch,
 	.write = write_epoch,
 	.read = read_epoch,
 	.apply = apply_epoch,

@@ -13,9 +13,9 @@ void flag_list_write(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u32le(to, e->flags[i].uid);
-		buffer_add_u8(to, e->flags[i].flags);
-		buffer_add_u64le(to, e->flags[i].keywords);
+		buffer_add_u32le(to, e->flags.changes[i].uid);
+		buffer_add_u8(to, e->flags.changes[i].flags);
+		buffer_add_u64le(to, e->flags.changes[i].keywords);
 	}
 }
 
@@ -30,9 +30,9 @@ bool flag_list_read(struct cursor *c, struct arena *a, struct entry *e)
 {
 	if (!entry_read_count(c, 4 + 1 + 8, e))
 		return false;
-	e->flags = arena_array(a, e->count, sizeof(*e->flags));
+	e->flags.changes = arena_array(a, e->count, sizeof(*e->flags.changes));
 	for (size_t i = 0; i < e->count; i++) {
-		struct entry_flag *f = &e->flags[i];
+		struct entry_flag *f = &e->flags.changes[i];
 
 		if (!cursor_u32le(c, &f->uid) || !cursor_u8(c, &f->flags) || !cursor_u64le(c, &f->keywords))
 			return false;
@@ -54,7 +54,7 @@ enum kv_result flag_list_apply(struct kv_txn *t, const struct entry *e, struct m
 	enum kv_result r = KV_OK;
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		const struct entry_flag *f = &e->flags[i];
+		const struct entry_flag *f = &e->flags.changes[i];
 		struct message old, msg;
 
 		uids[i] = f->uid;
@@ -97,12 +97,12 @@ static enum kv_result apply_flags(struct kv_txn *t, const struct entry *e, struc
 bool flag_list_salvage(struct salvage *s, const struct entry *e, struct box *b, struct fault *why)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		struct mail *m = salvage_find_mail(s, b, e->flags[i].uid);
+		struct mail *m = salvage_find_mail(s, b, e->flags.changes[i].uid);
 
 		if (m == NULL || m->gone_lsn != 0)
 			return salvage_unfit(why, e, "it changes a message that is not there");
-		m->flags = e->flags[i].flags;
-		m->keywords = e->flags[i].keywords;
+		m->flags = e->flags.changes[i].flags;
+		m->keywords = e->flags.changes[i].keywords;
 		m->changed_epoch = e->epoch;
 		m->changed_lsn = e->lsn;
 	}

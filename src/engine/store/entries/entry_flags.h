@@ -10,7 +10,7 @@
 struct salvage;
 struct box;
 
-/* As the functions of a row (entry_row.h), of e->flags and e->count. */
+/* As the functions of a row (entry_row.h), of e->flags.changes and e->count. */
 void flag_list_write(struct buffer *to, const struct entry *e);
 bool flag_list_read(struct cursor *c, struct arena *a, struct entry *e);
 /* The caller writes M. */

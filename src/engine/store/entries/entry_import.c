@@ -7,27 +7,27 @@
 static void write_import(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u64le(to, e->mailbox);
-	buffer_add_bytes32(to, e->name);
-	buffer_add_u32le(to, e->uidvalidity);
-	buffer_add_u64le(to, e->value);
+	buffer_add_bytes32(to, e->import.object_id);
+	buffer_add_u32le(to, e->import.uidvalidity);
+	buffer_add_u64le(to, e->import.uidnext);
 	buffer_add_u64le(to, e->modseq);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u32le(to, e->gone[i].uid);
-		buffer_add_u64le(to, e->gone[i].modseq);
+		buffer_add_u32le(to, e->import.gone[i].uid);
+		buffer_add_u64le(to, e->import.gone[i].modseq);
 	}
 }
 
 static bool read_import(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_u64le(c, &e->mailbox) || !cursor_bytes32(c, OBJECT_ID_MAX, &e->name) ||
-	    !cursor_u32le(c, &e->uidvalidity) || !cursor_u64le(c, &e->value) || !cursor_u64le(c, &e->modseq) ||
-	    !entry_read_count(c, 4 + 8, e))
+	if (!cursor_u64le(c, &e->mailbox) || !cursor_bytes32(c, OBJECT_ID_MAX, &e->import.object_id) ||
+	    !cursor_u32le(c, &e->import.uidvalidity) || !cursor_u64le(c, &e->import.uidnext) ||
+	    !cursor_u64le(c, &e->modseq) || !entry_read_count(c, 4 + 8, e))
 		return false;
-	e->gone = arena_array(a, e->count, sizeof(*e->gone));
+	e->import.gone = arena_array(a, e->count, sizeof(*e->import.gone));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u32le(c, &e->gone[i].uid) || !cursor_u64le(c, &e->gone[i].modseq))
+		if (!cursor_u32le(c, &e->import.gone[i].uid) || !cursor_u64le(c, &e->import.gone[i].modseq))
 			return false;
 	}
 	return true;
@@ -36,10 +36,11 @@ static bool read_import(struct cursor *c, struct arena *a, const struct entry_he
 static bool check_import(const struct entry *e)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->gone[i].uid == 0 || e->gone[i].uid >= e->value || e->gone[i].modseq > e->modseq)
+		if (e->import.gone[i].uid == 0 || e->import.gone[i].uid >= e->import.uidnext ||
+		    e->import.gone[i].modseq > e->modseq)
 			return false;
 	}
-	return e->mailbox > 0 && e->uidvalidity > 0 && e->value <= UINT32_MAX;
+	return e->mailbox > 0 && e->import.uidvalidity > 0 && e->import.uidnext <= UINT32_MAX;
 }
 
 static enum kv_result apply_import(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -49,13 +50,13 @@ static enum kv_result apply_import(struct kv_txn *t, const struct entry *e, stru
 	enum kv_result r = apply_read_mailbox(t, e->mailbox, a, &m);
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = index_put_modseq(t, m.id, e->gone[i].modseq, e->gone[i].uid, true);
+		r = index_put_modseq(t, m.id, e->import.gone[i].modseq, e->import.gone[i].uid, true);
 	if (r != KV_OK)
 		return r;
-	m.object_id = e->name;
-	m.uidvalidity = e->uidvalidity;
-	if (e->value > m.uidnext)
-		m.uidnext = (uint32_t)e->value;
+	m.object_id = e->import.object_id;
+	m.uidvalidity = e->import.uidvalidity;
+	if (e->import.uidnext > m.uidnext)
+		m.uidnext = (uint32_t)e->import.uidnext;
 	if (e->modseq > m.highestmodseq)
 		m.highestmodseq = e->modseq;
 	changes_note(changes, m.id, STORE_CHANGE_MESSAGES);

@@ -8,7 +8,7 @@ static void write_keywords(struct buffer *to, const struct entry *e)
 	buffer_add_u64le(to, e->mailbox);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++)
-		buffer_add_bytes32(to, e->names[i]);
+		buffer_add_bytes32(to, e->keywords[i]);
 }
 
 static bool read_keywords(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
@@ -16,9 +16,9 @@ static bool read_keywords(struct cursor *c, struct arena *a, const struct entry_
 	(void)h;
 	if (!cursor_u64le(c, &e->mailbox) || !entry_read_count(c, 4, e) || e->count > KEYWORDS_MAX)
 		return false;
-	e->names = arena_array(a, e->count, sizeof(*e->names));
+	e->keywords = arena_array(a, e->count, sizeof(*e->keywords));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_bytes32(c, KEYWORD_NAME_MAX, &e->names[i]))
+		if (!cursor_bytes32(c, KEYWORD_NAME_MAX, &e->keywords[i]))
 			return false;
 	}
 	return true;
@@ -34,7 +34,7 @@ static enum kv_result apply_keywords(struct kv_txn *t, const struct entry *e, st
 		return r;
 	m.keyword_count = (unsigned)e->count;
 	for (size_t i = 0; i < e->count; i++)
-		m.keywords[i] = e->names[i];
+		m.keywords[i] = e->keywords[i];
 	changes_note(changes, m.id, STORE_CHANGE_MESSAGES);
 	return index_put_mailbox(t, &m);
 }
@@ -47,7 +47,7 @@ static bool salvage_keywords(struct salvage *s, const struct entry *e, struct fa
 		return false;
 	b->keyword_count = (unsigned)e->count;
 	for (size_t i = 0; i < e->count; i++)
-		b->keywords[i] = arena_copy(&s->arena, e->names[i]);
+		b->keywords[i] = arena_copy(&s->arena, e->keywords[i]);
 	return true;
 }
 

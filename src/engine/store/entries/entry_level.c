@@ -5,14 +5,14 @@
 
 static void write_level(struct buffer *to, const struct entry *e)
 {
-	buffer_add_u64le(to, e->value);
+	buffer_add_u64le(to, e->level);
 }
 
 static bool read_level(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)a;
 	(void)h;
-	return cursor_u64le(c, &e->value) && e->value > 0;
+	return cursor_u64le(c, &e->level) && e->level > 0;
 }
 
 static enum kv_result apply_level(struct kv_txn *t, const struct entry *e, struct arena *a,
@@ -20,7 +20,7 @@ static enum kv_result apply_level(struct kv_txn *t, const struct entry *e, struc
 {
 	(void)a;
 	(void)changes;
-	return index_put_meta(t, "level", e->value);
+	return index_put_meta(t, "level", e->level);
 }
 
 const struct entry_row entry_level = {

@@ -6,8 +6,8 @@ static void write_reclaim(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u64le(to, e->mailboxes[i]);
-		buffer_add_u32le(to, e->uids[i]);
+		buffer_add_u64le(to, e->reclaim.mailboxes[i]);
+		buffer_add_u32le(to, e->reclaim.uids[i]);
 	}
 }
 
@@ -16,10 +16,10 @@ static bool read_reclaim(struct cursor *c, struct arena *a, const struct entry_h
 	(void)h;
 	if (!entry_read_count(c, 8 + 4, e))
 		return false;
-	e->uids = arena_array(a, e->count, sizeof(*e->uids));
-	e->mailboxes = arena_array(a, e->count, sizeof(*e->mailboxes));
+	e->reclaim.uids = arena_array(a, e->count, sizeof(*e->reclaim.uids));
+	e->reclaim.mailboxes = arena_array(a, e->count, sizeof(*e->reclaim.mailboxes));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u64le(c, &e->mailboxes[i]) || !cursor_u32le(c, &e->uids[i]))
+		if (!cursor_u64le(c, &e->reclaim.mailboxes[i]) || !cursor_u32le(c, &e->reclaim.uids[i]))
 			return false;
 	}
 	return true;
@@ -32,7 +32,7 @@ static enum kv_result apply_reclaim(struct kv_txn *t, const struct entry *e, str
 
 	(void)a;
 	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = index_drop(t, e->mailboxes[i], e->uids[i], &changes->freed);
+		r = index_drop(t, e->reclaim.mailboxes[i], e->reclaim.uids[i], &changes->freed);
 	return r;
 }
 

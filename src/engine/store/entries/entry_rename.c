@@ -9,8 +9,8 @@ static void write_rename(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u64le(to, e->mailboxes[i]);
-		buffer_add_bytes32(to, e->names[i]);
+		buffer_add_u64le(to, e->rename.mailboxes[i]);
+		buffer_add_bytes32(to, e->rename.names[i]);
 	}
 }
 
@@ -19,10 +19,11 @@ static bool read_rename(struct cursor *c, struct arena *a, const struct entry_he
 	(void)h;
 	if (!entry_read_count(c, 8 + 4, e))
 		return false;
-	e->mailboxes = arena_array(a, e->count, sizeof(*e->mailboxes));
-	e->names = arena_array(a, e->count, sizeof(*e->names));
+	e->rename.mailboxes = arena_array(a, e->count, sizeof(*e->rename.mailboxes));
+	e->rename.names = arena_array(a, e->count, sizeof(*e->rename.names));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u64le(c, &e->mailboxes[i]) || !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->names[i]))
+		if (!cursor_u64le(c, &e->rename.mailboxes[i]) ||
+		    !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->rename.names[i]))
 			return false;
 	}
 	return true;
@@ -31,7 +32,7 @@ static bool read_rename(struct cursor *c, struct arena *a, const struct entry_he
 static bool check_rename(const struct entry *e)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		if (e->mailboxes[i] == 0 || !entry_is_name(e->names[i]))
+		if (e->rename.mailboxes[i] == 0 || !entry_is_name(e->rename.names[i]))
 			return false;
 	}
 	return true;
@@ -46,8 +47,8 @@ static enum kv_result rename_quotas(struct kv_txn *t, const struct entry *e, con
 	if (!index_has_quotas(t))
 		return KV_OK;
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
-		if (!names_is_deleted(e->names[i], NULL, NULL) || !index_has_below(t, from[i]))
-			r = index_move_quota(t, from[i], e->names[i]);
+		if (!names_is_deleted(e->rename.names[i], NULL, NULL) || !index_has_below(t, from[i]))
+			r = index_move_quota(t, from[i], e->rename.names[i]);
 	}
 	for (size_t i = 0; r == KV_OK && i < e->count; i++)
 		r = index_tidy_quotas(t, from[i]);
@@ -72,17 +73,17 @@ static enum kv_result apply_rename(struct kv_txn *t, const struct entry *e, stru
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		struct mailbox m;
 
-		r = apply_read_mailbox(t, e->mailboxes[i], a, &m);
+		r = apply_read_mailbox(t, e->rename.mailboxes[i], a, &m);
 		if (r == KV_OK)
 			r = index_del_name(t, m.name);
 		from[i] = m.name;
-		m.name = e->names[i];
+		m.name = e->rename.names[i];
 		if (r == KV_OK)
 			r = index_put_mailbox(t, &m);
 		if (r == KV_OK)
 			r = index_put_name(t, m.name, m.id);
 		if (r == KV_OK)
-			changes_note(changes, e->mailboxes[i], change_of(from[i], e->names[i]));
+			changes_note(changes, e->rename.mailboxes[i], change_of(from[i], e->rename.names[i]));
 	}
 	return r == KV_OK ? rename_quotas(t, e, from) : r;
 }
@@ -101,12 +102,12 @@ static void move_root(struct salvage *s, struct bytes from, struct bytes to)
 static bool salvage_rename(struct salvage *s, const struct entry *e, struct fault *why)
 {
 	for (size_t i = 0; i < e->count; i++) {
-		struct box *b = salvage_find_living_box(s, e->mailboxes[i]);
+		struct box *b = salvage_find_living_box(s, e->rename.mailboxes[i]);
 
 		if (b == NULL)
 			return salvage_unfit(why, e, "it renames a mailbox that is not there");
-		move_root(s, b->name, arena_copy(&s->arena, e->names[i]));
-		b->name = arena_copy(&s->arena, e->names[i]);
+		move_root(s, b->name, arena_copy(&s->arena, e->rename.names[i]));
+		b->name = arena_copy(&s->arena, e->rename.names[i]);
 		b->name_epoch = e->epoch;
 		b->name_lsn = e->lsn;
 	}

@@ -9,12 +9,12 @@
 
 static void write_renew(struct buffer *to, const struct entry *e)
 {
-	buffer_add_u64le(to, e->value);
+	buffer_add_u64le(to, e->renew.progress);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u64le(to, e->renewed[i].body);
-		buffer_add_u64le(to, e->renewed[i].hash);
-		buffer_add_bytes32(to, e->renewed[i].structure);
+		buffer_add_u64le(to, e->renew.bodies[i].body);
+		buffer_add_u64le(to, e->renew.bodies[i].hash);
+		buffer_add_bytes32(to, e->renew.bodies[i].structure);
 	}
 }
 
@@ -22,9 +22,9 @@ static bool read_renew(struct cursor *c, struct arena *a, const struct entry_hea
 {
 	struct renewed *rows;
 
-	if (!cursor_u64le(c, &e->value) || !entry_read_count(c, RENEWED_ROW, e))
+	if (!cursor_u64le(c, &e->renew.progress) || !entry_read_count(c, RENEWED_ROW, e))
 		return false;
-	e->renewed = rows = arena_array(a, e->count, sizeof(*rows));
+	e->renew.bodies = rows = arena_array(a, e->count, sizeof(*rows));
 	for (size_t i = 0; i < e->count; i++) {
 		if (!cursor_u64le(c, &rows[i].body) || !cursor_u64le(c, &rows[i].hash) ||
 		    !cursor_bytes32(c, STRUCTURE_MAX, &rows[i].structure))
@@ -38,16 +38,25 @@ static enum kv_result apply_renew(struct kv_txn *t, const struct entry *e, struc
 {
 	for (size_t i = 0; i < e->count; i++) {
 		struct index_body b;
-		enum kv_result r = index_body(t, e->renewed[i].body, &b);
+		enum kv_result r = index_body(t, e->renew.bodies[i].body, &b);
 
-		if (r == KV_OK && b.hash == e->renewed[i].hash) {
-			b.structure = e->renewed[i].structure;
-			r = index_put_body(t, e->renewed[i].body, &b);
+		if (r == KV_OK && b.hash == e->renew.bodies[i].hash) {
+			b.structure = e->renew.bodies[i].structure;
+			r = index_put_body(t, e->renew.bodies[i].body, &b);
 		}
 		if (r != KV_OK && r != KV_NOT_FOUND)
 			return r;
 	}
-	return index_put_meta(t, "renewed", e->value);
+	return index_put_meta(t, "renewed", e->renew.progress);
+}
+
+static uint64_t value_bytes_of_renew(const struct entry *e)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < e->count; i++)
+		bytes += e->renew.bodies[i].structure.n;
+	return bytes;
 }
 
 const struct entry_row entry_renew = {
@@ -55,6 +64,7 @@ const struct entry_row entry_renew = {
 	.read = read_renew,
 	.apply = apply_renew,
 	.index_bytes = 4096, /* each may be on a page of its own */
+	.value_bytes = value_bytes_of_renew,
 	/* The progress is lost with it, so the next master parses these messages again. */
 	.salvage = NULL,
 };
@@ -62,7 +72,9 @@ const struct entry_row entry_renew = {
 static enum store_result run_renew(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
 {
 	const struct intent_renew *in = &intent->renew;
-	struct entry e = { .type = ENTRY_RENEW, .value = in->progress, .count = in->count, .renewed = in->at };
+	struct entry e = {
+		.type = ENTRY_RENEW, .renew.progress = in->progress, .count = in->count, .renew.bodies = in->at
+	};
 
 	for (size_t i = 0; i < in->count; i++) {
 		if (in->at[i].structure.n > STRUCTURE_MAX)

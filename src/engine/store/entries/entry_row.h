@@ -34,6 +34,9 @@ enum entry_part {
 struct entry_row {
 	uint8_t parts; /* enum entry_part: which it may have */
 
+	/* Which of the parts among its own fields E has. NULL: it can have none. */
+	uint8_t (*own_parts)(const struct entry *e);
+
 	/* Append the data behind the header; read it, with lists in A and bytes borrowed. False: malformed. What is
 	 * read is written to the same bytes again. */
 	void (*write)(struct buffer *to, const struct entry *e);
@@ -53,6 +56,8 @@ struct entry_row {
 	uint32_t index_bytes;
 	/* How many there are, where that is not the length of its list. NULL: it is. */
 	uint64_t (*count)(struct kv_txn *t, const struct entry *e);
+	/* Bytes of the values of variable size that it stores in the index. NULL: they are few. */
+	uint64_t (*value_bytes)(const struct entry *e);
 
 	/* Add what it did to a lost suffix (salvage_private.h). False with WHY: it does not fit what is known. NULL:
 	 * nothing of it has to be done again. */

@@ -12,12 +12,12 @@ static void write_seen(struct buffer *to, const struct entry *e)
 {
 	buffer_add_u64le(to, e->mailbox);
 	buffer_add_u64le(to, e->modseq);
-	buffer_add_bytes32(to, e->user);
-	buffer_add_u8(to, e->is_on);
-	buffer_add_u32le(to, (uint32_t)e->seen.count);
-	for (size_t i = 0; i < e->seen.count; i++) {
-		buffer_add_u32le(to, e->seen.ranges[i].first);
-		buffer_add_u32le(to, e->seen.ranges[i].last);
+	buffer_add_bytes32(to, e->flags.reader);
+	buffer_add_u8(to, e->flags.is_seen);
+	buffer_add_u32le(to, (uint32_t)e->flags.seen.count);
+	for (size_t i = 0; i < e->flags.seen.count; i++) {
+		buffer_add_u32le(to, e->flags.seen.ranges[i].first);
+		buffer_add_u32le(to, e->flags.seen.ranges[i].last);
 	}
 	flag_list_write(to, e);
 }
@@ -28,14 +28,14 @@ static bool read_seen(struct cursor *c, struct arena *a, const struct entry_head
 
 	(void)h;
 	if (!cursor_u64le(c, &e->mailbox) || !cursor_u64le(c, &e->modseq) ||
-	    !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->user) || !cursor_u8(c, &on) || on > 1 ||
+	    !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->flags.reader) || !cursor_u8(c, &on) || on > 1 ||
 	    !entry_read_count(c, 8, e))
 		return false;
-	e->is_on = on != 0;
-	e->seen.count = e->count;
-	e->seen.ranges = arena_array(a, e->count, sizeof(*e->seen.ranges));
-	for (size_t i = 0; i < e->seen.count; i++) {
-		struct uid_range *r = &e->seen.ranges[i];
+	e->flags.is_seen = on != 0;
+	e->flags.seen.count = e->count;
+	e->flags.seen.ranges = arena_array(a, e->count, sizeof(*e->flags.seen.ranges));
+	for (size_t i = 0; i < e->flags.seen.count; i++) {
+		struct uid_range *r = &e->flags.seen.ranges[i];
 
 		if (!cursor_u32le(c, &r->first) || !cursor_u32le(c, &r->last))
 			return false;
@@ -48,15 +48,15 @@ static bool check_seen(const struct entry *e)
 {
 	uint32_t last = 0;
 
-	for (size_t i = 0; i < e->seen.count; i++) {
-		const struct uid_range *r = &e->seen.ranges[i];
+	for (size_t i = 0; i < e->flags.seen.count; i++) {
+		const struct uid_range *r = &e->flags.seen.ranges[i];
 
 		if (r->first <= last || r->last < r->first)
 			return false;
 		last = r->last;
 	}
-	return e->mailbox > 0 && bytes_find(e->user, '\0') == e->user.n &&
-	       (e->modseq > 0 ? e->user.n > 0 : e->is_on && e->count == 0);
+	return e->mailbox > 0 && bytes_find(e->flags.reader, '\0') == e->flags.reader.n &&
+	       (e->modseq > 0 ? e->flags.reader.n > 0 : e->flags.is_seen && e->count == 0);
 }
 
 /* Records of the index, not messages: one has many. */
@@ -65,11 +65,11 @@ static uint64_t count_records(struct kv_txn *t, const struct entry *e)
 	uint64_t count = e->count;
 
 	(void)t;
-	for (size_t i = 0; i < e->seen.count; i++) {
-		const struct uid_range *r = &e->seen.ranges[i];
+	for (size_t i = 0; i < e->flags.seen.count; i++) {
+		const struct uid_range *r = &e->flags.seen.ranges[i];
 
 		count += r->last / SEEN_BLOCK - r->first / SEEN_BLOCK;
-		count += i == 0 || r->first / SEEN_BLOCK != e->seen.ranges[i - 1].last / SEEN_BLOCK;
+		count += i == 0 || r->first / SEEN_BLOCK != e->flags.seen.ranges[i - 1].last / SEEN_BLOCK;
 	}
 	return count;
 }
@@ -81,7 +81,8 @@ static enum kv_result apply_seen(struct kv_txn *t, const struct entry *e, struct
 	enum kv_result r = apply_read_mailbox(t, e->mailbox, a, &m);
 
 	if (r == KV_OK)
-		r = index_set_seen(t, m.id, e->user, e->seen.ranges, e->seen.count, e->is_on, e->modseq);
+		r = index_set_seen(t, m.id, e->flags.reader, e->flags.seen.ranges, e->flags.seen.count,
+		                   e->flags.is_seen, e->modseq);
 	if (r != KV_OK || e->modseq == 0)
 		return r;
 	r = flag_list_apply(t, e, &m);
@@ -96,14 +97,15 @@ static bool salvage_seen(struct salvage *s, const struct entry *e, struct fault 
 
 	if (b == NULL || e->modseq == 0)
 		return b != NULL;
-	for (size_t i = 0; i < e->seen.count; i++) {
-		for (uint64_t uid = e->seen.ranges[i].first; uid <= e->seen.ranges[i].last; uid++) {
-			const struct attribute of = { (uint32_t)uid, e->user, BYTES_LIT(SALVAGE_SEEN), BYTES_NONE };
+	for (size_t i = 0; i < e->flags.seen.count; i++) {
+		for (uint64_t uid = e->flags.seen.ranges[i].first; uid <= e->flags.seen.ranges[i].last; uid++) {
+			const struct attribute of = { (uint32_t)uid, e->flags.reader, BYTES_LIT(SALVAGE_SEEN),
+				                      BYTES_NONE };
 			struct mail *m = salvage_find_mail(s, b, of.uid);
 
 			if (m == NULL || m->gone_lsn != 0)
 				return salvage_unfit(why, e, "a message was seen that is not there");
-			salvage_set_value(s, e, b, m, &of, e->is_on);
+			salvage_set_value(s, e, b, m, &of, e->flags.is_seen);
 		}
 	}
 	return flag_list_salvage(s, e, b, why);

@@ -16,25 +16,25 @@
 
 static void write_user(struct buffer *to, const struct entry *e)
 {
-	buffer_add_bytes32(to, e->user);
-	buffer_add_bytes32(to, e->name);
+	buffer_add_bytes32(to, e->user.from);
+	buffer_add_bytes32(to, e->user.to);
 	buffer_add_u32le(to, (uint32_t)e->count);
 	for (size_t i = 0; i < e->count; i++) {
-		buffer_add_u64le(to, e->mailboxes[i]);
-		buffer_add_u32le(to, e->uids[i]);
+		buffer_add_u64le(to, e->user.mailboxes[i]);
+		buffer_add_u32le(to, e->user.uids[i]);
 	}
 }
 
 static bool read_user(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_bytes32(c, MAILBOX_NAME_MAX, &e->user) || !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->name) ||
+	if (!cursor_bytes32(c, MAILBOX_NAME_MAX, &e->user.from) || !cursor_bytes32(c, MAILBOX_NAME_MAX, &e->user.to) ||
 	    !entry_read_count(c, 8 + 4, e))
 		return false;
-	e->mailboxes = arena_array(a, e->count, sizeof(*e->mailboxes));
-	e->uids = arena_array(a, e->count, sizeof(*e->uids));
+	e->user.mailboxes = arena_array(a, e->count, sizeof(*e->user.mailboxes));
+	e->user.uids = arena_array(a, e->count, sizeof(*e->user.uids));
 	for (size_t i = 0; i < e->count; i++) {
-		if (!cursor_u64le(c, &e->mailboxes[i]) || !cursor_u32le(c, &e->uids[i]))
+		if (!cursor_u64le(c, &e->user.mailboxes[i]) || !cursor_u32le(c, &e->user.uids[i]))
 			return false;
 	}
 	return true;
@@ -43,31 +43,32 @@ static bool read_user(struct cursor *c, struct arena *a, const struct entry_head
 /* The shared attributes have the empty name: they are nobody's to give away. */
 static bool check_user(const struct entry *e)
 {
-	return entry_is_name(e->user) && (e->name.n == 0 || entry_is_name(e->name)) && !bytes_equal(e->user, e->name);
+	return entry_is_name(e->user.from) && (e->user.to.n == 0 || entry_is_name(e->user.to)) &&
+	       !bytes_equal(e->user.from, e->user.to);
 }
 
 /* Give the user's first attribute at place number AT of E to the new name, or remove it. NOT_FOUND: there is none. */
 static enum kv_result move_attribute(struct kv_txn *t, const struct entry *e, size_t at)
 {
-	struct attribute of = { .uid = e->uids[at], .user = e->user };
+	struct attribute of = { .uid = e->user.uids[at], .user = e->user.from };
 	struct arena a = { 0 };
 	struct index_scan scan;
 	enum kv_result r = KV_NOT_FOUND;
 
-	index_scan_user_attributes(t, e->mailboxes[at], &of, &scan);
+	index_scan_user_attributes(t, e->user.mailboxes[at], &of, &scan);
 	if (index_next_attribute(&scan, &of)) {
 		/* A write invalidates pointers into the index. */
-		of = (struct attribute){ of.uid, e->user, arena_copy(&a, of.name), arena_copy(&a, of.value) };
+		of = (struct attribute){ of.uid, e->user.from, arena_copy(&a, of.name), arena_copy(&a, of.value) };
 		r = KV_OK;
 	}
 	if (!index_scan_end(&scan))
 		r = KV_FAILED;
 	if (r == KV_OK)
-		r = index_put_attribute(t, e->mailboxes[at], &of, false);
-	of.user = e->name;
+		r = index_put_attribute(t, e->user.mailboxes[at], &of, false);
+	of.user = e->user.to;
 	/* A name so long that the attribute has no key under it: it goes, on every member. */
-	if (r == KV_OK && e->name.n > 0 && entry_is_attribute(of.user, of.name))
-		r = index_put_attribute(t, e->mailboxes[at], &of, true);
+	if (r == KV_OK && e->user.to.n > 0 && entry_is_attribute(of.user, of.name))
+		r = index_put_attribute(t, e->user.mailboxes[at], &of, true);
 	arena_fini(&a);
 	return r;
 }
@@ -83,10 +84,10 @@ static enum kv_result apply_user(struct kv_txn *t, const struct entry *e, struct
 			continue;
 		if (r == KV_NOT_FOUND)
 			r = KV_OK;
-		changes_note(changes, e->mailboxes[i] == 0 ? STORE_CHANGE_OF_SERVER : e->mailboxes[i],
+		changes_note(changes, e->user.mailboxes[i] == 0 ? STORE_CHANGE_OF_SERVER : e->user.mailboxes[i],
 		             STORE_CHANGE_ATTRIBUTES);
 	}
-	return r == KV_OK ? index_rename_reader(t, e->user, e->name) : r;
+	return r == KV_OK ? index_rename_reader(t, e->user.from, e->user.to) : r;
 }
 
 const struct entry_row entry_user = {
@@ -102,7 +103,7 @@ const struct entry_row entry_user = {
 static enum store_result run_user(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
 {
 	const struct intent_user *in = &intent->user;
-	struct entry e = { .type = ENTRY_USER, .user = in->from, .name = in->to, .count = in->count };
+	struct entry e = { .type = ENTRY_USER, .user.from = in->from, .user.to = in->to, .count = in->count };
 
 	(void)out;
 	if (store_format_level(s) < USER_LEVEL)
@@ -111,11 +112,11 @@ static enum store_result run_user(struct store *s, struct intent *intent, struct
 		return STORE_BAD;
 	if (in->spares_reader && index_is_reader(s->turn.txn, in->to))
 		return STORE_OK;
-	e.mailboxes = arena_array(a, in->count, sizeof(*e.mailboxes));
-	e.uids = arena_array(a, in->count, sizeof(*e.uids));
+	e.user.mailboxes = arena_array(a, in->count, sizeof(*e.user.mailboxes));
+	e.user.uids = arena_array(a, in->count, sizeof(*e.user.uids));
 	for (size_t i = 0; i < in->count; i++) {
-		e.mailboxes[i] = in->places[i].mailbox;
-		e.uids[i] = in->places[i].uid;
+		e.user.mailboxes[i] = in->places[i].mailbox;
+		e.user.uids[i] = in->places[i].uid;
 	}
 	return in->count == 0 && !index_is_reader(s->turn.txn, in->from) ? STORE_OK : turn_entry(s, &e);
 }

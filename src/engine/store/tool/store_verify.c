@@ -28,7 +28,7 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	          body.n == b.stored;
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
-		ok = e.body_hash == b.hash;
+		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash;
 	else
 		ok = ok && index_body_is(&b, body);
 	arena_fini(&a);

@@ -132,8 +132,8 @@ bool imap_event_place(const struct entry *e, mailbox_id_t *mailbox_r, modseq_t *
 {
 	if (e->count == 0)
 		return false;
-	*mailbox_r = e->type == ENTRY_APPEND ? e->deliveries[0].mailbox : e->mailbox;
-	*modseq_r = e->type == ENTRY_APPEND ? e->deliveries[0].modseq : e->modseq;
+	*mailbox_r = e->type == ENTRY_APPEND ? e->append.deliveries[0].mailbox : e->mailbox;
+	*modseq_r = e->type == ENTRY_APPEND ? e->append.deliveries[0].modseq : e->modseq;
 	return (e->type == ENTRY_APPEND && e->count == 1) || e->type == ENTRY_COPY || e->type == ENTRY_PLACE ||
 	       e->type == ENTRY_FLAGS || e->type == ENTRY_SEEN;
 }
@@ -150,14 +150,14 @@ static struct event_run event_run_of(struct kv_txn *t, const struct entry *e, si
 	struct message old;
 
 	if (e->type == ENTRY_APPEND) {
-		r.first = e->deliveries[i].uid;
-		r.flags = (struct event_flags){ e->deliveries[i].flags, e->deliveries[i].keywords };
+		r.first = e->append.deliveries[i].uid;
+		r.flags = (struct event_flags){ e->append.deliveries[i].flags, e->append.deliveries[i].keywords };
 	} else if (e->type == ENTRY_COPY || e->type == ENTRY_PLACE) {
-		r.first = e->copies[i].uid;
-		r.flags = (struct event_flags){ e->copies[i].flags, e->copies[i].keywords };
+		r.first = e->copy.copies[i].uid;
+		r.flags = (struct event_flags){ e->copy.copies[i].flags, e->copy.copies[i].keywords };
 	} else {
-		r.first = e->flags[i].uid;
-		r.flags = (struct event_flags){ e->flags[i].flags, e->flags[i].keywords };
+		r.first = e->flags.changes[i].uid;
+		r.flags = (struct event_flags){ e->flags.changes[i].flags, e->flags.changes[i].keywords };
 		if (index_message(t, e->mailbox, r.first, &old) == KV_OK)
 			r.changed = (struct event_flags){ r.flags.system ^ old.flags, r.flags.keywords ^ old.keywords };
 	}

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "entry.h"
 #include "file.h"
 #include "fuzz.h"
 #include "journal.h"
@@ -62,7 +63,7 @@ static void make(void)
 	dir = must_printf("%s/roost-fuzz-journal.XXXXXX", access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
 	FUZZ_CHECK(mkdtemp(dir) != NULL);
 	log_set_level(LOG_ERROR);
-	FUZZ_CHECK(journal_open(&j, dir, SEGMENT_SIZE, false, &why));
+	FUZZ_CHECK(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why));
 	while (j.count < SEGMENTS || j.last < j.segments[SEGMENTS - 1]->first + 2)
 		FUZZ_CHECK(append(
 			&j, "Subject: x\r\n\r\nA message of some length, so that few of them fill what is there.\r\n",
@@ -150,7 +151,7 @@ static lsn_t look(void)
 	struct fault why;
 	lsn_t last = 0;
 
-	if (journal_open(&j, dir, SEGMENT_SIZE, true, &why)) {
+	if (journal_open(&j, dir, SEGMENT_SIZE, true, entry_check, &why)) {
 		last = j.last;
 		for (lsn_t lsn = 0; lsn <= last + 1; lsn++) {
 			struct bytes head, body;
@@ -178,7 +179,7 @@ static void write_on(lsn_t seen)
 	struct journal j;
 	struct fault why;
 	lsn_t last;
-	bool ok = journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, 0, &why);
+	bool ok = journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) && journal_settle(&j, 0, &why);
 
 	last = j.last;
 	if (ok) {
@@ -190,8 +191,8 @@ static void write_on(lsn_t seen)
 	journal_close(&j);
 	if (!ok)
 		return;
-	FUZZ_CHECK(journal_open(&j, dir, SEGMENT_SIZE, false, &why) && (j.last == last + 1 || j.last == last) &&
-	           !j.has_tail);
+	FUZZ_CHECK(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) &&
+	           (j.last == last + 1 || j.last == last) && !j.has_tail);
 	journal_close(&j);
 }
 

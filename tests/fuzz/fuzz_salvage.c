@@ -1,6 +1,7 @@
 /* fuzz_salvage.c - items of a lost suffix as bytes: what can be read is written again to the same. And suffixes of any
  * entries, eight bytes each, most of which fit: what they come to has one item of a name, in order, and nothing of what
  * is gone. */
+#include "entry.h"
 #include "fuzz.h"
 #include "salvage.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "import.h"
+#include "intent_subject.h"
 #include "store.h"
 
 struct gate_tree {
@@ -87,79 +87,44 @@ static bool has_mailbox(const struct gate_tree *t, struct store_view *v, mailbox
 	return id != 0 && v != NULL && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && has_name(t, m.name);
 }
 
-static bool has_target(const struct gate_tree *t, const struct append_target *target)
-{
-	const struct append_decision *d = target->decision;
-
-	for (size_t i = 0; d != NULL && i < d->filing_count; i++) {
-		if (has_name(t, d->filings[i].mailbox))
-			return true;
-	}
-	return has_name(t, target->mailbox) || (d != NULL && has_name(t, d->inbox));
-}
-
 static bool is_users(const struct gate_tree *t, struct bytes user)
 {
 	return t->user != NULL && bytes_equal_str(user, t->user);
 }
 
-/* Those of the member itself, and of moves, never are. */
+struct tree_match {
+	const struct gate_tree *tree;
+	struct store_view *view;
+	bool is_found;
+};
+
+static void match_subject(void *arg, const struct intent_subject *subject)
+{
+	struct tree_match *m = arg;
+
+	switch (subject->kind) {
+	case SUBJECT_NAME:
+	case SUBJECT_NEW_NAME:
+	case SUBJECT_QUOTA_ROOT:
+		m->is_found = m->is_found || has_name(m->tree, subject->name);
+		break;
+	case SUBJECT_ID:
+		m->is_found = m->is_found || has_mailbox(m->tree, m->view, *subject->id);
+		break;
+	case SUBJECT_USER:
+		m->is_found = m->is_found || is_users(m->tree, subject->name);
+		break;
+	}
+}
+
+/* Whether one of IN's subjects belongs to T. */
 static bool concerns(const struct gate_tree *t, struct store_view *v, const struct intent *in)
 {
-	bool is = false;
+	struct tree_match m = { .tree = t, .view = v };
+	struct intent copy = *in;
 
-	switch (in->op) {
-	case INTENT_CREATE:
-		return has_name(t, in->create.name);
-	case INTENT_DELETE:
-		return has_name(t, in->delete.name);
-	case INTENT_SET_ASIDE:
-		for (size_t i = 0; i < in->set_aside.count; i++)
-			is = is || has_name(t, in->set_aside.names[i]);
-		return is;
-	case INTENT_RENAME:
-		for (size_t i = 0; i < in->rename.count; i++)
-			is = is || has_name(t, in->rename.pairs[i].from) || has_name(t, in->rename.pairs[i].to);
-		return is;
-	case INTENT_RENAME_INBOX:
-		return has_name(t, in->rename_inbox.from) || has_name(t, in->rename_inbox.to);
-	case INTENT_SET_ACL:
-		return has_name(t, in->set_acl.name);
-	case INTENT_APPEND:
-		for (size_t i = 0; i < in->append.target_count; i++)
-			is = is || has_target(t, &in->append.targets[i]);
-		return is;
-	case INTENT_STORE:
-		return has_mailbox(t, v, in->store.mailbox);
-	case INTENT_EXPUNGE:
-		return has_mailbox(t, v, in->expunge.mailbox);
-	case INTENT_UNDELETE:
-		return has_name(t, in->undelete.name);
-	case INTENT_COPY:
-	case INTENT_MOVE:
-		return has_name(t, in->copy.target) || has_mailbox(t, v, in->copy.mailbox);
-	case INTENT_SUBSCRIBE:
-	case INTENT_UNSUBSCRIBE:
-		return is_users(t, in->subscribe.user);
-	case INTENT_ATTRIBUTE:
-		return has_name(t, in->attribute.name) || has_mailbox(t, v, in->attribute.mailbox);
-	case INTENT_SCRIPT:
-		return has_name(t, in->script.inbox);
-	case INTENT_IMPORT:
-		for (size_t i = 0; i < in->import->rename.count; i++)
-			is = is || has_name(t, in->import->rename.pairs[i].to);
-		return is || has_name(t, in->import->name);
-	case INTENT_SET_QUOTA:
-		return has_name(t, in->set_quota.name);
-	case INTENT_PLACE:
-		return has_name(t, in->place.target) || has_mailbox(t, v, in->place.source);
-	case INTENT_USER:
-		for (size_t i = 0; i < in->user.count; i++)
-			is = is || has_mailbox(t, v, in->user.places[i].mailbox);
-		return is || is_users(t, in->user.from) || is_users(t, in->user.to);
-	default:
-		return false;
-	}
+	intent_each_subject(&copy, match_subject, &m);
+	return m.is_found;
 }
 
 /* ---- requests ---- */

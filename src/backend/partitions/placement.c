@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "entry.h"
+#include "store_types.h"
 #include "partition_list.h"
 #include "words.h"
 #include "writers.h"

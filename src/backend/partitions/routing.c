@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "intent_subject.h"
 #include "store_view.h"
 
 struct routed {
@@ -28,82 +29,41 @@ static size_t partition_or_first(size_t partition)
 	return partition == PARTITION_NONE ? 0 : partition;
 }
 
-static size_t take_tag(mailbox_id_t *id)
+struct route_choice {
+	const struct store_set *stores;
+	struct store_view *view;
+	uint32_t partitions; /* a bit for each that has a subject */
+	size_t fallback;     /* where none has */
+};
+
+/* Note the partition of SUBJECT, and make the subject valid for that partition alone. */
+static void locate_subject(void *arg, const struct intent_subject *subject)
 {
-	size_t partition = partition_of(*id);
+	struct route_choice *c = arg;
+	size_t partition = PARTITION_NONE;
 
-	*id = untagged(*id);
-	return partition;
-}
-
-/* Add the partition of NAME, if it is there, to *SET. */
-static void add_partition_of(struct store_view *v, struct bytes name, uint32_t *set)
-{
-	size_t partition = store_view_partition(v, name);
-
-	if (partition != PARTITION_NONE)
-		*set |= 1u << partition;
-}
-
-/* A bit for each partition that IN is about; it loses its tags. */
-static uint32_t partitions_of_intent(const struct store_set *stores, struct store_view *v, struct intent *in)
-{
-	uint32_t set = 0;
-
-	if (in->only_repeats)
-		return 1u << store_view_partition_of_operation(v, &in->operation);
-	switch (in->op) {
-	case INTENT_CREATE:
-		in->create.uidvalidity_above = store_view_last_uidvalidity(v);
-		add_partition_of(v, in->create.name, &set);
-		return set != 0 ? set : 1u << partition_or_first(store_set_find(stores, in->create.partition));
-	case INTENT_DELETE:
-		add_partition_of(v, in->delete.name, &set);
+	switch (subject->kind) {
+	case SUBJECT_NAME:
+		partition = store_view_partition(c->view, subject->name);
 		break;
-	case INTENT_SET_ASIDE:
-		for (size_t i = 0; i < in->set_aside.count; i++)
-			add_partition_of(v, in->set_aside.names[i], &set);
+	case SUBJECT_NEW_NAME:
+		partition = store_view_partition(c->view, subject->name);
+		c->fallback = partition_or_first(store_set_find(c->stores, subject->partition));
+		*subject->uidvalidity_above = store_view_last_uidvalidity(c->view);
 		break;
-	case INTENT_RENAME:
-		for (size_t i = 0; i < in->rename.count; i++) {
-			add_partition_of(v, in->rename.pairs[i].from, &set);
-			add_partition_of(v, in->rename.pairs[i].to, &set);
-		}
+	case SUBJECT_ID:
+		partition = partition_of(*subject->id);
+		*subject->id = untagged(*subject->id);
 		break;
-	case INTENT_RENAME_INBOX:
-		in->rename_inbox.uidvalidity_above = store_view_last_uidvalidity(v);
-		add_partition_of(v, in->rename_inbox.from, &set);
-		add_partition_of(v, in->rename_inbox.to, &set);
+	case SUBJECT_QUOTA_ROOT:
+		partition = store_view_partition_near(c->view, subject->name);
 		break;
-	case INTENT_SET_ACL:
-		add_partition_of(v, in->set_acl.name, &set);
+	case SUBJECT_USER:
+		partition = store_view_home(c->view, subject->name);
 		break;
-	case INTENT_STORE:
-		return 1u << take_tag(&in->store.mailbox);
-	case INTENT_EXPUNGE:
-		return 1u << take_tag(&in->expunge.mailbox);
-	case INTENT_COPY:
-	case INTENT_MOVE:
-		add_partition_of(v, in->copy.target, &set);
-		return set | 1u << take_tag(&in->copy.mailbox);
-	case INTENT_PLACE:
-		add_partition_of(v, in->place.target, &set);
-		return in->place.source == 0 ? set : set | 1u << take_tag(&in->place.source);
-	case INTENT_SUBSCRIBE:
-	case INTENT_UNSUBSCRIBE:
-		return 1u << store_view_home(v, in->subscribe.user);
-	case INTENT_ATTRIBUTE:
-		add_partition_of(v, in->attribute.name, &set);
-		return in->attribute.mailbox == 0 ? set : set | 1u << take_tag(&in->attribute.mailbox);
-	case INTENT_SCRIPT:
-		add_partition_of(v, in->script.inbox, &set);
-		break;
-	case INTENT_SET_QUOTA:
-		return 1u << partition_or_first(store_view_partition_near(v, in->set_quota.name));
-	default:
-		abort(); /* who works on a partition as such names it: backend_submit_to() */
 	}
-	return set;
+	if (partition != PARTITION_NONE)
+		c->partitions |= 1u << partition;
 }
 
 static struct share *share_of(struct routed *r, size_t partition, const struct intent *in)
@@ -134,20 +94,31 @@ static void share_targets(struct routed *r, struct store_view *v, const struct i
 	}
 }
 
+/* No share is made for an intent that cannot be routed. */
 static void make_shares(struct routed *r, const struct store_set *stores, struct store_view *v)
 {
 	struct intent in = *r->whole->intent;
+	struct route_choice c = { .stores = stores, .view = v };
 
-	if (in.op == INTENT_BARRIER) {
+	if (in.only_repeats) {
+		(void)share_of(r, store_view_partition_of_operation(v, &in.operation), &in);
+		return;
+	}
+	switch (intent_route(&in)) {
+	case ROUTE_BY_SUBJECTS:
+		intent_each_subject(&in, locate_subject, &c);
+		if (__builtin_popcount(c.partitions) <= 1)
+			(void)share_of(r, c.partitions == 0 ? c.fallback : (size_t)__builtin_ctz(c.partitions), &in);
+		break;
+	case ROUTE_BY_TARGETS:
+		share_targets(r, v, &in);
+		break;
+	case ROUTE_TO_ALL:
 		for (size_t i = 0; i < stores->count; i++)
 			(void)share_of(r, i, &in);
-	} else if (in.op == INTENT_APPEND && !in.only_repeats) {
-		share_targets(r, v, &in);
-	} else {
-		uint32_t set = partitions_of_intent(stores, v, &in);
-
-		if (__builtin_popcount(set) <= 1)
-			(void)share_of(r, set == 0 ? 0 : (size_t)__builtin_ctz(set), &in);
+		break;
+	case ROUTE_NAMED:
+		break;
 	}
 }
 
@@ -182,13 +153,12 @@ static void share_answered(void *arg)
 	struct member_request *whole = r->whole;
 	const struct intent_answer *a = &s->request.answer;
 
-	if (s->intent.op == INTENT_APPEND)
-		answer_targets(s);
+	answer_targets(s);
 	whole->had_no_effect = whole->had_no_effect && s->request.had_no_effect;
 	if (r->count == 1) {
 		whole->answer = *a;
 		whole->answer.mailbox = tagged(s->partition, a->mailbox);
-	} else if (s->intent.op != INTENT_APPEND && a->result != STORE_OK) {
+	} else if (intent_route(&s->intent) != ROUTE_BY_TARGETS && a->result != STORE_OK) {
 		whole->answer.result = a->result;
 	}
 	arena_fini(&s->arena);
@@ -196,24 +166,26 @@ static void share_answered(void *arg)
 		finish_routed(r);
 }
 
-/* The mailbox that IN names by its id; 0: none. */
-static mailbox_id_t mailbox_of_intent(const struct intent *in)
+struct stale_check {
+	struct store_view *view;
+	bool is_stale;
+};
+
+static void check_stale(void *arg, const struct intent_subject *subject)
 {
-	switch (in->op) {
-	case INTENT_STORE:
-		return in->store.mailbox;
-	case INTENT_EXPUNGE:
-		return in->expunge.mailbox;
-	case INTENT_COPY:
-	case INTENT_MOVE:
-		return in->copy.mailbox;
-	case INTENT_PLACE:
-		return in->place.source;
-	case INTENT_ATTRIBUTE:
-		return in->attribute.mailbox;
-	default:
-		return 0;
-	}
+	struct stale_check *c = arg;
+
+	if (subject->kind == SUBJECT_ID && store_view_is_stale(c->view, *subject->id))
+		c->is_stale = true;
+}
+
+/* Whether IN has the id of a copy that a move has left behind. */
+static bool names_stale_copy(struct store_view *v, struct intent *in)
+{
+	struct stale_check c = { .view = v };
+
+	intent_each_subject(in, check_stale, &c);
+	return c.is_stale;
 }
 
 void routing_submit(struct local_member *m, struct store_set *stores, struct member_request *request)
@@ -222,7 +194,7 @@ void routing_submit(struct local_member *m, struct store_set *stores, struct mem
 	struct fault why;
 	struct store_view *v = store_set_view(stores, &why);
 	/* A move may be over, and its gate open, before a busy loop has told the session. */
-	const bool has_moved = v != NULL && store_view_is_stale(v, mailbox_of_intent(request->intent));
+	const bool has_moved = v != NULL && names_stale_copy(v, request->intent);
 
 	r->whole = request;
 	request->answer = (struct intent_answer){ .result = STORE_OK };

@@ -2,7 +2,7 @@
  * tagged (store_set.h).
  *
  * Two may be about several partitions, and are done on each by itself: an APPEND with several targets, and a BARRIER.
- * Any other such intent is answered BAD. */
+ * Any other such intent is answered BAD, as is one whose submitter must name the partition (ROUTE_NAMED). */
 #ifndef ROOST_BACKEND_PARTITIONS_ROUTING_H
 #define ROOST_BACKEND_PARTITIONS_ROUTING_H
 

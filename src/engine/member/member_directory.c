@@ -254,7 +254,7 @@ static void send_command(void *arg)
 	}
 	/* The last release does not know that '%' stands for '!'. The directory looks at the frontends. */
 	if (r->verb == MEMBER_RESERVE && bytes_find(r->name, '%') < r->name.n &&
-	    (level < 2 || store_set_level(&m->o.partitions->set) == 0)) {
+	    (level < 2 || store_set_level(&m->o.partitions->set) < STORE_LEVEL_PERCENT_NAME)) {
 		command_answered(r, MUPDATE_OUTCOME_NO, BYTES_LIT(MUPDATE_NAME_TOO_NEW));
 		return;
 	}

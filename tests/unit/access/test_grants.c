@@ -3,6 +3,7 @@
 
 #include "checkpoint_file.h"
 #include "index.h"
+#include "index_tables.h"
 #include "names.h"
 #include "store_index.h"
 #include "store_set.h"

@@ -3,7 +3,8 @@
 
 #include "history.h"
 #include "record_codec.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
 #include "store_term.h"
 
 static void begin_term(struct store *s, epoch_t number)

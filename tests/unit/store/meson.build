@@ -8,6 +8,7 @@ unit_tests = {
   'entry': ['store'],
   'expunged': ['store'],
   'imap_event': ['store'],
+  'intent_rows': ['store'],
   'journal': ['store'],
   'level': ['store'],
   'modseq': ['store'],

@@ -5,8 +5,10 @@
 #include <lmdb.h>
 #include <xxhash.h>
 
+#include "entry.h"
 #include "index_tables.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
 
 #define VALUE_NONE "(none)"
 
@@ -610,10 +612,13 @@ static void what_is_given_has_one_form(void **state)
 		} else {
 			e.modseq = 3;
 			e.count = 1;
-			e.append.deliveries = &delivery;
-			e.copy.copies = &copy;
-			e.flags.changes = &flag;
 		}
+		if (types[i] == ENTRY_APPEND)
+			e.append.deliveries = &delivery;
+		else if (types[i] == ENTRY_COPY || types[i] == ENTRY_PLACE)
+			e.copy.copies = &copy;
+		else if (types[i] == ENTRY_FLAGS)
+			e.flags.changes = &flag;
 		assert_true(reads(&e, &head));
 		e.given_count = 2;
 		e.time = types[i] == ENTRY_CREATE || types[i] == ENTRY_FLAGS || types[i] == ENTRY_DELETE ? 0 : 5;

@@ -9,7 +9,8 @@
 #include "log.h"
 #include "partition_files.h"
 #include "restore_marker.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
 
 static char *backup_dir(void)
 {

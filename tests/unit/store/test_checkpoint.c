@@ -5,8 +5,9 @@
 #include "checkpoint_file.h"
 #include "file.h"
 #include "crash_lib.h"
+#include "store.h"
 #include "store_checkpoint.h"
-#include "store_private.h"
+#include "store_core.h"
 
 static void forget_index(const char *name)
 {

@@ -5,10 +5,11 @@
 
 #include "crash_lib.h"
 #include "log.h"
+#include "store.h"
 #include "store_compact.h"
-#include "store_index.h"
-#include "store_private.h"
+#include "store_core.h"
 #include "store_repair.h"
+#include "store_transfer.h"
 
 static const struct store_compact_options at_once = { .keep = 0, .rate = 0 };
 

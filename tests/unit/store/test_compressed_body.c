@@ -2,10 +2,12 @@
 #include "store_lib.h"
 
 #include "backup_lib.h"
+#include "entry.h"
 #include "salvage_file.h"
+#include "store.h"
 #include "store_compact.h"
+#include "store_core.h"
 #include "store_entry.h"
-#include "store_private.h"
 #include "store_repair.h"
 
 #define FRED "user.fred"

@@ -3,7 +3,9 @@
 #include "store_lib.h"
 
 #include "index.h"
-#include "store_private.h"
+#include "index_tables.h"
+#include "store.h"
+#include "store_core.h"
 
 /* Have the master make digests, and the follower compare them, until every mailbox has had its turn. */
 static uint64_t compare(struct store *m, struct store *f)

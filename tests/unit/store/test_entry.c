@@ -257,7 +257,7 @@ static void test_each_type_has_the_released_form(void **state)
 
 static void test_each_type_has_its_row(void **state)
 {
-#define TYPE_OF(type, number, row) type,
+#define TYPE_OF(type, number, row, parts) type,
 	static const enum entry_type types[] = { ENTRY_TYPES(TYPE_OF) };
 
 	(void)state;
@@ -268,7 +268,7 @@ static void test_each_type_has_its_row(void **state)
 
 		assert_non_null(row);
 		assert_true(row->write != NULL && row->read != NULL && row->apply != NULL);
-		assert_int_equal((row->parts & ENTRY_PART_GIVEN) != 0, row->made != NULL);
+		assert_int_equal((entry_parts(types[i]) & ENTRY_PART_GIVEN) != 0, row->made != NULL);
 	}
 }
 

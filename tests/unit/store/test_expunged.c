@@ -4,7 +4,8 @@
 
 #include "file.h"
 #include "index_tables.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
 #include "undelete.h"
 
 static struct store *open_keeping(const char *name, uint64_t delay)
@@ -137,7 +138,7 @@ static void what_is_over_is_let_go_in_batches_and_its_body_is_freed(void **state
 	assert_true(store_has_reclaimable(s, INT64_MAX));
 	assert_int_equal(reclaim(s, INT64_MAX, 3), 3);
 	assert_int_equal(count_of(s, T_BODY), 6);
-	assert_int_equal(s->garbage.freed, 3 * strlen("message 1"));
+	assert_int_equal(s->freed, 3 * strlen("message 1"));
 	assert_int_equal(reclaim(s, INT64_MAX, 3), 2);
 	assert_false(store_has_reclaimable(s, INT64_MAX));
 	assert_int_equal(count_of(s, T_BODY), 4);

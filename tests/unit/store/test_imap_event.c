@@ -2,9 +2,12 @@
 #include "store_lib.h"
 
 #include "clock.h"
+#include "entry.h"
+#include "entry_event.h"
 #include "imap_event.h"
+#include "store.h"
+#include "store_core.h"
 #include "store_level.h"
-#include "store_private.h"
 
 static struct store *store;
 static struct arena arena;
@@ -186,7 +189,7 @@ static bool gets_event(modseq_t modseq, uint32_t count)
 	e.flags.changes = arena_array(&arena, count, sizeof(*e.flags.changes));
 	for (uint32_t i = 0; i < count; i++)
 		e.flags.changes[i] = (struct entry_flag){ .uid = 1 + 2 * i };
-	imap_event_write(t, &e, &(struct intent_event){ EVENT_FLAG, BYTES_LIT("fred") }, &event);
+	imap_event_write(t, &e, EVENT_FLAG, BYTES_LIT("fred"), &event);
 	gets = event.n > 0;
 	kv_end(&t);
 	buffer_fini(&event);

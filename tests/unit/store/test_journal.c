@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "alloc.h"
+#include "entry.h"
 #include "file.h"
 #include "journal_private.h"
 #include "log.h"
@@ -118,7 +119,7 @@ static void fill(void)
 	struct fault why;
 	lsn_t lsn = 0;
 
-	must(journal_open(&j, dir, SEGMENT_SIZE, false, &why), &why);
+	must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), &why);
 	for (size_t batch = 0; lsn < ENTRIES; batch++) {
 		assert_int_equal(journal_reserve(&j, 700, false, &why), STORE_OK);
 		for (size_t i = 0; i <= batch % 3 && lsn < ENTRIES; i++) {
@@ -254,7 +255,7 @@ static void check_reader(size_t file, uint64_t at)
 	uint64_t count;
 	char *text;
 
-	if (!journal_open(&j, dir, SEGMENT_SIZE, true, &why)) {
+	if (!journal_open(&j, dir, SEGMENT_SIZE, true, entry_check, &why)) {
 		assert_true(in_header && strstr(why.what, path_of[file]) != NULL);
 		journal_close(&j);
 		return;
@@ -281,7 +282,7 @@ static void check_member(size_t file, uint64_t at, struct bytes damaged)
 	struct journal j;
 	struct fault why = { 0 };
 	struct buffer now = { 0 };
-	bool ok = journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, ENTRIES, &why);
+	bool ok = journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) && journal_settle(&j, ENTRIES, &why);
 
 	if (ok)
 		assert_int_equal(j.last, ENTRIES);
@@ -294,7 +295,7 @@ static void check_member(size_t file, uint64_t at, struct bytes damaged)
 	}
 	buffer_fini(&now);
 	/* Without knowing, the end of the last batch may be taken for torn, and nothing else. */
-	if (journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, 0, &why)) {
+	if (journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) && journal_settle(&j, 0, &why)) {
 		assert_true(j.last == ENTRIES || place[j.last + 1].batch_end == place[ENTRIES].batch_end);
 		for (lsn_t lsn = 1; lsn <= j.last; lsn++)
 			assert_true(reads(&j, lsn, &why) || lsn == hit(file, at) || place[lsn].file != files - 1);
@@ -341,7 +342,8 @@ static void a_journal_cut_anywhere_keeps_what_is_whole_or_says_what_is_missing(v
 			if (cut > 0 && cut < SEGMENT_HEADER && cut + 3000 > SEGMENT_HEADER)
 				cut = SEGMENT_HEADER - 1;
 			write_file(path_of[file], bytes_sub(buffer_bytes(&whole[file]), 0, (size_t)cut));
-			ok = journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, ENTRIES, &why);
+			ok = journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) &&
+			     journal_settle(&j, ENTRIES, &why);
 			if (!ok)
 				assert_non_null(strstr(why.what, path_of[file]));
 			for (lsn_t lsn = 1; ok && lsn <= ENTRIES; lsn++) {
@@ -352,7 +354,8 @@ static void a_journal_cut_anywhere_keeps_what_is_whole_or_says_what_is_missing(v
 			}
 			journal_close(&j);
 			/* What has lost its end is written on. */
-			ok = journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, 0, &why);
+			ok = journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) &&
+			     journal_settle(&j, 0, &why);
 			if (ok && file == files - 1) {
 				struct entry e = entry_of(j.last + 1);
 				struct buffer head = { 0 };
@@ -411,7 +414,9 @@ static void what_is_written_after_a_torn_batch_is_found_again(void **state)
 		buffer_add(&torn, buffer_bytes(&whole[file]));
 		memset(torn.p + kept, 0, torn.n - kept);
 		write_file(path_of[file], buffer_bytes(&torn));
-		must(journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, first - 1, &why), &why);
+		must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) &&
+		             journal_settle(&j, first - 1, &why),
+		     &why);
 		last = j.last;
 		e.lsn = last + 1;
 		entry_write(&head, &e);
@@ -422,7 +427,9 @@ static void what_is_written_after_a_torn_batch_is_found_again(void **state)
 		journal_flush_run(&j);
 		must(journal_flush_done(&j, &why), &why);
 		journal_close(&j);
-		must(journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, last + 1, &why), &why);
+		must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) &&
+		             journal_settle(&j, last + 1, &why),
+		     &why);
 		assert_true(j.last == last + 1 && j.count == files);
 		journal_close(&j);
 	}
@@ -449,7 +456,7 @@ static void a_missing_segment_is_told(void **state)
 		char *text;
 
 		(void)unlink(path_of[file]);
-		ok = journal_open(&j, dir, SEGMENT_SIZE, true, &why) && journal_settle(&j, ENTRIES, &why);
+		ok = journal_open(&j, dir, SEGMENT_SIZE, true, entry_check, &why) && journal_settle(&j, ENTRIES, &why);
 		assert_int_equal(ok, file < files - 1);
 		if (ok) {
 			text = findings(&j, &count);
@@ -462,7 +469,7 @@ static void a_missing_segment_is_told(void **state)
 		}
 		journal_close(&j);
 		/* A member does without any but the last, also where it does not know how far it was. */
-		ok = journal_open(&j, dir, SEGMENT_SIZE, false, &why);
+		ok = journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why);
 		assert_int_equal(ok, file < files - 1);
 		assert_true(ok ? journal_gap(&j) != NULL && strcmp(journal_gap(&j)->path, path_of[file]) == 0
 		               : strstr(why.what, path_of[file]) != NULL);
@@ -540,7 +547,8 @@ static void a_reader_beside_a_compaction_misses_nothing(void **state)
 	for (int i = 0; i < 2000; i++) {
 		struct journal j;
 
-		missed += !journal_open(&j, dir, SEGMENT_SIZE, true, &why) || journal_gap(&j) != NULL ? 1 : 0;
+		missed += !journal_open(&j, dir, SEGMENT_SIZE, true, entry_check, &why) || journal_gap(&j) != NULL ? 1
+		                                                                                                   : 0;
 		journal_close(&j);
 	}
 	atomic_store(&m.is_over, true);
@@ -558,7 +566,7 @@ static void what_a_merge_has_left_over_need_not_be_readable(void **state)
 	(void)state;
 	write_file(path_of[0], buffer_bytes(&made));
 	write_file(path_of[1], BYTES_NONE);
-	must(journal_open(&j, dir, SEGMENT_SIZE, false, &why), &why);
+	must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), &why);
 	assert_null(journal_gap(&j));
 	assert_int_equal(access(path_of[1], F_OK), -1);
 	journal_close(&j);
@@ -577,12 +585,12 @@ static void a_missing_segment_is_cut_off_with_the_others(void **state)
 	while (place[last + 1].file == 0)
 		last++;
 	(void)unlink(path_of[1]);
-	must(journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, last, &why), &why);
+	must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) && journal_settle(&j, last, &why), &why);
 	assert_non_null(journal_gap(&j));
 	must(journal_truncate_after(&j, last, &why) == STORE_OK, &why);
 	assert_null(journal_gap(&j));
 	journal_close(&j);
-	must(journal_open(&j, dir, SEGMENT_SIZE, false, &why), &why);
+	must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), &why);
 	assert_true(j.last == last && j.count == 1);
 	journal_close(&j);
 	for (size_t i = 0; i < files; i++)
@@ -603,7 +611,7 @@ static void a_journal_that_is_cut_within_a_missing_segment_goes_on_behind_it(voi
 	last = first + 1;
 	assert_int_equal(place[last + 1].file, 1);
 	(void)unlink(path_of[1]);
-	must(journal_open(&j, dir, SEGMENT_SIZE, false, &why) && journal_settle(&j, last, &why), &why);
+	must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why) && journal_settle(&j, last, &why), &why);
 	must(journal_truncate_after(&j, last, &why) == STORE_OK, &why);
 	e = entry_of(last + 1);
 	entry_write(&head, &e);
@@ -616,7 +624,7 @@ static void a_journal_that_is_cut_within_a_missing_segment_goes_on_behind_it(voi
 		assert_true(j.last == last + 1 && journal_gap(&j) != NULL);
 		assert_true(journal_gap(&j)->first == first && journal_gap(&j)->last == last);
 		journal_close(&j);
-		must(journal_open(&j, dir, SEGMENT_SIZE, false, &why), &why);
+		must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), &why);
 	}
 	(void)unlink(j.segments[j.count - 1]->path);
 	journal_close(&j);
@@ -639,7 +647,7 @@ static void what_an_older_version_has_written_on_is_complete(void **state)
 		(void)snprintf(text, sizeof(text), "%016llx\n", (unsigned long long)lsn);
 		write_file(newest, bytes_of(text));
 		/* With the next it would be a segment that was begun, and is gone. */
-		assert_int_equal(journal_open(&j, dir, SEGMENT_SIZE, false, &why), lsn <= ENTRIES);
+		assert_int_equal(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), lsn <= ENTRIES);
 		journal_close(&j);
 	}
 	(void)unlink(newest);

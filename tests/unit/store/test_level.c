@@ -1,9 +1,11 @@
 /* The format level: journaled once, and from then on in the index, in checkpoints and copies, and with who follows. */
 #include "store_lib.h"
 
+#include "entry.h"
 #include "index.h"
-#include "store_index.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
+#include "store_transfer.h"
 
 static enum store_result raise_to(struct store *s, uint64_t level)
 {

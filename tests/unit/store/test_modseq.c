@@ -3,7 +3,9 @@
 
 #include "index.h"
 #include "index_modseq.h"
-#include "store_private.h"
+#include "index_tables.h"
+#include "store.h"
+#include "store_core.h"
 
 #define UIDS 400
 #define BOX 2

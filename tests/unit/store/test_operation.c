@@ -4,7 +4,8 @@
 #include "entry.h"
 #include "index_operation.h"
 #include "index_tables.h"
-#include "store_private.h"
+#include "store.h"
+#include "store_core.h"
 
 static struct operation_id id_of(uint8_t session, uint32_t number)
 {

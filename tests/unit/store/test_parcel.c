@@ -6,11 +6,12 @@
 #include "entry.h"
 #include "index.h"
 #include "index_quota.h"
+#include "index_tables.h"
 #include "names.h"
 #include "parcel.h"
 #include "parcel_form.h"
-#include "store_index.h"
 #include "store_reader.h"
+#include "store_transfer.h"
 
 static const struct parcel_tree fred = { { (const uint8_t *)"user.fred", 9 },
 	                                 { (const uint8_t *)"fred", 4 },

@@ -205,17 +205,16 @@ static void a_uid_that_was_given_is_not_given_again(void **state)
 		struct arena a = { 0 };
 		struct entry_copy copy = { .source = 1, .uid = 1, .size = 4 };
 		struct entry_delivery delivery = { .uid = 1, .modseq = 9 };
-		struct entry e = { .type = types[i],
-			           .epoch = 1,
-			           .count = 1,
-			           .modseq = 9,
-			           .copy.copies = &copy,
-			           .append.deliveries = &delivery,
-			           .append.body_hash = entry_hash(BYTES_NONE) };
+		struct entry e = { .type = types[i], .epoch = 1, .count = 1, .modseq = 9 };
 		struct buffer raw = { 0 };
 		struct fault why;
 		char *was, *is;
 
+		if (types[i] == ENTRY_APPEND)
+			e.append = (struct entry_append){ .body_hash = entry_hash(BYTES_NONE),
+				                          .deliveries = &delivery };
+		else
+			e.copy.copies = &copy;
 		e.mailbox = delivery.mailbox = run(s, create("user.fred"), &a).mailbox;
 		assert_int_equal(append(s, "user.fred", "body", "", NULL), STORE_OK);
 		copy.body = store_last_lsn(s);

@@ -3,6 +3,8 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include "entry.h"
+#include "salvage.h"
 #include "salvage_file.h"
 #include "store_lib.h"
 

@@ -2,6 +2,7 @@
  * mailbox by its unique id, perhaps long before the mailbox comes. So it is kept in attributes of the server
  * (docs/reference/formats.md). */
 #include "receiver_private.h"
+#include "seqset.h"
 
 static struct bytes import_table(struct receiver *r, const char *table, struct bytes key)
 {
@@ -34,19 +35,25 @@ bool receive_find_id(struct receiver *r, struct bytes id, struct copy *c_r)
 	return true;
 }
 
-static bool read_seen_uids(struct receiver *r, const struct csync_value *map, struct seqset *set_r)
+static bool read_seen_uids(struct receiver *r, const struct csync_value *map, struct import_seen *seen_r)
 {
 	const struct bytes text = csync_get_text(map, "SEENUIDS");
 	struct cursor in = cursor_of(text);
+	struct uid_range *ranges;
+	struct seqset set;
 	struct fault why;
 
-	*set_r = (struct seqset){ 0 };
+	*seen_r = (struct import_seen){ 0 };
 	if (text.n == 0)
 		return true;
-	if (!seqset_parse(&in, &r->arena, text.n, set_r, &why) || !cursor_at_end(&in))
+	if (!seqset_parse(&in, &r->arena, text.n, &set, &why) || !cursor_at_end(&in))
 		return receiver_refuse(r, NO_BAD, "SEENUIDS of %.*s is no set of UIDs",
 		                       BYTES_FMT(csync_get_text(map, "USERID")));
-	seqset_resolve(set_r, IMPORT_UID_MAX);
+	seqset_resolve(&set, IMPORT_UID_MAX);
+	ranges = arena_array(&r->arena, set.count, sizeof(*ranges));
+	for (size_t i = 0; i < set.count; i++)
+		ranges[i] = (struct uid_range){ set.ranges[i].first, set.ranges[i].last };
+	*seen_r = (struct import_seen){ ranges, set.count };
 	return true;
 }
 

@@ -11,7 +11,6 @@
 #include "member_private.h"
 #include "parcel.h"
 #include "store_compact.h"
-#include "store_room.h"
 #include "turn.h"
 
 #define MEASURE_MS 500

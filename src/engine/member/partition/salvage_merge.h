@@ -3,7 +3,7 @@
 #ifndef ROOST_MEMBER_SALVAGE_MERGE_H
 #define ROOST_MEMBER_SALVAGE_MERGE_H
 
-#include "salvage.h"
+#include "salvage_item.h"
 #include "store.h"
 
 struct member_partition;

@@ -339,7 +339,7 @@ static uint64_t needed_by_in_sync(struct member_partition *p, const struct extra
 	struct writer *w = p->writer;
 	uint64_t needs;
 
-	if (!w->is_async || (store_format_level(p->store) == 0 && !with->level))
+	if (!w->is_async || (store_format_level(p->store) < STORE_LEVEL_SKIPS && !with->level))
 		return 0;
 	if (with->level || (with->epoch && !w->is_gate_open)) {
 		ahead_begin(&t->ahead, AHEAD_MOST, t->last);

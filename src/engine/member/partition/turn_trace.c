@@ -6,6 +6,7 @@
 #include "turn_trace.h"
 
 #include "clock.h"
+#include "intent_effect.h"
 #include "local_member.h"
 #include "mime.h"
 #include "names.h"
@@ -103,15 +104,15 @@ static void trace_append(struct turn_tracer *t, const struct intent_append *in)
 	}
 }
 
-static void trace_placed(struct turn_tracer *t, const struct intent_place *in)
+static void trace_added(struct turn_tracer *t, const struct intent_effect *e)
 {
-	for (size_t i = 0; i < in->count; i++) {
-		struct trace_line l = line_about(t, TRACE_APPENDED, in->target, t->answer->uidvalidity);
+	struct trace_line l = line_about(t, TRACE_APPENDED,
+	                                 e->mailbox == 0 ? e->name : mailbox_before(t, e->mailbox, e->name).name,
+	                                 t->answer->uidvalidity);
 
-		l.number[TRACE_UID] = t->answer->new_uids[0].first + i;
-		describe_body(&l, in->messages[i].body);
-		trace_add(&t->lines, &l);
-	}
+	l.number[TRACE_UID] = e->uid;
+	describe_body(&l, e->body);
+	trace_add(&t->lines, &l);
 }
 
 /* ---- messages that are there ---- */
@@ -260,88 +261,43 @@ static void trace_mailbox(struct turn_tracer *t, enum trace_kind kind, mailbox_i
 
 /* ---- intents ---- */
 
-static void trace_salvaged(struct turn_tracer *t, const struct salvage_item *item)
+static void trace_effect(void *arg, const struct intent_effect *e)
 {
-	const struct intent_answer *a = t->answer;
+	struct turn_tracer *t = arg;
 
-	t->common.text[TRACE_VIA] = BYTES_LIT("salvage");
-	if (item->kind == SALVAGE_MESSAGE && a->new_uid_count > 0) {
-		struct trace_line l = line_about(t, TRACE_APPENDED, mailbox_before(t, a->mailbox, item->name).name,
-		                                 a->uidvalidity);
-
-		l.number[TRACE_UID] = a->new_uids[0].first;
-		describe_body(&l, item->body);
-		trace_add(&t->lines, &l);
-	} else if (item->kind == SALVAGE_EXPUNGE && a->uid_count > 0) {
-		trace_expunged(t, a->mailbox, BYTES_NONE);
-	} else if (a->gone_name.n > 0) {
-		trace_mailbox(t, a->new_name.n > 0 ? TRACE_RENAMED : TRACE_DELETED, a->mailbox, BYTES_NONE, item->name);
-	}
-}
-
-static void trace_mailbox_intent(struct turn_tracer *t, const struct intent *in)
-{
-	switch (in->op) {
-	case INTENT_CREATE:
-		trace_created(t, in->create.name);
+	if (e->is_salvaged)
+		t->common.text[TRACE_VIA] = BYTES_LIT("salvage");
+	switch (e->kind) {
+	case EFFECT_DELIVERED:
+		trace_append(t, e->append);
 		break;
-	case INTENT_DELETE:
-		if (t->answer->is_partial)
-			trace_expunged(t, 0, in->delete.name);
-		else
-			trace_mailbox(t, TRACE_DELETED, 0, in->delete.name, BYTES_NONE);
+	case EFFECT_ADDED:
+		trace_added(t, e);
 		break;
-	case INTENT_SET_ASIDE:
-		for (size_t i = 0; i < in->set_aside.count; i++)
-			trace_mailbox(t, in->set_aside.is_stale ? TRACE_DEPARTED : TRACE_DELETED, 0,
-			              in->set_aside.names[i], BYTES_NONE);
+	case EFFECT_EXPUNGED:
+		trace_expunged(t, e->mailbox, e->name);
 		break;
-	case INTENT_PURGE:
-		for (size_t i = 0; i < t->answer->at; i++)
-			trace_mailbox(t, TRACE_PURGED, in->purge.mailboxes[i], BYTES_NONE, BYTES_NONE);
+	case EFFECT_COPIED:
+		trace_copied(t, TRACE_COPIED, e->mailbox, e->name, e->target);
 		break;
-	case INTENT_RENAME:
-		for (size_t i = 0; i < in->rename.count; i++)
-			trace_mailbox(t, TRACE_RENAMED, 0, in->rename.pairs[i].from, in->rename.pairs[i].to);
+	case EFFECT_RESTORED:
+		trace_copied(t, TRACE_RESTORED, e->mailbox, e->name, e->target);
 		break;
-	case INTENT_RENAME_INBOX:
-		trace_created(t, in->rename_inbox.to);
-		trace_copied(t, TRACE_COPIED, 0, in->rename_inbox.from, in->rename_inbox.to);
-		trace_expunged(t, 0, in->rename_inbox.from);
+	case EFFECT_CREATED:
+		trace_created(t, e->name);
 		break;
-	default:
+	case EFFECT_RENAMED:
+		trace_mailbox(t, TRACE_RENAMED, e->mailbox, e->name, e->target);
 		break;
-	}
-}
-
-static void trace_intent(struct turn_tracer *t, const struct intent *in)
-{
-	switch (in->op) {
-	case INTENT_APPEND:
-		trace_append(t, &in->append);
+	case EFFECT_DELETED:
+		trace_mailbox(t, TRACE_DELETED, e->mailbox, e->name, e->target);
 		break;
-	case INTENT_PLACE:
-		trace_placed(t, &in->place);
-		if (in->place.source != 0)
-			trace_expunged(t, in->place.source, BYTES_NONE);
+	case EFFECT_DEPARTED:
+		trace_mailbox(t, TRACE_DEPARTED, e->mailbox, e->name, e->target);
 		break;
-	case INTENT_EXPUNGE:
-		trace_expunged(t, in->expunge.mailbox, BYTES_NONE);
+	case EFFECT_PURGED:
+		trace_mailbox(t, TRACE_PURGED, e->mailbox, e->name, e->target);
 		break;
-	case INTENT_COPY:
-	case INTENT_MOVE:
-		trace_copied(t, TRACE_COPIED, in->copy.mailbox, BYTES_NONE, in->copy.target);
-		if (in->op == INTENT_MOVE)
-			trace_expunged(t, in->copy.mailbox, BYTES_NONE);
-		break;
-	case INTENT_UNDELETE:
-		trace_copied(t, TRACE_RESTORED, 0, in->undelete.name, in->undelete.name);
-		break;
-	case INTENT_SALVAGE:
-		trace_salvaged(t, in->salvage.item);
-		break;
-	default:
-		trace_mailbox_intent(t, in);
 	}
 }
 
@@ -378,7 +334,7 @@ static struct buffer lines_of_turn(struct store *store, const struct list *reque
 			continue;
 		t.answer = &r->answer;
 		t.common = line_of_origin(r->intent->origin);
-		trace_intent(&t, r->intent);
+		intent_each_effect(r->intent, &r->answer, trace_effect, &t);
 	}
 	store_view_close(&t.view);
 	return t.lines;

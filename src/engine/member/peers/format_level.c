@@ -20,8 +20,6 @@
 /* Between two lines about a member that comes again and again. */
 #define TELL_MS 60000
 #define AGAIN_MS 3000
-/* Whoever knows of several partitions reads so much. */
-#define LEVEL_OF_PARTITIONS 3
 
 struct format_level {
 	struct peer_level {
@@ -114,7 +112,7 @@ static bool is_ready(const struct writer *w, size_t i)
 
 bool format_level_is_too_low(const struct writer *w)
 {
-	return w->number > 0 && store_format_level(w->partition->store) < LEVEL_OF_PARTITIONS;
+	return w->number > 0 && store_format_level(w->partition->store) < STORE_LEVEL_PARTITIONS;
 }
 
 bool format_level_is_due(const struct writer *w)
@@ -149,7 +147,7 @@ enum store_result format_level_add(struct writer *w, struct arena *a)
 			level = f->peers[i].reads;
 	}
 	if (format_level_is_too_low(w))
-		level = LEVEL_OF_PARTITIONS;
+		level = STORE_LEVEL_PARTITIONS;
 	f->intent = (struct intent){ .op = INTENT_LEVEL, .level = { level } };
 	store_turn_add(w->partition->store, &f->intent, a, &answer);
 	if (answer.result != STORE_OK)

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "backup_manifest.h"
 #include "checkpoint_file.h"
+#include "entry.h"
 #include "partition_files.h"
 
 bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why)
@@ -17,7 +18,7 @@ bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct 
 bool backup_open_base(struct journal *j, const char *dir, lsn_t base, struct fault *why)
 {
 	char *path = must_printf("%s/%016llx", dir, (unsigned long long)base);
-	bool ok = journal_open(j, path, SEGMENT_DEFAULT, true, why);
+	bool ok = journal_open(j, path, SEGMENT_DEFAULT, true, entry_check, why);
 
 	if (ok && j->last < base)
 		ok = fault_set(why, FAULT_OPERATOR, "%s: its segments end with entry %llu", path,

@@ -15,10 +15,10 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "entry.h"
 #include "file.h"
 #include "names.h"
 #include "sieve_records.h"
-#include "store_private.h"
 #include "store_view_private.h"
 #include "words.h"
 
@@ -40,7 +40,7 @@ static struct store_view *view_of_journal_end(struct store *s, struct fault *why
 {
 	struct store_view *v;
 	struct journal j = { 0 };
-	bool ok = journal_open(&j, s->journal.dir, SEGMENT_DEFAULT, true, why);
+	bool ok = journal_open(&j, s->journal.dir, SEGMENT_DEFAULT, true, entry_check, why);
 	uint64_t end = clock_mono_ms() + CUT_APPLY_MS;
 	lsn_t last = j.last;
 
@@ -60,7 +60,7 @@ static bool check_not_between(struct store_view *v, mailbox_id_t id, struct stor
 	enum store_result result;
 	struct mailbox m;
 
-	if (*later == NULL && (*later = view_of_journal_end(v->set->stores[partition_of(id)], why)) == NULL)
+	if (*later == NULL && (*later = view_of_journal_end(store_view_set(v)->stores[partition_of(id)], why)) == NULL)
 		return false;
 	result = store_view_mailbox_by_id(*later, untagged(id), &m, why);
 	if (result != STORE_OK)
@@ -73,8 +73,9 @@ static bool check_not_twice(struct store_view *v, struct bytes name, size_t firs
 {
 	size_t other = store_view_partition(view_numbered(v, first)->next, name);
 
-	return other == PARTITION_NONE || fault_set(why, FAULT_TRANSIENT, "%.*s is on the partitions %s and %s",
-	                                            BYTES_FMT(name), v->set->names[first], v->set->names[other]);
+	return other == PARTITION_NONE ||
+	       fault_set(why, FAULT_TRANSIENT, "%.*s is on the partitions %s and %s", BYTES_FMT(name),
+	                 store_view_set(v)->names[first], store_view_set(v)->names[other]);
 }
 
 static bool check_cut(struct store_view *v, struct fault *why)

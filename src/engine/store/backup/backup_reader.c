@@ -7,8 +7,8 @@
 #include "backup_base.h"
 #include "file.h"
 #include "partition_files.h"
+#include "store_core.h"
 #include "store_index.h"
-#include "store_private.h"
 
 #define APPLY_ENTRIES 4000
 
@@ -29,21 +29,13 @@ struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn
 	struct store *s = must_calloc(1, sizeof(*s));
 	lsn_t base;
 
-	s->dir = must_strdup(scratch);
-	s->lock_fd = -1;
-	s->keywords_max = KEYWORDS_MAX;
-	(void)pthread_mutex_init(&s->readers.lock, NULL);
+	store_init(s, scratch);
 	if (!backup_choose_base(dir, &lsn, &base, &s->journal, why)) {
-		struct fault ignored;
-
-		(void)store_remove_tree(s->dir, 2, &ignored);
-		(void)pthread_mutex_destroy(&s->readers.lock);
-		free(s->dir);
-		free(s);
-		return NULL;
-	}
-	if (!make_index(s, base, lsn, why))
+		s->journal = (struct journal){ 0 }; /* it is not open */
 		backup_reader_close(&s);
+	} else if (!make_index(s, base, lsn, why)) {
+		backup_reader_close(&s);
+	}
 	return s;
 }
 
@@ -55,10 +47,8 @@ void backup_reader_close(struct store **sp)
 	if (s == NULL)
 		return;
 	*sp = NULL;
-	kv_close(&s->kv);
-	journal_close(&s->journal);
+	store_close_files(s);
 	(void)store_remove_tree(s->dir, 2, &ignored);
-	(void)pthread_mutex_destroy(&s->readers.lock);
-	free(s->dir);
+	store_fini(s);
 	free(s);
 }

@@ -2,7 +2,8 @@
 #include "body.h"
 
 #include "body_backend.h"
-#include "store_view_private.h"
+#include "store_set.h"
+#include "view_bodies.h"
 
 enum body_result body_result_of(enum store_result result)
 {
@@ -20,7 +21,6 @@ enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h
 	const struct body_backend *slow = body_slow_backend();
 	struct index_body b;
 	const enum body_result result = body_result_of(view_body_record(v, id, &b, why));
-	lsn_t local = id;
 
 	if (result != BODY_OK) {
 		*h_r = (struct body_handle){ 0 };
@@ -31,7 +31,7 @@ enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h
 		                     .hash = b.hash,
 		                     .stored = b.stored,
 		                     .backend = slow != NULL ? slow : &body_journal,
-		                     .store = view_part(v, &local)->store };
+		                     .store = view_store_of(v, id) };
 	return BODY_OK;
 }
 

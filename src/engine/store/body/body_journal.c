@@ -6,7 +6,9 @@
 
 #include "body_backend.h"
 #include "compressed_body.h"
-#include "store_view_private.h"
+#include "entry.h"
+#include "store_core.h"
+#include "store_set.h"
 
 _Static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
 
@@ -82,27 +84,6 @@ static bool read_range(const struct body_handle *h, struct body_range range, boo
 		memmove(to->p + start, to->p + start + (range.off - p.first), (size_t)range.len);
 	to->n = start + (size_t)range.len;
 	return true;
-}
-
-static bool store_enter_reader(struct store *s, struct journal_pin *pin, struct fault *why)
-{
-	bool may;
-
-	(void)pthread_mutex_lock(&s->readers.lock);
-	may = !s->readers.is_barred;
-	s->readers.views += may;
-	(void)pthread_mutex_unlock(&s->readers.lock);
-	if (may)
-		journal_pin(&s->journal, pin);
-	return may || fault_set(why, FAULT_TRANSIENT, "%s: a copy is being put in its place", s->dir);
-}
-
-static void store_leave_reader(struct store *s, struct journal_pin *pin)
-{
-	journal_unpin(&s->journal, pin);
-	(void)pthread_mutex_lock(&s->readers.lock);
-	s->readers.views--;
-	(void)pthread_mutex_unlock(&s->readers.lock);
 }
 
 /* For the duration of the read, the partition is not reopened and replaced segments are not freed. */

@@ -11,9 +11,7 @@
 #define ROOST_STORE_CHANGES_IMPORT_H
 
 #include "intent.h"
-#include "seqset.h"
 
-#define STORE_LEVEL_IMPORT 4
 /* These leave room for what comes later. */
 #define IMPORT_UID_MAX (UINT32_MAX - 3)
 #define IMPORT_MODSEQ_MAX (1ull << 62)
@@ -65,9 +63,12 @@ struct intent_import {
 	bool is_complete_list;  /* imported messages that it leaves out are expunged */
 	modseq_t highestmodseq; /* at least */
 
-	/* SEEN: only the difference is applied, so that what the reader has changed here stays. Both are resolved. */
+	/* SEEN: only the difference is applied, so that what the reader has changed here stays. */
 	struct bytes reader;
-	struct seqset seen, seen_before;
+	struct import_seen {
+		const struct uid_range *ranges; /* ascending and apart */
+		size_t count;
+	} seen, seen_before;
 
 	struct intent_rename rename;
 };

@@ -23,9 +23,9 @@ enum intent_need intent_need(const struct intent *in)
 	return in->only_repeats || is_end ? INTENT_FREES : rows[in->op]->need;
 }
 
-enum store_result intent_run(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
+enum store_result intent_run(struct store_turn *turn, struct intent *in, struct arena *a, struct intent_answer *out)
 {
-	return rows[in->op]->run(s, in, a, out);
+	return rows[in->op]->run(turn, in, a, out);
 }
 
 uint64_t intent_count_uids(const struct uid_range *uids, size_t count)
@@ -35,4 +35,42 @@ uint64_t intent_count_uids(const struct uid_range *uids, size_t count)
 	for (size_t i = 0; i < count; i++)
 		total += (uint64_t)uids[i].last - uids[i].first + 1;
 	return total;
+}
+
+enum intent_route intent_route(const struct intent *in)
+{
+	return rows[in->op]->route;
+}
+
+void intent_each_subject(struct intent *in, intent_subject_fn *fn, void *arg)
+{
+	if (rows[in->op]->subjects != NULL)
+		rows[in->op]->subjects(in, &(struct subject_sink){ fn, arg });
+}
+
+void subject_name(const struct subject_sink *to, enum subject_kind kind, struct bytes name)
+{
+	to->fn(to->arg, &(struct intent_subject){ .kind = kind, .name = name });
+}
+
+void subject_id(const struct subject_sink *to, mailbox_id_t *id)
+{
+	to->fn(to->arg, &(struct intent_subject){ .kind = SUBJECT_ID, .id = id });
+}
+
+void subject_new_name(const struct subject_sink *to, struct bytes name, struct bytes partition,
+                      uint32_t *uidvalidity_above)
+{
+	to->fn(to->arg, &(struct intent_subject){ SUBJECT_NEW_NAME, name, NULL, partition, uidvalidity_above });
+}
+
+void intent_each_effect(const struct intent *in, const struct intent_answer *answer, intent_effect_fn *fn, void *arg)
+{
+	if (rows[in->op]->effects != NULL)
+		rows[in->op]->effects(in, answer, &(struct effect_sink){ fn, arg });
+}
+
+void effect_report(const struct effect_sink *to, struct intent_effect effect)
+{
+	to->fn(to->arg, &effect);
 }

@@ -14,7 +14,7 @@
 
 #include "arena.h"
 #include "compressed_body.h"
-#include "salvage.h"
+#include "salvage_item.h"
 #include "sieve_records.h"
 #include "store_types.h"
 
@@ -44,7 +44,7 @@
 	INTENT(INTENT_USER, intent_user) \
 	INTENT(INTENT_SET_ASIDE, intent_set_aside) /* ops_deleted.c */ \
 	INTENT(INTENT_PURGE, intent_purge) \
-	INTENT(INTENT_RENEW, intent_renew)     /* entry_renew.c */ \
+	INTENT(INTENT_RENEW, intent_renew) \
 	INTENT(INTENT_BARRIER, intent_barrier) /* no fields, no effect: answered when no change is half done */ \
 	INTENT(INTENT_SCRIPT, intent_script) \
 	INTENT(INTENT_IMPORT, intent_import) \
@@ -117,7 +117,6 @@ struct intent_delete {
 /* Delete COUNT mailboxes together, but keep them for a while under names that only administrators have
  * (names_add_deleted()), with all that belongs to them. Those that are not there are left out. From format level
  * STORE_LEVEL_SET_ASIDE on. OK; NO_MAILBOX: none is there; BAD: the level is lower. */
-#define STORE_LEVEL_SET_ASIDE 2
 struct intent_set_aside {
 	const struct bytes *names;
 	size_t count;
@@ -386,7 +385,6 @@ struct intent_arrive {
 
 /* Replace the structures of stored messages; those that are gone are left out. PROGRESS is kept for
  * store_view_renewed(). OK; BAD: the format level is below STORE_LEVEL_RENEW, or a structure is over STRUCTURE_MAX. */
-#define STORE_LEVEL_RENEW 3
 struct intent_renew {
 	const struct renewed *at;
 	size_t count;

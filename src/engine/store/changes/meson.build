@@ -18,6 +18,7 @@ layer_sources += files(
   'ops_salvage.c',
   'ops_script.c',
   'ops_seen.c',
-  'salvage_item.c',
+  'ops_upkeep.c',
+  'ops_user.c',
   'store_turn.c',
 )

@@ -15,11 +15,10 @@
 #include "ops_seen.h"
 #include "quota.h"
 #include "store_level.h"
-#include "store_private.h"
 
-static bool was_delivered(struct store *s, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
+static bool was_delivered(struct store_turn *turn, struct bytes op_id, mailbox_id_t mailbox, uint32_t *uid_r)
 {
-	return op_id.n > 0 && index_delivered(s->turn.txn, mailbox, op_id, uid_r) == KV_OK;
+	return op_id.n > 0 && index_delivered(turn->txn, mailbox, op_id, uid_r) == KV_OK;
 }
 
 /* What an intent's earlier targets bring to a root: the entry is applied only when all are known. */
@@ -52,13 +51,13 @@ static struct root_sum *sum_of(struct appending *p, struct bytes root)
 }
 
 /* Whether one more message of OCTETS fits in the root of MAILBOX; it counts there from now on. */
-static enum store_result take_quota(struct store *s, struct bytes mailbox, enum quota_check check, uint64_t bytes,
-                                    struct appending *p)
+static enum store_result take_quota(struct store_turn *turn, struct bytes mailbox, enum quota_check check,
+                                    uint64_t bytes, struct appending *p)
 {
 	const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = bytes, [QUOTA_MESSAGE] = 1 };
 	struct quota q;
 	struct root_sum *sum;
-	enum kv_result r = index_quota_in_use(s->turn.txn, mailbox, &q);
+	enum kv_result r = index_quota_in_use(turn->txn, mailbox, &q);
 
 	if (r != KV_OK)
 		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
@@ -73,40 +72,40 @@ static enum store_result take_quota(struct store *s, struct bytes mailbox, enum 
 }
 
 /* Whether the recipient of MAILBOX has had this message, be it that a script has put it elsewhere. */
-static bool was_accepted(struct store *s, const struct intent_append *in, mailbox_id_t mailbox, uint32_t *uid_r)
+static bool was_accepted(struct store_turn *turn, const struct intent_append *in, mailbox_id_t mailbox, uint32_t *uid_r)
 {
 	*uid_r = 0;
-	return (was_delivered(s, in->op_id, mailbox, uid_r) || was_delivered(s, in->also_id, mailbox, uid_r)) &&
+	return (was_delivered(turn, in->op_id, mailbox, uid_r) || was_delivered(turn, in->also_id, mailbox, uid_r)) &&
 	       *uid_r != UID_OF_REJECTED;
 }
 
-static enum store_result find_outbox(struct store *s, struct arena *a, struct mailbox *m_r)
+static enum store_result find_outbox(struct store_turn *turn, struct arena *a, struct mailbox *m_r)
 {
 	struct intent make = { .op = INTENT_CREATE, .create.name = BYTES_LIT(OUTBOX_NAME) };
 	struct intent_answer made = { 0 };
-	enum store_result result = find_mailbox(s, make.create.name, m_r);
+	enum store_result result = find_mailbox(turn, make.create.name, m_r);
 
-	if (result == STORE_NO_MAILBOX && store_level_in_turn(s) >= STORE_LEVEL_SIEVE &&
-	    (result = intent_run(s, &make, a, &made)) == STORE_OK)
-		result = find_mailbox(s, make.create.name, m_r);
+	if (result == STORE_NO_MAILBOX && store_level_in_turn(turn->store) >= STORE_LEVEL_SIEVE &&
+	    (result = intent_run(turn, &make, a, &made)) == STORE_OK)
+		result = find_mailbox(turn, make.create.name, m_r);
 	return result;
 }
 
 /* A script's new keywords are left out if the mailbox has no room for them (RFC 5232 section 5). */
-static enum store_result keywords_of_target(struct store *s, struct mailbox *m, const struct append_target *t,
+static enum store_result keywords_of_target(struct store_turn *turn, struct mailbox *m, const struct append_target *t,
                                             bool is_filing, uint64_t *mask_r)
 {
 	const unsigned known = m->keyword_count;
-	enum store_result result = keyword_mask(s, m, t->keywords, t->keyword_count, true, mask_r);
+	enum store_result result = keyword_mask(turn, m, t->keywords, t->keyword_count, true, mask_r);
 
 	if (result != STORE_LIMIT || !is_filing)
 		return result;
 	m->keyword_count = known;
-	return keyword_mask(s, m, t->keywords, t->keyword_count, false, mask_r);
+	return keyword_mask(turn, m, t->keywords, t->keyword_count, false, mask_r);
 }
 
-static enum store_result prepare_delivery(struct store *s, const struct intent_append *in, struct append_target *t,
-                                          bool is_filing, struct appending *p)
+static enum store_result prepare_delivery(struct store_turn *turn, const struct intent_append *in,
+                                          struct append_target *t, bool is_filing, struct appending *p)
 {
 	const bool is_outbox = bytes_equal_str(t->mailbox, OUTBOX_NAME);
 	struct entry *e = &p->e;
@@ -114,18 +113,18 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 	struct metadata_growth growth = { 0 };
 	struct mailbox m;
 	uint64_t keywords;
-	enum store_result result = is_outbox ? find_outbox(s, &p->a, &m) : find_mailbox(s, t->mailbox, &m);
+	enum store_result result = is_outbox ? find_outbox(turn, &p->a, &m) : find_mailbox(turn, t->mailbox, &m);
 
 	if (result != STORE_OK)
 		return result;
 	t->mailbox_id = m.id;
 	t->uidvalidity = m.uidvalidity;
 	/* The outbox may have the message for another recipient's jobs. */
-	t->was_done = was_accepted(s, in, m.id, &t->uid) && !(is_filing && (is_outbox || t->uid == UID_OF_FILTERED));
+	t->was_done = was_accepted(turn, in, m.id, &t->uid) && !(is_filing && (is_outbox || t->uid == UID_OF_FILTERED));
 	if (t->was_done)
 		return STORE_OK;
 	if (m.uidnext >= UINT32_MAX - 1)
-		return limit_uids_reached(s);
+		return limit_uids_reached(turn);
 	/* The same mailbox twice in one intent is one delivery. */
 	for (size_t i = 0; i < e->count; i++) {
 		if (e->append.deliveries[i].mailbox == m.id) {
@@ -134,11 +133,11 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 		}
 	}
 	limit_add_changes(&growth, &t->attributes);
-	result = limit_check_growth(s, t->mailbox, &growth);
+	result = limit_check_growth(turn, t->mailbox, &growth);
 	if (result == STORE_OK)
-		result = take_quota(s, t->mailbox, t->quota, in->body.n, p);
+		result = take_quota(turn, t->mailbox, t->quota, in->body.n, p);
 	if (result == STORE_OK)
-		result = keywords_of_target(s, &m, t, is_filing, &keywords);
+		result = keywords_of_target(turn, &m, t, is_filing, &keywords);
 	if (result != STORE_OK)
 		return result;
 	t->uid = m.uidnext;
@@ -149,19 +148,19 @@ static enum store_result prepare_delivery(struct store *s, const struct intent_a
 	e->count++;
 	if ((t->flags & IMAP_FLAG_SEEN) == 0)
 		return STORE_OK;
-	if (!seen_is_own(s, m.id, t->reader))
-		return seen_keep_common(s, m.id, &p->a);
+	if (!seen_is_own(turn, m.id, t->reader))
+		return seen_keep_common(turn, m.id, &p->a);
 	d->flags &= (uint8_t)~IMAP_FLAG_SEEN;
 	p->has_readers = true;
 	return STORE_OK;
 }
 
-static enum store_result prepare_target(struct store *s, const struct intent_append *in, struct append_target *t,
-                                        bool is_filing, struct appending *p)
+static enum store_result prepare_target(struct store_turn *turn, const struct intent_append *in,
+                                        struct append_target *t, bool is_filing, struct appending *p)
 {
-	t->result = attributes_check_new(s, &t->attributes, &p->a);
+	t->result = attributes_check_new(turn, &t->attributes, &p->a);
 	if (t->result == STORE_OK)
-		t->result = prepare_delivery(s, in, t, is_filing, p);
+		t->result = prepare_delivery(turn, in, t, is_filing, p);
 	if (t->result == STORE_OK && !t->was_done) {
 		p->made = arena_grow(&p->a, p->made, p->made_count, &p->made_cap, sizeof(*p->made));
 		p->made[p->made_count++] = t;
@@ -186,43 +185,43 @@ static bool repeats_jobs(const struct appending *p, const struct attribute_chang
 }
 
 /* Mail that returns from the outbox is stored regardless of quota, so no more is queued while INBOX is over it. */
-static enum store_result check_room_for_return(struct store *s, struct bytes inbox)
+static enum store_result check_room_for_return(struct store_turn *turn, struct bytes inbox)
 {
 	struct quota q;
-	const enum kv_result r = index_quota_in_use(s->turn.txn, inbox, &q);
+	const enum kv_result r = index_quota_in_use(turn->txn, inbox, &q);
 
 	if (r != KV_OK)
 		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
 	return quota_is_over(&q) ? STORE_OVER_QUOTA : STORE_OK;
 }
 
-static enum store_result prepare_decision(struct store *s, const struct intent_append *in, struct append_target *t,
-                                          struct appending *p)
+static enum store_result prepare_decision(struct store_turn *turn, const struct intent_append *in,
+                                          struct append_target *t, struct appending *p)
 {
 	const struct append_decision *wanted = t->decision;
 	const size_t count = p->e.count, made_count = p->made_count;
 	struct root_sum *const sums = p->sums;
 	struct entry_decision *d = &p->e.append.decisions[p->e.append.decision_count];
-	enum store_result result = store_level_in_turn(s) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
+	enum store_result result = store_level_in_turn(turn->store) >= STORE_LEVEL_SIEVE ? STORE_OK : STORE_BAD;
 
 	*d = (struct entry_decision){ .is_rejected = wanted->is_rejected };
 	if (result == STORE_OK)
-		result = result_of_kv(index_name(s->turn.txn, t->mailbox, &d->mailbox));
+		result = result_of_kv(index_name(turn->txn, t->mailbox, &d->mailbox));
 	if (result == STORE_OK)
-		result = result_of_kv(index_name(s->turn.txn, wanted->inbox, &d->inbox));
+		result = result_of_kv(index_name(turn->txn, wanted->inbox, &d->inbox));
 	if (result != STORE_OK)
 		return result;
 	t->mailbox_id = d->mailbox;
-	t->was_done = was_accepted(s, in, d->mailbox, &t->uid);
+	t->was_done = was_accepted(turn, in, d->mailbox, &t->uid);
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
 	if (wanted->may_return && t->quota != QUOTA_CHECK_NONE)
-		result = check_room_for_return(s, wanted->inbox);
+		result = check_room_for_return(turn, wanted->inbox);
 	if (result == STORE_OK)
-		result = memories_decide(s, wanted, &p->e, &p->a, d);
+		result = memories_decide(turn, wanted, &p->e, &p->a, d);
 	for (size_t i = 0; result == STORE_OK && i < wanted->filing_count; i++) {
 		if (!repeats_jobs(p, &wanted->filings[i].attributes))
-			result = prepare_target(s, in, &wanted->filings[i], true, p);
+			result = prepare_target(turn, in, &wanted->filings[i], true, p);
 	}
 	if (result == STORE_OK) {
 		p->e.append.decision_count++;
@@ -236,7 +235,7 @@ static enum store_result prepare_decision(struct store *s, const struct intent_a
 
 /* The messages are there: who brought them has seen them, if he says so. Where the master dies before this is written
  * he has not. */
-static enum store_result note_seen(struct store *s, struct appending *p)
+static enum store_result note_seen(struct store_turn *turn, struct appending *p)
 {
 	enum store_result result = STORE_OK;
 
@@ -244,10 +243,10 @@ static enum store_result note_seen(struct store *s, struct appending *p)
 		const struct append_target *t = p->made[i];
 		struct uid_list uids = { .a = &p->a };
 
-		if ((t->flags & IMAP_FLAG_SEEN) == 0 || !seen_is_own(s, t->mailbox_id, t->reader))
+		if ((t->flags & IMAP_FLAG_SEEN) == 0 || !seen_is_own(turn, t->mailbox_id, t->reader))
 			continue;
 		uid_list_add(&uids, t->uid);
-		result = seen_come(s, t->mailbox_id, t->reader, t->modseq, &uids, &p->a);
+		result = seen_come(turn, t->mailbox_id, t->reader, t->modseq, &uids, &p->a);
 	}
 	return result == STORE_FAILED ? result : STORE_OK;
 }
@@ -281,18 +280,19 @@ static void make_room_for_targets(const struct intent_append *in, struct appendi
 	p->e.append.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.append.decisions));
 }
 
-static enum store_result write_appended(struct store *s, const struct intent *intent, struct appending *p)
+static enum store_result write_appended(struct store_turn *turn, const struct intent *intent, struct appending *p)
 {
 	enum store_result result;
 
 	if (p->e.count == 0) /* it is discarded */
 		p->e.body = p->e.append.structure = BYTES_NONE;
 	give_to_deliveries(p);
-	result = turn_message(s, &p->e, intent, 0);
-	return result == STORE_OK ? note_seen(s, p) : result;
+	result = turn_message(turn, &p->e, intent, 0);
+	return result == STORE_OK ? note_seen(turn, p) : result;
 }
 
-static enum store_result run_append(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_append(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
 	struct intent_append *in = &intent->append;
 	struct appending p = { .e = { .type = ENTRY_APPEND,
@@ -303,13 +303,14 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	enum store_result result = STORE_NO_MAILBOX;
 	bool any_ok = false;
 
-	if (limit_check_message(s, in->body, in->structure) != STORE_OK || in->op_id.n > OP_ID_MAX)
+	if (limit_check_message(turn, in->body, in->structure) != STORE_OK || in->op_id.n > OP_ID_MAX)
 		return STORE_LIMIT;
 	make_room_for_targets(in, &p);
 	for (size_t i = 0; i < in->target_count; i++) {
 		struct append_target *t = &in->targets[i];
 
-		t->result = t->decision != NULL ? prepare_decision(s, in, t, &p) : prepare_target(s, in, t, false, &p);
+		t->result = t->decision != NULL ? prepare_decision(turn, in, t, &p)
+		                                : prepare_target(turn, in, t, false, &p);
 		if (t->result == STORE_FAILED) {
 			arena_fini(&p.a);
 			return STORE_FAILED;
@@ -329,7 +330,7 @@ static enum store_result run_append(struct store *s, struct intent *intent, stru
 	else if (in->target_count > 0)
 		result = in->targets[0].result;
 	if (p.e.count > 0 || p.e.append.decision_count > 0)
-		result = write_appended(s, intent, &p);
+		result = write_appended(turn, intent, &p);
 	arena_fini(&p.a);
 	return result;
 }
@@ -362,4 +363,24 @@ static uint64_t cost_of_append(const struct intent *in)
 	return cost;
 }
 
-const struct intent_row intent_append = { INTENT_GROWS, cost_of_append, run_append };
+static void subjects_of_append(struct intent *in, const struct subject_sink *to)
+{
+	for (size_t i = 0; i < in->append.target_count; i++) {
+		const struct append_decision *d = in->append.targets[i].decision;
+
+		subject_name(to, SUBJECT_NAME, in->append.targets[i].mailbox);
+		if (d == NULL)
+			continue;
+		subject_name(to, SUBJECT_NAME, d->inbox);
+		for (size_t k = 0; k < d->filing_count; k++)
+			subject_name(to, SUBJECT_NAME, d->filings[k].mailbox);
+	}
+}
+
+static void effects_of_append(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_DELIVERED, .append = &in->append });
+}
+
+const struct intent_row intent_append = { INTENT_GROWS,     cost_of_append,     run_append,
+	                                  ROUTE_BY_TARGETS, subjects_of_append, effects_of_append };

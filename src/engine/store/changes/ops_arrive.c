@@ -8,13 +8,10 @@
 #include "names.h"
 #include "ops_body.h"
 #include "ops_mailbox.h"
-#include "parcel.h"
 #include "parcel_form.h"
 #include "quota.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "store_room.h"
-#include "store_turn.h"
 
 /* Half of an intent cannot be taken back. */
 static enum store_result whole(enum store_result result)
@@ -23,10 +20,10 @@ static enum store_result whole(enum store_result result)
 }
 
 /* OK with *IS_NEW false: it is the one that came last. */
-static enum store_result check_order(struct store *s, const struct parcel_head *h, bool *is_new_r)
+static enum store_result check_order(struct store_turn *turn, const struct parcel_head *h, bool *is_new_r)
 {
 	struct arriving_tree tree = { 0 };
-	enum kv_result r = index_arriving_tree(s->turn.txn, h->root, &tree);
+	enum kv_result r = index_arriving_tree(turn->txn, h->root, &tree);
 
 	if (r != KV_OK && r != KV_NOT_FOUND)
 		return result_of_kv(r);
@@ -36,13 +33,13 @@ static enum store_result check_order(struct store *s, const struct parcel_head *
 
 /* Mailbox ID was on its way, and is not wanted any more: it becomes a deleted one, which goes little by little. That it
  * was deleted in 1970 says that nobody has it back. */
-static enum store_result put_away(struct store *s, mailbox_id_t id, struct arena *a)
+static enum store_result put_away(struct store_turn *turn, mailbox_id_t id, struct arena *a)
 {
 	struct entry e = { .type = ENTRY_RENAME, .count = 1, .rename.mailboxes = &id };
 	struct buffer b = { 0 };
 	struct mailbox m;
 	struct bytes name;
-	enum kv_result r = index_mailbox(s->turn.txn, id, &m);
+	enum kv_result r = index_mailbox(turn->txn, id, &m);
 
 	if (r != KV_OK || !names_is_moving(m.name))
 		return r == KV_NOT_FOUND ? STORE_OK : result_of_kv(r);
@@ -50,26 +47,26 @@ static enum store_result put_away(struct store *s, mailbox_id_t id, struct arena
 	name = arena_copy(a, buffer_bytes(&b));
 	buffer_fini(&b);
 	e.rename.names = &name;
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 /* ---- a tree's list ---- */
 
 /* Mailboxes that the source has no more go. */
-static enum store_result put_away_others(struct store *s, const struct parcel_head *h, struct arena *a)
+static enum store_result put_away_others(struct store_turn *turn, const struct parcel_head *h, struct arena *a)
 {
 	struct arriving row = { 0 };
 	enum kv_result r;
 	size_t i = 0;
 
-	while ((r = index_next_arriving(s->turn.txn, h->root, row.source, &row)) == KV_OK) {
+	while ((r = index_next_arriving(turn->txn, h->root, row.source, &row)) == KV_OK) {
 		enum store_result result;
 
 		while (i < h->name_count && h->names[i].id < row.source)
 			i++;
 		if (i < h->name_count && h->names[i].id == row.source)
 			continue;
-		result = put_away(s, row.mailbox, a);
+		result = put_away(turn, row.mailbox, a);
 		if (result != STORE_OK)
 			return result;
 	}
@@ -77,11 +74,11 @@ static enum store_result put_away_others(struct store *s, const struct parcel_he
 }
 
 /* Their numbers here: as they have them, or the next. */
-static enum store_result number_mailboxes(struct store *s, const struct parcel_head *h, struct arena *a,
+static enum store_result number_mailboxes(struct store_turn *turn, const struct parcel_head *h, struct arena *a,
                                           struct entry *e)
 {
 	uint64_t last;
-	enum kv_result r = index_meta(s->turn.txn, "mailbox", &last);
+	enum kv_result r = index_meta(turn->txn, "mailbox", &last);
 
 	e->count = h->name_count;
 	e->arrive.mailboxes = arena_array(a, e->count, sizeof(*e->arrive.mailboxes));
@@ -89,9 +86,9 @@ static enum store_result number_mailboxes(struct store *s, const struct parcel_h
 		struct arriving row;
 		struct mailbox m;
 
-		r = index_arriving(s->turn.txn, h->root, h->names[i].id, &row);
+		r = index_arriving(turn->txn, h->root, h->names[i].id, &row);
 		if (r == KV_OK)
-			r = index_mailbox(s->turn.txn, row.mailbox, &m);
+			r = index_mailbox(turn->txn, row.mailbox, &m);
 		if (r == KV_OK && names_is_deleted(m.name, NULL, NULL))
 			r = KV_NOT_FOUND; /* it was put away */
 		if (r == KV_OK && !names_is_moving(m.name))
@@ -105,7 +102,7 @@ static enum store_result number_mailboxes(struct store *s, const struct parcel_h
 /* ---- a mailbox ---- */
 
 /* Whether the messages whose bytes do not come are here. */
-static enum store_result check_messages(struct store *s, const struct parcel_head *h, mailbox_id_t mailbox)
+static enum store_result check_messages(struct store_turn *turn, const struct parcel_head *h, mailbox_id_t mailbox)
 {
 	for (size_t i = 0; i < h->message_count; i++) {
 		const struct parcel_message *p = &h->messages[i];
@@ -114,30 +111,30 @@ static enum store_result check_messages(struct store *s, const struct parcel_hea
 		enum kv_result r = KV_OK;
 
 		if (p->body == 0 && !p->is_kept)
-			r = index_message(s->turn.txn, mailbox, p->of.uid, &here);
+			r = index_message(turn->txn, mailbox, p->of.uid, &here);
 		if (r == KV_NOT_FOUND)
-			r = index_kept(s->turn.txn, mailbox, p->of.uid, &here, &time);
+			r = index_kept(turn->txn, mailbox, p->of.uid, &here, &time);
 		if (r != KV_OK)
 			return r == KV_NOT_FOUND ? STORE_CONFLICT : result_of_kv(r);
 	}
 	return STORE_OK;
 }
 
-static enum store_result find_arriving(struct store *s, const struct parcel_head *h, struct entry *e)
+static enum store_result find_arriving(struct store_turn *turn, const struct parcel_head *h, struct entry *e)
 {
 	struct arriving row;
 	struct mailbox m;
-	enum kv_result r = index_arriving(s->turn.txn, h->root, h->source, &row);
+	enum kv_result r = index_arriving(turn->txn, h->root, h->source, &row);
 
 	if (r == KV_OK)
-		r = index_mailbox(s->turn.txn, row.mailbox, &m);
+		r = index_mailbox(turn->txn, row.mailbox, &m);
 	if (r == KV_NOT_FOUND || (r == KV_OK && !names_is_moving(m.name)))
 		return STORE_CONFLICT;
 	e->mailbox = row.mailbox;
-	return r == KV_OK ? check_messages(s, h, row.mailbox) : result_of_kv(r);
+	return r == KV_OK ? check_messages(turn, h, row.mailbox) : result_of_kv(r);
 }
 
-static enum store_result add_bodies(struct store *s, const struct intent *intent, const struct parcel_head *h)
+static enum store_result add_bodies(struct store_turn *turn, const struct intent *intent, const struct parcel_head *h)
 {
 	enum store_result result = STORE_OK;
 
@@ -145,27 +142,28 @@ static enum store_result add_bodies(struct store *s, const struct intent *intent
 		const struct parcel_body *b = &h->bodies[i];
 		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .append.structure = b->structure };
 
-		result = turn_message(s, &e, intent, i);
+		result = turn_message(turn, &e, intent, i);
 	}
 	return result;
 }
 
 /* What was complete at the source must come to the same here. If it does not, the mailbox is sent again. */
-static enum store_result check_complete(struct store *s, const struct parcel_head *h, mailbox_id_t id, struct arena *a)
+static enum store_result check_complete(struct store_turn *turn, const struct parcel_head *h, mailbox_id_t id,
+                                        struct arena *a)
 {
 	struct mailbox here, there;
 
-	if (!index_read_mailbox(h->record, &there) || index_mailbox(s->turn.txn, id, &here) != KV_OK)
+	if (!index_read_mailbox(h->record, &there) || index_mailbox(turn->txn, id, &here) != KV_OK)
 		return STORE_FAILED;
 	if (here.exists == there.exists && here.bytes == there.bytes && here.unseen == there.unseen &&
 	    here.deleted == there.deleted)
 		return STORE_OK;
 	log_event(LOG_WARNING, "store.arrival.differs", LOG_BYTES("mailbox", here.name),
 	          LOG_U64("messages", here.exists), LOG_U64("expected", there.exists));
-	return put_away(s, id, a) == STORE_OK ? STORE_CONFLICT : STORE_FAILED;
+	return put_away(turn, id, a) == STORE_OK ? STORE_CONFLICT : STORE_FAILED;
 }
 
-static enum store_result take_parcel(struct store *s, const struct intent *intent, struct arena *a)
+static enum store_result take_parcel(struct store_turn *turn, const struct intent *intent, struct arena *a)
 {
 	const struct intent_arrive *in = &intent->arrive;
 	struct entry e = { .type = ENTRY_ARRIVE, .arrive.root = in->root, .arrive.partition = in->partition };
@@ -181,64 +179,64 @@ static enum store_result take_parcel(struct store *s, const struct intent *inten
 		log_event(LOG_WARNING, "store.parcel.refused", LOG_BYTES("root", in->root), LOG_FAULT(&why));
 		return STORE_BAD;
 	}
-	result = check_order(s, &h, &is_new);
+	result = check_order(turn, &h, &is_new);
 	if (result != STORE_OK || !is_new)
 		return result;
-	result = index_check_room(s, h.records);
+	result = index_check_room(turn->store, h.records);
 	if (result == STORE_OK && e.arrive.parcel.n > ENTRY_HEAD_MAX - 4096 - 8 * h.name_count)
 		result = STORE_LIMIT;
 	if (result == STORE_OK && h.kind == PARCEL_TREE)
-		result = put_away_others(s, &h, a);
+		result = put_away_others(turn, &h, a);
 	if (result == STORE_OK && h.kind == PARCEL_TREE)
-		result = number_mailboxes(s, &h, a, &e);
+		result = number_mailboxes(turn, &h, a, &e);
 	else if (result == STORE_OK && h.kind == PARCEL_MAILBOX)
-		result = find_arriving(s, &h, &e);
+		result = find_arriving(turn, &h, &e);
 	if (result == STORE_OK && h.starts_again) {
-		result = put_away(s, e.mailbox, a);
+		result = put_away(turn, e.mailbox, a);
 		return result == STORE_OK ? STORE_CONFLICT : result;
 	}
 	if (result != STORE_OK)
 		return result;
-	result = add_bodies(s, intent, &h);
+	result = add_bodies(turn, intent, &h);
 	if (result == STORE_OK)
-		result = turn_entry(s, &e);
+		result = turn_entry(turn, &e);
 	if (result == STORE_OK && h.is_complete)
-		return check_complete(s, &h, e.mailbox, a);
+		return check_complete(turn, &h, e.mailbox, a);
 	return whole(result);
 }
 
 /* ---- the end ---- */
 
-static enum store_result forget(struct store *s, struct bytes root)
+static enum store_result forget(struct store_turn *turn, struct bytes root)
 {
 	struct entry e = { .type = ENTRY_ARRIVE, .arrive.root = root };
 
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 /* Those that have their names already are left out: a turn that was cut short is done again. */
-static enum store_result list_names(struct store *s, struct bytes root, struct arena *a, struct entry *e,
+static enum store_result list_names(struct store_turn *turn, struct bytes root, struct arena *a, struct entry *e,
                                     struct intent_answer *out)
 {
 	struct arriving row = { 0 };
 	size_t cap = 0;
 	enum kv_result r;
 
-	while ((r = index_next_arriving(s->turn.txn, root, row.source, &row)) == KV_OK)
+	while ((r = index_next_arriving(turn->txn, root, row.source, &row)) == KV_OK)
 		cap++;
 	if (r != KV_NOT_FOUND)
 		return result_of_kv(r);
 	e->rename.mailboxes = arena_array(a, cap, sizeof(*e->rename.mailboxes));
 	e->rename.names = arena_array(a, cap, sizeof(*e->rename.names));
 	row.source = 0;
-	while (index_next_arriving(s->turn.txn, root, row.source, &row) == KV_OK) {
+	while (index_next_arriving(turn->txn, root, row.source, &row) == KV_OK) {
 		struct mailbox m;
-		enum store_result result = result_of_kv(index_mailbox(s->turn.txn, row.mailbox, &m));
+		enum store_result result = result_of_kv(index_mailbox(turn->txn, row.mailbox, &m));
 
 		if (result == STORE_NO_MAILBOX || (result == STORE_OK && !names_is_moving(m.name)))
 			continue;
 		if (result == STORE_OK)
-			result = find_mailbox(s, row.name, &m);
+			result = find_mailbox(turn, row.name, &m);
 		if (result == STORE_OK)
 			out->taken_by = arena_copy(a, row.name);
 		if (result != STORE_NO_MAILBOX)
@@ -249,7 +247,7 @@ static enum store_result list_names(struct store *s, struct bytes root, struct a
 	return STORE_OK;
 }
 
-static enum store_result set_limits(struct store *s, struct bytes limits)
+static enum store_result set_limits(struct store_turn *turn, struct bytes limits)
 {
 	struct cursor c = cursor_of(limits);
 	enum store_result result = STORE_OK;
@@ -259,29 +257,29 @@ static enum store_result set_limits(struct store *s, struct bytes limits)
 
 		if (!cursor_bytes32(&c, MAILBOX_NAME_MAX, &e.quota.root) || !quota_limits_read(&c, &e.quota.limits))
 			return STORE_FAILED;
-		if (index_has_below(s->turn.txn, e.quota.root))
-			result = turn_entry(s, &e);
+		if (index_has_below(turn->txn, e.quota.root))
+			result = turn_entry(turn, &e);
 	}
 	return result;
 }
 
-static enum store_result settle(struct store *s, const struct intent_arrive *in, struct arena *a,
+static enum store_result settle(struct store_turn *turn, const struct intent_arrive *in, struct arena *a,
                                 struct intent_answer *out)
 {
 	struct entry e = { .type = ENTRY_RENAME };
 	struct arriving_tree tree;
-	enum store_result result = result_of_kv(index_arriving_tree(s->turn.txn, in->root, &tree));
+	enum store_result result = result_of_kv(index_arriving_tree(turn->txn, in->root, &tree));
 
 	if (result != STORE_OK)
 		return result;
 	tree.limits = arena_copy(a, tree.limits);
-	result = list_names(s, in->root, a, &e, out);
+	result = list_names(turn, in->root, a, &e, out);
 	if (result == STORE_OK && e.count > 0)
-		result = turn_entry(s, &e);
+		result = turn_entry(turn, &e);
 	if (result != STORE_OK)
 		return result;
-	result = set_limits(s, tree.limits);
-	return whole(result == STORE_OK ? forget(s, in->root) : result);
+	result = set_limits(turn, tree.limits);
+	return whole(result == STORE_OK ? forget(turn, in->root) : result);
 }
 
 /* Mailboxes in one turn: their entries have to fit into the smallest spare segment of a full disk. */
@@ -289,7 +287,7 @@ static enum store_result settle(struct store *s, const struct intent_arrive *in,
 #define DROPPED_MAILBOX_BYTES 512
 #define DROPPED_MESSAGE_BYTES 12
 
-static enum store_result drop(struct store *s, const struct intent_arrive *in, struct arena *a,
+static enum store_result drop(struct store_turn *turn, const struct intent_arrive *in, struct arena *a,
                               struct intent_answer *out)
 {
 	mailbox_id_t *gone = arena_array(a, DROPPED_MOST, sizeof(*gone));
@@ -298,44 +296,45 @@ static enum store_result drop(struct store *s, const struct intent_arrive *in, s
 	struct arriving_tree tree;
 	struct arriving row = { 0 };
 	struct mailbox m;
-	enum store_result result = result_of_kv(index_arriving_tree(s->turn.txn, in->root, &tree));
+	enum store_result result = result_of_kv(index_arriving_tree(turn->txn, in->root, &tree));
 	enum kv_result r = KV_NOT_FOUND;
 
 	if (result != STORE_OK)
 		return result == STORE_NO_MAILBOX ? STORE_OK : result;
 	while (purge.purge.count < DROPPED_MOST &&
-	       (r = index_next_arriving(s->turn.txn, in->root, row.source, &row)) == KV_OK) {
-		if (index_mailbox(s->turn.txn, row.mailbox, &m) == KV_OK &&
+	       (r = index_next_arriving(turn->txn, in->root, row.source, &row)) == KV_OK) {
+		if (index_mailbox(turn->txn, row.mailbox, &m) == KV_OK &&
 		    (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL)))
 			gone[purge.purge.count++] = row.mailbox;
 	}
 	if (r == KV_FAILED)
 		return STORE_FAILED;
 	if (purge.purge.count == 0)
-		return forget(s, in->root);
+		return forget(turn, in->root);
 	/* Another job may begin before all is gone: it must not count on what is left. */
 	for (size_t i = 0; i < purge.purge.count && result == STORE_OK; i++)
-		result = put_away(s, gone[i], a);
+		result = put_away(turn, gone[i], a);
 	if (result == STORE_OK)
-		result = intent_run(s, &purge, a, &answer);
+		result = intent_run(turn, &purge, a, &answer);
 	out->message_count = answer.message_count;
 	out->is_partial = true;
 	return result;
 }
 
-static enum store_result run_arrive(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_arrive(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
 	const struct intent_arrive *in = &intent->arrive;
 
-	if (store_level_in_turn(s) < STORE_LEVEL_ARRIVE || in->root.n == 0 || in->root.n > MAILBOX_NAME_MAX)
+	if (store_level_in_turn(turn->store) < STORE_LEVEL_ARRIVE || in->root.n == 0 || in->root.n > MAILBOX_NAME_MAX)
 		return STORE_BAD;
 	switch (in->how) {
 	case ARRIVE_PARCEL:
-		return take_parcel(s, intent, a);
+		return take_parcel(turn, intent, a);
 	case ARRIVE_SETTLE:
-		return settle(s, in, a, out);
+		return settle(turn, in, a, out);
 	case ARRIVE_DROP:
-		return drop(s, in, a, out);
+		return drop(turn, in, a, out);
 	}
 	return STORE_BAD;
 }
@@ -350,4 +349,4 @@ static uint64_t cost_of_arrive(const struct intent *in)
 	return arrive->parcel.n + arrive->parcel.n / 8 + (arrive->how == ARRIVE_PARCEL ? 4096 : 4u << 20);
 }
 
-const struct intent_row intent_arrive = { INTENT_GROWS, cost_of_arrive, run_arrive };
+const struct intent_row intent_arrive = { INTENT_GROWS, cost_of_arrive, run_arrive, ROUTE_NAMED, NULL, NULL };

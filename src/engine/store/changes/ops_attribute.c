@@ -13,34 +13,33 @@
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "sieve_records.h"
-#include "store_private.h"
-#include "store_turn.h"
 
 /* A longer entry would hold the writer and the followers for too long. */
 #define ROWS_BYTES_MAX (16u << 20)
 /* Of an INBOX that is renamed, with those of its messages: intent_cost() reserves more. */
 #define RENAMED_BYTES_MAX (4u << 20)
 
-static enum store_result refuse_rows(struct store *s)
+static enum store_result refuse_rows(struct store_turn *turn)
 {
-	return limit_reached(s, "too many bytes of metadata or annotations in one command", NULL, ROWS_BYTES_MAX);
+	return limit_reached(turn, "too many bytes of metadata or annotations in one command", NULL, ROWS_BYTES_MAX);
 }
 
-static enum store_result refuse_count(struct store *s, bool is_of_message, size_t max)
+static enum store_result refuse_count(struct store_turn *turn, bool is_of_message, size_t max)
 {
-	return is_of_message ? limit_reached(s, "too many annotations", LIMIT_ANNOTATION_ENTRIES, max)
-	                     : limit_reached(s, "too many metadata entries", LIMIT_METADATA_ENTRIES, max);
+	return is_of_message ? limit_reached(turn, "too many annotations", LIMIT_ANNOTATION_ENTRIES, max)
+	                     : limit_reached(turn, "too many metadata entries", LIMIT_METADATA_ENTRIES, max);
 }
 
-static enum store_result check_change(struct store *s, const struct attribute_change *c)
+static enum store_result check_change(struct store_turn *turn, const struct attribute_change *c)
 {
 	if (c->name.n == 0 || c->name.n > ATTRIBUTE_NAME_MAX || bytes_find(c->name, '\0') < c->name.n ||
 	    c->user.n > MAILBOX_NAME_MAX || bytes_find(c->user, '\0') < c->user.n)
 		return STORE_BAD;
 	if (c->user.n + c->name.n > ATTRIBUTE_USER_AND_NAME_MAX)
-		return limit_reached(s, "the names of entry and user are too long", NULL, ATTRIBUTE_USER_AND_NAME_MAX);
+		return limit_reached(turn, "the names of entry and user are too long", NULL,
+		                     ATTRIBUTE_USER_AND_NAME_MAX);
 	if (c->is_set && c->value.n > ATTRIBUTE_VALUE_MAX)
-		return limit_reached(s, "the value is too long", NULL, ATTRIBUTE_VALUE_MAX);
+		return limit_reached(turn, "the value is too long", NULL, ATTRIBUTE_VALUE_MAX);
 	return STORE_OK;
 }
 
@@ -53,14 +52,14 @@ uint64_t attributes_cost(const struct attribute_changes *c)
 	return cost;
 }
 
-enum store_result attributes_check_size(struct store *s, const struct attribute_changes *c)
+enum store_result attributes_check_size(struct store_turn *turn, const struct attribute_changes *c)
 {
 	const size_t max = c->most == 0 ? ATTRIBUTES_MOST : c->most;
 
 	/* Clients give a new mailbox one attribute at most, so these belong to a message. */
 	if (c->count > max)
-		return refuse_count(s, true, max);
-	return attributes_cost(c) <= ROWS_BYTES_MAX ? STORE_OK : refuse_rows(s);
+		return refuse_count(turn, true, max);
+	return attributes_cost(c) <= ROWS_BYTES_MAX ? STORE_OK : refuse_rows(turn);
 }
 
 /* The first word of *rest, which is moved behind it; empty at the end. */
@@ -88,16 +87,16 @@ static bool have_a_word_in_common(struct bytes a, struct bytes b)
 }
 
 /* Whether mailbox ID, unless it is EXCEPT, has a word of C's value. */
-static bool has_word(struct store *s, mailbox_id_t id, mailbox_id_t except, const struct attribute_change *c)
+static bool has_word(struct store_turn *turn, mailbox_id_t id, mailbox_id_t except, const struct attribute_change *c)
 {
 	const struct attribute of = { .user = c->user, .name = c->name };
 	struct bytes has;
 
-	return id != 0 && id != except && index_attribute(s->turn.txn, id, &of, &has) == KV_OK &&
+	return id != 0 && id != except && index_attribute(turn->txn, id, &of, &has) == KV_OK &&
 	       have_a_word_in_common(has, c->value);
 }
 
-static enum store_result check_words(struct store *s, mailbox_id_t except, const struct attribute_change *c,
+static enum store_result check_words(struct store_turn *turn, mailbox_id_t except, const struct attribute_change *c,
                                      struct arena *a, struct intent_answer *out)
 {
 	struct bytes root = c->words_unique_below;
@@ -105,23 +104,23 @@ static enum store_result check_words(struct store *s, mailbox_id_t except, const
 	struct index_names names;
 	mailbox_id_t id;
 
-	if (index_name(s->turn.txn, root, &id) == KV_OK && has_word(s, id, except, c)) {
+	if (index_name(turn->txn, root, &id) == KV_OK && has_word(turn, id, except, c)) {
 		out->taken_by = arena_copy(a, root);
 		return STORE_CONFLICT;
 	}
 	buffer_add(&below, root);
 	buffer_add_u8(&below, '.');
-	index_names_begin(s->turn.txn, buffer_bytes(&below), buffer_bytes(&below), NULL, &names);
-	while (names.has_name && !has_word(s, names.id, except, c))
+	index_names_begin(turn->txn, buffer_bytes(&below), buffer_bytes(&below), NULL, &names);
+	while (names.has_name && !has_word(turn, names.id, except, c))
 		index_names_advance(&names);
 	if (names.has_name)
 		out->taken_by = arena_copy(a, names.name);
 	index_names_end(&names);
 	buffer_fini(&below);
-	return out->taken_by.n > 0 ? STORE_CONFLICT : kv_has_failed(s->turn.txn) ? STORE_FAILED : STORE_OK;
+	return out->taken_by.n > 0 ? STORE_CONFLICT : kv_has_failed(turn->txn) ? STORE_FAILED : STORE_OK;
 }
 
-enum store_result attributes_check(struct store *s, mailbox_id_t mailbox, const struct attribute_changes *in,
+enum store_result attributes_check(struct store_turn *turn, mailbox_id_t mailbox, const struct attribute_changes *in,
                                    struct arena *a, struct intent_answer *out)
 {
 	enum store_result result = STORE_OK;
@@ -130,16 +129,16 @@ enum store_result attributes_check(struct store *s, mailbox_id_t mailbox, const 
 		const struct attribute_change *c = &in->at[i];
 
 		out->at = i;
-		result = check_change(s, c);
+		result = check_change(turn, c);
 		if (result == STORE_OK && c->words_unique_below.n > 0 && c->is_set && c->value.n > 0)
-			result = check_words(s, mailbox, c, a, out);
+			result = check_words(turn, mailbox, c, a, out);
 	}
 	return result;
 }
 
 /* The rows of one entry. */
 struct rows {
-	struct store *s;
+	struct store_turn *turn;
 	const struct intent_attribute *in;
 	struct arena *a;
 	struct map last; /* user, NUL, name -> the last change of it */
@@ -204,7 +203,7 @@ static enum store_result add_rows(struct rows *r, uint32_t uid, int64_t added_r[
 		r->out->at = i;
 		if (!is_last(r, c))
 			continue;
-		found = index_attribute(r->s->turn.txn, r->e.mailbox, &of, &was);
+		found = index_attribute(r->turn->txn, r->e.mailbox, &of, &was);
 		if (found == KV_FAILED)
 			return STORE_FAILED;
 		if (c->is_set ? found == KV_OK && (r->in->only_new || bytes_equal(was, c->value))
@@ -223,7 +222,7 @@ static enum store_result add_rows(struct rows *r, uint32_t uid, int64_t added_r[
 			added_r[c->user.n > 0]--;
 		}
 		if (!add_row(r, &of, c->is_set))
-			return refuse_rows(r->s);
+			return refuse_rows(r->turn);
 	}
 	return STORE_OK;
 }
@@ -242,10 +241,10 @@ static enum store_result rows_of(struct rows *r, uint32_t uid)
 		if (newest[k] == NULL || bytes_equal_str(newest[k]->user, SCRIPTS_USER))
 			continue;
 		r->out->at = (size_t)(newest[k] - r->in->changes.at);
-		if (index_count_attributes(r->s->turn.txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
+		if (index_count_attributes(r->turn->txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
 			result = STORE_FAILED;
 		else if (added[k] > 0 && (uint64_t)added[k] > most - count)
-			result = refuse_count(r->s, uid != 0, most);
+			result = refuse_count(r->turn, uid != 0, most);
 	}
 	return result;
 }
@@ -265,18 +264,18 @@ static bool each_message(void *arg, const struct message *m)
 	return r->result == STORE_OK;
 }
 
-static enum store_result find_object(struct store *s, const struct intent_attribute *in, struct mailbox *m_r)
+static enum store_result find_object(struct store_turn *turn, const struct intent_attribute *in, struct mailbox *m_r)
 {
 	if (in->mailbox > 0)
-		return result_of_kv(index_mailbox(s->turn.txn, in->mailbox, m_r));
-	return in->name.n > 0 ? find_mailbox(s, in->name, m_r) : STORE_OK;
+		return result_of_kv(index_mailbox(turn->txn, in->mailbox, m_r));
+	return in->name.n > 0 ? find_mailbox(turn, in->name, m_r) : STORE_OK;
 }
 
-static enum store_result run_attribute(struct store *s, struct intent *intent, struct arena *a,
+static enum store_result run_attribute(struct store_turn *turn, struct intent *intent, struct arena *a,
                                        struct intent_answer *out)
 {
 	const struct intent_attribute *in = &intent->attribute;
-	struct rows r = { .s = s,
+	struct rows r = { .turn = turn,
 		          .in = in,
 		          .a = a,
 		          .e = { .type = ENTRY_ATTRIBUTE },
@@ -286,10 +285,10 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 		          .result = STORE_OK };
 	const bool is_of_messages = in->mailbox > 0 && !in->is_of_mailbox;
 	struct mailbox m = { 0 };
-	enum store_result result = find_object(s, in, &m);
+	enum store_result result = find_object(turn, in, &m);
 
 	if (result == STORE_OK)
-		result = attributes_check(s, m.id, &in->changes, a, out);
+		result = attributes_check(turn, m.id, &in->changes, a, out);
 	if (result != STORE_OK)
 		return result;
 	out->mailbox = r.e.mailbox = m.id;
@@ -297,12 +296,12 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 	out->modseq = m.highestmodseq;
 	note_last(&r);
 	if (is_of_messages)
-		index_each(s->turn.txn, m.id, in->uids, in->uid_count, false, each_message, &r);
+		index_each(turn->txn, m.id, in->uids, in->uid_count, false, each_message, &r);
 	else
 		r.result = rows_of(&r, 0);
 	map_fini(&r.last);
 	if (r.result == STORE_OK)
-		r.result = limit_check_growth(s, m.name, &r.growth);
+		r.result = limit_check_growth(turn, m.name, &r.growth);
 	if (r.result != STORE_OK)
 		return r.result;
 	out->new_uids = r.refused.at;
@@ -314,7 +313,7 @@ static enum store_result run_attribute(struct store *s, struct intent *intent, s
 		return STORE_OK;
 	if (is_of_messages)
 		r.e.modseq = out->modseq = m.highestmodseq + 1;
-	return turn_entry(s, &r.e);
+	return turn_entry(turn, &r.e);
 }
 
 static void add_given(struct entry *e, size_t *cap, struct arena *a, uint32_t at, const struct attribute *of)
@@ -338,15 +337,15 @@ static bool goes_along(const struct intent_copy *in, const struct attribute *of)
 	return in == NULL || (of->user.n == 0 ? !in->leaves_shared : bytes_equal(of->user, in->user));
 }
 
-enum store_result attributes_gather(struct store *s, const struct intent_copy *in, mailbox_id_t from, uint64_t most,
-                                    struct arena *a, struct entry *e)
+enum store_result attributes_gather(struct store_turn *turn, const struct intent_copy *in, mailbox_id_t from,
+                                    uint64_t most, struct arena *a, struct entry *e)
 {
 	struct index_scan scan;
 	struct attribute of;
 	uint64_t bytes = 0;
 	size_t cap = 0;
 
-	index_scan_mailbox_attributes(s->turn.txn, from, 1, &scan);
+	index_scan_mailbox_attributes(turn->txn, from, 1, &scan);
 	/* Both are in the order of the sources' UIDs. */
 	for (size_t i = 0; bytes <= most && i < e->count && index_next_attribute(&scan, &of);) {
 		while (i < e->count && e->copy.copies[i].source < of.uid)
@@ -357,21 +356,21 @@ enum store_result attributes_gather(struct store *s, const struct intent_copy *i
 		add_given(e, &cap, a, (uint32_t)i, &of);
 	}
 	(void)index_scan_end(&scan);
-	if (kv_has_failed(s->turn.txn))
+	if (kv_has_failed(turn->txn))
 		return STORE_FAILED;
-	return bytes > most
-	               ? limit_reached(s, "the messages have too many bytes of annotations for one command", NULL, most)
-	               : STORE_OK;
+	return bytes > most ? limit_reached(turn, "the messages have too many bytes of annotations for one command",
+	                                    NULL, most)
+	                    : STORE_OK;
 }
 
-enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, struct arena *a, struct entry *e)
+enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t from, struct arena *a, struct entry *e)
 {
 	struct index_scan scan;
 	struct attribute of;
 	uint64_t bytes = 0;
 	size_t cap = 0;
 
-	index_scan_mailbox_attributes(s->turn.txn, from, 0, &scan);
+	index_scan_mailbox_attributes(turn->txn, from, 0, &scan);
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
 		/* What Sieve keeps is the user's, not the mailbox's. */
 		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER))
@@ -381,19 +380,19 @@ enum store_result attributes_gather_own(struct store *s, mailbox_id_t from, stru
 			add_given(e, &cap, a, 0, &of);
 	}
 	(void)index_scan_end(&scan);
-	if (kv_has_failed(s->turn.txn))
+	if (kv_has_failed(turn->txn))
 		return STORE_FAILED;
-	return bytes > RENAMED_BYTES_MAX ? limit_reached(s, "the INBOX has too many bytes of metadata to be renamed",
+	return bytes > RENAMED_BYTES_MAX ? limit_reached(turn, "the INBOX has too many bytes of metadata to be renamed",
 	                                                 NULL, RENAMED_BYTES_MAX)
 	                                 : STORE_OK;
 }
 
-enum store_result attributes_check_new(struct store *s, const struct attribute_changes *in, struct arena *a)
+enum store_result attributes_check_new(struct store_turn *turn, const struct attribute_changes *in, struct arena *a)
 {
 	struct intent_answer ignored = { 0 };
-	const enum store_result result = attributes_check_size(s, in);
+	const enum store_result result = attributes_check_size(turn, in);
 
-	return result == STORE_OK ? attributes_check(s, 0, in, a, &ignored) : result;
+	return result == STORE_OK ? attributes_check(turn, 0, in, a, &ignored) : result;
 }
 
 void attributes_add_new(struct entry *e, uint32_t at, const struct attribute_changes *in)
@@ -419,4 +418,12 @@ static uint64_t cost_of_attribute(const struct intent *in)
 	       attributes_cost(&t->changes);
 }
 
-const struct intent_row intent_attribute = { INTENT_GROWS, cost_of_attribute, run_attribute };
+static void subjects_of_attribute(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->attribute.name);
+	if (in->attribute.mailbox != 0)
+		subject_id(to, &in->attribute.mailbox);
+}
+
+const struct intent_row intent_attribute = { INTENT_GROWS,      cost_of_attribute,     run_attribute,
+	                                     ROUTE_BY_SUBJECTS, subjects_of_attribute, NULL };

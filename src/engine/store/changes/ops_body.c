@@ -5,7 +5,7 @@
 #include "import.h"
 #include "parcel_form.h"
 #include "store_level.h"
-#include "store_turn.h"
+#include "turn_private.h"
 
 /* The submitting loop has other sessions, which wait meanwhile. */
 #define COMPRESSED_AT_ONCE (64u << 20)
@@ -69,7 +69,7 @@ void intent_compress(struct intent *in, int level, struct arena *a)
 	}
 }
 
-enum store_result turn_message(struct store *s, const struct entry *e, const struct intent *in, size_t number)
+enum store_result turn_message(struct store_turn *turn, const struct entry *e, const struct intent *in, size_t number)
 {
 	const struct compressed_body *c = number < in->compressed_count ? &in->compressed[number] : NULL;
 	struct entry stored = *e;
@@ -79,12 +79,13 @@ enum store_result turn_message(struct store *s, const struct entry *e, const str
 	stored.append.body_hash = entry_hash(e->body);
 	entry_sums(e->body, &sums);
 	stored.append.sums = buffer_bytes(&sums);
-	if (c != NULL && c->frames.n > 0 && e->body.n > 0 && store_level_in_turn(s) >= STORE_LEVEL_COMPRESSED) {
+	if (c != NULL && c->frames.n > 0 && e->body.n > 0 &&
+	    store_level_in_turn(turn->store) >= STORE_LEVEL_COMPRESSED) {
 		stored.append.compressed = (struct entry_compressed){ (uint32_t)e->body.n, entry_hash(c->frames),
 			                                              c->ends };
 		stored.body = c->frames;
 	}
-	result = turn_entry(s, &stored);
+	result = turn_entry(turn, &stored);
 	buffer_fini(&sums);
 	return result;
 }

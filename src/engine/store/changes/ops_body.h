@@ -5,10 +5,10 @@
 #include "entry.h"
 #include "intent.h"
 
-struct store;
+struct store_turn;
 
 /* As turn_entry(), for an APPEND whose body is message NUMBER of IN, from 0, or empty. Hashes are added here, and the
  * compressed form takes the body's place where intent_compress() has made one. */
-enum store_result turn_message(struct store *s, const struct entry *e, const struct intent *in, size_t number);
+enum store_result turn_message(struct store_turn *turn, const struct entry *e, const struct intent *in, size_t number);
 
 #endif

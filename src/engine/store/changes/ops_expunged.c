@@ -1,6 +1,6 @@
 /* ops_expunged.c - messages that were expunged and are kept: letting go of them, and having them back. */
 #include "clock.h"
-#include "imap_event.h"
+#include "entry_event.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "intent_row.h"
@@ -8,9 +8,7 @@
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
-#include "store_private.h"
 #include "store_room.h"
-#include "store_turn.h"
 
 /* The events of a mailbox that is being moved here arrive after its messages. */
 static bool is_needed_by_events(struct kv_txn *t, mailbox_id_t id)
@@ -35,24 +33,20 @@ static bool next_reclaimable(struct kv_txn *t, int64_t before, struct index_scan
 	return false;
 }
 
-bool store_has_reclaimable(struct store *s, int64_t before)
+bool turn_has_reclaimable(struct kv_txn *t, int64_t before)
 {
-	struct fault ignored;
-	struct kv_txn *t = kv_read(s->kv, &ignored);
 	struct index_scan scan;
 	struct kept_message k;
 	bool has;
 
-	if (t == NULL)
-		return false;
 	index_scan_kept_by_time(t, 0, 0, &scan);
 	has = next_reclaimable(t, before, &scan, &k);
 	(void)index_scan_end(&scan);
-	kv_end(&t);
 	return has;
 }
 
-static enum store_result run_reclaim(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_reclaim(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                     struct intent_answer *out)
 {
 	const struct intent_reclaim *in = &intent->reclaim;
 	struct entry e = { .type = ENTRY_RECLAIM };
@@ -61,15 +55,15 @@ static enum store_result run_reclaim(struct store *s, struct intent *intent, str
 
 	e.reclaim.mailboxes = arena_array(a, in->most, sizeof(*e.reclaim.mailboxes));
 	e.reclaim.uids = arena_array(a, in->most, sizeof(*e.reclaim.uids));
-	index_scan_kept_by_time(s->turn.txn, 0, 0, &scan);
-	while (e.count < in->most && next_reclaimable(s->turn.txn, in->before, &scan, &k)) {
+	index_scan_kept_by_time(turn->txn, 0, 0, &scan);
+	while (e.count < in->most && next_reclaimable(turn->txn, in->before, &scan, &k)) {
 		e.reclaim.mailboxes[e.count] = k.mailbox;
 		e.reclaim.uids[e.count++] = k.uid;
 	}
 	if (!index_scan_end(&scan))
 		return STORE_FAILED;
 	out->message_count = e.count;
-	return e.count == 0 ? STORE_OK : turn_entry(s, &e);
+	return e.count == 0 ? STORE_OK : turn_entry(turn, &e);
 }
 
 static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t time)
@@ -82,13 +76,14 @@ static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t ti
 }
 
 /* What of mailbox M is wanted, as copies that get the next UIDs. */
-static bool pick_expunged(struct store *s, const struct intent_undelete *in, const struct mailbox *m, struct entry *e)
+static bool pick_expunged(struct store_turn *turn, const struct intent_undelete *in, const struct mailbox *m,
+                          struct entry *e)
 {
 	struct index_scan scan;
 	struct message msg;
 	int64_t time;
 
-	index_scan_kept(s->turn.txn, m->id, 0, &scan);
+	index_scan_kept(turn->txn, m->id, 0, &scan);
 	while (e->count < UNDELETE_MOST && index_next_kept(&scan, &msg, &time) && !scan.is_damaged) {
 		if (is_wanted(in, msg.uid, time)) {
 			e->copy.copies[e->count] = (struct entry_copy){
@@ -101,27 +96,27 @@ static bool pick_expunged(struct store *s, const struct intent_undelete *in, con
 		}
 	}
 	(void)index_scan_end(&scan);
-	return !kv_has_failed(s->turn.txn);
+	return !kv_has_failed(turn->txn);
 }
 
-static enum store_result run_undelete(struct store *s, struct intent *intent, struct arena *a,
+static enum store_result run_undelete(struct store_turn *turn, struct intent *intent, struct arena *a,
                                       struct intent_answer *out)
 {
 	const struct intent_undelete *in = &intent->undelete;
 	struct entry back = { .type = ENTRY_COPY, .time = clock_wall_s() }, gone = { .type = ENTRY_RECLAIM };
 	struct uid_list old = { .a = a };
 	struct mailbox m;
-	enum store_result result = find_mailbox(s, in->name, &m);
+	enum store_result result = find_mailbox(turn, in->name, &m);
 
 	if (result != STORE_OK)
 		return result;
 	if (m.uidnext > UINT32_MAX - 1 - UNDELETE_MOST)
-		return limit_uids_reached(s);
+		return limit_uids_reached(turn);
 	back.mailbox = out->mailbox = m.id;
 	back.modseq = m.highestmodseq + 1;
 	out->uidvalidity = m.uidvalidity;
 	back.copy.copies = arena_array(a, UNDELETE_MOST, sizeof(*back.copy.copies));
-	if (!pick_expunged(s, in, &m, &back))
+	if (!pick_expunged(turn, in, &m, &back))
 		return STORE_FAILED;
 	out->message_count = back.count;
 	if (back.count == 0)
@@ -140,13 +135,13 @@ static enum store_result run_undelete(struct store *s, struct intent *intent, st
 	out->uids = old.at;
 	out->uid_count = old.count;
 	gone.count = back.count;
-	result = index_check_room(s, back.count + gone.count);
+	result = index_check_room(turn->store, back.count + gone.count);
 	if (result == STORE_OK)
-		result = turn_entry(s, &back);
+		result = turn_entry(turn, &back);
 	if (result != STORE_OK)
 		return result;
 	/* Half of an intent cannot be taken back: there was room for all of it. */
-	return turn_entry(s, &gone) == STORE_OK ? STORE_OK : STORE_FAILED;
+	return turn_entry(turn, &gone) == STORE_OK ? STORE_OK : STORE_FAILED;
 }
 
 static uint64_t cost_of_reclaim(const struct intent *in)
@@ -160,5 +155,18 @@ static uint64_t cost_of_undelete(const struct intent *in)
 	return UNDELETE_MOST * (37 + 12);
 }
 
-const struct intent_row intent_reclaim = { INTENT_FREES, cost_of_reclaim, run_reclaim };
-const struct intent_row intent_undelete = { INTENT_GROWS, cost_of_undelete, run_undelete };
+static void subjects_of_undelete(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->undelete.name);
+}
+
+static void effects_of_undelete(const struct intent *in, const struct intent_answer *answer,
+                                const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){
+				  .kind = EFFECT_RESTORED, .name = in->undelete.name, .target = in->undelete.name });
+}
+
+const struct intent_row intent_reclaim = { INTENT_FREES, cost_of_reclaim, run_reclaim, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_undelete = { INTENT_GROWS, cost_of_undelete,     run_undelete,
+	                                    ROUTE_NAMED,  subjects_of_undelete, effects_of_undelete };

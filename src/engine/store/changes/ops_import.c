@@ -1,7 +1,7 @@
 /* ops_import.c - imported mailboxes (import.h): their records, readers and names. */
 #include "ops_import.h"
 
-#include "apply_private.h"
+#include "apply.h"
 #include "index_attribute.h"
 #include "intent_row.h"
 #include "names.h"
@@ -9,14 +9,12 @@
 #include "ops_mailbox.h"
 #include "ops_seen.h"
 #include "store_level.h"
-#include "store_private.h"
-#include "store_turn.h"
 
 static enum store_result open_imported(struct importing *w, struct bytes name)
 {
 	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = BYTES_LIT(IMPORT_LAST_UID) };
-	struct kv_txn *t = w->s->turn.txn;
-	enum store_result result = find_mailbox(w->s, name, &w->m);
+	struct kv_txn *t = w->turn->txn;
+	enum store_result result = find_mailbox(w->turn, name, &w->m);
 	struct bytes value;
 	uint64_t uid;
 
@@ -36,7 +34,7 @@ static enum store_result set_imported(struct importing *w, struct bytes name, st
 	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute = { .name = name, .changes = changes } };
 	struct intent_answer ignored = { 0 };
 
-	return changes.count == 0 ? STORE_OK : intent_run(w->s, &set, w->a, &ignored);
+	return changes.count == 0 ? STORE_OK : intent_run(w->turn, &set, w->a, &ignored);
 }
 
 static enum store_result make_standby(struct importing *w)
@@ -45,12 +43,12 @@ static enum store_result make_standby(struct importing *w)
 	struct entry e = {
 		.type = ENTRY_CREATE, .create.name = in->name, .create.acl = in->acl, .create.partition = in->partition
 	};
-	enum store_result result = result_of_kv(index_meta(w->s->turn.txn, "mailbox", &e.mailbox));
+	enum store_result result = result_of_kv(index_meta(w->turn->txn, "mailbox", &e.mailbox));
 
 	e.mailbox++;
 	e.create.uidvalidity = in->uidvalidity < UIDVALIDITY_LAST ? in->uidvalidity : 1;
 	if (result == STORE_OK)
-		result = turn_entry(w->s, &e);
+		result = turn_entry(w->turn, &e);
 	return result == STORE_OK ? open_imported(w, in->name) : result;
 }
 
@@ -59,9 +57,9 @@ static enum store_result import_acl(struct importing *w)
 {
 	struct entry e = { .type = ENTRY_ACL, .mailbox = w->m.id, .acl = w->in->acl };
 	const struct mailbox private = { .id = w->m.id, .name = bytes_from(w->m.name, w->is_live ? 0 : 1) };
-	enum store_result result = seen_keep_from(w->s, &private, e.acl);
+	enum store_result result = seen_keep_from(w->turn, &private, e.acl);
 
-	return result != STORE_OK || bytes_equal(w->m.acl, e.acl) ? result : turn_entry(w->s, &e);
+	return result != STORE_OK || bytes_equal(w->m.acl, e.acl) ? result : turn_entry(w->turn, &e);
 }
 
 /* A mailbox that never had a message can become any other. */
@@ -77,7 +75,7 @@ static enum store_result import_identity(struct importing *w)
 	if (bytes_equal(w->m.object_id, in->object_id) && w->m.uidvalidity == in->uidvalidity)
 		return STORE_OK;
 	if (w->m.uidnext == 1)
-		return turn_entry(w->s, &w->numbers);
+		return turn_entry(w->turn, &w->numbers);
 	return import_conflict(w, 0,
 	                       bytes_equal(w->m.object_id, in->object_id) ? "it has another UIDVALIDITY here"
 	                                                                  : "it exists here with other mail");
@@ -92,7 +90,7 @@ static enum store_result note_imported(struct importing *w)
 
 	c.value = bytes_of(arena_printf(w->a, "%u", w->last_uid));
 	w->numbers.import.uidnext = w->last_uid + 1;
-	result = turn_entry(w->s, &w->numbers);
+	result = turn_entry(w->turn, &w->numbers);
 	return result == STORE_OK ? set_imported(w, w->m.name, (struct attribute_changes){ .at = &c, .count = 1 })
 	                          : result;
 }
@@ -129,12 +127,27 @@ struct seen_difference {
 	struct uid_list lists[2]; /* no longer seen; seen */
 };
 
+static bool has_seen(const struct import_seen *set, uint32_t uid)
+{
+	size_t low = 0, high = set->count;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (set->ranges[middle].last < uid)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < set->count && set->ranges[low].first <= uid;
+}
+
 static bool note_seen_difference(void *arg, const struct message *m)
 {
 	struct seen_difference *d = arg;
-	const bool is_seen = seqset_has(&d->in->seen, m->uid);
+	const bool is_seen = has_seen(&d->in->seen, m->uid);
 
-	if (is_seen != seqset_has(&d->in->seen_before, m->uid))
+	if (is_seen != has_seen(&d->in->seen_before, m->uid))
 		uid_list_add(&d->lists[is_seen], m->uid);
 	return true;
 }
@@ -145,10 +158,10 @@ static enum store_result import_seen(struct importing *w)
 	enum store_result result = open_imported(w, w->in->name);
 	const struct uid_range range = { w->in->after + 1, w->last_uid };
 
-	if (result != STORE_OK || range.first > range.last || !seen_is_own(w->s, w->m.id, w->in->reader))
+	if (result != STORE_OK || range.first > range.last || !seen_is_own(w->turn, w->m.id, w->in->reader))
 		return result;
-	index_each(w->s->turn.txn, w->m.id, &range, 1, false, note_seen_difference, &d);
-	result = seen_begin(w->s, w->m.id, w->in->reader, w->a);
+	index_each(w->turn->txn, w->m.id, &range, 1, false, note_seen_difference, &d);
+	result = seen_begin(w->turn, w->m.id, w->in->reader, w->a);
 	for (int i = 0; result == STORE_OK && i < 2; i++) {
 		struct entry e = {
 			.type = ENTRY_SEEN, .mailbox = w->m.id, .flags.reader = w->in->reader, .flags.is_seen = i == 1
@@ -157,7 +170,7 @@ static enum store_result import_seen(struct importing *w)
 		e.modseq = w->m.highestmodseq + w->is_live;
 		e.flags.seen = (struct entry_seen){ d.lists[i].at, d.lists[i].count };
 		if (e.flags.seen.count > 0)
-			result = turn_entry(w->s, &e);
+			result = turn_entry(w->turn, &e);
 	}
 	return result;
 }
@@ -169,7 +182,7 @@ static bool can_be_stored_name(struct bytes name)
 
 static enum store_result check_imported_pair(struct importing *w, const struct rename_pair *pair)
 {
-	enum store_result result = can_be_stored_name(pair->to) ? find_mailbox(w->s, pair->to, &w->m) : STORE_BAD;
+	enum store_result result = can_be_stored_name(pair->to) ? find_mailbox(w->turn, pair->to, &w->m) : STORE_BAD;
 
 	if (result == STORE_OK)
 		return import_conflict(w, 0, arena_printf(w->a, "%.*s exists here", BYTES_FMT(pair->to)));
@@ -193,14 +206,15 @@ static enum store_result import_rename(struct importing *w)
 	}
 	for (size_t i = 0; result == STORE_OK && i < e.count; i++)
 		result = set_imported(w, pairs[i].from, w->in->attributes);
-	return result == STORE_OK ? turn_entry(w->s, &e) : result;
+	return result == STORE_OK ? turn_entry(w->turn, &e) : result;
 }
 
-static enum store_result run_import(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_import(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
-	struct importing w = { .s = s, .a = a, .intent = intent, .in = intent->import, .out = out };
+	struct importing w = { .turn = turn, .a = a, .intent = intent, .in = intent->import, .out = out };
 
-	if (store_level_in_turn(s) < STORE_LEVEL_IMPORT || !can_be_stored_name(w.in->name))
+	if (store_level_in_turn(turn->store) < STORE_LEVEL_IMPORT || !can_be_stored_name(w.in->name))
 		return STORE_BAD;
 	return w.in->how == IMPORT_BATCH  ? import_batch(&w)
 	       : w.in->how == IMPORT_SEEN ? import_seen(&w)
@@ -225,4 +239,12 @@ static uint64_t cost_of_import(const struct intent *intent)
 	return cost + (uint64_t)in->exists * (in->is_complete_list ? 96 : in->how == IMPORT_SEEN ? 8 : 0);
 }
 
-const struct intent_row intent_import = { INTENT_GROWS, cost_of_import, run_import };
+static void subjects_of_import(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->import->name);
+	for (size_t i = 0; i < in->import->rename.count; i++)
+		subject_name(to, SUBJECT_NAME, in->import->rename.pairs[i].to);
+}
+
+const struct intent_row intent_import = { INTENT_GROWS, cost_of_import,     run_import,
+	                                  ROUTE_NAMED,  subjects_of_import, NULL };

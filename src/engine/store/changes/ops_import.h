@@ -4,10 +4,10 @@
 
 #include "entry.h"
 #include "import.h"
-#include "store_view.h"
+#include "turn_private.h"
 
 struct importing {
-	struct store *s;
+	struct store_turn *turn;
 	struct arena *a;
 	const struct intent *intent;
 	const struct intent_import *in; /* of INTENT */

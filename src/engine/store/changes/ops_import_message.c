@@ -9,8 +9,6 @@
 #include "ops_attribute.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
-#include "store_private.h"
-#include "store_turn.h"
 
 #define NOT_IMPORTED "is mail that came here in another way"
 
@@ -32,7 +30,7 @@ enum store_result import_check_own(struct importing *w, uint32_t last)
 	uint32_t found = 0;
 
 	if (w->is_live && others.first <= last && others.first < w->m.uidnext)
-		index_each(w->s->turn.txn, w->m.id, &others, 1, false, note_first_uid, &found);
+		index_each(w->turn->txn, w->m.id, &others, 1, false, note_first_uid, &found);
 	return found == 0 ? STORE_OK : import_conflict(w, found, NOT_IMPORTED);
 }
 
@@ -53,7 +51,7 @@ static enum store_result import_keywords(struct importing *w, const struct impor
 	for (size_t i = 0; result == STORE_OK && i < p->keyword_count; i++) {
 		uint64_t bit;
 
-		result = keyword_mask(w->s, &w->m, &p->keywords[i], 1, !p->is_expunged, &bit);
+		result = keyword_mask(w->turn, &w->m, &p->keywords[i], 1, !p->is_expunged, &bit);
 		if (result == STORE_OK) {
 			*mask_r |= bit;
 		} else if (result == STORE_LIMIT || result == STORE_BAD) {
@@ -95,7 +93,7 @@ static enum store_result import_new(struct importing *w, const struct import_mes
 	attributes_add_new(&e, 0, &p->attributes);
 	if (rest.n > 0)
 		e.given[e.given_count++] = (struct entry_given){ .name = BYTES_LIT(IMPORT_KEYWORDS), .value = rest };
-	result = turn_message(w->s, &e, w->intent, (size_t)(p - w->in->messages));
+	result = turn_message(w->turn, &e, w->intent, (size_t)(p - w->in->messages));
 	w->out->message_count += result == STORE_OK;
 	return result;
 }
@@ -111,7 +109,7 @@ static void remove_old_values(struct importing *w, struct entry *e, size_t *cap,
 	struct index_scan scan;
 	struct attribute of;
 
-	index_scan_attributes(w->s->turn.txn, w->m.id, uid, &scan);
+	index_scan_attributes(w->turn->txn, w->m.id, uid, &scan);
 	while (index_next_attribute(&scan, &of)) {
 		if (!bytes_equal_str(of.name, IMPORT_OWN_UIDL))
 			add_imported_value(w, e, cap,
@@ -148,8 +146,8 @@ static enum store_result import_change(struct importing *w, const struct import_
 		add_imported_value(w, &values, &cap,
 		                   (struct attribute){ f.uid, BYTES_NONE, BYTES_LIT(IMPORT_KEYWORDS), rest }, true);
 	if (result == STORE_OK && (f.flags != old->flags || f.keywords != old->keywords || p->of.modseq > old->modseq))
-		result = turn_entry(w->s, &flags);
-	return result == STORE_OK && values.count > 0 ? turn_entry(w->s, &values) : result;
+		result = turn_entry(w->turn, &flags);
+	return result == STORE_OK && values.count > 0 ? turn_entry(w->turn, &values) : result;
 }
 
 static enum store_result import_expunge(struct importing *w, uint32_t uid, modseq_t modseq, int64_t time)
@@ -161,7 +159,7 @@ static enum store_result import_expunge(struct importing *w, uint32_t uid, modse
 		           .expunge.uids = &uid };
 
 	e.expunge.kept_at = (uint64_t)not_after_now(time > 0 ? time : INT64_MAX);
-	return turn_entry(w->s, &e);
+	return turn_entry(w->turn, &e);
 }
 
 /* Above last_uid only its bytes prove that a message is of a batch that was cut short. */
@@ -170,7 +168,7 @@ static bool is_imported_as(struct importing *w, const struct import_message *p, 
 	struct index_body b;
 
 	if (p->has_body)
-		return index_body(w->s->turn.txn, old->body, &b) == KV_OK && b.hash == entry_hash(p->body);
+		return index_body(w->turn->txn, old->body, &b) == KV_OK && b.hash == entry_hash(p->body);
 	return (old->uid <= w->last_uid || !w->is_live) && (p->is_expunged || old->size == p->of.size);
 }
 
@@ -200,12 +198,12 @@ static enum store_result import_absent(struct importing *w, const struct import_
 static enum store_result import_message(struct importing *w, const struct import_message *p)
 {
 	struct message old;
-	enum store_result result = attributes_check_new(w->s, &p->attributes, w->a);
+	enum store_result result = attributes_check_new(w->turn, &p->attributes, w->a);
 
 	if (p->body.n > ENTRY_BODY_MAX || p->structure.n > STRUCTURE_MAX)
 		return STORE_LIMIT;
 	if (result == STORE_OK)
-		result = result_of_kv(index_message(w->s->turn.txn, w->m.id, p->of.uid, &old));
+		result = result_of_kv(index_message(w->turn->txn, w->m.id, p->of.uid, &old));
 	if (result != STORE_OK)
 		return result == STORE_NO_MAILBOX ? import_absent(w, p) : result;
 	if (!is_imported_as(w, p, &old))
@@ -221,7 +219,7 @@ static enum store_result import_gap(struct importing *w, struct uid_range gap)
 	while (result == STORE_OK && w->in->is_complete_list && gap.first <= gap.last) {
 		uint32_t uid = 0;
 
-		index_each(w->s->turn.txn, w->m.id, &gap, 1, false, note_first_uid, &uid);
+		index_each(w->turn->txn, w->m.id, &gap, 1, false, note_first_uid, &uid);
 		if (uid == 0)
 			break;
 		result = import_expunge(w, uid, w->in->highestmodseq, 0);

@@ -4,17 +4,17 @@
 #include "entry.h"
 #include "index.h"
 #include "index_grants.h"
-#include "store_private.h"
+#include "turn_private.h"
 
-enum store_result limit_reached(struct store *s, const char *reason, const char *key, uint64_t value)
+enum store_result limit_reached(struct store_turn *turn, const char *reason, const char *key, uint64_t value)
 {
-	s->turn.limit_hit = (struct limit_hit){ reason, key, value };
+	turn->limit_hit = (struct limit_hit){ reason, key, value };
 	return STORE_LIMIT;
 }
 
-enum store_result limit_uids_reached(struct store *s)
+enum store_result limit_uids_reached(struct store_turn *turn)
 {
-	return limit_reached(s, "the mailbox has used all of its UIDs", NULL, UINT32_MAX - 1);
+	return limit_reached(turn, "the mailbox has used all of its UIDs", NULL, UINT32_MAX - 1);
 }
 
 const char *limit_hit_text(const struct limit_hit *hit, struct arena *a)
@@ -25,18 +25,18 @@ const char *limit_hit_text(const struct limit_hit *hit, struct arena *a)
 	                    hit->key != NULL ? " = " : "", (unsigned long long)hit->value);
 }
 
-enum store_result limit_check_message(struct store *s, struct bytes body, struct bytes structure)
+enum store_result limit_check_message(struct store_turn *turn, struct bytes body, struct bytes structure)
 {
 	if (body.n > ENTRY_BODY_MAX)
-		return limit_reached(s, "the message is too large", NULL, ENTRY_BODY_MAX);
+		return limit_reached(turn, "the message is too large", NULL, ENTRY_BODY_MAX);
 	if (structure.n > STRUCTURE_MAX)
-		return limit_reached(s, "the message's structure has too many bytes", NULL, STRUCTURE_MAX);
+		return limit_reached(turn, "the message's structure has too many bytes", NULL, STRUCTURE_MAX);
 	return STORE_OK;
 }
 
-enum store_result limit_check(struct store *s, enum usage_kind kind, account_t account, uint64_t more)
+enum store_result limit_check(struct store_turn *turn, enum usage_kind kind, account_t account, uint64_t more)
 {
-	const struct user_limits *l = &s->turn.limits;
+	const struct user_limits *l = &turn->limits;
 	const struct limit_hit limits[] = {
 		[USAGE_FOLDERS] = { "too many folders", "max_user_folders", l->folders },
 		[USAGE_SUBSCRIPTIONS] = { "too many subscriptions", "max_user_subscriptions", l->subscriptions },
@@ -44,15 +44,15 @@ enum store_result limit_check(struct store *s, enum usage_kind kind, account_t a
 	}, *limit = &limits[kind];
 	uint64_t used;
 
-	if (limit->value == 0 || account == 0 || more == 0 || !index_grants_are_complete(s->turn.txn))
+	if (limit->value == 0 || account == 0 || more == 0 || !index_grants_are_complete(turn->txn))
 		return STORE_OK;
-	if (index_usage(s->turn.txn, kind, account, &used) != KV_OK)
+	if (index_usage(turn->txn, kind, account, &used) != KV_OK)
 		return STORE_FAILED;
-	return used + more <= limit->value ? STORE_OK : limit_reached(s, limit->reason, limit->key, limit->value);
+	return used + more <= limit->value ? STORE_OK : limit_reached(turn, limit->reason, limit->key, limit->value);
 }
 
 /* A client renames one tree, so all new names have the same owner. */
-enum store_result limit_check_rename(struct store *s, const struct intent_rename *in)
+enum store_result limit_check_rename(struct store_turn *turn, const struct intent_rename *in)
 {
 	const account_t owner = index_usage_owner(in->pairs[0].to);
 	uint64_t folders = 0, bytes = 0;
@@ -64,14 +64,14 @@ enum store_result limit_check_rename(struct store *s, const struct intent_rename
 
 		if (index_usage_owner(in->pairs[i].from) == owner)
 			continue;
-		if (index_name(s->turn.txn, in->pairs[i].from, &id) != KV_OK ||
-		    index_usage_shared(s->turn.txn, id, &shared) != KV_OK)
+		if (index_name(turn->txn, in->pairs[i].from, &id) != KV_OK ||
+		    index_usage_shared(turn->txn, id, &shared) != KV_OK)
 			return STORE_FAILED;
 		folders++;
 		bytes += shared;
 	}
-	result = limit_check(s, USAGE_FOLDERS, owner, folders);
-	return result == STORE_OK ? limit_check(s, USAGE_METADATA, owner, bytes) : result;
+	result = limit_check(turn, USAGE_FOLDERS, owner, folders);
+	return result == STORE_OK ? limit_check(turn, USAGE_METADATA, owner, bytes) : result;
 }
 
 void limit_add_growth(struct metadata_growth *g, struct bytes user, int64_t bytes)
@@ -96,12 +96,12 @@ void limit_add_changes(struct metadata_growth *g, const struct attribute_changes
 	}
 }
 
-static enum store_result check_metadata(struct store *s, account_t account, int64_t bytes)
+static enum store_result check_metadata(struct store_turn *turn, account_t account, int64_t bytes)
 {
-	return bytes > 0 ? limit_check(s, USAGE_METADATA, account, (uint64_t)bytes) : STORE_OK;
+	return bytes > 0 ? limit_check(turn, USAGE_METADATA, account, (uint64_t)bytes) : STORE_OK;
 }
 
-enum store_result limit_check_growth(struct store *s, struct bytes mailbox, const struct metadata_growth *g)
+enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailbox, const struct metadata_growth *g)
 {
 	account_t owner;
 	enum store_result result;
@@ -110,12 +110,12 @@ enum store_result limit_check_growth(struct store *s, struct bytes mailbox, cons
 		return STORE_OK;
 	owner = index_usage_owner(mailbox);
 	if (owner == g->user)
-		return check_metadata(s, owner, g->shared + g->private);
-	result = check_metadata(s, owner, g->shared);
-	return result == STORE_OK ? check_metadata(s, g->user, g->private) : result;
+		return check_metadata(turn, owner, g->shared + g->private);
+	result = check_metadata(turn, owner, g->shared);
+	return result == STORE_OK ? check_metadata(turn, g->user, g->private) : result;
 }
 
-enum store_result limit_check_given(struct store *s, struct bytes from, struct bytes to, const struct entry *e)
+enum store_result limit_check_given(struct store_turn *turn, struct bytes from, struct bytes to, const struct entry *e)
 {
 	struct metadata_growth g = { 0 };
 
@@ -125,5 +125,5 @@ enum store_result limit_check_given(struct store *s, struct bytes from, struct b
 		if (from.n == 0 || of->user.n == 0)
 			limit_add_growth(&g, of->user, (int64_t)index_usage_size(of->user, of->name, of->value));
 	}
-	return limit_check_growth(s, to, &g);
+	return limit_check_growth(turn, to, &g);
 }

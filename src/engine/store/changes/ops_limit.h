@@ -7,19 +7,19 @@
 #include "intent.h"
 
 struct entry;
-struct store;
+struct store_turn;
 
 /* Names a limit in the intent's answer (struct limit_hit), and returns STORE_LIMIT. */
-enum store_result limit_reached(struct store *s, const char *reason, const char *key, uint64_t value);
+enum store_result limit_reached(struct store_turn *turn, const char *reason, const char *key, uint64_t value);
 /* The same for a mailbox that has run out of UIDs. */
-enum store_result limit_uids_reached(struct store *s);
+enum store_result limit_uids_reached(struct store_turn *turn);
 
 /* Whether a message with that BODY and STRUCTURE can be stored at all. */
-enum store_result limit_check_message(struct store *s, struct bytes body, struct bytes structure);
+enum store_result limit_check_message(struct store_turn *turn, struct bytes body, struct bytes structure);
 /* Whether ACCOUNT may have MORE of KIND. */
-enum store_result limit_check(struct store *s, enum usage_kind kind, account_t account, uint64_t more);
+enum store_result limit_check(struct store_turn *turn, enum usage_kind kind, account_t account, uint64_t more);
 /* Whether the mailboxes that get another owner fit within that owner's limits. */
-enum store_result limit_check_rename(struct store *s, const struct intent_rename *in);
+enum store_result limit_check_rename(struct store_turn *turn, const struct intent_rename *in);
 
 /* Bytes by which an intent changes the attributes in one mailbox. The private ones of an intent belong to one user. */
 struct metadata_growth {
@@ -30,8 +30,8 @@ void limit_add_growth(struct metadata_growth *g, struct bytes user, int64_t byte
 /* Adds the attributes that a new message gets. */
 void limit_add_changes(struct metadata_growth *g, const struct attribute_changes *changes);
 /* MAILBOX is empty for the server. */
-enum store_result limit_check_growth(struct store *s, struct bytes mailbox, const struct metadata_growth *g);
+enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailbox, const struct metadata_growth *g);
 /* Whether the attributes that E gives to mailbox TO fit. They are removed from mailbox FROM, unless that is empty. */
-enum store_result limit_check_given(struct store *s, struct bytes from, struct bytes to, const struct entry *e);
+enum store_result limit_check_given(struct store_turn *turn, struct bytes from, struct bytes to, const struct entry *e);
 
 #endif

@@ -15,10 +15,8 @@
 #include "ops_quota.h"
 #include "ops_seen.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "store_room.h"
 #include "store_term.h"
-#include "store_turn.h"
 
 enum store_result result_of_kv(enum kv_result r)
 {
@@ -28,13 +26,13 @@ enum store_result result_of_kv(enum kv_result r)
 	                           : STORE_FAILED;
 }
 
-enum store_result find_mailbox(struct store *s, struct bytes name, struct mailbox *m_r)
+enum store_result find_mailbox(struct store_turn *turn, struct bytes name, struct mailbox *m_r)
 {
 	mailbox_id_t id;
-	enum kv_result r = index_name(s->turn.txn, name, &id);
+	enum kv_result r = index_name(turn->txn, name, &id);
 
 	if (r == KV_OK)
-		r = index_mailbox(s->turn.txn, id, m_r);
+		r = index_mailbox(turn->txn, id, m_r);
 	return result_of_kv(r);
 }
 
@@ -55,10 +53,10 @@ static bool is_good_acl(struct bytes acl)
 
 /* A UIDVALIDITY that no mailbox of this server ever had: it only grows, and follows the clock where that is ahead. It
  * can be used for COUNT mailboxes, each the next. */
-static enum store_result next_uidvalidity(struct store *s, uint64_t ahead, uint64_t count, uint32_t *v_r)
+static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahead, uint64_t count, uint32_t *v_r)
 {
 	uint64_t last, now = (uint64_t)clock_wall_s();
-	enum kv_result r = index_meta(s->turn.txn, "uidvalidity", &last);
+	enum kv_result r = index_meta(turn->txn, "uidvalidity", &last);
 
 	if (r != KV_OK)
 		return result_of_kv(r);
@@ -67,13 +65,13 @@ static enum store_result next_uidvalidity(struct store *s, uint64_t ahead, uint6
 		last = now;
 	last += ahead;
 	if (last >= UINT32_MAX || count >= UINT32_MAX - last)
-		return limit_reached(s, "the server has used all UIDVALIDITY values", NULL, UINT32_MAX - 1);
+		return limit_reached(turn, "the server has used all UIDVALIDITY values", NULL, UINT32_MAX - 1);
 	*v_r = (uint32_t)last;
 	return STORE_OK;
 }
 
 /* FROM, not 0: a mailbox whose own attributes it has from the beginning. */
-static enum store_result make_mailbox(struct store *s, const struct intent_create *in, mailbox_id_t from,
+static enum store_result make_mailbox(struct store_turn *turn, const struct intent_create *in, mailbox_id_t from,
                                       struct arena *a, struct intent_answer *out)
 {
 	static const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_MAILBOX] = 1 };
@@ -88,22 +86,22 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 
 	if (!is_good_name(in->name) || !is_good_acl(in->acl) || in->partition.n > 255)
 		return STORE_BAD;
-	result = find_mailbox(s, in->name, &m);
+	result = find_mailbox(turn, in->name, &m);
 	if (result != STORE_NO_MAILBOX)
 		return result == STORE_OK ? STORE_EXISTS : result;
-	result = check_quota(s, in->name, one);
+	result = check_quota(turn, in->name, one);
 	if (result == STORE_OK && !names_is_user_root(in->name))
-		result = limit_check(s, USAGE_FOLDERS, index_usage_owner(in->name), 1);
+		result = limit_check(turn, USAGE_FOLDERS, index_usage_owner(in->name), 1);
 	if (result == STORE_OK)
-		result = attributes_check(s, 0, &in->attributes, a, out);
+		result = attributes_check(turn, 0, &in->attributes, a, out);
 	if (result == STORE_OK)
-		result = attributes_check_size(s, &in->attributes);
+		result = attributes_check_size(turn, &in->attributes);
 	if (result == STORE_OK)
-		result = next_uidvalidity(s, 0, 1, &e.create.uidvalidity);
+		result = next_uidvalidity(turn, 0, 1, &e.create.uidvalidity);
 	if (e.create.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
 		e.create.uidvalidity = in->uidvalidity_above + 1;
 	if (result == STORE_OK)
-		result = result_of_kv(index_meta(s->turn.txn, "mailbox", &last));
+		result = result_of_kv(index_meta(turn->txn, "mailbox", &last));
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = last + 1;
@@ -113,51 +111,53 @@ static enum store_result make_mailbox(struct store *s, const struct intent_creat
 		e.given = arena_array(a, in->attributes.count, sizeof(*e.given));
 		attributes_add_new(&e, 0, &in->attributes);
 	} else if (from != 0) {
-		result = attributes_gather_own(s, from, a, &e);
+		result = attributes_gather_own(turn, from, a, &e);
 		if (result == STORE_OK)
-			result = limit_check_given(s, BYTES_NONE, in->name, &e);
+			result = limit_check_given(turn, BYTES_NONE, in->name, &e);
 	}
 	if (result == STORE_OK)
-		result = turn_entry(s, &e);
+		result = turn_entry(turn, &e);
 	/* Made, but without its limits: only a turn that is dropped undoes that. */
-	if (result == STORE_OK && in->limits != NULL && index_quota(s->turn.txn, in->name, &ignored) != KV_OK) {
+	if (result == STORE_OK && in->limits != NULL && index_quota(turn->txn, in->name, &ignored) != KV_OK) {
 		limits.quota.limits = *in->limits;
-		result = turn_entry(s, &limits) == STORE_OK ? STORE_OK : STORE_FAILED;
+		result = turn_entry(turn, &limits) == STORE_OK ? STORE_OK : STORE_FAILED;
 	}
 	return result;
 }
 
-static enum store_result run_create(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_create(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
-	return make_mailbox(s, &intent->create, 0, a, out);
+	return make_mailbox(turn, &intent->create, 0, a, out);
 }
 
-static enum store_result run_delete(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_delete(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
 	const struct intent_delete *in = &intent->delete;
 	struct entry e = { .type = ENTRY_DELETE };
 	struct mailbox m;
-	enum store_result result = find_mailbox(s, in->name, &m);
+	enum store_result result = find_mailbox(turn, in->name, &m);
 
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = out->mailbox = m.id;
-	if (index_most_at_once(s, m.exists) < m.exists) {
+	if (index_most_at_once(turn->store, m.exists) < m.exists) {
 		struct intent all = { .op = INTENT_EXPUNGE, .expunge = { .mailbox = m.id, .is_all = true } };
 
 		/* Its messages first, some at a time. */
-		result = intent_run(s, &all, a, out);
+		result = intent_run(turn, &all, a, out);
 		out->is_partial = true;
 		return result;
 	}
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 /* Whether NAME is taken after the pairs before AT are done: by a mailbox that is not itself renamed before. */
-static enum store_result check_free(struct store *s, const struct intent_rename *in, size_t at)
+static enum store_result check_free(struct store_turn *turn, const struct intent_rename *in, size_t at)
 {
 	struct mailbox m;
-	enum store_result result = find_mailbox(s, in->pairs[at].to, &m);
+	enum store_result result = find_mailbox(turn, in->pairs[at].to, &m);
 
 	for (size_t i = 0; i < at; i++) {
 		if (bytes_equal(in->pairs[i].to, in->pairs[at].to))
@@ -168,7 +168,8 @@ static enum store_result check_free(struct store *s, const struct intent_rename 
 	return result == STORE_NO_MAILBOX ? STORE_OK : result == STORE_OK ? STORE_EXISTS : result;
 }
 
-static enum store_result run_rename(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_rename(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
 	const struct intent_rename *in = &intent->rename;
 	struct entry e = { .type = ENTRY_RENAME, .count = in->count };
@@ -179,11 +180,11 @@ static enum store_result run_rename(struct store *s, struct intent *intent, stru
 	for (size_t i = 0; i < in->count; i++) {
 		struct mailbox m;
 
-		result = is_good_name(in->pairs[i].to) ? find_mailbox(s, in->pairs[i].from, &m) : STORE_BAD;
+		result = is_good_name(in->pairs[i].to) ? find_mailbox(turn, in->pairs[i].from, &m) : STORE_BAD;
 
 		out->at = i;
 		if (result == STORE_OK)
-			result = check_free(s, in, i);
+			result = check_free(turn, in, i);
 		if (result != STORE_OK)
 			return result;
 		e.rename.mailboxes[i] = m.id;
@@ -192,10 +193,10 @@ static enum store_result run_rename(struct store *s, struct intent *intent, stru
 	}
 	if (in->count == 0)
 		return STORE_OK;
-	result = intent->ignores_quota ? STORE_OK : check_quota_of_rename(s, in, a);
+	result = intent->ignores_quota ? STORE_OK : check_quota_of_rename(turn, in, a);
 	if (result == STORE_OK)
-		result = limit_check_rename(s, in);
-	return result == STORE_OK ? turn_entry(s, &e) : result;
+		result = limit_check_rename(turn, in);
+	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
 /* One entry has all messages and their attributes: fewer than a COPY takes. */
@@ -206,7 +207,7 @@ static uint64_t rename_inbox_cost(const struct intent_rename_inbox *in, uint64_t
 	return MAILBOX_NAME_MAX + in->acl.n + (8u << 20) + 37 * (messages < RENAMED_MOST ? messages : RENAMED_MOST);
 }
 
-static enum store_result run_rename_inbox(struct store *s, struct intent *intent, struct arena *a,
+static enum store_result run_rename_inbox(struct store_turn *turn, struct intent *intent, struct arena *a,
                                           struct intent_answer *out)
 {
 	const struct intent_rename_inbox *in = &intent->rename_inbox;
@@ -216,35 +217,35 @@ static enum store_result run_rename_inbox(struct store *s, struct intent *intent
 	struct intent_answer moved = { 0 };
 	struct mailbox m;
 	const struct uid_range all = { 1, UINT32_MAX };
-	enum store_result result = find_mailbox(s, in->from, &m);
+	enum store_result result = find_mailbox(turn, in->from, &m);
 	struct intent_copy copy = { .uids = &all, .uid_count = 1, .target = in->to };
-	const struct intent *operation = s->turn.operation;
+	const struct intent *operation = turn->operation;
 	struct fault why;
 
 	if (result != STORE_OK)
 		return result;
 	copy.mailbox = m.id;
-	result = check_quota_of_move(s, in->from, in->to, m.bytes, m.exists, true);
+	result = check_quota_of_move(turn, in->from, in->to, m.bytes, m.exists, true);
 	/* Nothing may fail once the first entry is made. */
 	if (result == STORE_OK && m.exists > RENAMED_MOST)
-		result = limit_reached(s, "the INBOX has too many messages to be renamed", NULL, RENAMED_MOST);
+		result = limit_reached(turn, "the INBOX has too many messages to be renamed", NULL, RENAMED_MOST);
 	if (result == STORE_OK)
-		result = index_check_room(s, m.exists);
+		result = index_check_room(turn->store, m.exists);
 	if (result == STORE_OK) {
-		result = journal_reserve(&s->journal, rename_inbox_cost(in, m.exists), false, &why);
+		result = turn_reserve(turn, rename_inbox_cost(in, m.exists), &why);
 		if (result == STORE_NO_SPACE)
 			log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
 	}
 	/* It is done once the messages are there. */
 	if (m.exists > 0)
-		s->turn.operation = NULL;
+		turn->operation = NULL;
 	if (result == STORE_OK)
-		result = make_mailbox(s, &create, m.id, a, out);
+		result = make_mailbox(turn, &create, m.id, a, out);
 	if (m.exists > 0)
-		s->turn.operation = operation;
+		turn->operation = operation;
 	if (result != STORE_OK)
 		return result;
-	result = copy_messages(s, &copy, true, true, a, &moved);
+	result = copy_messages(turn, &copy, true, true, a, &moved);
 	out->uids = moved.uids;
 	out->uid_count = moved.uid_count;
 	out->new_uids = moved.new_uids;
@@ -253,7 +254,8 @@ static enum store_result run_rename_inbox(struct store *s, struct intent *intent
 	return result == STORE_OK ? STORE_OK : STORE_FAILED;
 }
 
-static enum store_result run_set_acl(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_set_acl(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                     struct intent_answer *out)
 {
 	const struct intent_set_acl *in = &intent->set_acl;
 	struct entry e = { .type = ENTRY_ACL, .acl = in->new_acl };
@@ -263,7 +265,7 @@ static enum store_result run_set_acl(struct store *s, struct intent *intent, str
 	(void)a;
 	if (!is_good_acl(in->new_acl))
 		return STORE_BAD;
-	result = find_mailbox(s, in->name, &m);
+	result = find_mailbox(turn, in->name, &m);
 	if (result != STORE_OK)
 		return result;
 	out->mailbox = e.mailbox = m.id;
@@ -271,11 +273,11 @@ static enum store_result run_set_acl(struct store *s, struct intent *intent, str
 		return STORE_CONFLICT;
 	if (bytes_equal(m.acl, in->new_acl))
 		return STORE_OK;
-	result = seen_keep_from(s, &m, in->new_acl);
-	return result == STORE_OK ? turn_entry(s, &e) : result;
+	result = seen_keep_from(turn, &m, in->new_acl);
+	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
-static enum store_result run_subscribe(struct store *s, struct intent *intent, struct arena *a,
+static enum store_result run_subscribe(struct store_turn *turn, struct intent *intent, struct arena *a,
                                        struct intent_answer *out)
 {
 	const struct intent_subscribe *in = &intent->subscribe;
@@ -291,38 +293,39 @@ static enum store_result run_subscribe(struct store *s, struct intent *intent, s
 	(void)out;
 	if (!is_good_name(in->user) || !is_good_name(in->name) || !index_subscription_fits(in->user, in->name))
 		return STORE_BAD;
-	r = index_subscription(s->turn.txn, in->user, in->name);
+	r = index_subscription(turn->txn, in->user, in->name);
 	if (r == KV_FAILED)
 		return STORE_FAILED;
 	if ((r == KV_OK) == is_on)
 		return STORE_OK;
-	result = limit_check(s, USAGE_SUBSCRIPTIONS, index_usage_user(in->user), is_on ? 1 : 0);
-	return result == STORE_OK ? turn_entry(s, &e) : result;
+	result = limit_check(turn, USAGE_SUBSCRIPTIONS, index_usage_user(in->user), is_on ? 1 : 0);
+	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
-static enum store_result run_epoch(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_epoch(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                   struct intent_answer *out)
 {
 	const struct intent_epoch *in = &intent->epoch;
 	struct entry e = { .type = ENTRY_EPOCH, .term.master = in->master, .term.in_sync = in->in_sync };
 
 	(void)a;
 	(void)out;
-	if (in->epoch < s->turn.epoch)
+	if (in->epoch < turn->epoch)
 		return STORE_BAD;
-	if (!store_new_term_id(s, &e.term.id))
+	if (!store_new_term_id(turn->store, &e.term.id))
 		return STORE_FAILED;
-	if (store_is_restored(s)) {
-		uint64_t count = index_count_mailboxes(s->turn.txn);
-		enum store_result result = next_uidvalidity(s, UIDVALIDITY_AHEAD, count, &e.term.uidvalidity);
+	if (store_is_restored(turn->store)) {
+		uint64_t count = index_count_mailboxes(turn->txn);
+		enum store_result result = next_uidvalidity(turn, UIDVALIDITY_AHEAD, count, &e.term.uidvalidity);
 
 		if (result != STORE_OK)
 			return result;
-		log_event(LOG_WARNING, "store.uidvalidity.renewed", LOG_STR("dir", s->dir),
-		          LOG_U64("lsn", s->origin.restored), LOG_U64("mailboxes", count),
+		log_event(LOG_WARNING, "store.uidvalidity.renewed", LOG_STR("dir", store_dir(turn->store)),
+		          LOG_U64("lsn", store_restored_lsn(turn->store)), LOG_U64("mailboxes", count),
 		          LOG_U64("from", e.term.uidvalidity));
 	}
-	if (in->skipped > 0 && store_level_in_turn(s) > 0) {
-		enum store_result result = next_uidvalidity(s, in->skipped + CLOCKS_APART, 1, &e.term.validities);
+	if (in->skipped > 0 && store_level_in_turn(turn->store) >= STORE_LEVEL_SKIPS) {
+		enum store_result result = next_uidvalidity(turn, in->skipped + CLOCKS_APART, 1, &e.term.validities);
 
 		/* Better a server that makes no mailboxes any more than one without a master. */
 		if (result == STORE_LIMIT)
@@ -330,10 +333,10 @@ static enum store_result run_epoch(struct store *s, struct intent *intent, struc
 		else if (result != STORE_OK)
 			return result;
 		e.term.skipped = in->skipped;
-		log_event(LOG_INFO, "store.numbers.skipped", LOG_STR("dir", s->dir), LOG_U64("epoch", in->epoch),
-		          LOG_U64("count", in->skipped));
+		log_event(LOG_INFO, "store.numbers.skipped", LOG_STR("dir", store_dir(turn->store)),
+		          LOG_U64("epoch", in->epoch), LOG_U64("count", in->skipped));
 	}
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 static uint64_t cost_of_create(const struct intent *in)
@@ -356,17 +359,90 @@ static uint64_t cost_of_acl(const struct intent *in)
 	return in->set_acl.new_acl.n;
 }
 
-static enum store_result run_barrier(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
+static enum store_result run_barrier(struct store_turn *turn, struct intent *in, struct arena *a,
+                                     struct intent_answer *out)
 {
 	return STORE_OK;
 }
 
-const struct intent_row intent_barrier = { INTENT_FREES, NULL, run_barrier };
-const struct intent_row intent_epoch = { INTENT_FREES, NULL, run_epoch };
-const struct intent_row intent_create = { INTENT_GROWS, cost_of_create, run_create };
-const struct intent_row intent_delete = { INTENT_FREES, NULL, run_delete };
-const struct intent_row intent_rename = { INTENT_CHANGES, cost_of_rename, run_rename };
-const struct intent_row intent_rename_inbox = { INTENT_GROWS, cost_of_rename_inbox, run_rename_inbox };
-const struct intent_row intent_set_acl = { INTENT_GROWS, cost_of_acl, run_set_acl };
-const struct intent_row intent_subscribe = { INTENT_CHANGES, NULL, run_subscribe };
-const struct intent_row intent_unsubscribe = { INTENT_CHANGES, NULL, run_subscribe };
+static void subjects_of_create(struct intent *in, const struct subject_sink *to)
+{
+	subject_new_name(to, in->create.name, in->create.partition, &in->create.uidvalidity_above);
+}
+
+static void effects_of_create(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_CREATED, .name = in->create.name });
+}
+
+static void subjects_of_delete(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->delete.name);
+}
+
+static void effects_of_delete(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){ .kind = answer->is_partial ? EFFECT_EXPUNGED : EFFECT_DELETED,
+	                                          .name = in->delete.name });
+}
+
+static void subjects_of_rename(struct intent *in, const struct subject_sink *to)
+{
+	for (size_t i = 0; i < in->rename.count; i++) {
+		subject_name(to, SUBJECT_NAME, in->rename.pairs[i].from);
+		subject_name(to, SUBJECT_NAME, in->rename.pairs[i].to);
+	}
+}
+
+static void effects_of_rename(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	for (size_t i = 0; i < in->rename.count; i++)
+		effect_report(to, (struct intent_effect){ .kind = EFFECT_RENAMED,
+		                                          .name = in->rename.pairs[i].from,
+		                                          .target = in->rename.pairs[i].to });
+}
+
+static void subjects_of_rename_inbox(struct intent *in, const struct subject_sink *to)
+{
+	struct intent_rename_inbox *r = &in->rename_inbox;
+
+	subject_name(to, SUBJECT_NAME, r->from);
+	subject_new_name(to, r->to, BYTES_NONE, &r->uidvalidity_above);
+}
+
+static void effects_of_rename_inbox(const struct intent *in, const struct intent_answer *answer,
+                                    const struct effect_sink *to)
+{
+	const struct intent_rename_inbox *r = &in->rename_inbox;
+
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_CREATED, .name = r->to });
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_COPIED, .name = r->from, .target = r->to });
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .name = r->from });
+}
+
+static void subjects_of_set_acl(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->set_acl.name);
+}
+
+static void subjects_of_subscribe(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_USER, in->subscribe.user);
+}
+
+const struct intent_row intent_barrier = { INTENT_FREES, NULL, run_barrier, ROUTE_TO_ALL, NULL, NULL };
+const struct intent_row intent_epoch = { INTENT_FREES, NULL, run_epoch, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_create = { INTENT_GROWS,      cost_of_create,     run_create,
+	                                  ROUTE_BY_SUBJECTS, subjects_of_create, effects_of_create };
+const struct intent_row intent_delete = { INTENT_FREES,     NULL, run_delete, ROUTE_BY_SUBJECTS, subjects_of_delete,
+	                                  effects_of_delete };
+const struct intent_row intent_rename = { INTENT_CHANGES,    cost_of_rename,     run_rename,
+	                                  ROUTE_BY_SUBJECTS, subjects_of_rename, effects_of_rename };
+const struct intent_row intent_rename_inbox = { INTENT_GROWS,      cost_of_rename_inbox,     run_rename_inbox,
+	                                        ROUTE_BY_SUBJECTS, subjects_of_rename_inbox, effects_of_rename_inbox };
+const struct intent_row intent_set_acl = { INTENT_GROWS,      cost_of_acl,         run_set_acl,
+	                                   ROUTE_BY_SUBJECTS, subjects_of_set_acl, NULL };
+const struct intent_row intent_subscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
+	                                     subjects_of_subscribe, NULL };
+const struct intent_row intent_unsubscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
+	                                       subjects_of_subscribe, NULL };

@@ -3,10 +3,10 @@
 #define ROOST_STORE_CHANGES_OPS_MAILBOX_H
 
 #include "kv.h"
-#include "store_view.h"
+#include "turn_private.h"
 
 /* STORE_NO_MAILBOX, STORE_FAILED, or OK. */
-enum store_result find_mailbox(struct store *s, struct bytes name, struct mailbox *m_r);
+enum store_result find_mailbox(struct store_turn *turn, struct bytes name, struct mailbox *m_r);
 enum store_result result_of_kv(enum kv_result r);
 
 #endif

@@ -3,16 +3,8 @@
 #include "ops_memory.h"
 
 #include "index_attribute.h"
-#include "store_private.h"
 
 #define MEMORIES_LOOKED_AT 4
-
-bool memory_holds(struct bytes value, int64_t now)
-{
-	uint64_t until;
-
-	return bytes_to_u64(value, INT64_MAX, &until) && now < (int64_t)until;
-}
 
 /* By an earlier decision of E, which is not applied yet. */
 static bool is_being_remembered(const struct entry *e, mailbox_id_t inbox, struct bytes key)
@@ -41,7 +33,7 @@ static void forget_behind(struct kv_txn *t, struct bytes name, const struct entr
 	(void)index_scan_end(&scan);
 }
 
-enum store_result memories_decide(struct store *s, const struct append_decision *wanted, const struct entry *e,
+enum store_result memories_decide(struct store_turn *turn, const struct append_decision *wanted, const struct entry *e,
                                   struct arena *a, struct entry_decision *d)
 {
 	d->memories = arena_array(a, wanted->memory_count * (1 + MEMORIES_LOOKED_AT), sizeof(*d->memories));
@@ -49,7 +41,7 @@ enum store_result memories_decide(struct store *s, const struct append_decision 
 		const struct append_memory *m = &wanted->memories[i];
 		struct bytes value;
 		enum kv_result r =
-			index_attribute(s->turn.txn, d->inbox,
+			index_attribute(turn->txn, d->inbox,
 		                        &(struct attribute){ .user = BYTES_LIT(MEMORY_USER), .name = m->key }, &value);
 
 		if (r == KV_FAILED)
@@ -57,7 +49,7 @@ enum store_result memories_decide(struct store *s, const struct append_decision 
 		if (m->is_new && ((r == KV_OK && memory_holds(value, e->time)) ||
 		                  (!m->may_repeat && is_being_remembered(e, d->inbox, m->key))))
 			return STORE_CONFLICT;
-		forget_behind(s->turn.txn, m->key, e, a, d);
+		forget_behind(turn->txn, m->key, e, a, d);
 	}
 	/* Behind those that go, one of which may have the same key. */
 	for (size_t i = 0; i < wanted->memory_count; i++)

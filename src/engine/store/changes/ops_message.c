@@ -6,7 +6,7 @@
 
 #include "arena_grow.h"
 #include "clock.h"
-#include "imap_event.h"
+#include "entry_event.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "index_seen.h"
@@ -16,9 +16,7 @@
 #include "ops_mailbox.h"
 #include "ops_quota.h"
 #include "ops_seen.h"
-#include "store_private.h"
 #include "store_room.h"
-#include "store_turn.h"
 
 void uid_list_add(struct uid_list *l, uint32_t uid)
 {
@@ -51,7 +49,7 @@ static int keyword_bit(const struct mailbox *m, struct bytes k)
 	return -1;
 }
 
-enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct bytes *keywords, size_t count,
+enum store_result keyword_mask(struct store_turn *turn, struct mailbox *m, const struct bytes *keywords, size_t count,
                                bool create, uint64_t *mask_r)
 {
 	struct entry e = { .type = ENTRY_KEYWORDS, .mailbox = m->id };
@@ -66,9 +64,9 @@ enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct 
 		if (bit < 0 && !create)
 			continue;
 		if (bit < 0) {
-			if (m->keyword_count >= s->keywords_max)
-				return limit_reached(s, "the mailbox has too many keywords", "imap_max_keywords",
-				                     s->keywords_max);
+			if (m->keyword_count >= turn->keywords_max)
+				return limit_reached(turn, "the mailbox has too many keywords", "imap_max_keywords",
+				                     turn->keywords_max);
 			bit = (int)m->keyword_count;
 			m->keywords[m->keyword_count++] = keywords[i];
 		}
@@ -78,7 +76,7 @@ enum store_result keyword_mask(struct store *s, struct mailbox *m, const struct 
 		return STORE_OK;
 	e.keywords = m->keywords;
 	e.count = m->keyword_count;
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 /* STORE. */
@@ -144,7 +142,7 @@ static bool change_flags(void *arg, const struct message *common)
 }
 
 /* What readers begin with is written first. */
-static enum store_result write_change(struct store *s, struct store_op *op)
+static enum store_result write_change(struct store_turn *turn, struct store_op *op)
 {
 	const struct intent_store *in = op->in;
 	enum store_result result = STORE_OK;
@@ -154,14 +152,15 @@ static enum store_result write_change(struct store *s, struct store_op *op)
 		op->e.flags.reader = in->reader;
 		op->e.flags.seen = (struct entry_seen){ op->seen.at, op->seen.count };
 		op->e.flags.is_seen = in->how != INTENT_FLAGS_TAKE && (in->flags & IMAP_FLAG_SEEN) != 0;
-		result = seen_begin(s, in->mailbox, in->reader, op->a);
+		result = seen_begin(turn, in->mailbox, in->reader, op->a);
 	} else if (op->changes_common) {
-		result = seen_keep_common(s, in->mailbox, op->a);
+		result = seen_keep_common(turn, in->mailbox, op->a);
 	}
-	return result == STORE_OK ? turn_entry(s, &op->e) : result;
+	return result == STORE_OK ? turn_entry(turn, &op->e) : result;
 }
 
-static enum store_result run_store(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_store(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                   struct intent_answer *out)
 {
 	const struct intent_store *in = &intent->store;
 	struct store_op op = { .in = in,
@@ -171,18 +170,19 @@ static enum store_result run_store(struct store *s, struct intent *intent, struc
 		               .seen = { .a = a },
 		               .e = { .type = ENTRY_FLAGS, .mailbox = in->mailbox } };
 	struct mailbox m;
-	enum store_result result = result_of_kv(index_mailbox(s->turn.txn, in->mailbox, &m));
+	enum store_result result = result_of_kv(index_mailbox(turn->txn, in->mailbox, &m));
 
 	out->mailbox = in->mailbox;
 	if (result == STORE_OK)
-		result = keyword_mask(s, &m, in->keywords, in->keyword_count, in->how != INTENT_FLAGS_TAKE, &op.mask);
-	op.is_own = seen_is_own(s, in->mailbox, in->reader);
+		result = keyword_mask(turn, &m, in->keywords, in->keyword_count, in->how != INTENT_FLAGS_TAKE,
+		                      &op.mask);
+	op.is_own = seen_is_own(turn, in->mailbox, in->reader);
 	if (result == STORE_OK)
 		result = result_of_kv(
-			seen_open(s->turn.txn, in->mailbox, op.is_own ? in->reader : BYTES_NONE, &op.reader));
+			seen_open(turn->txn, in->mailbox, op.is_own ? in->reader : BYTES_NONE, &op.reader));
 	if (result != STORE_OK)
 		return result;
-	index_each(s->turn.txn, in->mailbox, in->uids, in->uid_count, false, change_flags, &op);
+	index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, change_flags, &op);
 	seen_close(&op.reader);
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
@@ -194,7 +194,7 @@ static enum store_result run_store(struct store *s, struct intent *intent, struc
 	out->uids = op.changed.at;
 	out->uid_count = op.changed.count;
 	out->message_count = op.changed.uids;
-	return write_change(s, &op);
+	return write_change(turn, &op);
 }
 
 /* EXPUNGE. */
@@ -217,15 +217,16 @@ static bool pick_message(void *arg, const struct message *m)
 	return true;
 }
 
-static enum store_result run_expunge(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_expunge(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                     struct intent_answer *out)
 {
 	const struct intent_expunge *in = &intent->expunge;
-	struct entry e = { .type = s->expunge_delay > 0 ? ENTRY_RETAIN : ENTRY_EXPUNGE, .mailbox = in->mailbox };
+	struct entry e = { .type = turn->expunge_delay > 0 ? ENTRY_RETAIN : ENTRY_EXPUNGE, .mailbox = in->mailbox };
 	struct pick p = { .a = a, .only_deleted = in->only_deleted };
 	struct uid_list gone = { .a = a };
 	struct mailbox m;
 	size_t most;
-	enum store_result result = result_of_kv(index_mailbox(s->turn.txn, in->mailbox, &m));
+	enum store_result result = result_of_kv(index_mailbox(turn->txn, in->mailbox, &m));
 
 	if (result != STORE_OK)
 		return result;
@@ -235,10 +236,10 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
 	if (!in->only_deleted || m.deleted > 0)
-		index_each(s->turn.txn, in->mailbox, in->uids, in->uid_count, in->is_all, pick_message, &p);
+		index_each(turn->txn, in->mailbox, in->uids, in->uid_count, in->is_all, pick_message, &p);
 	if (p.count == 0)
 		return STORE_OK;
-	most = index_most_at_once(s, p.count);
+	most = index_most_at_once(turn->store, p.count);
 	out->is_partial = most < p.count;
 	e.expunge.uids = arena_array(a, most, sizeof(*e.expunge.uids));
 	while (e.count < most) {
@@ -248,7 +249,7 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 	}
 	if (e.type == ENTRY_RETAIN)
 		e.expunge.kept_at = (uint64_t)clock_wall_s();
-	if (e.type == ENTRY_EXPUNGE && imap_events_wait(s->turn.txn, m.id)) {
+	if (e.type == ENTRY_EXPUNGE && imap_events_wait(turn->txn, m.id)) {
 		e.type = ENTRY_RETAIN;
 		e.expunge.kept_at = KEPT_FOR_EVENTS;
 	}
@@ -256,7 +257,7 @@ static enum store_result run_expunge(struct store *s, struct intent *intent, str
 	out->uids = gone.at;
 	out->uid_count = gone.count;
 	out->message_count = gone.uids;
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
 /* COPY and MOVE. */
@@ -293,11 +294,11 @@ void keep_keywords(struct mailbox *m, struct arena *a)
 #define COPIES_MOST (COPY_BYTES_MAX / COPY_ROW)
 
 /* Make the messages in P what READER sees of them. */
-static enum store_result look_as(struct store *s, mailbox_id_t mailbox, struct bytes reader, struct pick *p)
+static enum store_result look_as(struct store_turn *turn, mailbox_id_t mailbox, struct bytes reader, struct pick *p)
 {
 	struct seen_reader r;
 	enum store_result result = result_of_kv(
-		seen_open(s->turn.txn, mailbox, seen_is_own(s, mailbox, reader) ? reader : BYTES_NONE, &r));
+		seen_open(turn->txn, mailbox, seen_is_own(turn, mailbox, reader) ? reader : BYTES_NONE, &r));
 
 	for (size_t i = 0; result == STORE_OK && i < p->count; i++)
 		seen_look(&r, &p->at[i]);
@@ -306,10 +307,10 @@ static enum store_result look_as(struct store *s, mailbox_id_t mailbox, struct b
 }
 
 /* Where the target's \Seen is the user's own the copies come without, and SEEN gets those that he has seen. */
-static enum store_result split_seen(struct store *s, const struct intent_copy *in, struct entry *e,
+static enum store_result split_seen(struct store_turn *turn, const struct intent_copy *in, struct entry *e,
                                     struct uid_list *seen)
 {
-	bool is_own = seen_is_own(s, e->mailbox, in->target_reader), has_seen = false;
+	bool is_own = seen_is_own(turn, e->mailbox, in->target_reader), has_seen = false;
 
 	for (size_t i = 0; i < e->count; i++) {
 		struct entry_copy *k = &e->copy.copies[i];
@@ -322,10 +323,10 @@ static enum store_result split_seen(struct store *s, const struct intent_copy *i
 			uid_list_add(seen, k->uid);
 		}
 	}
-	return has_seen && !is_own ? seen_keep_common(s, e->mailbox, seen->a) : STORE_OK;
+	return has_seen && !is_own ? seen_keep_common(turn, e->mailbox, seen->a) : STORE_OK;
 }
 
-enum store_result copy_messages(struct store *s, const struct intent_copy *in, bool is_move, bool is_whole,
+enum store_result copy_messages(struct store_turn *turn, const struct intent_copy *in, bool is_move, bool is_whole,
                                 struct arena *a, struct intent_answer *out)
 {
 	struct entry e = { .type = ENTRY_COPY, .time = clock_wall_s() };
@@ -335,27 +336,27 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	size_t missing_count = 0;
 	struct mailbox from, to;
 	uint64_t all = 0, bytes = 0, attributes_most, ignored;
-	enum store_result result = result_of_kv(index_mailbox(s->turn.txn, in->mailbox, &from));
+	enum store_result result = result_of_kv(index_mailbox(turn->txn, in->mailbox, &from));
 
 	if (result != STORE_OK)
 		return result;
-	result = find_mailbox(s, in->target, &to);
+	result = find_mailbox(turn, in->target, &to);
 	out->no_target = result == STORE_NO_MAILBOX;
 	if (result != STORE_OK)
 		return result;
 	source = arena_copy(a, from.name);
 	keep_keywords(&from, a);
 	keep_keywords(&to, a);
-	index_each(s->turn.txn, in->mailbox, in->uids, in->uid_count, false, pick_message, &p);
+	index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, pick_message, &p);
 	out->mailbox = to.id;
 	out->uidvalidity = to.uidvalidity;
 	if (p.count == 0 || p.count < in->least)
 		return STORE_OK;
 	if (to.uidnext > UINT32_MAX - 1 - p.count)
-		return limit_uids_reached(s);
+		return limit_uids_reached(turn);
 	if (p.count > COPIES_MOST)
-		return limit_reached(s, "too many messages for one command", NULL, COPIES_MOST);
-	result = look_as(s, from.id, in->reader, &p);
+		return limit_reached(turn, "too many messages for one command", NULL, COPIES_MOST);
+	result = look_as(turn, from.id, in->reader, &p);
 	if (result != STORE_OK)
 		return result;
 	for (size_t i = 0; i < p.count; i++) {
@@ -365,11 +366,11 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 		all |= p.at[i].keywords;
 		bytes += p.at[i].size;
 	}
-	result = check_quota_of_move(s, is_move ? from.name : BYTES_NONE, in->target, bytes, p.count, false);
+	result = check_quota_of_move(turn, is_move ? from.name : BYTES_NONE, in->target, bytes, p.count, false);
 	if (result != STORE_OK)
 		return result;
 	(void)translate(&from, &to, all, missing, &missing_count);
-	result = keyword_mask(s, &to, missing, missing_count, true, &ignored);
+	result = keyword_mask(turn, &to, missing, missing_count, true, &ignored);
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = to.id;
@@ -403,22 +404,23 @@ enum store_result copy_messages(struct store *s, const struct intent_copy *in, b
 	attributes_most = is_whole ? UINT64_MAX : COPIED_ATTRIBUTES(p.count);
 	if (attributes_most > COPY_BYTES_MAX - p.count * COPY_ROW)
 		attributes_most = COPY_BYTES_MAX - p.count * COPY_ROW;
-	result = attributes_gather(s, is_whole ? NULL : in, from.id, attributes_most, a, &e);
+	result = attributes_gather(turn, is_whole ? NULL : in, from.id, attributes_most, a, &e);
 	if (result == STORE_OK && !is_whole)
-		result = limit_check_given(s, is_move ? source : BYTES_NONE, in->target, &e);
+		result = limit_check_given(turn, is_move ? source : BYTES_NONE, in->target, &e);
 	if (result == STORE_OK)
-		result = split_seen(s, in, &e, &seen);
+		result = split_seen(turn, in, &e, &seen);
 	if (result == STORE_OK)
-		result = turn_entry(s, &e);
+		result = turn_entry(turn, &e);
 	/* Where the master dies before this is written he has not seen the copies. */
-	if (result == STORE_OK && seen_come(s, to.id, in->target_reader, e.modseq, &seen, a) == STORE_FAILED)
+	if (result == STORE_OK && seen_come(turn, to.id, in->target_reader, e.modseq, &seen, a) == STORE_FAILED)
 		result = STORE_FAILED;
 	return result;
 }
 
-static enum store_result run_copy(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
+static enum store_result run_copy(struct store_turn *turn, struct intent *in, struct arena *a,
+                                  struct intent_answer *out)
 {
-	return copy_messages(s, &in->copy, in->op == INTENT_MOVE, false, a, out);
+	return copy_messages(turn, &in->copy, in->op == INTENT_MOVE, false, a, out);
 }
 
 static uint64_t cost_of_store(const struct intent *in)
@@ -440,7 +442,41 @@ static uint64_t cost_of_copy(const struct intent *in)
 	       KEYWORDS_MAX * KEYWORD_NAME_MAX + COPIED_ATTRIBUTES(0);
 }
 
-const struct intent_row intent_store = { INTENT_CHANGES, cost_of_store, run_store };
-const struct intent_row intent_expunge = { INTENT_FREES, cost_of_expunge, run_expunge };
-const struct intent_row intent_copy = { INTENT_CHANGES, cost_of_copy, run_copy };
-const struct intent_row intent_move = { INTENT_CHANGES, cost_of_copy, run_copy };
+static void subjects_of_store(struct intent *in, const struct subject_sink *to)
+{
+	subject_id(to, &in->store.mailbox);
+}
+
+static void subjects_of_expunge(struct intent *in, const struct subject_sink *to)
+{
+	subject_id(to, &in->expunge.mailbox);
+}
+
+static void effects_of_expunge(const struct intent *in, const struct intent_answer *answer,
+                               const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .mailbox = in->expunge.mailbox });
+}
+
+static void subjects_of_copy(struct intent *in, const struct subject_sink *to)
+{
+	subject_id(to, &in->copy.mailbox);
+	subject_name(to, SUBJECT_NAME, in->copy.target);
+}
+
+static void effects_of_copy(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	effect_report(to, (struct intent_effect){
+				  .kind = EFFECT_COPIED, .mailbox = in->copy.mailbox, .target = in->copy.target });
+	if (in->op == INTENT_MOVE)
+		effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .mailbox = in->copy.mailbox });
+}
+
+const struct intent_row intent_store = { INTENT_CHANGES,    cost_of_store,     run_store,
+	                                 ROUTE_BY_SUBJECTS, subjects_of_store, NULL };
+const struct intent_row intent_expunge = { INTENT_FREES,      cost_of_expunge,     run_expunge,
+	                                   ROUTE_BY_SUBJECTS, subjects_of_expunge, effects_of_expunge };
+const struct intent_row intent_copy = { INTENT_CHANGES,    cost_of_copy,     run_copy,
+	                                ROUTE_BY_SUBJECTS, subjects_of_copy, effects_of_copy };
+const struct intent_row intent_move = { INTENT_CHANGES,    cost_of_copy,     run_copy,
+	                                ROUTE_BY_SUBJECTS, subjects_of_copy, effects_of_copy };

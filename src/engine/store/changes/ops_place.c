@@ -13,9 +13,7 @@
 #include "ops_message.h"
 #include "ops_seen.h"
 #include "quota.h"
-#include "store_private.h"
 #include "store_room.h"
-#include "store_turn.h"
 
 /* Of one message beside its bytes and its structure: both entries' headers, padding, its row. */
 #define MESSAGE_REST 256
@@ -38,15 +36,15 @@ static uint64_t place_cost(const struct intent_place *in)
 
 /* What takes the place of a message under the same root adds only what it is more (RFC 8508 section 3.4). OLD: the
  * message that goes. */
-static enum store_result check_room(struct store *s, const struct intent_place *in, const struct mailbox *from,
+static enum store_result check_room(struct store_turn *turn, const struct intent_place *in, const struct mailbox *from,
                                     const struct message *old)
 {
 	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_MESSAGE] = in->count };
 	struct quota there, here;
-	enum kv_result r = index_quota_in_use(s->turn.txn, in->target, &there), r2 = KV_NOT_FOUND;
+	enum kv_result r = index_quota_in_use(turn->txn, in->target, &there), r2 = KV_NOT_FOUND;
 
 	if (r == KV_OK && in->source != 0)
-		r2 = index_quota_of(s->turn.txn, from->name, &here);
+		r2 = index_quota_of(turn->txn, from->name, &here);
 	if (r == KV_FAILED || r2 == KV_FAILED)
 		return STORE_FAILED;
 	if (r == KV_NOT_FOUND)
@@ -61,7 +59,7 @@ static enum store_result check_room(struct store *s, const struct intent_place *
 }
 
 /* Whether all can be done: nothing may fail once the first entry is made. */
-static enum store_result check_place(struct store *s, const struct intent_place *in, struct arena *a,
+static enum store_result check_place(struct store_turn *turn, const struct intent_place *in, struct arena *a,
                                      struct intent_answer *out, struct mailbox *to, struct mailbox *from)
 {
 	struct metadata_growth growth = { 0 };
@@ -70,19 +68,20 @@ static enum store_result check_place(struct store *s, const struct intent_place 
 	uint64_t head;
 
 	if (place_cost(in) > PLACE_MOST)
-		return limit_reached(s, "too many bytes of messages for one command", NULL, PLACE_MOST);
+		return limit_reached(turn, "too many bytes of messages for one command", NULL, PLACE_MOST);
 	if (in->count > PLACE_HEAD_MAX / PLACE_ROW)
-		return limit_reached(s, "too many messages for one command", NULL, PLACE_HEAD_MAX / PLACE_ROW);
+		return limit_reached(turn, "too many messages for one command", NULL, PLACE_HEAD_MAX / PLACE_ROW);
 	head = in->count * PLACE_ROW;
 	for (size_t i = 0; i < in->count; i++) {
-		result = limit_check_message(s, in->messages[i].body, in->messages[i].structure);
+		result = limit_check_message(turn, in->messages[i].body, in->messages[i].structure);
 		if (result == STORE_OK)
-			result = attributes_check_new(s, &in->messages[i].attributes, a);
+			result = attributes_check_new(turn, &in->messages[i].attributes, a);
 		if (result != STORE_OK)
 			return result;
 		head += attributes_cost(&in->messages[i].attributes);
 		if (head > PLACE_HEAD_MAX)
-			return limit_reached(s, "too many bytes of annotations for one command", NULL, PLACE_HEAD_MAX);
+			return limit_reached(turn, "too many bytes of annotations for one command", NULL,
+			                     PLACE_HEAD_MAX);
 		limit_add_changes(&growth, &in->messages[i].attributes);
 	}
 	if (in->moved_from.n > 0) { /* only what gets another owner is growth */
@@ -90,26 +89,26 @@ static enum store_result check_place(struct store *s, const struct intent_place 
 		if (index_usage_owner(in->moved_from) == index_usage_owner(in->target))
 			growth.shared = 0;
 	}
-	result = find_mailbox(s, in->target, to);
+	result = find_mailbox(turn, in->target, to);
 	out->no_target = result == STORE_NO_MAILBOX;
 	if (result == STORE_OK)
-		result = limit_check_growth(s, in->target, &growth);
+		result = limit_check_growth(turn, in->target, &growth);
 	if (result == STORE_OK && to->uidnext > UINT32_MAX - 1 - in->count)
-		result = limit_uids_reached(s);
+		result = limit_uids_reached(turn);
 	if (result == STORE_OK)
-		result = index_check_room(s, in->count);
+		result = index_check_room(turn->store, in->count);
 	if (result == STORE_OK && in->source != 0)
-		result = result_of_kv(index_mailbox(s->turn.txn, in->source, from));
+		result = result_of_kv(index_mailbox(turn->txn, in->source, from));
 	if (result == STORE_OK && in->source != 0) {
-		result = result_of_kv(index_message(s->turn.txn, in->source, in->replaced, &old));
+		result = result_of_kv(index_message(turn->txn, in->source, in->replaced, &old));
 		if (result == STORE_NO_MAILBOX)
 			result = STORE_CONFLICT;
 	}
-	return result == STORE_OK ? check_room(s, in, from, &old) : result;
+	return result == STORE_OK ? check_room(turn, in, from, &old) : result;
 }
 
 /* All keywords become the mailbox's at once, before anything else is made. */
-static enum store_result take_keywords(struct store *s, const struct intent_place *in, struct mailbox *to,
+static enum store_result take_keywords(struct store_turn *turn, const struct intent_place *in, struct mailbox *to,
                                        struct arena *a)
 {
 	size_t count = 0;
@@ -127,7 +126,7 @@ static enum store_result take_keywords(struct store *s, const struct intent_plac
 			all[count++] = in->messages[i].keywords[k];
 	}
 	keep_keywords(to, a);
-	return keyword_mask(s, to, all, count, true, &mask);
+	return keyword_mask(turn, to, all, count, true, &mask);
 }
 
 /* Half of an intent cannot be taken back: there was room for all of it. */
@@ -148,10 +147,10 @@ static void give_attributes(const struct intent_place *in, struct arena *a, stru
 }
 
 /* Which of the messages the reader has seen, if he has a \Seen of his own; else they come with the common one. */
-static enum store_result find_seen(struct store *s, const struct intent_place *in, const struct mailbox *to,
+static enum store_result find_seen(struct store_turn *turn, const struct intent_place *in, const struct mailbox *to,
                                    struct uid_list *seen)
 {
-	bool is_own = seen_is_own(s, to->id, in->reader), has_seen = false;
+	bool is_own = seen_is_own(turn, to->id, in->reader), has_seen = false;
 
 	for (size_t i = 0; i < in->count; i++) {
 		if ((in->messages[i].flags & IMAP_FLAG_SEEN) == 0)
@@ -160,21 +159,22 @@ static enum store_result find_seen(struct store *s, const struct intent_place *i
 		if (is_own)
 			uid_list_add(seen, to->uidnext + (uint32_t)i);
 	}
-	return has_seen && !is_own ? seen_keep_common(s, to->id, seen->a) : STORE_OK;
+	return has_seen && !is_own ? seen_keep_common(turn, to->id, seen->a) : STORE_OK;
 }
 
-static enum store_result run_place(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_place(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                   struct intent_answer *out)
 {
 	const struct intent_place *in = &intent->place;
 	struct entry e = { .type = ENTRY_PLACE, .time = clock_wall_s(), .count = in->count };
 	struct mailbox to, from;
 	struct uid_list seen = { .a = a };
-	enum store_result result = check_place(s, in, a, out, &to, &from);
+	enum store_result result = check_place(turn, in, a, out, &to, &from);
 
 	if (result == STORE_OK)
-		result = take_keywords(s, in, &to, a);
+		result = take_keywords(turn, in, &to, a);
 	if (result == STORE_OK)
-		result = find_seen(s, in, &to, &seen);
+		result = find_seen(turn, in, &to, &seen);
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = to.id;
@@ -188,13 +188,13 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 			                       .append.structure = m->structure };
 		uint64_t mask;
 
-		result = keyword_mask(s, &to, m->keywords, m->keyword_count, false, &mask);
+		result = keyword_mask(turn, &to, m->keywords, m->keyword_count, false, &mask);
 		if (result == STORE_OK)
-			result = turn_message(s, &waiting, intent, i);
+			result = turn_message(turn, &waiting, intent, i);
 		if (result != STORE_OK)
 			return whole(result);
 		e.copy.copies[i] = (struct entry_copy){ .uid = to.uidnext + (uint32_t)i,
-			                                .body = s->journal.last,
+			                                .body = store_last_lsn(turn->store),
 			                                .size = (uint32_t)m->body.n,
 			                                .internaldate = m->internaldate,
 			                                .flags = (uint8_t)(m->flags & IMAP_FLAGS_ALL),
@@ -205,7 +205,7 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 		e.copy.replaced = in->replaced;
 		/* Within one mailbox the arrival comes first, then the departure, each with its modseq. */
 		e.copy.source_modseq = from.id == to.id ? e.modseq + 1 : from.highestmodseq + 1;
-		e.copy.kept_at = s->expunge_delay > 0 ? (uint64_t)clock_wall_s() : 0;
+		e.copy.kept_at = turn->expunge_delay > 0 ? (uint64_t)clock_wall_s() : 0;
 		out->uids = arena_array(a, 1, sizeof(*out->uids));
 		out->uids[0] = (struct uid_range){ in->replaced, in->replaced };
 		out->uid_count = 1;
@@ -221,9 +221,9 @@ static enum store_result run_place(struct store *s, struct intent *intent, struc
 	out->new_uids[0] = (struct uid_range){ to.uidnext, to.uidnext + (uint32_t)in->count - 1 };
 	out->new_uid_count = 1;
 	out->message_count = in->count;
-	result = turn_entry(s, &e);
+	result = turn_entry(turn, &e);
 	/* Where the master dies before this is written he has not seen them. */
-	if (result == STORE_OK && seen_come(s, to.id, in->reader, e.modseq, &seen, a) == STORE_FAILED)
+	if (result == STORE_OK && seen_come(turn, to.id, in->reader, e.modseq, &seen, a) == STORE_FAILED)
 		result = STORE_FAILED;
 	return whole(result);
 }
@@ -233,4 +233,23 @@ static uint64_t cost_of_place(const struct intent *in)
 	return place_cost(&in->place);
 }
 
-const struct intent_row intent_place = { INTENT_GROWS, cost_of_place, run_place };
+static void subjects_of_place(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->place.target);
+	if (in->place.source != 0)
+		subject_id(to, &in->place.source);
+}
+
+static void effects_of_place(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
+{
+	for (size_t i = 0; i < in->place.count; i++)
+		effect_report(to, (struct intent_effect){ .kind = EFFECT_ADDED,
+		                                          .name = in->place.target,
+		                                          .body = in->place.messages[i].body,
+		                                          .uid = answer->new_uids[0].first + (uint32_t)i });
+	if (in->place.source != 0)
+		effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .mailbox = in->place.source });
+}
+
+const struct intent_row intent_place = { INTENT_GROWS,      cost_of_place,     run_place,
+	                                 ROUTE_BY_SUBJECTS, subjects_of_place, effects_of_place };

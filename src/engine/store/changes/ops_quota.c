@@ -7,10 +7,8 @@
 #include "names.h"
 #include "ops_mailbox.h"
 #include "quota.h"
-#include "store_private.h"
-#include "store_turn.h"
 
-static enum store_result run_set_quota(struct store *s, struct intent *intent, struct arena *a,
+static enum store_result run_set_quota(struct store_turn *turn, struct intent *intent, struct arena *a,
                                        struct intent_answer *out)
 {
 	const struct intent_set_quota *in = &intent->set_quota;
@@ -26,14 +24,14 @@ static enum store_result run_set_quota(struct store *s, struct intent *intent, s
 		if (in->limits.limit[i] > (in->limits.is_limited[i] ? (uint64_t)INT64_MAX : 0))
 			return STORE_BAD;
 	}
-	r = index_quota(s->turn.txn, in->name, &q);
+	r = index_quota(turn->txn, in->name, &q);
 	if (r == KV_FAILED)
 		return STORE_FAILED;
 	if (r == KV_OK && quota_limits_equal(&q.limits, &in->limits))
 		return STORE_OK;
-	if (r == KV_NOT_FOUND && !index_has_below(s->turn.txn, in->name))
-		return kv_has_failed(s->turn.txn) ? STORE_FAILED : STORE_NO_MAILBOX;
-	return turn_entry(s, &e);
+	if (r == KV_NOT_FOUND && !index_has_below(turn->txn, in->name))
+		return kv_has_failed(turn->txn) ? STORE_FAILED : STORE_NO_MAILBOX;
+	return turn_entry(turn, &e);
 }
 
 static uint64_t cost_of_quota(const struct intent *in)
@@ -42,12 +40,18 @@ static uint64_t cost_of_quota(const struct intent *in)
 	return MAILBOX_NAME_MAX;
 }
 
-const struct intent_row intent_set_quota = { INTENT_GROWS, cost_of_quota, run_set_quota };
+static void subjects_of_set_quota(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_QUOTA_ROOT, in->set_quota.name);
+}
 
-enum store_result check_quota(struct store *s, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
+const struct intent_row intent_set_quota = { INTENT_GROWS,      cost_of_quota,         run_set_quota,
+	                                     ROUTE_BY_SUBJECTS, subjects_of_set_quota, NULL };
+
+enum store_result check_quota(struct store_turn *turn, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
 {
 	struct quota q;
-	enum kv_result r = index_quota_in_use(s->turn.txn, name, &q);
+	enum kv_result r = index_quota_in_use(turn->txn, name, &q);
 
 	if (r == KV_NOT_FOUND)
 		return STORE_OK;
@@ -57,24 +61,24 @@ enum store_result check_quota(struct store *s, struct bytes name, const uint64_t
 }
 
 /* The length of the name of its root; 0: it has none. */
-static enum store_result root_of(struct store *s, struct bytes name, struct quota *q)
+static enum store_result root_of(struct store_turn *turn, struct bytes name, struct quota *q)
 {
-	enum kv_result r = index_quota_in_use(s->turn.txn, name, q);
+	enum kv_result r = index_quota_in_use(turn->txn, name, q);
 
 	if (r == KV_NOT_FOUND)
 		*q = (struct quota){ 0 };
 	return r == KV_OK || r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
 }
 
-enum store_result check_quota_of_move(struct store *s, struct bytes from, struct bytes to, uint64_t bytes,
+enum store_result check_quota_of_move(struct store_turn *turn, struct bytes from, struct bytes to, uint64_t bytes,
                                       uint64_t count, bool with_mailbox)
 {
 	uint64_t more[QUOTA_RESOURCES] = { bytes, count, with_mailbox };
 	struct quota old = { 0 }, new;
-	enum store_result result = from.n == 0 ? STORE_OK : root_of(s, from, &old);
+	enum store_result result = from.n == 0 ? STORE_OK : root_of(turn, from, &old);
 
 	if (result == STORE_OK)
-		result = root_of(s, to, &new);
+		result = root_of(turn, to, &new);
 	if (result != STORE_OK)
 		return result;
 	if (bytes_equal(old.root, new.root))
@@ -108,7 +112,7 @@ static struct coming *coming_to(struct coming *list, size_t *count, struct bytes
 	return &list[(*count)++];
 }
 
-enum store_result check_quota_of_rename(struct store *s, const struct intent_rename *in, struct arena *a)
+enum store_result check_quota_of_rename(struct store_turn *turn, const struct intent_rename *in, struct arena *a)
 {
 	struct coming *list;
 	struct quota old, new;
@@ -116,7 +120,7 @@ enum store_result check_quota_of_rename(struct store *s, const struct intent_ren
 	bool last_goes = false;
 	size_t count = 0;
 
-	if (!index_has_quotas(s->turn.txn))
+	if (!index_has_quotas(turn->txn))
 		return STORE_OK;
 	list = arena_array(a, in->count, sizeof(*list));
 	for (size_t i = 0; i < in->count; i++) {
@@ -127,12 +131,12 @@ enum store_result check_quota_of_rename(struct store *s, const struct intent_ren
 		/* What an administrator has back is taken whatever the limit. */
 		if (names_is_deleted(in->pairs[i].from, NULL, NULL))
 			continue;
-		result = find_mailbox(s, in->pairs[i].from, &m);
+		result = find_mailbox(turn, in->pairs[i].from, &m);
 
 		if (result == STORE_OK)
-			result = root_of(s, in->pairs[i].from, &old);
+			result = root_of(turn, in->pairs[i].from, &old);
 		if (result == STORE_OK)
-			result = root_of(s, in->pairs[i].to, &new);
+			result = root_of(turn, in->pairs[i].to, &new);
 		if (result != STORE_OK)
 			return result;
 		if (!bytes_equal(last, old.root)) {

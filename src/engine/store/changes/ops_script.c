@@ -5,10 +5,9 @@
 #include "ops_mailbox.h"
 #include "ops_quota.h"
 #include "sieve_records.h"
-#include "store_private.h"
 
 struct script_plan {
-	struct store *s;
+	struct store_turn *turn;
 	struct arena *a;
 	const struct intent_script *in;
 	mailbox_id_t inbox;
@@ -27,7 +26,7 @@ static struct bytes script_value(const struct script_plan *p, struct bytes key)
 	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = key };
 	struct bytes value;
 
-	return index_attribute(p->s->turn.txn, p->inbox, &of, &value) == KV_OK ? value : BYTES_NONE;
+	return index_attribute(p->turn->txn, p->inbox, &of, &value) == KV_OK ? value : BYTES_NONE;
 }
 
 /* An empty VALUE removes it. */
@@ -42,14 +41,14 @@ static enum store_result plan_script_put(struct script_plan *p)
 {
 	const struct intent_script *in = p->in;
 	const size_t had = p->record.n > 0 ? p->record.n : SCRIPT_DIGEST_SIZE;
-	struct script_usage usage = index_script_usage(p->s->turn.txn, p->inbox);
+	struct script_usage usage = index_script_usage(p->turn->txn, p->inbox);
 
 	if (p->record.n == 0 && usage.count >= in->most)
 		return STORE_LIMIT;
 	plan_script_value(p, p->key, in->record);
 	if (p->inbox == 0 || in->record.n <= had)
 		return STORE_OK;
-	return check_quota(p->s, in->inbox, (uint64_t[QUOTA_RESOURCES]){ [QUOTA_STORAGE] = in->record.n - had });
+	return check_quota(p->turn, in->inbox, (uint64_t[QUOTA_RESOURCES]){ [QUOTA_STORAGE] = in->record.n - had });
 }
 
 static enum store_result plan_script_restore(struct script_plan *p)
@@ -94,26 +93,27 @@ static enum store_result plan_script(struct script_plan *p)
 	return STORE_BAD;
 }
 
-static enum store_result run_script(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
+static enum store_result run_script(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                    struct intent_answer *out)
 {
 	const struct intent_script *in = &intent->script;
-	struct script_plan p = { .s = s, .a = a, .in = in, .key = script_key(a, in->name) };
+	struct script_plan p = { .turn = turn, .a = a, .in = in, .key = script_key(a, in->name) };
 	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute.name = in->inbox };
 	struct mailbox m = { 0 };
-	enum store_result result = in->inbox.n > 0 ? find_mailbox(s, in->inbox, &m) : STORE_OK;
+	enum store_result result = in->inbox.n > 0 ? find_mailbox(turn, in->inbox, &m) : STORE_OK;
 
 	if (result != STORE_OK)
 		return result;
-	if (store_format_level(s) < STORE_LEVEL_SIEVE)
+	if (store_format_level(turn->store) < STORE_LEVEL_SIEVE)
 		return STORE_BAD;
 	p.inbox = m.id;
 	p.record = script_value(&p, p.key);
 	p.active = script_value(&p, BYTES_LIT(SCRIPT_ACTIVE));
 	result = plan_script(&p);
-	if (kv_has_failed(s->turn.txn))
+	if (kv_has_failed(turn->txn))
 		return STORE_FAILED;
 	set.attribute.changes = (struct attribute_changes){ .at = p.changes, .count = p.count };
-	return result == STORE_OK ? intent_run(s, &set, a, out) : result;
+	return result == STORE_OK ? intent_run(turn, &set, a, out) : result;
 }
 
 static uint64_t cost_of_script(const struct intent *in)
@@ -121,4 +121,10 @@ static uint64_t cost_of_script(const struct intent *in)
 	return 3 * ATTRIBUTE_NAME_MAX + (in->script.how == SCRIPT_RENAME ? ATTRIBUTE_VALUE_MAX : in->script.record.n);
 }
 
-const struct intent_row intent_script = { INTENT_GROWS, cost_of_script, run_script };
+static void subjects_of_script(struct intent *in, const struct subject_sink *to)
+{
+	subject_name(to, SUBJECT_NAME, in->script.inbox);
+}
+
+const struct intent_row intent_script = { INTENT_GROWS,      cost_of_script,     run_script,
+	                                  ROUTE_BY_SUBJECTS, subjects_of_script, NULL };

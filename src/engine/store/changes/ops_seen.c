@@ -8,14 +8,11 @@
 #include "log.h"
 #include "names.h"
 #include "ops_mailbox.h"
-#include "store_private.h"
-#include "store_turn.h"
 
-#define LEVEL_OF_SEEN 2
-
-bool seen_is_own(struct store *s, mailbox_id_t mailbox, struct bytes reader)
+bool seen_is_own(struct store_turn *turn, mailbox_id_t mailbox, struct bytes reader)
 {
-	return reader.n > 0 && store_format_level(s) >= LEVEL_OF_SEEN && !index_is_seen_common(s->turn.txn, mailbox);
+	return reader.n > 0 && store_format_level(turn->store) >= STORE_LEVEL_SEEN &&
+	       !index_is_seen_common(turn->txn, mailbox);
 }
 
 struct gathering {
@@ -35,7 +32,7 @@ static bool gather_seen(void *arg, const struct message *m)
 }
 
 /* USER (empty: who has no records yet) begins with what R has seen. */
-static enum store_result write_beginning(struct store *s, mailbox_id_t mailbox, struct bytes user,
+static enum store_result write_beginning(struct store_turn *turn, mailbox_id_t mailbox, struct bytes user,
                                          struct seen_reader *r, struct arena *a)
 {
 	struct gathering g = { r, { .a = a } };
@@ -43,13 +40,13 @@ static enum store_result write_beginning(struct store *s, mailbox_id_t mailbox, 
 	enum store_result result;
 	struct fault why;
 
-	index_each(s->turn.txn, mailbox, NULL, 0, true, gather_seen, &g);
+	index_each(turn->txn, mailbox, NULL, 0, true, gather_seen, &g);
 	e.flags.seen = (struct entry_seen){ g.seen.at, g.seen.count };
 	/* Nobody could know how much this is. */
-	result = journal_reserve(&s->journal, 4096 + 8 * (uint64_t)g.seen.count, false, &why);
+	result = turn_reserve(turn, 4096 + 8 * (uint64_t)g.seen.count, &why);
 	if (result != STORE_OK)
 		log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
-	return result == STORE_OK ? turn_entry(s, &e) : result;
+	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
 /* Whether NAME is a user's and ACL lets others read it. */
@@ -70,43 +67,43 @@ static bool is_shared_with_others(struct bytes name, struct bytes acl)
 	return is;
 }
 
-enum store_result seen_keep_common(struct store *s, mailbox_id_t mailbox, struct arena *a)
+enum store_result seen_keep_common(struct store_turn *turn, mailbox_id_t mailbox, struct arena *a)
 {
-	struct seen_reader common = { .txn = s->turn.txn, .mailbox = mailbox, .by = SEEN_COMMON };
+	struct seen_reader common = { .txn = turn->txn, .mailbox = mailbox, .by = SEEN_COMMON };
 	struct mailbox m;
 	enum store_result result;
 
-	if (store_format_level(s) < LEVEL_OF_SEEN)
+	if (store_format_level(turn->store) < STORE_LEVEL_SEEN)
 		return STORE_OK;
-	result = result_of_kv(index_mailbox(s->turn.txn, mailbox, &m));
-	if (result != STORE_OK || !is_shared_with_others(m.name, m.acl) || index_has_beginning(s->turn.txn, mailbox) ||
-	    index_is_seen_common(s->turn.txn, mailbox))
+	result = result_of_kv(index_mailbox(turn->txn, mailbox, &m));
+	if (result != STORE_OK || !is_shared_with_others(m.name, m.acl) || index_has_beginning(turn->txn, mailbox) ||
+	    index_is_seen_common(turn->txn, mailbox))
 		return result;
-	return write_beginning(s, mailbox, BYTES_NONE, &common, a);
+	return write_beginning(turn, mailbox, BYTES_NONE, &common, a);
 }
 
-enum store_result seen_keep_from(struct store *s, const struct mailbox *m, struct bytes acl)
+enum store_result seen_keep_from(struct store_turn *turn, const struct mailbox *m, struct bytes acl)
 {
 	struct entry e = { .type = ENTRY_SEEN, .mailbox = m->id, .flags.is_seen = true };
 
-	if (store_format_level(s) < LEVEL_OF_SEEN || is_shared_with_others(m->name, m->acl) ||
-	    !is_shared_with_others(m->name, acl) || index_has_beginning(s->turn.txn, m->id))
+	if (store_format_level(turn->store) < STORE_LEVEL_SEEN || is_shared_with_others(m->name, m->acl) ||
+	    !is_shared_with_others(m->name, acl) || index_has_beginning(turn->txn, m->id))
 		return STORE_OK;
-	return turn_entry(s, &e);
+	return turn_entry(turn, &e);
 }
 
-enum store_result seen_begin(struct store *s, mailbox_id_t mailbox, struct bytes user, struct arena *a)
+enum store_result seen_begin(struct store_turn *turn, mailbox_id_t mailbox, struct bytes user, struct arena *a)
 {
 	struct seen_reader r;
-	enum store_result result = result_of_kv(seen_open(s->turn.txn, mailbox, user, &r));
+	enum store_result result = result_of_kv(seen_open(turn->txn, mailbox, user, &r));
 
 	if (result == STORE_OK && r.by != SEEN_OWN)
-		result = write_beginning(s, mailbox, user, &r, a);
+		result = write_beginning(turn, mailbox, user, &r, a);
 	seen_close(&r);
 	return result;
 }
 
-enum store_result seen_come(struct store *s, mailbox_id_t mailbox, struct bytes reader, modseq_t modseq,
+enum store_result seen_come(struct store_turn *turn, mailbox_id_t mailbox, struct bytes reader, modseq_t modseq,
                             const struct uid_list *uids, struct arena *a)
 {
 	struct entry e = { .type = ENTRY_SEEN,
@@ -115,7 +112,7 @@ enum store_result seen_come(struct store *s, mailbox_id_t mailbox, struct bytes 
 		           .flags.reader = reader,
 		           .flags.is_seen = true,
 		           .flags.seen = { uids->at, uids->count } };
-	enum store_result result = uids->count == 0 ? STORE_OK : seen_begin(s, mailbox, reader, a);
+	enum store_result result = uids->count == 0 ? STORE_OK : seen_begin(turn, mailbox, reader, a);
 
-	return uids->count == 0 || result != STORE_OK ? result : turn_entry(s, &e);
+	return uids->count == 0 || result != STORE_OK ? result : turn_entry(turn, &e);
 }

@@ -8,25 +8,36 @@
 #include "alloc.h"
 #include "apply.h"
 #include "clock.h"
-#include "entry_row.h"
-#include "imap_event.h"
+#include "entry_event.h"
 #include "index_operation.h"
 #include "intent_answer.h"
 #include "intent_row.h"
 #include "log.h"
 #include "ops_limit.h"
+#include "store_core.h"
 #include "store_entry.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "store_room.h"
 #include "store_term.h"
+#include "turn_private.h"
 
-void store_fail(struct store *s, const struct fault *why)
+void store_turns_init(struct store *s, const struct store_options *o)
 {
-	if (s->is_failed)
-		return;
-	s->is_failed = true;
-	s->failure = *why;
+	s->turn = must_calloc(1, sizeof(*s->turn));
+	s->turn->store = s;
+	s->turn->keywords_max = o->keywords_max == 0 ? KEYWORDS_MAX : o->keywords_max;
+	s->turn->expunge_delay = o->expunge_delay;
+}
+
+void store_turns_fini(struct store *s)
+{
+	free(s->turn);
+	s->turn = NULL;
+}
+
+enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes, struct fault *why)
+{
+	return journal_reserve(&turn->store->journal, bytes, false, why);
 }
 
 enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum intent_need need, struct fault *why)
@@ -55,28 +66,23 @@ enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum inte
 	return result;
 }
 
-bool store_is_full(const struct store *s)
-{
-	return s->is_full;
-}
-
 bool store_turn_is_full(const struct store *s)
 {
-	return s->turn.txn != NULL && kv_is_full(s->turn.txn);
+	return s->turn->txn != NULL && kv_is_full(s->turn->txn);
 }
 
 enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why)
 {
-	assert(!s->turn.is_open);
+	assert(!s->turn->is_open);
 	if (s->is_failed) {
 		*why = s->failure;
 		return STORE_FAILED;
 	}
-	s->turn.changes = (struct store_changes){ 0 };
+	s->turn->changes = (struct store_changes){ 0 };
 	s->level.next = 0;
 	/* A suffix that earlier terms left becomes visible with this turn. Large ones are brought close first. */
-	s->turn.txn = kv_write(s->kv, why);
-	if (s->turn.txn == NULL) {
+	s->turn->txn = kv_write(s->kv, why);
+	if (s->turn->txn == NULL) {
 		store_fail(s, why);
 		return STORE_FAILED;
 	}
@@ -84,25 +90,25 @@ enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault 
 		struct arena a = { 0 };
 		struct entry e;
 		bool ok = store_read_entry(s, lsn, false, &a, &e, why) &&
-		          (apply_entry(s->turn.txn, &e, &s->turn.changes, why) || fault_context(why, "%s", s->dir));
+		          (apply_entry(s->turn->txn, &e, &s->turn->changes, why) || fault_context(why, "%s", s->dir));
 
 		if (ok)
 			store_level_note(s, &e);
 		arena_fini(&a);
 		if (!ok) {
-			kv_end(&s->turn.txn);
-			store_changes_fini(&s->turn.changes);
+			kv_end(&s->turn->txn);
+			store_changes_fini(&s->turn->changes);
 			store_fail(s, why);
 			return STORE_FAILED;
 		}
 	}
-	s->turn.is_open = true;
-	s->turn.epoch = epoch;
-	s->turn.first = s->journal.last + 1;
-	s->turn.count = 0;
-	s->turn.numbers = 0;
-	s->turn.changed = s->turn.records = 0;
-	s->turn.is_flushed = false;
+	s->turn->is_open = true;
+	s->turn->epoch = epoch;
+	s->turn->first = s->journal.last + 1;
+	s->turn->count = 0;
+	s->turn->numbers = 0;
+	s->room = (struct store_room){ 0 };
+	s->turn->is_flushed = false;
 	return STORE_OK;
 }
 
@@ -111,47 +117,49 @@ enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault 
  * EXPUNGE goes without: it may as well be done twice. */
 static void carry_operation(struct store *s, struct entry *e, struct buffer *answer)
 {
-	const struct intent *in = s->turn.operation;
+	const struct intent *in = s->turn->operation;
 
-	if (in == NULL || (entry_row(e->type)->parts & ENTRY_PART_OPERATION) == 0 ||
+	if (in == NULL || (entry_parts(e->type) & ENTRY_PART_OPERATION) == 0 ||
 	    (e->type == ENTRY_APPEND && e->count == 0) || (e->type == ENTRY_SEEN && e->modseq == 0) ||
-	    s->turn.answer->is_partial)
+	    s->turn->answer->is_partial)
 		return;
-	s->turn.operation = NULL;
+	s->turn->operation = NULL;
 	if ((in->op == INTENT_EXPUNGE && (s->is_full || journal_is_short(&s->journal))) ||
-	    !intent_answer_write(answer, in, s->turn.answer))
+	    !intent_answer_write(answer, in, s->turn->answer))
 		return;
 	e->operation = (struct entry_operation){ in->operation, clock_wall_s(), buffer_bytes(answer) };
 }
 
-enum store_result turn_entry(struct store *s, struct entry *e)
+enum store_result turn_entry(struct store_turn *turn, struct entry *e)
 {
+	struct store *s = turn->store;
 	struct buffer head = { 0 }, answer = { 0 }, event = { 0 };
 	enum store_result result = STORE_OK;
 	struct fault why;
 
-	if (!index_has_room_for(s, s->turn.txn, e, &why)) {
+	if (!index_has_room_for(s, s->turn->txn, e, &why)) {
 		log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
 		return STORE_NO_SPACE;
 	}
 	e->lsn = s->journal.last + 1;
-	e->epoch = s->turn.epoch;
+	e->epoch = s->turn->epoch;
 	e->committed = store_applied_lsn(s);
 	carry_operation(s, e, &answer);
-	if (s->turn.event != NULL)
-		imap_event_write(s->turn.txn, e, s->turn.event, &event);
+	if (s->turn->event != NULL)
+		imap_event_write(s->turn->txn, e, s->turn->event->cause, s->turn->event->user, &event);
 	e->event = buffer_bytes(&event);
 	entry_write(&head, e);
 	if (head.n > ENTRY_HEAD_MAX)
-		result = limit_reached(s, "the change has too many bytes for one journal entry", NULL, ENTRY_HEAD_MAX);
+		result = limit_reached(turn, "the change has too many bytes for one journal entry", NULL,
+		                       ENTRY_HEAD_MAX);
 	else if (!journal_append(&s->journal, e->epoch, buffer_bytes(&head), e->body, false))
 		result = STORE_NO_SPACE;
 	buffer_fini(&head);
 	if (result == STORE_OK) {
-		s->turn.count++;
+		s->turn->count++;
 		/* A message each; and two modseqs, where a message comes and one goes. */
-		s->turn.numbers += e->count + 2;
-		if (!apply_entry(s->turn.txn, e, &s->turn.changes, NULL))
+		s->turn->numbers += e->count + 2;
+		if (!apply_entry(s->turn->txn, e, &s->turn->changes, NULL))
 			result = STORE_FAILED;
 	}
 	buffer_fini(&answer);
@@ -170,7 +178,7 @@ static bool was_decided(struct store *s, struct intent *in, struct arena *a, str
 	enum operation_state state;
 	struct bytes answer;
 
-	if (index_operation(s->turn.txn, &in->operation, &state, &answer) != KV_OK) {
+	if (index_operation(s->turn->txn, &in->operation, &state, &answer) != KV_OK) {
 		answer_r->result = STORE_FAILED;
 		return true;
 	}
@@ -182,46 +190,46 @@ static bool was_decided(struct store *s, struct intent *in, struct arena *a, str
 
 void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct intent_answer *answer_r)
 {
-	size_t before = s->turn.count;
+	size_t before = s->turn->count;
 
 	*answer_r = (struct intent_answer){ 0 };
 	if (in->operation.number != 0 && was_decided(s, in, a, answer_r))
 		return;
-	s->turn.operation = in->operation.number != 0 && store_format_level(s) >= 1 ? in : NULL;
-	s->turn.answer = answer_r;
-	s->turn.event = in->event.cause != EVENT_NONE && store_format_level(s) >= STORE_LEVEL_EVENTS ? &in->event
-	                                                                                             : NULL;
-	s->turn.limits = in->limits;
-	s->turn.limit_hit = (struct limit_hit){ 0 };
-	answer_r->result = intent_run(s, in, a, answer_r);
-	answer_r->limit = s->turn.limit_hit;
-	s->turn.operation = NULL;
-	s->turn.event = NULL;
-	answer_r->lsn = s->turn.count > before ? s->journal.last : 0;
+	s->turn->operation = in->operation.number != 0 && store_format_level(s) >= STORE_LEVEL_OPERATIONS ? in : NULL;
+	s->turn->answer = answer_r;
+	s->turn->event = in->event.cause != EVENT_NONE && store_format_level(s) >= STORE_LEVEL_EVENTS ? &in->event
+	                                                                                              : NULL;
+	s->turn->limits = in->limits;
+	s->turn->limit_hit = (struct limit_hit){ 0 };
+	answer_r->result = intent_run(s->turn, in, a, answer_r);
+	answer_r->limit = s->turn->limit_hit;
+	s->turn->operation = NULL;
+	s->turn->event = NULL;
+	answer_r->lsn = s->turn->count > before ? s->journal.last : 0;
 }
 
 uint64_t store_turn_numbers(const struct store *s)
 {
-	return s->turn.numbers;
+	return s->turn->numbers;
 }
 
 const struct store_entry *store_turn_entries(const struct store *s, size_t *count_r)
 {
 	const struct journal *j = &s->journal;
 
-	*count_r = s->turn.count;
+	*count_r = s->turn->count;
 	/* The turn's entries are the pending batch until their flush begins, then the flushing one; and between the
 	 * flush's end and the turn's a copy of the rows, whose bytes the batch's arena handed over. */
-	if (s->turn.entries != NULL)
-		return s->turn.entries;
-	return s->turn.is_flushed ? j->flushing.entries : j->pending.entries;
+	if (s->turn->entries != NULL)
+		return s->turn->entries;
+	return s->turn->is_flushed ? j->flushing.entries : j->pending.entries;
 }
 
 bool store_flush_begin(struct store *s)
 {
 	if (s->is_failed || !journal_flush_begin(&s->journal))
 		return false;
-	s->turn.is_flushed = s->turn.is_open;
+	s->turn->is_flushed = s->turn->is_open;
 	return true;
 }
 
@@ -244,10 +252,10 @@ bool store_flush_done(struct store *s, struct fault *why)
 {
 	struct journal *j = &s->journal;
 
-	if (s->turn.is_open && s->turn.is_flushed && !j->is_failed) {
-		s->turn.entries = must_calloc(s->turn.count, sizeof(*s->turn.entries));
-		memcpy(s->turn.entries, j->flushing.entries, s->turn.count * sizeof(*s->turn.entries));
-		s->turn.arena = j->flushing.arena;
+	if (s->turn->is_open && s->turn->is_flushed && !j->is_failed) {
+		s->turn->entries = must_calloc(s->turn->count, sizeof(*s->turn->entries));
+		memcpy(s->turn->entries, j->flushing.entries, s->turn->count * sizeof(*s->turn->entries));
+		s->turn->arena = j->flushing.arena;
 		j->flushing.arena = (struct arena){ 0 };
 	}
 	if (!journal_flush_done(j, why)) {
@@ -259,31 +267,31 @@ bool store_flush_done(struct store *s, struct fault *why)
 
 static void turn_over(struct store *s)
 {
-	s->turn.is_open = false;
-	free(s->turn.entries);
-	s->turn.entries = NULL;
-	arena_fini(&s->turn.arena);
-	store_changes_fini(&s->turn.changes);
+	s->turn->is_open = false;
+	free(s->turn->entries);
+	s->turn->entries = NULL;
+	arena_fini(&s->turn->arena);
+	store_changes_fini(&s->turn->changes);
 }
 
 enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_changes *changes_r, struct fault *why)
 {
-	lsn_t last = s->turn.first + s->turn.count - 1;
+	lsn_t last = s->turn->first + s->turn->count - 1;
 
-	assert(s->turn.is_open && lsn >= last && last <= s->journal.durable);
-	if (s->turn.count == 0 && store_applied_lsn(s) == last) {
-		kv_end(&s->turn.txn);
-	} else if (!kv_commit(&s->turn.txn, why)) {
+	assert(s->turn->is_open && lsn >= last && last <= s->journal.durable);
+	if (s->turn->count == 0 && store_applied_lsn(s) == last) {
+		kv_end(&s->turn->txn);
+	} else if (!kv_commit(&s->turn->txn, why)) {
 		store_fail(s, why);
 		turn_over(s);
 		return STORE_FAILED;
 	}
 	atomic_store(&s->applied, last);
 	store_level_reached(s);
-	s->garbage.freed += s->turn.changes.freed;
+	s->freed += s->turn->changes.freed;
 	if (changes_r != NULL) {
-		*changes_r = s->turn.changes;
-		s->turn.changes = (struct store_changes){ 0 };
+		*changes_r = s->turn->changes;
+		s->turn->changes = (struct store_changes){ 0 };
 	}
 	turn_over(s);
 	return STORE_OK;
@@ -291,9 +299,19 @@ enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_cha
 
 void store_turn_abort(struct store *s)
 {
-	assert(s->turn.is_open);
-	kv_end(&s->turn.txn);
-	if (!s->turn.is_flushed)
+	assert(s->turn->is_open);
+	kv_end(&s->turn->txn);
+	if (!s->turn->is_flushed)
 		journal_drop_pending(&s->journal);
 	turn_over(s);
+}
+
+bool store_has_reclaimable(struct store *s, int64_t before)
+{
+	struct fault ignored;
+	struct kv_txn *t = kv_read(s->kv, &ignored);
+	const bool has = t != NULL && turn_has_reclaimable(t, before);
+
+	kv_end(&t);
+	return has;
 }

@@ -1,12 +1,56 @@
-/* store_turn.h - journaling an entry in the present turn. */
-#ifndef ROOST_STORE_STORE_TURN_H
-#define ROOST_STORE_STORE_TURN_H
+/* store_turn.h - a master's turn, in which intents become entries, and the flush. store.h has the order of the calls.
+ */
+#ifndef ROOST_STORE_CHANGES_STORE_TURN_H
+#define ROOST_STORE_CHANGES_STORE_TURN_H
 
-#include "entry.h"
+#include "intent.h"
+#include "store_state.h"
 
-struct store;
+/* Allocate and free the state of the turns of S, when it is opened and closed. */
+void store_turns_init(struct store *s, const struct store_options *options);
+void store_turns_fini(struct store *s);
 
-/* Journal and apply E; its lsn, epoch and committed are filled in. */
-enum store_result turn_entry(struct store *s, struct entry *e);
+/* Make sure that BYTES more of journal (intent_cost()) fit on the disk and the index has room. What is asked for by
+ * INTENT_GROWS leaves some for the others. OK; NO_SPACE with WHY set (logged by nobody yet): nothing changed; FAILED.
+ */
+enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum intent_need need, struct fault *why);
+/* Of a turn in which something FAILED: it was for want of room, and the next one may have it. */
+bool store_turn_is_full(const struct store *s);
+/* Open a turn whose entries are of EPOCH (not below the journal's last). A suffix that was not applied yet is applied
+ * to the turn's transaction first, so that it becomes visible with this turn. OK, FAILED with WHY set. */
+enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why);
+/* Do IN within the turn. The answer, also in.append.targets[], is set at once but may be told only after the commit;
+ * lists in it live in A. IN and what it points to stay until the turn ends. Nothing changes unless the result is OK. On
+ * FAILED (logged) the turn is good only for store_turn_abort(). */
+void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct intent_answer *answer_r);
+/* The turn's entries in LSN order, for the followers: the bytes of entry I are HEAD then BODY. Lent until the turn
+ * ends. */
+const struct store_entry *store_turn_entries(const struct store *s, size_t *count_r);
+/* How many numbers of one kind the turn's entries give at most: UIDs or modseqs of a mailbox, ids of mailboxes. */
+uint64_t store_turn_numbers(const struct store *s);
+/* The turn is committed (LSN is not below its last entry, all flushed): make it visible to readers.
+ * *changes_r (NULL allowed) is filled; the caller frees with store_changes_fini().
+ * OK; FAILED with WHY set: durable but not visible, the store is failed. Either way the turn is over. A turn without
+ * entries is over at once, with LSN store_last_lsn(). */
+enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_changes *changes_r, struct fault *why);
+/* Drop the turn's changes of the index. Entries whose flush has begun stay in the journal as a suffix that is not
+ * applied; if none has, they are taken back as if they never were. */
+void store_turn_abort(struct store *s);
+
+/* Whether anything that is kept was expunged before BEFORE, for INTENT_RECLAIM. Any thread. */
+bool store_has_reclaimable(struct store *s, int64_t before);
+
+/* ---- flushing ---- */
+
+/* Take everything that was appended for one flush. false: there is nothing to flush (or the store is failed). */
+bool store_flush_begin(struct store *s);
+/* Write and sync it. Flusher thread, after store_flush_begin() and before store_flush_done(). */
+void store_flush_run(struct store *s);
+/* Bytes of the flush under way; 0: there is none. */
+uint64_t store_flushing_bytes(const struct store *s);
+/* Bytes of all flushes since the opening. */
+uint64_t store_flushed_bytes(const struct store *s);
+/* End the flush. true: everything up to store_durable_lsn() is on the disk. false with WHY set: the store is failed. */
+bool store_flush_done(struct store *s, struct fault *why);
 
 #endif

@@ -9,8 +9,8 @@
 
 #include "alloc.h"
 #include "cursor.h"
-#include "entry.h"
 #include "liveness.h"
+#include "store_types.h"
 
 /* What the entry's head and the index hold more for a compressed body, beside the ends of its frames. */
 #define BOOKKEEPING_BYTES 16

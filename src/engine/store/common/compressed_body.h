@@ -6,8 +6,6 @@
 #include "arena.h"
 #include "buffer.h"
 
-#define STORE_LEVEL_COMPRESSED 5
-
 struct compressed_body {
 	struct bytes frames; /* empty: the message is stored as it is */
 	struct bytes ends;   /* u32 each: where that frame ends in FRAMES */

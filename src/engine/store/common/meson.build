@@ -3,5 +3,7 @@ layer_sources += files(
   'dump_text.c',
   'partition_files.c',
   'quota.c',
+  'salvage_item.c',
+  'sieve_records.c',
   'store_types.c',
 )

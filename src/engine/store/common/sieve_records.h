@@ -4,8 +4,7 @@
 
 #include "store_types.h"
 
-/* From this format level on. */
-#define STORE_LEVEL_SIEVE 4
+#include "store_types.h"
 
 /* Attributes of these two users, under whose names nobody logs in. Those of an INBOX are its user's, and so are
  * renamed, moved, deleted and restored with him; global scripts are the server's. */
@@ -21,12 +20,17 @@
 #define SCRIPT_NAME_MAX 399
 #define SCRIPT_TEXT_MAX (ATTRIBUTE_VALUE_MAX - SCRIPT_DIGEST_SIZE)
 
-/* IMAP events are journaled from this format level on. The numbers of their causes are stored. */
-#define STORE_LEVEL_EVENTS 6
+/* The cause of an IMAP event. The numbers are stored. */
 enum event_cause { EVENT_NONE, EVENT_APPEND, EVENT_COPY, EVENT_FLAG };
+struct event_flags {
+	uint64_t system, keywords; /* as in struct message */
+};
 
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */
 #define OUTBOX_NAME ".outbox"
+
+/* Whether the memory with that VALUE holds at NOW. */
+bool memory_holds(struct bytes value, int64_t now);
 
 #endif

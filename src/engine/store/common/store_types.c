@@ -2,7 +2,9 @@
 #include "store_types.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
+#include "liveness.h"
 #include "map.h"
 
 const char *store_result_name(enum store_result r)
@@ -24,4 +26,10 @@ void store_changes_fini(struct store_changes *c)
 {
 	free(c->of);
 	*c = (struct store_changes){ 0 };
+}
+
+uint64_t entry_hash(struct bytes b)
+{
+	liveness_note(); /* whatever goes through a journal or a checkpoint checks its sums */
+	return XXH3_64bits(b.p == NULL ? (const void *)"" : b.p, b.n);
 }

@@ -4,6 +4,7 @@
 
 #include "bytes.h"
 #include "fault.h"
+#include "format_levels.h"
 
 typedef uint64_t lsn_t;        /* position in the journal: counts entries from 1; 0: before the first */
 typedef uint64_t modseq_t;     /* RFC 7162; counts from 1 within one mailbox, only grows */
@@ -21,6 +22,17 @@ typedef uint64_t mailbox_id_t; /* counts from 1, never used again; the same on a
 #define ATTRIBUTE_NAME_MAX 400
 #define ATTRIBUTE_USER_AND_NAME_MAX 498 /* together, so that they fit a key of the index */
 #define ATTRIBUTE_VALUE_MAX (1u << 20)
+
+/* The largest head and body of a journal entry. */
+#define ENTRY_HEAD_MAX (64u << 20)
+#define ENTRY_BODY_MAX (1u << 30)
+/* A longer body has a hash for each block of so many bytes, the last may be shorter: a part is checked without the
+ * rest. */
+#define ENTRY_BLOCK (64u << 10)
+#define SALVAGED_KEY_MAX 64
+
+/* The hash of all checksums and digests (XXH3). Its values are stored. */
+uint64_t entry_hash(struct bytes b);
 
 /* UIDs FIRST..LAST, both within; 1 <= first <= last. A set is an array of them, ascending and apart; UIDs without a
  * message are ignored. */
@@ -157,6 +169,37 @@ struct mailbox {
 	struct bytes object_id; /* its MAILBOXID, if that came from another server; else empty: mailbox_object_id() */
 	unsigned keyword_count;
 	struct bytes keywords[KEYWORDS_MAX]; /* names, lent; index I is bit I */
+};
+
+/* An epoch of the journal, with the LSN of its first entry. */
+struct store_epoch {
+	epoch_t epoch;
+	lsn_t first;
+};
+
+/* What an EPOCH entry records. */
+struct store_term {
+	lsn_t lsn;
+	epoch_t epoch;
+	struct bytes master;
+	struct bytes in_sync; /* names separated by spaces */
+};
+
+/* An entry in memory. Its bytes are HEAD, then BODY. */
+struct store_entry {
+	lsn_t lsn;
+	epoch_t epoch;
+	struct bytes head;
+	struct bytes body; /* a message's bytes: the intent's own memory; empty for most entries */
+};
+
+/* An answer of more is kept without its lists of UIDs. */
+#define OPERATION_ANSWER_MAX (64u << 10)
+/* Whose effect it is, and what was answered: an intent with that id finds it (index_operation.h). */
+struct entry_operation {
+	struct operation_id id; /* number 0: it carries none */
+	int64_t time;           /* seconds since 1970 UTC: older ones expire by it */
+	struct bytes answer;    /* as intent_answer_write() has it */
 };
 
 #endif

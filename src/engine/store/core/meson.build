@@ -8,5 +8,6 @@ layer_sources += files(
   'store_repair.c',
   'store_restored.c',
   'store_room.c',
+  'store_state.c',
   'store_term.c',
 )

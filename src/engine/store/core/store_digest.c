@@ -11,15 +11,13 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "entry.h"
 #include "index.h"
 #include "index_digest.h"
-#include "intent_row.h"
 #include "log.h"
-#include "store_private.h"
-#include "store_turn.h"
+#include "store_core.h"
 
 #define SLICE_ROWS 2000
-#define SLICE_MAILBOXES 64
 
 static void differs(struct store *s, lsn_t lsn, struct bytes mailbox, const char *what)
 {
@@ -76,24 +74,24 @@ void digest_check(struct store *s, struct kv_txn *t, const struct entry *e)
 }
 
 /* The next slice, from where the last ended; at the end from the beginning. */
-static size_t take_slice(struct store *s, struct entry_digest *slice)
+static size_t take_slice(struct store *s, struct kv_txn *t, struct entry_digest *slice)
 {
 	struct store_digest *d = &s->digest;
-	mailbox_id_t id = index_next_mailbox(s->turn.txn, d->next_mailbox > 0 ? d->next_mailbox - 1 : 0);
+	mailbox_id_t id = index_next_mailbox(t, d->next_mailbox > 0 ? d->next_mailbox - 1 : 0);
 	size_t count = 0, left = SLICE_ROWS;
 
-	for (; id != 0 && count < SLICE_MAILBOXES && left > 0; id = index_next_mailbox(s->turn.txn, id)) {
+	for (; id != 0 && count < DIGEST_MAILBOXES && left > 0; id = index_next_mailbox(t, id)) {
 		struct entry_digest *g = &slice[count++];
 		size_t rows;
 
 		g->mailbox = id;
 		g->first = g->mailbox == d->next_mailbox && d->next_uid > 0 ? d->next_uid : 1;
-		(void)index_mailbox_digest(s->turn.txn, id, &g->record);
-		g->rows = index_sum_messages(s->turn.txn, g->mailbox, g->first, UINT32_MAX, left, &rows, &g->last);
+		(void)index_mailbox_digest(t, id, &g->record);
+		g->rows = index_sum_messages(t, g->mailbox, g->first, UINT32_MAX, left, &rows, &g->last);
 		left -= rows;
 		d->next_mailbox = g->last == UINT32_MAX ? g->mailbox + 1 : g->mailbox;
 		d->next_uid = g->last == UINT32_MAX ? 0 : g->last + 1;
-		check_own(s, s->turn.txn, s->journal.last + 1, g, g->rows);
+		check_own(s, t, s->journal.last + 1, g, g->rows);
 	}
 	if (id == 0 && (count == 0 || slice[count - 1].last == UINT32_MAX)) {
 		d->next_mailbox = 0;
@@ -102,31 +100,18 @@ static size_t take_slice(struct store *s, struct entry_digest *slice)
 	return count;
 }
 
-static enum store_result run_digest(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
+bool digest_fill(struct store *s, struct kv_txn *t, struct entry *e)
 {
-	struct entry_digest slice[SLICE_MAILBOXES];
-	struct entry e = { .type = ENTRY_DIGEST, .digest.slice = slice };
-	enum store_result result;
-
-	(void)in;
-	(void)a;
-	(void)out;
-	if (index_meta(s->turn.txn, "digest", &e.digest.all) != KV_OK)
-		return STORE_FAILED;
-	e.count = take_slice(s, slice);
-	result = turn_entry(s, &e);
-	if (result == STORE_OK)
-		s->digest.lsn = e.lsn;
-	return result;
+	if (index_meta(t, "digest", &e->digest.all) != KV_OK)
+		return false;
+	e->count = take_slice(s, t, e->digest.slice);
+	return true;
 }
 
-static uint64_t cost_of_digest(const struct intent *in)
+void digest_note_written(struct store *s, const struct entry *e)
 {
-	(void)in;
-	return 4096;
+	s->digest.lsn = e->lsn;
 }
-
-const struct intent_row intent_digest = { INTENT_GROWS, cost_of_digest, run_digest };
 
 lsn_t store_digest_lsn(const struct store *s)
 {

@@ -11,4 +11,11 @@ struct store;
 /* Compare what the DIGEST entry E says with what T has; what differs is logged and counted. */
 void digest_check(struct store *s, struct kv_txn *t, const struct entry *e);
 
+/* Fill the DIGEST entry E, whose slice has room for DIGEST_MAILBOXES, with the next mailboxes of T. False: the index
+ * has failed. */
+#define DIGEST_MAILBOXES 64
+bool digest_fill(struct store *s, struct kv_txn *t, struct entry *e);
+/* This member has journaled E. */
+void digest_note_written(struct store *s, const struct entry *e);
+
 #endif

@@ -1,7 +1,8 @@
 /* store_entry.c - entries of the journal: one, checked; or as many as fit, as they are, for another member. */
 #include "store_entry.h"
 
-#include "store_private.h"
+#include "store_core.h"
+#include "store_follow.h"
 
 bool store_read_entry(struct store *s, lsn_t lsn, bool check_body, struct arena *a, struct entry *e_r,
                       struct fault *why)

@@ -4,11 +4,12 @@
 #include "alloc.h"
 #include "apply.h"
 #include "entry_row.h"
+#include "store_core.h"
 #include "store_digest.h"
 #include "store_entry.h"
+#include "store_follow.h"
 #include "store_index.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "store_room.h"
 #include "store_term.h"
 
@@ -46,7 +47,7 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 	head = bytes_sub(raw, 0, h.head_size);
 	body = bytes_from(raw, h.head_size);
 	ok = entry_read(head, body, true, &a, &e, why);
-	s->turn.changed = s->turn.records = 0;
+	s->room = (struct store_room){ 0 };
 	has_room = ok && index_has_room_for(s, NULL, &e, why);
 	if (has_room && e.type == ENTRY_EPOCH)
 		store_note_term(s, &e);
@@ -129,7 +130,7 @@ enum store_result store_apply_to(struct store *s, lsn_t lsn, size_t max_entries,
 		return STORE_FAILED;
 	atomic_store(&s->applied, at);
 	store_level_reached(s);
-	s->garbage.freed += freed;
+	s->freed += freed;
 	return STORE_OK;
 }
 

@@ -10,10 +10,11 @@
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
+#include "index.h"
 #include "journal_private.h"
 #include "sparse.h"
+#include "store_core.h"
 #include "store_entry.h"
-#include "store_private.h"
 
 struct store_gap {
 	struct store *store;

@@ -6,7 +6,8 @@
 #ifndef ROOST_STORE_JOURNAL_STORE_GAP_H
 #define ROOST_STORE_JOURNAL_STORE_GAP_H
 
-#include "store.h"
+#include "store_state.h"
+#include "store_types.h"
 
 struct store_gap;
 

@@ -7,16 +7,14 @@
 
 #include "alloc.h"
 #include "checkpoint_file.h"
-#include "compaction.h"
 #include "file.h"
 #include "index.h"
 #include "index_file.h"
 #include "index_grants.h"
 #include "kv_boot.h"
 #include "log.h"
-#include "store_checkpoint.h"
+#include "store_core.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "store_room.h"
 #include "store_term.h"
 
@@ -242,13 +240,15 @@ bool store_recover_index(struct store *s, const struct store_options *o, struct 
 }
 
 /* Whether what make_index() needs for LSN is there. */
-static bool can_go_back(struct store *s, lsn_t lsn, struct fault *why)
+bool store_can_rewind(struct store *s, lsn_t lsn, struct fault *why)
 {
 	lsn_t first = journal_first_whole(&s->journal);
 	lsn_t *lsns;
 	size_t count;
 	bool can = first <= 1;
 
+	if (lsn >= store_applied_lsn(s))
+		return true;
 	if (!checkpoint_list(s->journal.dir, &lsns, &count, why))
 		return false;
 	for (size_t i = 0; !can && i < count && first <= lsns[i] + 1; i++) {
@@ -296,20 +296,11 @@ static bool bring_back(struct store *s, lsn_t lsn, struct fault *why)
 	return store_mark_index(s->dir, false, why);
 }
 
-enum store_result store_roll_back(struct store *s, lsn_t lsn, struct fault *why)
+enum store_result store_rewind(struct store *s, lsn_t lsn, struct fault *why)
 {
 	bool is_applied = lsn < store_applied_lsn(s);
 	enum store_result result;
 
-	if (s->checkpoints.job != NULL || store_is_compacting(s)) {
-		(void)fault_set(why, FAULT_TRANSIENT, "%s: a checkpoint is being made, or the journal compacted",
-		                s->dir);
-		return STORE_NO_SPACE;
-	}
-	if (is_applied && !can_go_back(s, lsn, why))
-		return STORE_CONFLICT;
-	/* What it found worth writing again may be cut. */
-	store_compaction_drop(s);
 	/* From here on whoever opens it makes the index again, with the journal whole or cut. */
 	if (is_applied && (!store_distrust_index(s->dir, why) || !remove_checkpoints(s, lsn, why)))
 		result = STORE_FAILED;
@@ -321,7 +312,5 @@ enum store_result store_roll_back(struct store *s, lsn_t lsn, struct fault *why)
 		result = STORE_FAILED;
 	if (result == STORE_FAILED)
 		store_fail(s, why);
-	else
-		store_note_checkpoints(s);
 	return result;
 }

@@ -2,7 +2,8 @@
 #ifndef ROOST_STORE_INDEX_STORE_INDEX_H
 #define ROOST_STORE_INDEX_STORE_INDEX_H
 
-#include "store.h"
+#include "store_state.h"
+#include "store_types.h"
 
 bool store_open_kv(struct store *s, const struct store_options *o, bool is_reader, struct fault *why);
 /* Have the index open, of this format, and caught up with what is known committed: as it is if it can be trusted, else
@@ -18,10 +19,10 @@ bool store_distrust_index(const char *dir, struct fault *why);
  * FAILED. */
 enum store_result store_apply_to(struct store *s, lsn_t lsn, size_t max_entries, struct store_changes *changes,
                                  struct fault *why);
-/* Drop all entries after LSN, applied ones as well: the journal is cut and the index is as it was then. Crash-safe:
- * what is left is the old state, or a cut journal with an index that is rebuilt at the next opening. OK; NO_SPACE with
- * WHY set: not now, nothing changed; CONFLICT: the index cannot be made as it was then, nothing changed; FAILED: the
- * store is, too. */
-enum store_result store_roll_back(struct store *s, lsn_t lsn, struct fault *why);
+
+/* The two steps of store_roll_back(). The first changes nothing, and returns false with WHY if the index of LSN cannot
+ * be rebuilt. The second returns OK or FAILED, and no checkpoint or compaction may be running. */
+bool store_can_rewind(struct store *s, lsn_t lsn, struct fault *why);
+enum store_result store_rewind(struct store *s, lsn_t lsn, struct fault *why);
 
 #endif

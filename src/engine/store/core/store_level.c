@@ -5,10 +5,9 @@
  * entry. From then on it is so on every member, in every checkpoint and copy, whoever is master and whoever is away. */
 #include "store_level.h"
 
+#include "entry.h"
 #include "index.h"
-#include "intent_row.h"
-#include "store_private.h"
-#include "store_turn.h"
+#include "store_core.h"
 
 uint64_t store_format_level(const struct store *s)
 {
@@ -45,15 +44,3 @@ bool store_level_read(struct store *s, struct kv_txn *t, struct fault *why)
 	atomic_store(&s->level.reached, level);
 	return true;
 }
-
-static enum store_result run_level(struct store *s, struct intent *in, struct arena *a, struct intent_answer *out)
-{
-	const uint64_t level = in->level.level;
-	struct entry e = { .type = ENTRY_LEVEL, .level = level };
-
-	(void)a;
-	(void)out;
-	return level <= store_format_level(s) || level > STORE_FORMAT_LEVEL ? STORE_BAD : turn_entry(s, &e);
-}
-
-const struct intent_row intent_level = { INTENT_GROWS, NULL, run_level };

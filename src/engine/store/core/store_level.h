@@ -2,7 +2,7 @@
 #ifndef ROOST_STORE_JOURNAL_STORE_LEVEL_H
 #define ROOST_STORE_JOURNAL_STORE_LEVEL_H
 
-#include "store.h"
+#include "store_state.h"
 
 struct entry;
 struct kv_txn;

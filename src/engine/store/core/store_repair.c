@@ -3,8 +3,8 @@
 
 #include "alloc.h"
 #include "index.h"
+#include "store_core.h"
 #include "store_entry.h"
-#include "store_private.h"
 
 /* Whether the entry is what the index says of its body. An entry whose body is not referred to is not in there. */
 static bool fits_index(struct store *s, const struct entry *e, struct fault *why)

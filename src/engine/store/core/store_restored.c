@@ -20,7 +20,7 @@
 #include "file.h"
 #include "log.h"
 #include "partition_files.h"
-#include "store_private.h"
+#include "store_core.h"
 
 static char *mark_path(const char *dir)
 {
@@ -53,10 +53,10 @@ bool store_read_restored(struct store *s, struct fault *why)
 	bool ok = store_read_lsn(path, &restored, why);
 
 	free(path);
-	s->origin.restored = restored;
+	s->restored = restored;
 	/* Applied is committed: it is never cut off in the face of a term that has it not. */
-	if (ok && s->origin.restored != 0 && store_applied_lsn(s) > s->origin.restored) {
-		s->origin.restored = 0;
+	if (ok && s->restored != 0 && store_applied_lsn(s) > s->restored) {
+		s->restored = 0;
 		return store_unmark_restored(s->dir, why);
 	}
 	return ok;
@@ -70,11 +70,16 @@ bool store_take_for_restored(struct store *s, struct fault *why)
 		return true;
 	if (!store_mark_restored(s->dir, last, why))
 		return false;
-	s->origin.restored = last;
+	s->restored = last;
 	return true;
 }
 
 bool store_is_restored(const struct store *s)
 {
-	return s->origin.restored != 0 && s->journal.last <= s->origin.restored;
+	return s->restored != 0 && s->journal.last <= s->restored;
+}
+
+lsn_t store_restored_lsn(const struct store *s)
+{
+	return s->restored;
 }

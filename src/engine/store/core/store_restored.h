@@ -2,7 +2,8 @@
 #ifndef ROOST_STORE_TRANSFER_STORE_RESTORED_H
 #define ROOST_STORE_TRANSFER_STORE_RESTORED_H
 
-#include "store.h"
+#include "store_state.h"
+#include "store_types.h"
 
 /* The partition in DIR is from a backup, up to LSN; or it is not. */
 bool store_mark_restored(const char *dir, lsn_t lsn, struct fault *why);

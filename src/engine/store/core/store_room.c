@@ -12,7 +12,7 @@
 
 #include "entry_row.h"
 #include "log.h"
-#include "store_private.h"
+#include "store_core.h"
 
 #define HOLD_MIN (1u << 20)
 /* While one reader stands still, no page that later commits replace is used again. */
@@ -25,10 +25,10 @@
 /* A page is copied once in a turn, however often it is changed. */
 static bool has_room(struct store *s, uint64_t count, uint64_t bytes, struct fault *why)
 {
-	uint64_t used, room, pages = (s->turn.changed + count) * PAGES_BYTES, need;
+	uint64_t used, room, pages = (s->room.changed + count) * PAGES_BYTES, need;
 
 	kv_measure(s->kv, &used, &room);
-	need = s->turn.records + count * bytes + (pages < used ? pages : used);
+	need = s->room.records + count * bytes + (pages < used ? pages : used);
 	return need <= room ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
@@ -110,7 +110,7 @@ bool index_has_room_for(struct store *s, struct kv_txn *t, const struct entry *e
 		return true;
 	if (!has_room(s, count, row->index_bytes, why))
 		return false;
-	s->turn.records += count * row->index_bytes;
-	s->turn.changed += count;
+	s->room.records += count * row->index_bytes;
+	s->room.changed += count;
 	return true;
 }

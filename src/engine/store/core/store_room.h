@@ -5,7 +5,8 @@
 #ifndef ROOST_STORE_CHANGES_STORE_ROOM_H
 #define ROOST_STORE_CHANGES_STORE_ROOM_H
 
-#include "store.h"
+#include "store_state.h"
+#include "store_types.h"
 
 struct entry;
 struct kv_txn;
@@ -24,7 +25,5 @@ uint64_t store_map_of(uint64_t limit);
 bool store_has_map_left(struct store *s);
 /* Whether that room is there. False with WHY: nothing may be added. */
 bool store_keeps_room(struct store *s, struct fault *why);
-/* Whether store_is_full() holds because of the disk, and not because of index_map_size. */
-bool store_is_disk_full(struct store *s);
 
 #endif

@@ -8,15 +8,10 @@
 #include "alloc.h"
 #include "cursor.h"
 #include "index_term.h"
+#include "store_core.h"
 #include "store_entry.h"
 #include "store_level.h"
-#include "store_private.h"
 #include "words.h"
-
-struct store_term store_term_of(const struct entry *e)
-{
-	return (struct store_term){ e->lsn, e->epoch, e->term.master, e->term.in_sync };
-}
 
 static void set_newest(struct store *s, const struct store_term *r)
 {
@@ -78,7 +73,7 @@ lsn_t store_common_lsn(const struct store *a, const struct store *b)
 
 void store_note_term(struct store *s, const struct entry *e)
 {
-	const struct store_term term = store_term_of(e);
+	const struct store_term term = { e->lsn, e->epoch, e->term.master, e->term.in_sync };
 
 	set_newest(s, &term);
 	term_ids_add(&s->term.ids, e->epoch, e->term.id);

@@ -6,12 +6,10 @@
 #ifndef ROOST_STORE_STORE_TERM_H
 #define ROOST_STORE_STORE_TERM_H
 
-#include "entry.h"
-#include "store.h"
+#include "store_state.h"
 
-#define STORE_LEVEL_TERM_IDS 6
+struct entry;
 
-struct store_term store_term_of(const struct entry *e);
 /* The EPOCH entry E was appended to the journal. */
 void store_note_term(struct store *s, const struct entry *e);
 /* Read the newest term and the ids from the index and from the entries that are not applied yet. */

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "entry_event.h"
 #include "entry_row.h"
 #include "imap_flags.h"
-#include "imap_event.h"
 #include "index_attribute.h"
 #include "index_grants.h"
 #include "index_modseq.h"

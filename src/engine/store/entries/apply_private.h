@@ -5,8 +5,6 @@
 #include "apply.h"
 #include "index.h"
 
-/* Read a mailbox, and copy into A what the next change of the index could move. */
-enum kv_result apply_read_mailbox(struct kv_txn *t, mailbox_id_t id, struct arena *a, struct mailbox *m_r);
 /* Count MSG in what M says of all its messages (BY 1), or out of it (-1). The caller writes M. */
 void apply_count(struct mailbox *m, const struct message *msg, int by);
 /* The same for a message whose flags or modseq change. */

@@ -6,27 +6,17 @@
 
 #include <string.h>
 
-#include <xxhash.h>
-
+#include "entry_event.h"
 #include "entry_row.h"
-#include "imap_event.h"
-#include "liveness.h"
 
 #define LIST_MAX (1u << 24)
-#define HEADER_HAS_EVENT 1 /* in the u16 behind the flags */
 
 const struct entry_row *entry_row(enum entry_type type)
 {
-#define POINT_TO_ROW(type, number, row) [number] = &(row),
+#define POINT_TO_ROW(type, number, row, parts) [number] = &(row),
 	static const struct entry_row *const rows[] = { ENTRY_TYPES(POINT_TO_ROW) };
 
 	return (size_t)type < sizeof(rows) / sizeof(rows[0]) ? rows[type] : NULL;
-}
-
-uint64_t entry_hash(struct bytes b)
-{
-	liveness_note(); /* whatever goes through a journal or a checkpoint checks its sums */
-	return XXH3_64bits(b.p == NULL ? (const void *)"" : b.p, b.n);
 }
 
 void entry_sums(struct bytes body, struct buffer *to)
@@ -47,12 +37,6 @@ bool entry_blocks_are_whole(struct bytes sums, uint64_t first, struct bytes b)
 			return false;
 	}
 	return true;
-}
-
-/* The checksum's own eight bytes, at 40, do not count. */
-static uint64_t checksum(struct bytes head)
-{
-	return entry_hash(bytes_sub(head, 0, 40)) ^ entry_hash(bytes_from(head, ENTRY_HEADER));
 }
 
 static void write_given(struct buffer *b, const struct entry *e)
@@ -89,7 +73,7 @@ void entry_write(struct buffer *to, const struct entry *e)
 	buffer_add_u8(to, (uint8_t)((e->time != 0 ? ENTRY_PART_TIME : 0) | (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) |
 	                            (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
 	                            (row != NULL && row->own_parts != NULL ? row->own_parts(e) : 0)));
-	buffer_add_u16le(to, e->event.n > 0 ? HEADER_HAS_EVENT : 0);
+	buffer_add_u16le(to, e->event.n > 0 ? ENTRY_HAS_EVENT : 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
 	buffer_add_u64le(to, e->committed);
@@ -106,45 +90,7 @@ void entry_write(struct buffer *to, const struct entry *e)
 		buffer_add_bytes32(to, e->event);
 	buffer_set_u32le(to, start + 4, (uint32_t)(to->n - start));
 	head = bytes_from(buffer_bytes(to), start);
-	buffer_set_u64le(to, start + 40, checksum(head));
-}
-
-bool entry_header_read(struct bytes raw, struct entry_header *h_r)
-{
-	struct cursor c = cursor_of(raw);
-	const struct entry_row *row;
-	uint32_t magic;
-	uint16_t more_flags;
-	uint8_t type, flags;
-
-	if (!cursor_u32le(&c, &magic) || magic != ENTRY_MAGIC || !cursor_u32le(&c, &h_r->head_size) ||
-	    !cursor_u32le(&c, &h_r->body_size) || !cursor_u8(&c, &type) || !cursor_u8(&c, &flags) ||
-	    !cursor_u16le(&c, &more_flags) || !cursor_u64le(&c, &h_r->lsn) || !cursor_u64le(&c, &h_r->epoch) ||
-	    !cursor_u64le(&c, &h_r->committed) || !cursor_u64le(&c, &h_r->checksum))
-		return false;
-	h_r->type = (enum entry_type)type;
-	h_r->has_sums = (flags & ENTRY_PART_SUMS) != 0;
-	h_r->has_time = (flags & ENTRY_PART_TIME) != 0;
-	h_r->has_given = (flags & ENTRY_PART_GIVEN) != 0;
-	h_r->has_skips = (flags & ENTRY_PART_SKIPS) != 0;
-	h_r->has_operation = (flags & ENTRY_PART_OPERATION) != 0;
-	h_r->has_decisions = (flags & ENTRY_PART_DECISIONS) != 0;
-	h_r->is_compressed = (flags & ENTRY_PART_COMPRESSED) != 0;
-	h_r->has_event = more_flags == HEADER_HAS_EVENT;
-	row = entry_row(h_r->type);
-	/* What a later version may mean by other flags is not known here. */
-	if (row == NULL || (flags & ~(row->parts & ENTRY_PART_FLAGS)) != 0 || more_flags > HEADER_HAS_EVENT ||
-	    (h_r->has_sums && !h_r->is_compressed && h_r->body_size <= ENTRY_BLOCK))
-		return false;
-	return h_r->head_size >= ENTRY_HEADER && h_r->head_size <= ENTRY_HEAD_MAX && h_r->body_size <= ENTRY_BODY_MAX &&
-	       h_r->lsn > 0;
-}
-
-bool entry_head_is_whole(struct bytes head)
-{
-	struct entry_header h;
-
-	return entry_header_read(head, &h) && h.head_size == head.n && checksum(head) == h.checksum;
+	buffer_set_u64le(to, start + 40, entry_checksum(head));
 }
 
 bool entry_read_time(struct cursor *c, int64_t *v_r)
@@ -240,7 +186,7 @@ static bool read_data(struct cursor *c, struct arena *a, const struct entry_head
 	return row->read(c, a, h, e) && (!h->has_given || read_given(c, a, row, e)) &&
 	       (!h->has_time || (entry_read_time(c, &e->time) && e->time != 0)) &&
 	       (!h->has_operation || read_operation(c, &e->operation)) && (!h->has_event || read_event(c, e)) &&
-	       cursor_at_end(c) && (h->body_size == 0 || (row->parts & ENTRY_PART_BODY) != 0) &&
+	       cursor_at_end(c) && (h->body_size == 0 || (entry_parts(h->type) & ENTRY_PART_BODY) != 0) &&
 	       (row->check == NULL || row->check(e));
 }
 
@@ -265,7 +211,7 @@ bool entry_read(struct bytes head, struct bytes body, bool check_body, struct ar
 	struct entry_header h;
 	struct cursor c;
 
-	*e_r = (struct entry){ 0 };
+	memset(e_r, 0, sizeof(*e_r));
 	if (!entry_head_is_whole(head) || !entry_header_read(head, &h))
 		return fault_set(why, FAULT_OPERATOR, "an entry's checksum is wrong");
 	e_r->type = h.type;
@@ -283,4 +229,14 @@ bool entry_read(struct bytes head, struct bytes body, bool check_body, struct ar
 		return fault_set(why, FAULT_OPERATOR, "the body of entry %llu has a wrong checksum",
 		                 (unsigned long long)h.lsn);
 	return true;
+}
+
+bool entry_check(struct bytes head, struct bytes body, bool check_body, struct fault *why)
+{
+	struct arena a = { 0 };
+	struct entry e;
+	const bool ok = entry_read(head, body, check_body, &a, &e, why);
+
+	arena_fini(&a);
+	return ok;
 }

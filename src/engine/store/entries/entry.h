@@ -10,59 +10,7 @@
 
 #include "arena.h"
 #include "buffer.h"
-#include "index_operation.h"
-#include "store_types.h"
-
-/* All types: the number in the journal, which stays, and the row in the file of that name (entry_row.h). */
-#define ENTRY_TYPES(TYPE) \
-	TYPE(ENTRY_EPOCH, 1, entry_epoch) \
-	TYPE(ENTRY_CREATE, 2, entry_create) \
-	TYPE(ENTRY_DELETE, 3, entry_delete) \
-	TYPE(ENTRY_RENAME, 4, entry_rename) \
-	TYPE(ENTRY_ACL, 5, entry_acl) \
-	TYPE(ENTRY_KEYWORDS, 6, entry_keywords) \
-	TYPE(ENTRY_APPEND, 7, entry_append) \
-	TYPE(ENTRY_FLAGS, 8, entry_flags) \
-	TYPE(ENTRY_EXPUNGE, 9, entry_expunge) \
-	TYPE(ENTRY_COPY, 10, entry_copy) /* and move */ \
-	TYPE(ENTRY_SUBSCRIBE, 11, entry_subscribe) \
-	TYPE(ENTRY_RETAIN, 12, entry_retain) /* entry_expunge.c */ \
-	TYPE(ENTRY_RECLAIM, 13, entry_reclaim) \
-	TYPE(ENTRY_DIGEST, 14, entry_digest) \
-	TYPE(ENTRY_SALVAGED, 15, entry_salvaged) \
-	TYPE(ENTRY_ATTRIBUTE, 16, entry_attribute) \
-	TYPE(ENTRY_QUOTA, 17, entry_quota) \
-	TYPE(ENTRY_PLACE, 18, entry_place) /* entry_copy.c */ \
-	TYPE(ENTRY_LEVEL, 19, entry_level) \
-	TYPE(ENTRY_SEEN, 20, entry_seen) \
-	TYPE(ENTRY_USER, 21, entry_user) \
-	TYPE(ENTRY_ARRIVE, 22, entry_arrive) \
-	TYPE(ENTRY_RENEW, 23, entry_renew) \
-	TYPE(ENTRY_IMPORT, 24, entry_import)
-
-#define NUMBER_OF_TYPE(type, number, row) type = number,
-enum entry_type {
-	ENTRY_TYPES(NUMBER_OF_TYPE) ENTRY_TYPES_END, /* one beyond the last */
-};
-#undef NUMBER_OF_TYPE
-
-/* The format level that this program reads and writes: 0 is the first release; 1 added LEVEL entries and whatever else
- * asks store_format_level(); 2 the types from 20 on, and names for deleted mailboxes that are kept; 3 types 22 and 23,
- * and MAILBOXIDs of other servers; 4 what Sieve needs, and type 24; 5 and 6 what formats.md lists under "Format level".
- * A new type, or a new field of one, belongs to the next. */
-#define STORE_FORMAT_LEVEL 6
-#define STORE_LEVEL_UNKNOWN \
-	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
-
-#define ENTRY_HEADER 48
-#define ENTRY_MAGIC 0x31544e52u /* "RNT1" */
-/* Largest head and body. */
-#define ENTRY_HEAD_MAX (64u << 20)
-#define ENTRY_BODY_MAX (1u << 30)
-#define SALVAGED_KEY_MAX 64
-/* A longer body has a hash for each block of so many bytes, the last may be shorter: a part is checked without the
- * rest. */
-#define ENTRY_BLOCK (64u << 10)
+#include "entry_header.h"
 
 /* New UIDVALIDITYs follow the highest that is here. One that is nearly the last of all must not use them up. */
 #define UIDVALIDITY_LAST (UINT32_MAX - (1u << 26))
@@ -247,6 +195,8 @@ struct entry_arrive {
 	struct bytes parcel;     /* its head (parcel_form.h); empty: the tree has settled */
 };
 
+#define RENEWED_ROW (8 + 8 + 4) /* bytes of a row of RENEW, without its structure */
+
 /* RENEW */
 struct entry_renew {
 	uint64_t progress;
@@ -314,24 +264,12 @@ void entry_write(struct buffer *to, const struct entry *e);
 bool entry_read(struct bytes head, struct bytes body, bool check_body, struct arena *a, struct entry *e_r,
                 struct fault *why);
 
+/* entry_read() for the result alone: a journal's journal_check_fn. */
+bool entry_check(struct bytes head, struct bytes body, bool check_body, struct fault *why);
+
 /* Bytes of an APPEND's message, whose body was given. */
 uint32_t entry_message_size(const struct entry *e);
 
-/* The header alone, without checking anything beyond it. False: fewer bytes than a header, no magic, or absurd lengths.
- */
-struct entry_header {
-	uint32_t head_size, body_size;
-	enum entry_type type;
-	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed, has_event;
-	lsn_t lsn;
-	epoch_t epoch;
-	lsn_t committed;
-	uint64_t checksum;
-};
-bool entry_header_read(struct bytes raw, struct entry_header *h_r);
-/* Whether the head's checksum is right. */
-bool entry_head_is_whole(struct bytes head);
-uint64_t entry_hash(struct bytes b);
 /* Append the hashes of BODY's blocks, if it has more than one. */
 void entry_sums(struct bytes body, struct buffer *to);
 /* Whether B, which begins with block FIRST of a body, has the hashes that SUMS says. */

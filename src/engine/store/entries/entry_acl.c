@@ -1,7 +1,7 @@
 /* entry_acl.c - ACL: the access rights of a mailbox, all of them. */
 #include "apply_private.h"
 #include "entry_row.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_acl(struct buffer *to, const struct entry *e)
 {
@@ -41,7 +41,6 @@ static bool salvage_acl(struct salvage *s, const struct entry *e, struct fault *
 }
 
 const struct entry_row entry_acl = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_acl,
 	.read = read_acl,
 	.check = entry_has_mailbox,

@@ -6,7 +6,7 @@
 #include "entry_decisions.h"
 #include "entry_row.h"
 #include "index_delivery.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static uint8_t parts_of_append(const struct entry *e)
 {
@@ -162,8 +162,6 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 }
 
 const struct entry_row entry_append = {
-	.parts = ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION |
-	         ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED,
 	.own_parts = parts_of_append,
 	.write = write_append,
 	.read = read_append,

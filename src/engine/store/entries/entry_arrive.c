@@ -15,7 +15,7 @@
 #include "names.h"
 #include "parcel_form.h"
 #include "quota.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_arrive(struct buffer *to, const struct entry *e)
 {

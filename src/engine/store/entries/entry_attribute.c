@@ -1,10 +1,10 @@
 /* entry_attribute.c - ATTRIBUTE: named values of the server, of a mailbox or of its messages are set or removed. */
 #include "apply_private.h"
+#include "entry_event.h"
 #include "entry_row.h"
-#include "imap_event.h"
 #include "index_attribute.h"
 #include "index_modseq.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_attribute(struct buffer *to, const struct entry *e)
 {
@@ -133,7 +133,6 @@ static uint64_t value_bytes_of_attribute(const struct entry *e)
 }
 
 const struct entry_row entry_attribute = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_attribute,
 	.read = read_attribute,
 	.check = check_attribute,

@@ -3,10 +3,10 @@
  * COPY: from another mailbox, which loses them if it is a move. PLACE: the APPENDs just before brought them, to no
  * mailbox yet; one message may go for them, and be kept. */
 #include "apply_private.h"
+#include "entry_event.h"
 #include "entry_row.h"
-#include "imap_event.h"
 #include "index_seen.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_copied(struct buffer *to, const struct entry_copy *k)
 {
@@ -199,7 +199,6 @@ static bool salvage_copy(struct salvage *s, const struct entry *e, struct fault 
 }
 
 const struct entry_row entry_copy = {
-	.parts = ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION,
 	.write = write_copy,
 	.read = read_copy,
 	.check = check_copy,
@@ -210,7 +209,6 @@ const struct entry_row entry_copy = {
 };
 
 const struct entry_row entry_place = {
-	.parts = ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_OPERATION,
 	.write = write_place,
 	.read = read_place,
 	.check = check_place,

@@ -1,7 +1,7 @@
 /* entry_create.c - CREATE: a mailbox comes into being, with the attributes that it has from the beginning. */
 #include "apply_private.h"
 #include "entry_row.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_create(struct buffer *to, const struct entry *e)
 {
@@ -78,7 +78,6 @@ static bool salvage_create(struct salvage *s, const struct entry *e, struct faul
 }
 
 const struct entry_row entry_create = {
-	.parts = ENTRY_PART_GIVEN | ENTRY_PART_OPERATION,
 	.write = write_create,
 	.read = read_create,
 	.check = check_create,

@@ -8,7 +8,7 @@
 #include "index_modseq.h"
 #include "index_quota.h"
 #include "index_seen.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_delete(struct buffer *to, const struct entry *e)
 {
@@ -91,7 +91,6 @@ static bool salvage_delete(struct salvage *s, const struct entry *e, struct faul
 }
 
 const struct entry_row entry_delete = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_delete,
 	.read = read_delete,
 	.check = entry_has_mailbox,

@@ -3,7 +3,6 @@
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_term.h"
-#include "store_term.h"
 
 static uint8_t parts_of_epoch(const struct entry *e)
 {
@@ -79,7 +78,7 @@ static enum kv_result skip_numbers(struct kv_txn *t, const struct entry *e)
 static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struct arena *a,
                                   struct store_changes *changes)
 {
-	const struct store_term term = store_term_of(e);
+	const struct store_term term = { e->lsn, e->epoch, e->term.master, e->term.in_sync };
 	enum kv_result r = index_put_term(t, &term);
 
 	(void)changes;
@@ -91,7 +90,6 @@ static enum kv_result apply_epoch(struct kv_txn *t, const struct entry *e, struc
 }
 
 const struct entry_row entry_epoch = {
-	.parts = ENTRY_PART_SKIPS,
 	.own_parts = parts_of_epoch,
 	.write = write_epoch,
 	.read = read_epoch,

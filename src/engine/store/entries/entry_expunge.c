@@ -3,7 +3,7 @@
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_seen.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_uids(struct buffer *to, const struct entry *e)
 {
@@ -101,7 +101,6 @@ static bool salvage_expunge(struct salvage *s, const struct entry *e, struct fau
 }
 
 const struct entry_row entry_expunge = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_expunge,
 	.read = read_expunge,
 	.check = entry_has_mailbox,
@@ -111,7 +110,6 @@ const struct entry_row entry_expunge = {
 };
 
 const struct entry_row entry_retain = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_retain,
 	.read = read_retain,
 	.check = entry_has_mailbox,

@@ -7,7 +7,7 @@
 #include "apply_private.h"
 #include "entry_row.h"
 #include "index_modseq.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 void flag_list_write(struct buffer *to, const struct entry *e)
 {
@@ -117,7 +117,6 @@ static bool salvage_flags(struct salvage *s, const struct entry *e, struct fault
 }
 
 const struct entry_row entry_flags = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_flags,
 	.read = read_flags,
 	.check = entry_has_mailbox,

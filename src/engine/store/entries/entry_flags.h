@@ -5,7 +5,6 @@
 #include "cursor.h"
 #include "entry.h"
 #include "kv.h"
-#include "store_view.h"
 
 struct salvage;
 struct box;

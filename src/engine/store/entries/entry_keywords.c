@@ -1,7 +1,7 @@
 /* entry_keywords.c - KEYWORDS: the names of all keywords of a mailbox. Messages say by bits which of them they have. */
 #include "apply_private.h"
 #include "entry_row.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_keywords(struct buffer *to, const struct entry *e)
 {

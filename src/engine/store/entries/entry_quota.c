@@ -3,7 +3,7 @@
 #include "entry_row.h"
 #include "index_quota.h"
 #include "quota.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_quota(struct buffer *to, const struct entry *e)
 {
@@ -62,7 +62,6 @@ static bool salvage_quota(struct salvage *s, const struct entry *e, struct fault
 }
 
 const struct entry_row entry_quota = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_quota,
 	.read = read_quota,
 	.check = has_root_name,

@@ -3,7 +3,7 @@
 #include "entry_row.h"
 #include "index_quota.h"
 #include "names.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_rename(struct buffer *to, const struct entry *e)
 {
@@ -115,7 +115,6 @@ static bool salvage_rename(struct salvage *s, const struct entry *e, struct faul
 }
 
 const struct entry_row entry_rename = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_rename,
 	.read = read_rename,
 	.check = check_rename,

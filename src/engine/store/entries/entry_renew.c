@@ -1,11 +1,6 @@
 /* entry_renew.c - RENEW: stored messages get the structures that a newer parser has made of them. */
 #include "apply_private.h"
 #include "entry_row.h"
-#include "intent_row.h"
-#include "store_private.h"
-#include "store_turn.h"
-
-#define RENEWED_ROW (8 + 8 + 4) /* bytes beside a structure */
 
 static void write_renew(struct buffer *to, const struct entry *e)
 {
@@ -68,28 +63,3 @@ const struct entry_row entry_renew = {
 	/* The progress is lost with it, so the next master parses these messages again. */
 	.salvage = NULL,
 };
-
-static enum store_result run_renew(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
-{
-	const struct intent_renew *in = &intent->renew;
-	struct entry e = {
-		.type = ENTRY_RENEW, .renew.progress = in->progress, .count = in->count, .renew.bodies = in->at
-	};
-
-	for (size_t i = 0; i < in->count; i++) {
-		if (in->at[i].structure.n > STRUCTURE_MAX)
-			return STORE_BAD;
-	}
-	return store_format_level(s) < STORE_LEVEL_RENEW ? STORE_BAD : turn_entry(s, &e);
-}
-
-static uint64_t cost_of_renew(const struct intent *in)
-{
-	uint64_t cost = 0;
-
-	for (size_t i = 0; i < in->renew.count; i++)
-		cost += RENEWED_ROW + in->renew.at[i].structure.n;
-	return cost;
-}
-
-const struct intent_row intent_renew = { INTENT_GROWS, cost_of_renew, run_renew };

@@ -1,40 +1,22 @@
 /* entry_row.h - what one entry type is, as a row of functions and numbers; and what several of them share. For the
  * files of this folder, and those of store/ that ask a row.
  *
- * Each type has its row in the file of its name; ENTRY_TYPES in entry.h lists them. */
+ * Each type has its row in the file of its name; ENTRY_TYPES in entry_header.h lists them. */
 #ifndef ROOST_STORE_ENTRIES_ENTRY_ROW_H
 #define ROOST_STORE_ENTRIES_ENTRY_ROW_H
 
 #include "cursor.h"
 #include "entry.h"
-#include "intent_row.h"
 #include "kv.h"
 
 struct salvage;
-
-/* Optional parts of an entry: flags of its header, and its body. */
-enum entry_part {
-	ENTRY_PART_SUMS = 1 << 0,       /* hashes of the body's blocks */
-	ENTRY_PART_TIME = 1 << 1,       /* when: of what makes messages */
-	ENTRY_PART_GIVEN = 1 << 2,      /* attributes of what it makes */
-	ENTRY_PART_SKIPS = 1 << 3,      /* numbers that are left out */
-	ENTRY_PART_BODY = 1 << 4,       /* no flag: its size says it */
-	ENTRY_PART_OPERATION = 1 << 5,  /* whose command it is, and the answer; from format level 1 on */
-	ENTRY_PART_DECISIONS = 1 << 6,  /* of scripts; from format level 4 on */
-	ENTRY_PART_COMPRESSED = 1 << 7, /* the body is; from format level 5 on */
-};
-#define ENTRY_PART_FLAGS \
-	(ENTRY_PART_SUMS | ENTRY_PART_TIME | ENTRY_PART_GIVEN | ENTRY_PART_SKIPS | ENTRY_PART_OPERATION | \
-	 ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED)
 
 /* About what an index holds of one message, its pages half full; and of one that is gone. */
 #define ENTRY_RECORD_BYTES 600
 #define ENTRY_TOMBSTONE_BYTES 100
 
 struct entry_row {
-	uint8_t parts; /* enum entry_part: which it may have */
-
-	/* Which of the parts among its own fields E has. NULL: it can have none. */
+	/* Which of the parts (enum entry_part) among its own fields E has. NULL: it can have none. */
 	uint8_t (*own_parts)(const struct entry *e);
 
 	/* Append the data behind the header; read it, with lists in A and bytes borrowed. False: malformed. What is
@@ -59,12 +41,12 @@ struct entry_row {
 	/* Bytes of the values of variable size that it stores in the index. NULL: they are few. */
 	uint64_t (*value_bytes)(const struct entry *e);
 
-	/* Add what it did to a lost suffix (salvage_private.h). False with WHY: it does not fit what is known. NULL:
+	/* Add what it did to a lost suffix (suffix.h). False with WHY: it does not fit what is known. NULL:
 	 * nothing of it has to be done again. */
 	bool (*salvage)(struct salvage *s, const struct entry *e, struct fault *why);
 };
 
-#define DECLARE_ROW(type, number, row) extern const struct entry_row row;
+#define DECLARE_ROW(type, number, row, parts) extern const struct entry_row row;
 ENTRY_TYPES(DECLARE_ROW)
 #undef DECLARE_ROW
 

@@ -6,7 +6,7 @@
 #include "entry_flags.h"
 #include "entry_row.h"
 #include "index_seen.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_seen(struct buffer *to, const struct entry *e)
 {
@@ -112,7 +112,6 @@ static bool salvage_seen(struct salvage *s, const struct entry *e, struct fault 
 }
 
 const struct entry_row entry_seen = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_seen,
 	.read = read_seen,
 	.check = check_seen,

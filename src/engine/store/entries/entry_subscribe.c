@@ -1,7 +1,7 @@
 /* entry_subscribe.c - SUBSCRIBE: a user subscribes to a name, or does no more. */
 #include "apply_private.h"
 #include "entry_row.h"
-#include "salvage_private.h"
+#include "suffix.h"
 
 static void write_subscribe(struct buffer *to, const struct entry *e)
 {
@@ -61,7 +61,6 @@ static bool salvage_subscribe(struct salvage *s, const struct entry *e, struct f
 }
 
 const struct entry_row entry_subscribe = {
-	.parts = ENTRY_PART_OPERATION,
 	.write = write_subscribe,
 	.read = read_subscribe,
 	.apply = apply_subscribe,

@@ -8,11 +8,6 @@
 #include "entry_row.h"
 #include "index_attribute.h"
 #include "index_seen.h"
-#include "intent_row.h"
-#include "store_private.h"
-#include "store_turn.h"
-
-#define USER_LEVEL 2 /* of the journal's format, from which on members know this entry */
 
 static void write_user(struct buffer *to, const struct entry *e)
 {
@@ -99,31 +94,3 @@ const struct entry_row entry_user = {
 	/* A lost one is not done again from here: the next master looks for what is left under the name. */
 	.salvage = NULL,
 };
-
-static enum store_result run_user(struct store *s, struct intent *intent, struct arena *a, struct intent_answer *out)
-{
-	const struct intent_user *in = &intent->user;
-	struct entry e = { .type = ENTRY_USER, .user.from = in->from, .user.to = in->to, .count = in->count };
-
-	(void)out;
-	if (store_format_level(s) < USER_LEVEL)
-		return STORE_CONFLICT;
-	if (!check_user(&e))
-		return STORE_BAD;
-	if (in->spares_reader && index_is_reader(s->turn.txn, in->to))
-		return STORE_OK;
-	e.user.mailboxes = arena_array(a, in->count, sizeof(*e.user.mailboxes));
-	e.user.uids = arena_array(a, in->count, sizeof(*e.user.uids));
-	for (size_t i = 0; i < in->count; i++) {
-		e.user.mailboxes[i] = in->places[i].mailbox;
-		e.user.uids[i] = in->places[i].uid;
-	}
-	return in->count == 0 && !index_is_reader(s->turn.txn, in->from) ? STORE_OK : turn_entry(s, &e);
-}
-
-static uint64_t cost_of_user(const struct intent *in)
-{
-	return in->user.from.n + in->user.to.n + in->user.count * (8 + 4);
-}
-
-const struct intent_row intent_user = { INTENT_CHANGES, cost_of_user, run_user };

@@ -11,6 +11,7 @@ layer_sources += files(
   'entry_delete.c',
   'entry_digest.c',
   'entry_epoch.c',
+  'entry_event.c',
   'entry_expunge.c',
   'entry_flags.c',
   'entry_import.c',
@@ -25,5 +26,5 @@ layer_sources += files(
   'entry_subscribe.c',
   'entry_user.c',
   'parcel_form.c',
-  'salvage.c',
+  'suffix.c',
 )

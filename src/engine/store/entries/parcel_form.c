@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "entry.h"
 #include "index.h"
 #include "index_operation.h"
 #include "index_seen.h"

@@ -10,7 +10,6 @@
 #include "buffer.h"
 #include "cursor.h"
 #include "index.h"
-#include "parcel.h"
 #include "store_types.h"
 
 enum parcel_kind {

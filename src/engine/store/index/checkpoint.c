@@ -7,7 +7,6 @@
 
 #include "alloc.h"
 #include "cursor.h"
-#include "entry.h"
 #include "index_tables.h"
 
 #define FILE_HEADER 32

@@ -7,8 +7,8 @@
 #define ROOST_STORE_INDEX_CHECKPOINT_H
 
 #include "buffer.h"
+#include "index.h"
 #include "kv.h"
-#include "store.h"
 
 #define CHECKPOINT_MAGIC "ROOSTCK1"
 /* Epochs that a checkpoint names at most: the newest. */

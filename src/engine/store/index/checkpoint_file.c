@@ -55,9 +55,11 @@ static bool write_piece(void *arg, struct bytes piece, struct fault *why)
 /* The tables that every member knows at format level LEVEL. */
 static size_t count_tables(uint64_t level)
 {
-	static const size_t counts[] = { T_COUNT_LEVEL_0, T_COUNT_LEVEL_1, T_COUNT_LEVEL_2 };
-
-	return level < sizeof(counts) / sizeof(counts[0]) ? counts[level] : T_COUNT;
+	if (level < STORE_LEVEL_OPERATIONS)
+		return T_OPERATION;
+	if (level < STORE_LEVEL_SEEN)
+		return T_SEEN;
+	return level < STORE_LEVEL_ARRIVE ? T_ARRIVING : T_COUNT;
 }
 
 bool checkpoint_file_write(const char *dir, struct kv_txn **t, const struct checkpoint_head *head,

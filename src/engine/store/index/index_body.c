@@ -1,7 +1,6 @@
 /* index_body.c - the records of bodies. */
 #include "compressed_body.h"
 #include "cursor.h"
-#include "entry.h"
 #include "index_tables.h"
 
 /* In the size of a body's record: the stored size follows the count of references. */

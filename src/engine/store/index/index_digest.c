@@ -1,7 +1,6 @@
 /* index_digest.c - a sum does not depend on the order of its records, so each change can update it. */
 #include "index_digest.h"
 
-#include "entry.h"
 #include "index_tables.h"
 
 #define ODD 0x9e3779b97f4a7c15u

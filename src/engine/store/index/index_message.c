@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cursor.h"
-#include "entry.h"
 #include "index_tables.h"
 
 #define MESSAGE_RECORD 45 /* at most */

@@ -7,7 +7,6 @@
 
 #include "index_tables.h"
 
-#define LEVEL_OF_SHARED_ROWS 5
 #define MORE_MAX 64
 
 static struct modseq_row decode_modseq_row(struct bytes key, struct bytes value)
@@ -107,7 +106,7 @@ static bool may_share_rows(struct kv_txn *t, const uint32_t *uids, size_t count)
 		if (uids[i] <= uids[i - 1])
 			return false;
 	}
-	return count == 1 || (index_meta(t, "level", &level) == KV_OK && level >= LEVEL_OF_SHARED_ROWS);
+	return count == 1 || (index_meta(t, "level", &level) == KV_OK && level >= STORE_LEVEL_SHARED_ROWS);
 }
 
 enum kv_result index_put_modseqs(struct kv_txn *t, const struct mailbox *m, modseq_t modseq, const uint32_t *uids,

@@ -9,16 +9,6 @@
 
 #include "index.h"
 
-/* An answer of more is kept without its lists of UIDs. */
-#define OPERATION_ANSWER_MAX (64u << 10)
-
-/* Whose effect it is, and what was answered: an intent with that id finds it. */
-struct entry_operation {
-	struct operation_id id; /* number 0: it carries none */
-	int64_t time;           /* seconds since 1970 UTC: older ones expire by it */
-	struct bytes answer;    /* as intent_answer_write() has it */
-};
-
 /* Frontends send a command again for 30 s. */
 #define OPERATION_KEEP_S 600
 

@@ -3,7 +3,6 @@
 #define ROOST_STORE_INDEX_INDEX_TERM_H
 
 #include "index.h"
-#include "store.h"
 
 /* The newest EPOCH entry that was applied. NOT_FOUND: none. */
 enum kv_result index_term(struct kv_txn *t, struct store_term *r_r);

@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "entry.h"
 #include "grants.h"
 #include "index_tables.h"
 #include "names.h"

@@ -16,11 +16,10 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "arena.h"
 #include "buffer.h"
-#include "entry.h"
 #include "pace.h"
 #include "segment.h"
-#include "store.h"
 
 /* Held by who reads bodies that an index snapshot of his names. */
 struct journal_pin {
@@ -42,8 +41,12 @@ enum journal_probe {
 	JOURNAL_PROBE_NONE,    /* they always are: tmpfs */
 };
 
+/* Whether HEAD is well-formed, and with CHECK_BODY whether BODY belongs to it. False with WHY. */
+typedef bool journal_check_fn(struct bytes head, struct bytes body, bool check_body, struct fault *why);
+
 struct journal {
 	char *dir;
+	journal_check_fn *check;
 	uint64_t segment_size;
 	struct segment **segments; /* in order; the pointers stay */
 	size_t count, cap;
@@ -75,7 +78,8 @@ struct journal {
 };
 
 /* Open or create DIR; nothing that is there is changed. False with WHY. */
-bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, bool is_reader, struct fault *why);
+bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, bool is_reader, journal_check_fn *check,
+                  struct fault *why);
 /* Entries up to KNOWN were whole once. If they still are, cut what the last flush left torn (and log it). False with
  * WHY: they are not, nothing was cut; or it could not be. */
 bool journal_settle(struct journal *j, lsn_t known, struct fault *why);

@@ -43,21 +43,19 @@ void journal_add_segment(struct journal *j, struct segment *s)
 
 /* Whether the entry at AT is whole; one whose body alone is spoilt counts where it was not torn: behind it stands what
  * was written later. */
-static bool is_kept(const struct segment *s, uint64_t at, uint64_t end, const struct entry_header *h)
+static bool is_kept(const struct journal *j, const struct segment *s, uint64_t at, uint64_t end,
+                    const struct entry_header *h)
 {
 	struct bytes head = bytes_make(s->map + at, h->head_size),
 		     body = bytes_make(s->map + at + h->head_size, h->body_size);
-	struct arena a = { 0 };
-	struct entry e;
 	struct fault why;
-	bool ok = entry_read(head, body, true, &a, &e, &why);
+	bool ok = j->check(head, body, true, &why);
 
-	if (!ok && entry_read(head, body, false, &a, &e, &why) && segment_has_batch_after(s, end, h->lsn + 1)) {
+	if (!ok && j->check(head, body, false, &why) && segment_has_batch_after(s, end, h->lsn + 1)) {
 		ok = true;
 		log_event(LOG_ERROR, "store.body.damaged", LOG_STR("segment", s->path), LOG_U64("at", at),
 		          LOG_U64("lsn", h->lsn));
 	}
-	arena_fini(&a);
 	return ok;
 }
 
@@ -82,7 +80,7 @@ static bool recover_last(struct journal *j, struct segment *s, bool is_reader, s
 			struct entry_header h;
 
 			if (!entry_header_read(bytes_make(s->map + at, (size_t)(end - at)), &h) || h.lsn != next ||
-			    (uint64_t)h.head_size + h.body_size > end - at || !is_kept(s, at, end, &h))
+			    (uint64_t)h.head_size + h.body_size > end - at || !is_kept(j, s, at, end, &h))
 				break;
 			segment_note(s, at);
 			journal_note_epoch(j, h.epoch, next);
@@ -303,13 +301,16 @@ static void close_segments(struct journal *j)
  * missed that is not missing. */
 #define READER_TRIES 5
 
-bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, bool is_reader, struct fault *why)
+bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, bool is_reader, journal_check_fn *check,
+                  struct fault *why)
 {
 	bool ok;
 
-	*j = (struct journal){
-		.dir = must_strdup(dir), .segment_size = segment_size, .first_whole = 1, .is_reader = is_reader
-	};
+	*j = (struct journal){ .dir = must_strdup(dir),
+		               .check = check,
+		               .segment_size = segment_size,
+		               .first_whole = 1,
+		               .is_reader = is_reader };
 	(void)pthread_mutex_init(&j->lock, NULL);
 	(void)pthread_mutex_init(&j->pin_lock, NULL);
 	if (!is_reader && !file_make_dirs(dir, 0700, why))

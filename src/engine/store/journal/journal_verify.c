@@ -12,12 +12,10 @@ static uint64_t verify_entry(struct journal *j, const struct segment *s, uint64_
                              FILE *out)
 {
 	uint64_t n = (uint64_t)h->head_size + h->body_size, problems = 0;
-	struct arena a = { 0 };
-	struct entry e;
 	struct fault why;
 
-	if (!entry_read(bytes_make(s->map + at, h->head_size), bytes_make(s->map + at + h->head_size, h->body_size),
-	                true, &a, &e, &why))
+	if (!j->check(bytes_make(s->map + at, h->head_size), bytes_make(s->map + at + h->head_size, h->body_size), true,
+	              &why))
 		problems += finding(out, s, at, why.what);
 	for (uint64_t i = n; i < journal_padded(n) && i < s->size - at; i++) {
 		if (s->map[at + i] != 0)
@@ -25,7 +23,6 @@ static uint64_t verify_entry(struct journal *j, const struct segment *s, uint64_
 				finding(out, s, at + i,
 			                "padding that is not zero: harmless in itself, but the disk has changed it");
 	}
-	arena_fini(&a);
 	if (j->pace != NULL)
 		pace_rest(j->pace, n);
 	return problems;
@@ -53,18 +50,15 @@ static uint64_t verify_sparse(struct journal *j, const struct segment *s, FILE *
 
 		while (at < end) {
 			struct entry_header h;
-			struct arena a = { 0 };
-			struct entry e;
 			struct fault why;
 
 			if (!entry_header_read(bytes_make(s->map + at, (size_t)(end - at)), &h) || h.lsn < next ||
 			    h.lsn > s->last || (uint64_t)h.head_size + h.body_size > end - at ||
 			    !is_row(s, row, h.lsn, at))
 				return problems + finding(out, s, at, "the entry's header is damaged");
-			if (!entry_read(bytes_make(s->map + at, h.head_size),
-			                bytes_make(s->map + at + h.head_size, h.body_size), true, &a, &e, &why))
+			if (!j->check(bytes_make(s->map + at, h.head_size),
+			              bytes_make(s->map + at + h.head_size, h.body_size), true, &why))
 				problems += finding(out, s, at, why.what);
-			arena_fini(&a);
 			if (j->pace != NULL)
 				pace_rest(j->pace, (uint64_t)h.head_size + h.body_size);
 			next = h.lsn + 1;

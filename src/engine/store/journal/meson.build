@@ -1,4 +1,5 @@
 layer_sources += files(
+  'entry_header.c',
   'journal.c',
   'journal_cut.c',
   'journal_open.c',

@@ -3,8 +3,7 @@
 #define ROOST_STORE_JOURNAL_SEGMENT_H
 
 #include "buffer.h"
-#include "entry.h"
-#include "store.h"
+#include "entry_header.h"
 
 #define SEGMENT_DEFAULT (64ull << 20) /* bytes, where the options name no size */
 #define SEGMENT_HEADER 16384
@@ -46,6 +45,7 @@ struct segment {
 	lsn_t last;
 	uint64_t table, table_count; /* where the rows are, and how many */
 	lsn_t dropped;               /* what was dead in the index as of then it has not; 0: not known, as in a copy */
+	_Atomic uint64_t table_checked_ms; /* when the table was last found in memory */
 
 	/* Of a file that is missing or cannot be read, PATH: a sparse one without entries stands for it. */
 	bool is_absent;

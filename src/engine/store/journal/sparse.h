@@ -4,7 +4,7 @@
 #define ROOST_STORE_JOURNAL_SPARSE_H
 
 #include "buffer.h"
-#include "store.h"
+#include "store_types.h"
 
 struct sparse_writer {
 	char *path; /* owned; NULL: not begun */

@@ -3,73 +3,72 @@
 #include <sys/file.h>
 
 #include "alloc.h"
-#include "compaction.h"
+#include "entry.h"
 #include "file.h"
 #include "index.h"
 #include "log.h"
 #include "restore_marker.h"
-#include "store_checkpoint.h"
 #include "store_copy.h"
+#include "store_core.h"
 #include "store_incoming.h"
 #include "store_index.h"
-#include "store_private.h"
 #include "store_restored.h"
 #include "store_salvage.h"
 #include "store_term.h"
+#include "store_transfer.h"
 
-static bool lock_dir(struct store *s, struct fault *why)
+/* A store that is open for writing. */
+struct opened_store {
+	struct store store; /* first, so that the two pointers are the same */
+	int lock_fd;
+	uint64_t segment_size;
+};
+
+static bool lock_dir(struct opened_store *o, struct fault *why)
 {
-	char *path = must_printf("%s/lock", s->dir);
+	char *path = must_printf("%s/lock", o->store.dir);
 
-	s->lock_fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
-	if (s->lock_fd >= 0 && flock(s->lock_fd, LOCK_EX | LOCK_NB) != 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process", s->dir);
-		file_close(&s->lock_fd);
+	o->lock_fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
+	if (o->lock_fd >= 0 && flock(o->lock_fd, LOCK_EX | LOCK_NB) != 0) {
+		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process", o->store.dir);
+		file_close(&o->lock_fd);
 	}
 	free(path);
-	return s->lock_fd >= 0;
+	return o->lock_fd >= 0;
 }
 
 static void close_parts(struct store *s)
 {
-	store_checkpoint_drop(s);
-	store_compaction_drop(s);
-	kv_close(&s->kv);
-	if (s->journal.dir != NULL)
-		journal_close(&s->journal);
-	s->journal = (struct journal){ 0 };
-	store_forget_terms(s);
+	store_transfer_close(s);
+	store_close_files(s);
 }
 
 static void free_store(struct store *s)
 {
-	close_parts(s);
-	file_close(&s->lock_fd);
-	(void)pthread_mutex_destroy(&s->readers.lock);
-	free(s->digest.mailbox);
-	free(s->salvage_dir);
-	free(s->dir);
-	free(s);
+	struct opened_store *opened = (struct opened_store *)s;
+
+	store_transfer_fini(s);
+	store_turns_fini(s);
+	store_fini(s);
+	file_close(&opened->lock_fd);
+	free(opened);
 }
 
 /* Everything but the lock. */
 static bool open_parts(struct store *s, struct fault *why)
 {
-	const struct store_options o = {
-		.dir = s->dir, .map_size = s->map_size, .segment_size = s->segment_size, .keywords_max = s->keywords_max
-	};
+	const struct store_options o = { .dir = s->dir, .map_size = s->map_size };
+	const uint64_t segment_size = ((struct opened_store *)s)->segment_size;
 	char *journal = must_printf("%s/journal", s->dir);
 	bool ok = store_take_incoming(s->dir, why) && store_read_first_complete_lsn(s, why) &&
-	          journal_open(&s->journal, journal, s->segment_size == 0 ? SEGMENT_DEFAULT : s->segment_size, false,
-	                       why) &&
+	          journal_open(&s->journal, journal, segment_size, false, entry_check, why) &&
 	          store_recover_index(s, &o, why) && store_find_term(s, why) && store_salvage_resume(s, why) &&
 	          store_read_restored(s, why);
 
 	free(journal);
 	if (!ok)
 		return false;
-	store_note_checkpoints(s);
-	store_compaction_tidy(s);
+	store_transfer_open(s);
 	log_event(LOG_INFO, "store.partition.opened", LOG_STR("dir", s->dir), LOG_U64("last", s->journal.last),
 	          LOG_U64("applied", store_applied_lsn(s)));
 	return true;
@@ -77,19 +76,17 @@ static bool open_parts(struct store *s, struct fault *why)
 
 static struct store *open_store(const struct store_options *o, bool is_restoring, struct fault *why)
 {
-	struct store *s = must_calloc(1, sizeof(*s));
+	struct opened_store *opened = must_calloc(1, sizeof(*opened));
+	struct store *s = &opened->store;
 
-	s->dir = must_strdup(o->dir);
-	s->salvage_dir = must_printf("%s/salvage", o->dir);
-	atomic_store(&s->garbage.replicated, UINT64_MAX);
-	s->lock_fd = -1;
-	s->expunge_delay = o->expunge_delay;
-	s->keywords_max = o->keywords_max == 0 ? KEYWORDS_MAX : o->keywords_max;
+	opened->lock_fd = -1;
+	opened->segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size;
+	store_init(s, o->dir);
 	s->map_size = o->map_size;
-	s->segment_size = o->segment_size;
-	(void)pthread_mutex_init(&s->readers.lock, NULL);
+	store_turns_init(s, o);
+	store_transfer_init(s);
 	if (!file_make_dirs(o->dir, 0700, why) ||
-	    (!is_restoring && (!lock_dir(s, why) || !restore_marker_check(s->dir, why))) ||
+	    (!is_restoring && (!lock_dir(opened, why) || !restore_marker_check(s->dir, why))) ||
 	    (o->rebuilds && !store_distrust_index(s->dir, why)) || !open_parts(s, why)) {
 		free_store(s);
 		return NULL;
@@ -125,15 +122,7 @@ void store_close(struct store **sp)
 
 bool store_reopen_begin(struct store *s)
 {
-	bool may;
-
-	if (s->checkpoints.job != NULL || store_is_compacting(s))
-		return false;
-	(void)pthread_mutex_lock(&s->readers.lock);
-	may = s->readers.views == 0;
-	s->readers.is_barred = may;
-	(void)pthread_mutex_unlock(&s->readers.lock);
-	return may;
+	return !store_transfer_is_busy(s) && store_bar_readers(s);
 }
 
 bool store_reopen_run(struct store *s, struct fault *why)
@@ -150,45 +139,7 @@ bool store_reopen_run(struct store *s, struct fault *why)
 
 void store_reopen_done(struct store *s)
 {
-	(void)pthread_mutex_lock(&s->readers.lock);
-	s->readers.is_barred = false;
-	(void)pthread_mutex_unlock(&s->readers.lock);
-}
-
-lsn_t store_last_lsn(const struct store *s)
-{
-	return s->journal.last;
-}
-
-lsn_t store_durable_lsn(const struct store *s)
-{
-	return s->journal.durable;
-}
-
-lsn_t store_applied_lsn(const struct store *s)
-{
-	return atomic_load(&s->applied);
-}
-
-bool store_is_failed(const struct store *s)
-{
-	return s->is_failed;
-}
-
-void store_failure(const struct store *s, struct fault *why)
-{
-	*why = s->failure;
-}
-
-const struct store_epoch *store_epochs(const struct store *s, size_t *count_r)
-{
-	*count_r = s->journal.epoch_count;
-	return s->journal.epochs;
-}
-
-epoch_t store_epoch_at(const struct store *s, lsn_t lsn)
-{
-	return journal_epoch_at(&s->journal, lsn);
+	store_admit_readers(s);
 }
 
 void store_get_stats(struct store *s, struct store_stats *st)
@@ -203,7 +154,7 @@ void store_get_stats(struct store *s, struct store_stats *st)
 		                    .segments = s->journal.count,
 		                    .journal_bytes = journal_used(&s->journal),
 		                    .first = journal_first_whole(&s->journal),
-		                    .checkpoint = atomic_load(&s->checkpoints.newest),
+		                    .checkpoint = store_checkpoint_lsn(s),
 		                    .flushes = s->journal.flushes,
 		                    .flushed_bytes = s->journal.flushed_bytes,
 		                    .entries = s->journal.entries,

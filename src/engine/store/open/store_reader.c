@@ -4,11 +4,12 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "entry.h"
 #include "index.h"
 #include "index_file.h"
 #include "restore_marker.h"
+#include "store_core.h"
 #include "store_index.h"
-#include "store_private.h"
 
 static bool read_meta(struct store *s, struct kv_txn *t, struct fault *why)
 {
@@ -29,10 +30,9 @@ struct store *store_open_reader(const struct store_options *o, struct kv_txn **t
 	char *journal = must_printf("%s/journal", o->dir);
 	struct kv_txn *t = NULL;
 
-	s->dir = must_strdup(o->dir);
-	s->lock_fd = -1;
+	store_init(s, o->dir);
 	if (restore_marker_check(o->dir, why) && store_open_kv(s, o, true, why) && (t = kv_read(s->kv, why)) != NULL &&
-	    journal_open(&s->journal, journal, 1 << 20, true, why) && read_meta(s, t, why)) {
+	    journal_open(&s->journal, journal, 1 << 20, true, entry_check, why) && read_meta(s, t, why)) {
 		free(journal);
 		if (t_r != NULL)
 			*t_r = t;
@@ -42,18 +42,12 @@ struct store *store_open_reader(const struct store_options *o, struct kv_txn **t
 	}
 	kv_end(&t);
 	free(journal);
-	kv_close(&s->kv);
-	if (s->journal.dir != NULL)
-		journal_close(&s->journal);
-	free(s->dir);
-	free(s);
+	store_close_reader(s);
 	return NULL;
 }
 
 void store_close_reader(struct store *s)
 {
-	kv_close(&s->kv);
-	journal_close(&s->journal);
-	free(s->dir);
+	store_fini(s);
 	free(s);
 }

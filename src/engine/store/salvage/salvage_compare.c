@@ -1,6 +1,6 @@
 /* salvage_compare.c - what the suffix came to: each thing at its end against the common point. */
 #include "recent_record.h"
-#include "salvage_private.h"
+#include "salvage.h"
 
 #include <stdlib.h>
 

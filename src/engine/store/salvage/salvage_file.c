@@ -14,6 +14,7 @@
 #include "cursor.h"
 #include "file.h"
 #include "salvage_out.h"
+#include "segment.h"
 
 #define RECORD 24
 #define STATE_ROW 24

@@ -11,8 +11,10 @@
 #ifndef ROOST_STORE_SALVAGE_SALVAGE_FILE_H
 #define ROOST_STORE_SALVAGE_SALVAGE_FILE_H
 
-#include "journal.h"
-#include "salvage.h"
+#include "salvage_item.h"
+
+struct entry;
+struct journal;
 
 struct salvage_name {
 	epoch_t epoch;

@@ -2,6 +2,8 @@
 #ifndef ROOST_STORE_SALVAGE_SALVAGE_OUT_H
 #define ROOST_STORE_SALVAGE_SALVAGE_OUT_H
 
+#include <sys/types.h>
+
 #include "salvage_file.h"
 
 #define SALVAGE_HEADER 64

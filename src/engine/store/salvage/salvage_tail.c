@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "entry.h"
 #include "file.h"
+#include "journal.h"
 #include "salvage_out.h"
 
 #define MAGIC_SUFFIX "ROOSTSX1"

@@ -18,9 +18,11 @@
 #include "index_quota.h"
 #include "index_seen.h"
 #include "log.h"
+#include "salvage.h"
 #include "salvage_file.h"
+#include "store_core.h"
 #include "store_index.h"
-#include "store_private.h"
+#include "store_transfer.h"
 
 struct before {
 	struct store *s;
@@ -186,7 +188,7 @@ bool store_salvage_resume(struct store *s, struct fault *why)
 	return ok;
 }
 
-enum store_result store_save_after(struct store *s, lsn_t lsn, struct fault *why)
+static enum store_result save_after(struct store *s, lsn_t lsn, bool is_relic, struct fault *why)
 {
 	struct salvage_name name = { journal_epoch_at(&s->journal, lsn + 1), lsn + 1 };
 	enum store_result result;
@@ -197,7 +199,7 @@ enum store_result store_save_after(struct store *s, lsn_t lsn, struct fault *why
 		return STORE_FAILED;
 	}
 	/* The index as of LSN would name messages that are not there any more. */
-	if (!s->is_relic && lsn < store_applied_lsn(s) && lsn < journal_dropped(&s->journal)) {
+	if (!is_relic && lsn < store_applied_lsn(s) && lsn < journal_dropped(&s->journal)) {
 		(void)fault_set(
 			why, FAULT_OPERATOR,
 			"%s: cannot go back to entry %llu: what was expunged up to entry %llu is given back already; \"roost resync\" this member, "
@@ -226,6 +228,16 @@ enum store_result store_save_after(struct store *s, lsn_t lsn, struct fault *why
 			return STORE_NO_SPACE;
 	}
 	return STORE_OK;
+}
+
+enum store_result store_save_after(struct store *s, lsn_t lsn, struct fault *why)
+{
+	return save_after(s, lsn, false, why);
+}
+
+enum store_result store_save_relic_after(struct store *s, lsn_t lsn, struct fault *why)
+{
+	return save_after(s, lsn, true, why);
 }
 
 const char *store_salvage_dir(const struct store *s)

@@ -6,7 +6,7 @@
 #include "index_attribute.h"
 #include "index_quota.h"
 #include "index_seen.h"
-#include "store_private.h"
+#include "store_core.h"
 #include "store_reader.h"
 #include "store_tool.h"
 

@@ -11,7 +11,6 @@
 #include "alloc.h"
 #include "file.h"
 #include "salvage_file.h"
-#include "store_private.h"
 #include "store_reader.h"
 #include "store_term.h"
 
@@ -22,13 +21,11 @@ static bool find_common(const struct store *s, const struct store_options *to, l
 	bool ok = member != NULL && store_find_term(member, why);
 
 	*common_r = ok ? store_common_lsn(s, member) : 0;
-	if (member != NULL) {
-		store_forget_terms(member);
+	if (member != NULL)
 		store_close_reader(member);
-	}
 	if (ok && *common_r == 0)
 		ok = fault_set(why, FAULT_OPERATOR, "%s and %s have no entry in common: they are not of one server",
-		               s->dir, to->dir);
+		               store_dir(s), to->dir);
 	return ok;
 }
 
@@ -64,11 +61,9 @@ bool store_salvage_from(const char *dir, const struct store_options *to, FILE *o
 
 	o.dir = dir;
 	s = store_open(&o, why);
-	if (s != NULL)
-		s->is_relic = true;
 	ok = s != NULL && find_common(s, to, &common, why);
 	last = ok ? store_last_lsn(s) : 0;
-	ok = ok && store_save_after(s, common, why) == STORE_OK;
+	ok = ok && store_save_relic_after(s, common, why) == STORE_OK;
 	if (ok) {
 		names = salvage_names(store_salvage_dir(s), ".items", &count, why);
 		ok = names != NULL;

@@ -2,7 +2,6 @@
 #include "store_tool.h"
 
 #include "names.h"
-#include "store_private.h"
 #include "sieve_records.h"
 #include "store_reader.h"
 #include "view_outbox.h"

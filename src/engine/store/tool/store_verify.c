@@ -3,9 +3,10 @@
 #include <unistd.h>
 
 #include "checkpoint_file.h"
+#include "entry.h"
 #include "index.h"
 #include "index_verify.h"
-#include "store_private.h"
+#include "store_core.h"
 #include "store_reader.h"
 #include "store_tool.h"
 

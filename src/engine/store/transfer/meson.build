@@ -5,4 +5,5 @@ layer_sources += files(
   'store_checkpoint.c',
   'store_compact.c',
   'store_incoming.c',
+  'store_transfer.c',
 )

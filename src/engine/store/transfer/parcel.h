@@ -26,8 +26,6 @@
 
 struct store_view;
 
-/* From this format level on (store_format_level()) a server can take parcels. Any can send them. */
-#define STORE_LEVEL_ARRIVE 3
 /* A parcel has about so many bytes; one with a large message as many as that needs, at most PARCEL_MAX. */
 #define PARCEL_SIZE (256u << 10)
 #define PARCEL_MAX ((1ull << 30) + (80u << 20))

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "entry.h"
+#include "body.h"
 #include "index.h"
 #include "index_attribute.h"
 #include "index_delivery.h"
 #include "index_modseq.h"
 #include "index_seen.h"
-#include "store_reader.h"
+#include "store_view.h"
 
 /* A parcel of one, while it is filled. */
 struct filling {
@@ -276,11 +276,11 @@ static bool add_bodies(struct filling *f, struct buffer *parcel, struct fault *w
 	for (size_t i = 0; i < f->body_count; i++) {
 		const struct parcel_body *b = &f->bodies[i];
 		const size_t start = parcel->n + 4 + b->structure.n;
-		enum store_result result;
+		struct body_handle body;
 
 		buffer_add_bytes32(parcel, b->structure);
-		result = b->size == 0 ? STORE_OK : store_view_body(f->view, f->numbers[i], 0, b->size, parcel, why);
-		if (result != STORE_OK)
+		if (b->size > 0 && (body_find(f->view, f->numbers[i], &body, why) != BODY_OK ||
+		                    body_read_blocking(&body, BODY_ALL, parcel, why) != BODY_OK))
 			return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
 		if (parcel->n - start != b->size)
 			return fault_set(why, FAULT_OPERATOR, "%.*s: a message is shorter than it was",

@@ -14,7 +14,7 @@
 #include "index_quota.h"
 #include "names.h"
 #include "quota.h"
-#include "store_reader.h"
+#include "store_view.h"
 
 struct parcel_source *parcel_source_new(const struct parcel_tree *tree, struct bytes position, bool is_frozen,
                                         struct fault *why)

@@ -8,7 +8,7 @@
 #include "parcel.h"
 #include "parcel_form.h"
 #include "quota.h"
-#include "store_reader.h"
+#include "store_view.h"
 
 static enum store_result damaged(struct bytes root, struct fault *why)
 {

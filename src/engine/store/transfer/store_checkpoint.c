@@ -10,13 +10,14 @@
 
 #include "alloc.h"
 #include "checkpoint_file.h"
+#include "entry.h"
 #include "file.h"
 #include "index.h"
 #include "index_file.h"
 #include "index_term.h"
 #include "log.h"
 #include "store_copy.h"
-#include "store_private.h"
+#include "transfer_private.h"
 
 #define CHECKPOINTS_KEPT 2
 
@@ -40,9 +41,9 @@ static void free_job(struct checkpoint_job *job)
 
 void store_checkpoint_drop(struct store *s)
 {
-	if (s->checkpoints.job != NULL)
-		free_job(s->checkpoints.job);
-	s->checkpoints.job = NULL;
+	if (s->transfer->checkpoints.job != NULL)
+		free_job(s->transfer->checkpoints.job);
+	s->transfer->checkpoints.job = NULL;
 }
 
 static void note_newest_checkpoint(struct store *s, lsn_t lsn)
@@ -50,8 +51,8 @@ static void note_newest_checkpoint(struct store *s, lsn_t lsn)
 	char *path = checkpoint_path(s->journal.dir, lsn);
 	struct stat st;
 
-	atomic_store(&s->checkpoints.newest, lsn);
-	s->checkpoints.newest_bytes = lsn != 0 && stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+	atomic_store(&s->transfer->checkpoints.newest, lsn);
+	s->transfer->checkpoints.newest_bytes = lsn != 0 && stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
 	free(path);
 }
 
@@ -65,20 +66,20 @@ void store_note_checkpoints(struct store *s)
 		return;
 	checkpoint_prune(s->journal.dir, CHECKPOINTS_KEPT);
 	note_newest_checkpoint(s, count > 0 ? lsns[0] : 0);
-	s->checkpoints.older = count > 1 ? lsns[1] : 0;
-	s->checkpoints.journaled = journal_used_after(&s->journal, store_checkpoint_lsn(s));
-	s->checkpoints.flushed_before = s->journal.flushed_bytes;
+	s->transfer->checkpoints.older = count > 1 ? lsns[1] : 0;
+	s->transfer->checkpoints.journaled = journal_used_after(&s->journal, store_checkpoint_lsn(s));
+	s->transfer->checkpoints.flushed_before = s->journal.flushed_bytes;
 	free(lsns);
 }
 
 lsn_t store_checkpoint_lsn(const struct store *s)
 {
-	return atomic_load(&s->checkpoints.newest);
+	return atomic_load(&s->transfer->checkpoints.newest);
 }
 
 uint64_t store_checkpoint_bytes(const struct store *s)
 {
-	return s->checkpoints.newest_bytes;
+	return s->transfer->checkpoints.newest_bytes;
 }
 
 lsn_t store_first_lsn(struct store *s)
@@ -88,8 +89,11 @@ lsn_t store_first_lsn(struct store *s)
 
 bool store_wants_checkpoint(const struct store *s, uint64_t bytes)
 {
-	return s->checkpoints.job == NULL && !s->is_failed && store_applied_lsn(s) > store_checkpoint_lsn(s) &&
-	       s->checkpoints.journaled + (s->journal.flushed_bytes - s->checkpoints.flushed_before) > bytes;
+	return s->transfer->checkpoints.job == NULL && !s->is_failed &&
+	       store_applied_lsn(s) > store_checkpoint_lsn(s) &&
+	       s->transfer->checkpoints.journaled +
+	                       (s->journal.flushed_bytes - s->transfer->checkpoints.flushed_before) >
+	               bytes;
 }
 
 /* The newest term up to the snapshot, in memory of its own. */
@@ -131,7 +135,7 @@ bool store_checkpoint_begin(struct store *s, struct fault *why)
 	struct checkpoint_job *job;
 	struct kv_txn *t;
 
-	if (s->checkpoints.job != NULL)
+	if (s->transfer->checkpoints.job != NULL)
 		return fault_set(why, FAULT_TRANSIENT, "%s: a checkpoint is being made", s->dir);
 	t = kv_read(s->kv, why);
 	if (t == NULL)
@@ -143,27 +147,27 @@ bool store_checkpoint_begin(struct store *s, struct fault *why)
 		free_job(job);
 		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
 	}
-	s->checkpoints.job = job;
+	s->transfer->checkpoints.job = job;
 	return true;
 }
 
 void store_checkpoint_run(struct store *s)
 {
-	struct checkpoint_job *job = s->checkpoints.job;
+	struct checkpoint_job *job = s->transfer->checkpoints.job;
 
-	job->is_ok = checkpoint_file_write(s->journal.dir, &job->t, &job->head, &s->is_stopping, &job->why);
+	job->is_ok = checkpoint_file_write(s->journal.dir, &job->t, &job->head, &s->transfer->is_stopping, &job->why);
 }
 
 bool store_checkpoint_done(struct store *s, struct fault *why)
 {
-	struct checkpoint_job *job = s->checkpoints.job;
+	struct checkpoint_job *job = s->transfer->checkpoints.job;
 	bool ok = job->is_ok;
 
 	if (ok) {
-		s->checkpoints.journaled = 0;
-		s->checkpoints.flushed_before = job->flushed;
+		s->transfer->checkpoints.journaled = 0;
+		s->transfer->checkpoints.flushed_before = job->flushed;
 		if (job->head.lsn != store_checkpoint_lsn(s))
-			s->checkpoints.older = store_checkpoint_lsn(s);
+			s->transfer->checkpoints.older = store_checkpoint_lsn(s);
 		note_newest_checkpoint(s, job->head.lsn);
 		checkpoint_prune(s->journal.dir, CHECKPOINTS_KEPT);
 	} else {
@@ -175,7 +179,7 @@ bool store_checkpoint_done(struct store *s, struct fault *why)
 
 void store_background_stop(struct store *s)
 {
-	atomic_store(&s->is_stopping, true);
+	atomic_store(&s->transfer->is_stopping, true);
 }
 
 /* Giving a copy. */

@@ -9,9 +9,5 @@ struct store;
 
 /* What a checkpoint of snapshot T says first. The caller frees h_r->epochs and *texts_r. false: damaged. */
 bool store_checkpoint_head(struct store *s, struct kv_txn *t, struct checkpoint_head *h_r, char **texts_r);
-/* What is there already, at the store's opening. */
-void store_note_checkpoints(struct store *s);
-/* Free one that is being made. */
-void store_checkpoint_drop(struct store *s);
 
 #endif

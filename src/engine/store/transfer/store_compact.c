@@ -14,12 +14,12 @@
 #include "alloc.h"
 #include "checkpoint_file.h"
 #include "clock.h"
-#include "compaction.h"
+#include "entry.h"
 #include "file.h"
 #include "index.h"
 #include "log.h"
 #include "sparse.h"
-#include "store_private.h"
+#include "transfer_private.h"
 
 /* A segment is written again if less than so much of it is live, percent. */
 #define LIVE_ENOUGH 75
@@ -73,7 +73,7 @@ struct compaction {
 
 void store_compaction_drop(struct store *s)
 {
-	struct compaction *c = s->garbage.compaction;
+	struct compaction *c = s->transfer->compaction;
 
 	if (c == NULL)
 		return;
@@ -83,12 +83,12 @@ void store_compaction_drop(struct store *s)
 	free(c->queue);
 	free(c->damaged);
 	free(c);
-	s->garbage.compaction = NULL;
+	s->transfer->compaction = NULL;
 }
 
 bool store_is_compacting(const struct store *s)
 {
-	return s->garbage.compaction != NULL && s->garbage.compaction->is_running;
+	return s->transfer->compaction != NULL && s->transfer->compaction->is_running;
 }
 
 void store_compaction_tidy(const struct store *s)
@@ -105,7 +105,7 @@ void store_compaction_tidy(const struct store *s)
 
 static lsn_t covering_checkpoint(const struct store *s, const struct store_compact_options *o)
 {
-	return o->is_urgent ? atomic_load(&s->checkpoints.newest) : s->checkpoints.older;
+	return o->is_urgent ? atomic_load(&s->transfer->checkpoints.newest) : s->transfer->checkpoints.older;
 }
 
 /* How many segments, from the first on, are old. */
@@ -128,7 +128,7 @@ static size_t count_old(const struct store *s, const struct store_compact_option
 
 void store_note_replicated(struct store *s, lsn_t lsn)
 {
-	atomic_store(&s->garbage.replicated, lsn);
+	atomic_store(&s->transfer->replicated, lsn);
 }
 
 /* So much has to have died for a survey. */
@@ -142,9 +142,9 @@ static uint64_t enough(const struct store *s, bool is_urgent)
 
 bool store_lacks_garbage(const struct store *s)
 {
-	const struct compaction *c = s->garbage.compaction;
+	const struct compaction *c = s->transfer->compaction;
 
-	return s->garbage.freed - (c != NULL ? c->surveyed_freed : 0) <= enough(s, true);
+	return s->freed - (c != NULL ? c->surveyed_freed : 0) <= enough(s, true);
 }
 
 lsn_t store_closed_lsn(const struct store *s)
@@ -154,10 +154,11 @@ lsn_t store_closed_lsn(const struct store *s)
 
 bool store_wants_compaction(struct store *s, const struct store_compact_options *o)
 {
-	const struct compaction *c = s->garbage.compaction;
+	const struct compaction *c = s->transfer->compaction;
 	size_t n;
 
-	if (s->is_failed || (c != NULL && c->is_running) || atomic_load(&s->garbage.replicated) < store_applied_lsn(s))
+	if (s->is_failed || (c != NULL && c->is_running) ||
+	    atomic_load(&s->transfer->replicated) < store_applied_lsn(s))
 		return false;
 	/* The first run has the reserve taken, while there is room. */
 	if (c == NULL)
@@ -169,16 +170,16 @@ bool store_wants_compaction(struct store *s, const struct store_compact_options 
 		return true;
 	if (c->must_survey || c->queue_at < c->queue_count || s->journal.segments[n]->first - 1 > c->surveyed_to)
 		return true;
-	return s->garbage.freed - c->surveyed_freed > enough(s, o->is_urgent);
+	return s->freed - c->surveyed_freed > enough(s, o->is_urgent);
 }
 
 void store_compact_begin(struct store *s, const struct store_compact_options *o)
 {
 	struct journal *j = &s->journal;
-	struct compaction *c = s->garbage.compaction;
+	struct compaction *c = s->transfer->compaction;
 
 	if (c == NULL)
-		c = s->garbage.compaction = must_calloc(1, sizeof(*c));
+		c = s->transfer->compaction = must_calloc(1, sizeof(*c));
 	assert(!c->is_running);
 	if (c->damaged_count > 0 && atomic_load(&s->repaired) != c->repaired) {
 		c->damaged_count = 0;
@@ -204,10 +205,10 @@ void store_compact_begin(struct store *s, const struct store_compact_options *o)
 	c->epochs = must_calloc(j->epoch_count + 1, sizeof(*c->epochs));
 	memcpy(c->epochs, j->epochs, j->epoch_count * sizeof(*c->epochs));
 	c->checkpoint = covering_checkpoint(s, o);
-	c->older = s->checkpoints.older;
+	c->older = s->transfer->checkpoints.older;
 	c->what = (struct store_compacted){ 0 };
 	if (c->queue_at == c->queue_count)
-		c->surveyed_freed = s->garbage.freed;
+		c->surveyed_freed = s->freed;
 }
 
 /* The survey. */
@@ -308,7 +309,7 @@ static bool survey(struct store *s, struct compaction *c)
 	c->queue_count = c->queue_at = 0;
 	c->must_survey = false;
 	while (next != 0) {
-		if (atomic_load(&s->is_stopping))
+		if (atomic_load(&s->transfer->is_stopping))
 			return fault_set(&c->why, FAULT_TRANSIENT, "given up, as the member stops");
 		if (!count_some(s, c, &next, &at))
 			return false;
@@ -353,7 +354,7 @@ static void take_reserve(struct store *s)
 /* Sleep until so much may have been written. false: it is to end. */
 static bool pace(struct store *s, const struct compaction *c, uint64_t began_ns, uint64_t written)
 {
-	while (!atomic_load(&s->is_stopping)) {
+	while (!atomic_load(&s->transfer->is_stopping)) {
 		const struct timespec slice = { .tv_nsec = PACE_SLICE_NS };
 
 		if (c->o.rate == 0 || (double)(clock_mono_ns() - began_ns) * (double)c->o.rate >= (double)written * 1e9)
@@ -470,7 +471,7 @@ static bool put_in_place(struct store *s, struct compaction *c, const struct run
 static bool compact(struct store *s, struct compaction *c, const struct run *r)
 {
 	char *fresh = must_printf("%s/compact.new", s->journal.dir);
-	bool ok = rewrite(s, c, r, fresh), is_wanted = atomic_load(&s->garbage.replicated) >= c->asked;
+	bool ok = rewrite(s, c, r, fresh), is_wanted = atomic_load(&s->transfer->replicated) >= c->asked;
 
 	/* The older checkpoint is useless without the entries after it. */
 	if (ok && is_wanted && c->older != 0 && r->last > c->older) {
@@ -505,7 +506,7 @@ static bool check_checkpoint(struct store *s, struct compaction *c)
 
 void store_compact_run(struct store *s)
 {
-	struct compaction *c = s->garbage.compaction;
+	struct compaction *c = s->transfer->compaction;
 
 	take_reserve(s);
 	c->is_ok = true;
@@ -525,12 +526,12 @@ void store_compact_run(struct store *s)
 
 bool store_compact_done(struct store *s, struct store_compacted *what_r, struct fault *why)
 {
-	struct compaction *c = s->garbage.compaction;
+	struct compaction *c = s->transfer->compaction;
 
 	c->is_running = false;
 	*what_r = c->what;
 	if (c->older == 0)
-		s->checkpoints.older = 0;
+		s->transfer->checkpoints.older = 0;
 	if (!c->is_ok) {
 		*why = c->why;
 		return false;

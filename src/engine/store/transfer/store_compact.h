@@ -9,7 +9,8 @@
 #ifndef ROOST_STORE_TRANSFER_STORE_COMPACT_H
 #define ROOST_STORE_TRANSFER_STORE_COMPACT_H
 
-#include "store.h"
+#include "store_state.h"
+#include "store_types.h"
 
 struct store_compact_options {
 	uint64_t keep; /* newest bytes of the journal that stay whole */

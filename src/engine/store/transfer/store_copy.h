@@ -22,7 +22,8 @@
 #ifndef ROOST_STORE_TRANSFER_STORE_COPY_H
 #define ROOST_STORE_TRANSFER_STORE_COPY_H
 
-#include "store.h"
+#include "buffer.h"
+#include "store_state.h"
 
 /* ---- making checkpoints ---- */
 
@@ -97,16 +98,5 @@ bool store_incoming_finish(struct store_incoming *in, lsn_t first_complete_lsn, 
  * Remembered on the disk until store_raise_first_complete_lsn(), on the writer thread, finds that it is. */
 lsn_t store_first_complete_lsn(const struct store *s);
 void store_raise_first_complete_lsn(struct store *s);
-
-/* Close and open the partition under whoever holds S, in three steps as a flush. Between begin and done nothing but
- * store_view_open() may be called, which answers FAULT_TRANSIENT.
- *
- * begin  false: a view is open, or a checkpoint is being made; nothing changed, try again. No turn is open, no flush
- *        is running, no source is open
- * run    on any thread; may take as long as store_open(). false with WHY: S is good only for store_close()
- * done   views are opened again */
-bool store_reopen_begin(struct store *s);
-bool store_reopen_run(struct store *s, struct fault *why);
-void store_reopen_done(struct store *s);
 
 #endif

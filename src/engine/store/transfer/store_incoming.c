@@ -11,14 +11,15 @@
 
 #include "alloc.h"
 #include "checkpoint_file.h"
+#include "entry.h"
 #include "file.h"
 #include "index_file.h"
 #include "log.h"
 #include "partition_files.h"
 #include "sparse.h"
 #include "store_copy.h"
-#include "store_private.h"
 #include "store_restored.h"
+#include "transfer_private.h"
 
 struct store_incoming {
 	char *dir;     /* DIR/incoming */
@@ -92,7 +93,7 @@ bool store_take_incoming(const char *dir, struct fault *why)
 bool store_read_first_complete_lsn(struct store *s, struct fault *why)
 {
 	char *path = must_printf("%s/floor", s->dir);
-	bool ok = store_read_lsn(path, &s->origin.first_complete_lsn, why);
+	bool ok = store_read_lsn(path, &s->transfer->first_complete_lsn, why);
 
 	free(path);
 	return ok;
@@ -100,20 +101,20 @@ bool store_read_first_complete_lsn(struct store *s, struct fault *why)
 
 lsn_t store_first_complete_lsn(const struct store *s)
 {
-	return s->origin.first_complete_lsn;
+	return s->transfer->first_complete_lsn;
 }
 
 void store_raise_first_complete_lsn(struct store *s)
 {
 	char *path;
 
-	if (s->origin.first_complete_lsn == 0 || store_applied_lsn(s) < s->origin.first_complete_lsn)
+	if (s->transfer->first_complete_lsn == 0 || store_applied_lsn(s) < s->transfer->first_complete_lsn)
 		return;
 	/* Where it stays it is found passed again at the next start. */
 	path = must_printf("%s/floor", s->dir);
 	(void)unlink(path);
 	free(path);
-	s->origin.first_complete_lsn = 0;
+	s->transfer->first_complete_lsn = 0;
 }
 
 static bool drop_checkpoint(struct store_incoming *in)

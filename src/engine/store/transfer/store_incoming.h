@@ -2,7 +2,7 @@
 #ifndef ROOST_STORE_TRANSFER_STORE_INCOMING_H
 #define ROOST_STORE_TRANSFER_STORE_INCOMING_H
 
-#include "store.h"
+#include "store_state.h"
 
 /* Put a finished copy in the old partition's place, and remove what is left over of one. */
 bool store_take_incoming(const char *dir, struct fault *why);

@@ -2,15 +2,12 @@
  *
  * The entry of a command carries its event, so the journal has both or neither. Applying the entry stores the event as
  * an attribute of the mailbox (sieve_records.h), which is therefore renamed, moved and backed up with its events. */
-#ifndef ROOST_STORE_CHANGES_IMAP_EVENT_H
-#define ROOST_STORE_CHANGES_IMAP_EVENT_H
+#ifndef ROOST_STORE_VIEW_IMAP_EVENT_H
+#define ROOST_STORE_VIEW_IMAP_EVENT_H
 
 #include "cursor.h"
-#include "intent.h"
+#include "sieve_records.h"
 #include "store_view.h"
-
-struct entry;
-struct kv_txn;
 
 struct imap_event {
 	modseq_t modseq; /* of the change; events are handled in this order */
@@ -21,9 +18,7 @@ struct imap_event {
 
 	/* The current message. The flags are those right after the command. */
 	uint32_t uid;
-	struct event_flags {
-		uint64_t system, keywords; /* as in struct message */
-	} flags, changed;
+	struct event_flags flags, changed;
 
 	uint32_t last_uid; /* of the current run of messages with the same flags */
 	struct cursor rest;
@@ -42,22 +37,5 @@ struct bytes imap_event_name(modseq_t modseq, struct arena *a);
 /* The message UID, even if it has left the mailbox since. NO_MAILBOX: it is gone. */
 enum store_result store_view_event_message(struct store_view *v, mailbox_id_t mailbox, uint32_t uid,
                                            struct message *m_r, struct fault *why);
-
-/* ---- for store/ ---- */
-
-/* A message that leaves a mailbox with waiting events is kept like an expunged one, with this as its time. It cannot be
- * restored, and is reclaimed once no event of the mailbox waits. */
-#define KEPT_FOR_EVENTS 1
-bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox);
-
-/* Whether OF is an event, or the progress in one. */
-bool imap_event_is_attribute(const struct attribute *of);
-/* The mailbox and modseq of the event that E may carry. False: it cannot carry one. */
-bool imap_event_place(const struct entry *e, mailbox_id_t *mailbox_r, modseq_t *modseq_r);
-/* Append the event that E causes, before E is applied to T. Nothing is appended if no message changes, or if too many
- * events of the mailbox wait. */
-void imap_event_write(struct kv_txn *t, const struct entry *e, const struct intent_event *in, struct buffer *to);
-/* Store the event of E. False: the index has failed. */
-bool imap_event_apply(struct kv_txn *t, const struct entry *e, struct store_changes *changes);
 
 #endif

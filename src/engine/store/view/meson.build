@@ -3,7 +3,6 @@ layer_sources += files(
   'imported_type.c',
   'store_set.c',
   'store_view.c',
-  'view_body.c',
   'view_changes.c',
   'view_names.c',
   'view_others.c',

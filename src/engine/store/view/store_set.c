@@ -156,3 +156,8 @@ uint32_t store_view_last_uidvalidity(struct store_view *v)
 	}
 	return (uint32_t)highest;
 }
+
+const struct store_set *store_view_set(const struct store_view *v)
+{
+	return v->set;
+}

@@ -71,4 +71,7 @@ bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox);
 /* The highest UIDVALIDITY that any partition has given. */
 uint32_t store_view_last_uidvalidity(struct store_view *v);
 
+/* The set that V is a view of; NULL: it is a view of one store. */
+const struct store_set *store_view_set(const struct store_view *v);
+
 #endif

@@ -12,41 +12,17 @@
 #include "index_seen.h"
 #include "index_term.h"
 #include "names.h"
-#include "store_private.h"
-#include "store_reader.h"
 #include "store_view_private.h"
-
-static bool count_view_in(struct store *s, struct fault *why)
-{
-	bool may;
-
-	(void)pthread_mutex_lock(&s->readers.lock);
-	may = !s->readers.is_barred;
-	s->readers.views += may;
-	(void)pthread_mutex_unlock(&s->readers.lock);
-	return may || fault_set(why, FAULT_TRANSIENT, "%s: a copy is being put in its place", s->dir);
-}
-
-static void count_view_out(struct store *s)
-{
-	(void)pthread_mutex_lock(&s->readers.lock);
-	s->readers.views--;
-	(void)pthread_mutex_unlock(&s->readers.lock);
-}
+#include "view_bodies.h"
 
 struct store_view *store_view_open(struct store *s, struct fault *why)
 {
-	struct store_view *v;
+	struct store_view *v = must_calloc(1, sizeof(*v));
 
-	if (!count_view_in(s, why))
-		return NULL;
-	v = must_calloc(1, sizeof(*v));
 	v->store = s;
-	journal_pin(&s->journal, &v->pin);
-	v->txn = kv_read(s->kv, why);
+	if (store_enter_reader(s, &v->pin, why) && (v->txn = kv_read(s->kv, why)) == NULL)
+		store_leave_reader(s, &v->pin);
 	if (v->txn == NULL) {
-		journal_unpin(&s->journal, &v->pin);
-		count_view_out(s);
 		free(v);
 		return NULL;
 	}
@@ -62,8 +38,7 @@ void store_view_close(struct store_view **v)
 	index_body_finder_end(&(*v)->bodies);
 	seen_close(&(*v)->reader);
 	kv_end(&(*v)->txn);
-	journal_unpin(&(*v)->store->journal, &(*v)->pin);
-	count_view_out((*v)->store);
+	store_leave_reader((*v)->store, &(*v)->pin);
 	free(*v);
 	*v = NULL;
 }
@@ -297,6 +272,11 @@ enum store_result view_body_record(struct store_view *v, lsn_t body, struct inde
 	v->last_body = r == KV_OK ? body : 0;
 	*b_r = v->last;
 	return result(v, r, why);
+}
+
+struct store *view_store_of(struct store_view *v, lsn_t body)
+{
+	return view_part(v, &body)->store;
 }
 
 enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why)

@@ -185,4 +185,7 @@ bool view_everyone_subscription(struct view_everyone *it, struct bytes *user_r, 
 bool view_everyone_attribute(struct view_everyone *it, mailbox_id_t *mailbox_r, struct attribute *of_r);
 void view_everyone_end(struct view_everyone *it);
 
+/* The snapshot of the index that V reads, for the other parts of the store. */
+struct kv_txn *store_view_txn(const struct store_view *v);
+
 #endif

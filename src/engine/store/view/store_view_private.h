@@ -4,8 +4,9 @@
 
 #include "index.h"
 #include "index_seen.h"
-#include "store_private.h"
+#include "store_core.h"
 #include "store_set.h"
+#include "store_view.h"
 
 struct store_view {
 	struct store *store;
@@ -42,7 +43,8 @@ static inline struct store_view *view_part(struct store_view *v, uint64_t *id)
 
 /* The view of that partition; of the first for PARTITION_NONE. */
 struct store_view *view_numbered(struct store_view *v, size_t partition);
-/* The index's record of BODY, which may have a tag. NO_MAILBOX: there is none. */
-enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why);
+
+/* MAILBOX as the user of V sees it. Lent until another mailbox is asked for. */
+struct seen_reader *store_view_reader(struct store_view *v, mailbox_id_t mailbox);
 
 #endif

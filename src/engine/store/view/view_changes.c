@@ -8,8 +8,6 @@
 #include "index.h"
 #include "index_modseq.h"
 #include "index_seen.h"
-#include "store_private.h"
-#include "store_reader.h"
 #include "store_view_private.h"
 
 struct seen_change {

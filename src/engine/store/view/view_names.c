@@ -5,6 +5,7 @@
 #include "grants.h"
 #include "index_grants.h"
 #include "names.h"
+#include "sieve_records.h"
 #include "store_view_private.h"
 
 void store_view_names(struct store_view *v, struct bytes prefix, struct view_names *it_r)

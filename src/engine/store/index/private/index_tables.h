@@ -22,18 +22,15 @@ enum {
 	T_EXPUNGED_ORDER,
 	T_ATTRIBUTE,
 	T_QUOTA,
-	T_OPERATION, /* from format level 1 on */
-	T_SEEN,      /* from format level 2 on */
-	T_ARRIVING,  /* from format level 3 on */
+	T_OPERATION,
+	T_SEEN,
+	T_ARRIVING,
 	T_COUNT
 };
 extern const char *const store_tables[T_COUNT];
 
-/* The tables that members of format levels 0, 1 and 2 know; they refuse a checkpoint with records of others. So a table
- * behind these may be filled only at the level that brings it. There may be up to KV_TABLES_MAX. */
-#define T_COUNT_LEVEL_0 (T_QUOTA + 1)
-#define T_COUNT_LEVEL_1 (T_OPERATION + 1)
-#define T_COUNT_LEVEL_2 (T_SEEN + 1)
+/* A member refuses a checkpoint with a table that it does not know, so a new table may be filled only from the level
+ * that brings it: see count_tables() in checkpoint_file.c. There may be up to KV_TABLES_MAX. */
 
 #define KEY_MAX 64
 

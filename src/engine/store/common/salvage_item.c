@@ -1,12 +1,13 @@
 /* salvage_item.c - one item as bytes, as a key, and in words. There is one form: fields that a kind does not use are
  * empty. */
+#include "salvage_item.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 #include "cursor.h"
 #include "imap_flags.h"
 #include "quota.h"
-#include "salvage.h"
 #include "utc.h"
 
 const char *salvage_outcome_text(enum salvage_outcome o)

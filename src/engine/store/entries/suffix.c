@@ -1,6 +1,6 @@
-/* salvage.c - what a lost suffix touches, found at the common point when it is first named. Each entry type changes it
+/* suffix.c - what a lost suffix touches, found at the common point when it is first named. Each entry type changes it
  * in its own file (entries/); what it all came to is salvage_compare.c's. */
-#include "salvage_private.h"
+#include "suffix.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,21 @@
-/* salvage_private.h - what a suffix touches, as it was at the common point and as the suffix has it so far. */
-#ifndef ROOST_STORE_SALVAGE_SALVAGE_PRIVATE_H
-#define ROOST_STORE_SALVAGE_SALVAGE_PRIVATE_H
+/* suffix.h - what a lost suffix (salvage.h) touches, as it was at the common point and as the suffix has it so far. */
+#ifndef ROOST_STORE_ENTRIES_SUFFIX_H
+#define ROOST_STORE_ENTRIES_SUFFIX_H
 
+#include "entry.h"
 #include "map.h"
-#include "salvage.h"
+#include "salvage_item.h"
+
+/* The index at the common point. False: there is none. What is lent lives until salvage_free(). */
+struct salvage_before {
+	bool (*mailbox)(void *arg, mailbox_id_t id, struct mailbox *m_r);
+	bool (*message)(void *arg, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
+	bool (*body)(void *arg, lsn_t body, struct salvage_item *item); /* sets body, full_size and structure */
+	bool (*is_subscribed)(void *arg, struct bytes user, struct bytes name);
+	bool (*attribute)(void *arg, mailbox_id_t mailbox, const struct attribute *of, struct bytes *value_r);
+	bool (*limits)(void *arg, struct bytes root, struct quota_limits *limits_r);
+	void *arg;
+};
 
 struct box {
 	mailbox_id_t id;
@@ -71,7 +83,15 @@ struct salvage {
 	size_t count, cap;
 };
 
-/* salvage.c, for the entry types. A mailbox as the suffix has it so far. NULL: there is none; there is none any more.
+/* BEFORE is copied. */
+struct salvage *salvage_new(const struct salvage_before *before);
+/* NULL is allowed. */
+void salvage_free(struct salvage **s);
+/* Take the suffix's next entry; what it points to is lent until salvage_free(). False with WHY: it does not fit what is
+ * known, as a flag on a message that is not there. */
+bool salvage_add(struct salvage *s, const struct entry *e, struct fault *why);
+
+/* For the entry types. A mailbox as the suffix has it so far. NULL: there is none; there is none any more.
  */
 struct box *salvage_find_box(struct salvage *s, mailbox_id_t id);
 struct box *salvage_find_living_box(struct salvage *s, mailbox_id_t id);

@@ -9,7 +9,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 def from_manual(size: int) -> list[bytes]:
     """Different pieces of the manual, of SIZE bytes each."""
     head = b"From: ann@example.org\r\nTo: you@example.org\r\nSubject: From the manual\r\nDate: Mon, 23 Nov 2026 12:00:00 +0000\r\n\r\n"
-    words = " ".join(word for path in sorted(ROOT.glob("docs/*.md")) for word in path.read_text("ascii", "ignore").split())
+    words = " ".join(word for path in sorted(ROOT.glob("docs/**/*.md")) for word in path.read_text("ascii", "ignore").split())
     # Indented, so that no line begins with a dot or a tag.
     text, room = "".join(f"  {line}\r\n" for line in textwrap.wrap(words, 72)).encode(), size - len(head) - 4
     return [head + b"  " + text[at:at + room].strip().ljust(room) + b"\r\n" for at in range(0, len(text) - room, room)]

@@ -127,7 +127,7 @@ def test_a_partition_elsewhere_and_a_learner_work_in_the_sandbox(site):
 
 
 def test_sendmail_works_with_the_drop_in(site):
-    [(_, drop_in)] = steps("systemd.md")
+    [(_, drop_in)] = steps("reference/systemd.md")
     for member in reversed(master_and_replica(site)):
         member.sh("apt-get install -y exim4-daemon-light; useradd -m carl; sed -i /^smtp_/d /etc/roost/backend-*.conf\n" + drop_in)
     master, _ = master_and_replica(site)
@@ -150,7 +150,7 @@ def test_purge_keeps_the_mail(site):
     assert_has_once(site, [subject])
 
 
-@pytest.mark.parametrize("page, prefix", [("install.md", "/usr/local"), ("systemd.md", "/opt/roost")])
+@pytest.mark.parametrize("page, prefix", [("install.md", "/usr/local"), ("reference/systemd.md", "/opt/roost")])
 def test_make_install_serves_in_place_of_the_package(site, page, prefix):
     """The host has no compiler, so make runs outside it."""
     front = site["front1"]

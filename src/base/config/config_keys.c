@@ -370,7 +370,7 @@ const struct config_key config_keys[] = {
 	{ "delete_mode", "B", CONFIG_CHOICE, "delayed", 0, 0, "delayed immediate",
 	  "Whether a deleted mailbox is kept for `expunge_delay`, for administrators only (`delayed`), or is gone at once" },
 	{ "compression_level", "B", CONFIG_NUMBER, "0", 0, 9, NULL,
-	  "The zstd level at which a master [compresses](../storage.md#compression) new messages; 0: it does not" },
+	  "The zstd level at which a master [compresses](../internals/storage.md#compression) new messages; 0: it does not" },
 	{ "search_index", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, "Keep an index of the messages' texts for SEARCH" },
 	{ "journal_keep", "B", CONFIG_NUMBER, "2G", 0, 1ull << 50, "B",
 	  "Newest bytes of the journal that stay complete, for members that were away" },

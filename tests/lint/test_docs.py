@@ -2,7 +2,7 @@
 import os
 import re
 
-from test_lint import TOP, fail_on, read, tracked
+from project import TOP, fail_on, read, tracked
 
 SOURCES = ("src", "tests", "bench", "packaging")
 # What a recipe adds; and a word in capitals stands for a name.

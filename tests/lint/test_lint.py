@@ -6,8 +6,8 @@ import os
 import re
 import subprocess
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SRC = os.path.join(TOP, "src")
+from project import TOP, c_files, code_of, fail_on, includes, line_of, read, tracked
+
 MAX_LINES = 700
 
 # Calls that have no place here, and what to use; some only under src/.
@@ -31,54 +31,6 @@ VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltex
 PURE = ["mime", "names", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
                   "clock.h", "file.h", "log.h", "poll.h", "netdb.h"}
-
-
-def tracked(*patterns):
-    """Files that git knows (also those not committed yet), or all where there is no git."""
-    try:
-        out = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", *patterns],
-                             cwd=TOP, capture_output=True, text=True, check=True).stdout.split("\n")
-        names = [n for n in out if n]
-    except (OSError, subprocess.CalledProcessError):
-        names = []
-    if not names:
-        for where, dirs, files in os.walk(TOP):
-            dirs[:] = [d for d in dirs if not d.startswith((".git", "build", "__pycache__", ".pytest"))]
-            names += [os.path.relpath(os.path.join(where, f), TOP) for f in files]
-        names = [n for n in names if not patterns or n.startswith(tuple(p.rstrip("*") for p in patterns))]
-    return sorted(n for n in names if os.path.isfile(os.path.join(TOP, n)))
-
-
-def read(name):
-    with open(os.path.join(TOP, name), encoding="utf-8", errors="replace") as f:
-        return f.read()
-
-
-def c_files(*where):
-    return [n for n in tracked(*[w + "/*" for w in where]) if n.endswith((".c", ".h"))]
-
-
-def code_of(text, keep_strings=False):
-    """TEXT with its comments (and what stands in quotes) blanked; lines stay lines."""
-    def blank(m):
-        if keep_strings and m.group(0)[0] in "\"'":
-            return m.group(0)
-        return re.sub(r"[^\n]", " ", m.group(0))
-    return re.sub(r"/\*.*?\*/|//[^\n]*|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])*'", blank, text, flags=re.S)
-
-
-def line_of(text, at):
-    return text.count("\n", 0, at) + 1
-
-
-def includes(name):
-    text = code_of(read(name), keep_strings=True)
-    for m in re.finditer(r"^[ \t]*#[ \t]*include[ \t]*([<\"])([^>\"]+)[>\"]", text, re.M):
-        yield line_of(text, m.start()), m.group(1) == '"', m.group(2)
-
-
-def fail_on(found):
-    assert not found, "\n" + "\n".join(found)
 
 
 def layer_rows():
@@ -370,3 +322,9 @@ def test_documents_link_to_what_is_there():
             elif m[2] and m[2] not in anchors(read(path)):
                 found.append(f"{name}:{line_of(text, m.start())}: {path} has no heading #{m[2]}")
     fail_on(found)
+
+
+def test_no_test_file_imports_another():
+    """Shared helpers and fixtures belong in tests/lib."""
+    fail_on([f"{name}: imports {module}" for name in tracked("tests/*.py")
+             for module in re.findall(r"(?m)^\s*(?:from|import) (?:\w+\.)*(test_\w+)", read(name))])

@@ -3,7 +3,7 @@ layer_sources += files(
   'imap_args.c',
   'imap_command.c',
   'imap_date.c',
-  'imap_envelope.c',
+  '../mime/mime_envelope.c',
   'imap_feature.c',
   'imap_framer.c',
   'imap_lex.c',
@@ -25,5 +25,5 @@ layer_sources += files(
   'mailbox_filter.c',
   'metadata_pattern.c',
   'seqset.c',
-  'threads.c',
+  '../search/threads.c',
 )

@@ -7,7 +7,8 @@ layer_uses = {
   'base': [],
   'protocol/mime': ['base'],
   'protocol/names': ['base'],
-  'protocol/imap': ['base', 'mime', 'names'],
+  'protocol/search': ['base'],
+  'protocol/imap': ['base', 'mime', 'names', 'search'],
   'protocol/sieve': ['base', 'mime'],
   'protocol/lmtp': ['base'],
   'protocol/pop3': ['base'],
@@ -35,11 +36,11 @@ layer_uses = {
   'engine/store': ['base', 'mime', 'names', 'imap', 'csync', 'kv', 'grants'],
   'engine/member': ['base', 'mime', 'trace', 'names', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store'],
-  'mail': ['base', 'trace', 'mime', 'names', 'mupdate', 'net', 'auth', 'store', 'peer', 'member'],
-  'backend': ['base', 'trace', 'mime', 'names', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer', 'mail'],
-  'frontend': ['base', 'trace', 'names', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
+  'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'indexer'],
+  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer', 'mail'],
+  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
   'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
-  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'peer'],
+  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'peer'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8

@@ -59,16 +59,16 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 		shard_changed(&b->shards[i], partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
-	if (b->partitions[partition].indexer != NULL)
-		indexer_changed(b->partitions[partition].indexer, changes);
+	if (b->mail.indexers[partition] != NULL)
+		indexer_changed(b->mail.indexers[partition], changes);
 }
 
 static void on_replaced(void *arg, size_t partition)
 {
 	struct backend *b = arg;
 
-	if (b->partitions[partition].indexer != NULL)
-		indexer_replaced(b->partitions[partition].indexer);
+	if (b->mail.indexers[partition] != NULL)
+		indexer_replaced(b->mail.indexers[partition]);
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -133,8 +133,8 @@ static void partition_json(struct backend *b, struct local_member *d, size_t i, 
 {
 	if (d != NULL)
 		member_status_json(d, i, to);
-	if (b->partitions[i].indexer != NULL)
-		indexer_status_json(b->partitions[i].indexer, to);
+	if (b->mail.indexers[i] != NULL)
+		indexer_status_json(b->mail.indexers[i], to);
 	else
 		json_key_string(to, "search_index", BYTES_LIT("off"));
 }
@@ -164,8 +164,8 @@ static void partitions_metrics(struct backend *b, struct local_member *d, struct
 	for (size_t i = 0; i < b->stores->count; i++) {
 		if (d != NULL)
 			member_metrics(d, i, &texts[i]);
-		if (b->partitions[i].indexer != NULL)
-			indexer_metrics(b->partitions[i].indexer, &texts[i]);
+		if (b->mail.indexers[i] != NULL)
+			indexer_metrics(b->mail.indexers[i], &texts[i]);
 	}
 	metric_merge(to, texts, b->stores->names, b->stores->count);
 	for (size_t i = 0; i < b->stores->count; i++)
@@ -257,11 +257,9 @@ static bool open_partitions(struct backend *b, struct fault *why)
 	if (!own_partitions_open(&b->own, b->cfg, &options, why) || !trace_start(b->cfg, b->own.at[0].dir, why))
 		return false;
 	for (size_t i = 0; i < b->stores->count; i++) {
-		struct backend_partition *p = &b->partitions[i];
-
 		if (config_switch(b->cfg, "search_index") &&
-		    (p->indexer = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mail.mime_limits, why)) ==
-		            NULL)
+		    (b->mail.indexers[i] = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mail.mime_limits,
+		                                         why)) == NULL)
 			return false;
 	}
 	return true;
@@ -458,7 +456,7 @@ static bool close_disk(void *arg, struct fault *why)
 		}
 		renewal_free(&b->partitions[i].renewal);
 		type_conversion_free(&b->partitions[i].conversion);
-		indexer_stop(&b->partitions[i].indexer);
+		indexer_stop(&b->mail.indexers[i]);
 	}
 	own_partitions_close(&b->own);
 	return is_well;
@@ -529,12 +527,11 @@ bool backend_run(const struct config *config, struct fault *why)
 	mail_server_init(&b->mail, config, b->stores, &backend_driver);
 	backend_take_limits(b);
 	recent_init(&b->recent);
-	column_cache_init(&b->columns, (size_t)config_number(config, "mailbox_cache"));
 	(void)pthread_rwlock_init(&b->member_lock, NULL);
 	ok = role_run(&backend_class, b, config, why);
 	scripts_free(&b->scripts);
 	recent_fini(&b->recent);
-	column_cache_fini(&b->columns);
+	mail_server_fini(&b->mail);
 	(void)pthread_rwlock_destroy(&b->member_lock);
 	backend_free_limits(b);
 	free(b);

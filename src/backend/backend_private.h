@@ -3,7 +3,6 @@
 #define ROOST_BACKEND_PRIVATE_H
 
 #include "arena.h"
-#include "column.h"
 #include "conn.h"
 #include "local_member.h"
 #include "imap_command.h"
@@ -22,7 +21,6 @@
 
 struct backend;
 struct event_queue;
-struct indexer;
 struct lists;
 struct move_gate;
 struct move_source;
@@ -64,7 +62,6 @@ struct backend {
 	struct own_partitions own;
 	struct store_set *stores; /* OWN's */
 	struct backend_partition {
-		struct indexer *indexer; /* NULL: there is no search index */
 		struct renewal *renewal;
 		struct type_conversion *conversion;
 	} partitions[PARTITIONS_MAX];
@@ -83,7 +80,6 @@ struct backend {
 	struct shard *shards;     /* one per loop */
 	size_t shard_count;
 	struct recent recent;
-	struct column_cache columns;
 	struct scripts *scripts;
 	struct script_watch *script_watch;
 	struct event_queue *event_queue;

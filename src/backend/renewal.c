@@ -129,7 +129,7 @@ static void batch_done(struct renewal *r)
 	r->changed += r->count;
 	if (r->is_at_end && r->parsed > 0) {
 		if (r->changed > 0)
-			column_cache_clear(&r->backend->columns); /* SORT has kept the addresses of before */
+			column_cache_clear(&r->backend->mail.columns); /* SORT has kept the addresses of before */
 		log_event(LOG_INFO, "backend.structure.renewed", LOG_U64("messages", r->parsed),
 		          LOG_U64("changed", r->changed));
 		r->parsed = r->changed = 0;

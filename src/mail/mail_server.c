@@ -35,6 +35,12 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
 		.depth = (size_t)config_number(cfg, "mime_max_depth"),
 		.header = (size_t)config_number(cfg, "mime_max_header"),
 	};
+	column_cache_init(&s->columns, (size_t)config_number(cfg, "mailbox_cache"));
+}
+
+void mail_server_fini(struct mail_server *s)
+{
+	column_cache_fini(&s->columns);
 }
 
 struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin)

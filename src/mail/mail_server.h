@@ -2,6 +2,7 @@
 #ifndef ROOST_MAIL_MAIL_SERVER_H
 #define ROOST_MAIL_MAIL_SERVER_H
 
+#include "column.h"
 #include "inflight.h"
 #include "mail_driver.h"
 #include "mime.h"
@@ -9,6 +10,8 @@
 #include "store_set.h"
 #include "store_view.h"
 #include "upload_pace.h"
+
+struct indexer;
 
 struct mail_server {
 	const struct config *cfg; /* borrowed, as are the next two */
@@ -19,12 +22,16 @@ struct mail_server {
 	struct mime_limits mime_limits;
 	struct inflight inflight; /* the host configures it */
 	struct upload_pace upload_pace;
-	atomic_bool has_lasting_damage; /* a client_repair() has failed since the start */
+	struct column_cache columns;
+	struct indexer *indexers[PARTITIONS_MAX]; /* the host starts and stops them; NULL: no full-text index */
+	atomic_bool has_lasting_damage;           /* a client_repair() has failed since the start */
 };
 
 /* S is zeroed. STORES may be opened later. */
 void mail_server_init(struct mail_server *s, const struct config *cfg, struct store_set *stores,
                       const struct mail_driver *driver);
+/* When no client is left. */
+void mail_server_fini(struct mail_server *s);
 
 /* The names that USER has for mailboxes (names.h). USER is borrowed by the result. */
 struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin);

@@ -8,8 +8,10 @@ layer_sources += files(
   'mail_error.c',
   'mail_server.c',
   'mail_user.c',
+  'message_reader.c',
   'new_message.c',
   'number_list.c',
   'upload_pace.c',
   'watchers.c',
 )
+layer_dirs = ['query']

@@ -76,7 +76,8 @@ static void check_key(const struct search_key *k, size_t depth)
 	for (; k != NULL; k = k->next) {
 		check_astring(k->field);
 		check_astring(k->string);
-		check_set(&k->set);
+		if (k->type == SEARCH_CUSTOM)
+			check_set(&((const struct imap_condition *)k->custom)->set);
 		FUZZ_CHECK(k->type != SEARCH_NOT || (k->children != NULL && k->children->next == NULL));
 		FUZZ_CHECK(k->type != SEARCH_OR ||
 		           (k->children != NULL && k->children->next != NULL && k->children->next->next == NULL));

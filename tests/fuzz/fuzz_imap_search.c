@@ -14,6 +14,15 @@ static const char *const before[] = {
 
 static size_t keys;
 
+static void check_condition(const struct imap_condition *c)
+{
+	FUZZ_CHECK(c->set.count <= limits.list);
+	for (size_t i = 0; i < c->set.count; i++)
+		FUZZ_CHECK(c->set.ranges[i].first >= 1 && c->set.ranges[i].last >= 1);
+	FUZZ_CHECK(c->kind != CONDITION_NUMBERS || c->set.count > 0); /* UIDBEFORE 1 is a set of no UIDs */
+	FUZZ_CHECK((c->kind == CONDITION_SAVED) == c->set.is_saved);
+}
+
 static void check_key(const struct search_key *k, size_t depth)
 {
 	/* Brackets and negations make a node of their own beside that of the key. */
@@ -22,16 +31,14 @@ static void check_key(const struct search_key *k, size_t depth)
 		keys++;
 		fuzz_touch(k->field);
 		fuzz_touch(k->string);
-		FUZZ_CHECK(k->set.count <= limits.list);
-		for (size_t i = 0; i < k->set.count; i++)
-			FUZZ_CHECK(k->set.ranges[i].first >= 1 && k->set.ranges[i].last >= 1);
 		FUZZ_CHECK((k->type == SEARCH_AND || k->type == SEARCH_OR || k->type == SEARCH_NOT) ==
 		           (k->children != NULL));
 		FUZZ_CHECK(k->type != SEARCH_NOT || k->children->next == NULL);
 		FUZZ_CHECK(k->type != SEARCH_OR || (k->children->next != NULL && k->children->next->next == NULL));
 		FUZZ_CHECK((k->type != SEARCH_OLDER && k->type != SEARCH_YOUNGER) || k->number > 0);
-		FUZZ_CHECK(k->type != SEARCH_SEQ || k->set.count > 0 ||
-		           k->set.is_saved); /* UIDBEFORE 1 is a set of no UIDs */
+		FUZZ_CHECK((k->type == SEARCH_CUSTOM) == (k->custom != NULL));
+		if (k->custom != NULL)
+			check_condition(k->custom);
 		FUZZ_CHECK(k->type != SEARCH_KEYWORD || k->string.n > 0);
 		check_key(k->children, depth + 1);
 	}

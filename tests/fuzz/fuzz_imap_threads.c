@@ -5,7 +5,7 @@
  * Each message is in the answer once, whatever refers to whatever; the answer is one of nested lists (RFC 5256 section
  * 5). */
 #include "fuzz.h"
-#include "threads.h"
+#include "imap_threads.h"
 
 #define MESSAGES_MAX 200
 
@@ -70,7 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		threads_step(&t, step);
 	at = threads_first(&t);
 	while (at != 0)
-		threads_write(&t, &at, &answer, answer.n + 100);
+		imap_write_threads(&t, NULL, &at, &answer, answer.n + 100);
 	check_answer(buffer_bytes(&answer), count);
 	threads_fini(&t);
 	buffer_fini(&answer);

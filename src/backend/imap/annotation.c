@@ -12,9 +12,6 @@
 #include "map.h"
 #include "mime.h"
 
-#define RANK_TURN 2000  /* messages looked at in one turn of the loop */
-#define RANK_BYTES 1000 /* of a value that are compared */
-
 static const struct {
 	unsigned attribute;
 	const char *name;
@@ -172,36 +169,6 @@ void annotation_tell(struct session *s, struct store_view *v, uint32_t number, c
 	buffer_fini(&is);
 }
 
-static bool contains(struct bytes value, struct bytes folded)
-{
-	struct buffer b = { 0 };
-	bool ok = mime_fold_key(value, BYTES_LIT("UTF-8"), &b);
-	struct bytes in = ok ? buffer_bytes(&b) : value;
-	bool has = bytes_search(in, folded) < in.n || folded.n == 0;
-
-	buffer_fini(&b);
-	return has;
-}
-
-bool annotation_matches(struct session *s, struct store_view *v, mailbox_id_t mailbox, uint32_t uid,
-                        const struct search_key *k)
-{
-	bool has = false;
-
-	for (int shared = 0; !has && shared < 2; shared++) {
-		struct view_attributes it;
-		struct attribute of;
-
-		if ((k->flags & (shared != 0 ? ANNOTATION_VALUE_SHARED : ANNOTATION_VALUE_PRIV)) == 0)
-			continue;
-		store_view_attributes(v, mailbox, uid, user_of(s, shared != 0), &it);
-		while (!has && view_attributes_next(&it, &of))
-			has = list_match(k->field, of.name, '/') && contains(of.value, k->string);
-		view_attributes_end(&it);
-	}
-	return has;
-}
-
 /* Whether AN may be set. False: the tagged answer is set. */
 static bool may_set(struct session *s, struct command *cmd, acl_rights_t rights, const struct annotation *an)
 {
@@ -285,59 +252,4 @@ bool annotation_has_parts(const struct annotation *at, size_t count, struct byte
 		has = mime_blob_section(structure, numbers, n, MIME_ALL, &off, &len);
 	}
 	return has;
-}
-
-/* Of a message that has a value: where it is in what was found. */
-struct annotation_rank {
-	struct bytes value;
-	size_t of;
-};
-
-static int by_value(const void *x, const void *y)
-{
-	const struct annotation_rank *a = x, *b = y;
-
-	return bytes_compare(a->value, b->value);
-}
-
-enum fill_state annotation_rank(struct session *s, struct command *cmd, struct annotation_ranks *r,
-                                const struct sort_criterion *by, const uint32_t *found, size_t count)
-{
-	struct store_view *v = session_view(s, cmd);
-	size_t end, with_value = 0;
-
-	if (v == NULL)
-		return FILL_FAILED;
-	if (r->values == NULL) {
-		r->values = arena_array(&cmd->arena, count + 1, sizeof(*r->values));
-		r->ranks = arena_array(&cmd->arena, count + 1, sizeof(*r->ranks));
-	}
-	end = count - r->at > RANK_TURN ? r->at + RANK_TURN : count;
-	for (; r->at < end; r->at++) {
-		struct bytes value = value_of(s, v, s->selected->id, s->selected->uids[found[r->at]], by->entry,
-		                              by->is_shared);
-		struct buffer folded = { 0 };
-
-		if (value.n > 0) {
-			mime_casemap(value, &folded);
-			value = buffer_bytes(&folded);
-			r->values[r->at].value = arena_copy(&cmd->arena, bytes_sub(value, 0, RANK_BYTES));
-		}
-		buffer_fini(&folded);
-	}
-	store_view_close(&v);
-	if (r->at < count)
-		return FILL_GOES_ON;
-	for (size_t i = 0; i < count; i++) {
-		if (r->values[i].value.n > 0)
-			r->values[with_value++] = (struct annotation_rank){ r->values[i].value, i };
-	}
-	if (with_value > 1)
-		qsort(r->values, with_value, sizeof(*r->values), by_value);
-	for (size_t i = 0; i < with_value; i++) {
-		bool is_same = i > 0 && bytes_equal(r->values[i].value, r->values[i - 1].value);
-
-		r->ranks[r->values[i].of] = is_same ? r->ranks[r->values[i - 1].of] : (uint32_t)i + 1;
-	}
-	return FILL_ENDED;
 }

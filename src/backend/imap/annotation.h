@@ -5,7 +5,6 @@
 #ifndef ROOST_BACKEND_IMAP_ANNOTATION_H
 #define ROOST_BACKEND_IMAP_ANNOTATION_H
 
-#include "column_fill.h"
 #include "imap_session.h"
 
 /* Append "ANNOTATION (...)" of message UID as ITEM asks for it. False, and nothing: it has none that match. */
@@ -14,9 +13,6 @@ bool annotation_write(struct session *s, struct store_view *v, mailbox_id_t mail
 /* Tell the entries that message NUMBER has, as it was changed: their values are for who asks for them (RFC 5257
  * section 4.4). */
 void annotation_tell(struct session *s, struct store_view *v, uint32_t number, const struct message *msg);
-/* Whether message UID has one that K, a SEARCH_ANNOTATION whose string is folded, is looking for. */
-bool annotation_matches(struct session *s, struct store_view *v, mailbox_id_t mailbox, uint32_t uid,
-                        const struct search_key *k);
 /* What AT sets, by a user with RIGHTS in the mailbox; all of it in A. False: the tagged answer is set. */
 bool annotation_changes(struct session *s, struct command *cmd, acl_rights_t rights, const struct annotation *at,
                         size_t count, struct arena *a, struct attribute_changes *to_r);
@@ -26,15 +22,5 @@ bool annotation_has_parts(const struct annotation *at, size_t count, struct byte
 bool annotation_lacks_part(const struct fetch_item *item, struct bytes structure);
 /* Whether AT names any. */
 bool annotation_names_parts(const struct annotation *at, size_t count);
-
-/* SORT ANNOTATION: the ranks of FOUND by the values of criterion BY, some of them in a turn; zero-initialise, all lives
- * in the command's arena. */
-struct annotation_ranks {
-	struct annotation_rank *values;
-	size_t at;
-	uint32_t *ranks; /* when it has ENDED: of each of FOUND, 0 where there is no value */
-};
-enum fill_state annotation_rank(struct session *s, struct command *cmd, struct annotation_ranks *r,
-                                const struct sort_criterion *by, const uint32_t *found, size_t count);
 
 #endif

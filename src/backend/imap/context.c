@@ -1,9 +1,6 @@
 /* context.c - see context.h. The command is parsed once more, into memory of the context's own: numbers and "$" in its
  * program are made UIDs as they were then, and "*" goes on to stand for what comes.
  *
- * A new message's place among sorted results is found by comparing it with some of them, read from the store: log2 of
- * how many there are. One that cannot be read, as it just went, has a neighbour that can.
- *
  * BUGS: OLDER and YOUNGER are looked at when a message changes, not as time goes by. A message that is damaged matches
  * nothing. */
 #include "context.h"
@@ -15,10 +12,9 @@
 #include "answer.h"
 #include "selected.h"
 #include "clock.h"
-#include "column_fill.h"
 #include "fetch_answer.h"
 #include "imap_writer.h"
-#include "search.h"
+#include "search_condition.h"
 #include "seqset.h"
 
 #define CONTEXT_LINE_MAX 8000
@@ -33,11 +29,12 @@ struct context {
 	struct list in_box;
 	struct arena arena;      /* holds CMD */
 	struct imap_command cmd; /* its program is ready */
-	struct search search;
-	struct map undecided; /* UIDs of changed messages that have to be evaluated again */
-	uint8_t *bits;        /* owned; by index into the box: it is among the results */
-	size_t bits_cap;      /* bytes */
-	uint32_t *order;      /* owned; SORT: the results' UIDs in their order */
+	struct session *session;
+	struct matcher *matcher; /* owned */
+	struct map undecided;    /* UIDs of changed messages that have to be evaluated again */
+	uint8_t *bits;           /* owned; by index into the box: it is among the results */
+	size_t bits_cap;         /* bytes */
+	uint32_t *order;         /* owned; SORT: the results' UIDs in their order */
 	size_t count, cap;
 	uint32_t looked_uid;    /* up to here messages were looked at when they came */
 	struct context_op *ops; /* owned; still to be told */
@@ -74,6 +71,7 @@ static void free_context(struct context *x)
 {
 	list_remove(&x->in_box);
 	fetch_news_free(&x->waiting);
+	matcher_free(&x->matcher);
 	arena_fini(&x->arena);
 	map_fini(&x->undecided);
 	free(x->bits);
@@ -121,68 +119,18 @@ bool context_check(struct session *s, struct command *cmd)
 	return false;
 }
 
-/* A set of numbers as one of UIDs. A set that reaches beyond the end names what is there of it. */
-static void numbers_to_uids(const struct selected *selected, struct seqset *set)
+static bool test_pinned(void *arg, const void *custom, const struct match_candidate *c)
 {
-	size_t count = 0, from, to;
+	const struct context *x = arg;
 
-	seqset_resolve(set, (uint32_t)selected->count);
-	for (size_t i = 0; i < set->count; i++) {
-		selected_span(selected, &set->ranges[i], false, &from, &to);
-		if (from < to)
-			set->ranges[count++] = (struct seq_range){ selected->uids[from], selected->uids[to - 1] };
-	}
-	set->count = count;
+	return condition_is_met(custom, x->session->selected, c);
 }
 
-/* Replace each "$" by the UIDs that it has now. All share SAVED, which is made for the first one. */
-static void fix_saved(const struct selected *selected, struct search_key *k, struct seqset *saved, struct arena *a)
+static void wake_session(void *arg)
 {
-	for (; k != NULL; k = k->next) {
-		fix_saved(selected, k->children, saved, a);
-		if (!k->set.is_saved)
-			continue;
-		if (saved->is_saved) {
-			const struct uid_range *ranges;
-			uint32_t *index;
-			size_t n;
+	const struct context *x = arg;
 
-			(void)selected_resolve(selected, saved, false, a, &index, &n);
-			ranges = selected_ranges(selected, index, n, a, &n);
-			*saved = (struct seqset){ .ranges = arena_array(a, n, sizeof(*saved->ranges)), .count = n };
-			for (size_t i = 0; i < n; i++)
-				saved->ranges[i] = (struct seq_range){ ranges[i].first, ranges[i].last };
-		}
-		k->set = *saved;
-		k->type = SEARCH_UID;
-	}
-}
-
-/* Other sets as they are meant now, as UIDs. */
-static void fix_sets(const struct selected *selected, struct search_key *k)
-{
-	for (; k != NULL; k = k->next) {
-		struct seqset *set = &k->set;
-
-		fix_sets(selected, k->children);
-		if ((k->type != SEARCH_SEQ && k->type != SEARCH_UID) || set->is_saved)
-			continue;
-		if (k->type == SEARCH_UID) {
-			for (size_t i = 0; i < set->count; i++) {
-				struct seq_range *r = &set->ranges[i];
-				uint32_t low = r->first < r->last ? r->first : r->last,
-					 last = selected->count > 0 ? selected->uids[selected->count - 1] : 1;
-
-				if (low == SEQ_STAR)
-					*r = (struct seq_range){ last, last };
-				else if (r->first == SEQ_STAR || r->last == SEQ_STAR)
-					*r = (struct seq_range){ low < last ? low : last, SEQ_STAR - 1 };
-			}
-			continue;
-		}
-		numbers_to_uids(selected, set);
-		k->type = SEARCH_UID;
-	}
+	session_wake(x->session);
 }
 
 static void refuse(struct session *s, struct command *cmd, const char *why)
@@ -206,8 +154,10 @@ static size_t count_contexts(const struct selected *selected)
 	return n;
 }
 
-void context_add(struct session *s, struct command *cmd, const uint32_t *results, size_t count)
+void context_add(struct session *s, struct command *cmd, const struct query_result *found)
 {
+	const uint32_t *results = found->positions;
+	const size_t count = found->count;
 	struct selected *selected = s->selected;
 	struct context *x;
 	struct bytes bytes;
@@ -221,9 +171,7 @@ void context_add(struct session *s, struct command *cmd, const uint32_t *results
 		refuse(s, cmd, "not all of the mailbox was searched");
 		return;
 	}
-	for (size_t i = 0; i < cmd->c.criterion_count; i++) {
-		if (cmd->c.criteria[i].by != SORT_RELEVANCY && cmd->c.criteria[i].by != SORT_ANNOTATION)
-			continue;
+	if (!query_can_place(cmd->c.criteria, cmd->c.criterion_count)) {
 		refuse(s, cmd, "an order by relevancy or annotations is not kept up to date");
 		return;
 	}
@@ -235,15 +183,19 @@ void context_add(struct session *s, struct command *cmd, const uint32_t *results
 	list_push(&selected->contexts, &x->in_box);
 	selected->tags_are_new = true;
 	bytes = arena_copy(&x->arena, cmd->bytes);
-	if (imap_command_parse(bytes, &s->backend->limits->command, &x->arena, &x->cmd, &why) == IMAP_PARSE_OK)
-		fix_sets(selected, x->cmd.search);
-	/* It was parsed and ready once. */
-	if (x->cmd.search == NULL || !search_prepare(&x->search, selected, &x->cmd, &x->arena)) {
+	x->session = s;
+	if (imap_command_parse(bytes, &s->backend->limits->command, &x->arena, &x->cmd, &why) == IMAP_PARSE_OK) {
+		const struct filter_spec filter = { x->cmd.search->children, x->cmd.charset, test_pinned, wake_session,
+			                            x };
+
+		x->matcher = matcher_new(&s->user, &filter, &why);
+	}
+	if (x->matcher == NULL) { /* the limits have changed since the command was parsed */
 		free_context(x);
 		refuse(s, cmd, "not now");
 		return;
 	}
-	fix_saved(selected, x->cmd.search, &(struct seqset){ .is_saved = true }, &x->arena);
+	conditions_pin(&x->cmd, selected, &x->arena);
 	x->looked_uid = selected->count > 0 ? selected->uids[selected->count - 1] : 0;
 	if (selected->count > 0)
 		set_bit(x, selected->count - 1, false);
@@ -284,67 +236,6 @@ static void note(struct context *x, bool is_add, size_t position, uint32_t uid)
 	x->ops[x->op_count++] = (struct context_op){ is_add, (uint32_t)position, uid };
 }
 
-/* What a message is sorted by. */
-struct sort_values {
-	struct column *of[SORT_CRITERIA_MAX];
-	uint32_t uid;
-};
-
-static void read_values(const struct context *x, struct store_view *v, const struct message *msg,
-                        struct sort_values *values)
-{
-	values->uid = msg->uid;
-	for (size_t i = 0; i < x->cmd.criterion_count; i++)
-		values->of[i] = column_fill_one(v, msg, column_fill_kind(x->cmd.criteria[i].by));
-}
-
-static void free_values(const struct context *x, struct sort_values *values)
-{
-	for (size_t i = 0; i < x->cmd.criterion_count; i++)
-		column_release(&values->of[i]);
-}
-
-static int compare(const struct context *x, const struct sort_values *a, const struct sort_values *b)
-{
-	for (size_t i = 0; i < x->cmd.criterion_count; i++) {
-		int order = column_fill_compare(a->of[i], b->of[i]);
-
-		if (order != 0)
-			return x->cmd.criteria[i].is_reverse ? -order : order;
-	}
-	return a->uid < b->uid ? -1 : a->uid > b->uid;
-}
-
-/* Where MSG belongs among the sorted results. */
-static size_t place_of(const struct context *x, struct store_view *v, mailbox_id_t mailbox, const struct message *msg)
-{
-	struct sort_values own, other;
-	size_t low = 0, high = x->count;
-	struct message at;
-	struct fault why;
-
-	read_values(x, v, msg, &own);
-	while (low < high) {
-		size_t mid = low + (high - low) / 2, probe = mid;
-
-		/* One that went, and was not told yet, is passed over. */
-		while (probe < high && store_view_message(v, mailbox, x->order[probe], &at, &why) != STORE_OK)
-			probe++;
-		if (probe == high) {
-			high = mid;
-			continue;
-		}
-		read_values(x, v, &at, &other);
-		if (compare(x, &other, &own) < 0)
-			low = probe + 1;
-		else
-			high = mid;
-		free_values(x, &other);
-	}
-	free_values(x, &own);
-	return low;
-}
-
 static void add_result(struct context *x, struct store_view *v, const struct selected *selected,
                        const struct message *msg, size_t index)
 {
@@ -352,7 +243,7 @@ static void add_result(struct context *x, struct store_view *v, const struct sel
 
 	set_bit(x, index, true);
 	if (is_sort(x)) {
-		place = place_of(x, v, selected->id, msg);
+		place = query_place(v, selected->id, x->cmd.criteria, x->cmd.criterion_count, x->order, x->count, msg);
 		if (x->count == x->cap) {
 			x->cap += x->cap / 2 + 16;
 			x->order = must_realloc(x->order, x->cap, sizeof(*x->order));
@@ -384,13 +275,16 @@ static void remove_result(struct context *x, uint32_t uid, size_t index)
 static bool look(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
                  const struct message *msg, size_t index, uint64_t until_ns)
 {
-	const enum search_verdict verdict = search_matches(s, &x->search, v, m, msg, (uint32_t)index + 1, until_ns);
+	const struct match_candidate c = { v, m, msg, index, clock_wall_s() };
+	const enum match_verdict verdict = matcher_test(x->matcher, &c, until_ns);
 
-	if (verdict == SEARCH_HIT && !has_bit(x, index))
+	if (verdict == MATCH_AGAIN || verdict == MATCH_WAITS)
+		return false;
+	if (verdict == MATCH_YES && !has_bit(x, index))
 		add_result(x, v, s->selected, msg, index);
-	else if (verdict == SEARCH_MISS && has_bit(x, index))
+	else if (verdict != MATCH_YES && has_bit(x, index))
 		remove_result(x, msg->uid, index);
-	return verdict == SEARCH_HIT || verdict == SEARCH_MISS;
+	return true;
 }
 
 void contexts_look(struct session *s, struct store_view *v, const struct mailbox *m, const struct message *msg,
@@ -399,14 +293,14 @@ void contexts_look(struct session *s, struct store_view *v, const struct mailbox
 	LIST_EACH(l, &s->selected->contexts)
 	{
 		struct context *x = LIST_OBJECT(l, struct context, in_box);
-		struct search *sr = &x->search;
 
-		if (sr->undecided_uid == msg->uid)
-			sr->undecided_uid = 0;
+		if (matcher_suspended_uid(x->matcher) == msg->uid)
+			matcher_discard(x->matcher);
 		if (msg->uid > x->looked_uid)
 			continue;
 		/* The partial results for another message are not given up. */
-		if (sr->undecided_uid != 0 || (sr->plans != NULL && clock_mono_ns() > until_ns) ||
+		if (matcher_suspended_uid(x->matcher) != 0 ||
+		    (matcher_has_strings(x->matcher) && clock_mono_ns() > until_ns) ||
 		    !look(x, s, v, m, msg, index, until_ns))
 			(void)map_put_u64(&x->undecided, msg->uid, x);
 	}
@@ -444,7 +338,7 @@ static bool look_at_changed(struct context *x, struct session *s, struct store_v
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
-	uint64_t uid = x->search.undecided_uid;
+	uint64_t uid = matcher_suspended_uid(x->matcher);
 	void *value;
 
 	if (map_get_u64(&x->undecided, uid) != NULL && !look_again(x, s, v, m, (uint32_t)uid, until_ns))
@@ -463,12 +357,12 @@ static bool look_at_new(struct context *x, struct session *s, struct store_view 
                         uint64_t until_ns)
 {
 	const struct selected *selected = s->selected;
-	struct selected_reader reader = { .view = v, .mailbox = selected->id };
+	struct message_reader reader = { .view = v, .mailbox = selected->id };
 	struct message msg;
 	size_t i = selected_position(selected, x->looked_uid + 1);
 
 	for (; i < selected->count && clock_mono_ns() < until_ns; i++) {
-		if (selected_read(&reader, selected->uids[i], &msg)) {
+		if (message_reader_get(&reader, selected->uids[i], &msg)) {
 			if (!look(x, s, v, m, &msg, i, until_ns))
 				break;
 			/* RFC 5465 section 7 */
@@ -479,7 +373,7 @@ static bool look_at_new(struct context *x, struct session *s, struct store_view 
 		}
 		x->looked_uid = selected->uids[i];
 	}
-	selected_read_end(&reader);
+	message_reader_end(&reader);
 	if (i >= selected->count)
 		fetch_news_free(&x->waiting);
 	return i >= selected->count;
@@ -494,8 +388,8 @@ bool contexts_take_new(struct session *s, struct store_view *v, const struct mai
 		struct context *x = LIST_OBJECT(l, struct context, in_box);
 
 		if (look_at_changed(x, s, v, m, until_ns) && look_at_new(x, s, v, m, until_ns))
-			x->search.undecided_uid = 0; /* if there is one, it was expunged */
-		else if (x->search.apart.job == NULL && !fetch_news_is_pending(x->waiting))
+			matcher_discard(x->matcher); /* a message that is still suspended was expunged */
+		else if (!matcher_is_waiting(x->matcher) && !fetch_news_is_pending(x->waiting))
 			is_all = false;
 	}
 	return is_all;

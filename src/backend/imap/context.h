@@ -9,11 +9,12 @@
 
 #include "imap_session.h"
 
+struct query_result;
+
 /* Whether the command may have its UPDATE; BAD is answered where its tag is in use. False: the tagged answer is set. */
 bool context_check(struct session *s, struct command *cmd);
-/* The search command has found RESULTS, COUNT indices into the selected box, in its order: keep them up to date, or
- * tell NOUPDATE. */
-void context_add(struct session *s, struct command *cmd, const uint32_t *results, size_t count);
+/* Keep the result that the command has FOUND in the selected mailbox up to date, or send NOUPDATE. */
+void context_add(struct session *s, struct command *cmd, const struct query_result *found);
 /* False: there is none of that tag. */
 bool context_cancel(struct selected *selected, struct bytes tag);
 void contexts_free(struct selected *selected);
@@ -27,7 +28,7 @@ void contexts_look(struct session *s, struct store_view *v, const struct mailbox
                    size_t index, uint64_t until_ns);
 void contexts_gone(struct session *s, size_t index);
 /* The messages FIRST.. up to the box's end have come: look at those that were not looked at, until the time UNTIL_NS is
- * over. False: it needs another step. A job on the pool wakes the session when it is done. */
+ * over. False: it needs another step. A job on the pool, or a read, wakes the session when it ends. */
 bool contexts_take_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns);
 /* Tell what was collected. */
 void contexts_tell(struct session *s);

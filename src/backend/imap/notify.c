@@ -435,7 +435,7 @@ bool notify_fetch_new(struct session *s, struct store_view *v, const struct mail
 {
 	struct notify *n = s->notify;
 	const struct notify_group *g = n == NULL ? NULL : n->selected;
-	struct selected_reader reader = { .view = v, .mailbox = m->id };
+	struct message_reader reader = { .view = v, .mailbox = m->id };
 	struct message msg;
 	size_t i;
 
@@ -445,12 +445,12 @@ bool notify_fetch_new(struct session *s, struct store_view *v, const struct mail
 	     i < s->selected->count && clock_mono_ns() < until_ns && !session_is_full(s); i++) {
 		uint32_t uid = s->selected->uids[i];
 
-		if (!is_own(n, uid) && selected_read(&reader, uid, &msg) &&
+		if (!is_own(n, uid) && message_reader_get(&reader, uid, &msg) &&
 		    !fetch_news_send(s, &n->waiting, v, m, (uint32_t)i + 1, &msg, g->items, g->item_count))
 			break;
 		n->fetched_uid = uid;
 	}
-	selected_read_end(&reader);
+	message_reader_end(&reader);
 	if (i < s->selected->count)
 		return fetch_news_is_pending(n->waiting); /* the end of the read wakes the session */
 	fetch_news_free(&n->waiting);

@@ -12,8 +12,6 @@
 #include "uid_list.h"
 #include "seqset.h"
 
-#define SELECTED_STEPS 8
-
 void selected_set_uids(struct selected *selected, const uint32_t *uids, size_t count, uint32_t last_uid)
 {
 	uid_block_release(&selected->block);
@@ -29,7 +27,7 @@ void selected_drop_gone(struct selected *selected)
 	selected->count = uid_block_remove(&selected->block, selected->count, selected->gone, selected->gone_count);
 	selected->uids = selected->block->at;
 	for (size_t i = 0; i < selected->gone_count; i++)
-		selected->sum -= ticket_sum_of(selected->gone[i]);
+		selected->sum -= uid_sum_of(selected->gone[i]);
 	free(selected->gone);
 	selected->gone = NULL;
 	selected->gone_count = selected->gone_cap = 0;
@@ -39,7 +37,7 @@ static void add_uid(struct selected *selected, uint32_t uid)
 {
 	uid_block_append(&selected->block, selected->count++, uid);
 	selected->uids = selected->block->at;
-	selected->sum += ticket_sum_of(uid);
+	selected->sum += uid_sum_of(uid);
 }
 
 uint32_t selected_number(const struct selected *selected, uint32_t uid)
@@ -64,35 +62,6 @@ void selected_span(const struct selected *selected, const struct seq_range *r, b
 		*from_r = r->first <= selected->count ? r->first - 1 : selected->count;
 		*to_r = r->last <= selected->count ? r->last : selected->count;
 	}
-}
-
-bool selected_read(struct selected_reader *r, uint32_t uid, struct message *m_r)
-{
-	/* A few steps are cheaper than a search from the top. */
-	for (unsigned steps = 0; r->is_open && steps < SELECTED_STEPS && r->msg.uid < uid; steps++) {
-		if (!view_messages_next(&r->it, &r->msg))
-			return false;
-	}
-	if (!r->is_open || r->msg.uid < uid || uid <= r->asked) {
-		selected_read_end(r);
-		r->is_open = true;
-		store_view_messages(r->view, r->mailbox, uid, &r->it);
-		r->msg.uid = 0;
-		if (!view_messages_next(&r->it, &r->msg)) {
-			selected_read_end(r);
-			return false;
-		}
-	}
-	r->asked = uid;
-	*m_r = r->msg;
-	return r->msg.uid == uid;
-}
-
-void selected_read_end(struct selected_reader *r)
-{
-	if (r->is_open)
-		view_messages_end(&r->it);
-	r->is_open = false;
 }
 
 void selected_save(struct selected *selected, const uint32_t *index, size_t count)
@@ -223,7 +192,7 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 
 	/* What is kept is for all who select it. */
 	store_view_as(v, NULL);
-	all = uid_list_take(&s->backend->columns, v, m, why);
+	all = uid_list_take(&s->backend->mail.columns, v, m, why);
 	if ((s->features & IMAP_F_OWNER_SEEN) == 0)
 		store_view_as(v, &s->user.names);
 	*selected_r = NULL;
@@ -266,12 +235,17 @@ void selected_free(struct selected **boxp)
 	free(selected);
 }
 
+bool selected_was_deleted_since(const struct selected *selected, const struct mailbox *m)
+{
+	return !selected->was_deleted && names_is_deleted(m->name, NULL, NULL);
+}
+
 enum store_result selected_mailbox(const struct selected *selected, struct store_view *v, struct mailbox *m_r,
                                    struct fault *why)
 {
 	enum store_result result = store_view_mailbox_by_id(v, selected->id, m_r, why);
 
-	if (result == STORE_OK && !selected->was_deleted && names_is_deleted(m_r->name, NULL, NULL))
+	if (result == STORE_OK && selected_was_deleted_since(selected, m_r))
 		return STORE_NO_MAILBOX;
 	return result;
 }

@@ -8,6 +8,7 @@
 
 #include "imap_session.h"
 #include "intent.h"
+#include "message_reader.h"
 #include "ticket.h"
 
 /* UIDs above FIRST, up to LAST, are \Recent in this session. */
@@ -30,7 +31,7 @@ struct selected {
 	const uint32_t *uids;    /* ascending; number N is uids[N - 1]; they are BLOCK's */
 	struct uid_block *block; /* held; other sessions may share it */
 	size_t count;
-	uint64_t sum;        /* of the UIDs, by ticket_sum_of() */
+	uint64_t sum;        /* of the UIDs, by uid_sum_of() */
 	uint32_t last_uid;   /* all up to here are known, or were gone before they were */
 	modseq_t modseq;     /* changes up to here were told (or are in GONE), */
 	uint32_t modseq_uid; /* and of the modseq behind it those up to this UID */
@@ -56,6 +57,8 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
                                 bool is_examine, struct selected **selected_r, uint32_t *first_unseen_r,
                                 struct fault *why);
 void selected_free(struct selected **selected);
+/* Whether M, the same mailbox, was deleted after it was selected, and is only kept for a restore. */
+bool selected_was_deleted_since(const struct selected *selected, const struct mailbox *m);
 /* The mailbox as it is now. NO_MAILBOX: it was deleted since, though it may be kept. FAILED with WHY. */
 enum store_result selected_mailbox(const struct selected *selected, struct store_view *v, struct mailbox *m_r,
                                    struct fault *why);
@@ -72,20 +75,6 @@ void selected_span(const struct selected *selected, const struct seq_range *r, b
                    size_t *to_r);
 bool selected_is_recent(const struct selected *selected, uint32_t uid);
 size_t selected_recent_count(const struct selected *selected);
-/* Reading many of a mailbox's messages, mostly in the order of UIDs, without looking for each. Begin with VIEW and
- * MAILBOX alone set. */
-struct selected_reader {
-	struct store_view *view;
-	mailbox_id_t mailbox;
-	struct view_messages it;
-	struct message msg; /* the last that was read; uid 0: none */
-	uint32_t asked;     /* the UID before: nothing lies between it and MSG */
-	bool is_open;
-};
-/* False: it is gone, or cannot be read. */
-bool selected_read(struct selected_reader *r, uint32_t uid, struct message *m_r);
-/* Before the view is closed. */
-void selected_read_end(struct selected_reader *r);
 
 /* Keep the messages of the COUNT ascending indices as "$"; whether UID is one of them. */
 void selected_save(struct selected *selected, const uint32_t *index, size_t count);

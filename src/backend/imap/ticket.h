@@ -27,12 +27,4 @@ void ticket_send(struct session *s);
 /* The session ends: send what was collected as it is. */
 void ticket_give_up(struct session *s);
 
-/* A share of the sum of UIDs: order does not count. */
-static inline uint64_t ticket_sum_of(uint32_t uid)
-{
-	uint64_t x = (uid + 1ull) * 0x9E3779B97F4A7C15ull;
-
-	return x ^ x >> 29;
-}
-
 #endif

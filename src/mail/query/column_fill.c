@@ -2,15 +2,16 @@
  * UIDs, for all drafts at once (column_read.c); then a draft is sorted and merged with the column that was there
  * (column_merge.c).
  *
- * A column with a message that could not be read is used for this command only. */
+ * A column with a message that could not be read is used for this query only. */
 #include "column_fill.h"
 
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "answer.h"
 #include "clock.h"
 #include "column_fill_private.h"
+#include "mail_user.h"
+#include "message_reader.h"
 
 static void free_draft(struct column_draft *d)
 {
@@ -21,50 +22,35 @@ static void free_draft(struct column_draft *d)
 	free(d);
 }
 
-static void free_fill(void *arg)
+void column_fill_fini(struct column_fill *f)
 {
-	struct column_fill *f = arg;
-
+	body_read_cancel(&f->reader);
 	for (size_t k = 0; k < COLUMN_KINDS; k++) {
 		column_release(&f->columns[k]);
 		if (f->drafts[k] != NULL)
 			free_draft(f->drafts[k]);
 	}
-	free(f->gone);
+	free(f->gone.at);
 }
 
-void column_fill_begin(struct command *cmd, struct column_fill *f, unsigned kinds, const uint32_t *found, size_t count)
-{
-	*f = (struct column_fill){ .kinds = kinds, .found = found, .count = count };
-	arena_on_free(&cmd->arena, free_fill, f);
-}
-
-/* Move AT to the first row of UID or more; whether it is UID's. */
-static bool seek_row(const struct column *c, size_t *at, uint32_t uid)
-{
-	while (*at < c->count && c->uids[*at] < uid)
-		(*at)++;
-	return *at < c->count && c->uids[*at] == uid;
-}
-
-static bool has_all(const struct session *s, const struct column_fill *f, const struct column *c)
+static bool has_all(const struct column_fill *f, const struct column *c)
 {
 	size_t at = 0;
 
 	for (size_t i = 0; i < f->count; i++) {
-		if (!seek_row(c, &at, s->selected->uids[f->found[i]]))
+		if (!column_seek(c, &at, f->scope->uids[f->positions[i]]))
 			return false;
 	}
 	return true;
 }
 
-void column_fill_rows(const struct session *s, const struct column_fill *f, const struct column *c, uint32_t *row)
+void column_fill_rows(const struct column_fill *f, const struct column *c, uint32_t *rows_r)
 {
 	size_t at = 0;
 
 	for (size_t i = 0; i < f->count; i++) {
-		(void)seek_row(c, &at, s->selected->uids[f->found[i]]);
-		row[i] = (uint32_t)at;
+		(void)column_seek(c, &at, f->scope->uids[f->positions[i]]);
+		rows_r[i] = (uint32_t)at;
 	}
 }
 
@@ -76,60 +62,72 @@ static unsigned lacking(struct column_fill *f, uint32_t uid)
 	for (unsigned k = 0; k < COLUMN_KINDS; k++) {
 		struct column_draft *d = f->drafts[k];
 
-		if (d != NULL && (d->before == NULL || !seek_row(d->before, &d->before_at, uid)))
+		if (d != NULL && (d->before == NULL || !column_seek(d->before, &d->before_at, uid)))
 			kinds |= 1u << k;
 	}
 	return kinds;
 }
 
-static void note_gone(struct column_fill *f, size_t at)
+/* References are in the header, unless the index has the kept fields. False: the read is pending. */
+static bool read_header(struct column_fill *f, struct column_source *m)
 {
-	if (f->gone_count == f->gone_cap) {
-		f->gone_cap = f->gone_cap == 0 ? 64 : 2 * f->gone_cap;
-		f->gone = must_realloc(f->gone, f->gone_cap, sizeof(*f->gone));
-	}
-	f->gone[f->gone_count++] = (uint32_t)at;
+	struct body_handle body;
+	struct body_range range;
+	enum body_result result;
+	struct fault why;
+
+	if (m->has_kept || !mime_blob_section(m->blob, NULL, 0, MIME_HEADER, &range.off, &range.len) || range.len == 0)
+		return true;
+	result = body_find(m->view, m->msg.body, &body, &why);
+	if (result == BODY_OK)
+		result = body_read(&f->reader, &body, range, &m->header, &why);
+	m->is_partial = m->is_partial || result != BODY_OK;
+	return result != BODY_PENDING;
 }
 
-static void read_one(struct column_fill *f, struct selected_reader *reader, struct column_source *m, uint32_t uid,
+/* False: a read is pending, and no row was added. */
+static bool read_one(struct column_fill *f, struct message_reader *reader, struct column_source *m, uint32_t uid,
                      unsigned kinds)
 {
+	bool is_ready;
+
 	m->envelope = (struct envelope){ 0 };
 	m->blob = m->kept = BYTES_NONE;
 	m->has_kept = m->is_partial = false;
 	buffer_clear(&m->header);
-	if (!selected_read(reader, uid, &m->msg)) {
+	if (!message_reader_get(reader, uid, &m->msg)) {
 		m->msg = (struct message){ .uid = uid };
 		m->is_partial = true;
-		note_gone(f, f->at);
+		number_list_add(&f->gone, uid);
 	} else {
 		column_read_source(m, kinds);
 	}
-	for (unsigned k = 0; k < COLUMN_KINDS; k++) {
+	is_ready = (kinds & 1u << COLUMN_IDS) == 0 || read_header(f, m);
+	for (unsigned k = 0; is_ready && k < COLUMN_KINDS; k++) {
 		if ((kinds & 1u << k) == 0)
 			continue;
 		column_read_row(m, f->drafts[k], uid);
 		f->drafts[k]->is_partial = f->drafts[k]->is_partial || m->is_partial;
 	}
 	arena_fini(&m->arena);
-	m->arena = (struct arena){ 0 };
+	return is_ready;
 }
 
-static void take_cached(struct session *s, struct column_fill *f)
+static void take_cached(struct column_fill *f, uint64_t epoch)
 {
 	for (unsigned k = 0; k < COLUMN_KINDS; k++) {
 		struct column *c;
 
 		if ((f->kinds & 1u << k) == 0)
 			continue;
-		c = column_cache_get(&s->backend->columns, (enum column_kind)k, s->selected->id, f->epoch);
-		if (c != NULL && has_all(s, f, c)) {
+		c = column_cache_get(&f->user->server->columns, (enum column_kind)k, f->mailbox, epoch);
+		if (c != NULL && has_all(f, c)) {
 			f->columns[k] = c;
 			continue;
 		}
 		f->drafts[k] = must_calloc(1, sizeof(struct column_draft));
 		f->drafts[k]->before = c;
-		f->drafts[k]->rows = column_new((enum column_kind)k, s->selected->id, f->epoch);
+		f->drafts[k]->rows = column_new((enum column_kind)k, f->mailbox, epoch);
 	}
 }
 
@@ -142,24 +140,7 @@ static bool has_drafts(const struct column_fill *f)
 	return false;
 }
 
-enum column_kind column_fill_kind(enum sort_by by)
-{
-	static const enum column_kind kinds[] = {
-		[SORT_ARRIVAL] = COLUMN_ARRIVAL,
-		[SORT_CC] = COLUMN_CC,
-		[SORT_DATE] = COLUMN_DATE,
-		[SORT_FROM] = COLUMN_FROM,
-		[SORT_SIZE] = COLUMN_SIZE,
-		[SORT_SUBJECT] = COLUMN_SUBJECT,
-		[SORT_TO] = COLUMN_TO,
-		[SORT_DISPLAYFROM] = COLUMN_DISPLAYFROM,
-		[SORT_DISPLAYTO] = COLUMN_DISPLAYTO,
-	};
-
-	return kinds[by];
-}
-
-struct column *column_fill_one(struct store_view *v, const struct message *msg, enum column_kind kind)
+struct column *column_of_message(struct store_view *v, const struct message *msg, enum column_kind kind)
 {
 	struct column_source m = { .view = v, .msg = *msg };
 	struct column_draft d = { .rows = column_new(kind, 0, 0) };
@@ -168,29 +149,23 @@ struct column *column_fill_one(struct store_view *v, const struct message *msg, 
 	column_read_row(&m, &d, msg->uid);
 	arena_fini(&m.arena);
 	buffer_fini(&m.text);
-	buffer_fini(&m.header);
 	return d.rows;
 }
 
-int column_fill_compare(const struct column *a, const struct column *b)
-{
-	return column_merge_compare(a, 0, b, 0);
-}
-
-static void make_column(struct session *s, struct column_fill *f, enum column_kind kind)
+static void make_column(struct column_fill *f, enum column_kind kind)
 {
 	struct column_draft *d = f->drafts[kind];
-	struct column *c = column_merge(s->selected, d);
+	struct column *c = column_merge(f->scope, d);
 
 	if (!d->is_partial)
-		column_cache_put(&s->backend->columns, c);
+		column_cache_put(&f->user->server->columns, c);
 	f->columns[kind] = c;
 	free_draft(d);
 	f->drafts[kind] = NULL;
 }
 
 /* One column after the other; false: time is up. */
-static bool make_columns(struct session *s, struct column_fill *f, uint64_t until)
+static bool make_columns(struct column_fill *f, uint64_t until)
 {
 	for (; f->making < COLUMN_KINDS; f->making++) {
 		struct column_draft *d = f->drafts[f->making];
@@ -199,45 +174,41 @@ static bool make_columns(struct session *s, struct column_fill *f, uint64_t unti
 			continue;
 		if (clock_mono_ns() > until || (f->making != COLUMN_IDS && !column_merge_sort(d, until)))
 			return false;
-		make_column(s, f, f->making);
+		make_column(f, f->making);
 	}
 	return true;
 }
 
-enum fill_state column_fill_run(struct session *s, struct command *cmd, struct column_fill *f)
+enum query_state column_fill_step(struct column_fill *f, uint64_t until_ns, struct fault *why)
 {
-	uint64_t until = clock_mono_ns() + loop_slice_ns();
-	struct store_view *v;
-	struct column_source m = { 0 };
-	struct selected_reader reader;
+	struct column_source m = { .view = mail_view(f->user, why) };
+	struct message_reader reader = { .view = m.view, .mailbox = f->mailbox };
 
-	if (s->state != SESSION_SELECTED || (v = session_view(s, cmd)) == NULL)
-		return FILL_FAILED;
+	if (m.view == NULL)
+		return QUERY_FAILED;
 	if (!f->has_begun) {
 		f->has_begun = true;
-		f->epoch = store_view_epoch(v);
-		take_cached(s, f);
+		take_cached(f, store_view_epoch(m.view));
 		if (!has_drafts(f))
 			f->at = f->count;
 	}
-	reader = (struct selected_reader){ .view = v, .mailbox = s->selected->id };
-	m.view = v;
 	for (size_t done = 0; f->at < f->count; f->at++) {
-		uint32_t uid = s->selected->uids[f->found[f->at]];
+		uint32_t uid = f->scope->uids[f->positions[f->at]];
 		unsigned kinds = lacking(f, uid);
 
 		if (kinds == 0)
 			continue;
 		/* Header fields are kept beside a message unless they are large. */
-		if ((++done % 16 == 0 || (m.blob.n > 0 && !m.has_kept)) && clock_mono_ns() > until)
+		if ((++done % 16 == 0 || (m.blob.n > 0 && !m.has_kept)) && clock_mono_ns() > until_ns)
 			break;
-		read_one(f, &reader, &m, uid, kinds);
+		if (!read_one(f, &reader, &m, uid, kinds))
+			break;
 	}
-	selected_read_end(&reader);
-	store_view_close(&v);
+	message_reader_end(&reader);
+	store_view_close(&m.view);
 	buffer_fini(&m.text);
 	buffer_fini(&m.header);
-	if (f->at < f->count || !make_columns(s, f, until))
-		return FILL_GOES_ON;
-	return FILL_ENDED;
+	if (body_read_is_pending(&f->reader))
+		return QUERY_WAITS;
+	return f->at < f->count || !make_columns(f, until_ns) ? QUERY_AGAIN : QUERY_DONE;
 }

@@ -1,6 +1,6 @@
 /* column_merge.c - a draft is sorted, pieces first, then pass by pass pairs of pieces; then it is merged with the
- * column that was there, which is sorted already, and the ranks are given again. What has no place in the session's UID
- * list of the mailbox any more is left out of the new column. */
+ * column that was there, which is sorted already, and the ranks are given again. Messages that the query's scope shows
+ * to be expunged are omitted from the new column. */
 #include "column_fill_private.h"
 
 #include <stdlib.h>
@@ -24,7 +24,7 @@ static uint64_t key_of(const struct column *c, size_t row)
 	return key;
 }
 
-int column_merge_compare(const struct column *a, size_t row_a, const struct column *b, size_t row_b)
+int column_compare(const struct column *a, size_t row_a, const struct column *b, size_t row_b)
 {
 	if (a->numbers != NULL)
 		return a->numbers[row_a] < b->numbers[row_b] ? -1 : a->numbers[row_a] > b->numbers[row_b];
@@ -38,7 +38,7 @@ static int compare_items(const void *x, const void *y, void *arg)
 
 	if (a->key != b->key)
 		return a->key < b->key ? -1 : 1;
-	return column_merge_compare(c, a->row, c, b->row);
+	return column_compare(c, a->row, c, b->row);
 }
 
 static void merge(const struct column *c, const struct sort_item *from, struct sort_item *to, size_t a, size_t b,
@@ -153,8 +153,8 @@ static struct column *with_room(const struct column_draft *d)
 	return c;
 }
 
-/* The rows of both in the order of UIDs, but for what the box has no more. */
-static void merge_rows(const struct selected *selected, const struct column_draft *d, struct column *to,
+/* The rows of both in the order of UIDs, without expunged messages. */
+static void merge_rows(const struct query_scope *scope, const struct column_draft *d, struct column *to,
                        struct place *p)
 {
 	const struct column *old = d->before, *new = d->rows;
@@ -165,9 +165,9 @@ static void merge_rows(const struct selected *selected, const struct column_draf
 			uint32_t uid = old->uids[i];
 			bool is_there;
 
-			while (at < selected->count && selected->uids[at] < uid)
+			while (at < scope->count && scope->uids[at] < uid)
 				at++;
-			is_there = uid > selected->last_uid || (at < selected->count && selected->uids[at] == uid);
+			is_there = uid > scope->last_uid || (at < scope->count && scope->uids[at] == uid);
 			p->of_before[i] = is_there ? (uint32_t)to->count : UINT32_MAX;
 			if (is_there)
 				put_row(to, old, i);
@@ -203,8 +203,7 @@ static void give_ranks(const struct column_draft *d, struct column *to, const st
 	uint32_t rank = 0;
 
 	while (i < olds || j < new->count) {
-		bool is_old = j == new->count ||
-		              (i < olds && column_merge_compare(old, order[i], new, d->items[j].row) <= 0);
+		bool is_old = j == new->count || (i < olds && column_compare(old, order[i], new, d->items[j].row) <= 0);
 		size_t this_old = is_old ? order[i] : SIZE_MAX;
 		size_t row = is_old ? p->of_before[this_old] : p->of_rows[d->items[j].row];
 
@@ -217,7 +216,7 @@ static void give_ranks(const struct column_draft *d, struct column *to, const st
 		else if (is_old && last_old != SIZE_MAX)
 			rank += old->ranks[last_old] != old->ranks[this_old];
 		else
-			rank += column_merge_compare(to, last, to, row) != 0;
+			rank += column_compare(to, last, to, row) != 0;
 		to->ranks[row] = rank;
 		last = row;
 		last_old = this_old;
@@ -225,14 +224,14 @@ static void give_ranks(const struct column_draft *d, struct column *to, const st
 	free(order);
 }
 
-struct column *column_merge(const struct selected *selected, const struct column_draft *d)
+struct column *column_merge(const struct query_scope *scope, const struct column_draft *d)
 {
 	struct column *c = with_room(d);
 	struct place p;
 
 	p.of_rows = must_realloc(NULL, d->rows->count + 1, sizeof(*p.of_rows));
 	p.of_before = must_realloc(NULL, (d->before != NULL ? d->before->count : 0) + 1, sizeof(*p.of_before));
-	merge_rows(selected, d, c, &p);
+	merge_rows(scope, d, c, &p);
 	if (c->kind != COLUMN_IDS)
 		give_ranks(d, c, &p);
 	free(p.of_rows);

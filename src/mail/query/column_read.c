@@ -96,19 +96,11 @@ static void write_display(const struct envelope_address *a, struct buffer *to)
 static void take_ids(struct column_source *m, struct column_draft *d)
 {
 	struct bytes field = m->envelope.message_id, id, ids[READ_IDS_MAX];
-	uint64_t off, len;
 	size_t n = 1;
-	struct fault why;
 
 	if (!threads_next_id(&field, &ids[0]))
 		ids[0] = BYTES_NONE;
-	if (!m->has_kept) {
-		if (mime_blob_section(m->blob, NULL, 0, MIME_HEADER, &off, &len) && len > 0 &&
-		    store_view_body(m->view, m->msg.body, off, (size_t)len, &m->header, &why) != STORE_OK)
-			m->is_partial = true;
-		m->kept = buffer_bytes(&m->header);
-	}
-	field = mime_field(m->kept, "References");
+	field = mime_field(m->has_kept ? m->kept : buffer_bytes(&m->header), "References");
 	while (threads_next_id(&field, &id)) {
 		if (n == READ_IDS_MAX) {
 			for (size_t i = 1; i + 1 < n; i++)

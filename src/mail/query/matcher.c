@@ -1,630 +1,502 @@
-/* search.c - a search program, message by message in the order of UIDs, side by side with the index's own order. */
-#include "search.h"
+/* matcher.c - evaluates a tree of search keys for one message.
+ *
+ * A suspended evaluation starts again from the root. The expensive results are kept for the attempt, so it soon reaches
+ * the key at which it stopped. Once an evaluation has stopped, the remaining keys start no work, and their results mean
+ * nothing. A damaged message is repaired once, and then read again. */
+#include "matcher_private.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "annotation.h"
-#include "answer.h"
-#include "selected.h"
-#include "clock.h"
-#include "email_id.h"
-#include "imap_flags.h"
-#include "inprogress.h"
-#include "limit.h"
-#include "search_offload.h"
-#include "search_prefilter.h"
+#include "list_pattern.h"
+#include "mail_user.h"
 
-/* Work is counted in simple keys, so that the clock is read often enough but not for each of them. */
-#define WORK_PER_CLOCK 256
 #define WORK_PER_MESSAGE 3
 #define BYTES_PER_WORK 64
+#define SECONDS_PER_DAY 86400
 
-/* One message under test. */
-struct candidate {
-	struct session *s;
-	const struct selected *selected;
-	struct search *sr;
-	struct store_view *v;
-	const struct mailbox *m;
-	const struct message *msg;
-	uint32_t number;
-	int64_t now;
-	unsigned score_sum, scored; /* of the FUZZY keys that it matches */
-	struct buffer body;         /* as far as it was read */
-	bool has_header, has_body;
-	bool is_broken;  /* it could not be read: whether it matches is not known */
-	bool is_damaged; /* and it may be repaired */
-	struct fault why;
-	enum { SENT_UNREAD, SENT_VALID, SENT_INVALID } sent;
-	int64_t sent_day;
-	char email_id[EMAIL_ID_MAX]; /* "": not read */
-
-	struct search_plan *apart; /* the evaluation has stopped at this key, which needs the pool */
-	bool is_suspended;         /* it has stopped because the time is over */
-	bool has_scored;           /* this step has made progress, so it may stop */
-	uint64_t until_ns, work;
+struct term {
+	const struct search_key *key;
+	struct term *next, *children;
+	struct string_term *string; /* NULL unless the key searches for one */
 };
 
-static bool is_out_of_time(struct candidate *c)
+void matcher_end_job(struct matcher_job *job, const struct client *c)
 {
-	if (c->work < WORK_PER_CLOCK)
-		return false;
-	c->work = 0;
-	return clock_mono_ns() > c->until_ns;
+	struct matcher *m = job->matcher;
+
+	free(job);
+	if (m == NULL)
+		return;
+	m->job = NULL;
+	if (c != NULL)
+		m->spec.wake(m->spec.arg);
 }
 
-static void read_body(struct candidate *c, uint64_t off, uint64_t len)
+/* client_told_fn. The next read shows whether the repair has worked. */
+static void repair_ended(struct client *c, bool is_repaired, void *job)
 {
-	enum store_result result = store_view_body(c->v, c->msg->body, off, (size_t)len, &c->body, &c->why);
-
-	c->work += WORK_PER_CLOCK;
-	c->is_broken = result != STORE_OK;
-	c->is_damaged = result == STORE_DAMAGED;
+	(void)is_repaired;
+	matcher_end_job(job, c);
 }
 
-static struct bytes header_of(struct candidate *c)
+/* Stop the evaluation, because a read has returned RESULT. */
+static void stop_reading(struct matcher *m, enum body_result result)
 {
-	uint64_t off, len;
-	struct bytes blob;
+	const lsn_t body = m->candidate->message->body;
 
-	if (!c->has_header && !c->has_body) {
-		c->has_header = true;
-		if (store_view_structure(c->v, c->msg->body, &blob, &c->why) == STORE_OK &&
-		    mime_blob_section(blob, NULL, 0, MIME_HEADER, &off, &len))
-			read_body(c, off, len);
-	}
-	return c->has_body ? mime_header_of(buffer_bytes(&c->body)) : buffer_bytes(&c->body);
+	m->stop = result == BODY_PENDING ? MATCH_WAITS : MATCH_UNREADABLE;
+	if (result != BODY_DAMAGED || m->repaired == body)
+		return;
+	m->repaired = body;
+	m->job_result = BODY_OK;
+	m->job = must_alloc(sizeof(*m->job));
+	m->job->matcher = m;
+	m->stop = MATCH_WAITS;
+	client_repair(m->user->client, body, repair_ended, m->job);
 }
 
-/* A header that has all fields of a name that the message's has; IS_KEPT: it is one that is kept. */
-static struct bytes header_with(struct candidate *c, bool is_kept)
+/* False: the evaluation has stopped. */
+static bool load(struct matcher *m, struct body_range range)
 {
-	struct bytes blob, kept;
+	struct body_handle body;
+	enum body_result result = body_find(m->candidate->view, m->candidate->message->body, &body, &m->why);
+
+	m->work += WORK_PER_CLOCK;
+	m->loaded = LOADED_NOTHING;
+	buffer_clear(&m->bytes);
+	if (result == BODY_OK)
+		result = body_read(&m->reader, &body, range, &m->bytes, &m->why);
+	if (result != BODY_OK)
+		stop_reading(m, result);
+	return result == BODY_OK;
+}
+
+/* Empty if it cannot be read. */
+static struct bytes structure_of(struct matcher *m)
+{
+	struct bytes structure;
+
+	return store_view_structure(m->candidate->view, m->candidate->message->body, &structure, &m->why) == STORE_OK
+	               ? structure
+	               : BYTES_NONE;
+}
+
+/* The header, or only the fields that are stored in the index if the wanted field IS_KEPT among them. */
+static struct bytes header_of(struct matcher *m, bool is_kept)
+{
+	struct bytes structure, kept;
+	struct body_range range;
 	int64_t sent;
 
-	if (!c->has_header && !c->has_body && is_kept &&
-	    store_view_structure(c->v, c->msg->body, &blob, &c->why) == STORE_OK &&
-	    mime_blob_header(blob, &kept, &sent))
+	if (m->loaded == LOADED_MESSAGE)
+		return mime_header_of(buffer_bytes(&m->bytes));
+	if (m->loaded == LOADED_HEADER)
+		return buffer_bytes(&m->bytes);
+	structure = structure_of(m);
+	if (is_kept && mime_blob_header(structure, &kept, &sent))
 		return kept;
-	return header_of(c);
+	if (!mime_blob_section(structure, NULL, 0, MIME_HEADER, &range.off, &range.len) || !load(m, range))
+		return BYTES_NONE;
+	m->loaded = LOADED_HEADER;
+	return buffer_bytes(&m->bytes);
 }
 
-static struct bytes body_of(struct candidate *c)
+static struct bytes message_of(struct matcher *m)
 {
-	if (!c->has_body) {
-		c->has_body = true;
-		buffer_clear(&c->body);
-		read_body(c, 0, c->msg->size);
-	}
-	return buffer_bytes(&c->body);
+	if (m->loaded != LOADED_MESSAGE && load(m, BODY_ALL))
+		m->loaded = LOADED_MESSAGE;
+	return buffer_bytes(&m->bytes);
 }
 
-static bool has_keyword(struct candidate *c, struct bytes name)
+static bool has_keyword(struct matcher *m, struct bytes name)
 {
-	c->work += c->m->keyword_count;
-	for (size_t i = 0; i < c->m->keyword_count; i++) {
-		if (bytes_equal_nocase(c->m->keywords[i], name))
-			return (c->msg->keywords >> i & 1) != 0;
+	const struct mailbox *mailbox = m->candidate->mailbox;
+
+	m->work += mailbox->keyword_count;
+	for (size_t i = 0; i < mailbox->keyword_count; i++) {
+		if (bytes_equal_nocase(mailbox->keywords[i], name))
+			return (m->candidate->message->keywords >> i & 1) != 0;
 	}
 	return false;
 }
 
 static int64_t day_of(int64_t t)
 {
-	return t >= 0 ? t / 86400 : -((86399 - t) / 86400);
+	return t >= 0 ? t / SECONDS_PER_DAY : -((SECONDS_PER_DAY - 1 - t) / SECONDS_PER_DAY);
 }
 
-/* Of a message from before there was one INTERNALDATE counts (RFC 8514 section 4.3). */
-static int64_t saved(const struct candidate *c)
+/* A message without a save date uses its time of arrival (RFC 8514 section 4.3). */
+static int64_t saved_day(const struct message *msg)
 {
-	return c->msg->savedate != 0 ? c->msg->savedate : c->msg->internaldate;
+	return day_of(msg->savedate != 0 ? msg->savedate : msg->internaldate);
 }
 
-static bool sent_day(struct candidate *c, int64_t *day_r)
+/* True: m->sent_day is valid. */
+static bool has_sent_day(struct matcher *m)
 {
 	int64_t seconds;
 
-	if (c->sent == SENT_UNREAD)
-		c->sent = mime_date(mime_field(header_with(c, true), "Date"), &seconds, &c->sent_day) ? SENT_VALID
-		                                                                                      : SENT_INVALID;
-	*day_r = c->sent_day;
-	return c->sent == SENT_VALID;
+	if (m->sent == SENT_UNREAD && m->stop == MATCH_NO) {
+		const struct bytes header = header_of(m, true);
+
+		if (m->stop == MATCH_NO)
+			m->sent = mime_date(mime_field(header, "Date"), &seconds, &m->sent_day) ? SENT_VALID
+			                                                                        : SENT_INVALID;
+	}
+	return m->sent == SENT_VALID;
 }
 
-static bool has_thread_id(struct candidate *c, struct bytes id)
+static bool has_thread_id(const struct match_candidate *c, struct bytes id)
 {
 	char own[EMAIL_ID_MAX];
+	struct fault why;
 
-	return email_thread_id_of(c->v, c->msg->body, own, &c->why) == STORE_OK && own[0] != '\0' &&
+	return email_thread_id_of(c->view, c->message->body, own, &why) == STORE_OK && own[0] != '\0' &&
 	       bytes_equal_str(id, own);
 }
 
-static bool has_email_id(struct candidate *c, struct bytes id)
+static bool has_email_id(struct matcher *m, struct bytes id)
 {
-	return (c->email_id[0] != '\0' || email_id_of(c->v, c->msg->body, c->email_id, &c->why) == STORE_OK) &&
-	       bytes_equal_str(id, c->email_id);
+	struct fault why;
+
+	return (m->email_id[0] != '\0' ||
+	        email_id_of(m->candidate->view, m->candidate->message->body, m->email_id, &why) == STORE_OK) &&
+	       bytes_equal_str(id, m->email_id);
 }
 
-static uint64_t weight_of(const struct search_key *k)
+static bool value_contains(struct bytes value, struct bytes folded)
 {
-	return k->fuzzy != NULL ? mime_fuzzy_weight(k->fuzzy) : 1;
+	struct buffer b = { 0 };
+	const struct bytes text = mime_fold_key(value, BYTES_LIT("UTF-8"), &b) ? buffer_bytes(&b) : value;
+	const bool has = folded.n == 0 || bytes_search(text, folded) < text.n;
+
+	buffer_fini(&b);
+	return has;
 }
 
-static bool needs_pool(struct candidate *c, const struct search_key *k)
+/* USER is empty for the shared annotations. */
+static bool has_annotation_of(const struct match_candidate *c, const struct string_term *s, struct bytes user)
 {
-	const uint64_t weight = weight_of(k);
+	struct view_attributes it;
+	struct attribute a;
+	bool has = false;
+
+	store_view_attributes(c->view, c->mailbox->id, c->message->uid, user, &it);
+	while (!has && view_attributes_next(&it, &a))
+		has = list_match(s->key->field, a.name, '/') && value_contains(a.value, s->folded);
+	view_attributes_end(&it);
+	return has;
+}
+
+static bool has_annotation(struct matcher *m, const struct string_term *s)
+{
+	m->work += WORK_PER_CLOCK;
+	return ((s->key->flags & SEARCH_PRIVATE_VALUES) != 0 &&
+	        has_annotation_of(m->candidate, s, m->user->names.user)) ||
+	       ((s->key->flags & SEARCH_SHARED_VALUES) != 0 && has_annotation_of(m->candidate, s, BYTES_NONE));
+}
+
+static uint64_t weight_of(const struct string_term *s)
+{
+	return s->fuzzy != NULL ? mime_fuzzy_weight(s->fuzzy) : 1;
+}
+
+static bool needs_pool(struct matcher *m, const struct string_term *s)
+{
+	const uint64_t weight = weight_of(s);
+	struct bytes structure, kept;
 	uint64_t off, len;
-	struct bytes blob, kept;
 	int64_t sent;
 
-	/* A header is as long as its message at most. */
-	if (k->type == SEARCH_ANNOTATION || c->msg->size * weight < SEARCH_OFFLOAD_MIN)
+	/* A header is at most as long as its message. */
+	if (s->key->type == SEARCH_ANNOTATION || m->candidate->message->size * weight < POOL_MIN_BYTES)
 		return false;
-	if (k->type != SEARCH_HEADER)
+	if (s->key->type != SEARCH_HEADER)
 		return true;
-	if (store_view_structure(c->v, c->msg->body, &blob, &c->why) != STORE_OK)
-		return false;
-	if (search_prefilter_is_kept(k) && mime_blob_header(blob, &kept, &sent))
-		return kept.n * weight >= SEARCH_OFFLOAD_MIN;
-	return mime_blob_section(blob, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= SEARCH_OFFLOAD_MIN;
+	structure = structure_of(m);
+	if (s->is_kept && mime_blob_header(structure, &kept, &sent))
+		return kept.n * weight >= POOL_MIN_BYTES;
+	return mime_blob_section(structure, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= POOL_MIN_BYTES;
 }
 
-static unsigned score_on_loop(struct candidate *c, const struct search_key *k)
+unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
+                            struct bytes text, const struct mime_limits *limits)
 {
-	const struct mime_limits *limits = &c->s->backend->mail.mime_limits;
-	struct bytes text;
+	if (type == SEARCH_HEADER && fuzzy != NULL)
+		return mime_fuzzy_header(fuzzy, text, field);
+	if (type == SEARCH_HEADER)
+		return mime_header_contains(text, field, folded) ? SCORE_EXACT : 0;
+	if (fuzzy != NULL)
+		return mime_fuzzy_text(fuzzy, text, limits, type == SEARCH_TEXT);
+	return mime_text_contains(text, limits, folded, type == SEARCH_TEXT) ? SCORE_EXACT : 0;
+}
 
+static void score_on_loop(struct matcher *m, struct string_term *s)
+{
+	const struct search_key *k = s->key;
+
+	if (m->has_scored && matcher_is_late(m, m->until_ns)) {
+		m->stop = MATCH_AGAIN;
+		return;
+	}
 	if (k->type == SEARCH_ANNOTATION) {
-		c->work += WORK_PER_CLOCK;
-		return annotation_matches(c->s, c->v, c->m->id, c->msg->uid, k) ? 100 : 0;
+		s->score = has_annotation(m, s) ? SCORE_EXACT : 0;
+	} else {
+		const struct bytes text = k->type == SEARCH_HEADER ? header_of(m, s->is_kept) : message_of(m);
+
+		if (m->stop != MATCH_NO)
+			return;
+		m->work += (text.n * weight_of(s) + s->folded.n) / BYTES_PER_WORK;
+		s->score = matcher_score_text(k->type, k->field, s->folded, s->fuzzy, text,
+		                              &m->user->server->mime_limits);
 	}
-	text = k->type == SEARCH_HEADER ? header_with(c, search_prefilter_is_kept(k)) : body_of(c);
-	c->work += (text.n * weight_of(k) + k->string.n) / BYTES_PER_WORK;
-	if (k->type == SEARCH_HEADER && k->fuzzy != NULL)
-		return mime_fuzzy_header(k->fuzzy, text, k->field);
-	if (k->type == SEARCH_HEADER)
-		return mime_header_contains(text, k->field, k->string) ? 100 : 0;
-	if (k->fuzzy != NULL)
-		return mime_fuzzy_text(k->fuzzy, text, limits, k->type == SEARCH_TEXT);
-	return mime_text_contains(text, limits, k->string, k->type == SEARCH_TEXT) ? 100 : 0;
+	s->attempt = m->attempt;
+	m->has_scored = true;
 }
 
-/* Give P its score for this attempt. False: the evaluation stops here. */
-static bool find_score(struct candidate *c, struct search_plan *p)
+static void score_on_pool(struct matcher *m, struct string_term *s)
 {
-	const struct search_offload *pool = &c->sr->apart;
+	struct body_handle body;
+	enum body_result result = m->job_result;
 
-	if (!needs_pool(c, p->key)) {
-		c->is_suspended = c->has_scored && is_out_of_time(c);
-		if (c->is_suspended)
-			return false;
-		p->score = score_on_loop(c, p->key);
-		p->attempt = c->sr->attempt;
-		c->has_scored = true;
-		return true;
+	if (result == BODY_OK)
+		result = body_find(m->candidate->view, m->candidate->message->body, &body, &m->why);
+	if (result != BODY_OK) {
+		stop_reading(m, result);
+		return;
 	}
-	if (pool->failed_body == c->msg->body) {
-		c->is_broken = true;
-		c->is_damaged = pool->result == STORE_DAMAGED;
-		c->why = pool->why;
-	} else {
-		c->apart = p;
+	m->stop = MATCH_WAITS;
+	matcher_offload(m, s, &body);
+}
+
+static bool has_string(struct matcher *m, struct string_term *s)
+{
+	if (m->stop != MATCH_NO || matcher_excludes(m, s, m->candidate->message))
+		return false;
+	if (s->attempt != m->attempt) {
+		if (needs_pool(m, s))
+			score_on_pool(m, s);
+		else
+			score_on_loop(m, s);
+		if (m->stop != MATCH_NO)
+			return false;
+	}
+	if (s->fuzzy != NULL) {
+		m->score_sum += s->score;
+		m->scored += s->score > 0;
+	}
+	return s->score > 0;
+}
+
+static bool matches(struct matcher *m, const struct term *t, const struct message *msg);
+
+/* Whether any term of the list has the result WANTED. */
+static bool any_is(struct matcher *m, const struct term *t, const struct message *msg, bool wanted)
+{
+	for (; t != NULL; t = t->next) {
+		if (matches(m, t, msg) == wanted)
+			return true;
 	}
 	return false;
 }
 
-/* For a key with a string. The result means nothing once the evaluation has stopped. */
-static bool contains(struct candidate *c, const struct search_key *k)
+static bool matches(struct matcher *m, const struct term *t, const struct message *msg)
 {
-	struct search_plan *p = k->plan;
+	const struct search_key *k = t->key;
 
-	if (c->is_broken || c->is_suspended || c->apart != NULL || search_prefilter_excludes(c->sr, k, c->msg))
-		return false;
-	if (p->attempt != c->sr->attempt && !find_score(c, p))
-		return false;
-	if (k->fuzzy != NULL && k->type != SEARCH_ANNOTATION) {
-		c->score_sum += p->score;
-		c->scored += p->score > 0;
-	}
-	return p->score > 0;
-}
-
-static bool matches(struct candidate *c, const struct search_key *k);
-
-static bool matches_all(struct candidate *c, const struct search_key *first)
-{
-	for (const struct search_key *k = first; k != NULL; k = k->next) {
-		if (!matches(c, k))
-			return false;
-	}
-	return true;
-}
-
-static bool matches(struct candidate *c, const struct search_key *k)
-{
-	int64_t day;
-
-	c->work++;
+	m->work++;
 	switch (k->type) {
 	case SEARCH_ALL:
 		return true;
 	case SEARCH_AND:
-		return matches_all(c, k->children);
+		return !any_is(m, t->children, msg, false);
 	case SEARCH_OR:
-		return matches(c, k->children) || matches(c, k->children->next);
+		return any_is(m, t->children, msg, true);
 	case SEARCH_NOT:
-		return !matches(c, k->children);
+		return !matches(m, t->children, msg);
 	case SEARCH_FLAG:
-		return (c->msg->flags & k->flags) == k->flags;
+		return (msg->flags & k->flags) == k->flags;
 	case SEARCH_KEYWORD:
-		return has_keyword(c, k->string);
-	case SEARCH_RECENT:
-		return selected_is_recent(c->selected, c->msg->uid);
-	case SEARCH_NEW:
-		return selected_is_recent(c->selected, c->msg->uid) && (c->msg->flags & IMAP_FLAG_SEEN) == 0;
-	case SEARCH_SEQ:
-		return k->set.is_saved ? selected_is_saved(c->selected, c->msg->uid) : seqset_has(&k->set, c->number);
-	case SEARCH_UID:
-		return k->set.is_saved ? selected_is_saved(c->selected, c->msg->uid) : seqset_has(&k->set, c->msg->uid);
+		return has_keyword(m, k->string);
 	case SEARCH_LARGER:
-		return c->msg->size > k->number;
+		return msg->size > k->number;
 	case SEARCH_SMALLER:
-		return c->msg->size < k->number;
+		return msg->size < k->number;
 	case SEARCH_BEFORE:
-		return day_of(c->msg->internaldate) < (int64_t)k->number;
+		return day_of(msg->internaldate) < (int64_t)k->number;
 	case SEARCH_ON:
-		return day_of(c->msg->internaldate) == (int64_t)k->number;
+		return day_of(msg->internaldate) == (int64_t)k->number;
 	case SEARCH_SINCE:
-		return day_of(c->msg->internaldate) >= (int64_t)k->number;
-	case SEARCH_SAVEDBEFORE:
-		return day_of(saved(c)) < (int64_t)k->number;
-	case SEARCH_SAVEDON:
-		return day_of(saved(c)) == (int64_t)k->number;
-	case SEARCH_SAVEDSINCE:
-		return day_of(saved(c)) >= (int64_t)k->number;
+		return day_of(msg->internaldate) >= (int64_t)k->number;
 	case SEARCH_SENTBEFORE:
-		return sent_day(c, &day) && day < (int64_t)k->number;
+		return has_sent_day(m) && m->sent_day < (int64_t)k->number;
 	case SEARCH_SENTON:
-		return sent_day(c, &day) && day == (int64_t)k->number;
+		return has_sent_day(m) && m->sent_day == (int64_t)k->number;
 	case SEARCH_SENTSINCE:
-		return sent_day(c, &day) && day >= (int64_t)k->number;
+		return has_sent_day(m) && m->sent_day >= (int64_t)k->number;
+	case SEARCH_SAVEDBEFORE:
+		return saved_day(msg) < (int64_t)k->number;
+	case SEARCH_SAVEDON:
+		return saved_day(msg) == (int64_t)k->number;
+	case SEARCH_SAVEDSINCE:
+		return saved_day(msg) >= (int64_t)k->number;
+	case SEARCH_OLDER:
+		return msg->internaldate <= m->candidate->now - (int64_t)k->number;
+	case SEARCH_YOUNGER:
+		return msg->internaldate >= m->candidate->now - (int64_t)k->number;
 	case SEARCH_HEADER:
 	case SEARCH_BODY:
 	case SEARCH_TEXT:
 	case SEARCH_ANNOTATION:
-		return contains(c, k);
+		return has_string(m, t->string);
 	case SEARCH_MODSEQ:
-		return c->msg->modseq >= k->number;
+		return msg->modseq >= k->number;
 	case SEARCH_EMAILID:
-		return has_email_id(c, k->string);
+		return has_email_id(m, k->string);
 	case SEARCH_THREADID:
-		return has_thread_id(c, k->string);
-	case SEARCH_OLDER:
-		return c->msg->internaldate <= c->now - (int64_t)k->number;
-	case SEARCH_YOUNGER:
-		return c->msg->internaldate >= c->now - (int64_t)k->number;
+		return has_thread_id(m->candidate, k->string);
+	case SEARCH_CUSTOM:
+		return m->spec.test_custom(m->spec.arg, k->custom, m->candidate);
 	}
 	return false;
 }
 
-/* Evaluate the program for the candidate's message. An interrupted evaluation starts again from the top, and finds the
- * scores of the keys that it has passed. */
-static enum search_verdict evaluate(struct candidate *c)
+enum match_verdict matcher_test_next(struct matcher *m, const struct match_candidate *c, uint64_t until_ns)
 {
-	struct search *sr = c->sr;
-	bool has_match;
+	bool is_match;
 
-	sr->attempt += sr->undecided_uid != c->msg->uid;
-	c->score_sum = c->scored = 0;
-	c->has_header = c->has_body = false;
-	c->sent = SENT_UNREAD;
-	c->email_id[0] = '\0';
-	c->work += WORK_PER_MESSAGE;
-	buffer_clear(&c->body);
-	has_match = matches_all(c, sr->program);
-	sr->undecided_uid = 0;
-	if (c->is_broken) {
-		sr->apart.failed_body = 0; /* it is read again after a repair */
-		return SEARCH_MISS;
+	if (m->suspended_uid != c->message->uid) {
+		m->attempt++;
+		m->loaded = LOADED_NOTHING;
+		m->sent = SENT_UNREAD;
+		m->email_id[0] = '\0';
+		m->job_result = BODY_OK;
 	}
-	if (c->apart == NULL && !c->is_suspended)
-		return has_match ? SEARCH_HIT : SEARCH_MISS;
-	sr->undecided_uid = c->msg->uid;
-	return c->apart != NULL ? SEARCH_NEEDS_POOL : SEARCH_NEEDS_TIME;
+	m->candidate = c;
+	m->until_ns = until_ns;
+	m->stop = MATCH_NO;
+	m->has_scored = false;
+	m->score_sum = m->scored = 0;
+	m->work += WORK_PER_MESSAGE;
+	is_match = !any_is(m, m->terms, c->message, false);
+	m->suspended_uid = m->stop == MATCH_AGAIN || m->stop == MATCH_WAITS ? c->message->uid : 0;
+	return m->stop != MATCH_NO ? m->stop : is_match ? MATCH_YES : MATCH_NO;
 }
 
-static void note_found(struct search *sr, const struct candidate *c, const struct message *msg, size_t at)
+void matcher_trim(struct matcher *m)
 {
-	if (sr->count == sr->cap) {
-		sr->cap = sr->cap == 0 ? 64 : sr->cap + sr->cap / 2;
-		sr->found = must_realloc(sr->found, sr->cap, sizeof(*sr->found));
-		if (sr->is_fuzzy)
-			sr->scores = must_realloc(sr->scores, sr->cap, sizeof(*sr->scores));
-	}
-	if (sr->count == 0)
-		sr->first = msg->modseq;
-	sr->last = msg->modseq;
-	if (msg->modseq > sr->highest)
-		sr->highest = msg->modseq;
-	/* What is matched without any of them is matched exactly. */
-	if (sr->is_fuzzy)
-		sr->scores[sr->count] = (uint8_t)(c->scored == 0 ? 100 : c->score_sum / c->scored);
-	sr->found[sr->count++] = (uint32_t)at;
-}
-
-static void resume_command(struct session *s)
-{
-	session_resume(s, s->cmd->resume(s, s->cmd));
-}
-
-/* client_told_fn: look at it once more, whatever came of it. */
-static void repaired(struct client *c, bool is_repaired, void *arg)
-{
-	(void)is_repaired;
-	(void)arg;
-	if (c != NULL)
-		resume_command((struct session *)c);
-}
-
-/* From sr->at on, until the time is over. */
-static enum search_state walk(struct session *s, struct command *cmd, struct search *sr, struct candidate *c)
-{
-	enum search_verdict verdict = SEARCH_MISS;
-	struct message msg = { 0 };
-	struct view_messages it;
-	bool has_msg = true;
-
-	c->msg = &msg;
-	c->until_ns = clock_mono_ns() + loop_slice_ns();
-	store_view_messages(c->v, sr->selected->id, sr->at < sr->end ? sr->selected->uids[sr->at] : 0, &it);
-	for (; sr->at < sr->end && !is_out_of_time(c); sr->at++) {
-		uint32_t uid = sr->selected->uids[sr->at];
-
-		while (has_msg && msg.uid < uid)
-			has_msg = view_messages_next(&it, &msg);
-		if (!has_msg || msg.uid != uid) {
-			cmd->missed++;
-			continue;
-		}
-		c->number = (uint32_t)sr->at + 1;
-		verdict = evaluate(c);
-		if (c->is_broken || sr->undecided_uid != 0)
-			break;
-		if (verdict == SEARCH_HIT) {
-			note_found(sr, c, &msg, sr->at);
-			if (sr->stops_at_first)
-				sr->end = sr->at;
-		}
-	}
-	view_messages_end(&it);
-	if (verdict == SEARCH_NEEDS_POOL) {
-		search_offload_begin(s, sr, c->apart, &msg, resume_command);
-		return SEARCH_WAITS;
-	}
-	if (c->is_damaged && sr->tried != msg.body) {
-		sr->tried = msg.body;
-		client_repair(&s->client, msg.body, repaired, NULL);
-		return SEARCH_WAITS;
-	}
-	if (c->is_broken) {
-		(void)answer_fault(s, cmd, &c->why);
-		return SEARCH_FAILED;
-	}
-	if (it.result != STORE_OK) {
-		(void)fault_set(&c->why, FAULT_OPERATOR, "mailbox %llu cannot be read",
-		                (unsigned long long)sr->selected->id);
-		(void)answer_fault(s, cmd, &c->why);
-		return SEARCH_FAILED;
-	}
-	return sr->at < sr->end ? SEARCH_GOES_ON : SEARCH_ENDED;
-}
-
-enum search_state search_run(struct session *s, struct command *cmd, struct search *sr)
-{
-	struct candidate c = { .s = s, .selected = sr->selected, .sr = sr, .now = sr->now };
-	enum search_state state = SEARCH_ENDED;
-	struct mailbox m;
-	struct fault why;
-
-	if (session_is_abandoned(s, cmd))
-		return SEARCH_FAILED;
-	if (!sr->has_asked) {
-		sr->has_asked = true;
-		if (search_prefilter_begin(s, sr))
-			return SEARCH_WAITS;
-	}
-	if ((c.v = session_view(s, cmd)) == NULL)
-		return SEARCH_FAILED;
-	c.m = &m;
-	if (selected_mailbox(sr->selected, c.v, &m, &why) == STORE_OK) /* else it was deleted: the end tells */
-		state = walk(s, cmd, sr, &c);
-	store_view_close(&c.v);
-	buffer_fini(&c.body);
-	if (state == SEARCH_GOES_ON || state == SEARCH_WAITS)
-		search_tell_progress(s, cmd, sr, 0, sr->at - sr->from, sr->range);
-	else
-		search_prefilter_end(sr);
-	return state;
-}
-
-void search_tell_progress(struct session *s, struct command *cmd, const struct search *sr, unsigned part, size_t done,
-                          size_t total)
-{
-	uint64_t range = sr->range;
-
-	if (cmd->c.verb == IMAP_ESEARCH) /* which counts mailboxes */
+	if (m->suspended_uid != 0)
 		return;
-	inprogress_tell(s, cmd, part * range + (total == 0 ? 0 : done * range / total),
-	                (sr->parts == 0 ? 1 : sr->parts) * range);
+	buffer_fini(&m->bytes);
+	if (!body_read_is_pending(&m->reader))
+		body_read_cancel(&m->reader);
 }
 
-/* Resolve sets, fold strings. False: a string is not of the charset. */
-static bool prepare(const struct selected *selected, struct bytes charset, struct arena *a, struct search_key *k)
+enum match_verdict matcher_test(struct matcher *m, const struct match_candidate *c, uint64_t until_ns)
 {
-	for (; k != NULL; k = k->next) {
-		if (k->type == SEARCH_SEQ && !k->set.is_saved)
-			seqset_resolve(&k->set, (uint32_t)selected->count);
-		else if (k->type == SEARCH_UID && !k->set.is_saved)
-			seqset_resolve(&k->set, selected->count > 0 ? selected->uids[selected->count - 1] : 0);
-		if (k->type == SEARCH_HEADER || k->type == SEARCH_BODY || k->type == SEARCH_TEXT ||
-		    k->type == SEARCH_ANNOTATION) {
-			struct buffer folded = { 0 };
-			bool ok = mime_fold_key(k->string, charset, &folded);
+	enum match_verdict verdict;
 
-			k->string = arena_copy(a, buffer_bytes(&folded));
-			buffer_fini(&folded);
-			if (!ok)
-				return false;
-			k->fuzzy = k->is_fuzzy ? mime_fuzzy_new(a, k->string) : NULL;
-		}
-		if (!prepare(selected, charset, a, k->children))
-			return false;
-	}
-	return true;
-}
-
-/* Only messages within the sets that all must be in are looked at. */
-static void narrow(const struct selected *selected, struct search *sr)
-{
-	for (const struct search_key *k = sr->program->children; k != NULL; k = k->next) {
-		size_t from = 0, to = selected->count;
-
-		if ((k->type != SEARCH_SEQ && k->type != SEARCH_UID) || k->set.is_saved || k->set.count == 0)
-			continue;
-		if (k->type == SEARCH_SEQ) {
-			from = k->set.ranges[0].first - 1;
-			to = k->set.ranges[k->set.count - 1].last;
-		} else {
-			from = selected_position(selected, k->set.ranges[0].first);
-			if (k->set.ranges[k->set.count - 1].last < UINT32_MAX)
-				to = selected_position(selected, k->set.ranges[k->set.count - 1].last + 1);
-		}
-		sr->at = from > sr->at ? from : sr->at;
-		sr->end = to < sr->end ? to : sr->end;
-	}
-	if (sr->at > sr->end)
-		sr->at = sr->end;
-}
-
-/* The sum of the elements from I + 1 to the end is the number of required sets that lack the message at index I. The
- * caller frees the array. */
-static int32_t *count_set_changes(const struct search *sr)
-{
-	const struct selected *selected = sr->selected;
-	int32_t *changes = must_calloc(selected->count + 1, sizeof(*changes));
-
-	for (const struct search_key *k = sr->program->children; k != NULL; k = k->next) {
-		if ((k->type != SEARCH_SEQ && k->type != SEARCH_UID) || k->set.is_saved)
-			continue;
-		changes[selected->count]++;
-		for (size_t i = 0; i < k->set.count; i++) {
-			size_t from, to;
-
-			selected_span(selected, &k->set.ranges[i], k->type == SEARCH_UID, &from, &to);
-			changes[to]--;
-			changes[from]++;
-		}
-	}
-	return changes;
-}
-
-/* No more than the limit are looked at, the highest UIDs (RFC 9738 section 3.1). False: SORT and THREAD cannot do a
- * part. */
-static bool limit_range(struct session *s, struct command *cmd, struct search *sr)
-{
-	size_t most = s->backend->limits->message_limit, n = 0, at;
-	int32_t *changes, outside = 0;
-
-	if (most == 0 || sr->end - sr->at <= most)
-		return true;
-	changes = count_set_changes(sr);
-	for (at = sr->selected->count; at > sr->at; at--) {
-		outside += changes[at];
-		if (outside > 0)
-			continue;
-		if (n++ == most)
-			break;
-		cmd->limited_uid = sr->selected->uids[at - 1];
-	}
-	free(changes);
-	sr->at = at;
-	if (n <= most || cmd->c.verb == IMAP_SORT || cmd->c.verb == IMAP_THREAD) {
-		cmd->limited_uid = 0;
-		if (n > most)
-			(void)limit_refuse(s, cmd);
-		return n <= most;
-	}
-	return true;
-}
-
-static void free_search(void *arg)
-{
-	struct search *sr = arg;
-
-	search_offload_abandon(sr);
-	free(sr->found);
-	free(sr->scores);
-}
-
-bool search_prepare(struct search *sr, const struct selected *selected, struct imap_command *c, struct arena *a)
-{
-	struct buffer probe = { 0 };
-	bool is_known = c->charset.n == 0 || mime_fold_key(BYTES_LIT("a"), c->charset, &probe);
-
-	buffer_fini(&probe);
-	if (!is_known || !prepare(selected, c->charset, a, c->search))
-		return false;
-	*sr = (struct search){ .selected = selected,
-		               .program = c->search,
-		               .end = selected->count,
-		               .now = clock_wall_s(),
-		               .is_fuzzy = c->has_fuzzy };
-	arena_on_free(a, free_search, sr);
-	search_prefilter_plan(a, sr);
-	return true;
-}
-
-enum search_verdict search_matches(struct session *s, struct search *sr, struct store_view *v, const struct mailbox *m,
-                                   const struct message *msg, uint32_t number, uint64_t until_ns)
-{
-	struct candidate c = { .s = s,
-		               .selected = sr->selected,
-		               .sr = sr,
-		               .v = v,
-		               .m = m,
-		               .msg = msg,
-		               .number = number,
-		               .now = clock_wall_s(),
-		               .until_ns = until_ns };
-	enum search_verdict verdict;
-
-	if (sr->apart.job != NULL)
-		return SEARCH_NEEDS_POOL;
-	verdict = evaluate(&c);
-	if (verdict == SEARCH_NEEDS_POOL)
-		search_offload_begin(s, sr, c.apart, msg, session_wake);
-	buffer_fini(&c.body);
+	if (matcher_is_waiting(m))
+		return MATCH_WAITS;
+	verdict = matcher_test_next(m, c, until_ns);
+	matcher_trim(m);
 	return verdict;
 }
 
-bool search_begin_in(struct session *s, struct command *cmd, struct search *sr, const struct selected *selected,
-                     struct imap_command *c, struct arena *a)
+/* A message that matches without any fuzzy key matches exactly. */
+uint8_t matcher_score(const struct matcher *m)
 {
-	if (!search_prepare(sr, selected, c, a)) {
-		(void)answer_no(cmd, "BADCHARSET (US-ASCII UTF-8)", "that charset is not known");
-		return false;
-	}
-	narrow(selected, sr);
-	if (!limit_range(s, cmd, sr))
-		return false;
-	sr->from = sr->at;
-	sr->range = sr->end - sr->at;
-	return true;
+	return (uint8_t)(m->scored == 0 ? SCORE_EXACT : m->score_sum / m->scored);
 }
 
-bool search_begin(struct session *s, struct command *cmd, struct search *sr)
+uint32_t matcher_suspended_uid(const struct matcher *m)
 {
-	return search_begin_in(s, cmd, sr, s->selected, &cmd->c, &cmd->arena);
+	return m->suspended_uid;
+}
+
+void matcher_discard(struct matcher *m)
+{
+	m->suspended_uid = 0;
+	matcher_trim(m);
+}
+
+bool matcher_is_waiting(const struct matcher *m)
+{
+	return m->job != NULL || body_read_is_pending(&m->reader);
+}
+
+bool matcher_has_strings(const struct matcher *m)
+{
+	return m->strings != NULL;
+}
+
+/* The charset is known. */
+static struct string_term *new_string_term(struct matcher *m, const struct search_key *k)
+{
+	struct string_term *s = arena_zalloc(&m->arena, sizeof(*s));
+	struct buffer folded = { 0 };
+
+	(void)mime_fold_key(k->string, m->spec.charset, &folded);
+	s->key = k;
+	s->folded = arena_copy(&m->arena, buffer_bytes(&folded));
+	s->is_kept = k->type == SEARCH_HEADER && mime_is_kept_field(k->field);
+	if (k->is_fuzzy && k->type != SEARCH_ANNOTATION)
+		s->fuzzy = mime_fuzzy_new(&m->arena, s->folded);
+	buffer_fini(&folded);
+	return s;
+}
+
+/* Make the terms of K and its siblings at TO, and link their strings at LAST. Returns the new end of the strings. */
+static struct string_term **compile(struct matcher *m, const struct search_key *k, struct term **to,
+                                    struct string_term **last)
+{
+	for (; k != NULL; k = k->next) {
+		struct term *t = *to = arena_zalloc(&m->arena, sizeof(*t));
+
+		t->key = k;
+		to = &t->next;
+		m->is_fuzzy = m->is_fuzzy || k->is_fuzzy;
+		if (k->type == SEARCH_HEADER || k->type == SEARCH_BODY || k->type == SEARCH_TEXT ||
+		    k->type == SEARCH_ANNOTATION) {
+			t->string = *last = new_string_term(m, k);
+			last = &t->string->next;
+		}
+		last = compile(m, k->children, &t->children, last);
+	}
+	return last;
+}
+
+struct matcher *matcher_new(struct mail_user *user, const struct filter_spec *spec, struct fault *why)
+{
+	struct buffer probe = { 0 };
+	const bool is_known = spec->charset.n == 0 || mime_fold_key(BYTES_LIT("a"), spec->charset, &probe);
+	struct matcher *m;
+
+	buffer_fini(&probe);
+	if (!is_known) {
+		(void)fault_set(why, FAULT_CLIENT, "that charset is not known");
+		return NULL;
+	}
+	m = must_calloc(1, sizeof(*m));
+	m->user = user;
+	m->spec = *spec;
+	m->reader = (struct body_reader){ .client = user->client, .done = spec->wake, .arg = spec->arg };
+	(void)compile(m, spec->keys, &m->terms, &m->strings);
+	return m;
+}
+
+void matcher_free(struct matcher **mp)
+{
+	struct matcher *m = *mp;
+
+	if (m == NULL)
+		return;
+	*mp = NULL;
+	if (m->job != NULL)
+		m->job->matcher = NULL;
+	body_read_cancel(&m->reader);
+	matcher_leave_mailbox(m);
+	arena_fini(&m->arena);
+	free(m);
 }

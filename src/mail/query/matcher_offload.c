@@ -1,56 +1,45 @@
-/* search_offload.c - one job reads the message and scores keys for a slice of time. The search then continues on its
- * loop, and starts another job only for a key that it still needs. So other users get their turn in between, and a
- * search that has ended causes no more work. A job has its own copy of all that it uses. */
-#include "search_offload.h"
-
-#include <stdlib.h>
+/* matcher_offload.c - strings that take long to find are scored on a pool thread, so that they do not delay the loop.
+ *
+ * One job reads the message and scores keys for a slice of time. The test then continues on its loop, and starts
+ * another job only for a key that it still needs. So other users get their turn in between, and a search that has ended
+ * causes no more work. */
+#include "matcher_private.h"
 
 #include "alloc.h"
-#include "clock.h"
-#include "mime.h"
+#include "loop_slice.h"
+#include "mail_user.h"
 #include "pool.h"
-#include "search_prefilter.h"
 
 #define KEYS_PER_JOB 64
 /* A job scores keys for at least so many times as long as it took to read the message. */
 #define SCORING_PER_READ 4
 
 struct offloaded_key {
-	struct search_plan *plan; /* valid while the job has its search */
-	struct bytes string, field;
-	bool is_fuzzy, is_header, is_text;
+	struct string_term *term; /* valid while the job has its matcher */
+	enum search_type type;
+	struct bytes field, folded;
+	bool is_fuzzy;
 	unsigned score;
 };
 
-struct search_job {
+struct scoring_job {
+	struct matcher_job job;
 	struct arena arena;
-	struct store_set *stores;
 	struct mime_limits limits;
-	struct search *search; /* NULL: it was freed. Used on the loop only */
-	void (*resume)(struct session *s);
 	uint64_t attempt;
-	lsn_t body;
-	uint32_t size;
+	struct body_handle body;
 	struct offloaded_key keys[KEYS_PER_JOB];
 	size_t count, scored;
-	enum store_result result;
+	enum body_result result;
 	struct fault why;
 };
 
-static unsigned score_of(const struct search_job *j, const struct offloaded_key *k, struct bytes message,
-                         struct bytes header)
+static unsigned score_of(const struct scoring_job *j, const struct offloaded_key *k, struct bytes text)
 {
 	struct arena a = { 0 };
-	unsigned score;
+	const unsigned score = matcher_score_text(k->type, k->field, k->folded,
+	                                          k->is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL, text, &j->limits);
 
-	if (k->is_header && k->is_fuzzy)
-		score = mime_fuzzy_header(mime_fuzzy_new(&a, k->string), header, k->field);
-	else if (k->is_header)
-		score = mime_header_contains(header, k->field, k->string) ? 100 : 0;
-	else if (k->is_fuzzy)
-		score = mime_fuzzy_text(mime_fuzzy_new(&a, k->string), message, &j->limits, k->is_text);
-	else
-		score = mime_text_contains(message, &j->limits, k->string, k->is_text) ? 100 : 0;
 	arena_fini(&a);
 	return score;
 }
@@ -58,24 +47,20 @@ static unsigned score_of(const struct search_job *j, const struct offloaded_key 
 /* loop_fn on a pool thread. */
 static void score_keys(void *arg)
 {
-	struct search_job *j = arg;
+	struct scoring_job *j = arg;
 	const uint64_t began = clock_mono_ns();
-	struct store_view *v = store_set_view(j->stores, &j->why);
 	struct buffer body = { 0 };
 	struct bytes header;
 	uint64_t until;
 
-	j->result = v == NULL ? STORE_FAILED : store_view_body(v, j->body, 0, j->size, &body, &j->why);
-	/* What was read is our own: an old snapshot is held no longer than that. */
-	if (v != NULL)
-		store_view_close(&v);
+	j->result = body_read_blocking(&j->body, BODY_ALL, &body, &j->why);
 	header = mime_header_of(buffer_bytes(&body));
 	until = began + (1 + SCORING_PER_READ) * (clock_mono_ns() - began) + POOL_SLICE_NS;
-	while (j->result == STORE_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
+	while (j->result == BODY_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
 		struct offloaded_key *k = &j->keys[j->scored++];
 		const uint64_t key_began = clock_mono_ns();
 
-		k->score = score_of(j, k, buffer_bytes(&body), header);
+		k->score = score_of(j, k, k->type == SEARCH_HEADER ? header : buffer_bytes(&body));
 		loop_slice_spent(clock_mono_ns() - key_began);
 	}
 	buffer_fini(&body);
@@ -84,57 +69,41 @@ static void score_keys(void *arg)
 /* client_worked_fn. */
 static void keys_scored(struct client *c, void *arg)
 {
-	struct search_job *j = arg;
-	struct search *sr = j->search;
-	void (*resume)(struct session * s) = j->resume;
+	struct scoring_job *j = arg;
+	struct matcher *m = j->job.matcher;
 
-	if (sr != NULL) {
+	if (m != NULL) {
 		for (size_t i = 0; i < j->scored; i++) {
-			j->keys[i].plan->score = j->keys[i].score;
-			j->keys[i].plan->attempt = j->attempt;
+			j->keys[i].term->score = j->keys[i].score;
+			j->keys[i].term->attempt = j->attempt;
 		}
-		sr->apart = (struct search_offload){ .failed_body = j->result == STORE_OK ? 0 : j->body,
-			                             .result = j->result,
-			                             .why = j->why };
+		m->job_result = j->result;
+		m->why = j->why;
 	}
 	arena_fini(&j->arena);
-	free(j);
-	if (c != NULL && sr != NULL)
-		resume((struct session *)c);
+	matcher_end_job(&j->job, c);
 }
 
-void search_offload_begin(struct session *s, struct search *sr, struct search_plan *first, const struct message *msg,
-                          void (*resume)(struct session *s))
+void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body)
 {
-	struct search_job *j = must_calloc(1, sizeof(*j));
+	struct scoring_job *j = must_calloc(1, sizeof(*j));
 
-	j->stores = s->backend->stores;
-	j->limits = s->backend->mail.mime_limits;
-	j->search = sr;
-	j->resume = resume;
-	j->attempt = sr->attempt;
-	j->body = msg->body;
-	j->size = msg->size;
-	for (struct search_plan *p = first; p != NULL && j->count < KEYS_PER_JOB; p = p->next) {
-		if (p->key->type == SEARCH_ANNOTATION || p->attempt == sr->attempt ||
-		    search_prefilter_excludes(sr, p->key, msg))
+	j->job.matcher = m;
+	j->limits = m->user->server->mime_limits;
+	j->attempt = m->attempt;
+	j->body = *body;
+	for (struct string_term *s = first; s != NULL && j->count < KEYS_PER_JOB; s = s->next) {
+		if (s->key->type == SEARCH_ANNOTATION || s->attempt == m->attempt ||
+		    matcher_excludes(m, s, m->candidate->message))
 			continue;
 		j->keys[j->count++] = (struct offloaded_key){
-			.plan = p,
-			.string = arena_copy(&j->arena, p->key->string),
-			.field = arena_copy(&j->arena, p->key->field),
-			.is_fuzzy = p->key->fuzzy != NULL,
-			.is_header = p->key->type == SEARCH_HEADER,
-			.is_text = p->key->type == SEARCH_TEXT,
+			.term = s,
+			.type = s->key->type,
+			.field = arena_copy(&j->arena, s->key->field),
+			.folded = arena_copy(&j->arena, s->folded),
+			.is_fuzzy = s->fuzzy != NULL,
 		};
 	}
-	sr->apart.job = j;
-	client_work(&s->client, score_keys, keys_scored, j);
-}
-
-void search_offload_abandon(struct search *sr)
-{
-	if (sr->apart.job != NULL)
-		sr->apart.job->search = NULL;
-	sr->apart.job = NULL;
+	m->job = &j->job;
+	client_work(m->user->client, score_keys, keys_scored, j);
 }

@@ -5,7 +5,6 @@
 
 #include "imap_flags.h"
 #include "number_list.h"
-#include "ticket.h"
 #include "uid_block.h"
 
 #define KEPT_MIN 256     /* messages; fewer are read each time */
@@ -25,7 +24,7 @@ static enum store_result read_from(struct column *c, struct store_view *v, uint3
 		else
 			uid_block_append(&c->block, c->count, msg.uid);
 		c->count++;
-		c->sum += ticket_sum_of(msg.uid);
+		c->sum += uid_sum_of(msg.uid);
 		if (c->first_unseen == 0 && (msg.flags & IMAP_FLAG_SEEN) == 0)
 			c->first_unseen = msg.uid;
 	}
@@ -107,7 +106,7 @@ static bool take_over(struct column *c, struct store_view *v, const struct colum
 		c->sum = before->sum;
 		for (size_t i = 0; i < ch.gone.count; i++) {
 			if (i == 0 || ch.gone.at[i] != ch.gone.at[i - 1]) /* an import may tell of one twice */
-				c->sum -= ticket_sum_of(ch.gone.at[i]);
+				c->sum -= uid_sum_of(ch.gone.at[i]);
 		}
 		c->first_unseen = first_unseen(&ch, v, before);
 	}

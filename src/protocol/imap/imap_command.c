@@ -91,10 +91,10 @@ const char *imap_command_name(const struct imap_command *c)
 	return c->row == NULL ? "?" : c->row->name;
 }
 
-static bool has_numbers(const struct search_key *k)
+bool imap_command_has_condition(const struct imap_command *c, enum condition_kind kind)
 {
-	for (; k != NULL; k = k->next) {
-		if ((k->type == SEARCH_SEQ && !k->set.is_saved) || has_numbers(k->children))
+	for (const struct imap_condition *k = c->conditions; k != NULL; k = k->next) {
+		if (k->kind == kind)
 			return true;
 	}
 	return false;
@@ -102,8 +102,8 @@ static bool has_numbers(const struct search_key *k)
 
 bool imap_command_uses_numbers(const struct imap_command *c)
 {
-	return ((c->row->traits & IMAP_T_USES_SEQ) != 0 && !c->is_uid) || has_numbers(c->search) ||
-	       (c->qresync != NULL && c->qresync->has_match);
+	return ((c->row->traits & IMAP_T_USES_SEQ) != 0 && !c->is_uid) ||
+	       imap_command_has_condition(c, CONDITION_NUMBERS) || (c->qresync != NULL && c->qresync->has_match);
 }
 
 bool imap_command_is_plain_append(const struct imap_command *c)

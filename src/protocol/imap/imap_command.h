@@ -7,6 +7,7 @@
 #include "bytes.h"
 #include "fault.h"
 #include "imap_feature.h"
+#include "search_key.h"
 #include "seqset.h"
 
 enum imap_verb {
@@ -168,50 +169,19 @@ struct fetch_item {
 	                      partial */
 };
 
-/* SEARCH: a tree. */
-enum search_type {
-	SEARCH_ALL,
-	SEARCH_AND,     /* every one of CHILDREN */
-	SEARCH_OR,      /* one of two CHILDREN */
-	SEARCH_NOT,     /* not its one child */
-	SEARCH_FLAG,    /* all bits of FLAGS */
-	SEARCH_KEYWORD, /* STRING */
-	SEARCH_RECENT,
-	SEARCH_NEW,    /* recent and not seen */
-	SEARCH_SEQ,    /* SET, message numbers */
-	SEARCH_UID,    /* SET */
-	SEARCH_LARGER, /* NUMBER */
-	SEARCH_SMALLER,
-	SEARCH_BEFORE, /* NUMBER: days since 1970, by INTERNALDATE */
-	SEARCH_ON,
-	SEARCH_SINCE,
-	SEARCH_SENTBEFORE, /* by the Date header */
-	SEARCH_SENTON,
-	SEARCH_SENTSINCE,
-	SEARCH_HEADER, /* FIELD contains STRING (FROM, TO, CC, BCC, SUBJECT too) */
-	SEARCH_BODY,   /* STRING */
-	SEARCH_TEXT,
-	SEARCH_MODSEQ,  /* NUMBER or more (RFC 7162 section 3.1.5) */
-	SEARCH_EMAILID, /* STRING (RFC 8474) */
-	SEARCH_THREADID,
-	SEARCH_ANNOTATION, /* FIELD: entry, with wildcards; STRING; FLAGS: ANNOTATION_VALUE_... */
-	SEARCH_OLDER,      /* NUMBER: seconds (RFC 5032) */
-	SEARCH_YOUNGER,
-	SEARCH_SAVEDBEFORE, /* as SEARCH_BEFORE, by the time when it came into the mailbox (RFC 8514) */
-	SEARCH_SAVEDON,
-	SEARCH_SAVEDSINCE,
+/* A search key that depends on the state of the IMAP session: the CUSTOM of a SEARCH_CUSTOM (search_key.h). */
+enum condition_kind {
+	CONDITION_NUMBERS, /* SET */
+	CONDITION_UIDS,    /* SET */
+	CONDITION_SAVED,   /* "$" (RFC 5182) */
+	CONDITION_RECENT,
+	CONDITION_NEW, /* recent and not seen */
 };
-struct search_key {
-	enum search_type type;
-	struct search_key *next; /* sibling */
-	struct search_key *children;
-	uint32_t flags;
-	bool is_fuzzy; /* within FUZZY (RFC 6203): strings are matched more or less */
-	uint64_t number;
-	struct bytes field, string;
-	struct seqset set;
-	void *plan; /* of whoever evaluates it, as is the next */
-	struct mime_fuzzy *fuzzy;
+struct imap_condition {
+	enum condition_kind kind;
+	struct imap_condition *next; /* of the command */
+	struct seqset set;           /* as it was written */
+	struct seqset resolved;      /* for use by the session; the parser leaves it zeroed */
 };
 
 /* RETURN of SEARCH (RFC 4731, 5182). */
@@ -272,34 +242,6 @@ struct notify_group {
 	struct bytes event_bytes;
 	struct fetch_item *items; /* of MessageNew */
 	size_t item_count;
-};
-
-/* What SORT sorts by (RFC 5256, 5957). */
-enum sort_by {
-	SORT_ARRIVAL,
-	SORT_CC,
-	SORT_DATE,
-	SORT_FROM,
-	SORT_SIZE,
-	SORT_SUBJECT,
-	SORT_TO,
-	SORT_DISPLAYFROM,
-	SORT_DISPLAYTO,
-	SORT_RELEVANCY, /* RFC 6203; only with a FUZZY key */
-	SORT_ANNOTATION,
-};
-#define SORT_CRITERIA_MAX 16
-struct sort_criterion {
-	enum sort_by by;
-	bool is_reverse;
-	struct bytes entry; /* ANNOTATION */
-	bool is_shared;
-};
-
-enum thread_algorithm {
-	THREAD_ORDEREDSUBJECT, /* RFC 5256 section 3 */
-	THREAD_REFERENCES,
-	THREAD_REFS, /* as REFERENCES, without looking at subjects, in the order of the newest arrival of each thread */
 };
 
 /* SELECT (QRESYNC (...)) (RFC 7162 section 3.2.5). */
@@ -423,10 +365,11 @@ struct imap_command {
 	struct seqset set; /* FETCH STORE COPY MOVE, UID EXPUNGE; REPLACE: one number, or "*" */
 	struct fetch_item *items;
 	size_t item_count;
-	struct search_key *search; /* SEARCH: an AND of all keys */
-	struct bytes charset;      /* SEARCH; empty: US-ASCII */
-	bool has_return;           /* SEARCH RETURN (...) */
-	unsigned return_options;   /* enum search_return; "()" is ALL */
+	struct search_key *search;         /* SEARCH: an AND of all keys */
+	struct imap_condition *conditions; /* all of those in SEARCH */
+	struct bytes charset;              /* SEARCH; empty: US-ASCII */
+	bool has_return;                   /* SEARCH RETURN (...) */
+	unsigned return_options;           /* enum search_return; "()" is ALL */
 	int64_t partial_from,
 		partial_to; /* positions among the results, the first being 1, or from the end, the last being -1;
 	                       both of one sign, FROM the nearer to its end; also FETCH's modifier PARTIAL */
@@ -501,6 +444,9 @@ enum imap_parse {
  * unless UNKNOWN) in any case. */
 enum imap_parse imap_command_parse(struct bytes command, const struct imap_command_limits *limits, struct arena *a,
                                    struct imap_command *cmd_r, struct fault *why);
+
+/* Whether a search key of C is a condition of that KIND. */
+bool imap_command_has_condition(const struct imap_command *c, enum condition_kind kind);
 
 /* Whether C names messages by their numbers, in a set, in a search program or for QRESYNC: not allowed where UIDONLY is
  * enabled (RFC 9586 section 3). */

@@ -178,7 +178,8 @@ bool imap_take_annotation_key(struct imap_parser *p, struct search_key *k)
 	if (!take_match(p, &k->field) || !imap_take_space(&p->c, p->why) || !take_attribute(p, &set) ||
 	    !imap_take_space(&p->c, p->why) || !imap_take_nstring8(p, &k->string))
 		return false;
-	k->flags = set;
+	k->flags = ((set & ANNOTATION_VALUE_PRIV) != 0 ? SEARCH_PRIVATE_VALUES : 0u) |
+	           ((set & ANNOTATION_VALUE_SHARED) != 0 ? SEARCH_SHARED_VALUES : 0u);
 	if ((set & (ANNOTATION_SIZE_PRIV | ANNOTATION_SIZE_SHARED)) != 0)
 		return fault_set(p->why, FAULT_CLIENT, "only the value of annotations can be searched");
 	return k->string.p != NULL || fault_set(p->why, FAULT_CLIENT, "NIL is nothing to search for");

@@ -24,7 +24,7 @@ static const struct search_row {
 	const char *name;
 	enum search_type type;
 	enum argument argument;
-	uint32_t flags;
+	uint32_t flags; /* with SEARCH_CUSTOM: enum condition_kind */
 	bool is_negated;
 	const char *field;
 } rows[] = {
@@ -44,13 +44,13 @@ static const struct search_row {
 	{ "KEYWORD", SEARCH_KEYWORD, ARG_KEYWORD, 0, false, NULL },
 	{ "LARGER", SEARCH_LARGER, ARG_NUMBER, 0, false, NULL },
 	{ "MODSEQ", SEARCH_MODSEQ, ARG_MODSEQ, 0, false, NULL },
-	{ "NEW", SEARCH_NEW, ARG_NONE, 0, false, NULL },
+	{ "NEW", SEARCH_CUSTOM, ARG_NONE, CONDITION_NEW, false, NULL },
 	{ "NOT", SEARCH_NOT, ARG_ONE_KEY, 0, false, NULL },
-	{ "OLD", SEARCH_RECENT, ARG_NONE, 0, true, NULL },
+	{ "OLD", SEARCH_CUSTOM, ARG_NONE, CONDITION_RECENT, true, NULL },
 	{ "OLDER", SEARCH_OLDER, ARG_INTERVAL, 0, false, NULL },
 	{ "ON", SEARCH_ON, ARG_DATE, 0, false, NULL },
 	{ "OR", SEARCH_OR, ARG_TWO_KEYS, 0, false, NULL },
-	{ "RECENT", SEARCH_RECENT, ARG_NONE, 0, false, NULL },
+	{ "RECENT", SEARCH_CUSTOM, ARG_NONE, CONDITION_RECENT, false, NULL },
 	{ "SAVEDATESUPPORTED", SEARCH_ALL, ARG_NONE, 0, false, NULL }, /* by every mailbox */
 	{ "SAVEDBEFORE", SEARCH_SAVEDBEFORE, ARG_DATE, 0, false, NULL },
 	{ "SAVEDON", SEARCH_SAVEDON, ARG_DATE, 0, false, NULL },
@@ -65,9 +65,9 @@ static const struct search_row {
 	{ "TEXT", SEARCH_TEXT, ARG_STRING, 0, false, NULL },
 	{ "THREADID", SEARCH_THREADID, ARG_KEYWORD, 0, false, NULL },
 	{ "TO", SEARCH_HEADER, ARG_STRING, 0, false, "To" },
-	{ "UID", SEARCH_UID, ARG_SET, 0, false, NULL },
-	{ "UIDAFTER", SEARCH_UID, ARG_AFTER_UID, 0, false, NULL },
-	{ "UIDBEFORE", SEARCH_UID, ARG_BEFORE_UID, 0, false, NULL },
+	{ "UID", SEARCH_CUSTOM, ARG_SET, CONDITION_UIDS, false, NULL },
+	{ "UIDAFTER", SEARCH_CUSTOM, ARG_AFTER_UID, CONDITION_UIDS, false, NULL },
+	{ "UIDBEFORE", SEARCH_CUSTOM, ARG_BEFORE_UID, CONDITION_UIDS, false, NULL },
 	{ "UNANSWERED", SEARCH_FLAG, ARG_NONE, IMAP_FLAG_ANSWERED, true, NULL },
 	{ "UNDELETED", SEARCH_FLAG, ARG_NONE, IMAP_FLAG_DELETED, true, NULL },
 	{ "UNDRAFT", SEARCH_FLAG, ARG_NONE, IMAP_FLAG_DRAFT, true, NULL },
@@ -95,6 +95,25 @@ static struct search_key *new_key(struct search_state *s, enum search_type type)
 
 	k->type = type;
 	return k;
+}
+
+static struct search_key *new_condition(struct search_state *s, enum condition_kind kind)
+{
+	struct search_key *k = new_key(s, SEARCH_CUSTOM);
+	struct imap_condition *c = k->custom = arena_alloc(s->p->a, sizeof(*c));
+
+	*c = (struct imap_condition){ .kind = kind, .next = s->p->cmd->conditions };
+	s->p->cmd->conditions = c;
+	return k;
+}
+
+static bool take_condition_set(struct imap_parser *p, struct imap_condition *c)
+{
+	if (!seqset_parse(&p->c, p->a, p->limits->list, &c->set, p->why))
+		return false;
+	if (c->set.is_saved)
+		c->kind = CONDITION_SAVED;
+	return true;
 }
 
 /* ["/flags/\\Seen" all] 1234: a flag has no modseq of its own here, so that of the message counts (RFC 7162
@@ -164,11 +183,11 @@ static bool take_argument(struct search_state *s, const struct search_row *row, 
 		       (k->number > 0 || fault_set(p->why, FAULT_CLIENT, "an interval of no seconds"));
 	case ARG_AFTER_UID:
 	case ARG_BEFORE_UID:
-		return take_open_set(p, row->argument == ARG_AFTER_UID, &k->set);
+		return take_open_set(p, row->argument == ARG_AFTER_UID, &((struct imap_condition *)k->custom)->set);
 	case ARG_ANNOTATION:
 		return imap_take_annotation_key(p, k);
 	case ARG_SET:
-		return seqset_parse(&p->c, p->a, p->limits->list, &k->set, p->why);
+		return take_condition_set(p, k->custom);
 	case ARG_DATE:
 		if (!imap_take_astring(&p->c, p->a, &text, p->why))
 			return false;
@@ -245,8 +264,8 @@ static bool take_plain_key(struct search_state *s, struct search_key **key_r)
 	struct bytes word;
 
 	if (first == '*' || first == '$' || (first >= 0 && ascii_is_digit((uint8_t)first))) {
-		*key_r = new_key(s, SEARCH_SEQ);
-		return seqset_parse(&p->c, p->a, p->limits->list, &(*key_r)->set, p->why);
+		*key_r = new_condition(s, CONDITION_NUMBERS);
+		return take_condition_set(p, (*key_r)->custom);
 	}
 	if (cursor_take(&p->c, '('))
 		return take_keys(s, key_r) && (cursor_take(&p->c, ')') || imap_expected(&p->c, "')'", p->why));
@@ -257,8 +276,12 @@ static bool take_plain_key(struct search_state *s, struct search_key **key_r)
 	row = find_row(word);
 	if (row == NULL)
 		return fault_set(p->why, FAULT_CLIENT, "no such search key: %.*s", BYTES_FMT(bytes_sub(word, 0, 32)));
-	*key_r = new_key(s, row->type);
-	(*key_r)->flags = row->flags;
+	if (row->type == SEARCH_CUSTOM) {
+		*key_r = new_condition(s, (enum condition_kind)row->flags);
+	} else {
+		*key_r = new_key(s, row->type);
+		(*key_r)->flags = row->flags;
+	}
 	if (!take_argument(s, row, *key_r))
 		return false;
 	if (row->is_negated) {

@@ -3,7 +3,6 @@ layer_sources += files(
   'imap_args.c',
   'imap_command.c',
   'imap_date.c',
-  '../mime/mime_envelope.c',
   'imap_feature.c',
   'imap_framer.c',
   'imap_lex.c',
@@ -18,6 +17,7 @@ layer_sources += files(
   'imap_parse_urlauth.c',
   'imap_reader.c',
   'imap_response.c',
+  'imap_threads.c',
   'imap_url.c',
   'imap_value.c',
   'imap_writer.c',
@@ -25,5 +25,4 @@ layer_sources += files(
   'mailbox_filter.c',
   'metadata_pattern.c',
   'seqset.c',
-  '../search/threads.c',
 )

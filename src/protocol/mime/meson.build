@@ -6,6 +6,7 @@ layer_sources += files(
   'mime_blob.c',
   'mime_date.c',
   'mime_decode.c',
+  'mime_envelope.c',
   'mime_fuzzy.c',
   'mime_header.c',
   'mime_html.c',

@@ -402,55 +402,7 @@ void threads_step(struct threads *t, unsigned step)
 	}
 }
 
-/* Writing. */
-
 uint32_t threads_first(const struct threads *t)
 {
 	return t->nodes[THREADS_ROOT].child;
-}
-
-static void write_thread(const struct threads *t, uint32_t top, struct buffer *to)
-{
-	const struct thread_node *nodes = t->nodes;
-	uint32_t at = top;
-
-	buffer_add_u8(to, '(');
-	for (;;) {
-		const struct thread_node *n = &nodes[at];
-
-		if (n->message != 0) {
-			if (to->p[to->n - 1] != '(')
-				buffer_add_u8(to, ' ');
-			buffer_add_u64(to, n->message);
-		}
-		if (n->child != 0) {
-			/* An only child goes on in the line, several are each a branch. */
-			if (nodes[n->child].next != 0)
-				buffer_add_str(to, n->message != 0 ? " (" : "(");
-			at = n->child;
-			continue;
-		}
-		/* Up to where another branch begins. */
-		for (; at != top; at = nodes[at].parent) {
-			bool is_branch = nodes[nodes[nodes[at].parent].child].next != 0;
-
-			if (is_branch)
-				buffer_add_u8(to, ')');
-			if (nodes[at].next != 0)
-				break;
-		}
-		if (at == top)
-			break;
-		at = nodes[at].next;
-		buffer_add_u8(to, '(');
-	}
-	buffer_add_u8(to, ')');
-}
-
-void threads_write(const struct threads *t, uint32_t *at, struct buffer *to, size_t max)
-{
-	while (*at != 0 && to->n < max) {
-		write_thread(t, *at, to);
-		*at = t->nodes[*at].next;
-	}
 }

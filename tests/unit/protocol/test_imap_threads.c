@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "imap_envelope.h"
-#include "threads.h"
+#include "imap_threads.h"
+#include "mime_envelope.h"
 
 /* References of message I of COUNT to OTHER_R; how many. */
 typedef size_t refer_fn(unsigned i, unsigned count, unsigned other_r[4]);
@@ -97,7 +97,7 @@ static void every_message_is_told_once_whatever_they_refer_to(void **state)
 			threads_step(&t, step);
 		at = threads_first(&t);
 		while (at != 0)
-			threads_write(&t, &at, &out, SIZE_MAX);
+			imap_write_threads(&t, NULL, &at, &out, SIZE_MAX);
 		for (size_t i = 0; i < out.n; i++) {
 			unsigned number = 0;
 

@@ -17,35 +17,28 @@
 #include "search_answer.h"
 
 struct esearch {
-	mailbox_id_t *ids; /* owned; 0: the selected one */
-	size_t count, cap, at;
+	struct search_command search;    /* first: it is the ARG of enter_mailbox() */
+	struct query_mailbox *mailboxes; /* owned; only the selected mailbox has its rights set */
+	size_t count, cap;
+	size_t reported;   /* the number of finished mailboxes in the last progress report */
 	struct map known;  /* ids, as keys */
 	uint64_t messages; /* in all of them, as they were at the beginning */
 	bool is_over;      /* there are more than may be searched */
 
-	/* The one at hand. */
-	struct arena arena;
-	struct imap_command c;     /* the command once more: sets and strings are made ready for one mailbox */
-	struct selected *selected; /* owned; NULL: the selected one */
-	struct bytes name;         /* external */
-	struct search search;
+	/* The current mailbox. */
+	struct selected *opened; /* owned; NULL: it is the selected one */
+	struct buffer name;      /* external */
 	struct search_answer answer;
 };
-
-static void end_one(struct esearch *e)
-{
-	arena_fini(&e->arena);
-	e->arena = (struct arena){ 0 };
-	selected_free(&e->selected);
-}
 
 static void free_esearch(void *arg)
 {
 	struct esearch *e = arg;
 
-	end_one(e);
+	selected_free(&e->opened);
+	buffer_fini(&e->name);
 	map_fini(&e->known);
-	free(e->ids);
+	free(e->mailboxes);
 }
 
 static void add(struct session *s, struct esearch *e, const struct mailbox *m)
@@ -61,9 +54,9 @@ static void add(struct session *s, struct esearch *e, const struct mailbox *m)
 	(void)map_put_u64(&e->known, id, e);
 	if (e->count == e->cap) {
 		e->cap = e->cap == 0 ? 16 : e->cap * 2;
-		e->ids = must_realloc(e->ids, e->cap, sizeof(*e->ids));
+		e->mailboxes = must_realloc(e->mailboxes, e->cap, sizeof(*e->mailboxes));
 	}
-	e->ids[e->count++] = m == NULL ? 0 : id;
+	e->mailboxes[e->count++] = (struct query_mailbox){ id, m == NULL ? s->selected->rights : 0 };
 	e->messages += m == NULL ? s->selected->count : m->exists;
 }
 
@@ -138,26 +131,45 @@ static void collect(struct session *s, struct command *cmd, struct esearch *e, s
 	}
 }
 
-static bool has_saved(const struct search_key *k)
+/* query_scope_fn. Message numbers and \Recent need a selected mailbox, so another one is opened as by EXAMINE. */
+static enum store_result enter_mailbox(void *arg, size_t index, struct store_view *v, const struct mailbox *m,
+                                       struct query_scope *scope_r, struct fault *why)
 {
-	for (; k != NULL; k = k->next) {
-		if (k->set.is_saved || has_saved(k->children))
-			return true;
+	struct esearch *e = arg;
+	struct session *s = e->search.session;
+	uint32_t unseen;
+
+	selected_free(&e->opened);
+	if (e->mailboxes[index].rights == 0) {
+		if (selected_open(s, v, m, mail_rights(&s->user, m->name, m->acl), true, &e->opened, &unseen, why) !=
+		    STORE_OK)
+			return STORE_FAILED;
+	} else if (selected_was_deleted_since(s->selected, m)) {
+		return STORE_NO_MAILBOX;
 	}
-	return false;
+	buffer_clear(&e->name);
+	names_to_external(&s->user.names, m->name, &e->name);
+	*scope_r = search_command_enter(&e->search, s->cmd, e->opened == NULL ? s->selected : e->opened);
+	return STORE_OK;
 }
 
-static enum cmd_step go_on(struct session *s, struct command *cmd);
+static enum cmd_step search(struct session *s, struct command *cmd);
+
+static void report_progress(struct session *s, struct command *cmd)
+{
+	struct esearch *e = cmd->state;
+	const size_t done = query_progress(e->search.query).mailboxes_done;
+
+	if (done > e->reported)
+		inprogress_tell(s, cmd, done, e->count);
+	e->reported = done;
+}
 
 static enum cmd_step next(struct session *s, struct command *cmd)
 {
-	struct esearch *e = cmd->state;
-
-	end_one(e);
-	e->at++;
-	inprogress_tell(s, cmd, e->at, e->count);
-	cmd->resume = go_on;
-	return e->at < e->count ? CMD_WANT_TURN : answer_ok(cmd, "done");
+	report_progress(s, cmd);
+	cmd->resume = search;
+	return CMD_WANT_TURN;
 }
 
 static enum cmd_step tell(struct session *s, struct command *cmd)
@@ -173,59 +185,24 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 static enum cmd_step search(struct session *s, struct command *cmd)
 {
 	struct esearch *e = cmd->state;
-	enum search_state state = search_run(s, cmd, &e->search);
+	const enum query_state state = search_command_step(&e->search, cmd);
+	const struct query_result *found = query_result(e->search.query);
 
-	cmd->resume = search;
-	if (state == SEARCH_GOES_ON)
-		return CMD_WANT_TURN;
-	if (state == SEARCH_WAITS)
-		return CMD_WANT_COMMIT;
-	if (state == SEARCH_FAILED)
-		return CMD_DONE;
-	if (e->selected == NULL && (cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
-		search_answer_save(s, cmd, &e->search);
-	if (e->selected == NULL)
-		context_add(s, cmd, e->search.found, e->search.count);
-	if (e->search.count == 0 || cmd->c.return_options == SEARCH_RETURN_SAVE)
+	if (state == QUERY_DONE)
+		return answer_ok(cmd, "done");
+	if (state == QUERY_AGAIN)
 		return next(s, cmd);
-	search_answer_begin(s, cmd, &e->answer, &e->search, e->search.found, "SEARCH");
+	if (state != QUERY_MAILBOX_DONE)
+		return search_command_pause(state);
+	if (e->opened == NULL && (cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
+		search_answer_save(s, cmd, found);
+	if (e->opened == NULL)
+		context_add(s, cmd, found);
+	if (found->count == 0 || cmd->c.return_options == SEARCH_RETURN_SAVE)
+		return next(s, cmd);
+	e->answer.mailbox = buffer_bytes(&e->name);
+	search_answer_begin(s, cmd, &e->answer, &e->search, "SEARCH");
 	return tell(s, cmd);
-}
-
-/* Begin with the mailbox whose turn it is. */
-static enum cmd_step go_on(struct session *s, struct command *cmd)
-{
-	struct esearch *e = cmd->state;
-	struct store_view *v;
-	struct buffer name = { 0 };
-	struct mailbox m;
-	struct fault why;
-	uint32_t unseen;
-	enum store_result result;
-
-	if (s->state == SESSION_ENDING || (v = session_view(s, cmd)) == NULL)
-		return CMD_DONE;
-	result = store_view_mailbox_by_id(v, e->ids[e->at] == 0 ? s->selected->id : e->ids[e->at], &m, &why);
-	if (result == STORE_OK && e->ids[e->at] != 0 && !mail_may(&s->user, MAY_READ, m.name, m.acl))
-		result = STORE_NO_MAILBOX; /* any more */
-	if (result == STORE_OK && e->ids[e->at] != 0)
-		result = selected_open(s, v, &m, mail_rights(&s->user, m.name, m.acl), true, &e->selected, &unseen,
-		                       &why);
-	if (result == STORE_OK) {
-		names_to_external(&s->user.names, m.name, &name);
-		e->name = arena_copy(&e->arena, buffer_bytes(&name));
-		buffer_fini(&name);
-	}
-	store_view_close(&v);
-	if (result == STORE_FAILED)
-		return answer_fault(s, cmd, &why);
-	if (result != STORE_OK || imap_command_parse(arena_copy(&e->arena, cmd->bytes), &s->backend->limits->command,
-	                                             &e->arena, &e->c, &why) != IMAP_PARSE_OK)
-		return next(s, cmd); /* it is gone */
-	if (!search_begin_in(s, cmd, &e->search, e->selected == NULL ? s->selected : e->selected, &e->c, &e->arena))
-		return CMD_DONE;
-	e->answer.mailbox = e->name;
-	return search(s, cmd);
 }
 
 enum cmd_step cmd_esearch(struct session *s, struct command *cmd)
@@ -246,7 +223,7 @@ enum cmd_step cmd_esearch(struct session *s, struct command *cmd)
 		return answer_bad(cmd, "only of the selected mailbox are results kept up to date");
 	if ((s->features & IMAP_F_UTF8) != 0 && cmd->c.charset.n > 0)
 		return answer_bad(cmd, "no CHARSET once UTF8=ACCEPT is enabled");
-	if (!only_selected && has_saved(cmd->c.search))
+	if (!only_selected && imap_command_has_condition(&cmd->c, CONDITION_SAVED))
 		return answer_no(cmd, "CANNOT", "\"$\" is of the selected mailbox");
 	if (has_selected && !context_check(s, cmd))
 		return CMD_DONE;
@@ -262,5 +239,10 @@ enum cmd_step cmd_esearch(struct session *s, struct command *cmd)
 	}
 	if (!only_selected && s->backend->limits->message_limit > 0 && e->messages > s->backend->limits->message_limit)
 		return limit_refuse(s, cmd);
-	return e->count > 0 ? go_on(s, cmd) : answer_ok(cmd, "no such mailboxes");
+	if (e->count == 0)
+		return answer_ok(cmd, "no such mailboxes");
+	if (!search_command_begin_each(s, cmd, &e->search, e->mailboxes, e->count, enter_mailbox))
+		return CMD_DONE;
+	cmd->resume = search;
+	return search(s, cmd);
 }

@@ -21,7 +21,7 @@ static void expunged(struct client *c, struct submission *sub)
 static bool limit(struct session *s, struct command *cmd, uint32_t **index, size_t *count)
 {
 	struct store_view *v;
-	struct selected_reader reader = { .mailbox = s->selected->id };
+	struct message_reader reader = { .mailbox = s->selected->id };
 	struct message msg;
 	size_t n = 0;
 
@@ -31,11 +31,11 @@ static bool limit(struct session *s, struct command *cmd, uint32_t **index, size
 	if (v == NULL)
 		return false;
 	for (size_t i = 0; i < *count; i++) {
-		if (selected_read(&reader, s->selected->uids[(*index)[i]], &msg) &&
+		if (message_reader_get(&reader, s->selected->uids[(*index)[i]], &msg) &&
 		    (msg.flags & IMAP_FLAG_DELETED) != 0)
 			(*index)[n++] = (*index)[i];
 	}
-	selected_read_end(&reader);
+	message_reader_end(&reader);
 	store_view_close(&v);
 	*count = n;
 	/* It was done: what is left was too much then. */

@@ -67,7 +67,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 {
 	struct fetching *f = cmd->state;
 	struct fetch_answer *o = &f->answer;
-	struct selected_reader reader = { .view = v, .mailbox = s->selected->id };
+	struct message_reader reader = { .view = v, .mailbox = s->selected->id };
 	struct mailbox m;
 	struct fault why;
 	const bool has_mailbox = selected_mailbox(s->selected, v, &m, &why) == STORE_OK;
@@ -86,7 +86,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 				fetch_answer_flush(o);
 				selected_write_flags(s, &m);
 			}
-			if (!selected_read(&reader, s->selected->uids[f->index[f->at]], &o->msg)) {
+			if (!message_reader_get(&reader, s->selected->uids[f->index[f->at]], &o->msg)) {
 				cmd->missed++;
 				continue;
 			}
@@ -98,7 +98,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 			break;
 	}
 	fetch_answer_flush(o);
-	selected_read_end(&reader);
+	message_reader_end(&reader);
 	return !needs_repair;
 }
 

@@ -6,7 +6,7 @@
 #include "search_answer.h"
 
 struct searching {
-	struct search search;
+	struct search_command search;
 	struct search_answer answer;
 };
 
@@ -18,26 +18,22 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	return search_answer_tell(s, cmd, &st->answer);
 }
 
-static enum cmd_step go_on(struct session *s, struct command *cmd)
+static enum cmd_step search(struct session *s, struct command *cmd)
 {
 	struct searching *st = cmd->state;
-	enum search_state state = search_run(s, cmd, &st->search);
+	const enum query_state state = search_command_step(&st->search, cmd);
+	const bool saves = (cmd->c.return_options & SEARCH_RETURN_SAVE) != 0;
 
-	if (state == SEARCH_GOES_ON)
-		return CMD_WANT_TURN;
-	if (state == SEARCH_WAITS)
-		return CMD_WANT_COMMIT;
-	if (state == SEARCH_FAILED) {
-		if (s->state == SESSION_SELECTED && (cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
-			selected_save(s->selected, NULL, 0);
-		return CMD_DONE;
-	}
-	if ((cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
-		search_answer_save(s, cmd, &st->search);
-	context_add(s, cmd, st->search.found, st->search.count);
+	if (state == QUERY_FAILED && saves && s->state == SESSION_SELECTED)
+		selected_save(s->selected, NULL, 0);
+	if (state != QUERY_DONE)
+		return search_command_pause(state);
+	if (saves)
+		search_answer_save(s, cmd, query_result(st->search.query));
+	context_add(s, cmd, query_result(st->search.query));
 	if (cmd->c.has_return && cmd->c.return_options == SEARCH_RETURN_SAVE)
 		return answer_ok(cmd, "saved");
-	search_answer_begin(s, cmd, &st->answer, &st->search, st->search.found, "SEARCH");
+	search_answer_begin(s, cmd, &st->answer, &st->search, "SEARCH");
 	return tell(s, cmd);
 }
 
@@ -53,13 +49,13 @@ enum cmd_step cmd_search(struct session *s, struct command *cmd)
 	}
 	if (!context_check(s, cmd))
 		return CMD_DONE;
-	if (!search_begin(s, cmd, &st->search)) {
+	if (!search_command_begin(s, cmd, &st->search,
+	                          cmd->c.return_options == SEARCH_RETURN_MIN ? QUERY_FIRST : QUERY_LIST)) {
 		if ((cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
 			selected_save(s->selected, NULL, 0);
 		return CMD_DONE;
 	}
-	st->search.stops_at_first = cmd->c.has_return && cmd->c.return_options == SEARCH_RETURN_MIN;
 	cmd->state = st;
-	cmd->resume = go_on;
-	return go_on(s, cmd);
+	cmd->resume = search;
+	return search(s, cmd);
 }

@@ -77,7 +77,7 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	struct mailbox m;
 	struct message msg;
 	struct fault why;
-	struct selected_reader reader = { .mailbox = 0 };
+	struct message_reader reader = { .mailbox = 0 };
 	size_t told = 0;
 
 	cmd->resume = tell;
@@ -93,7 +93,7 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 			uint32_t index = st->index[cmd->limited_uid != 0 ? st->count - 1 - st->at : st->at],
 				 uid = s->selected->uids[index];
 
-			if (!selected_read(&reader, uid, &msg))
+			if (!message_reader_get(&reader, uid, &msg))
 				cmd->missed++;
 			else if (cmd->c.is_silent)
 				selected_write_fetch_modseq(s, index + 1, &msg);
@@ -103,7 +103,7 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	} else {
 		st->at = st->count;
 	}
-	selected_read_end(&reader);
+	message_reader_end(&reader);
 	store_view_close(&v);
 	if (st->at < st->count)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;

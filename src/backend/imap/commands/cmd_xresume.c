@@ -14,7 +14,7 @@
 #include "number_list.h"
 #include "selected_private.h"
 #include "seqset.h"
-#include "uid_list.h"
+#include "uid_block.h"
 
 struct ticket {
 	struct bytes id, name; /* the mailbox's; empty: it is known by its number */
@@ -129,7 +129,7 @@ static bool restore_uids(struct selected *selected, struct store_view *v, const 
 		bool is_gone = g < gone.count && (from == known || gone.at[g] < selected->uids[from]);
 
 		uids[n] = is_gone ? gone.at[g++] : selected->uids[from++];
-		selected->sum += ticket_sum_of(uids[n]);
+		selected->sum += uid_sum_of(uids[n]);
 	}
 	free(gone.at);
 	selected_set_uids(selected, uids, n, (uint32_t)t->last_uid);

@@ -8,8 +8,8 @@
  *
  * The cache holds the newest column of each kind and mailbox, up to a bound for all; who uses one holds it. Any thread.
  */
-#ifndef ROOST_BACKEND_IMAP_COLUMN_H
-#define ROOST_BACKEND_IMAP_COLUMN_H
+#ifndef ROOST_MAIL_QUERY_COLUMN_H
+#define ROOST_MAIL_QUERY_COLUMN_H
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -49,7 +49,7 @@ struct column {
 	uint64_t modseq;         /* the mailbox's then; */
 	uint32_t last_uid;       /* all up to here are known, or were gone; */
 	uint32_t first_unseen;   /* a UID, 0: none; */
-	uint64_t sum;            /* of the UIDs, by ticket_sum_of() */
+	uint64_t sum;            /* of the UIDs, by uid_sum_of() */
 	size_t size;             /* bytes of memory */
 
 	/* column.c's: */
@@ -60,6 +60,16 @@ struct column {
 bool column_has_numbers(enum column_kind kind);
 bool column_has_texts(enum column_kind kind);
 struct bytes column_text(const struct column *c, size_t row);
+/* Compare two rows of columns of one kind: less than, equal to or greater than 0. */
+int column_compare(const struct column *a, size_t row_a, const struct column *b, size_t row_b);
+
+/* Advance *ROW to the first row of at least UID. Returns whether that is the row of UID. */
+static inline bool column_seek(const struct column *c, size_t *row, uint32_t uid)
+{
+	while (*row < c->count && c->uids[*row] < uid)
+		(*row)++;
+	return *row < c->count && c->uids[*row] == uid;
+}
 
 /* A column that nobody else knows yet, held once: the caller fills it. */
 struct column *column_new(enum column_kind kind, uint64_t mailbox, uint64_t epoch);

@@ -2,8 +2,8 @@
  *
  * Each holder knows how many of the first UIDs are its list, and reads those without a lock: what is in a block never
  * changes or moves. Any thread. */
-#ifndef ROOST_BACKEND_IMAP_UID_BLOCK_H
-#define ROOST_BACKEND_IMAP_UID_BLOCK_H
+#ifndef ROOST_MAIL_QUERY_UID_BLOCK_H
+#define ROOST_MAIL_QUERY_UID_BLOCK_H
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -28,5 +28,14 @@ void uid_block_append(struct uid_block **b, size_t count, uint32_t uid);
 size_t uid_block_remove(struct uid_block **b, size_t count, const uint32_t *gone, size_t gone_count);
 /* Where UID is or would be in the ascending AT[0..COUNT). */
 size_t uid_position(const uint32_t *at, size_t count, uint32_t uid);
+
+/* The contribution of UID to the checksum of a list, which is the sum of these. Tickets carry it, so it cannot change.
+ */
+static inline uint64_t uid_sum_of(uint32_t uid)
+{
+	uint64_t x = (uid + 1ull) * 0x9E3779B97F4A7C15ull;
+
+	return x ^ x >> 29;
+}
 
 #endif

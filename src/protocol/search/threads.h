@@ -1,15 +1,12 @@
-/* threads.h - THREAD (RFC 5256): from what each message says of itself to a forest, and that as an answer. Pure; the
- * steps are apart so that a caller can do other things between them. No step's time grows faster than the number of
- * messages and references, and none recurses.
+/* threads.h - arranges messages in threads (RFC 5256). Pure. The work is divided into steps, so that a caller can do
+ * other things between them. The time of a step is linear in the number of messages and references, and none recurses.
  *
- * What messages say is numbers here: dates, arrivals and subjects as ranks, which are compared; Message-IDs as hashes,
- * which are alike where the ids are. */
-#ifndef ROOST_IMAP_THREADS_H
-#define ROOST_IMAP_THREADS_H
+ * All input consists of numbers: dates, arrivals and subjects are ranks, and Message-IDs are hashes. */
+#ifndef ROOST_SEARCH_THREADS_H
+#define ROOST_SEARCH_THREADS_H
 
-#include "buffer.h"
-#include "imap_command.h"
 #include "radix.h"
+#include "search_key.h"
 
 struct thread_node {
 	uint32_t message; /* as threads_add() had it; 0: none of the messages, but referred to */
@@ -50,10 +47,8 @@ void threads_add(struct threads *t, uint32_t number, uint32_t date, uint32_t arr
 #define THREADS_STEPS 5
 void threads_step(struct threads *t, unsigned step);
 
-/* Append the threads, "(1 2)(3 (4)(5))", from the node *AT (first that of threads_first()) on until TO holds MAX bytes
- * or more; one thread is never cut. *AT is 0 at the end. */
+/* The root of the first thread, as an index into NODES; 0: there is none. The other threads are its siblings. */
 uint32_t threads_first(const struct threads *t);
-void threads_write(const struct threads *t, uint32_t *at, struct buffer *to, size_t max);
 
 /* Take the next "<...>" from FIELD, without the brackets: of References or In-Reply-To. False: no more. */
 bool threads_next_id(struct bytes *field, struct bytes *id_r);

@@ -1,7 +1,7 @@
-/* imap_envelope.h - an ENVELOPE (RFC 3501 section 7.4.2) taken apart, as far as somebody needs it: what was written for
- * clients is also what SORT and THREAD look at. Pure. */
-#ifndef ROOST_IMAP_ENVELOPE_H
-#define ROOST_IMAP_ENVELOPE_H
+/* mime_envelope.h - reads the envelope that mime_write_envelope() has stored with a message. Messages are sorted and
+ * threaded by its fields. Pure. */
+#ifndef ROOST_MIME_ENVELOPE_H
+#define ROOST_MIME_ENVELOPE_H
 
 #include "arena.h"
 #include "bytes.h"

@@ -1,10 +1,10 @@
 /* column_fill_private.h - shared by the files of filling columns. */
-#ifndef ROOST_BACKEND_IMAP_COLUMN_FILL_PRIVATE_H
-#define ROOST_BACKEND_IMAP_COLUMN_FILL_PRIVATE_H
+#ifndef ROOST_MAIL_QUERY_COLUMN_FILL_PRIVATE_H
+#define ROOST_MAIL_QUERY_COLUMN_FILL_PRIVATE_H
 
-#include "selected.h"
 #include "column_fill.h"
-#include "imap_envelope.h"
+#include "mime.h"
+#include "mime_envelope.h"
 
 /* What a row is sorted by: the number, or the beginning of the text, so that greater is later; then the text. */
 struct sort_item {
@@ -31,7 +31,8 @@ struct column_source {
 	int64_t sent;
 	bool has_kept, is_partial;
 	struct arena arena;
-	struct buffer text, header;
+	struct buffer text;
+	struct buffer header; /* for COLUMN_IDS without HAS_KEPT: the caller of column_read_row() has read it */
 };
 
 /* Read what is kept of m->msg, as far as the columns in KINDS need it; M is empty but for its view and its message. */
@@ -39,11 +40,9 @@ void column_read_source(struct column_source *m, unsigned kinds);
 /* Add the row of UID to D, with what it is compared by in M. */
 void column_read_row(struct column_source *m, struct column_draft *d, uint32_t uid);
 
-/* How two rows of columns of one kind compare: less than, equal to or greater than 0. */
-int column_merge_compare(const struct column *a, size_t row_a, const struct column *b, size_t row_b);
 /* Go on sorting what D has read. Whether it is sorted by now; else the time UNTIL, by clock_mono_ns(), is over. */
 bool column_merge_sort(struct column_draft *d, uint64_t until);
-/* The rows of D, which is sorted, and of the column before that BOX still has: a new column, held by the caller. */
-struct column *column_merge(const struct selected *selected, const struct column_draft *d);
+/* The rows of D, which is sorted, and of the column before that SCOPE still has: a new column, held by the caller. */
+struct column *column_merge(const struct query_scope *scope, const struct column_draft *d);
 
 #endif

@@ -1,7 +1,7 @@
 /* uid_list.h - which messages a mailbox has, as one list for all sessions that select it: kept in the cache of columns,
  * and brought up to date by what changed since, so that SELECT need not read all of a large mailbox. */
-#ifndef ROOST_BACKEND_IMAP_UID_LIST_H
-#define ROOST_BACKEND_IMAP_UID_LIST_H
+#ifndef ROOST_MAIL_QUERY_UID_LIST_H
+#define ROOST_MAIL_QUERY_UID_LIST_H
 
 #include "column.h"
 #include "store_view.h"

@@ -1,0 +1,101 @@
+/* matcher_private.h - the state of a matcher, and the functions with which a query scans many messages. */
+#ifndef ROOST_MAIL_QUERY_MATCHER_PRIVATE_H
+#define ROOST_MAIL_QUERY_MATCHER_PRIVATE_H
+
+#include "body_reader.h"
+#include "clock.h"
+#include "email_id.h"
+#include "matcher.h"
+
+#define SCORE_EXACT 100u
+/* Work is counted in simple keys, so that the clock is read often enough but not for each of them. */
+#define WORK_PER_CLOCK 256
+/* A key is scored on the pool if it costs as much as an exact search in this many bytes. */
+#define POOL_MIN_BYTES (256u << 10)
+
+/* What the matcher knows about a key that searches for a string. It lives in the matcher's arena. */
+struct string_term {
+	struct string_term *next; /* in the order of the filter */
+	const struct search_key *key;
+	struct bytes folded;      /* the string, by mime_fold_key() */
+	struct mime_fuzzy *fuzzy; /* NULL: it is matched exactly */
+	bool is_kept;             /* its header field is among those that are stored in the index */
+	unsigned score;           /* 0 to SCORE_EXACT, */
+	uint64_t attempt;         /* valid during this attempt of the matcher */
+
+	/* From the full-text index: the messages below UID matcher->indexed that may contain the string. */
+	bool has_candidates;
+	lsn_t *candidates; /* owned; their bodies, ascending */
+	size_t candidate_count;
+	size_t cursor; /* the position of the last body that was looked up */
+};
+
+/* The first member of any work that a matcher waits for, other than a read. The job owns all that its thread uses. */
+struct matcher_job {
+	struct matcher *matcher; /* NULL: it was freed. Used on the loop only */
+};
+
+struct matcher {
+	struct mail_user *user;
+	struct filter_spec spec;
+	struct arena arena;
+	struct term *terms; /* the tree of keys */
+	struct string_term *strings;
+	bool is_fuzzy;
+	uint32_t indexed;
+	struct matcher_job *job; /* NULL: there is none */
+	struct body_reader reader;
+	uint64_t work; /* since the clock was last read */
+
+	/* The current call: */
+	const struct match_candidate *candidate;
+	uint64_t until_ns;
+	enum match_verdict stop; /* MATCH_NO while the evaluation continues; otherwise the reason why it has stopped */
+	bool has_scored;         /* it has made progress, so it may stop for lack of time */
+	unsigned score_sum, scored; /* of the fuzzy keys that match */
+
+	/* An attempt is the test of one message, over all of its suspensions. */
+	uint64_t attempt;
+	uint32_t suspended_uid;
+	enum { LOADED_NOTHING, LOADED_HEADER, LOADED_MESSAGE } loaded;
+	struct buffer bytes; /* what LOADED names */
+	enum { SENT_UNREAD, SENT_VALID, SENT_INVALID } sent;
+	int64_t sent_day;
+	char email_id[EMAIL_ID_MAX]; /* "": not read */
+	enum body_result job_result; /* of the read in the attempt's last job on the pool */
+	struct fault why;            /* with a failed read, and with MATCH_UNREADABLE */
+	lsn_t repaired;              /* the last body for which a repair was requested */
+};
+
+static inline bool matcher_is_late(struct matcher *m, uint64_t until_ns)
+{
+	if (m->work < WORK_PER_CLOCK)
+		return false;
+	m->work = 0;
+	return clock_mono_ns() > until_ns;
+}
+
+/* Prepare for testing about COUNT messages of MAILBOX. If it is worthwhile this consults the full-text index, and the
+ * matcher waits. The index only saves reads: the verdicts are the same without it. */
+void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, size_t count);
+/* Free what was obtained for the mailbox. */
+void matcher_leave_mailbox(struct matcher *m);
+/* Like matcher_test(), for a matcher that is not waiting. It keeps its buffer for the next message, so call
+ * matcher_trim() after the last one of a step. */
+enum match_verdict matcher_test_next(struct matcher *m, const struct match_candidate *c, uint64_t until_ns);
+void matcher_trim(struct matcher *m);
+/* The score of the message that has just matched. */
+uint8_t matcher_score(const struct matcher *m);
+
+/* Whether the full-text index has shown that MSG does not contain the string. */
+bool matcher_excludes(const struct matcher *m, struct string_term *s, const struct message *msg);
+/* The score of TEXT, which is a header for SEARCH_HEADER and a message otherwise. FUZZY may be NULL. Any thread. */
+unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
+                            struct bytes text, const struct mime_limits *limits);
+/* Start a job on the pool that scores FIRST for the candidate, whose body is BODY, and as many of the following strings
+ * as fit into the job. */
+void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body);
+/* Free JOB, which has ended, and wake its matcher's owner. C is NULL if the client has left. */
+void matcher_end_job(struct matcher_job *job, const struct client *c);
+
+#endif

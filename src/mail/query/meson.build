@@ -1,0 +1,16 @@
+layer_sources += files(
+  'column.c',
+  'column_fill.c',
+  'column_merge.c',
+  'column_read.c',
+  'matcher.c',
+  'matcher_offload.c',
+  'matcher_prefilter.c',
+  'query.c',
+  'query_ranks.c',
+  'query_scan.c',
+  'query_sort.c',
+  'query_thread.c',
+  'uid_block.c',
+  'uid_list.c',
+)

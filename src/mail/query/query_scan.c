@@ -1,0 +1,195 @@
+/* query_scan.c - searches one mailbox. The scope's UIDs and the index's messages are both in ascending order, so one
+ * cursor walks them side by side. */
+#include "query_private.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "mail_access.h"
+#include "matcher_private.h"
+#include "uid_block.h"
+#include "uid_list.h"
+
+/* NO_MAILBOX: the user may not read M. */
+static enum store_result check_rights(const struct mail_user *u, const struct query_mailbox *named,
+                                      const struct mailbox *m, struct fault *why)
+{
+	struct mail_error e;
+	acl_rights_t rights;
+
+	if (named->rights != 0)
+		return access_grants(MAY_READ, named->rights) ? STORE_OK : STORE_NO_MAILBOX;
+	if (!names_is_visible(&u->names, m->name))
+		return STORE_NO_MAILBOX;
+	if (mail_check(u, MAY_READ, m->name, m->acl, &rights, &e))
+		return STORE_OK;
+	if (e.code != MAIL_GROUPS_UNKNOWN)
+		return STORE_NO_MAILBOX;
+	(void)fault_set(why, FAULT_TRANSIENT, "%s", e.why.what);
+	return STORE_FAILED;
+}
+
+/* The default scope. The list is shared with other users, so it is read from a view without the user's own \Seen. */
+static enum store_result list_all(const struct mail_user *u, struct query_part *p, struct fault *why)
+{
+	struct store_view *v = store_set_view(u->server->stores, why);
+	struct mailbox m;
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, p->mailbox, &m, why);
+	struct column *all = result == STORE_OK ? uid_list_take(&u->server->columns, v, &m, why) : NULL;
+
+	store_view_close(&v);
+	if (all == NULL)
+		return result == STORE_OK ? STORE_FAILED : result;
+	p->block = uid_block_hold(all->block);
+	p->scope = (struct query_scope){ all->uids, all->count, all->last_uid, 0, all->count };
+	column_release(&all);
+	return STORE_OK;
+}
+
+/* Add a part for the next mailbox. NO_MAILBOX: it is skipped. */
+static enum store_result enter_mailbox(struct query *q, struct store_view *v, struct mailbox *m_r, struct fault *why)
+{
+	const struct query_mailbox *named = &q->spec.mailboxes[q->mailboxes_done];
+	struct query_part p = { .mailbox = named->id, .first_hit = q->result.count };
+	enum store_result result = store_view_mailbox_by_id(v, named->id, m_r, why);
+
+	if (result == STORE_OK)
+		result = check_rights(q->user, named, m_r, why);
+	if (result != STORE_OK)
+		return result;
+	result = q->spec.scope == NULL ? list_all(q->user, &p, why)
+	                               : q->spec.scope(q->spec.filter.arg, q->mailboxes_done, v, m_r, &p.scope, why);
+	if (result != STORE_OK)
+		return result;
+	p.was_deleted = names_is_deleted(m_r->name, NULL, NULL);
+	if (q->part_count == q->part_cap) {
+		q->part_cap = 2 * q->part_cap + 1;
+		q->parts = must_realloc(q->parts, q->part_cap, sizeof(*q->parts));
+	}
+	q->parts[q->part_count++] = p;
+	q->is_scanning = true;
+	q->scan_at = p.scope.from;
+	q->to_scan += p.scope.to - p.scope.from;
+	matcher_enter_mailbox(q->matcher, p.mailbox, p.scope.to - p.scope.from);
+	return STORE_OK;
+}
+
+/* NO_MAILBOX: the mailbox was deleted since the last step. */
+static enum store_result find_again(const struct query_part *p, struct store_view *v, struct mailbox *m_r,
+                                    struct fault *why)
+{
+	const enum store_result result = store_view_mailbox_by_id(v, p->mailbox, m_r, why);
+
+	return result == STORE_OK && !p->was_deleted && names_is_deleted(m_r->name, NULL, NULL) ? STORE_NO_MAILBOX
+	                                                                                        : result;
+}
+
+static void grow_hits(struct query *q)
+{
+	q->hit_cap = q->hit_cap == 0 ? 64 : q->hit_cap + q->hit_cap / 2;
+	q->positions = must_realloc(q->positions, q->hit_cap, sizeof(*q->positions));
+	if (q->spec.mailbox_count > 1 && q->spec.mode != QUERY_EACH)
+		q->part_of = must_realloc(q->part_of, q->hit_cap, sizeof(*q->part_of));
+	if (q->matcher->is_fuzzy)
+		q->scores = must_realloc(q->scores, q->hit_cap, sizeof(*q->scores));
+}
+
+static void add_hit(struct query *q, struct query_part *p, const struct match_candidate *c)
+{
+	struct query_result *r = &q->result;
+	const modseq_t modseq = c->message->modseq;
+
+	if (r->count == q->hit_cap)
+		grow_hits(q);
+	if (r->count == 0)
+		r->first_modseq = r->highest_modseq = modseq;
+	r->last_modseq = modseq;
+	if (modseq > r->highest_modseq)
+		r->highest_modseq = modseq;
+	if (q->part_of != NULL)
+		q->part_of[r->count] = (uint32_t)q->part_count - 1;
+	if (q->scores != NULL)
+		q->scores[r->count] = matcher_score(q->matcher);
+	q->positions[r->count++] = (uint32_t)c->position;
+	p->hit_count++;
+}
+
+static enum query_state walk(struct query *q, struct store_view *v, const struct mailbox *m, uint64_t until_ns,
+                             struct fault *why)
+{
+	struct query_part *p = &q->parts[q->part_count - 1];
+	const uint32_t *uids = p->scope.uids;
+	struct message msg = { 0 };
+	struct match_candidate c = { .view = v, .mailbox = m, .message = &msg, .now = q->now };
+	enum match_verdict verdict = MATCH_NO;
+	struct view_messages it;
+	size_t at = q->scan_at, end = p->scope.to;
+	bool has_message = true;
+
+	store_view_messages(v, p->mailbox, at < end ? uids[at] : 0, &it);
+	for (; at < end && (at == q->scan_at || !matcher_is_late(q->matcher, until_ns)); at++) {
+		while (has_message && msg.uid < uids[at])
+			has_message = view_messages_next(&it, &msg);
+		if (msg.uid != uids[at] || !has_message) {
+			q->result.expunged++;
+			continue;
+		}
+		c.position = at;
+		verdict = matcher_test_next(q->matcher, &c, until_ns);
+		if (verdict == MATCH_NO)
+			continue;
+		if (verdict != MATCH_YES)
+			break;
+		add_hit(q, p, &c);
+		if (q->spec.mode == QUERY_FIRST)
+			end = at;
+	}
+	view_messages_end(&it);
+	matcher_trim(q->matcher);
+	q->scanned += at - q->scan_at;
+	q->scan_at = at;
+	if (verdict == MATCH_WAITS)
+		return QUERY_WAITS;
+	if (verdict == MATCH_UNREADABLE)
+		*why = q->matcher->why;
+	else if (it.result != STORE_OK)
+		(void)fault_set(why, FAULT_OPERATOR, "mailbox %llu cannot be read", (unsigned long long)p->mailbox);
+	else
+		return at < end ? QUERY_AGAIN : QUERY_DONE;
+	return QUERY_FAILED;
+}
+
+enum query_state query_scan(struct query *q, uint64_t until_ns, struct fault *why)
+{
+	struct store_view *v = mail_view(q->user, why);
+	enum store_result result;
+	enum query_state state;
+	struct mailbox m;
+
+	if (v == NULL)
+		return QUERY_FAILED;
+	result = q->is_scanning ? find_again(&q->parts[q->part_count - 1], v, &m, why) : enter_mailbox(q, v, &m, why);
+	if (matcher_is_waiting(q->matcher))
+		state = QUERY_WAITS;
+	else if (result == STORE_OK)
+		state = walk(q, v, &m, until_ns, why);
+	else
+		state = result == STORE_FAILED ? QUERY_FAILED : QUERY_DONE;
+	store_view_close(&v);
+	if (state == QUERY_DONE) {
+		q->is_scanning = false;
+		matcher_leave_mailbox(q->matcher);
+	}
+	return state;
+}
+
+void query_drop_part(struct query *q)
+{
+	struct query_part *p = &q->parts[--q->part_count];
+
+	q->result.count -= p->hit_count;
+	uid_block_release(&p->block);
+	if (p->fill != NULL)
+		column_fill_fini(p->fill);
+	free(p->fill);
+}

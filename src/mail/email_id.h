@@ -7,7 +7,6 @@
 #include "store_view.h"
 
 #define EMAIL_ID_MAX 36
-#define STORE_LEVEL_CYRUS_IDS 6
 
 /* The EMAILID of the stored message BODY. OK; FAILED with WHY set, and it is empty. */
 enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why);

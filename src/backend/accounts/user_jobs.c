@@ -272,8 +272,8 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 	if (!waits_for(o, j->server))
 		return false;
 	if (o->kind != USER_JOB_MOVE)
-		return level >= USER_PART_LEVEL && !has_closing_move(j);
-	return strcmp(o->target, j->server) == 0 ? level >= MOVE_LEVEL && !j->is_sweeping
+		return level >= STORE_LEVEL_USER && !has_closing_move(j);
+	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && !j->is_sweeping
 	                                         : acts_for_target(o) || (o->is_moved && !waits_for(o, o->target));
 }
 
@@ -343,7 +343,7 @@ static void sweep_if_due(struct user_jobs *j)
 			return;
 	}
 	j->wants_sweep = false;
-	if (store_set_level(j->backend->stores) < MOVE_LEVEL)
+	if (store_set_level(j->backend->stores) < STORE_LEVEL_ARRIVE)
 		return;
 	j->is_sweeping = true;
 	move_leftovers_remove(j->backend, is_arriving, swept, j);

@@ -6,8 +6,6 @@
 #include "backend_private.h"
 #include "user_plan.h"
 
-#define USER_PART_LEVEL 2 /* of the journal's format, from which on a server can do its part */
-
 enum user_part_result {
 	USER_PART_DONE,
 	USER_PART_LEFT,       /* something is in the way now; logged: begin again after a pause */

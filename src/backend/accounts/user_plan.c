@@ -3,10 +3,10 @@
 
 #include "acl.h"
 #include "arena_grow.h"
-#include "entry.h"
 #include "import.h"
 #include "map.h"
 #include "names.h"
+#include "store_types.h"
 #include "user_name.h"
 
 /* So many mailboxes are one entry, which takes the writer some 10 ms. */

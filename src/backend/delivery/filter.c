@@ -7,9 +7,9 @@
 #include "filter_event.h"
 #include "filter_private.h"
 #include "lists.h"
-#include "ops_memory.h"
 #include "outbox_file.h"
 #include "scripts.h"
+#include "sieve_records.h"
 #include "version.h"
 
 #define STEPS_ON_A_LOOP 50000 /* half a millisecond */
@@ -220,7 +220,7 @@ bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t 
 	const struct attribute of = { .name = BYTES_LIT(METADATA_FOLDER_SCRIPT) };
 	struct fault why;
 
-	return store_set_level(b->stores) >= FOLDER_SCRIPT_LEVEL &&
+	return store_set_level(b->stores) >= STORE_LEVEL_FOLDER_SCRIPTS &&
 	       store_view_attribute(v, folder, &of, name_r, &why) == STORE_OK && name_r->n > 0;
 }
 

@@ -12,7 +12,6 @@
 struct mailbox_op;
 
 #define FILTER_FAILED_KEYWORD "$SieveFailed"
-#define FOLDER_SCRIPT_LEVEL 6 /* older members cannot return the mail of a folder's failed job */
 #define SCRIPT_UNKNOWN SCRIPTS_AT_DELIVERY
 
 /* A mailbox that is not on this server. */

@@ -236,7 +236,7 @@ static struct bytes mailboxid_for_jobs(struct filter *f)
 	struct bytes id;
 	struct fault why;
 
-	if (store_set_level(f->backend->stores) >= OUTBOX_MAILBOXID_LEVEL &&
+	if (store_set_level(f->backend->stores) >= STORE_LEVEL_OUTBOX_MAILBOXIDS &&
 	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, &why) == STORE_OK)
 		mail_mailbox_id(&f->backend->mail, &inbox, &text);
 	id = arena_copy(&f->scratch, buffer_bytes(&text));

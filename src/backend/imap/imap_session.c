@@ -141,7 +141,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)
 			buffer_addf(to, " MESSAGELIMIT=%zu", b->limits->message_limit);
-		if (s->identity.is_proxy && store_set_level(b->stores) >= 1)
+		if (s->identity.is_proxy && store_set_level(b->stores) >= STORE_LEVEL_OPERATIONS)
 			buffer_add_str(to, " XOPERATION");
 	}
 	(void)config_word(b->cfg, "mupdate_server", 0, &directory);

@@ -41,7 +41,7 @@ static bool needs_transfer(const struct backend *b, struct bytes long_name, stru
 	store_view_subscriptions(v, long_name, &it);
 	needs = view_subscriptions_next(&it, &name);
 	view_subscriptions_end(&it);
-	needs = needs && store_view_partitions_below(v, root) == 0 && store_set_level(b->stores) >= USER_PART_LEVEL;
+	needs = needs && store_view_partitions_below(v, root) == 0 && store_set_level(b->stores) >= STORE_LEVEL_USER;
 	store_view_close(&v);
 	return needs;
 }

@@ -66,7 +66,7 @@ const char *metadata_cyrus_advice(const struct backend *b, struct bytes internal
 
 	if (bytes_equal_str(name, METADATA_FOLDER_SCRIPT) && internal.n > 0 &&
 	    names_owner_level(internal, &offset).n == 0)
-		return store_set_level(b->stores) < FOLDER_SCRIPT_LEVEL
+		return store_set_level(b->stores) < STORE_LEVEL_FOLDER_SCRIPTS
 		               ? "the script will run once all members of this server are upgraded"
 		               : NULL;
 	for (size_t i = 0; i < sizeof(idle_entries) / sizeof(idle_entries[0]); i++) {

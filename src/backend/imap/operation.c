@@ -7,7 +7,7 @@
 
 #include "answer.h"
 #include "dispatch.h"
-#include "entry.h"
+#include "store_types.h"
 
 /* The command behind its tag, up to the first literal: whether that is synchronizing may differ. */
 static uint32_t hash_command(struct bytes text)

@@ -44,7 +44,7 @@ static void add_mailbox(struct buffer *to, struct session *s)
 	struct mailbox m;
 	struct fault why;
 
-	if (store_set_level(s->backend->stores) >= MOVE_LEVEL)
+	if (store_set_level(s->backend->stores) >= STORE_LEVEL_ARRIVE)
 		v = backend_view(s->backend, &why);
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
 		buffer_add_str(to, "2 ");

@@ -171,7 +171,7 @@ enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes 
 	if (!names_administers(&s->user.names, from) || !names_is_user_root(from) ||
 	    (to.n > 0 && !names_is_user_root(to)) ||
 	    (to.n > 0 && names_is_inbox(&s->user.names, from, bytes_of(s->identity.user))) ||
-	    store_set_level(s->backend->stores) < USER_PART_LEVEL)
+	    store_set_level(s->backend->stores) < STORE_LEVEL_USER)
 		return only_mailboxes(s, cmd);
 	if (to.n > 0 && !user_command_may_move(s, cmd, from))
 		return CMD_DONE;
@@ -206,7 +206,7 @@ enum cmd_step user_command_move(struct session *s, struct command *cmd, struct b
 	}
 	if (!s->identity.is_admin)
 		return answer_no(cmd, "NOPERM", "only administrators move mailboxes to another server");
-	if (store_set_level(s->backend->stores) < MOVE_LEVEL)
+	if (store_set_level(s->backend->stores) < STORE_LEVEL_ARRIVE)
 		return cannot_move(s, cmd);
 	return ask(s, MEMBER_MOVE, root, where, cannot_move);
 }

@@ -3,8 +3,8 @@
 #include "lmtp_duplicate.h"
 
 #include "buffer.h"
-#include "entry.h"
 #include "mime.h"
+#include "store_types.h"
 
 /* What stands between < and >; the whole field where it is not of that form. */
 static struct bytes message_id(struct bytes message)

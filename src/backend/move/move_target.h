@@ -6,8 +6,6 @@
 #include "backend_private.h"
 #include "user_part.h"
 
-#define MOVE_LEVEL 3 /* of the journal's format, from which on a server can take mailboxes over */
-
 /* Begin, or go on from what has arrived. JOB is copied. DONE as of user_part_start(): DONE when the mailboxes are in
  * place; LEFT also when the directory was asked to give the job up. On a shard's loop. */
 void move_target_start(struct backend *b, const struct user_job_line *job, user_part_fn *done, void *arg);

@@ -14,7 +14,6 @@ enum outbox_kind {
 	OUTBOX_LEARN_HAM = 5,
 };
 
-#define OUTBOX_MAILBOXID_LEVEL 6
 #define OUTBOX_KEPT "kept"
 /* Followed by an internal name: the user that a shared folder's script runs as. Its INBOX is that folder. */
 #define FOLDER_USER "-folder:"
@@ -26,7 +25,7 @@ struct outbox_job {
 	/* His INBOX on the partition of the job, by which he is found after a rename; 0: not known. */
 	uint64_t inbox;
 	uint32_t uidvalidity;
-	struct bytes mailboxid; /* of that INBOX, from OUTBOX_MAILBOXID_LEVEL on; else empty */
+	struct bytes mailboxid; /* of that INBOX, from STORE_LEVEL_OUTBOX_MAILBOXIDS on; else empty */
 	struct bytes header;    /* takes the place of the message's, with its empty line; empty: nothing does */
 	struct bytes text;      /* takes the place of the whole message */
 	struct bytes sender;    /* of the envelope */

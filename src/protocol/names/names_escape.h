@@ -8,9 +8,6 @@
 
 #include "names.h"
 
-/* From this format level on, every member accepts these characters, and '*', from clients. */
-#define STORE_LEVEL_ANY_NAME 6
-
 /* EXTERNAL (modified UTF-7) with the substitutes in it; WITH_STAR: also for its first '*'. The result is the argument,
  * or is lent by SCRATCH. A name that is not in its shortest form is returned unchanged. */
 struct bytes names_escape(const struct names *n, struct bytes external, bool with_star, struct buffer *scratch);

@@ -9,8 +9,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "entry.h"
 #include "file.h"
+#include "store_types.h"
 
 #define SPOOL_LEAVES_BYTES (64u << 20) /* for the journal on the same disk */
 

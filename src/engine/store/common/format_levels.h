@@ -29,7 +29,7 @@
 #define STORE_LEVEL_TERM_IDS 6          /* EPOCH entries have a random id */
 #define STORE_LEVEL_EVENTS 6            /* entries carry IMAP events */
 #define STORE_LEVEL_CYRUS_IDS 6         /* the structures of messages have the ids that Cyrus gave them */
-#define STORE_LEVEL_ANY_NAME 6          /* names of mailboxes with escaped characters (names_escape.h) */
+#define STORE_LEVEL_ANY_NAME 6          /* clients may use '*' and the characters of names_escape.h in names */
 #define STORE_LEVEL_FOLDER_SCRIPTS 6    /* the mail of a folder script's failed job is returned to that folder */
 #define STORE_LEVEL_OUTBOX_MAILBOXIDS 6 /* jobs of the outbox name mailboxes by MAILBOXID */
 

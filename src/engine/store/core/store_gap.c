@@ -11,7 +11,6 @@
 #include "clock.h"
 #include "file.h"
 #include "index.h"
-#include "journal_private.h"
 #include "sparse.h"
 #include "store_core.h"
 #include "store_entry.h"

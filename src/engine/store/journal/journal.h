@@ -151,6 +151,11 @@ void journal_pin(struct journal *j, struct journal_pin *p);
 void journal_unpin(struct journal *j, struct journal_pin *p);
 /* Put the sparse segment WITH in the place of those that it covers; none is the last. Writer's thread. */
 void journal_replace(struct journal *j, struct segment *with);
+/* Where the segment begins behind which one from FIRST on comes; 0: there is none. */
+lsn_t journal_first_before(const struct journal *j, lsn_t first);
+/* The first segment whose file is missing; NULL: none. The last is only after a cut, and counts once there is one
+ * behind it. */
+const struct segment *journal_gap(const struct journal *j);
 uint64_t journal_used(struct journal *j);
 /* First LSN from which on no entry is missing. Any thread. */
 lsn_t journal_first_whole(struct journal *j);

@@ -7,11 +7,6 @@
 void journal_add_segment(struct journal *j, struct segment *s);
 /* Begin one that has room for NEED bytes. False with WHY; the journal has failed, or there is no room. */
 bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why);
-/* Where the segment begins behind which one from FIRST on comes; 0: there is none. */
-lsn_t journal_first_before(const struct journal *j, lsn_t first);
-/* The first segment whose file is missing; NULL: none. The last is only after a cut, and counts once there is one
- * behind it. */
-const struct segment *journal_gap(const struct journal *j);
 /* Note where the entries of a segment that is not the last begin. The journal's lock is held. */
 void segment_scan(struct journal *j, struct segment *s);
 void journal_note_epoch(struct journal *j, epoch_t epoch, lsn_t lsn);

@@ -2,6 +2,7 @@
 #include "imported_type.h"
 
 #include "arena_grow.h"
+#include "body.h"
 #include "csync_read.h"
 #include "import.h"
 #include "map.h"
@@ -74,18 +75,27 @@ static bool first_message_from(const struct repairing *r, uint32_t uid, struct m
 	return has;
 }
 
+/* Append the first bytes of M. This may wait for the disk. */
+static bool read_start(const struct repairing *r, const struct message *m, struct buffer *to)
+{
+	struct body_handle body;
+	struct fault why;
+
+	return body_find(r->view, m->body, &body, &why) == BODY_OK &&
+	       body_read_blocking(&body, (struct body_range){ 0, GUESS_BYTES }, to, &why) == BODY_OK;
+}
+
 static enum mailbox_type type_in_head(const struct repairing *r)
 {
 	const struct bytes letters = csync_get_text(r->head, "MBOXTYPE"), name = csync_get_text(r->head, "MBOXNAME");
 	enum mailbox_type type = MAILBOX_MAIL;
 	struct buffer first = { 0 };
 	struct message m;
-	struct fault why;
 
 	/* Replication omits the key for mail. It is empty after a dump without a type. */
 	if (letters.n > 0 || csync_get(r->head, "MBOXTYPE") == NULL || names_type_at_cyrus(name) == MAILBOX_MAIL)
 		return mailbox_type_from_cyrus(letters, &type) && type != MAILBOX_SIEVE ? type : MAILBOX_MAIL;
-	if (!first_message_from(r, 1, &m) || store_view_body(r->view, m.body, 0, GUESS_BYTES, &first, &why) == STORE_OK)
+	if (!first_message_from(r, 1, &m) || read_start(r, &m, &first))
 		type = imported_type_guess(name, buffer_bytes(&first));
 	buffer_fini(&first);
 	return type;
@@ -98,7 +108,6 @@ static bool is_used_for_mail(const struct repairing *r)
 {
 	struct buffer first = { 0 };
 	struct message m;
-	struct fault why;
 	uint64_t last = 0;
 	const bool is_imported = !r->has_foreign_head &&
 	                         bytes_to_u64(present_value(r, BYTES_LIT(IMPORT_USER), BYTES_LIT(IMPORT_LAST_UID)),
@@ -110,9 +119,7 @@ static bool is_used_for_mail(const struct repairing *r)
 		return true;
 	if (!first_message_from(r, (uint32_t)last + 1, &m))
 		return !is_imported;
-	is = mailbox_is_mail(r->mailbox->acl) ||
-	     (store_view_body(r->view, m.body, 0, GUESS_BYTES, &first, &why) == STORE_OK &&
-	      !is_dav_resource(buffer_bytes(&first)));
+	is = mailbox_is_mail(r->mailbox->acl) || (read_start(r, &m, &first) && !is_dav_resource(buffer_bytes(&first)));
 	buffer_fini(&first);
 	return is;
 }

@@ -11,6 +11,7 @@
 #include "command.h"
 #include "undelete.h"
 #include "undelete_mailboxes.h"
+#include "utc.h"
 
 #define WAIT_MS 30000
 
@@ -65,6 +66,27 @@ static bool ask_undelete(const struct store_options *o, const struct intent_unde
 	return ok;
 }
 
+static void print_expunged(void *arg, const struct message *m, int64_t expunged_s)
+{
+	struct printer *out = arg;
+	char expunged[UTC_TEXT], received[UTC_TEXT];
+
+	utc_text(expunged_s, UTC_READABLE, expunged);
+	utc_text(m->internaldate, UTC_READABLE, received);
+	PRINTER_ROW(out, cell_number(m->uid), cell_number(m->size), cell_str(expunged), cell_str(received));
+	printer_text(out, "uid %u size %u expunged %s received %s\n", m->uid, m->size, expunged, received);
+}
+
+static bool list_expunged(const struct store_options *o, struct bytes name, struct printer *out, struct fault *why)
+{
+	static const struct table_column columns[] = {
+		{ .key = "uid" }, { .key = "bytes" }, { .key = "expunged" }, { .key = "received" }, { 0 },
+	};
+
+	printer_list(out, "messages", columns);
+	return undelete_list(o, name, print_expunged, out, why);
+}
+
 static bool undelete_messages(const struct args *a, const struct intent_undelete *in, struct fault *why)
 {
 	struct chosen_partitions p;
@@ -73,7 +95,7 @@ static bool undelete_messages(const struct args *a, const struct intent_undelete
 	if (!chosen_partitions_read(a->config, NULL, &p, why) ||
 	    (p.all.count > 1 && !store_readers_find(&p.all, in->name, &i, why)))
 		return false;
-	return args_has(a, "--list") ? undelete_list(&p.all.at[i], in->name, stdout, why)
+	return args_has(a, "--list") ? list_expunged(&p.all.at[i], in->name, a->out, why)
 	                             : ask_undelete(&p.all.at[i], in, why);
 }
 

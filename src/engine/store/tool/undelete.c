@@ -13,7 +13,6 @@
 #include "file.h"
 #include "index.h"
 #include "store_reader.h"
-#include "utc.h"
 
 #define MAGIC "roost-undelete 1\n"
 #define REQUEST_MAX (64u << 10)
@@ -160,15 +159,7 @@ bool undelete_answer(const char *dir, const char *name, const char *text, struct
 	return ok;
 }
 
-static void print_time(FILE *out, int64_t when)
-{
-	char text[UTC_TEXT];
-
-	utc_text(when, UTC_READABLE, text);
-	(void)fputs(text, out);
-}
-
-bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, struct fault *why)
+bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg, struct fault *why)
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(o, &t, why);
@@ -184,13 +175,8 @@ bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, 
 	     fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(name));
 	index_scan_kept(t, id, 0, &scan);
 	while (ok && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
-		if (time == KEPT_FOR_EVENTS)
-			continue;
-		(void)fprintf(out, "uid %u size %u expunged ", m.uid, m.size);
-		print_time(out, time);
-		(void)fputs(" received ", out);
-		print_time(out, m.internaldate);
-		(void)fputc('\n', out);
+		if (time != KEPT_FOR_EVENTS)
+			fn(arg, &m, time);
 	}
 	(void)index_scan_end(&scan);
 	if (ok && kv_has_failed(t))

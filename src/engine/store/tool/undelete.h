@@ -4,8 +4,6 @@
 #ifndef ROOST_STORE_CHANGES_UNDELETE_H
 #define ROOST_STORE_CHANGES_UNDELETE_H
 
-#include <stdio.h>
-
 #include "arena.h"
 #include "store.h"
 
@@ -32,7 +30,9 @@ bool undelete_answer(const char *dir, const char *name, const char *text, struct
 #define UNDELETE_RANGES 1000
 bool undelete_parse_uids(struct bytes text, struct arena *a, struct intent_undelete *in);
 
-/* Print what is kept of mailbox NAME; also while a daemon has the partition open. */
-bool undelete_list(const struct store_options *o, struct bytes name, FILE *out, struct fault *why);
+/* Call FN for each expunged message that mailbox NAME still keeps. A daemon may have the partition open. */
+typedef void undelete_list_fn(void *arg, const struct message *m, int64_t expunged_s);
+bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg,
+                   struct fault *why);
 
 #endif

@@ -70,7 +70,7 @@ static void add_option_term(struct buffer *to, const struct cli_option *o)
 /* An option that excludes the previous one is shown as its alternative. */
 static bool is_alternative(const struct cli_option *o, const struct cli_option *previous)
 {
-	return o->excludes != NULL && strcmp(o->excludes, previous->name) == 0;
+	return o->help != NULL && o->excludes != NULL && strcmp(o->excludes, previous->name) == 0;
 }
 
 static void add_default_form(struct buffer *to, const struct cli_command *c)
@@ -183,11 +183,11 @@ static void add_references(struct buffer *to, const struct cli_command *c)
 	struct arena arena = { 0 };
 	const char *first_word = arena_str(&arena, bytes_sub(bytes_of(c->name), 0, word_length(bytes_of(c->name))));
 	struct bytes pages = bytes_of(commands_find(first_word)->manual), page;
+	const char *text = arena_printf(&arena, "\nSee also: man roost-%s", first_word);
 
-	buffer_addf(to, "\nSee also: man roost-%s", first_word);
 	while (words_next(&pages, &page))
-		buffer_addf(to, ", docs/%.*s", BYTES_FMT(page));
-	buffer_add_u8(to, '\n');
+		text = arena_printf(&arena, "%s, docs/%.*s", text, BYTES_FMT(page));
+	add_paragraphs(to, bytes_of(text));
 	arena_fini(&arena);
 }
 

@@ -27,4 +27,4 @@ def test_nobody_is_disconnected():
 def test_what_is_asked_for_wrongly_is_refused():
     for words in (["--seconds"], ["--seconds", "x"], ["--minutes", "1"]):
         r = subprocess.run([ROOST, "demo", *words], capture_output=True, text=True, timeout=30)
-        assert r.returncode == 2 and r.stderr.startswith("usage: roost demo"), r
+        assert r.returncode == 2 and words[0] in r.stderr.splitlines()[0] and r.stderr.splitlines()[1].startswith("usage: roost demo"), r

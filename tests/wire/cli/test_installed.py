@@ -10,8 +10,6 @@ import pytest
 from roost import ROOST, ROOT
 
 TOP = Path(ROOT)
-MANUALS = runpy.run_path(f"{ROOT}/packaging/generate-manuals")
-GENERAL, PAGES = MANUALS["read_pages"]()
 
 
 def run(*args, **env):
@@ -31,24 +29,15 @@ def root(tmp_path_factory):
     (path / "usr/bin/roost").unlink()
 
 
-def test_each_verb_and_its_options_have_a_page():
-    rows = re.findall(r'^\t\{ "([\w-]+)", (?:NULL|"([\w-]+)"), \w+, \w+,\s+"', (TOP / "src/main.c").read_text(), re.M)
-    pages = {page.verb: page for page in PAGES}
-    assert set(pages) == {verb for verb, _ in rows}, "each verb needs its file in docs/man"
-    for verb, word in rows:
-        page = pages[verb]
-        usage = run(ROOST, verb, *word.split(), "--unknown").stderr.partition("usage:")[2]
-        assert usage and (not word or word in page.actions), (verb, word)
-        assert set(MANUALS["OPTION"].findall(usage)) <= page.options, f"docs/man/{verb}.md"
-        assert set(page.explained) <= page.options <= {*page.explained, *GENERAL.explained}, f"docs/man/{verb}.md"
-        assert "## Example\n\n    " in page.body
-
-
-def test_the_pages_have_the_options_of_the_source():
-    """Also those that no usage line has."""
-    source = "".join(path.read_text() for path in TOP.glob("src/cli/**/*.c"))
-    documented = set().union(*(page.options for page in PAGES))
-    assert set(re.findall(r'"(--[a-z][\w-]*)"', source)) <= documented <= set(MANUALS["OPTION"].findall(source))
+def test_each_command_and_option_is_in_a_man_page(root):
+    """test_command_table.py checks the table itself against the source."""
+    commands = runpy.run_path(f"{ROOT}/docs/man/generate")["read_commands"](ROOST)[1:]
+    pages = {path.stem: path.read_text().replace("\\-", "-") for path in root.glob("usr/share/man/man1/*.1")}
+    assert set(pages) == {"roost", *(f"roost-{c['name'].split()[0]}" for c in commands)}
+    for c in commands:
+        name = f"roost-{c['name'].split()[0]}"
+        assert f"{name}(1)" in pages["roost"] and f"roost {c['name']}" in pages[name] and ".SH EXAMPLE" in pages[name], c["name"]
+        assert [o["name"] for o in c["options"] if f".TP\n\\&\\fB{o['name']}" not in pages[name]] == [], c["name"]
 
 
 def test_each_key_is_in_the_page_of_the_configuration(root):
@@ -64,7 +53,9 @@ def test_a_sample_passes_the_check(root, role):
 
 
 @pytest.mark.parametrize("typed, offered", [("reb", "rebalance rebuild"), ("user de", "del delete"), ("user delete fred --p", "--purge"),
-                                            ("verify --r", "--rate"), ("config check x --role f", "frontend"), ("status -C s", "")])
+                                            ("verify --r", "--rate"), ("config check x --role f", "frontend"), ("status -C s", ""),
+                                            ("config check --role = b", "backend"), ("user -C file del fred --", "--help"),
+                                            ("help user sh", "show"), ("help st", "standby status"), ("user list --j", "--json")])
 def test_completion(root, typed, offered):
     script = '. "$0"; COMP_WORDS=(roost "$@"); COMP_CWORD=$#; _roost; echo "${COMPREPLY[*]}"'
     assert run("bash", "-ec", script, root / "usr/share/bash-completion/completions/roost", *typed.split()).stdout == offered + "\n"

@@ -7,9 +7,11 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "journal_private.h"
 
-#define PROBED_PAGES 256 /* in one call of mincore() */
+#define PROBED_PAGES 256    /* in one call of mincore() */
+#define TABLE_CHECK_MS 1000 /* for so long a table that was found in memory is assumed to stay there */
 
 /* The segment whose range has LSN, or NULL. *END_R is the first entry behind it, or 0 if it is the last segment. The
  * lock is held. */
@@ -123,7 +125,14 @@ static bool is_resident(const struct segment *s, uint64_t off, uint64_t n)
 
 static bool is_table_resident(struct segment *s)
 {
-	return s->table_count == 0 || is_resident(s, s->table, s->table_count * TABLE_ROW);
+	const uint64_t now = clock_mono_ms(), checked = atomic_load(&s->table_checked_ms);
+
+	if (s->table_count == 0 || (checked != 0 && now < checked + TABLE_CHECK_MS))
+		return true;
+	if (!is_resident(s, s->table, s->table_count * TABLE_ROW))
+		return false;
+	atomic_store(&s->table_checked_ms, now);
+	return true;
 }
 
 /* A search touches only some pages of a table, but locate_cached() needs all of them. */

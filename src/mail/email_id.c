@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base64.h"
+#include "body.h"
 #include "cyrus_ids.h"
 #include "mime.h"
 
@@ -33,7 +34,7 @@ enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID
 	enum store_result result = store_view_structure(v, body, &structure, why);
 	struct cyrus_ids ids;
 	const uint8_t *id;
-	uint64_t hash;
+	struct body_handle h;
 
 	to[0] = '\0';
 	if (result != STORE_OK)
@@ -47,10 +48,10 @@ enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID
 		write_strong(id, to);
 		return STORE_OK;
 	}
-	result = store_view_body_hash(v, body, &hash, why);
-	if (result == STORE_OK)
-		(void)snprintf(to, EMAIL_ID_MAX, "E%016llx", (unsigned long long)hash);
-	return result;
+	if (body_find(v, body, &h, why) != BODY_OK)
+		return STORE_FAILED;
+	(void)snprintf(to, EMAIL_ID_MAX, "E%016llx", (unsigned long long)h.hash);
+	return STORE_OK;
 }
 
 enum store_result email_thread_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why)

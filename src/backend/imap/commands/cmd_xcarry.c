@@ -140,7 +140,7 @@ static enum cmd_step read_more(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	release_job(l);
 	r->is_working = true;
-	client_work(&s->client, read_one, read_one_done, r);
+	(void)client_read(&s->client, read_one, read_one_done, r);
 	return CMD_WANT_COMMIT;
 }
 

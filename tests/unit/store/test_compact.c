@@ -1,8 +1,11 @@
 /* Compaction: what is dead goes, what is live stays at its LSN, whatever happens meanwhile. */
+#include <fcntl.h>
 #include <ftw.h>
+#include <sys/mman.h>
 
 #include "store_lib.h"
 
+#include "body.h"
 #include "crash_lib.h"
 #include "log.h"
 #include "store.h"
@@ -129,6 +132,15 @@ static struct store *wasteful(const char *name)
 	return s;
 }
 
+static void must_read(struct store_view *v, lsn_t body, struct buffer *to)
+{
+	struct body_handle h;
+	struct fault why;
+
+	if (body_find(v, body, &h, &why) != BODY_OK || body_read_blocking(&h, BODY_ALL, to, &why) != BODY_OK)
+		fail_msg("%s", why.what);
+}
+
 static void read_all(struct store *s)
 {
 	struct fault why;
@@ -142,8 +154,7 @@ static void read_all(struct store *s)
 	store_view_messages(v, m.id, 1, &it);
 	while (view_messages_next(&it, &msg)) {
 		buffer_clear(&body);
-		if (store_view_body(v, msg.body, 0, SIZE_MAX, &body, &why) != STORE_OK)
-			fail_msg("%s", why.what);
+		must_read(v, msg.body, &body);
 		assert_int_equal(body.n, msg.size);
 	}
 	view_messages_end(&it);
@@ -266,8 +277,7 @@ static void view_reads_what_it_saw_though_it_was_expunged_and_compacted(void **s
 	store_view_messages(old, m.id, 1, &it);
 	for (; view_messages_next(&it, &msg); seen++) {
 		buffer_clear(&body);
-		if (store_view_body(old, msg.body, 0, SIZE_MAX, &body, &why) != STORE_OK)
-			fail_msg("%s", why.what);
+		must_read(old, msg.body, &body);
 	}
 	view_messages_end(&it);
 	assert_true(seen > 20);
@@ -277,6 +287,119 @@ static void view_reads_what_it_saw_though_it_was_expunged_and_compacted(void **s
 	store_view_close(&old);
 	assert_null(s->journal.retired);
 	buffer_fini(&body);
+	store_close(&s);
+}
+
+static struct body_handle handle_of(struct store *s, uint32_t uid)
+{
+	struct mailbox m;
+	const mailbox_id_t id = mailbox(s, "user.fred", &m);
+	struct fault why;
+	struct store_view *v = store_view_open(s, &why);
+	struct body_handle h;
+	struct message msg;
+
+	assert_int_equal(store_view_message(v, id, uid, &msg, &why), STORE_OK);
+	assert_int_equal(body_find(v, msg.body, &h, &why), BODY_OK);
+	store_view_close(&v);
+	return h;
+}
+
+/* The read appends the right bytes or none. */
+static enum body_result read_handle(const struct body_handle *h)
+{
+	struct buffer got = { 0 };
+	struct fault why;
+	const enum body_result result = body_read_blocking(h, BODY_ALL, &got, &why);
+
+	assert_true(result == BODY_OK ? entry_hash(buffer_bytes(&got)) == h->hash : got.n == 0);
+	buffer_fini(&got);
+	return result;
+}
+
+static bool is_cached(const struct body_handle *h)
+{
+	struct buffer got = { 0 };
+	const bool is = body_read_cached(h, BODY_ALL, &got);
+
+	assert_true(is ? entry_hash(buffer_bytes(&got)) == h->hash : got.n == 0);
+	buffer_fini(&got);
+	return is;
+}
+
+static void handle_outlives_expunge_compaction_and_reopening(void **state)
+{
+	struct store *s = wasteful("handles");
+	const struct body_handle kept = handle_of(s, 10), doomed = handle_of(s, 20), late = handle_of(s, 160);
+	struct body_handle foreign = kept;
+	struct fault why;
+
+	(void)state;
+	expunge(s, "user.fred", 20, 20);
+	assert_int_equal(read_handle(&doomed), BODY_OK);
+	checkpoint(s);
+	deliver(s, "user.fred", 1, 5000);
+	checkpoint(s);
+	assert_true(compact_all(s, &at_once) > 0);
+	assert_null(s->journal.retired); /* handles pin nothing */
+	assert_int_equal(read_handle(&kept), BODY_OK);
+	assert_true(is_cached(&kept));
+	assert_int_equal(read_handle(&doomed), BODY_GONE);
+	assert_false(is_cached(&doomed));
+
+	assert_true(store_reopen_begin(s));
+	assert_int_equal(read_handle(&kept), BODY_FAILED);
+	assert_false(is_cached(&kept));
+	assert_true(store_reopen_run(s, &why));
+	store_reopen_done(s);
+	assert_int_equal(read_handle(&kept), BODY_OK);
+	assert_int_equal(read_handle(&late), BODY_OK);
+	/* After a snapshot the entry of that number may be of another history. */
+	foreign.hash++;
+	assert_int_equal(read_handle(&foreign), BODY_GONE);
+	assert_false(is_cached(&foreign));
+	store_close(&s);
+}
+
+/* False: the file system keeps the entry in memory all the same. */
+static bool evict(struct store *s, lsn_t lsn)
+{
+	const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+	struct segment *in;
+	struct fault why;
+	unsigned char resident;
+	uint64_t off;
+
+	assert_int_equal(journal_locate(&s->journal, lsn, &in, &off, &why), JOURNAL_FOUND);
+	assert_int_equal(madvise((void *)(uintptr_t)in->map, in->size, MADV_DONTNEED), 0);
+	assert_int_equal(posix_fadvise(in->fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+	assert_int_equal(mincore((void *)(uintptr_t)(in->map + off - off % page), 1, &resident), 0);
+	return (resident & 1) == 0;
+}
+
+static void cached_read_leaves_the_disk_to_a_blocking_one(void **state)
+{
+	struct store *s = wasteful("cached");
+	const struct body_handle h = handle_of(s, 10);
+	struct segment *in;
+	struct fault why;
+	uint64_t off;
+
+	(void)state;
+	assert_true(is_cached(&h));
+	/* The places of a segment's entries are not known after a start, and finding them reads the file. */
+	assert_int_equal(journal_locate(&s->journal, h.id, &in, &off, &why), JOURNAL_FOUND);
+	in->is_scanned = false;
+	assert_false(is_cached(&h));
+	assert_int_equal(read_handle(&h), BODY_OK);
+	assert_true(is_cached(&h));
+	/* As on a file system that refuses RWF_NOWAIT. */
+	atomic_store(&s->journal.probe, JOURNAL_PROBE_MINCORE);
+	assert_true(is_cached(&h));
+	if (evict(s, h.id))
+		assert_false(is_cached(&h));
+	assert_int_equal(read_handle(&h), BODY_OK);
+	assert_true(is_cached(&h));
 	store_close(&s);
 }
 
@@ -558,6 +681,8 @@ int main(void)
 		cmocka_unit_test(what_is_expunged_is_given_back_and_nothing_else_changes),
 		cmocka_unit_test(nothing_goes_without_two_checkpoints_or_of_what_is_kept),
 		cmocka_unit_test(view_reads_what_it_saw_though_it_was_expunged_and_compacted),
+		cmocka_unit_test(handle_outlives_expunge_compaction_and_reopening),
+		cmocka_unit_test(cached_read_leaves_the_disk_to_a_blocking_one),
 		cmocka_unit_test(crash_in_any_step_loses_nothing),
 		cmocka_unit_test(failing_disk_leaves_all_as_it_is),
 		cmocka_unit_test(nothing_is_dropped_by_the_word_of_entries_that_may_be_lost),

@@ -2,6 +2,7 @@
 #include "store_lib.h"
 
 #include "backup_lib.h"
+#include "body.h"
 #include "entry.h"
 #include "salvage_file.h"
 #include "store.h"
@@ -57,20 +58,22 @@ static size_t stored_size(struct store *s, lsn_t body)
 }
 
 /* What is read is that part of MESSAGE, behind what the buffer had. */
-static enum store_result read_part(struct store *s, lsn_t body, struct bytes message, size_t off, size_t n)
+static enum body_result read_part(struct store *s, lsn_t body, struct bytes message, size_t off, size_t n)
 {
 	struct fault why;
 	struct store_view *v = store_view_open(s, &why);
 	struct buffer got = { 0 };
-	enum store_result result;
+	struct body_handle h;
+	enum body_result result;
 
+	assert_int_equal(body_find(v, body, &h, &why), BODY_OK);
+	store_view_close(&v);
 	buffer_add_u8(&got, '>');
-	result = store_view_body(v, body, off, n, &got, &why);
+	result = body_read_blocking(&h, (struct body_range){ off, n }, &got, &why);
 	assert_int_equal(got.p[0], '>');
 	assert_true(bytes_equal(bytes_from(buffer_bytes(&got), 1),
-	                        result == STORE_OK ? bytes_sub(message, off, n) : BYTES_NONE));
+	                        result == BODY_OK ? bytes_sub(message, off, n) : BYTES_NONE));
 	buffer_fini(&got);
-	store_view_close(&v);
 	return result;
 }
 
@@ -108,7 +111,7 @@ static void every_part_is_read_on_master_and_replica(void **state)
 		                           : stored_size(f, body) < sizes[i] * 2 / 3);
 		for (size_t k = 0; k < 8 * 8; k++)
 			assert_int_equal(read_part(k % 3 ? m : f, body, message, places[k / 8], places[k % 8]),
-			                 STORE_OK);
+			                 BODY_OK);
 	}
 	arena_fini(&a);
 	store_close(&m);
@@ -145,7 +148,7 @@ static void each_message_of_a_batch_gets_its_own_frames(void **state)
 	intent_compress(&in, 3, &a);
 	assert_int_equal(run(s, in, &a).result, STORE_OK);
 	for (size_t i = 0; i < 3; i++) {
-		assert_int_equal(read_part(s, first + i, m[i].body, 0, SIZE_MAX), STORE_OK);
+		assert_int_equal(read_part(s, first + i, m[i].body, 0, SIZE_MAX), BODY_OK);
 		assert_int_equal(stored_size(s, first + i) < 4000, i != 1);
 	}
 	text = dump(s);
@@ -188,12 +191,12 @@ static void damage_costs_one_block_and_is_repaired(void **state)
 	(void)state;
 	assert_int_equal(store_entry_read(s, body, &raw, &why), STORE_OK);
 	spoil(s, body, ENTRY_BLOCK * 3 / 4); /* in the second frame */
-	assert_int_equal(read_part(s, body, message, 0, ENTRY_BLOCK), STORE_OK);
-	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), STORE_DAMAGED);
-	assert_int_equal(read_part(s, body, message, 2 * ENTRY_BLOCK, SIZE_MAX), STORE_OK);
+	assert_int_equal(read_part(s, body, message, 0, ENTRY_BLOCK), BODY_OK);
+	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), BODY_DAMAGED);
+	assert_int_equal(read_part(s, body, message, 2 * ENTRY_BLOCK, SIZE_MAX), BODY_OK);
 	assert_int_equal(store_entry_repair(s, body, buffer_bytes(&raw), &why), STORE_OK);
 	spoil(s, body, -1); /* without its head it is read as a whole */
-	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), STORE_OK);
+	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK + 5, 10), BODY_OK);
 	buffer_fini(&raw);
 	arena_fini(&a);
 	store_close(&s);
@@ -269,7 +272,7 @@ static void compaction_and_backups_go_by_stored_sizes(void **state)
 	assert_int_equal(problems, 0);
 	assert_true(restore_partition(&to, backup.dir, 0, true, stdout, &why));
 	s = must_open("room-again");
-	assert_int_equal(read_part(s, kept, message, 0, SIZE_MAX), STORE_OK);
+	assert_int_equal(read_part(s, kept, message, 0, SIZE_MAX), BODY_OK);
 	store_close(&s);
 	arena_fini(&a);
 }

@@ -2,6 +2,7 @@
  * follower. */
 #include "store_lib.h"
 
+#include "body.h"
 #include "file.h"
 #include "index_tables.h"
 #include "store.h"
@@ -99,6 +100,7 @@ static void expunged_message_comes_back_as_it_was_under_a_new_uid(void **state)
 	struct fault why;
 	struct store_view *v;
 	struct message m;
+	struct body_handle h;
 	struct buffer body = { 0 };
 
 	(void)state;
@@ -115,7 +117,8 @@ static void expunged_message_comes_back_as_it_was_under_a_new_uid(void **state)
 	assert_int_equal(m.flags, IMAP_FLAG_SEEN);
 	assert_int_equal(m.internaldate, 1000);
 	assert_int_equal(m.keywords, 1);
-	assert_int_equal(store_view_body(v, m.body, 0, SIZE_MAX, &body, &why), STORE_OK);
+	assert_int_equal(body_find(v, m.body, &h, &why), BODY_OK);
+	assert_int_equal(body_read_blocking(&h, BODY_ALL, &body, &why), BODY_OK);
 	assert_true(bytes_equal_str(buffer_bytes(&body), "message 3"));
 	store_view_close(&v);
 	assert_int_equal(undelete(s, "user.fred", "", 0), 2);

@@ -1,6 +1,7 @@
 /* test_imap_event.c - what the store keeps for IMAP events that wait, and its limits. */
 #include "store_lib.h"
 
+#include "body.h"
 #include "clock.h"
 #include "entry.h"
 #include "entry_event.h"
@@ -81,6 +82,7 @@ static void finish_event(const char *mailbox, modseq_t modseq)
 /* How many of Junk's first four messages a script can read. */
 static unsigned count_readable(void)
 {
+	struct body_handle h;
 	struct buffer body = { 0 };
 	struct message m;
 	struct fault why;
@@ -89,7 +91,8 @@ static unsigned count_readable(void)
 
 	for (uint32_t uid = 1; uid <= 4; uid++)
 		count += store_view_event_message(v, junk, uid, &m, &why) == STORE_OK &&
-		         store_view_body(v, m.body, 0, UINT32_MAX, &body, &why) == STORE_OK;
+		         body_find(v, m.body, &h, &why) == BODY_OK &&
+		         body_read_blocking(&h, BODY_ALL, &body, &why) == BODY_OK;
 	store_view_close(&v);
 	buffer_fini(&body);
 	return count;

@@ -1,6 +1,7 @@
 /* Messages that come to a mailbox together: all or none, wherever the journal ends, and one that goes for them. */
 #include "store_lib.h"
 
+#include "body.h"
 #include "entry.h"
 
 static const char text[] = "0123456789 some octets of a message";
@@ -20,11 +21,11 @@ static bool has_body(struct store *s, lsn_t lsn)
 {
 	struct fault why;
 	struct store_view *v = store_view_open(s, &why);
-	uint32_t size;
-	enum store_result r = store_view_body_size(v, lsn, &size, &why);
+	struct body_handle h;
+	enum body_result r = body_find(v, lsn, &h, &why);
 
 	store_view_close(&v);
-	return r == STORE_OK;
+	return r == BODY_OK;
 }
 
 static mailbox_id_t make(struct store *s, const char *name)

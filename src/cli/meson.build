@@ -1,6 +1,6 @@
 layer_sources += files(
   'installed.c',
 )
-layer_deps = [dep_curl, dep_jansson]
+layer_deps = [dep_jansson]
 layer_deps += [dep_ssl]
 layer_dirs = ['backup', 'command', 'compare', 'export', 'import', 'local', 'move', 'remote', 'servers', 'setup', 'sieve', 'status', 'store', 'trace', 'users']

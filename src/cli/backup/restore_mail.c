@@ -24,7 +24,7 @@
 #include "body.h"
 #include "cluster.h"
 #include "cyrus_ids.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_date.h"
 #include "imap_flags.h"
 #include "imap_lex.h"
@@ -43,7 +43,7 @@
 
 struct restoring {
 	const struct cluster *cluster;
-	struct imap_asker *to;
+	struct imap_client *to;
 	struct store_view *v;
 	struct names names;
 	struct map there; /* how often a message is in the mailbox, by EMAILID */
@@ -67,9 +67,9 @@ static void select_name(struct restoring *r, struct bytes internal)
 	names_to_external(&r->names, internal, &r->extern_name);
 }
 
-static bool ask(struct restoring *r, imap_ask_fn *answered, void *arg, struct fault *why)
+static bool ask(struct restoring *r, imap_untagged_fn *answered, void *arg, struct fault *why)
 {
-	return imap_asker_send(r->to, buffer_bytes(&r->command), answered, arg, why);
+	return imap_client_run(r->to, buffer_bytes(&r->command), answered, arg, why);
 }
 
 static void add_literal(struct buffer *to, struct bytes value)
@@ -438,8 +438,8 @@ static bool have_mailbox(struct restoring *r, const struct mailbox *box, bool *i
 		begin(r, "CREATE");
 		return ask(r, NULL, NULL, why) && set_rights(r, box, why) && set_metadata(r, box, why);
 	}
-	if (!imap_asker_send(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) ||
-	    !imap_asker_send(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why))
+	if (!imap_client_run(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) ||
+	    !imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why))
 		return false;
 	if (live.uidvalidity == box->uidvalidity)
 		return true;
@@ -536,10 +536,10 @@ static bool restore_at_master(struct restoring *r, const struct mailbox *box, co
                               struct fault *why)
 {
 	const struct services *at = find_master(r, box->name, why);
-	struct imap_asker *master = at == NULL ? NULL : imap_asker_new(r->names.config, at, why);
+	struct imap_client *master = at == NULL ? NULL : imap_admin_new(r->names.config, at, why);
 	const bool ok = master != NULL && restore_typed(master, buffer_bytes(&r->extern_name), r->v, box, repair, why);
 
-	imap_asker_free(&master);
+	imap_client_free(&master);
 	return ok;
 }
 
@@ -614,9 +614,9 @@ static bool restore_to(const struct config *config, const struct cluster *c, con
 	else
 		buffer_add_str(&root, mailbox);
 	r.v = store_set_view(backup, why);
-	r.to = r.v == NULL ? NULL : imap_asker_new(config, at, why);
-	ok = r.to != NULL && imap_asker_separator(r.to, &r.names.sep, why) &&
-	     imap_asker_use_owner_seen(r.to, &r.has_owner_seen, why);
+	r.to = r.v == NULL ? NULL : imap_admin_new(config, at, why);
+	ok = r.to != NULL && imap_client_separator(r.to, &r.names.sep, why) &&
+	     imap_admin_use_owner_seen(r.to, &r.has_owner_seen, why);
 	r.names.unix_sep = r.names.sep == '/';
 	ok = ok && restore_tree(&r, buffer_bytes(&root), why) &&
 	     restore_quotas(r.to, &r.names, r.v, buffer_bytes(&root), why);
@@ -626,7 +626,7 @@ static bool restore_to(const struct config *config, const struct cluster *c, con
 		(void)printf(
 			"%llu messages that had been read may be unread now: a daemon is Cyrus or an earlier version\n",
 			(unsigned long long)r.seen_added);
-	imap_asker_free(&r.to);
+	imap_client_free(&r.to);
 	store_view_close(&r.v);
 	map_fini(&r.there);
 	buffer_fini(&r.extern_name);

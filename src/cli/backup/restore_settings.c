@@ -8,7 +8,7 @@
 #include "imap_writer.h"
 
 /* Send "WORD mailbox" and REST. */
-static bool send_for_mailbox(struct imap_asker *to, const struct names *names, const char *word, struct bytes internal,
+static bool send_for_mailbox(struct imap_client *to, const struct names *names, const char *word, struct bytes internal,
                              struct bytes rest, struct fault *why)
 {
 	struct buffer command = { 0 }, name = { 0 };
@@ -18,13 +18,13 @@ static bool send_for_mailbox(struct imap_asker *to, const struct names *names, c
 	buffer_addf(&command, "%s ", word);
 	imap_write_string(&command, buffer_bytes(&name), true);
 	buffer_add(&command, rest);
-	ok = imap_asker_send(to, buffer_bytes(&command), NULL, NULL, why);
+	ok = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
 	buffer_fini(&command);
 	buffer_fini(&name);
 	return ok;
 }
 
-static bool restore_quota(struct imap_asker *to, const struct names *names, struct store_view *v, struct bytes root,
+static bool restore_quota(struct imap_client *to, const struct names *names, struct store_view *v, struct bytes root,
                           struct fault *why)
 {
 	static const char *const resources[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
@@ -54,7 +54,7 @@ static bool restore_quota(struct imap_asker *to, const struct names *names, stru
 	return ok || fault_context(why, "the quota of %.*s was not restored", BYTES_FMT(root));
 }
 
-bool restore_quotas(struct imap_asker *to, const struct names *names, struct store_view *v, struct bytes root,
+bool restore_quotas(struct imap_client *to, const struct names *names, struct store_view *v, struct bytes root,
                     struct fault *why)
 {
 	struct view_names it;
@@ -89,7 +89,7 @@ static void note_subscriber(void *arg, struct bytes line)
 static bool subscribe_as(const struct services *at, const struct names *names, const char *user,
                          struct view_subscriptions *it, struct bytes name, struct fault *why)
 {
-	struct imap_asker *to = imap_asker_new(names->config, at, why);
+	struct imap_client *to = imap_admin_new(names->config, at, why);
 	struct subscriber s = { .names = *names };
 	size_t count = 0;
 	bool ok;
@@ -98,16 +98,16 @@ static bool subscribe_as(const struct services *at, const struct names *names, c
 		return false;
 	s.names.is_admin = false;
 	s.names.user = bytes_of(user);
-	imap_asker_act_as(to, user);
-	ok = imap_asker_send(to, BYTES_LIT("NAMESPACE"), note_subscriber, &s, why) &&
-	     imap_asker_send(to, BYTES_LIT("LSUB \"\" *"), note_subscriber, &s, why);
+	imap_client_act_as(to, user);
+	ok = imap_client_run(to, BYTES_LIT("NAMESPACE"), note_subscriber, &s, why) &&
+	     imap_client_run(to, BYTES_LIT("LSUB \"\" *"), note_subscriber, &s, why);
 	for (bool has_next = !s.has_subscriptions; ok && has_next; has_next = view_subscriptions_next(it, &name)) {
 		ok = send_for_mailbox(to, &s.names, "SUBSCRIBE", name, BYTES_NONE, why);
 		count += ok;
 	}
 	if (count > 0)
 		(void)printf("%s: %zu subscriptions restored\n", user, count);
-	imap_asker_free(&to);
+	imap_client_free(&to);
 	return ok;
 }
 

@@ -13,7 +13,7 @@
 #include "view_others.h"
 
 struct typed_restore {
-	struct imap_asker *to;
+	struct imap_client *to;
 	struct store_view *v;
 	const struct mailbox *box;
 	const struct type_repair *repair;
@@ -125,7 +125,7 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 		buffer_add(&command, buffer_bytes(&body));
 		csync_close(&w);
 		put_restored_record(t, m, buffer_bytes(&guid));
-		ok = imap_asker_send(t->to, buffer_bytes(&command), NULL, NULL, why);
+		ok = imap_client_run(t->to, buffer_bytes(&command), NULL, NULL, why);
 	}
 	buffer_fini(&body);
 	buffer_fini(&guid);
@@ -148,22 +148,22 @@ static bool push_restored(struct typed_restore *t, struct fault *why)
 	csync_close(&t->w);
 	if (ok && (it.result != STORE_OK || store_view_has_failed(t->v)))
 		return fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
-	return ok && imap_asker_send(t->to, buffer_bytes(&t->command), NULL, NULL, why);
+	return ok && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
 }
 
-static bool ask_about_name(struct imap_asker *to, const char *words, struct bytes name, struct fault *why)
+static bool ask_about_name(struct imap_client *to, const char *words, struct bytes name, struct fault *why)
 {
 	struct buffer command = { 0 };
 	bool ok;
 
 	buffer_addf(&command, "%s ", words);
 	imap_write_string(&command, name, true);
-	ok = imap_asker_send(to, buffer_bytes(&command), NULL, NULL, why);
+	ok = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
 	buffer_fini(&command);
 	return ok;
 }
 
-bool restore_typed(struct imap_asker *to, struct bytes external, struct store_view *v, const struct mailbox *box,
+bool restore_typed(struct imap_client *to, struct bytes external, struct store_view *v, const struct mailbox *box,
                    const struct type_repair *repair, struct fault *why)
 {
 	struct typed_restore t = { .to = to, .v = v, .box = box, .repair = repair, .w.out = &t.command };
@@ -177,7 +177,7 @@ bool restore_typed(struct imap_asker *to, struct bytes external, struct store_vi
 	}
 	if (strstr(why->what, "[NONEXISTENT]") == NULL)
 		return false;
-	ok = push_restored(&t, why) && imap_asker_send(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
+	ok = push_restored(&t, why) && imap_client_run(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
 	buffer_fini(&t.command);
 	/* Below an INBOX that was created here it is still a standby copy. */
 	if (!ok ||

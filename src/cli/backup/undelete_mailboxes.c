@@ -9,7 +9,7 @@
 #include "alloc.h"
 #include "arena_grow.h"
 #include "cluster.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "names.h"
@@ -20,7 +20,7 @@ struct kept {
 	struct bytes name;               /* that it had; part of INTERNAL */
 	int64_t time;
 	uint64_t messages, size;
-	struct imap_asker *server;
+	struct imap_client *server;
 	const char *server_name;
 };
 
@@ -31,8 +31,8 @@ struct search {
 	struct kept *at; /* in the order of names, and of times */
 	size_t count, cap;
 	struct cluster cluster;
-	struct imap_asker **servers; /* as the cluster's; NULL: not asked */
-	size_t now;                  /* which of them */
+	struct imap_client **servers; /* as the cluster's; NULL: not asked */
+	size_t now;                   /* which of them */
 };
 
 static bool is_wanted(const struct undelete_wish *w, const struct kept *k)
@@ -85,8 +85,8 @@ static bool ask_server(struct search *s, const struct config *config, struct fau
 
 	if (master == NULL)
 		return fault_set(why, FAULT_TRANSIENT, "%s has no master now", s->cluster.servers[s->now].name);
-	s->servers[s->now] = imap_asker_new(config, master, why);
-	if (s->servers[s->now] == NULL || !imap_asker_separator(s->servers[s->now], &s->names.sep, why))
+	s->servers[s->now] = imap_admin_new(config, master, why);
+	if (s->servers[s->now] == NULL || !imap_client_separator(s->servers[s->now], &s->names.sep, why))
 		return false;
 	s->names.unix_sep = s->names.sep == '/';
 	if (names_is_deleted(name, &was, NULL))
@@ -102,7 +102,7 @@ static bool ask_server(struct search *s, const struct config *config, struct fau
 	buffer_add_str(&command, "LIST \"\" ");
 	imap_write_string(&command, buffer_bytes(&external), true);
 	buffer_add_str(&command, " RETURN (STATUS (MESSAGES SIZE))");
-	ok = imap_asker_send(s->servers[s->now], buffer_bytes(&command), take_status, s, why);
+	ok = imap_client_run(s->servers[s->now], buffer_bytes(&command), take_status, s, why);
 	buffer_fini(&external);
 	buffer_fini(&command);
 	return ok;
@@ -119,7 +119,7 @@ static int by_name_and_time(const void *a, const void *b)
 static void end_search(struct search *s)
 {
 	for (size_t i = 0; s->servers != NULL && i < s->cluster.server_count; i++)
-		imap_asker_free(&s->servers[i]);
+		imap_client_free(&s->servers[i]);
 	free(s->servers);
 	cluster_fini(&s->cluster);
 	arena_fini(&s->arena);
@@ -132,7 +132,7 @@ static bool search(struct search *s, const struct config *config, const struct u
 	s->names.default_domain = NULL;
 	if (!cluster_read(config, &s->cluster, why))
 		return false;
-	s->servers = must_calloc(s->cluster.server_count + 1, sizeof(struct imap_asker *));
+	s->servers = must_calloc(s->cluster.server_count + 1, sizeof(struct imap_client *));
 	for (s->now = 0; s->now < s->cluster.server_count; s->now++) {
 		if (!ask_server(s, config, why)) /* the others may have it */
 			(void)fprintf(stderr, "roost undelete: %s\n", why->what);
@@ -189,7 +189,7 @@ static bool rename_back(struct search *s, const struct kept *k, struct bytes to,
 	imap_write_string(&command, k->external, true);
 	buffer_add_u8(&command, ' ');
 	imap_write_string(&command, buffer_bytes(&external), true);
-	ok = imap_asker_send(k->server, buffer_bytes(&command), NULL, NULL, why);
+	ok = imap_client_run(k->server, buffer_bytes(&command), NULL, NULL, why);
 	buffer_fini(&command);
 	buffer_fini(&external);
 	return ok;

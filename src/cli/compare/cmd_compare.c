@@ -147,7 +147,7 @@ static bool read_source_side(struct compare_run *c)
 	if (c->dial.address == NULL)
 		return inventory_load(&c->source, c->args->operands[1], c->subject, &c->why);
 	ok = (c->password = import_secret(&c->arena, c->password_file, &c->why)) != NULL &&
-	     (link.asker = imap_asker_dial(&c->dial, &c->why)) != NULL && log_in_at_source(c, &link) &&
+	     (link.asker = import_link_dial(&c->dial, &c->why)) != NULL && log_in_at_source(c, &link) &&
 	     inventory_read_imap(&r, &c->why);
 	import_link_close(&link);
 	c->folders = r.folder_count;
@@ -160,22 +160,23 @@ static bool read_source_side(struct compare_run *c)
 
 /* ---- this side ---- */
 
-static void note_compared_script(void *arg, uint64_t number, const struct csync_value *word)
+static void note_compared_script(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct compare_run *c = arg;
 
 	(void)number;
-	if (import_is(word, "XSCRIPT"))
-		add_compared_script(c, &c->here, csync_text(word->next), csync_text(import_behind(word, 2)),
-		                    import_is(import_behind(word, 3), "ACTIVE"));
-	else if (import_is(word, "XCANNOTRUN"))
-		inventory_add(&c->here, c->root, "the active script cannot run:", csync_text(word->next),
+	if (imap_value_is(word, "XSCRIPT"))
+		add_compared_script(c, &c->here, imap_value_text(word->next),
+		                    imap_value_text(imap_value_after(word, 2)),
+		                    imap_value_is(imap_value_after(word, 3), "ACTIVE"));
+	else if (imap_value_is(word, "XCANNOTRUN"))
+		inventory_add(&c->here, c->root, "the active script cannot run:", imap_value_text(word->next),
 		              &(struct buffer){ 0 });
 }
 
 static bool read_scripts_here(struct compare_run *c, const struct services *at, struct names names)
 {
-	struct import_link link = { .asker = imap_asker_new(c->args->config, at, &c->why),
+	struct import_link link = { .asker = imap_admin_new(c->args->config, at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
 	struct buffer inbox = { 0 };
 	bool ok;
@@ -212,13 +213,13 @@ static void compare_with_directory(const struct inventory_reader *r, struct visi
 
 static bool read_this_side(struct compare_run *c, struct visibility *v)
 {
-	struct import_link link = { .asker = imap_asker_new(c->args->config, &v->home->at, &c->why),
+	struct import_link link = { .asker = imap_admin_new(c->args->config, &v->home->at, &c->why),
 		                    .literal_max = COMPARE_LITERAL_MAX };
 	struct inventory_reader r = reader_of_side(c, &c->here, &link);
 	bool ok = link.asker != NULL, has_root = false;
 
 	if (ok && c->reader != NULL)
-		imap_asker_act_as(link.asker, c->reader);
+		imap_client_act_as(link.asker, c->reader);
 	ok = ok && inventory_read_imap(&r, &c->why);
 	import_link_close(&link);
 	c->folders = r.folder_count;

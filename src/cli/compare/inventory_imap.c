@@ -18,29 +18,29 @@ static bool inventory_offers(const struct inventory_reader *r, const char *capab
 	return bytes_has_word(r->capabilities, bytes_of(capability));
 }
 
-static void note_inventory_server(void *arg, uint64_t number, const struct csync_value *word)
+static void note_inventory_server(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inventory_reader *r = arg;
 	struct arena *a = &r->inventory->arena;
 
 	(void)number;
-	if (import_is(word, "CAPABILITY")) {
+	if (imap_value_is(word, "CAPABILITY")) {
 		struct buffer all = { 0 };
 
-		for (const struct csync_value *v = word->next; v != NULL; v = v->next)
+		for (const struct imap_value *v = word->next; v != NULL; v = v->next)
 			buffer_addf(&all, "%.*s ", BYTES_FMT(v->text));
 		r->capabilities = arena_copy(a, buffer_bytes(&all));
 		buffer_fini(&all);
-	} else if (import_is(word, "LIST") && csync_text(import_behind(word, 2)).n == 1) {
-		r->names.sep = (char)import_behind(word, 2)->text.p[0];
+	} else if (imap_value_is(word, "LIST") && imap_value_text(imap_value_after(word, 2)).n == 1) {
+		r->names.sep = (char)imap_value_after(word, 2)->text.p[0];
 		r->names.unix_sep = r->names.sep == '/';
-	} else if (import_is(word, "NAMESPACE")) {
-		const struct csync_value *own = import_first(import_first(word->next));
+	} else if (imap_value_is(word, "NAMESPACE")) {
+		const struct imap_value *own = imap_value_first(imap_value_first(word->next));
 
 		r->names.alt = !r->names.is_admin && own != NULL && own->text.n == 0;
 		for (size_t i = 0; i < 2; i++)
-			r->other_prefixes[i] =
-				arena_copy(a, csync_text(import_first(import_first(import_behind(word, i + 2)))));
+			r->other_prefixes[i] = arena_copy(a, imap_value_text(imap_value_first(
+								     imap_value_first(imap_value_after(word, i + 2)))));
 	}
 }
 
@@ -57,11 +57,11 @@ static struct bytes inventory_name(struct inventory_reader *r, struct bytes exte
 	return name;
 }
 
-static bool has_list_attribute(const struct csync_value *word, const char *attribute)
+static bool has_list_attribute(const struct imap_value *word, const char *attribute)
 {
-	const struct csync_value *v = import_first(word->next);
+	const struct imap_value *v = imap_value_first(word->next);
 
-	while (v != NULL && !import_is(v, attribute))
+	while (v != NULL && !imap_value_is(v, attribute))
 		v = v->next;
 	return v != NULL;
 }
@@ -81,15 +81,15 @@ static bool seems_in_tree(const struct inventory_reader *r, struct bytes externa
 	return is;
 }
 
-static void note_inventory_folder(void *arg, uint64_t number, const struct csync_value *word)
+static void note_inventory_folder(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inventory_reader *r = arg;
-	const struct bytes external = csync_text(import_behind(word, 3));
+	const struct bytes external = imap_value_text(imap_value_after(word, 3));
 	struct bytes name;
 	bool is_valid;
 
 	(void)number;
-	if (!import_is(word, "LIST") || has_list_attribute(word, "\\Noselect") ||
+	if (!imap_value_is(word, "LIST") || has_list_attribute(word, "\\Noselect") ||
 	    has_list_attribute(word, "\\NonExistent"))
 		return;
 	name = inventory_name(r, external, &is_valid);
@@ -99,42 +99,43 @@ static void note_inventory_folder(void *arg, uint64_t number, const struct csync
 	r->folders[r->folder_count++] = (struct inventory_folder){ arena_copy(&r->inventory->arena, external), name };
 }
 
-static void note_inventory_subscription(void *arg, uint64_t number, const struct csync_value *word)
+static void note_inventory_subscription(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inventory_reader *r = arg;
 	bool is_valid;
 
 	(void)number;
-	if (import_is(word, "LIST") && has_list_attribute(word, "\\Subscribed"))
+	if (imap_value_is(word, "LIST") && has_list_attribute(word, "\\Subscribed"))
 		inventory_add(r->inventory, r->root, "subscription",
-		              inventory_name(r, csync_text(import_behind(word, 3)), &is_valid), &(struct buffer){ 0 });
+		              inventory_name(r, imap_value_text(imap_value_after(word, 3)), &is_valid),
+		              &(struct buffer){ 0 });
 }
 
 /* ---- annotations ---- */
 
 static void add_inventory_annotation(struct buffer *fields, const char *scope, struct bytes entry,
-                                     const struct csync_value *value)
+                                     const struct imap_value *value)
 {
 	struct buffer name = { 0 };
 	struct bytes vendor;
 
-	if (value == NULL || value->kind != CSYNC_TEXT || value->text.n == 0)
+	if (value == NULL || value->kind != IMAP_VALUE_TEXT || value->text.n == 0)
 		return;
 	buffer_addf(&name, "%s%.*s", scope, BYTES_FMT(entry));
 	bytes_lower(name.p, buffer_bytes(&name));
 	vendor = bytes_from(buffer_bytes(&name), bytes_search(buffer_bytes(&name), BYTES_LIT(CYRUS_ENTRIES)));
 	if (vendor.n == 0 ||
 	    (bytes_has_word(BYTES_LIT(CYRUS_SETTINGS), bytes_from(vendor, BYTES_LIT(CYRUS_ENTRIES).n)) &&
-	     !import_is(value, "false")))
+	     !imap_value_is(value, "false")))
 		inventory_field(fields, "", buffer_bytes(&name), value->text);
 	buffer_fini(&name);
 }
 
 /* ENTRY is followed by its attributes, as in RFC 5257 and in Cyrus 2.4's GETANNOTATION. */
-static void add_inventory_attributes(struct buffer *fields, const struct csync_value *entry)
+static void add_inventory_attributes(struct buffer *fields, const struct imap_value *entry)
 {
-	add_inventory_annotation(fields, "/shared", entry->text, import_item(entry->next, "value.shared"));
-	add_inventory_annotation(fields, "/private", entry->text, import_item(entry->next, "value.priv"));
+	add_inventory_annotation(fields, "/shared", entry->text, imap_value_get(entry->next, "value.shared"));
+	add_inventory_annotation(fields, "/private", entry->text, imap_value_get(entry->next, "value.priv"));
 }
 
 /* ---- messages ---- */
@@ -145,18 +146,18 @@ static int order_flag_names(const void *a, const void *b)
 }
 
 /* An administrator's \Seen is left out: the two sides have different administrators. */
-static void add_inventory_flags(struct buffer *fields, const struct csync_value *list, bool is_admin)
+static void add_inventory_flags(struct buffer *fields, const struct imap_value *list, bool is_admin)
 {
 	struct arena a = { 0 };
 	struct bytes *flags = arena_array(&a, list->count + 1, sizeof(*flags));
 	struct buffer text = { 0 };
 	size_t count = 0;
 
-	for (const struct csync_value *v = list->first; v != NULL; v = v->next) {
+	for (const struct imap_value *v = list->first; v != NULL; v = v->next) {
 		uint8_t *lower = arena_alloc(&a, v->text.n + 1);
 
 		bytes_lower(lower, v->text);
-		if (!import_is(v, "\\Recent") && !(is_admin && import_is(v, "\\Seen")))
+		if (!imap_value_is(v, "\\Recent") && !(is_admin && imap_value_is(v, "\\Seen")))
 			flags[count++] = bytes_make(lower, v->text.n);
 	}
 	qsort(flags, count, sizeof(*flags), order_flag_names);
@@ -180,35 +181,35 @@ static void add_inventory_date(struct buffer *fields, struct bytes text)
 	buffer_fini(&utc);
 }
 
-static void add_inventory_id(struct buffer *fields, const struct csync_value *list, const char *name)
+static void add_inventory_id(struct buffer *fields, const struct imap_value *list, const char *name)
 {
-	const struct csync_value *id = import_first(import_item(list, name));
+	const struct imap_value *id = imap_value_first(imap_value_get(list, name));
 
-	if (id != NULL && id->kind == CSYNC_TEXT)
+	if (id != NULL && id->kind == IMAP_VALUE_TEXT)
 		inventory_field(fields, name, BYTES_NONE, id->text);
 }
 
 /* A response without the size only reports another session's change. */
-static void note_inventory_message(void *arg, uint64_t number, const struct csync_value *word)
+static void note_inventory_message(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inventory_reader *r = arg;
-	const struct csync_value *items = word->next, *size = import_item(items, "RFC822.SIZE"),
-				 *flags = import_item(items, "FLAGS");
+	const struct imap_value *items = word->next, *size = imap_value_get(items, "RFC822.SIZE"),
+				*flags = imap_value_get(items, "FLAGS");
 	struct buffer fields = { 0 };
 
 	(void)number;
-	if (!import_is(word, "FETCH") || size == NULL || flags == NULL)
+	if (!imap_value_is(word, "FETCH") || size == NULL || flags == NULL)
 		return;
 	inventory_field(&fields, "size", BYTES_NONE, size->text);
 	add_inventory_flags(&fields, flags, r->names.is_admin);
-	add_inventory_date(&fields, csync_text(import_item(items, "INTERNALDATE")));
+	add_inventory_date(&fields, imap_value_text(imap_value_get(items, "INTERNALDATE")));
 	add_inventory_id(&fields, items, "MODSEQ");
 	add_inventory_id(&fields, items, "EMAILID");
 	add_inventory_id(&fields, items, "THREADID");
-	for (const struct csync_value *v = import_first(import_item(items, "ANNOTATION")); v != NULL;
-	     v = import_behind(v, 2))
+	for (const struct imap_value *v = imap_value_first(imap_value_get(items, "ANNOTATION")); v != NULL;
+	     v = imap_value_after(v, 2))
 		add_inventory_attributes(&fields, v);
-	inventory_add(r->inventory, r->folder->internal, "UID", csync_text(import_item(items, "UID")), &fields);
+	inventory_add(r->inventory, r->folder->internal, "UID", imap_value_text(imap_value_get(items, "UID")), &fields);
 	r->fetched++;
 }
 
@@ -249,42 +250,43 @@ static void add_inventory_rights(struct buffer *fields, struct bytes who, struct
 }
 
 /* Limits are listed with the folder that is their root. */
-static void add_inventory_quota(struct inventory_reader *r, const struct csync_value *root)
+static void add_inventory_quota(struct inventory_reader *r, const struct imap_value *root)
 {
 	bool is_valid;
 
 	if (root == NULL || (!bytes_equal(inventory_name(r, root->text, &is_valid), r->folder->internal) &&
 	                     !bytes_equal(root->text, r->folder->internal)))
 		return;
-	for (const struct csync_value *v = import_first(root->next); v != NULL; v = import_behind(v, 3))
-		inventory_field(&r->fields, "quota ", import_is(v, "X-NUM-FOLDERS") ? BYTES_LIT("MAILBOX") : v->text,
-		                csync_text(import_behind(v, 2)));
+	for (const struct imap_value *v = imap_value_first(root->next); v != NULL; v = imap_value_after(v, 3))
+		inventory_field(&r->fields, "quota ",
+		                imap_value_is(v, "X-NUM-FOLDERS") ? BYTES_LIT("MAILBOX") : v->text,
+		                imap_value_text(imap_value_after(v, 2)));
 }
 
-static void note_inventory_setting(void *arg, uint64_t number, const struct csync_value *word)
+static void note_inventory_setting(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inventory_reader *r = arg;
-	const struct csync_value *code = import_first(word->next), *v = import_behind(word, 2);
+	const struct imap_value *code = imap_value_first(word->next), *v = imap_value_after(word, 2);
 
-	if (import_is(word, "EXISTS")) {
+	if (imap_value_is(word, "EXISTS")) {
 		r->exists = number;
-	} else if (import_is(word, "OK") &&
-	           (import_is(code, "UIDVALIDITY") || import_is(code, "UIDNEXT") || import_is(code, "HIGHESTMODSEQ"))) {
-		inventory_field(&r->fields, "", code->text, csync_text(code->next));
-	} else if (import_is(word, "OK")) {
+	} else if (imap_value_is(word, "OK") && (imap_value_is(code, "UIDVALIDITY") || imap_value_is(code, "UIDNEXT") ||
+	                                         imap_value_is(code, "HIGHESTMODSEQ"))) {
+		inventory_field(&r->fields, "", code->text, imap_value_text(code->next));
+	} else if (imap_value_is(word, "OK")) {
 		add_inventory_id(&r->fields, word->next, "MAILBOXID");
-	} else if (import_is(word, "QUOTA")) {
+	} else if (imap_value_is(word, "QUOTA")) {
 		add_inventory_quota(r, word->next);
-	} else if (import_is(word, "ACL")) {
-		for (; v != NULL; v = import_behind(v, 2))
-			add_inventory_rights(&r->fields, v->text, csync_text(v->next));
+	} else if (imap_value_is(word, "ACL")) {
+		for (; v != NULL; v = imap_value_after(v, 2))
+			add_inventory_rights(&r->fields, v->text, imap_value_text(v->next));
 	} else if (metadata_has_wildcard(r->folder->external) &&
-	           !bytes_equal(csync_text(word->next), r->folder->external)) {
+	           !bytes_equal(imap_value_text(word->next), r->folder->external)) {
 		/* The name was taken for a pattern, and this response is about another folder. */
-	} else if (import_is(word, "METADATA")) {
-		for (v = import_first(v); v != NULL; v = import_behind(v, 2))
+	} else if (imap_value_is(word, "METADATA")) {
+		for (v = imap_value_first(v); v != NULL; v = imap_value_after(v, 2))
 			add_inventory_annotation(&r->fields, "", v->text, v->next);
-	} else if (import_is(word, "ANNOTATION") && v != NULL) {
+	} else if (imap_value_is(word, "ANNOTATION") && v != NULL) {
 		add_inventory_attributes(&r->fields, v);
 	}
 }

@@ -89,8 +89,8 @@ static void note_exported_script(void *arg, struct bytes line)
 }
 
 /* Send VERB, and ARGUMENT unless that is empty. */
-static void ask_for_export(struct exporting *e, struct imap_asker *k, const char *verb, struct bytes argument,
-                           imap_ask_fn *fn)
+static void ask_for_export(struct exporting *e, struct imap_client *k, const char *verb, struct bytes argument,
+                           imap_untagged_fn *fn)
 {
 	struct buffer command = { 0 };
 
@@ -98,11 +98,11 @@ static void ask_for_export(struct exporting *e, struct imap_asker *k, const char
 	if (argument.n > 0)
 		imap_write_string(&command, argument, true);
 	if (export_is_ok(&e->files))
-		(void)imap_asker_send(k, buffer_bytes(&command), fn, e, &e->files.why);
+		(void)imap_client_run(k, buffer_bytes(&command), fn, e, &e->files.why);
 	buffer_fini(&command);
 }
 
-static void export_mailboxes(struct exporting *e, struct imap_asker *k, const char *pattern)
+static void export_mailboxes(struct exporting *e, struct imap_client *k, const char *pattern)
 {
 	struct bytes name;
 	struct cursor c;
@@ -117,18 +117,18 @@ static void export_mailboxes(struct exporting *e, struct imap_asker *k, const ch
 
 static void export_user(struct exporting *e, const struct tree_home *home, const char *user)
 {
-	struct imap_asker *k = imap_asker_new(e->names.config, home->at, &e->files.why);
+	struct imap_client *k = imap_admin_new(e->names.config, home->at, &e->files.why);
 
 	if (k == NULL)
 		return;
-	imap_asker_act_as(k, user);
+	imap_client_act_as(k, user);
 	e->top = BYTES_LIT("INBOX");
 	ask_for_export(e, home->asker, "XSCRIPTS ", buffer_bytes(&home->name), note_exported_script);
 	ask_for_export(e, k, "NAMESPACE", BYTES_NONE, note_namespace);
 	ask_for_export(e, k, "LSUB \"\" *", BYTES_NONE, note_exported_name);
 	export_subscriptions(&e->files, buffer_bytes(&e->subscriptions));
 	export_mailboxes(e, k, "*");
-	imap_asker_free(&k);
+	imap_client_free(&k);
 }
 
 static void export_shared(struct exporting *e, const struct tree_home *home, bool has_domain)

@@ -16,7 +16,7 @@
 
 struct fetching {
 	struct export_files *files;
-	struct imap_asker *asker;
+	struct imap_client *asker;
 	uint64_t exists, uidvalidity, uidnext;
 	struct buffer flags;
 	struct buffer run_ends; /* UIDs, u32le */
@@ -130,11 +130,11 @@ static void note_fetched(void *arg, struct bytes line)
 }
 
 /* COMMAND is given. */
-static bool ask_to_fetch(struct fetching *g, imap_ask_fn *fn, char *command)
+static bool ask_to_fetch(struct fetching *g, imap_untagged_fn *fn, char *command)
 {
 	struct fault why;
 
-	if (export_is_ok(g->files) && !imap_asker_send(g->asker, bytes_of(command), fn, g, &why) &&
+	if (export_is_ok(g->files) && !imap_client_run(g->asker, bytes_of(command), fn, g, &why) &&
 	    export_is_ok(g->files) && strstr(why.what, "[EXPUNGEISSUED]") == NULL)
 		g->files->why = why;
 	free(command);
@@ -176,7 +176,7 @@ static void fetch_runs(struct fetching *g)
 		fetch_run(g, first, g->uidnext - 1);
 }
 
-void export_fetch(struct export_files *x, struct imap_asker *asker, struct bytes mailbox, const char *name)
+void export_fetch(struct export_files *x, struct imap_client *asker, struct bytes mailbox, const char *name)
 {
 	struct fetching g = { .files = x, .asker = asker };
 	struct buffer command = { 0 };

@@ -1,6 +1,5 @@
 /* cmd_import.c - `roost import URL USER...`: threads take one user after the other, and this one shows the progress.
  */
-#include <curl/curl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -80,7 +79,6 @@ static int run_import(const struct args *a)
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	(void)curl_global_init(CURL_GLOBAL_DEFAULT);
 	if (!import_options_read(&j, a, &why) || !check_both_ends(&j, &why) || !run_importers(&j, threads, &why))
 		status = command_failed(&why);
 	if (status == 0 && !import_report_end(&j))

@@ -19,17 +19,18 @@ struct folder_listing {
 	struct map places; /* index + 1, by name */
 };
 
-static void take_source_spaces(void *arg, uint64_t number, const struct csync_value *word)
+static void take_source_spaces(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct folder_listing *l = arg;
 
 	(void)number;
-	for (size_t kind = 1; kind <= 3 && import_is(word, "NAMESPACE"); kind++) {
-		const struct csync_value *v = import_first(import_behind(word, kind));
+	for (size_t kind = 1; kind <= 3 && imap_value_is(word, "NAMESPACE"); kind++) {
+		const struct imap_value *v = imap_value_first(imap_value_after(word, kind));
 
 		for (; v != NULL && l->space_count < SOURCE_SPACES_MAX; v = v->next)
-			l->spaces[l->space_count++] =
-				(struct source_space){ arena_copy(&l->user->arena, csync_text(v->first)), kind == 1 };
+			l->spaces[l->space_count++] = (struct source_space){
+				arena_copy(&l->user->arena, imap_value_text(v->first)), kind == 1
+			};
 	}
 }
 
@@ -47,16 +48,17 @@ static const struct source_space *space_of_folder(const struct folder_listing *l
 }
 
 /* False: it is only a level above folders. */
-static bool read_folder_attributes(const struct import_user *u, const struct csync_value *list, struct import_folder *f)
+static bool read_folder_attributes(const struct import_user *u, const struct imap_value *list, struct import_folder *f)
 {
-	for (const struct csync_value *v = import_first(list); v != NULL; v = v->next) {
+	for (const struct imap_value *v = imap_value_first(list); v != NULL; v = v->next) {
 		unsigned use;
 
-		if (import_is(v, "\\Noselect") || import_is(v, "\\NonExistent"))
+		if (imap_value_is(v, "\\Noselect") || imap_value_is(v, "\\NonExistent"))
 			return false;
-		if (import_is(v, "\\All"))
+		if (imap_value_is(v, "\\All"))
 			f->kind = IMPORT_ALL_VIEW;
-		else if (import_is(v, "\\Flagged") || (import_is(v, "\\Important") && import_offers(u, "X-GM-EXT-1")))
+		else if (imap_value_is(v, "\\Flagged") ||
+		         (imap_value_is(v, "\\Important") && import_offers(u, "X-GM-EXT-1")))
 			f->kind = IMPORT_OTHER_VIEW;
 		else if (special_use_parse(v->text, &use))
 			f->uses |= use;
@@ -87,10 +89,11 @@ static void add_source_folder(struct folder_listing *l, struct import_folder f, 
 	(void)map_put(&l->places, name, (void *)(uintptr_t)u->folder_count);
 }
 
-static void take_source_folder(void *arg, uint64_t number, const struct csync_value *word)
+static void take_source_folder(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct folder_listing *l = arg;
-	struct bytes separator = csync_text(import_behind(word, 2)), name = csync_text(import_behind(word, 3));
+	struct bytes separator = imap_value_text(imap_value_after(word, 2)),
+		     name = imap_value_text(imap_value_after(word, 3));
 	struct import_folder f = { .kind = IMPORT_FOLDER, .separator = (char)(separator.n == 1 ? separator.p[0] : 0) };
 	uintptr_t place = bytes_equal_nocase_str(name, "INBOX") ? 1 : (uintptr_t)map_get(&l->places, name);
 	const struct source_space *space = space_of_folder(l, name);
@@ -98,9 +101,9 @@ static void take_source_folder(void *arg, uint64_t number, const struct csync_va
 	(void)number;
 	if (name.n == 0 || !read_folder_attributes(l->user, word->next, &f))
 		return;
-	if (import_is(word, "LSUB") && place > 0)
+	if (imap_value_is(word, "LSUB") && place > 0)
 		l->user->folders[place - 1].is_subscribed = true;
-	if (!import_is(word, "LIST") || place > 0 || l->user->folder_count > SOURCE_FOLDERS_MAX)
+	if (!imap_value_is(word, "LIST") || place > 0 || l->user->folder_count > SOURCE_FOLDERS_MAX)
 		return;
 	if (space != NULL && !space->is_personal)
 		l->foreign++;

@@ -17,10 +17,10 @@ struct body_fetch {
 
 static bool check_imap_source(struct import_job *j, struct fault *why)
 {
-	struct imap_asker *source = imap_asker_dial(&j->imap, why);
+	struct imap_client *source = import_link_dial(&j->imap, why);
 	bool ok = source != NULL;
 
-	imap_asker_free(&source);
+	imap_client_free(&source);
 	return ok;
 }
 
@@ -67,18 +67,17 @@ static bool reopen_source(struct import_user *u)
 	    (now.validity == u->examined_validity ||
 	     fault_set(&u->why, FAULT_TRANSIENT, "its UIDVALIDITY has changed during the import")))
 		return true;
-	imap_asker_free(&u->source.asker);
+	imap_client_free(&u->source.asker);
 	return false;
 }
 
 bool import_ask(struct import_user *u, import_answer_fn *answered, void *arg, struct fault *why)
 {
 	struct import_link *l = &u->source;
-	const struct bytes tagged = buffer_bytes(&l->command);
 	struct buffer command = { 0 };
 	bool ok;
 
-	buffer_add(&command, bytes_from(tagged, bytes_find(tagged, ' ') + 1));
+	buffer_add(&command, buffer_bytes(&l->command));
 	while (!(ok = import_link_run(l, answered, arg, why)) && import_back_off(u, why)) {
 		if (!reopen_source(u)) {
 			*why = u->why;
@@ -113,26 +112,27 @@ static bool is_exchange_notice(struct bytes text)
 	        field_mentions(header, "Subject", "imap4"));
 }
 
-static void take_fetched_body(void *arg, uint64_t number, const struct csync_value *word)
+static void take_fetched_body(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct body_fetch *f = arg;
 	struct import_pass *p = f->batch->pass;
-	const struct csync_value *text = import_item(word->next, "BODY[]");
-	struct source_message *m = map_get_u64(&p->messages, import_number(import_item(word->next, "UID"), UINT32_MAX));
+	const struct imap_value *text = imap_value_get(word->next, "BODY[]");
+	struct source_message *m = map_get_u64(&p->messages,
+	                                       imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX));
 	int64_t date;
 
 	(void)number;
-	f->was_listed |= import_is(word, "FETCH");
+	f->was_listed |= imap_value_is(word, "FETCH");
 	if (f->batch->has_failed || m == NULL || m->is_fetched || m->flags == NULL || m->old_flags != NULL)
 		return;
-	if (text == NULL || text->kind != CSYNC_TEXT || text->text.n == 0)
+	if (text == NULL || text->kind != IMAP_VALUE_TEXT || text->text.n == 0)
 		return;
 	if (is_exchange_notice(text->text)) {
 		(void)fault_set(&p->user->why, FAULT_CLIENT,
 		                "Exchange cannot convert this item, and sends a notice in its place");
 		import_batch_reject(f->batch, m);
 	} else {
-		bool has_date = imap_datetime_parse(csync_text(import_item(word->next, "INTERNALDATE")), &date);
+		bool has_date = imap_datetime_parse(imap_value_text(imap_value_get(word->next, "INTERNALDATE")), &date);
 
 		import_batch_add(f->batch, m, text->text, has_date ? &date : NULL, false);
 	}

@@ -69,17 +69,17 @@ bool import_offers(const struct import_user *u, const char *capability)
 	return words_have(buffer_bytes(&u->capabilities), bytes_of(capability));
 }
 
-static void take_source_features(void *arg, uint64_t number, const struct csync_value *word)
+static void take_source_features(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_user *u = arg;
 
 	(void)number;
-	if (import_is(word, "CAPABILITY"))
+	if (imap_value_is(word, "CAPABILITY"))
 		buffer_clear(&u->capabilities);
-	for (const struct csync_value *v = word->next; v != NULL; v = v->next) {
-		if (import_is(word, "CAPABILITY"))
+	for (const struct imap_value *v = word->next; v != NULL; v = v->next) {
+		if (imap_value_is(word, "CAPABILITY"))
 			buffer_addf(&u->capabilities, "%.*s ", BYTES_FMT(v->text));
-		u->has_qresync |= import_is(word, "ENABLED") && import_is(v, "QRESYNC");
+		u->has_qresync |= imap_value_is(word, "ENABLED") && imap_value_is(v, "QRESYNC");
 	}
 }
 
@@ -105,7 +105,6 @@ static bool send_source_login(struct import_user *u, const struct import_login *
 		import_link_add(l, bytes_of(login->secret));
 	}
 	ok = import_link_run(l, NULL, NULL, &u->why);
-	buffer_clear(&l->sasl);
 	return ok || import_login_refused(u, login);
 }
 
@@ -115,7 +114,7 @@ static bool try_login(struct import_user *u)
 	bool ok;
 
 	u->has_qresync = false;
-	ok = import_login_prepare(u, &login) && (u->source.asker = imap_asker_dial(&u->job->imap, &u->why)) != NULL &&
+	ok = import_login_prepare(u, &login) && (u->source.asker = import_link_dial(&u->job->imap, &u->why)) != NULL &&
 	     ask_source_features(u, "CAPABILITY") && send_source_login(u, &login) &&
 	     ask_source_features(u, "CAPABILITY");
 	/* A source that has just asked for a pause may also refuse connections for a while. */

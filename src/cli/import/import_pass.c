@@ -189,12 +189,12 @@ static bool copy_new_messages(struct import_pass *p)
 	return ok;
 }
 
-static void take_filed_id(void *arg, uint64_t number, const struct csync_value *word)
+static void take_filed_id(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_user *u = arg;
 
 	(void)number;
-	(void)map_put(&u->filed, csync_text(import_first(import_item(word->next, "EMAILID"))), u);
+	(void)map_put(&u->filed, imap_value_text(imap_value_first(imap_value_get(word->next, "EMAILID"))), u);
 }
 
 /* Without Gmail's ids, views are compared with the folders by content. */

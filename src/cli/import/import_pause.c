@@ -44,7 +44,7 @@ bool import_back_off(struct import_user *u, struct fault *why)
 		return false;
 	if (l->pause == IMPORT_UNAVAILABLE && (is_too_long || u->waited_ms >= MAX_UNAVAILABLE_MS))
 		return false;
-	imap_asker_free(&l->asker);
+	imap_client_free(&l->asker);
 	if (is_too_long) {
 		u->has_given_up = true;
 		why->kind = FAULT_LIMIT;

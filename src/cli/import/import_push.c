@@ -39,16 +39,18 @@ static bool end_push(struct folder_push *f, import_answer_fn *answered)
 	return import_link_run(&f->pass->user->admin, answered, f, &f->pass->user->why);
 }
 
-static void take_pushed_folder(void *arg, uint64_t number, const struct csync_value *word)
+static void take_pushed_folder(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct folder_push *f = arg;
-	struct cursor line = cursor_of(buffer_bytes(&f->pass->user->admin.line));
+	struct cursor line = cursor_of(import_link_response(&f->pass->user->admin));
 
 	(void)number;
-	if (f->there == NULL && import_is(word, "MAILBOX") && csync_read(&f->reader, &line) == CSYNC_LINE)
+	if (f->there == NULL && imap_value_is(word, "MAILBOX") && csync_read(&f->reader, &line) == CSYNC_LINE)
 		f->there = csync_at(&f->reader.line, 2);
-	f->last_uid = import_number(csync_get(f->there, "LAST_UID"), UINT32_MAX);
-	f->modseq = import_number(csync_get(f->there, "HIGHESTMODSEQ"), INT64_MAX);
+	if (!csync_get_number(f->there, "LAST_UID", UINT32_MAX, &f->last_uid))
+		f->last_uid = 0;
+	if (!csync_get_number(f->there, "HIGHESTMODSEQ", INT64_MAX, &f->modseq))
+		f->modseq = 0;
 }
 
 static bool read_pushed_folder(struct folder_push *f)
@@ -114,7 +116,7 @@ static bool apply_pushed_folder(struct folder_push *f, uint64_t last_uid)
 	csync_open_map(&f->w, NULL);
 	if (f->there == NULL)
 		put_new_folder(f, &a);
-	for (const struct csync_value *v = import_first(f->there); v != NULL; v = v->next) {
+	for (const struct csync_value *v = csync_at(f->there, 0); v != NULL; v = v->next) {
 		if (!words_have(BYTES_LIT("UIDVALIDITY LAST_UID HIGHESTMODSEQ SYNC_CRC SYNC_CRC_ANNOT"), v->key))
 			put_back(&f->w, &a, v);
 	}
@@ -135,7 +137,9 @@ static bool apply_pushed_folder(struct folder_push *f, uint64_t last_uid)
 
 static bool push_answer_has(const struct import_user *u, const char *text)
 {
-	return u->admin.asker != NULL && bytes_search(buffer_bytes(&u->admin.line), bytes_of(text)) < u->admin.line.n;
+	const struct bytes response = import_link_response(&u->admin);
+
+	return bytes_search(response, bytes_of(text)) < response.n;
 }
 
 /* New UIDs cannot be taken back, so trouble that may pass is no reason to append: it counts as a lost backend. */
@@ -178,12 +182,13 @@ static bool finish_push(struct folder_push *f, bool ok)
 	return import_link_run(&u->admin, NULL, NULL, &u->why) || is_refused_for_good(f->pass);
 }
 
-static void take_present_rights(void *arg, uint64_t number, const struct csync_value *word)
+static void take_present_rights(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct buffer *acl = arg;
 
 	(void)number;
-	for (const struct csync_value *v = import_behind(word, 2); v != NULL && import_is(word, "ACL"); v = v->next)
+	for (const struct imap_value *v = imap_value_after(word, 2); v != NULL && imap_value_is(word, "ACL");
+	     v = v->next)
 		buffer_addf(acl, "%.*s\t", BYTES_FMT(v->text));
 }
 
@@ -230,11 +235,11 @@ static bool upload_bodies(struct folder_push *f)
 	return end_push(f, NULL);
 }
 
-static void take_pushed_message(void *arg, uint64_t number, const struct csync_value *word)
+static void take_pushed_message(void *arg, uint64_t number, const struct imap_value *word)
 {
 	const struct folder_push *f = arg;
-	uint64_t uid = import_number(import_item(word->next, "UID"), UINT32_MAX);
-	struct bytes id = csync_text(import_first(import_item(word->next, "EMAILID")));
+	uint64_t uid = imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX);
+	struct bytes id = imap_value_text(imap_value_first(imap_value_get(word->next, "EMAILID")));
 
 	(void)number;
 	for (const struct import_body *b = f->bodies; b < f->bodies + f->count; b++) {

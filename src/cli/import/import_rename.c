@@ -12,13 +12,14 @@ struct inbox_search {
 	const char *found; /* the mailbox with that id, as an administrator names it */
 };
 
-static struct bytes id_in_status(const struct csync_value *word)
+static struct bytes id_in_status(const struct imap_value *word)
 {
-	return import_is(word, "STATUS") ? csync_text(import_first(import_item(import_behind(word, 2), "MAILBOXID")))
-	                                 : BYTES_NONE;
+	return imap_value_is(word, "STATUS")
+	               ? imap_value_text(imap_value_first(imap_value_get(imap_value_after(word, 2), "MAILBOXID")))
+	               : BYTES_NONE;
 }
 
-static void take_inbox_id(void *arg, uint64_t number, const struct csync_value *word)
+static void take_inbox_id(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inbox_search *s = arg;
 
@@ -42,7 +43,7 @@ static bool read_inbox_id(struct import_user *u, const char **id_r)
 	return ok || (u->admin.asker != NULL && !import_link_said(&u->admin, "UNAVAILABLE"));
 }
 
-static void take_listed_inbox(void *arg, uint64_t number, const struct csync_value *word)
+static void take_listed_inbox(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct inbox_search *s = arg;
 	const struct bytes id = id_in_status(word);
@@ -51,13 +52,13 @@ static void take_listed_inbox(void *arg, uint64_t number, const struct csync_val
 	if (id.n > 0)
 		(void)map_put(&s->user->job->inbox_ids, id, s->user->job);
 	if (bytes_equal_str(id, s->id))
-		s->found = arena_str(&s->user->arena, csync_text(word->next));
+		s->found = arena_str(&s->user->arena, imap_value_text(word->next));
 }
 
 static bool search_server(struct inbox_search *s, const struct cluster_node *master)
 {
 	struct import_user *u = s->user;
-	struct import_link l = { .asker = imap_asker_new(u->job->config, &master->at, &u->why),
+	struct import_link l = { .asker = imap_admin_new(u->job->config, &master->at, &u->why),
 		                 .literal_max = u->admin.literal_max };
 	bool ok;
 

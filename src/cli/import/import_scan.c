@@ -16,20 +16,20 @@ struct folder_scan {
 	struct buffer vanished; /* sets of UIDs, each behind a comma */
 };
 
-static void take_folder_status(void *arg, uint64_t number, const struct csync_value *word)
+static void take_folder_status(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_status *s = arg;
-	const struct csync_value *code = import_is(word, "OK") ? import_first(word->next) : NULL;
-	const struct csync_value *value = import_behind(code, 1);
+	const struct imap_value *code = imap_value_is(word, "OK") ? imap_value_first(word->next) : NULL;
+	const struct imap_value *value = imap_value_after(code, 1);
 
-	if (import_is(word, "EXISTS"))
+	if (imap_value_is(word, "EXISTS"))
 		s->exists = (uint32_t)number;
-	else if (import_is(code, "UIDVALIDITY"))
-		s->validity = (uint32_t)import_number(value, UINT32_MAX);
-	else if (import_is(code, "UIDNEXT"))
-		s->next_uid = (uint32_t)import_number(value, UINT32_MAX);
-	else if (import_is(code, "HIGHESTMODSEQ"))
-		s->modseq = import_number(value, INT64_MAX);
+	else if (imap_value_is(code, "UIDVALIDITY"))
+		s->validity = (uint32_t)imap_value_number(value, UINT32_MAX);
+	else if (imap_value_is(code, "UIDNEXT"))
+		s->next_uid = (uint32_t)imap_value_number(value, UINT32_MAX);
+	else if (imap_value_is(code, "HIGHESTMODSEQ"))
+		s->modseq = imap_value_number(value, INT64_MAX);
 }
 
 bool import_examine(struct import_link *l, const char *name, struct import_status *status_r, struct fault *why)
@@ -96,33 +96,33 @@ struct source_message *import_message_of(struct import_pass *p, uint32_t uid)
 	return m;
 }
 
-static void take_listed_message(struct import_pass *p, const struct csync_value *items)
+static void take_listed_message(struct import_pass *p, const struct imap_value *items)
 {
-	uint32_t uid = (uint32_t)import_number(import_item(items, "UID"), UINT32_MAX);
-	const struct csync_value *flags = import_item(items, "FLAGS");
+	uint32_t uid = (uint32_t)imap_value_number(imap_value_get(items, "UID"), UINT32_MAX);
+	const struct imap_value *flags = imap_value_get(items, "FLAGS");
 	struct buffer words = { 0 };
 	struct source_message *m;
 
 	if (uid == 0 || flags == NULL)
 		return;
-	for (const struct csync_value *v = flags->first; v != NULL; v = v->next)
+	for (const struct imap_value *v = flags->first; v != NULL; v = v->next)
 		buffer_addf(&words, "%.*s ", BYTES_FMT(v->text));
 	m = import_message_of(p, uid);
 	m->flags = import_flags(p, buffer_bytes(&words));
 	if (m->gmail_id == 0)
-		m->gmail_id = import_number(import_item(items, "X-GM-MSGID"), UINT64_MAX);
+		m->gmail_id = imap_value_number(imap_value_get(items, "X-GM-MSGID"), UINT64_MAX);
 	buffer_fini(&words);
 }
 
-static void take_scanned(void *arg, uint64_t number, const struct csync_value *word)
+static void take_scanned(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct folder_scan *s = arg;
 
 	(void)number;
-	if (import_is(word, "FETCH"))
+	if (imap_value_is(word, "FETCH"))
 		take_listed_message(s->pass, word->next);
-	else if (import_is(word, "VANISHED") && import_first(word->next) != NULL) /* (EARLIER) */
-		buffer_addf(&s->vanished, ",%.*s", BYTES_FMT(csync_text(import_behind(word, 2))));
+	else if (imap_value_is(word, "VANISHED") && imap_value_first(word->next) != NULL) /* (EARLIER) */
+		buffer_addf(&s->vanished, ",%.*s", BYTES_FMT(imap_value_text(imap_value_after(word, 2))));
 }
 
 /* Mark the messages of the set UIDS as gone; returns how many are left. */

@@ -57,11 +57,11 @@ static const char *map_identifier(struct import_user *u, struct bytes identifier
 	return arena_printf(&u->arena, "%s%s", sign, name);
 }
 
-static void take_source_rights(void *arg, uint64_t number, const struct csync_value *word)
+static void take_source_rights(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_wishes *w = arg;
 	struct arena *a = &w->user->arena;
-	const struct csync_value *v = import_is(word, "ACL") ? import_behind(word, 2) : NULL;
+	const struct imap_value *v = imap_value_is(word, "ACL") ? imap_value_after(word, 2) : NULL;
 
 	(void)number;
 	for (; v != NULL && v->next != NULL; v = v->next->next) {
@@ -82,15 +82,17 @@ static void take_source_rights(void *arg, uint64_t number, const struct csync_va
 }
 
 /* Of several roots the lowest limit counts. */
-static void take_source_quota(void *arg, uint64_t number, const struct csync_value *word)
+static void take_source_quota(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_wishes *w = arg;
-	const struct csync_value *v = import_is(word, "QUOTA") ? import_first(import_behind(word, 2)) : NULL;
+	const struct imap_value *v = imap_value_is(word, "QUOTA") ? imap_value_first(imap_value_after(word, 2)) : NULL;
 
 	(void)number;
-	for (; v != NULL; v = import_behind(v, 3)) {
-		uint64_t *limit = import_is(v, "STORAGE") ? &w->storage : import_is(v, "MESSAGE") ? &w->messages : NULL;
-		uint64_t n = import_number(import_behind(v, 2), INT64_MAX >> 10);
+	for (; v != NULL; v = imap_value_after(v, 3)) {
+		uint64_t *limit = imap_value_is(v, "STORAGE")   ? &w->storage
+		                  : imap_value_is(v, "MESSAGE") ? &w->messages
+		                                                : NULL;
+		uint64_t n = imap_value_number(imap_value_after(v, 2), INT64_MAX >> 10);
 
 		if (limit != NULL && n > 0 && (*limit == 0 || n < *limit))
 			*limit = n;

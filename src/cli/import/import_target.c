@@ -116,23 +116,23 @@ bool import_target_find(struct import_user *u)
 	(void)pthread_mutex_lock(&one_visit);
 	ok = ask_for_home(u);
 	(void)pthread_mutex_unlock(&one_visit);
-	ok = ok && (u->admin.asker = imap_asker_new(u->job->config, &u->at, &u->why)) != NULL &&
-	     imap_asker_separator(u->admin.asker, &u->names.sep, &u->why);
+	ok = ok && (u->admin.asker = imap_admin_new(u->job->config, &u->at, &u->why)) != NULL &&
+	     imap_client_separator(u->admin.asker, &u->names.sep, &u->why);
 	u->names.unix_sep = u->names.sep == '/';
 	if (!ok)
 		import_link_close(&u->admin);
 	return ok;
 }
 
-static void take_target_facts(void *arg, uint64_t number, const struct csync_value *word)
+static void take_target_facts(void *arg, uint64_t number, const struct imap_value *word)
 {
 	const struct bytes limit = BYTES_LIT("APPENDLIMIT=");
 	struct import_user *u = arg;
 
 	(void)number;
-	if (import_is(word, "NAMESPACE"))
-		u->names.alt = csync_text(import_first(import_first(word->next))).n == 0;
-	for (const struct csync_value *v = word->next; v != NULL; v = v->next) {
+	if (imap_value_is(word, "NAMESPACE"))
+		u->names.alt = imap_value_text(imap_value_first(imap_value_first(word->next))).n == 0;
+	for (const struct imap_value *v = word->next; v != NULL; v = v->next) {
 		if (bytes_starts(v->text, limit))
 			(void)bytes_to_u64(bytes_from(v->text, limit.n), UINT32_MAX, &u->source.literal_max);
 	}
@@ -140,11 +140,11 @@ static void take_target_facts(void *arg, uint64_t number, const struct csync_val
 
 bool import_target_login(struct import_user *u)
 {
-	u->own.asker = imap_asker_new(u->job->config, &u->at, &u->why);
+	u->own.asker = imap_admin_new(u->job->config, &u->at, &u->why);
 	if (u->own.asker == NULL)
 		return false;
 	if (!u->job->is_shared)
-		imap_asker_act_as(u->own.asker, u->name);
+		imap_client_act_as(u->own.asker, u->name);
 	import_link_begin(&u->own, "NAMESPACE");
 	if (!import_link_run(&u->own, take_target_facts, u, &u->why))
 		return false;
@@ -222,12 +222,13 @@ bool import_target_create(struct import_pass *p)
 	return create_if_missing(p) && import_ledger_save(p);
 }
 
-static void take_selected_validity(void *arg, uint64_t number, const struct csync_value *word)
+static void take_selected_validity(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct import_pass *p = arg;
 
 	(void)number;
-	p->is_writable |= import_number(import_item(word->next, "UIDVALIDITY"), UINT32_MAX) == p->target.validity;
+	p->is_writable |= imap_value_number(imap_value_get(word->next, "UIDVALIDITY"), UINT32_MAX) ==
+	                  p->target.validity;
 }
 
 bool import_target_select(struct import_pass *p)
@@ -255,12 +256,12 @@ bool import_target_fetch(struct import_pass *p, const char *items, import_answer
 	return ok;
 }
 
-static void take_target_message(void *arg, uint64_t number, const struct csync_value *word)
+static void take_target_message(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct target_listing *l = arg;
 	struct import_pass *p = l->pass;
-	uint32_t uid = (uint32_t)import_number(import_item(word->next, "UID"), UINT32_MAX);
-	struct bytes id = csync_text(import_first(import_item(word->next, "EMAILID")));
+	uint32_t uid = (uint32_t)imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX);
+	struct bytes id = imap_value_text(imap_value_first(imap_value_get(word->next, "EMAILID")));
 	struct source_message *m = id.n > 0 ? map_take_u64(&l->unseen, uid) : NULL;
 	struct import_spare *spare;
 
@@ -337,7 +338,7 @@ bool import_target_append(struct import_pass *p, const struct import_body *b)
 			return false;
 		p->has_excess_keywords = true;
 	}
-	if (!imap_response_parse(buffer_bytes(&u->own.line), &r) ||
+	if (!imap_response_parse(import_link_response(&u->own), &r) ||
 	    !bytes_to_u64(bytes_from(r.code, bytes_rfind(r.code, ' ') + 1), UINT32_MAX, &uid))
 		return fault_set(&u->why, FAULT_CLIENT, "the backend tells no APPENDUID");
 	b->message->here = (uint32_t)uid;

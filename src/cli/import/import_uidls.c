@@ -8,11 +8,12 @@
 #include "words.h"
 
 #define UIDL_ENTRY "/vendor/roost/uidl"
+#define POP3_LINE_MAX (64u << 20)
 #define POP3_ANSWER_MAX (256u << 20)
 
 struct uidl_match {
 	struct import_pass *pass;
-	struct imap_asker *pop3;
+	struct client_stream *pop3;
 	struct map known;   /* ids that messages here have */
 	struct map waiting; /* struct import_spare, newest first, by header_key() */
 	struct buffer answer;
@@ -46,24 +47,24 @@ static struct bytes header_key(struct arena *a, struct bytes header)
 	return key;
 }
 
-static const struct csync_value *stored_uidl(const struct csync_value *items)
+static const struct imap_value *stored_uidl(const struct imap_value *items)
 {
-	return import_item(import_item(import_item(items, "ANNOTATION"), UIDL_ENTRY), "value.shared");
+	return imap_value_get(imap_value_get(imap_value_get(items, "ANNOTATION"), UIDL_ENTRY), "value.shared");
 }
 
-static void take_inbox_header(void *arg, uint64_t number, const struct csync_value *word)
+static void take_inbox_header(void *arg, uint64_t number, const struct imap_value *word)
 {
 	struct uidl_match *m = arg;
-	const struct csync_value *header = import_item(word->next, "BODY[HEADER]");
-	const struct csync_value *id = stored_uidl(word->next);
+	const struct imap_value *header = imap_value_get(word->next, "BODY[HEADER]");
+	const struct imap_value *id = stored_uidl(word->next);
 
 	(void)number;
-	if (id != NULL && id->kind == CSYNC_TEXT) {
+	if (id != NULL && id->kind == IMAP_VALUE_TEXT) {
 		(void)map_put(&m->known, id->text, m);
 	} else if (header != NULL) {
 		struct import_spare *s = arena_alloc(&m->pass->arena, sizeof(*s));
 
-		s->uid = (uint32_t)import_number(import_item(word->next, "UID"), UINT32_MAX);
+		s->uid = (uint32_t)imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX);
 		s->next = map_put(&m->waiting, header_key(&m->pass->arena, header->text), s);
 	}
 }
@@ -74,7 +75,8 @@ static bool ask_pop3(struct uidl_match *m, const char *line)
 	struct fault *why = &m->pass->user->why;
 
 	buffer_clear(&m->answer);
-	if (!imap_asker_write(m->pop3, bytes_of(line), why) || !imap_asker_read(m->pop3, 0, &m->answer, why))
+	if (!client_stream_write(m->pop3, bytes_of(line), why) ||
+	    !client_stream_read_line(m->pop3, POP3_LINE_MAX, &m->answer, why))
 		return false;
 	return m->answer.p[0] == '+' ||
 	       fault_set(why, FAULT_CLIENT, "the source says: %.*s", BYTES_FMT(bytes_trim(buffer_bytes(&m->answer))));
@@ -87,7 +89,7 @@ static bool ask_pop3_lines(struct uidl_match *m, const char *line)
 	for (buffer_clear(&m->answer); m->answer.n < POP3_ANSWER_MAX;) {
 		size_t start = m->answer.n;
 
-		if (!imap_asker_read(m->pop3, 0, &m->answer, &m->pass->user->why))
+		if (!client_stream_read_line(m->pop3, POP3_LINE_MAX, &m->answer, &m->pass->user->why))
 			return false;
 		if (bytes_equal_str(bytes_from(buffer_bytes(&m->answer), start), ".\r\n")) {
 			m->answer.n = start;
@@ -101,7 +103,7 @@ static bool log_in_by_pop3(struct uidl_match *m)
 {
 	struct import_user *u = m->pass->user;
 	struct import_login l;
-	bool ok = import_login_prepare(u, &l) && (m->pop3 = imap_asker_dial(&u->job->pop3, &u->why)) != NULL;
+	bool ok = import_login_prepare(u, &l) && (m->pop3 = import_link_open_stream(&u->job->pop3, &u->why)) != NULL;
 
 	if (ok) {
 		if (l.needs_sasl)
@@ -183,20 +185,20 @@ bool import_uidls(struct import_pass *p)
 	          log_in_by_pop3(&m) && ask_pop3_lines(&m, "UIDL\r\n") &&
 	          match_uidls(&m, arena_copy(&p->arena, buffer_bytes(&m.answer)));
 
-	imap_asker_free(&m.pop3);
+	client_stream_free(&m.pop3);
 	map_fini(&m.known);
 	map_fini(&m.waiting);
 	buffer_fini(&m.answer);
 	return ok;
 }
 
-static void drop_stored_uidl(void *arg, uint64_t number, const struct csync_value *word)
+static void drop_stored_uidl(void *arg, uint64_t number, const struct imap_value *word)
 {
-	const struct csync_value *id = stored_uidl(word->next);
+	const struct imap_value *id = stored_uidl(word->next);
 
 	(void)number;
-	if (id != NULL && id->kind == CSYNC_TEXT)
-		(void)map_take_u64(arg, import_number(import_item(word->next, "UID"), UINT32_MAX));
+	if (id != NULL && id->kind == IMAP_VALUE_TEXT)
+		(void)map_take_u64(arg, imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX));
 }
 
 bool import_uidls_of_files(struct import_pass *p)

@@ -102,6 +102,8 @@ static int run_demo_command(const struct args *a)
 		(void)printf("No client was disconnected, and each acknowledged message is there once.\n");
 	ok = ok && store_remove_tree(dir, TREE_DEPTH, &why);
 	murder_free(d.m);
+	for (size_t i = 0; i < DEMO_CLIENTS; i++)
+		imap_collector_fini(&d.clients[i].input);
 	free(d.changes);
 	return ok ? 0 : command_failed(&why);
 }

@@ -11,7 +11,10 @@
 #include "alloc.h"
 #include "clock.h"
 #include "demo_private.h"
+#include "imap_response.h"
+#include "imap_value.h"
 
+#define MAX_RESPONSE 65536
 #define TURN_MS 20
 #define AGAIN_MS 300 /* until a client that was disconnected comes back */
 #define IDLE_MS 3000
@@ -20,6 +23,7 @@
 static void client_lost(struct demo *d, struct demo_client *c)
 {
 	(void)close(c->fd);
+	imap_collector_fini(&c->input);
 	d->disconnected++;
 	*c = (struct demo_client){ .fd = -1, .task = c->task, .user = c->user, .last_uid = c->last_uid };
 	c->due_ms = clock_mono_ms() + AGAIN_MS;
@@ -77,6 +81,10 @@ static void client_due(struct demo *d, struct demo_client *c)
 {
 	if (c->step == STEP_DOWN) {
 		c->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+		c->input.limits = (struct imap_limits){ .line = MAX_RESPONSE,
+			                                .literal = MAX_RESPONSE,
+			                                .response = 2 * MAX_RESPONSE,
+			                                .skips_literals = true };
 		c->step = STEP_GREETING;
 		c->asked_ms = clock_mono_ms();
 		if (c->fd < 0 || connect(c->fd, (const struct sockaddr *)&d->front, sizeof(d->front)) != 0)
@@ -117,47 +125,60 @@ static void client_tagged(struct demo *d, struct demo_client *c, bool is_ok)
 	client_answered(d, c, STEP_REST, d->is_checking ? 0 : c->asked_ms * (uint64_t)c->fd % REST_MS);
 }
 
-static void client_line(struct demo *d, struct demo_client *c, const char *line)
+/* The response to "UID FETCH n:*" always includes the last message, even if it was read before. */
+static void client_fetched(struct demo *d, struct demo_client *c, const struct imap_value *items)
 {
-	const struct murder_user *u = &d->m->users[c->user];
-	const char *uid = strstr(line, "FETCH (UID ");
-	size_t number;
+	const struct bytes prefix = BYTES_LIT("Subject: change ");
+	const size_t uid = imap_value_number(imap_value_get(items, "UID"), UINT32_MAX);
+	uint64_t number;
 
-	if (c->step == STEP_GREETING) {
-		client_ask(d, c, STEP_LOGIN, "a LOGIN %s %s\r\n", u->name, u->password);
-	} else if (strncmp(line, "a ", 2) == 0) {
-		client_tagged(d, c, strncmp(line, "a OK", 4) == 0);
-	} else if (line[0] == '+') {
-		client_answered(d, c, STEP_IDLE, IDLE_MS);
-	} else if (strncmp(line, "* BYE", 5) == 0) {
-		client_lost(d, c);
-	} else if (line[0] == '*' && uid != NULL) {
-		number = strtoul(uid + 11, NULL, 10);
-		c->is_new = number > c->last_uid; /* the last message comes always, also if it was read before */
-		c->last_uid = c->is_new ? number : c->last_uid;
-	} else if (strncmp(line, "Subject: change ", 16) == 0 && c->task == DEMO_CHECKS && c->is_new) {
-		number = strtoul(line + 16, NULL, 10);
-		if (number < d->change_count && d->changes[number].user == c->user)
+	if (uid <= c->last_uid)
+		return;
+	c->last_uid = uid;
+	for (const struct imap_value *v = imap_value_first(items); v != NULL && c->task == DEMO_CHECKS; v = v->next) {
+		if (bytes_starts(v->text, prefix) &&
+		    bytes_to_u64(bytes_trim(bytes_from(v->text, prefix.n)), SIZE_MAX, &number) &&
+		    number < d->change_count && d->changes[number].user == c->user)
 			d->changes[number].found++;
 	}
+}
+
+static void client_response(struct demo *d, struct demo_client *c, struct bytes response)
+{
+	const struct murder_user *u = &d->m->users[c->user];
+	const struct imap_value *name;
+	struct arena a = { 0 };
+	struct imap_response r;
+	uint64_t number;
+
+	if (!imap_response_parse(response, &r) || bytes_equal_str(r.word, "BYE"))
+		client_lost(d, c);
+	else if (c->step == STEP_GREETING)
+		client_ask(d, c, STEP_LOGIN, "a LOGIN %s %s\r\n", u->name, u->password);
+	else if (r.is_continuation)
+		client_answered(d, c, STEP_IDLE, IDLE_MS);
+	else if (!r.is_untagged)
+		client_tagged(d, c, bytes_equal_str(r.word, "OK"));
+	else if (imap_value_parse(response, &a, &name, &number) && imap_value_is(name, "FETCH"))
+		client_fetched(d, c, name->next);
+	arena_fini(&a);
 }
 
 static void client_read(struct demo *d, struct demo_client *c)
 {
 	char data[16384];
-	ssize_t n = recv(c->fd, data, sizeof(data), MSG_DONTWAIT);
+	const ssize_t n = recv(c->fd, data, sizeof(data), MSG_DONTWAIT);
+	struct bytes in = bytes_make(data, n > 0 ? (size_t)n : 0);
 
 	if (n == 0 || (n < 0 && errno != EAGAIN))
 		client_lost(d, c);
-	for (ssize_t i = 0; i < n && c->fd >= 0; i++) {
-		if (data[i] != '\n') {
-			c->line[c->length] = data[i];
-			c->length += c->length + 1 < sizeof(c->line); /* the end of a long line matters to nobody */
-			continue;
-		}
-		c->line[c->length] = '\0';
-		c->length = 0;
-		client_line(d, c, c->line);
+	while (in.n > 0 && c->fd >= 0) {
+		const enum imap_collect_result result = imap_collect(&c->input, &in);
+
+		if (result == IMAP_COLLECTED)
+			client_response(d, c, buffer_bytes(&c->input.response));
+		else if (result == IMAP_COLLECT_LIMIT)
+			client_lost(d, c);
 	}
 }
 
@@ -196,6 +217,7 @@ void demo_check_again(struct demo *d)
 		d->changes[i].found = 0;
 	for (size_t i = 0; i < DEMO_USERS; i++) {
 		(void)close(d->clients[i].fd);
+		imap_collector_fini(&d->clients[i].input);
 		d->clients[i] = (struct demo_client){ .fd = -1, .task = DEMO_CHECKS, .user = i };
 		d->users[i].checked_ms = d->users[i].told_ms = 0;
 	}

@@ -4,6 +4,7 @@
 
 #include <netinet/in.h>
 
+#include "imap_reader.h"
 #include "murder_private.h"
 
 #define DEMO_USERS 10
@@ -23,10 +24,8 @@ struct demo_client {
 	uint64_t due_ms;   /* when it does something by itself */
 	uint64_t asked_ms; /* it waits for an answer since then; 0: it does not */
 	size_t last_uid;   /* up to which it has read */
-	bool is_new;       /* the message that is being told */
 	size_t change;     /* what it has sent */
-	char line[256];
-	size_t length;
+	struct imap_collector input;
 };
 
 /* A message that a client has sent. */

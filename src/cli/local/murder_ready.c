@@ -1,5 +1,4 @@
 /* murder_ready.c - from started to serving: wait for every daemon, give each user an INBOX. */
-#include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,12 +10,14 @@
 #include "clock.h"
 #include "cluster.h"
 #include "http_get.h"
+#include "imap_client.h"
 #include "murder_private.h"
 #include "names.h"
 
 #define READY_MS 60000
 #define STEP_MS 30
 #define ASK_MS 1000
+#define IMAP_MS 30000
 #define FIND_MS 10000
 
 bool murder_nap(unsigned ms)
@@ -65,35 +66,22 @@ bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
 	return true;
 }
 
-static size_t drop_body(char *data, size_t size, size_t count, void *arg)
-{
-	(void)data;
-	(void)arg;
-	return size * count;
-}
-
 /* One IMAP command as the administrator, through a frontend. */
 static bool imap_do(const struct murder *m, const char *address, const char *command, struct fault *why)
 {
-	CURL *curl = curl_easy_init();
-	char *url = must_printf("imap://%s", address);
-	CURLcode result = CURLE_FAILED_INIT;
+	const struct client_stream_options options = { .scheme = "imap",
+		                                       .address = address,
+		                                       .is_plain = true,
+		                                       .user = "admin",
+		                                       .password = m->admin_password,
+		                                       .open_timeout_ms = IMAP_MS,
+		                                       .idle_timeout_ms = IMAP_MS };
+	struct imap_client *c = imap_client_new(client_stream_new(&options));
+	struct fault cause;
+	const bool ok = imap_client_run(c, bytes_of(command), NULL, NULL, &cause);
 
-	if (curl != NULL) {
-		(void)curl_easy_setopt(curl, CURLOPT_URL, url);
-		(void)curl_easy_setopt(curl, CURLOPT_USERNAME, "admin");
-		(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, m->admin_password);
-		(void)curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, command);
-		(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 30000L);
-		(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-		(void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
-		(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, drop_body);
-		result = curl_easy_perform(curl);
-		curl_easy_cleanup(curl);
-	}
-	free(url);
-	return result == CURLE_OK ||
-	       fault_set(why, FAULT_OPERATOR, "%s at %s: %s", command, address, curl_easy_strerror(result));
+	imap_client_free(&c);
+	return ok || fault_set(why, FAULT_OPERATOR, "%s: %s", command, cause.what);
 }
 
 static void count_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)

@@ -32,7 +32,7 @@ static bool ask_what_fits(const struct config *config, struct bytes root, size_t
 		(void)printf("new at Cyrus: the EMAILIDs and THREADIDs of messages that did not come from there\n");
 		buffer_add_str(&command, "XFERCHECK ");
 		imap_write_string(&command, buffer_bytes(&home.name), true);
-		ok = imap_asker_send(home.asker, buffer_bytes(&command), print_misfit, refusals, why);
+		ok = imap_client_run(home.asker, buffer_bytes(&command), print_misfit, refusals, why);
 	}
 	buffer_fini(&command);
 	tree_home_close(&home);

@@ -9,7 +9,7 @@
 #include "alloc.h"
 #include "arena.h"
 #include "cluster.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_lex.h"
 #include "location.h"
 #include "names.h"
@@ -109,13 +109,13 @@ static bool ask_sizes(struct survey *s, const struct config *config, const char 
                       struct fault *why)
 {
 	struct asked q = { .survey = s, .names = names_of(config, BYTES_NONE, true), .server = server };
-	struct imap_asker *a = imap_asker_new(config, at, why);
-	bool ok = a != NULL && imap_asker_separator(a, &q.names.sep, why);
+	struct imap_client *a = imap_admin_new(config, at, why);
+	bool ok = a != NULL && imap_client_separator(a, &q.names.sep, why);
 
 	q.names.default_domain = NULL;
 	q.names.unix_sep = q.names.sep == '/';
-	ok = ok && imap_asker_send(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
-	imap_asker_free(&a);
+	ok = ok && imap_client_run(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
+	imap_client_free(&a);
 	return ok;
 }
 

@@ -1,7 +1,7 @@
 layer_sources += files(
   'cluster.c',
   'http_get.c',
-  'imap_ask.c',
+  'imap_admin.c',
   'mupdate_visit.c',
   'tree_home.c',
 )

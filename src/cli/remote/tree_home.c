@@ -77,8 +77,8 @@ bool tree_home_open(struct tree_home *h, const struct config *config, struct byt
 {
 	struct names names = names_of(config, BYTES_NONE, true);
 	struct home_search s = { .root = root, .not_mail = &h->not_mail };
-	bool ok = find_home(h, config, &s, why) && (h->asker = imap_asker_new(config, h->at, why)) != NULL &&
-	          imap_asker_separator(h->asker, &h->separator, why);
+	bool ok = find_home(h, config, &s, why) && (h->asker = imap_admin_new(config, h->at, why)) != NULL &&
+	          imap_client_separator(h->asker, &h->separator, why);
 
 	if (ok) {
 		names.sep = h->separator;
@@ -91,7 +91,7 @@ bool tree_home_open(struct tree_home *h, const struct config *config, struct byt
 
 void tree_home_close(struct tree_home *h)
 {
-	imap_asker_free(&h->asker);
+	imap_client_free(&h->asker);
 	cluster_fini(&h->cluster);
 	buffer_fini(&h->name);
 	buffer_fini(&h->not_mail);

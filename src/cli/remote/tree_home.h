@@ -4,13 +4,13 @@
 #define ROOST_VERBS_TREE_HOME_H
 
 #include "cluster.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 
 /* Zero-initialise. */
 struct tree_home {
 	struct cluster cluster;
 	const struct services *at; /* in CLUSTER */
-	struct imap_asker *asker;
+	struct imap_client *asker;
 	char separator;
 	struct buffer name;     /* of the root, as administrators write it there */
 	struct buffer not_mail; /* a line "left out: ..." for each mailbox of the tree that IMAP does not show */

@@ -29,7 +29,7 @@ struct standby_run {
 	struct bytes top;
 	struct map by_name;         /* of LIST, as Cyrus calls them */
 	struct old_record *records; /* of other servers, in LIST's arena */
-	struct imap_asker *asker;
+	struct imap_client *asker;
 	struct fault why;
 };
 
@@ -94,7 +94,7 @@ static bool reach_standby_server(struct standby_run *s)
 			                 l->at[0].master->server, l->at[i].master->server);
 		(void)map_put(&s->by_name, l->at[i].cyrus_name, &l->at[i]);
 	}
-	s->asker = imap_asker_new(s->config, &l->at[0].master->at, &s->why);
+	s->asker = imap_admin_new(s->config, &l->at[0].master->at, &s->why);
 	return s->asker != NULL;
 }
 
@@ -104,7 +104,7 @@ static bool ask_about_standby(struct standby_run *s, const char *words, struct b
 	bool ok;
 
 	csync_put_text(&(struct csync_writer){ .out = &command }, words, name);
-	ok = imap_asker_send(s->asker, buffer_bytes(&command), NULL, NULL, &s->why);
+	ok = imap_client_run(s->asker, buffer_bytes(&command), NULL, NULL, &s->why);
 	buffer_fini(&command);
 	return ok;
 }
@@ -201,7 +201,7 @@ static int run_standby(const struct args *a, struct bytes top, bool (*act)(struc
 		print_standbys(&s.list, a->out);
 	else if (ok)
 		ok = reach_standby_server(&s) && act(&s);
-	imap_asker_free(&s.asker);
+	imap_client_free(&s.asker);
 	map_fini(&s.by_name);
 	arena_fini(&s.list.arena);
 	cluster_fini(&s.cluster);

@@ -41,7 +41,8 @@ static void standby_told(void *arg, struct bytes line)
 	csync_reader_fini(&r);
 }
 
-static bool read_standby_pages(struct standby_page *p, struct imap_asker *asker, struct bytes prefix, struct fault *why)
+static bool read_standby_pages(struct standby_page *p, struct imap_client *asker, struct bytes prefix,
+                               struct fault *why)
 {
 	bool ok;
 
@@ -54,7 +55,7 @@ static bool read_standby_pages(struct standby_page *p, struct imap_asker *asker,
 		csync_put_text(&w, "AFTER", p->last);
 		csync_close(&w);
 		p->last = BYTES_NONE;
-		ok = imap_asker_send(asker, buffer_bytes(&command), standby_told, p, why);
+		ok = imap_client_run(asker, buffer_bytes(&command), standby_told, p, why);
 		buffer_fini(&command);
 	} while (ok && p->last.n > 0);
 	return ok;
@@ -64,13 +65,13 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
                        struct bytes top, struct fault *why)
 {
 	struct standby_page p = { .list = l, .master = master, .top = top };
-	struct imap_asker *asker = imap_asker_new(config, &master->at, why);
+	struct imap_client *asker = imap_admin_new(config, &master->at, why);
 	bool ok = asker != NULL && read_standby_pages(&p, asker, top, why) &&
 	          (top.n == 0 ||
 	           read_standby_pages(&p, asker, bytes_of(arena_printf(&l->arena, "DELETED.%.*s", BYTES_FMT(top))),
 	                              why));
 
-	imap_asker_free(&asker);
+	imap_client_free(&asker);
 	/* A server of an older version has none. */
 	return ok || strstr(why->what, "BAD unknown command") != NULL || fault_context(why, "%s", master->server);
 }

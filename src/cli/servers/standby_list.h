@@ -4,7 +4,7 @@
 
 #include "arena.h"
 #include "cluster.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 
 struct standby {
 	const struct cluster_node *master;

@@ -8,7 +8,7 @@
 #include "arena_grow.h"
 #include "cluster.h"
 #include "command.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "names.h"
@@ -82,19 +82,19 @@ static void print_script(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-static bool ask_for_scripts(struct imap_asker *asker, struct bytes user, imap_ask_fn *answered,
+static bool ask_for_scripts(struct imap_client *asker, struct bytes user, imap_untagged_fn *answered,
                             struct script_listing *l, struct fault *why)
 {
 	struct buffer inbox = { 0 }, command = { 0 };
 	char separator;
-	bool ok = imap_asker_separator(asker, &separator, why);
+	bool ok = imap_client_separator(asker, &separator, why);
 
 	if (ok) {
 		buffer_addf(&inbox, "user%c", separator);
 		names_encode_user(user, &inbox);
 		buffer_add_str(&command, "XSCRIPTS ");
 		imap_write_string(&command, buffer_bytes(&inbox), true);
-		ok = imap_asker_send(asker, buffer_bytes(&command), answered, l, why);
+		ok = imap_client_run(asker, buffer_bytes(&command), answered, l, why);
 	}
 	buffer_fini(&inbox);
 	buffer_fini(&command);
@@ -105,7 +105,7 @@ static bool list_scripts(const struct config *config, const char *user, const ch
                          struct fault *why)
 {
 	struct script_listing l = { .out = out, .only = only };
-	struct imap_asker *asker = NULL;
+	struct imap_client *asker = NULL;
 	struct cluster c;
 	size_t i = 0;
 	bool ok;
@@ -116,10 +116,10 @@ static bool list_scripts(const struct config *config, const char *user, const ch
 		printer_list(out, "scripts", script_columns);
 	while (i < c.front_count && !c.fronts[i].is_up)
 		i++;
-	ok = i < c.front_count ? (asker = imap_asker_new(config, &c.fronts[i].at, why)) != NULL &&
+	ok = i < c.front_count ? (asker = imap_admin_new(config, &c.fronts[i].at, why)) != NULL &&
 	                                 ask_for_scripts(asker, bytes_of(user), print_script, &l, why)
 	                       : fault_set(why, FAULT_TRANSIENT, "no frontend is up");
-	imap_asker_free(&asker);
+	imap_client_free(&asker);
 	cluster_fini(&c);
 	if (ok && l.count == 0 && only != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s has no script \"%s\"", user, only);
@@ -175,8 +175,8 @@ static bool print_failing_users(const struct config *config, const struct servic
                                 struct fault *why)
 {
 	struct failing_users f = { .out = out };
-	struct imap_asker *asker = imap_asker_new(config, master, why);
-	bool ok = asker != NULL && imap_asker_send(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
+	struct imap_client *asker = imap_admin_new(config, master, why);
+	bool ok = asker != NULL && imap_client_run(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
 	if (f.count > 0)
 		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
@@ -192,7 +192,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 	}
 	if (ok && f.incomplete.n > 0)
 		ok = fault_set(why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(f.incomplete));
-	imap_asker_free(&asker);
+	imap_client_free(&asker);
 	arena_fini(&f.arena);
 	return ok;
 }

@@ -5,7 +5,7 @@
 #include "arena.h"
 #include "cluster.h"
 #include "command.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "utc.h"
@@ -66,7 +66,7 @@ static int ask_frontends(const struct args *a, const char *command, bool is_end)
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
-		if (f->is_up && !imap_ask(config, &f->at, command, ASK_MS, print_session, &l, &why))
+		if (f->is_up && !imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
 			status = command_failed(&why);
 	}
 	if (status == 0 && is_end && a->out->rows == 0)

@@ -1,6 +1,5 @@
 /* cmd_trace.c - `roost trace ID | --mailbox NAME`: what has happened to a message or a mailbox, from the records of
  * all frontends and members. */
-#include <curl/curl.h>
 #include <stdio.h>
 
 #include "command.h"
@@ -52,7 +51,6 @@ static int tell_story(struct story *s, bool is_json)
 	s->hosts = arena_array(&s->arena, s->host_count, sizeof(*s->hosts));
 	for (size_t i = 0; i < s->host_count; i++)
 		s->hosts[i].node = i < c.front_count ? &c.fronts[i] : &c.members[i - c.front_count];
-	(void)curl_global_init(CURL_GLOBAL_DEFAULT); /* before threads; a failure shows at each host */
 	story_follow(s);
 	story_hang_up(s);
 	(is_json ? story_write_json : story_write_text)(s, &out);

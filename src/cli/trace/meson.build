@@ -2,5 +2,7 @@ layer_sources += files(
   'cmd_trace.c',
   'story_follow.c',
   'story_hosts.c',
+  'story_http.c',
+  'story_legacy.c',
   'story_print.c',
 )

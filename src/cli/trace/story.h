@@ -8,6 +8,9 @@
 #include "map.h"
 #include "trace_line.h"
 
+#define STORY_CONNECT_MS 5000
+#define STORY_MAX_ANSWER (16u << 20)
+
 struct story_host {
 	const struct cluster_node *node;
 	enum { HOST_ANSWERED, HOST_FAILED, HOST_TOO_OLD } state;
@@ -17,9 +20,10 @@ struct story_host {
 	uint64_t gap_lines, gap_us; /* those before, and the end of the last gap */
 	bool is_cut;
 
-	/* story_hosts.c's: */
+	/* For the search: */
 	const struct story *story;
-	struct imap_asker *asker;
+	enum { STORY_UNKNOWN, STORY_HTTP, STORY_HTTPS, STORY_LEGACY } protocol;
+	struct client_stream *stream; /* of STORY_LEGACY */
 	struct buffer answer;
 	pthread_t thread;
 	bool has_thread;
@@ -48,7 +52,7 @@ struct story {
 	struct story_place *places;
 	size_t host_count, event_count, event_cap, place_count, place_cap;
 	struct map names, lines; /* sets: the message's ids, and the lines that are known */
-	struct buffer terms;     /* commands for the next round */
+	struct buffer terms;     /* for the next round, one on each line */
 	size_t term_count;       /* of all rounds */
 	bool is_of_mailbox;
 	bool is_cut; /* not everything was followed */
@@ -58,6 +62,12 @@ struct story {
  */
 void story_ask(struct story *s);
 void story_hang_up(struct story *s);
+
+/* story_http.c and story_legacy.c. Each blocks, and returns false with h->why. A search sends the terms, appends the
+ * lines that were found to h->answer, and sets the host's other results. */
+bool story_choose_protocol(struct story_host *h);
+bool story_search_http(struct story_host *h);
+bool story_search_legacy(struct story_host *h);
 
 /* story_follow.c. What to begin with: a Message-ID or another id, or the internal name of a mailbox. */
 void story_add_name(struct story *s, struct bytes name);

@@ -16,7 +16,7 @@ static bool add_story_term(struct story *s, const char *kind, struct bytes value
 		return false;
 	}
 	s->term_count++;
-	buffer_addf(&s->terms, "TERM %s ", kind);
+	buffer_addf(&s->terms, "%s ", kind);
 	trace_value_write(&s->terms, value);
 	if (uid != 0)
 		buffer_addf(&s->terms, " %llu", (unsigned long long)uid);

@@ -2,78 +2,17 @@
 #include "story.h"
 
 #include "arena_grow.h"
-#include "imap_ask.h"
+#include "client_stream.h"
 #include "thread.h"
-
-#define TRACE_CONNECT_MS 5000
-#define TRACE_ANSWER_MAX (16u << 20)
-
-static bool upgrade_to_trace(struct story_host *h, struct imap_asker *http, const char *address)
-{
-	struct buffer line = { 0 };
-	bool ok;
-
-	buffer_addf(&line, "GET /trace HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: roost-trace\r\n\r\n",
-	            address);
-	ok = imap_asker_write(http, buffer_bytes(&line), &h->why);
-	buffer_clear(&line);
-	ok = ok && imap_asker_read(http, 0, &line, &h->why);
-	if (bytes_starts(buffer_bytes(&line), BYTES_LIT("HTTP/1.1 404")))
-		h->state = HOST_TOO_OLD;
-	if (ok && !bytes_starts(buffer_bytes(&line), BYTES_LIT("HTTP/1.1 101")))
-		ok = fault_set(&h->why, FAULT_TRANSIENT, "%s says: %.*s", address,
-		               BYTES_FMT(bytes_trim(buffer_bytes(&line))));
-	while (ok && bytes_trim(buffer_bytes(&line)).n > 0) {
-		buffer_clear(&line);
-		ok = imap_asker_read(http, 0, &line, &h->why);
-	}
-	buffer_fini(&line);
-	return ok && imap_asker_write(http, BYTES_LIT("START\r\n"), &h->why);
-}
-
-static bool dial_for_trace(struct story_host *h)
-{
-	const struct imap_dial dial = { .scheme = "http",
-		                        .address = h->node->at.at[SERVICE_ADMIN],
-		                        .is_plain = true,
-		                        .patience_ms = TRACE_CONNECT_MS };
-	struct imap_asker *http;
-
-	if (dial.address[0] == '\0')
-		return fault_set(&h->why, FAULT_OPERATOR, "%s",
-		                 h->node->is_up ? "it has no admin_listen" : "it is down");
-	http = imap_asker_dial(&dial, &h->why);
-	if (http != NULL && upgrade_to_trace(h, http, dial.address))
-		h->asker = imap_asker_switch(http, h->story->config, "pop3", &h->why);
-	imap_asker_free(&http);
-	return h->asker != NULL;
-}
-
-/* "+OK oldest lost all|cut" */
-static bool take_search_status(struct story_host *h, struct bytes line)
-{
-	if (!bytes_equal_str(trace_take(&line, ' '), "+OK") ||
-	    !bytes_to_u64(trace_take(&line, ' '), INT64_MAX, &h->oldest_us) ||
-	    !bytes_to_u64(trace_take(&line, ' '), INT64_MAX, &h->lost))
-		return fault_set(&h->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(line));
-	h->is_cut = h->is_cut || bytes_starts(line, BYTES_LIT("cut"));
-	return true;
-}
 
 static bool search_at_host(struct story_host *h)
 {
-	if ((h->asker == NULL && !dial_for_trace(h)) ||
-	    !imap_asker_write(h->asker, buffer_bytes(&h->story->terms), &h->why))
+	if (h->node->at.at[SERVICE_ADMIN][0] == '\0')
+		return fault_set(&h->why, FAULT_OPERATOR, "%s",
+		                 h->node->is_up ? "it has no admin_listen" : "it is down");
+	if (h->protocol == STORY_UNKNOWN && !story_choose_protocol(h))
 		return false;
-	while (h->answer.n < TRACE_ANSWER_MAX) {
-		const size_t at = h->answer.n;
-
-		if (!imap_asker_read(h->asker, 0, &h->answer, &h->why))
-			return false;
-		if (!ascii_is_digit(h->answer.p[at]))
-			return take_search_status(h, bytes_trim(bytes_from(buffer_bytes(&h->answer), at)));
-	}
-	return fault_set(&h->why, FAULT_LIMIT, "its answer has no end");
+	return h->protocol == STORY_LEGACY ? story_search_legacy(h) : story_search_http(h);
 }
 
 static void *ask_story_host(void *arg)
@@ -105,7 +44,6 @@ static void take_story_line(struct story *s, struct story_host *h, struct bytes 
 
 void story_ask(struct story *s)
 {
-	buffer_add_str(&s->terms, "SEARCH\r\n");
 	for (struct story_host *h = s->hosts; h < s->hosts + s->host_count; h++) {
 		h->story = s;
 		h->has_thread = thread_start(&h->thread, "trace", ask_story_host, h, NULL);
@@ -125,5 +63,5 @@ void story_ask(struct story *s)
 void story_hang_up(struct story *s)
 {
 	for (size_t i = 0; i < s->host_count; i++)
-		imap_asker_free(&s->hosts[i].asker);
+		client_stream_free(&s->hosts[i].stream);
 }

@@ -6,7 +6,7 @@
 
 #include "cluster.h"
 #include "command.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_writer.h"
 #include "names.h"
 #include "users.h"
@@ -33,16 +33,16 @@ const char *account_name_warning(const struct config *config, const char *name)
 }
 
 /* Logged in at the first frontend that answers. NULL with WHY. */
-static struct imap_asker *reach_a_frontend(const struct config *config, const struct cluster *c, char *separator_r,
-                                           struct fault *why)
+static struct imap_client *reach_a_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+                                            struct fault *why)
 {
 	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
 	for (size_t i = 0; i < c->front_count; i++) {
-		struct imap_asker *to = c->fronts[i].is_up ? imap_asker_new(config, &c->fronts[i].at, why) : NULL;
+		struct imap_client *to = c->fronts[i].is_up ? imap_admin_new(config, &c->fronts[i].at, why) : NULL;
 
-		if (to != NULL && imap_asker_separator(to, separator_r, why))
+		if (to != NULL && imap_client_separator(to, separator_r, why))
 			return to;
-		imap_asker_free(&to);
+		imap_client_free(&to);
 	}
 	return NULL;
 }
@@ -89,14 +89,14 @@ static void write_create_inbox(const struct args *a, char separator, struct buff
 	buffer_fini(&external);
 }
 
-static bool create_first_mailbox(const struct args *a, struct imap_asker *to, char separator, struct fault *why)
+static bool create_first_mailbox(const struct args *a, struct imap_client *to, char separator, struct fault *why)
 {
 	const char *warning = account_name_warning(a->config, a->operands[0]);
 	struct buffer command = { 0 };
 	bool is_new;
 
 	write_create_inbox(a, separator, &command);
-	is_new = imap_asker_send(to, buffer_bytes(&command), NULL, NULL, why);
+	is_new = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
 	buffer_fini(&command);
 	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
 		return fault_context(why, "the INBOX was not created");
@@ -108,14 +108,14 @@ static bool create_first_mailbox(const struct args *a, struct imap_asker *to, ch
 
 static bool create_user(const struct args *a, struct fault *why)
 {
-	struct imap_asker *to = NULL;
+	struct imap_client *to = NULL;
 	struct cluster c;
 	char separator = '/';
 	bool ok = cluster_read(a->config, &c, why) && check_new_user(a, &c, why) &&
 	          (to = reach_a_frontend(a->config, &c, &separator, why)) != NULL && create_login(a, &c, why) &&
 	          create_first_mailbox(a, to, separator, why);
 
-	imap_asker_free(&to);
+	imap_client_free(&to);
 	cluster_fini(&c);
 	return ok;
 }

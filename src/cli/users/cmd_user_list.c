@@ -9,7 +9,7 @@
 #include "arena.h"
 #include "cluster.h"
 #include "command.h"
-#include "imap_ask.h"
+#include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "last_logins.h"
@@ -110,17 +110,17 @@ static void note_login(void *arg, struct bytes user, struct bytes when)
 /* The rest is shown without, too: where there is no frontend, or Cyrus's mupdate server, which names none. */
 static void read_logins(const struct config *config, struct user_list *l)
 {
-	struct imap_asker *frontend = NULL;
+	struct imap_client *frontend = NULL;
 	const struct services *at = NULL;
 	struct cluster c;
 	struct fault why;
 
 	if (cluster_read(config, &c, &why))
 		at = find_frontend(&c);
-	if (at != NULL && ((frontend = imap_asker_new(config, at, &why)) == NULL ||
+	if (at != NULL && ((frontend = imap_admin_new(config, at, &why)) == NULL ||
 	                   !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
 		(void)command_failed(&why);
-	imap_asker_free(&frontend);
+	imap_client_free(&frontend);
 	cluster_fini(&c);
 }
 
@@ -191,7 +191,7 @@ static const struct table_column quota_columns[] = {
 struct shown {
 	struct printer *out;
 	const struct config *config;
-	struct imap_asker *frontend;
+	struct imap_client *frontend;
 	struct bytes user;
 	char separator;
 	bool has_owner_seen;
@@ -261,8 +261,8 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	struct buffer command = { 0 }, below = { 0 };
 	bool ok;
 
-	if (!imap_asker_separator(s->frontend, &s->separator, why) ||
-	    !imap_asker_use_owner_seen(s->frontend, &s->has_owner_seen, why))
+	if (!imap_client_separator(s->frontend, &s->separator, why) ||
+	    !imap_admin_use_owner_seen(s->frontend, &s->has_owner_seen, why))
 		return false;
 	buffer_addf(&s->root, "user%c", s->separator);
 	names_encode_user(s->user, &s->root);
@@ -275,7 +275,7 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	imap_write_string(&command, buffer_bytes(&below), true);
 	buffer_fini(&below);
 	buffer_add_str(&command, ") RETURN (STATUS (MESSAGES UNSEEN SIZE))");
-	ok = imap_asker_send(s->frontend, buffer_bytes(&command), hear_status, s, why);
+	ok = imap_client_run(s->frontend, buffer_bytes(&command), hear_status, s, why);
 	buffer_fini(&command);
 	return ok && (s->mailboxes > 0 || fault_set(why, FAULT_CLIENT, "%.*s has no mailbox", BYTES_FMT(s->user)));
 }
@@ -351,7 +351,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 
 	buffer_add_str(&command, "GETQUOTAROOT ");
 	imap_write_string(&command, buffer_bytes(&s->root), true);
-	ok = imap_asker_send(s->frontend, buffer_bytes(&command), hear_quota, s, why);
+	ok = imap_client_run(s->frontend, buffer_bytes(&command), hear_quota, s, why);
 	buffer_clear(&command);
 	buffer_add_str(&command, "XSESSIONS \"LIST\" ");
 	imap_write_string(&command, s->user, true);
@@ -360,8 +360,8 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 		struct fault one;
 
 		/* One of an earlier version does not know the command: the rest is shown all the same. */
-		if (c->fronts[i].is_up &&
-		    !imap_ask(s->config, &c->fronts[i].at, (const char *)command.p, ASK_MS, hear_session, s, &one))
+		if (c->fronts[i].is_up && !imap_admin_run(s->config, &c->fronts[i].at, (const char *)command.p, ASK_MS,
+		                                          hear_session, s, &one))
 			(void)command_failed(&one);
 	}
 	buffer_fini(&command);
@@ -405,9 +405,9 @@ static int show_user(const struct args *a)
 		at = find_frontend(&c);
 	if (ok && at == NULL)
 		ok = fault_set(&why, FAULT_TRANSIENT, "no frontend is up");
-	ok = ok && (s.frontend = imap_asker_new(config, at, &why)) != NULL && show_mailboxes(&s, &why) &&
+	ok = ok && (s.frontend = imap_admin_new(config, at, &why)) != NULL && show_mailboxes(&s, &why) &&
 	     show_rest(&s, &c, &why);
-	imap_asker_free(&s.frontend);
+	imap_client_free(&s.frontend);
 	cluster_fini(&c);
 	buffer_fini(&s.root);
 	buffer_fini(&s.quotas);

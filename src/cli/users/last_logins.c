@@ -36,12 +36,12 @@ static void hear_metadata(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-bool last_logins_ask(struct imap_asker *frontend, struct bytes user, last_login_fn *told, void *arg, struct fault *why)
+bool last_logins_ask(struct imap_client *frontend, struct bytes user, last_login_fn *told, void *arg, struct fault *why)
 {
 	struct asking k = { .told = told, .arg = arg };
 	struct buffer command = { 0 }, pattern = { 0 };
 	char separator;
-	bool ok = imap_asker_separator(frontend, &separator, why);
+	bool ok = imap_client_separator(frontend, &separator, why);
 
 	if (ok) {
 		buffer_addf(&k.prefix, "user%c", separator);
@@ -50,7 +50,7 @@ bool last_logins_ask(struct imap_asker *frontend, struct bytes user, last_login_
 		buffer_add_str(&command, "LIST \"\" ");
 		imap_write_string(&command, buffer_bytes(&pattern), true);
 		buffer_add_str(&command, " RETURN (METADATA (" ENTRY "))");
-		ok = imap_asker_send(frontend, buffer_bytes(&command), hear_metadata, &k, why);
+		ok = imap_client_run(frontend, buffer_bytes(&command), hear_metadata, &k, why);
 	}
 	buffer_fini(&k.prefix);
 	buffer_fini(&pattern);

@@ -22,15 +22,6 @@ struct imap_client *imap_client_new(struct client_stream *stream)
 	return c;
 }
 
-struct imap_client *imap_client_connect(const struct client_stream_options *options, struct fault *why)
-{
-	struct imap_client *c = imap_client_new(client_stream_new(options));
-
-	if (!client_stream_open(c->stream, why))
-		imap_client_free(&c);
-	return c;
-}
-
 void imap_client_free(struct imap_client **c)
 {
 	if (*c == NULL)
@@ -151,6 +142,13 @@ static enum imap_client_event await_imap_event(struct imap_client *c, struct fau
 	return event;
 }
 
+/* Not bytes_trim(): a literal at the end of the response may end with spaces. */
+static struct bytes without_line_end(struct bytes response)
+{
+	response.n -= bytes_ends(response, BYTES_LIT("\r\n")) ? 2 : 1;
+	return response;
+}
+
 bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
                      struct fault *why)
 {
@@ -160,7 +158,7 @@ bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_
 	imap_client_start(c, command);
 	while ((event = await_imap_event(c, why)) == IMAP_CLIENT_UNTAGGED) {
 		if (untagged != NULL)
-			untagged(arg, bytes_trim(buffer_bytes(&c->input.response)));
+			untagged(arg, without_line_end(buffer_bytes(&c->input.response)));
 		if (bytes_equal_nocase_str(r->word, "BYE"))
 			return fault_set(why, FAULT_TRANSIENT, "%s says: BYE %.*s", c->name, BYTES_FMT(r->rest));
 	}

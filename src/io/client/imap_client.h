@@ -31,8 +31,6 @@ struct imap_client {
 
 /* STREAM is given; NULL for a client on an event loop. */
 struct imap_client *imap_client_new(struct client_stream *stream);
-/* A client on a stream that is opened immediately. NULL with WHY. */
-struct imap_client *imap_client_connect(const struct client_stream_options *options, struct fault *why);
 /* Sets *C to NULL; NULL is allowed. */
 void imap_client_free(struct imap_client **c);
 

@@ -1,0 +1,70 @@
+/* imap_admin.c - see imap_admin.h. */
+#include "imap_admin.h"
+
+#include "net_address.h"
+
+#define ADMIN_CONNECT_MS 5000
+#define ADMIN_IDLE_MS 60000
+
+struct client_stream_options imap_admin_options(const struct config *config, const char *address)
+{
+	const bool is_local = net_address_is_loopback(bytes_of(address));
+
+	return (struct client_stream_options){
+		.address = address,
+		.is_plain = is_local || config_switch(config, "allowplaintext"),
+		/* No certificate is issued for 127.0.0.1. */
+		.tls = { .ca_file = config_string(config, "tls_client_ca_file"), .is_unverified = is_local },
+		.user = config_string(config, "mupdate_authname"),
+		.password = config_string(config, "mupdate_password"),
+		.connect_timeout_ms = ADMIN_CONNECT_MS,
+		.idle_timeout_ms = ADMIN_IDLE_MS,
+	};
+}
+
+static struct imap_client *new_admin_client(const struct config *config, const struct services *at, uint64_t idle_ms,
+                                            struct fault *why)
+{
+	const enum service service = at->at[SERVICE_IMAP][0] != '\0' ? SERVICE_IMAP : SERVICE_IMAPS;
+	struct client_stream_options options;
+
+	if (at->at[service][0] == '\0') {
+		(void)fault_set(why, FAULT_OPERATOR, "it serves no IMAP");
+		return NULL;
+	}
+	options = imap_admin_options(config, at->at[service]);
+	if (options.password == NULL) {
+		(void)config_fault(config, "mupdate_password", why, "is missing; an administrator asks");
+		return NULL;
+	}
+	options.scheme = service_name(service);
+	options.idle_timeout_ms = idle_ms;
+	return imap_client_new(client_stream_new(&options));
+}
+
+struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why)
+{
+	return new_admin_client(config, at, ADMIN_IDLE_MS, why);
+}
+
+bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
+                    imap_untagged_fn *untagged, void *arg, struct fault *why)
+{
+	struct imap_client *c = new_admin_client(config, at, (uint64_t)timeout_ms, why);
+	const bool ok = c != NULL && imap_client_run(c, bytes_of(command), untagged, arg, why);
+
+	imap_client_free(&c);
+	return ok;
+}
+
+static void note_owner_seen(void *arg, struct bytes response)
+{
+	if (bytes_equal_str(response, "* ENABLED XOWNERSEEN"))
+		*(bool *)arg = true;
+}
+
+bool imap_admin_use_owner_seen(struct imap_client *c, bool *is_certain_r, struct fault *why)
+{
+	*is_certain_r = false;
+	return imap_client_run(c, BYTES_LIT("ENABLE XOWNERSEEN"), note_owner_seen, is_certain_r, why);
+}

@@ -1,0 +1,24 @@
+/* imap_admin.h - an administrator's IMAP connection to a daemon of the cluster. Run commands with imap_client_run(). */
+#ifndef ROOST_CLI_IMAP_ADMIN_H
+#define ROOST_CLI_IMAP_ADMIN_H
+
+#include "config.h"
+#include "imap_client.h"
+#include "services.h"
+
+/* How a tool reaches the daemon at ADDRESS: it logs in with mupdate_authname and mupdate_password. From another host it
+ * requires TLS, verified with tls_client_ca_file, unless `allowplaintext` is set. It waits 5 s for the connection, and
+ * then at most a minute at a time. The caller sets the scheme. The result borrows from CONFIG and ADDRESS. */
+struct client_stream_options imap_admin_options(const struct config *config, const char *address);
+
+/* A client for the IMAP or IMAPS service of AT. It connects and logs in with its first command. Returns NULL with WHY
+ * if there is no such service or no password. */
+struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why);
+/* Run one COMMAND on a connection of its own, and wait at most TIMEOUT_MS at a time. */
+bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
+                    imap_untagged_fn *untagged, void *arg, struct fault *why);
+/* From now on \Seen is that of each mailbox's owner, not the administrator's. *IS_CERTAIN_R is false if the daemon does
+ * not support that. */
+bool imap_admin_use_owner_seen(struct imap_client *c, bool *is_certain_r, struct fault *why);
+
+#endif

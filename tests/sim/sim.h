@@ -1,11 +1,11 @@
 /* sim.h - a server's members, their arbiter, their clients and the network between them, simulated: one seed, one
  * story.
  *
- * Real are the replication core (src/engine/replica) and the arbiter's rules (src/directory/term). What stands around them in
- * a daemon is imitated: the member (src/backend/member*) in sim_member.c and sim_link.c, the journal's file with its
- * page cache, sectors and recovery in sim_disk.c, the directory's order of things in sim_arbiter.c, the LMTP frontend
- * in sim_client.c. The imitation is what makes a schedule cost milliseconds: tens of thousands can be run where the
- * real store, with its files and LMDB, would allow hundreds. What the imitation leaves out stands in
+ * Real are the replication core (src/engine/replica) and the arbiter's rules (src/directory/term). What stands around
+ * them in a daemon is imitated: the member (src/backend/member*) in sim_member.c and sim_link.c, the journal's file
+ * with its page cache, sectors and recovery in sim_disk.c, the directory's order of things in sim_arbiter.c, the LMTP
+ * frontend in sim_client.c. The imitation is what makes a schedule cost milliseconds: tens of thousands can be run
+ * where the real store, with its files and LMDB, would allow hundreds. What the imitation leaves out stands in
  * docs/architecture.md.
  *
  * Time is in microseconds of the world, and jumps from event to event; a member's own clock runs up to 1% faster or

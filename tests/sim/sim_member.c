@@ -1,4 +1,5 @@
-/* sim_member.c - one member: the real core, and around it what src/engine/member/local_member.c and member_directory.c do. */
+/* sim_member.c - one member: the real core, and around it what src/engine/member/local_member.c and member_directory.c
+ * do. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* sim_turn.c - a member's turns and its journal, as src/engine/member/partition/turn.c and the store have them: one turn at a
- * time, one flush at a time; a follower appends while a flush runs. */
+/* sim_turn.c - a member's turns and its journal, as src/engine/member/partition/turn.c and the store have them: one
+ * turn at a time, one flush at a time; a follower appends while a flush runs. */
 #include <string.h>
 
 #include "sim.h"

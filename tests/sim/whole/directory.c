@@ -1,6 +1,6 @@
-/* directory.c - the mupdate client in place of src/daemon/peer, and the mupdate server at its other end: the real registry of
- * members and the real rules of terms, in the server's order of things. It has no mailboxes: what members tell of those
- * is answered OK. */
+/* directory.c - the mupdate client in place of src/daemon/peer, and the mupdate server at its other end: the real
+ * registry of members and the real rules of terms, in the server's order of things. It has no mailboxes: what members
+ * tell of those is answered OK. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* ground.c - clock, log and SASL in place of src/base and src/access/auth. A member's clock is the world's, with its own rate.
+/* ground.c - clock, log and SASL in place of src/base and src/access/auth. A member's clock is the world's, with its
+ * own rate.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* witness.c - the witnesses of the members' processes, in place of src/engine/member/witness.c: each tells whom it was given
- * that its process was killed, by the words of the real one. Of a loss of power there is no witness. */
+/* witness.c - the witnesses of the members' processes, in place of src/engine/member/witness.c: each tells whom it was
+ * given that its process was killed, by the words of the real one. Of a loss of power there is no witness. */
 #include <string.h>
 
 #include "process_end.h"

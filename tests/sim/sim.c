@@ -329,16 +329,21 @@ static int run_seeds(uint64_t first, uint64_t last, const struct how *how, bool 
 
 static int find_bugs(void)
 {
+	/* The search for a rare bug begins near a seed that shows it, and wraps around. */
+	static const uint64_t hints[BUG_COUNT] = {
+		[BUG_BEACON_AFTER_ASK] = 3800, [BUG_ASK_UNREAD] = 5940, [BUG_NO_TERM_IDS] = 770
+	};
 	int missed = 0;
 
 	for (int bug = BUG_NONE + 1; bug < BUG_COUNT; bug++) {
 		const struct how how = { .bug = (enum sim_bug)bug, .is_async = bug >= BUG_SAVE_NOTHING };
 		struct result r = { .is_ok = true };
-		uint64_t seed = bug == BUG_BEACON_AFTER_ASK ? 3800
-		                                            : 0; /* it is rare: begin near a seed that shows it */
+		uint64_t seed = hints[bug];
 
-		for (int n = 0; n < BUG_SEEDS && r.is_ok; n++)
-			r = run(++seed, &how, NULL);
+		for (int n = 0; n < BUG_SEEDS && r.is_ok; n++) {
+			seed = seed % BUG_SEEDS + 1;
+			r = run(seed, &how, NULL);
+		}
 		missed += r.is_ok;
 		if (r.is_ok)
 			(void)printf("planted bug %d NOT found in %d seeds: %s\n", bug, BUG_SEEDS,

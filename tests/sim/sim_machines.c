@@ -47,12 +47,17 @@ static bool is_noted(const struct member *m, const struct sim_disk *d)
 {
 	const struct sim_run *noted = &m->sim->noted[m->self];
 
-	for (size_t i = 0; d->owner == m->self && i < SIM_TOKENS; i++) {
-		if (d->run.id == noted->id && d->run.number == noted->number && d->run.tokens[i] == noted->tokens[0])
+	if (d->owner != m->self)
+		return false;
+	if (d->joined.id == noted->id && d->joined.number == noted->number && d->joined.tokens[0] == noted->tokens[0])
+		return true;
+	if (d->run.id != noted->id || d->run.number != noted->number)
+		return false;
+	for (size_t i = 0; i < SIM_TOKENS; i++) {
+		if (d->run.tokens[i] == noted->tokens[0])
 			return true;
 	}
-	return d->owner == m->self && d->joined.id == noted->id && d->joined.number == noted->number &&
-	       d->joined.tokens[0] == noted->tokens[0];
+	return false;
 }
 
 /* A disk that IS_RIGHT for M: in its place, or with another machine; NULL: there is none. */

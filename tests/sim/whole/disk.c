@@ -285,9 +285,10 @@ static bool crash_is_due(struct wdisk *d)
 	return d->crash_in > 0 && --d->crash_in == 0;
 }
 
-static struct sector *sector_at(struct wdisk *d, uint64_t inode, uint64_t number)
+/* Searches the first COUNT sectors of D. */
+static struct sector *sector_at(struct wdisk *d, size_t count, uint64_t inode, uint64_t number)
 {
-	for (size_t i = d->sector_count; i > 0; i--) {
+	for (size_t i = count; i > 0; i--) {
 		if (d->sectors[i - 1].inode == inode && d->sectors[i - 1].number == number)
 			return &d->sectors[i - 1];
 	}
@@ -314,10 +315,11 @@ static void read_old(int fd, off_t off, uint8_t *to, size_t n)
 static void keep_old(struct wdisk *d, int fd, off_t off, off_t end, unsigned group)
 {
 	uint64_t inode = inode_of(fd), first = (uint64_t)off / SECTOR, count = ((uint64_t)end - 1) / SECTOR - first + 1;
+	const size_t known = d->sector_count;
 	uint8_t *old = NULL;
 
 	for (uint64_t i = 0; i < count; i++) {
-		struct sector *s = sector_at(d, inode, first + i);
+		struct sector *s = sector_at(d, known, inode, first + i);
 
 		if (s == NULL) {
 			if (old == NULL) {

@@ -3,6 +3,7 @@
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
 # make test     install what is missing, build, run every test
+# make check    the quick tests only
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
@@ -17,7 +18,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test test-site threads simulate lint format torture unnoticed bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test check test-site threads simulate lint format torture unnoticed bench clean
 
 all: deps-build
 	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
@@ -51,6 +52,9 @@ deb:
 
 test: deps-test
 	@tests/run-all
+
+check: deps-test all
+	@tests/run-all quick
 
 test-site: deps-test all
 	@packaging/install-deps deb site

@@ -14,8 +14,8 @@ add_project_arguments(
   '-Wno-unused-parameter', '-Wvla', '-fno-strict-aliasing', '-fno-omit-frame-pointer', language: 'c')
 
 if get_option('grouped')
-  # A variable may have the name of another file's function.
-  add_project_arguments('-Wno-shadow', language: 'c')
+  # A variable may have a name that another file of its group defines.
+  add_project_arguments('-Wno-shadow', meson.get_compiler('c').get_id() == 'gcc' ? '-Wshadow=local' : [], language: 'c')
 endif
 
 if get_option('fuzz')

@@ -7,6 +7,10 @@ unit_wraps = {
   'kv': ['mdb_version', 'file_read_all'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
+# These take seconds. They start first, and `make check` leaves them out.
+unit_slow = ['backup', 'checkpoint', 'compact', 'journal']
+# These use a real disk, also when TMPDIR is in memory.
+unit_on_disk = ['store']
 unit_arguments = {
   # Journals of the released version.
   'entry': custom_target('stored', input: '../released/stored.tar.xz', output: 'stored.segments', capture: true,
@@ -27,6 +31,7 @@ foreach folder : unit_folders
     endforeach
     program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: wraps,
       dependencies: deps + [dep_cmocka, dep_threads])
-    test(name, program, args: unit_arguments.get(name, []), suite: 'unit', timeout: 300)
+    test(name, program, args: unit_arguments.get(name, []), suite: name in unit_slow ? ['unit', 'slow'] : 'unit',
+      priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
   endforeach
 endforeach

@@ -335,8 +335,11 @@ static inline uint64_t verify(const char *name)
 
 static inline int make_base(void **state)
 {
+	const char *dir = getenv("TMPDIR");
+
 	(void)state;
-	(void)snprintf(base, sizeof(base), "/tmp/roost-test-store-XXXXXX");
+	(void)snprintf(base, sizeof(base), "%s/roost-test-store-XXXXXX",
+	               dir != NULL && strlen(dir) < sizeof(base) / 2 ? dir : "/tmp");
 	return mkdtemp(base) == NULL;
 }
 

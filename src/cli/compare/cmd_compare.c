@@ -10,6 +10,7 @@
 #include "base64.h"
 #include "import_private.h"
 #include "command.h"
+#include "differences.h"
 #include "inventory_imap.h"
 #include "net_address.h"
 #include "sieve_remote.h"
@@ -203,12 +204,12 @@ static void compare_with_directory(const struct inventory_reader *r, struct visi
 		name = r->folders[i].internal;
 		(void)map_take(&v->mail, name);
 		if (map_get(&v->listed, name) == NULL) {
-			(void)printf("%.*s: the directory does not have it\n", BYTES_FMT(name));
+			differences_add(v->out, name, "the directory does not have it");
 			v->problems++;
 		}
 	}
 	for (; map_next(&v->mail, &it, &name, &value); v->problems++)
-		(void)printf("%.*s: " INVENTORY_UNREAD ": %s does not list it\n", BYTES_FMT(name), v->home->server);
+		differences_add(v->out, name, INVENTORY_UNREAD ": %s does not list it", v->home->server);
 }
 
 static bool read_this_side(struct compare_run *c, struct visibility *v)
@@ -233,26 +234,32 @@ static bool read_this_side(struct compare_run *c, struct visibility *v)
 
 static void print_compare_summary(const struct compare_run *c, const struct visibility *v, size_t count)
 {
-	(void)printf("%.*s on %s: %zu folders, %zu messages, %zu difference%s", BYTES_FMT(c->root), v->home->server,
-	             c->folders, c->messages, count, count == 1 ? "" : "s");
+	printer_field(v->out, "mailbox", cell_text(c->root));
+	printer_field(v->out, "server", cell_str(v->home->server));
+	printer_field(v->out, "folders", cell_number(c->folders));
+	printer_field(v->out, "messages", cell_number(c->messages));
+	printer_field(v->out, "scripts_compared", cell_bool(!c->skips_scripts));
+	printer_field(v->out, "other_mailboxes", cell_number(v->others));
+	printer_text(v->out, "%.*s on %s: %zu folders, %zu messages, %zu difference%s", BYTES_FMT(c->root),
+	             v->home->server, c->folders, c->messages, count, count == 1 ? "" : "s");
 	if (c->skips_scripts && names_is_user_root(c->root))
-		(void)printf("; scripts were not compared");
+		printer_text(v->out, "; scripts were not compared");
 	if (v->others > 0)
-		(void)printf("; calendars and the like (%zu) were not compared", v->others);
-	(void)printf("\n");
+		printer_text(v->out, "; calendars and the like (%zu) were not compared", v->others);
+	printer_text(v->out, "\n");
 }
 
 /* Returns the exit status. */
 static int compare_sides(struct compare_run *c)
 {
 	struct cluster cluster;
-	struct visibility v = { .cluster = &cluster, .root = c->root };
+	struct visibility v = { .cluster = &cluster, .root = c->root, .out = c->args->out };
 	const bool ok = cluster_read(c->args->config, &cluster, &c->why) &&
 	                visibility_check(&v, c->args->config, &c->why) &&
 	                (v.home != NULL ||
 	                 fault_set(&c->why, FAULT_CLIENT, "no Roost server serves %.*s", BYTES_FMT(c->root))) &&
 	                read_this_side(c, &v);
-	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new) : 0;
+	const size_t count = ok ? v.problems + inventory_compare(&c->source, &c->here, c->ignores_new, v.out) : 0;
 
 	if (ok)
 		print_compare_summary(c, &v, count);
@@ -275,6 +282,7 @@ static int run_user_compare(const struct args *a)
 	int status = 0;
 
 	(void)signal(SIGPIPE, SIG_IGN);
+	differences_begin(a->out);
 	if (!read_source_url(a, &c.arena, &c.dial, &c.why) || !find_compared_tree(&c) || !read_source_side(&c) ||
 	    (c.save != NULL && !inventory_save(&c.source, c.save, c.subject, &c.why)))
 		status = command_failed(&c.why);
@@ -294,10 +302,10 @@ const struct cli_command roost_user_compare = {
 	.name = "user compare",
 	.summary = "Compare a user's mail with the original on Cyrus",
 	.operands = "NAME SOURCE",
-	.usage = "NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE] [--sieve HOST[:PORT]] "
-	         "[--ca-file FILE | --no-tls] [--no-sieve] [--ignore-new] [--shared [--as USER]] [-C FILE | --murder "
-	         "DIR]\n"
-	         "NAME FILE [--no-sieve] [--ignore-new] [--shared [--as USER]] [-C FILE | --murder DIR]",
+	.usage = "NAME imap[s]://HOST[:PORT] --master NAME --password-file FILE [--save FILE | --json] "
+	         "[--sieve HOST[:PORT]] [--ca-file FILE | --no-tls] [--no-sieve] [--ignore-new] "
+	         "[--shared [--as USER]] [-C FILE | --murder DIR]\n"
+	         "NAME FILE [--no-sieve] [--ignore-new] [--shared [--as USER]] [--json] [-C FILE | --murder DIR]",
 	.description = "Lists the differences between the user in Roost and the same user on a Cyrus backend, or in "
 	               "a file that `--save` has written. The exit status is 1 if there are differences.",
 	.example = "roost user compare fred imaps://old.example.com --master cyrus \\\n"
@@ -319,6 +327,7 @@ const struct cli_command roost_user_compare = {
 		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
 		{ .name = "--as", .value = "USER", .needs = "--shared", .flags = OPTION_NOT_EMPTY,
 		  .help = "Read the shared folders as this user." },
+		{ .name = "--json", .excludes = "--save", .help = "Print the differences as one JSON object." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_compare,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "differences.h"
 #include "file.h"
 #include "import_private.h"
 #include "map.h"
@@ -169,31 +170,31 @@ static bool is_newer_message(const struct inventory_item *item, const struct map
 }
 
 static size_t compare_inventory_fields(const struct inventory_item *source, const struct inventory_item *here,
-                                       bool ignores_new)
+                                       bool ignores_new, struct printer *out)
 {
 	struct bytes fields = bytes_of(source->fields), name, value, other;
 	size_t count = 0;
 
 	while (next_inventory_field(&fields, &name, &value)) {
 		if (bytes_equal_str(name, INVENTORY_UNREAD))
-			(void)printf("%s: " INVENTORY_UNREAD ": %.*s\n", source->key, BYTES_FMT(value));
+			differences_add(out, bytes_of(source->key), INVENTORY_UNREAD ": %.*s", BYTES_FMT(value));
 		else if (!find_inventory_field(here, name, &other))
-			(void)printf("%s: %.*s: \"%.*s\" at the source, none here\n", source->key, BYTES_FMT(name),
-			             BYTES_FMT(value));
+			differences_add(out, bytes_of(source->key), "%.*s: \"%.*s\" at the source, none here",
+			                BYTES_FMT(name), BYTES_FMT(value));
 		else if (!bytes_equal(value, other) &&
 		         !(may_be_higher(name, ignores_new) && is_number_from(other, value)))
-			(void)printf("%s: %.*s: \"%.*s\" at the source, \"%.*s\" here\n", source->key, BYTES_FMT(name),
-			             BYTES_FMT(value), BYTES_FMT(other));
+			differences_add(out, bytes_of(source->key), "%.*s: \"%.*s\" at the source, \"%.*s\" here",
+			                BYTES_FMT(name), BYTES_FMT(value), BYTES_FMT(other));
 		else
 			continue;
 		count++;
 	}
 	for (fields = bytes_of(here->fields); next_inventory_field(&fields, &name, &value);) {
 		if (bytes_equal_str(name, INVENTORY_UNREAD))
-			(void)printf("%s: " INVENTORY_UNREAD ": %.*s\n", here->key, BYTES_FMT(value));
+			differences_add(out, bytes_of(here->key), INVENTORY_UNREAD ": %.*s", BYTES_FMT(value));
 		else if (!is_added_by_roost(name) && !find_inventory_field(source, name, &other))
-			(void)printf("%s: %.*s: none at the source, \"%.*s\" here\n", here->key, BYTES_FMT(name),
-			             BYTES_FMT(value));
+			differences_add(out, bytes_of(here->key), "%.*s: none at the source, \"%.*s\" here",
+			                BYTES_FMT(name), BYTES_FMT(value));
 		else
 			continue;
 		count++;
@@ -202,7 +203,8 @@ static size_t compare_inventory_fields(const struct inventory_item *source, cons
 }
 
 /* The messages of a folder that is in LONE are not listed one by one. */
-static size_t report_lone_item(const struct inventory_item *item, const char *where, struct map *lone)
+static size_t report_lone_item(const struct inventory_item *item, const char *where, struct map *lone,
+                               struct printer *out)
 {
 	const struct bytes key = bytes_of(item->key), owner = bytes_sub(key, 0, bytes_find(key, ':'));
 
@@ -210,7 +212,7 @@ static size_t report_lone_item(const struct inventory_item *item, const char *wh
 		return 0;
 	if (owner.n == key.n)
 		(void)map_put(lone, owner, lone);
-	(void)printf("%s: only %s\n", item->key, where);
+	differences_add(out, bytes_of(item->key), "only %s", where);
 	return 1;
 }
 
@@ -219,7 +221,7 @@ static int order_inventory_items(const void *a, const void *b)
 	return strverscmp(((const struct inventory_item *)a)->key, ((const struct inventory_item *)b)->key);
 }
 
-size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new)
+size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new, struct printer *out)
 {
 	struct map lone = { 0 }, folders = { 0 };
 	size_t count = 0;
@@ -238,13 +240,13 @@ size_t inventory_compare(struct inventory *source, struct inventory *here, bool 
 		                                     : order_inventory_items(&source->items[s], &here->items[h]);
 
 		if (order < 0)
-			count += report_lone_item(&source->items[s++], "at the source", &lone);
+			count += report_lone_item(&source->items[s++], "at the source", &lone, out);
 		else if (order > 0 && is_newer_message(&here->items[h], &folders))
 			h++;
 		else if (order > 0)
-			count += report_lone_item(&here->items[h++], "here", &lone);
+			count += report_lone_item(&here->items[h++], "here", &lone, out);
 		else
-			count += compare_inventory_fields(&source->items[s++], &here->items[h++], ignores_new);
+			count += compare_inventory_fields(&source->items[s++], &here->items[h++], ignores_new, out);
 	}
 	map_fini(&lone);
 	map_fini(&folders);

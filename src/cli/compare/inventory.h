@@ -8,6 +8,7 @@
 #include "arena.h"
 #include "buffer.h"
 #include "fault.h"
+#include "printer.h"
 
 /* The name of a field that says which part of an item could not be read. It always counts as a difference. */
 #define INVENTORY_UNREAD "not compared"
@@ -32,8 +33,8 @@ void inventory_add(struct inventory *inv, struct bytes owner, const char *kind, 
 bool inventory_save(const struct inventory *inv, const char *path, const char *subject, struct fault *why);
 bool inventory_load(struct inventory *inv, const char *path, const char *subject, struct fault *why);
 
-/* Print one line for each difference, and return their number. Sorts both inventories. IGNORES_NEW: messages above the
- * source's last UID, and the higher UIDNEXT that they cause, are no difference. */
-size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new);
+/* Add each difference to the list in OUT (differences.h), and return their number. Sorts both inventories. IGNORES_NEW:
+ * messages above the source's last UID, and the higher UIDNEXT that they cause, are no difference. */
+size_t inventory_compare(struct inventory *source, struct inventory *here, bool ignores_new, struct printer *out);
 
 #endif

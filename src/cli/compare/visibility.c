@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "differences.h"
 #include "location.h"
 #include "mailbox_type.h"
 #include "names.h"
@@ -41,8 +42,8 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 	/* Cyrus creates this at a ManageSieve login, even at that of the comparison. Roost has no such mailbox. */
 	if (master == NULL && names_is_user_root(v->root) && bytes_equal_str(bytes_from(name, v->root.n), ".#sieve"))
 		return;
-	(void)printf("%.*s: the directory has it %s %.*s\n", BYTES_FMT(name), is_active ? "at" : "reserved for",
-	             BYTES_FMT(server));
+	differences_add(v->out, name, "the directory has it %s %.*s", is_active ? "at" : "reserved for",
+	                BYTES_FMT(server));
 	v->problems++;
 }
 
@@ -59,8 +60,8 @@ bool visibility_check(struct visibility *v, const struct config *config, struct 
 			ok = standby_list_read(&copies, config, master, v->root, why);
 	}
 	for (size_t i = 0; i < copies.count; i++)
-		(void)printf("%.*s: it is a standby copy on %s, which clients do not see\n",
-		             BYTES_FMT(copies.at[i].name), copies.at[i].master->server);
+		differences_add(v->out, copies.at[i].name, "it is a standby copy on %s, which clients do not see",
+		                copies.at[i].master->server);
 	v->problems += copies.count;
 	arena_fini(&copies.arena);
 	return ok;

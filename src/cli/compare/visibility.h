@@ -4,11 +4,13 @@
 
 #include "cluster.h"
 #include "map.h"
+#include "printer.h"
 
-/* Set the first two fields, which are borrowed, and zero the rest. */
+/* Set the first three fields, which are borrowed, and zero the rest. */
 struct visibility {
 	const struct cluster *cluster;
-	struct bytes root; /* internal */
+	struct bytes root;   /* internal */
+	struct printer *out; /* after differences_begin() */
 
 	struct map mail;   /* the mail folders that are active at a Roost server */
 	size_t others;     /* such mailboxes of another type */

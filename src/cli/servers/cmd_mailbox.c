@@ -7,6 +7,7 @@
 #include "chosen_partitions.h"
 #include "cluster.h"
 #include "command.h"
+#include "differences.h"
 #include "location.h"
 #include "map.h"
 #include "names.h"
@@ -18,11 +19,6 @@
 
 static const struct table_column record_columns[] = {
 	{ .key = "name" }, { .key = "location" }, { .key = "state" }, { .key = "acl" }, { 0 },
-};
-static const struct table_column difference_columns[] = {
-	{ .key = "mailbox" },
-	{ .key = "problem" },
-	{ 0 },
 };
 
 static void print_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -95,14 +91,6 @@ struct comparison {
 	size_t differences, twice, lookups;
 };
 
-/* Frees PROBLEM. */
-static void print_difference(struct printer *out, struct bytes name, char *problem)
-{
-	PRINTER_ROW(out, cell_text(name), cell_str(problem));
-	printer_text(out, "%.*s: %s\n", BYTES_FMT(name), problem);
-	free(problem);
-}
-
 static void keep_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	const struct comparison *c = arg;
@@ -147,11 +135,10 @@ static void compare_capitals(struct comparison *c, struct bytes name)
 	if (!bytes_equal(buffer_bytes(&canonical), name))
 		other = look_up(c, buffer_bytes(&canonical));
 	if (other != NULL) {
-		print_difference(
-			c->out, name,
-			must_printf("there is %.*s, too (%s): move the mail of one to the other, and delete what is "
-		                    "empty\n",
-		                    BYTES_FMT(buffer_bytes(&canonical)), other));
+		differences_add(c->out, name,
+		                "there is %.*s, too (%s): move the mail of one to the other, and delete what is "
+		                "empty",
+		                BYTES_FMT(buffer_bytes(&canonical)), other);
 		c->differences++;
 	}
 	free(other);
@@ -164,7 +151,7 @@ static bool is_second_copy(struct comparison *c, struct bytes name)
 
 	if (other == NULL)
 		return false;
-	print_difference(c->out, name, must_printf("here twice, on the partitions %s and %s\n", other, c->partition));
+	differences_add(c->out, name, "here twice, on the partitions %s and %s", other, c->partition);
 	c->twice++;
 	return true;
 }
@@ -184,9 +171,7 @@ static void compare_one(void *arg, struct bytes name, struct bytes partition, st
 	if (there == NULL)
 		there = look_up(c, name);
 	if (there == NULL || strcasecmp(here, there) != 0) {
-		print_difference(c->out, name,
-		                 must_printf("here %s; in the directory %s\n", here,
-		                             there == NULL ? "nothing" : there));
+		differences_add(c->out, name, "here %s; in the directory %s", here, there == NULL ? "nothing" : there);
 		c->differences++;
 	}
 	free(here);
@@ -202,7 +187,7 @@ static size_t print_left(struct printer *out, struct map *records)
 	size_t n = 0;
 
 	while (map_next(records, &it, &name, &value)) {
-		print_difference(out, name, must_printf("here nothing; in the directory %s\n", (char *)value));
+		differences_add(out, name, "here nothing; in the directory %s", (char *)value);
 		free(value);
 		n++;
 	}
@@ -247,7 +232,7 @@ static int check_mailboxes(const struct args *a)
 		                   "is missing; give -C the configuration of a backend to check");
 		return command_failed(&why);
 	}
-	printer_list(a->out, "differences", difference_columns);
+	differences_begin(a->out);
 	if (!chosen_partitions_read(a->config, NULL, &p, &why) ||
 	    !check_against(a->config, server, &p.all, a->out, &why))
 		return command_failed(&why);

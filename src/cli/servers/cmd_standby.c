@@ -8,6 +8,7 @@
 
 #include "command.h"
 #include "csync_write.h"
+#include "differences.h"
 #include "location.h"
 #include "map.h"
 #include "names.h"
@@ -24,6 +25,7 @@ struct old_record {
 
 struct standby_run {
 	const struct config *config;
+	struct printer *out;
 	struct cluster cluster;
 	struct standby_list list;
 	struct bytes top;
@@ -140,9 +142,11 @@ static bool check_old_record(struct standby_run *s, const struct old_record *r)
 
 static bool confirm_adoption(struct standby_run *s)
 {
-	struct visibility v = { .cluster = &s->cluster, .root = s->top };
-	const bool ok = visibility_check(&v, s->config, &s->why);
+	struct visibility v = { .cluster = &s->cluster, .root = s->top, .out = s->out };
+	bool ok;
 
+	differences_begin(s->out);
+	ok = visibility_check(&v, s->config, &s->why);
 	visibility_fini(&v);
 	return ok && (v.problems == 0 ||
 	              fault_set(&s->why, FAULT_TRANSIENT, "%.*s is not completely visible", BYTES_FMT(s->top)));
@@ -189,7 +193,7 @@ static bool drop_standbys(struct standby_run *s)
 static int run_standby(const struct args *a, struct bytes top, bool (*act)(struct standby_run *s))
 {
 	const size_t server_at = act == NULL ? 0 : 1;
-	struct standby_run s = { .config = a->config, .top = top };
+	struct standby_run s = { .config = a->config, .out = a->out, .top = top };
 	bool ok;
 
 	if (!cluster_read(a->config, &s.cluster, &s.why))

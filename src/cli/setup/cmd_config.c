@@ -230,7 +230,7 @@ const struct cli_command roost_config_convert = {
 	.operands = "FILE",
 	.description = "Prints FILE with Roost's keys on standard output. The output includes the passwords in the "
 	               "file. Problems are printed on standard error, and the exit status is 1 if there are any.",
-	.example = "roost config convert /etc/imapd.conf > backend.conf",
+	.example = "(umask 077; roost config convert /etc/imapd.conf > backend.conf)",
 	.options = OPTIONS(
 		{ .name = "--role", .value = "backend|frontend|mupdate",
 		  .help = "Also check that the file has everything that this daemon needs." }),

@@ -100,7 +100,7 @@ static void on_up(void *arg, bool is_roost)
 
 static const struct table_column job_columns[] = {
 	{ .key = "mailbox" }, { .key = "action" },       { .key = "new_name" },    { .key = "source" },
-	{ .key = "target" },  { .key = "copied_bytes" }, { .key = "total_bytes" }, { .key = "is_moved" },
+	{ .key = "target" },  { .key = "copied_bytes" }, { .key = "total_bytes" }, { .key = "moved" },
 	{ .key = "note" },    { .key = "waits_for" },    { .key = "down" },        { 0 },
 };
 

@@ -1,0 +1,128 @@
+"""Every command that has --json prints one valid object, with the same facts as its text."""
+import contextlib
+import json
+import pathlib
+import runpy
+import subprocess
+
+import pytest
+
+from managesieve import install
+from mupdate import Mupdate
+from receiving import Receiving, Sender, mail
+from roost import PASSWORD, ROOST, ROOT, wait_for
+
+ODD = b'a"\\\x01\xff\xc3\xa9'
+
+
+@pytest.fixture(name="site", scope="module")
+def start():
+    m = Receiving(["ann"]).start().wait_receiving()
+    m.add_frontend({"altnamespace": "no"})
+    m.create_user("ann")
+    m.secret = pathlib.Path(m.dir, "secret")
+    m.secret.write_text(PASSWORD + "\n")
+    m.admin_conf = pathlib.Path(m.dir, "admin.conf")
+    m.admin_conf.write_text(f"mupdate_server: 127.0.0.1\nmupdate_port: {m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    m.client = m.raw(m.frontends[0].imap).login("ann")
+    append = f"APPEND INBOX {{{len(mail('x'))}+}}\r\n{mail('x').decode()}"
+    for command in append, append, "CREATE INBOX/Old", "DELETE INBOX/Old", "SELECT INBOX", r"STORE 1 +FLAGS (\Deleted)", "EXPUNGE":
+        assert m.client.cmd(command)[1].startswith("OK"), command
+    with contextlib.closing(m.raw().login("admin")) as admin:
+        assert admin.cmd("SETQUOTA user/ann (STORAGE 5000)")[1].startswith("OK")
+    install(m.first.sieve, "ann", "keep;", "rules")
+    with contextlib.closing(Sender(m.first)) as sender:
+        sender.push("user.bob", mail("y"))
+    yield m
+    m.client.close()
+    m.stop()
+
+
+def run(site, *words, config=None):
+    return subprocess.run([ROOST, *map(str, words), "-C", config or site.admin_conf], capture_output=True, timeout=60, check=False)
+
+
+def result(site, *words, config=None, status=0):
+    done = run(site, *words, "--json", config=config)
+    assert done.returncode == status, done
+    return json.loads(done.stdout.decode("utf-8"))
+
+
+def pick(rows, *keys):
+    return [tuple(row[key] for key in keys) for row in rows]
+
+
+def test_every_list_has_json_and_is_tested_here():
+    commands = runpy.run_path(f"{ROOT}/docs/man/generate")["read_commands"](ROOST)
+    with_json = {c["name"] for c in commands if any(o["name"] == "--json" for o in c["options"])}
+    assert {c["name"] for c in commands if c["summary"].startswith("List ") and c["usage"]} <= with_json
+    source = pathlib.Path(__file__).read_text()
+    assert [name for name in with_json - {"help"} if "result(site, " + json.dumps(name.split())[1:-1] not in source] == []
+
+
+def test_users(site):
+    assert pick(result(site, "user", "list")["users"], "name", "server", "partition", "mailboxes", "elsewhere") == [("ann", "roost", "default", 1, 0)]
+    ann = result(site, "user", "show", "ann")
+    assert ann["mailboxes"] == [{"messages": 1, "unseen": 1, "bytes": len(mail("x")), "name": "user/ann"}]
+    assert (ann["server"], ann["sessions"], pick(ann["quotas"], "resource", "limit")) == ("roost", 1, [("STORAGE", 5000)])
+    assert result(site, "user", "jobs") == {"jobs": []}
+
+
+def test_sessions(site):
+    assert pick(result(site, "session", "list")["sessions"], "user", "protocol") == [("ann", "imap")]
+    assert result(site, "session", "end", "nobody") == {"sessions": []}
+
+
+def test_servers(site):
+    assert pick(result(site, "status")["servers"], "name", "master") == [("roost", "roost1")]
+    assert result(site, "partition", "list") == {"partitions": [{"location": "roost!default", "users": 1, "mailboxes": 1}]}
+    assert result(site, "standby", "list") == {"copies": [{"name": "user.bob", "server": "roost", "mailboxes": 1, "messages": 1, "state": "standby"}]}
+    assert result(site, "salvage", "list", config=site.first.config) == {"items": []}
+    assert result(site, "mailbox", "check", config=site.first.config) == {"differences": []}
+    assert result(site, "trace", "<unknown@example.org>", status=1)["events"] == []
+
+
+def test_scripts(site):
+    assert result(site, "sieve", "list", "ann") == {"scripts": [{"active": True, "bytes": 5, "name": "rules"}], "failure": None}
+    assert result(site, "sieve", "list", "ann", "rules") == {"text": "keep;"}
+    wait_for(lambda: run(site, "sieve", "failing").returncode == 0, "all scripts have been checked")
+    assert result(site, "sieve", "failing") == {"failures": []}
+    strict = pathlib.Path(site.dir, "strict.conf")
+    strict.write_text("sieve_maxscriptsize: 1K\n")
+    install(site.first.sieve, "admin", "keep;\n" * 200)
+    audit = result(site, "sieve", "audit", f"127.0.0.1:{site.first.sieve}", "ann", "admin", "--master", "admin", "--password-file", site.secret,
+                   "--no-tls", config=strict, status=1)
+    assert (pick(audit["problems"], "user", "checked"), audit["will_run"], audit["will_not_run"]) == ([("admin", True)], 1, 1)
+
+
+def test_what_can_be_undeleted(site):
+    assert pick(result(site, "undelete", "user.ann", "--list")["mailboxes"], "name", "messages") == [("user.ann.Old", 0)]
+    assert pick(result(site, "undelete", "user.ann", "--list", config=site.first.config)["messages"], "uid", "bytes") == [(1, len(mail("x")))]
+
+
+def test_differences(site, tmp_path):
+    assert run(site, "user", "compare", "ann", f"imap://127.0.0.1:{site.first.imap}", "--no-tls", "--no-sieve", "--master", "admin",
+               "--password-file", site.secret, "--save", tmp_path / "ann").returncode == 0
+    assert site.client.cmd(r"STORE 1 +FLAGS (\Flagged)")[1].startswith("OK")
+    found = result(site, "user", "compare", "ann", tmp_path / "ann", "--no-sieve", status=1)
+    text = run(site, "user", "compare", "ann", tmp_path / "ann", "--no-sieve").stdout.decode()
+    assert [f"{d['subject']}: {d['problem']}" for d in found["differences"]] == text.splitlines()[:-1] != [] and found["messages"] == 1
+
+
+def test_any_bytes_give_valid_json(site):
+    directory = Mupdate(site, "admin")
+    directory.ok("ACTIVATE", "odd", "backendb!default", ODD)
+    try:
+        row = {"name": "odd", "location": "backendb!default", "state": "active", "acl": 'a"\\\x01\xff\xe9'}
+        assert result(site, "mailbox", "find", "odd") == result(site, "mailbox", "list", "backendb") == {"mailboxes": [row]}
+        assert run(site, "mailbox", "find", "odd").stdout == b"odd\tbackendb!default\tactive\t" + ODD + b"\n"
+    finally:
+        directory.ok("DELETE", "odd")
+        directory.close()
+
+
+def test_a_failure_is_not_an_empty_list(site):
+    done = run(site, "user", "show", "nobody", "--json")
+    assert (done.returncode, done.stdout) == (1, b"") and b"has no mailbox" in done.stderr
+    with open("/dev/full", "wb") as full:
+        assert subprocess.run([ROOST, "user", "list", "--json", "-C", site.admin_conf], stdout=full, timeout=60, check=False).returncode == 1

@@ -1,0 +1,31 @@
+"""Facilities that have one implementation: starting threads, using libcurl, and framing IMAP responses."""
+import re
+
+import pytest
+
+from project import c_files, code_of, fail_on, line_of, read
+
+# What is matched in code under src/; the paths (or beginnings of paths) that may use it; and what others use instead.
+RULES = {
+    "threads": (r"\b(pthread_create|thrd_create|uv_thread_create\w*|pthread_setname_np)\b", ["src/base/thread.c"], "thread_start()"),
+    "priorities": (r"\b(setpriority|SYS_ioprio_set)\b", ["src/base/thread.c"], "thread_set_priority()"),
+    "curl-handles": (r"\bcurl_(easy_init|easy_duphandle|easy_reset|multi_init|global_init)\b", ["src/io/client/client_curl.c"], "client_curl_new()"),
+    "curl": (r"\bcurl_\w+(?=\s*\()|<curl/", ["src/io/client/"], "http_client.h or client_stream.h"),
+    # The frontend's two operations look for the literal inside a response that is already complete.
+    "imap-framing": (r"\bimap_response_segment\b",
+                     ["src/protocol/imap/", "src/io/client/imap_client.c", "src/frontend/imap/operations/"], "imap_reader.h"),
+}
+
+
+@pytest.fixture(scope="module")
+def sources():
+    return {name: read(name) for name in c_files("src")}
+
+
+@pytest.mark.parametrize("rule", RULES)
+def test_a_facility_has_one_home(sources, rule):
+    pattern, homes, instead = RULES[rule]
+    uses = [(name, line_of(code, m.start()), m[0]) for name, text in sources.items() if re.search(pattern, text)
+            for code in [code_of(text)] for m in re.finditer(pattern, code)]
+    assert any(name.startswith(homes[0]) for name, _, _ in uses), f"{homes[0]} no longer matches the rule"
+    fail_on([f"{name}:{line}: {word} belongs in {homes[0]}; use {instead}" for name, line, word in uses if not name.startswith(tuple(homes))])

@@ -1,6 +1,40 @@
-/* fuzz_imap_response.c - a server's responses, as the proxy reads them. */
+/* fuzz_imap_response.c - a server's responses, as the proxy and the IMAP client read them. */
 #include "fuzz.h"
+#include "imap_reader.h"
 #include "imap_response.h"
+#include "imap_value.h"
+
+static void touch_values(const struct imap_value *v)
+{
+	for (; v != NULL; v = v->next) {
+		fuzz_touch(v->text);
+		touch_values(v->first);
+	}
+}
+
+/* Input arrives STEP bytes at a time. Returns the number of complete responses. */
+static size_t collect_responses(struct bytes all, size_t step)
+{
+	struct imap_collector c = { .limits = { .line = 200, .literal = 50, .response = 400, .skips_literals = true } };
+	enum imap_collect_result result = IMAP_COLLECT_MORE;
+	size_t count = 0;
+
+	for (; all.n > 0 && result != IMAP_COLLECT_LIMIT; all = bytes_from(all, step)) {
+		for (struct bytes in = bytes_sub(all, 0, step); (result = imap_collect(&c, &in)) == IMAP_COLLECTED;
+		     count++) {
+			const struct imap_value *name;
+			struct arena a = { 0 };
+			uint64_t number;
+
+			if (imap_value_parse(buffer_bytes(&c.response), &a, &name, &number))
+				touch_values(name);
+			arena_fini(&a);
+		}
+		FUZZ_CHECK(c.response.n <= c.limits.response);
+	}
+	imap_collector_fini(&c);
+	return count;
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -10,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bool has_literal;
 	size_t n;
 
+	FUZZ_CHECK(collect_responses(in, 1) == collect_responses(in, size));
 	while (imap_response_segment(in, &n, &has_literal, &literal)) {
 		struct bytes segment = bytes_sub(in, 0, n);
 

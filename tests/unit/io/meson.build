@@ -1,5 +1,6 @@
 unit_tests = {
   'address': ['net'],
+  'client': ['client'],
   'compress': ['net'],
   'fulltext': ['fulltext'],
   'kv': ['kv'],

@@ -5,6 +5,7 @@ unit_tests = {
   'cyrus_files': ['csync'],
   'imap_command': ['imap'],
   'imap_names': ['imap'],
+  'imap_reader': ['imap'],
   'imap_threads': ['imap'],
   'imap_url': ['imap'],
   'lmtp': ['lmtp'],

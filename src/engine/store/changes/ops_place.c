@@ -169,6 +169,7 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 	struct entry e = { .type = ENTRY_PLACE, .time = clock_wall_s(), .count = in->count };
 	struct mailbox to, from;
 	struct uid_list seen = { .a = a };
+	uint32_t common_flags = IMAP_FLAGS_ALL;
 	enum store_result result = check_place(turn, in, a, out, &to, &from);
 
 	if (result == STORE_OK)
@@ -177,6 +178,8 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 		result = find_seen(turn, in, &to, &seen);
 	if (result != STORE_OK)
 		return result;
+	if (seen.count > 0) /* the reader has a \Seen of their own */
+		common_flags &= ~(uint32_t)IMAP_FLAG_SEEN;
 	e.mailbox = to.id;
 	e.modseq = to.highestmodseq + 1;
 	e.copy.copies = arena_array(a, in->count, sizeof(*e.copy.copies));
@@ -197,7 +200,7 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 			                                .body = store_last_lsn(turn->store),
 			                                .size = (uint32_t)m->body.n,
 			                                .internaldate = m->internaldate,
-			                                .flags = (uint8_t)(m->flags & IMAP_FLAGS_ALL),
+			                                .flags = (uint8_t)(m->flags & common_flags),
 			                                .keywords = mask };
 	}
 	if (in->source != 0) {

@@ -295,6 +295,7 @@ static bool open_disk(void *arg, struct role *r, struct fault *why)
 	b->role = r;
 	b->users = r->users;
 	b->login_service = r->login_service;
+	b->mail.users = r->users;
 	b->mail.names.groups = login_service_groups(b->login_service);
 	login_service_know_mailboxes(b->login_service, &b->mail.names);
 	b->tls = r->tls_server;

@@ -1,17 +1,15 @@
 /* backend_config.c - what a backend wants of its configuration, and the limits that it has from there. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "acl.h"
 #include "alloc.h"
 #include "autocreate.h"
 #include "backend_private.h"
 #include "cyrus_spool.h"
 #include "lists.h"
+#include "mail_mailbox.h"
 #include "outbox.h"
 #include "placement.h"
 #include "scripts.h"
-#include "words.h"
 
 static bool check_mupdate_server(const struct config *c, struct fault *why)
 {
@@ -27,55 +25,9 @@ static bool check_imap_listen(const struct config *c, struct fault *why)
 	       config_fault(c, "imap_listen", why, "is missing; give it, imaps_listen, or both");
 }
 
-/* The letters for one of cyradm's words, else TEXT. Read as letters, "read" would include the right to delete. */
-static struct bytes letters_of_rights(struct bytes text)
-{
-	static const char *const words[][2] = {
-		{ "none", "" },          { "read", "lrs" },         { "post", "lrsp" },
-		{ "append", "lrsip" },   { "write", "lrswipkxte" }, { "delete", "lrxte" },
-		{ "all", "lrswipkxtea" }
-	};
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (bytes_equal_str(text, words[i][0]))
-			return bytes_of(words[i][1]);
-	}
-	return text;
-}
-
-bool backend_default_acl(const struct config *c, struct buffer *acl_r)
-{
-	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
-
-	*acl_r = (struct buffer){ 0 };
-	while (words_next(&rest, &identifier)) {
-		struct buffer more = { 0 };
-		acl_rights_t rights = 0;
-
-		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
-		if (!words_next(&rest, &letters))
-			return bytes_equal_str(identifier, "none");
-		if (!acl_rights_parse(letters_of_rights(letters), &rights))
-			return false;
-		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
-		buffer_fini(acl_r);
-		*acl_r = more;
-	}
-	return true;
-}
-
-static bool check_default_acl(const struct config *c, struct fault *why)
-{
-	struct buffer acl;
-	bool ok = backend_default_acl(c, &acl);
-
-	buffer_fini(&acl);
-	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
-}
-
 config_check_fn *const backend_checks[] = {
-	check_mupdate_server, placement_check,  cyrus_spool_check, scripts_check_config, lists_check, outbox_check,
-	check_imap_listen,    autocreate_check, check_default_acl, member_check_config,  NULL,
+	check_mupdate_server, placement_check,  cyrus_spool_check,      scripts_check_config, lists_check, outbox_check,
+	check_imap_listen,    autocreate_check, mail_check_default_acl, member_check_config,  NULL,
 };
 
 void backend_take_limits(struct backend *b)
@@ -122,11 +74,4 @@ void backend_free_limits(struct backend *b)
 		free((void *)(uintptr_t)l);
 		l = older;
 	}
-}
-
-bool backend_keeps_deleted(const struct backend *b)
-{
-	return config_number(b->cfg, "expunge_delay") > 0 &&
-	       strcmp(config_string(b->cfg, "delete_mode"), "delayed") == 0 &&
-	       store_set_level(b->stores) >= STORE_LEVEL_SET_ASIDE;
 }

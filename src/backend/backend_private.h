@@ -114,10 +114,6 @@ struct store_view *backend_view(const struct backend *b, struct fault *why);
 /* Whether this member is the master and its lease stands: ask before anything is told from the store or done to it. */
 bool backend_may_serve(struct backend *b);
 
-/* Whether a deleted mailbox is kept for a while (INTENT_SET_ASIDE): by the configuration, and as all members read that.
- */
-bool backend_keeps_deleted(const struct backend *b);
-
 /* member_submit(), member_directory() and the names' begin and end, also while the member is being stopped: then the
  * request is answered NOT_MASTER, or LOST. On a shard's loop. */
 void backend_submit(struct backend *b, struct member_request *r);
@@ -141,8 +137,6 @@ void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *
 
 /* Whether a backend can run with C. */
 extern config_check_fn *const backend_checks[];
-/* `defaultacl` as a list of rights, which the caller frees in any case. False: the value is wrong. */
-bool backend_default_acl(const struct config *c, struct buffer *acl_r);
 /* Set B's limits as the configuration has them now. */
 void backend_take_limits(struct backend *b);
 void backend_free_limits(struct backend *b);

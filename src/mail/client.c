@@ -4,6 +4,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "crash.h"
+#include "mail_call.h"
 #include "mail_client.h"
 #include "pool.h"
 
@@ -22,6 +23,7 @@ void client_init(struct client *c, struct shard *s, uint64_t id)
 	c->shard = s;
 	c->id = id;
 	list_init(&c->jobs);
+	list_init(&c->calls);
 	(void)map_put_u64(&s->clients, id, c);
 }
 
@@ -31,10 +33,23 @@ void client_fini(struct client *c)
 
 	while ((m = list_shift(&c->jobs)) != NULL)
 		pool_cancel(LIST_OBJECT(m, struct client_working, in_client)->job);
+	mail_call_detach_all(c);
 	loop_step_cancel(&c->step);
 	client_watch(c, 0);
 	(void)map_take_u64(&c->shard->clients, c->id);
 	c->conn = NULL;
+}
+
+bool client_will_resend(const struct client *c)
+{
+	return c->is_leaving && c->notice != NOTICE_USER && c->has_operation;
+}
+
+bool client_charge(struct client *c, struct inflight_share *share, uint64_t n, struct mail_error *e)
+{
+	return (c->conn != NULL ? conn_charge(c->conn, share, n)
+	                        : inflight_set(&c->shard->server->inflight, share, n)) ||
+	       mail_fail(e, MAIL_LIMIT, "%s", share->refusal);
 }
 
 struct submission *submission_new(struct client *c)

@@ -57,6 +57,7 @@ struct client {
 	unsigned waiting;       /* submissions and directory calls under way */
 	struct watcher watcher; /* client_watch()'s */
 	struct list jobs;       /* client_work()'s */
+	struct list calls;      /* mail_call.h */
 	struct loop_step step;  /* the session's next one; client_fini() cancels it */
 	bool is_awaited;        /* a stop waits for the command at hand; the session may clear it at its end */
 	bool is_leaving;        /* it is dismissed, for NOTICE, when the current command has ended */
@@ -73,6 +74,10 @@ struct client {
 void client_init(struct client *c, struct shard *s, uint64_t id);
 /* Remove C from its shard. Its callbacks are not called any more, but changes that it has begun continue. */
 void client_fini(struct client *c);
+/* Whether C is leaving in a way that makes its frontend send the current command again. */
+bool client_will_resend(const struct client *c);
+/* Let SHARE hold N bytes in all of the memory budget (inflight.h). Error: LIMIT. */
+bool client_charge(struct client *c, struct inflight_share *share, uint64_t n, struct mail_error *e);
 /* A frontend says whom it speaks for. */
 void client_set_peer(struct client *c, struct bytes address);
 /* Who C is and what it is doing, in A. */
@@ -81,8 +86,8 @@ struct intent_origin *client_origin(const struct client *c, struct arena *a);
 /* How a change has ended. Everything is lent during the call of the mail_done_fn. */
 struct mail_result {
 	struct mail_error error;            /* MAIL_OK: the change is committed */
-	const struct intent *intent;        /* the last one that was submitted; may be NULL */
-	const struct intent_answer *answer; /* NULL with an error, and for changes of the mailbox list */
+	const struct intent *intent;        /* NULL unless the change was a single intent, and was submitted */
+	const struct intent_answer *answer; /* set for a successful change of messages; else it may be NULL */
 	void *tag;                          /* given to the function, if it takes one */
 };
 typedef void mail_done_fn(struct client *c, const struct mail_result *r);

@@ -23,6 +23,13 @@ struct move_gate_pass {
 	const struct member_request *request; /* with which the intents are submitted */
 	struct list in_gate;
 };
+enum name_lookup {
+	NAME_LOOKUP_DONE,
+	NAME_LOOKUP_WAITS, /* ask again soon */
+	NAME_LOOKUP_UNAVAILABLE,
+	NAME_LOOKUP_REFUSED, /* there is no single usable name */
+};
+
 struct mail_driver {
 	/* Commit an intent, whose ids are tagged (store_set.h), on the partition that it concerns. */
 	void (*submit)(struct mail_server *s, struct member_request *r);
@@ -36,8 +43,20 @@ struct mail_driver {
 	/* MOVE_GATE_OPEN: P is admitted, and leave_gate() must follow. MOVE_GATE_FROZEN: ask again later. */
 	enum move_gate_state (*enter_gate)(struct mail_server *s, struct move_gate_pass *p);
 	void (*leave_gate)(struct mail_server *s, struct move_gate_pass *p);
+	/* Whether no mailbox is held at the gate. */
+	bool (*gate_is_idle)(struct mail_server *s);
 	/* Whether this member is the master. */
 	bool (*may_serve)(struct mail_server *s);
+	/* Set NAME_R to the canonical form of the user name GIVEN, if that is to be replaced. WAITED_MS is the time
+	 * since the first call for it. */
+	enum name_lookup (*canonical_name)(struct mail_server *s, struct bytes given, uint64_t waited_ms,
+	                                   struct buffer *name_r);
+	/* Whether the server runs scripts for IMAP events (event_script.h). Any thread. */
+	bool (*runs_event_scripts)(const struct mail_server *s);
+	/* USER has added A's new UIDs to A's mailbox: copied or moved from the mailbox FROM, or appended if that is 0.
+	 */
+	void (*arrived)(struct mail_server *s, struct bytes user, mailbox_id_t from, bool is_move,
+	                const struct intent_answer *a);
 };
 
 #endif

@@ -38,6 +38,11 @@ bool mail_fail_expunged(struct mail_error *e)
 	return mail_fail(e, MAIL_EXPUNGED, "a message was expunged meanwhile");
 }
 
+bool mail_fail_too_big(struct mail_error *e)
+{
+	return mail_fail(e, MAIL_TOO_BIG, "the message would be larger than a message may be");
+}
+
 bool mail_store_succeeded(enum store_result result, struct mail_error *e)
 {
 	switch (result) {

@@ -35,6 +35,7 @@ struct mail_error {
 	enum mail_code code;
 	struct fault why;       /* why.what is a line for the user, except with MAIL_FAULT */
 	struct limit_hit limit; /* with MAIL_LIMIT, if the limit has a name */
+	size_t at;              /* with MAIL_HAS_NUL: the index of the message */
 };
 
 /* These fill E and return false. */
@@ -42,6 +43,7 @@ bool mail_fail(struct mail_error *e, enum mail_code code, const char *fmt, ...) 
 bool mail_fail_with(struct mail_error *e, const struct fault *why);
 bool mail_fail_limit(struct mail_error *e, const struct limit_hit *hit);
 bool mail_fail_expunged(struct mail_error *e);
+bool mail_fail_too_big(struct mail_error *e);
 
 /* These return true for success. Otherwise they fill E. */
 bool mail_store_succeeded(enum store_result result, struct mail_error *e);

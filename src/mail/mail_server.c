@@ -1,6 +1,8 @@
 /* mail_server.c - users' names are looked up in the server's own stores. */
 #include "mail_server.h"
 
+#include <string.h>
+
 static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
 {
 	const struct mail_server *s = arg;
@@ -41,6 +43,13 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
 void mail_server_fini(struct mail_server *s)
 {
 	column_cache_fini(&s->columns);
+}
+
+bool mail_keeps_deleted(const struct mail_server *s)
+{
+	return config_number(s->cfg, "expunge_delay") > 0 &&
+	       strcmp(config_string(s->cfg, "delete_mode"), "delayed") == 0 &&
+	       store_set_level(s->stores) >= STORE_LEVEL_SET_ASIDE;
 }
 
 struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin)

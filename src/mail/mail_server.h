@@ -13,12 +13,15 @@
 
 struct indexer;
 
+struct users;
+
 struct mail_server {
 	const struct config *cfg; /* borrowed, as are the next two */
 	struct store_set *stores;
 	const struct mail_driver *driver;
 	const char *name;          /* servername */
 	struct names_source names; /* the host sets names.groups, if there are groups */
+	struct users *users;       /* set by the host; NULL: no accounts are known */
 	struct mime_limits mime_limits;
 	struct inflight inflight; /* the host configures it */
 	struct upload_pace upload_pace;
@@ -32,6 +35,10 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
                       const struct mail_driver *driver);
 /* When no client is left. */
 void mail_server_fini(struct mail_server *s);
+
+/* Whether a deleted mailbox is kept for a while (INTENT_SET_ASIDE): by the configuration, and as all members read that.
+ */
+bool mail_keeps_deleted(const struct mail_server *s);
 
 /* The names that USER has for mailboxes (names.h). USER is borrowed by the result. */
 struct names mail_names(const struct mail_server *s, struct bytes user, bool is_admin);

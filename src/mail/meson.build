@@ -3,15 +3,15 @@ layer_sources += files(
   'client.c',
   'client_origin.c',
   'crash.c',
-  'email_id.c',
   'mail_access.c',
+  'mail_call.c',
   'mail_error.c',
   'mail_server.c',
   'mail_user.c',
   'message_reader.c',
-  'new_message.c',
   'number_list.c',
+  'part_reader.c',
   'upload_pace.c',
   'watchers.c',
 )
-layer_dirs = ['query']
+layer_dirs = ['mailboxes', 'messages', 'query']

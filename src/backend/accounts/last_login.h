@@ -4,9 +4,7 @@
 #define ROOST_BACKEND_LAST_LOGIN_H
 
 #include "backend_private.h"
-
-/* Its name. The value is a moment as UTC_READABLE has it, to the minute. */
-#define LAST_LOGIN_ATTRIBUTE ATTRIBUTE_SECRET "lastlogin"
+#include "mail_metadata.h"
 
 /* USER, who is not an administrator acting for him, has logged in just now. If his INBOX is here and nothing was noted
  * for `lastlogin_interval_s`, have it noted. Nobody waits for that or is told: where it cannot be done the next login

@@ -183,7 +183,7 @@ static struct part_step *add_step(struct user_part *p, enum intent_op op)
 static void add_mailbox(struct user_part *p, const struct user_mailbox *m)
 {
 	bool is_kept = !p->change.purges && !names_is_deleted(m->pair.from, NULL, NULL) &&
-	               backend_keeps_deleted(p->backend);
+	               mail_keeps_deleted(&p->backend->mail);
 	struct part_step *s = add_step(p, m->pair.to.n > 0 ? INTENT_RENAME
 	                                  : is_kept        ? INTENT_SET_ASIDE
 	                                                   : INTENT_DELETE);

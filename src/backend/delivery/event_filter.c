@@ -30,7 +30,6 @@ struct absent_call {
 	struct filter *filter;
 	struct absent_mailbox *absent;
 	struct member_directory_request request;
-	const struct mailbox_op *creation;
 	bool is_unavailable;
 };
 
@@ -48,10 +47,9 @@ static void absent_call_found(void *arg)
 	end_loop_call(c);
 }
 
-static void absent_call_created(void *arg)
+static void absent_call_created(const struct mailbox_op *op, void *arg)
 {
 	struct absent_call *c = arg;
-	const struct mailbox_op *op = c->creation;
 
 	c->is_unavailable = op->is_unreachable || op->is_deposed || op->result == STORE_NOT_MASTER ||
 	                    op->result == STORE_NO_SPACE;
@@ -66,11 +64,9 @@ static void create_for_event(struct absent_call *c)
 	const struct filter *f = c->filter;
 	struct absent_mailbox *a = c->absent;
 	struct client absent = { .class = &no_class, .shard = &f->backend->shards[0] };
-	struct mailbox_op *op = mailbox_op_new(&absent, NULL);
+	struct mailbox_op *op = mailbox_op_new(&absent, absent_call_created, c);
 
 	filter_add_creation(f, a, op);
-	c->creation = op;
-	arena_on_free(&op->arena, absent_call_created, c);
 	mailbox_op_start(op);
 }
 

@@ -293,7 +293,7 @@ static void find_slice_script(struct slice *s, struct store_view *v)
 	struct fault why;
 
 	find_slice_owner(s, v, &inbox);
-	s->script = event_script_of(s->backend, v, &s->mailbox);
+	s->script = event_script_of(&s->backend->mail, v, &s->mailbox);
 	s->script.name = arena_copy(&s->arena, s->script.name);
 	if (s->script.name.n == 0)
 		return;

@@ -1,8 +1,8 @@
 /* filter_mailbox.c - the mailbox that a script means. By name it may be anywhere; by id or special use it is one of the
  * user's own on this server. */
 #include "filter_private.h"
+#include "mail_metadata.h"
 #include "mailbox_op.h"
-#include "metadata.h"
 #include "outbox_file.h"
 #include "special_use.h"
 
@@ -166,7 +166,7 @@ static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted,
 	if (!filter_may_search(f) || !special_use_parse(wanted->special_use, &uses))
 		return false;
 	if (uses != 0)
-		metadata_special_uses(&f->as.names, f->view, &all);
+		mail_special_uses(&f->as.names, f->view, &all);
 	store_view_names(f->view, f->decision.inbox, &it);
 	while (!is_found && filter_may_search(f) && view_names_next(&it, &name, &id)) {
 		f->searched++;

@@ -49,7 +49,6 @@ struct filtering {
 
 	struct absent_mailbox *asked;
 	struct member_directory_request directory;
-	const struct mailbox_op *creation; /* of ASKED */
 	struct timer *groups_timer;
 	uint64_t groups_deadline_ms; /* 0: nobody has waited yet */
 
@@ -123,30 +122,22 @@ static void absent_found(void *arg)
 }
 
 /* The next run sees whether it is there. */
-static void creation_ended(struct client *c, struct mailbox_op *op)
-{
-	(void)c;
-	(void)op;
-}
-
-static void creation_freed(void *arg)
+static void creation_ended(const struct mailbox_op *op, void *arg)
 {
 	struct filtering *x = arg;
 
-	if (x->creation->result == STORE_LIMIT)
-		x->asked->refusal = limit_hit_text(&x->creation->request.answer.limit, &x->sub->arena);
+	if (op->result == STORE_LIMIT)
+		x->asked->refusal = limit_hit_text(&op->request.answer.limit, &x->sub->arena);
 	filtering_step(x);
 }
 
 static void create_absent(struct filtering *x, const struct filter *f, struct absent_mailbox *a)
 {
 	struct client *c = map_get_u64(&x->sub->shard->clients, x->sub->client);
-	struct mailbox_op *op = mailbox_op_new(c, creation_ended);
+	struct mailbox_op *op = mailbox_op_new(c, creation_ended, x);
 
 	filter_add_creation(f, a, op);
 	x->asked = a;
-	x->creation = op;
-	arena_on_free(&op->arena, creation_freed, x); /* also if the client is gone by then */
 	mailbox_op_start(op);
 }
 

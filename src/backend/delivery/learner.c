@@ -10,9 +10,8 @@
 #include "alloc.h"
 #include "body.h"
 #include "log.h"
-#include "metadata.h"
+#include "mail_metadata.h"
 #include "outbox_private.h"
-#include "selected.h"
 #include "special_use.h"
 
 #define ARRIVALS_BYTES_MAX (4u << 20)
@@ -27,9 +26,9 @@ struct noted_arrival {
 	struct uid_range uids[]; /* in TO */
 };
 
-void learner_note_arrival(struct session *s, const struct command *cmd, const struct intent_answer *a)
+void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id_t from, bool is_move,
+                          const struct intent_answer *a)
 {
-	const struct backend *b = s->backend;
 	const size_t size = sizeof(struct noted_arrival) + a->new_uid_count * sizeof(*a->new_uids);
 	struct outbox *o = b->outbox;
 
@@ -41,16 +40,16 @@ void learner_note_arrival(struct session *s, const struct command *cmd, const st
 		struct noted_arrival *n = must_calloc(1, size);
 
 		n->size = size;
-		n->user = must_strdup(s->identity.user);
-		n->is_move = cmd->c.verb == IMAP_MOVE;
-		n->from = (n->is_move || cmd->c.verb == IMAP_COPY) && s->selected != NULL ? s->selected->id : 0;
+		n->user = bytes_to_str(user);
+		n->is_move = is_move;
+		n->from = from;
 		n->to = a->mailbox;
 		n->count = a->new_uid_count;
 		memcpy(n->uids, a->new_uids, size - sizeof(*n));
 		list_push(&o->arrivals, &n->in_outbox);
 		o->arrival_bytes += size;
 	} else {
-		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", s->identity.user),
+		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_BYTES("user", user),
 		          LOG_STR("why", "too many wait"));
 	}
 	(void)pthread_mutex_unlock(&o->lock);
@@ -69,7 +68,7 @@ static bool lesson_of_arrival(const struct backend *b, const struct noted_arriva
 
 	if (v == NULL)
 		return false;
-	metadata_special_uses(&names, v, &uses);
+	mail_special_uses(&names, v, &uses);
 	if (n->from != 0 && store_view_mailbox_by_id(v, n->from, &m, &why) == STORE_OK)
 		from = special_use_of(&uses, &names, m.name);
 	if (store_view_mailbox_by_id(v, n->to, &m, &why) == STORE_OK)

@@ -2,10 +2,10 @@
 #ifndef ROOST_BACKEND_SIEVE_LEARNER_H
 #define ROOST_BACKEND_SIEVE_LEARNER_H
 
-#include "imap_session.h"
+#include "backend_private.h"
 
-/* CMD, an APPEND, REPLACE, COPY or MOVE, has brought A's new UIDs into A's mailbox. It is only noted here, in memory;
- * the outbox's thread looks at it. */
-void learner_note_arrival(struct session *s, const struct command *cmd, const struct intent_answer *a);
+/* As mail_driver.arrived(). The arrival is only noted in memory; the outbox's thread examines it. */
+void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id_t from, bool is_move,
+                          const struct intent_answer *a);
 
 #endif

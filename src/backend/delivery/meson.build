@@ -2,7 +2,6 @@ layer_sources += files(
   'event_filter.c',
   'event_queue.c',
   'event_run.c',
-  'event_script.c',
   'filter.c',
   'filter_event.c',
   'filter_mailbox.c',

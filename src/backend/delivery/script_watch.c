@@ -105,7 +105,7 @@ bool script_watch_check(struct backend *b, struct store_view *v, mailbox_id_t in
  * administrator's is probably a mistake. */
 static bool check_event_script(struct script_source *s, const struct mailbox *m, struct fault *why)
 {
-	const struct event_script script = event_script_of(s->backend, s->view,
+	const struct event_script script = event_script_of(&s->backend->mail, s->view,
 	                                                   m != NULL ? m : &(struct mailbox){ .id = 0 });
 	struct mailbox inbox;
 	struct bytes record;

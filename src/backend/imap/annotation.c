@@ -4,10 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "answer.h"
 #include "selected.h"
 #include "imap_writer.h"
-#include "limit.h"
 #include "list_pattern.h"
 #include "map.h"
 #include "mime.h"
@@ -169,87 +167,26 @@ void annotation_tell(struct session *s, struct store_view *v, uint32_t number, c
 	buffer_fini(&is);
 }
 
-/* Whether AN may be set. False: the tagged answer is set. */
-static bool may_set(struct session *s, struct command *cmd, acl_rights_t rights, const struct annotation *an)
+struct mail_annotation *annotation_list(const struct annotation *at, size_t count, struct arena *a)
 {
-	const struct config *cfg = s->backend->cfg;
-
-	if ((rights & (an->is_shared ? ACL_ANNOTATE : ACL_READ)) == 0)
-		(void)answer_no(cmd, "NOPERM", "you may not set such annotations");
-	else if (!limit_allows_entry_name(s, cmd, an->entry))
-		return false;
-	else if (an->value.n > config_number(cfg, "annotation_max_value"))
-		(void)limit_answer_key(s, cmd, "ANNOTATE TOOBIG", "the value is too long", "annotation_max_value");
-	else
-		return true;
-	return false;
-}
-
-bool annotation_changes(struct session *s, struct command *cmd, acl_rights_t rights, const struct annotation *at,
-                        size_t count, struct arena *a, struct attribute_changes *to_r)
-{
-	struct attribute_change *changes = arena_array(a, count, sizeof(*changes));
-
-	for (size_t i = 0; i < count; i++) {
-		if (!may_set(s, cmd, rights, &at[i]))
-			return false;
-		changes[i] = (struct attribute_change){ .user = arena_copy(a, user_of(s, at[i].is_shared)),
-			                                .name = arena_copy(a, at[i].entry),
-			                                .value = arena_copy(a, at[i].value),
-			                                .is_set = at[i].value.p != NULL };
-	}
-	*to_r = (struct attribute_changes){ changes, count,
-		                            (size_t)config_number(s->backend->cfg, "annotation_max_entries") };
-	return true;
-}
-
-bool annotation_names_parts(const struct annotation *at, size_t count)
-{
-	bool names = false;
+	struct mail_annotation *list = count > 0 ? arena_array(a, count, sizeof(*list)) : NULL;
 
 	for (size_t i = 0; i < count; i++)
-		names = names || ascii_is_digit(at[i].entry.p[1]);
-	return names;
+		list[i] = (struct mail_annotation){ arena_copy(a, at[i].entry), at[i].is_shared,
+			                            at[i].value.n > 0       ? arena_copy(a, at[i].value)
+			                            : at[i].value.p != NULL ? BYTES_LIT("")
+			                                                    : BYTES_NONE };
+	return list;
 }
 
 bool annotation_lacks_part(const struct fetch_item *item, struct bytes structure)
 {
-	struct arena a = { 0 };
-	bool lacks = false;
+	for (size_t i = 0; i < item->field_count; i++) {
+		const struct bytes part = bytes_from(item->fields[i], 1);
 
-	for (size_t i = 0; !lacks && i < item->field_count; i++) {
-		const struct annotation an = { .entry = item->fields[i] };
-		struct bytes part = bytes_from(an.entry, 1);
-
-		lacks = annotation_names_parts(&an, 1) && !has_wildcard(bytes_sub(part, 0, bytes_find(part, '/'))) &&
-		        !annotation_has_parts(&an, 1, structure, &a);
+		if (!has_wildcard(bytes_sub(part, 0, bytes_find(part, '/'))) &&
+		    !mail_annotation_has_part(item->fields[i], structure))
+			return true;
 	}
-	arena_fini(&a);
-	return lacks;
-}
-
-bool annotation_has_parts(const struct annotation *at, size_t count, struct bytes structure, struct arena *a)
-{
-	bool has = true;
-
-	for (size_t i = 0; has && i < count; i++) {
-		struct bytes part = bytes_from(at[i].entry, 1);
-		uint32_t *numbers;
-		uint64_t number, off, len;
-		size_t n = 0;
-
-		if (!ascii_is_digit(part.p[0]))
-			continue;
-		part = bytes_sub(part, 0, bytes_find(part, '/'));
-		numbers = arena_array(a, part.n, sizeof(*numbers));
-		while (part.n > 0) {
-			size_t end = bytes_find(part, '.');
-
-			(void)bytes_to_u64(bytes_sub(part, 0, end), UINT32_MAX, &number); /* the grammar has looked */
-			numbers[n++] = (uint32_t)number;
-			part = bytes_from(part, end + 1);
-		}
-		has = mime_blob_section(structure, numbers, n, MIME_ALL, &off, &len);
-	}
-	return has;
+	return false;
 }

@@ -9,7 +9,7 @@
 
 #include "imap_session.h"
 #include "intent.h"
-#include "section_reader.h"
+#include "part_reader.h"
 
 /* What is wanted of each message. */
 struct fetch_wanted {

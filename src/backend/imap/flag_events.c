@@ -55,9 +55,9 @@ static void log_store(const struct session *s, struct intent_store in, const str
 	log_flags_of(s, &in, m, uids);
 }
 
-static void log_flags_in(const struct session *s, const struct submission *sub, const struct mailbox *m)
+static void log_flags_in(const struct session *s, const struct mail_result *r, const struct mailbox *m)
 {
-	const struct intent_answer *a = &sub->request.answer;
+	const struct intent_answer *a = r->answer;
 	struct buffer uids = { 0 };
 
 	for (size_t i = 0; i < a->uid_count;) {
@@ -68,22 +68,22 @@ static void log_flags_in(const struct session *s, const struct submission *sub, 
 			ranges[n++] = (struct seq_range){ a->uids[i].first, a->uids[i].last };
 		buffer_clear(&uids);
 		seqset_write(&uids, ranges, n);
-		log_store(s, sub->intent.store, m, buffer_bytes(&uids));
+		log_store(s, r->intent->store, m, buffer_bytes(&uids));
 	}
 	buffer_fini(&uids);
 }
 
-void flag_events_log(struct session *s, const struct submission *sub)
+void flag_events_log(struct session *s, const struct mail_result *r)
 {
 	struct store_view *v;
 	struct mailbox m;
 	struct fault why;
 
-	if (!log_is_wanted(LOG_DEBUG) || sub->intent.op != INTENT_STORE || sub->request.answer.result != STORE_OK ||
-	    sub->request.answer.uid_count == 0 || s->state != SESSION_SELECTED)
+	if (!log_is_wanted(LOG_DEBUG) || r->error.code != MAIL_OK || r->intent->op != INTENT_STORE ||
+	    r->answer->uid_count == 0 || s->state != SESSION_SELECTED)
 		return;
 	v = mail_view(&s->user, &why);
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK)
-		log_flags_in(s, sub, &m);
+		log_flags_in(s, r, &m);
 	store_view_close(&v);
 }

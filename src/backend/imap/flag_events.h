@@ -2,10 +2,10 @@
 #ifndef ROOST_BACKEND_IMAP_FLAG_EVENTS_H
 #define ROOST_BACKEND_IMAP_FLAG_EVENTS_H
 
+struct mail_result;
 struct session;
-struct submission;
 
-/* SUB has its answer. Logs nothing unless it has changed flags in the selected mailbox. */
-void flag_events_log(struct session *s, const struct submission *sub);
+/* Logs nothing unless R has changed flags in the selected mailbox. */
+void flag_events_log(struct session *s, const struct mail_result *r);
 
 #endif

@@ -14,11 +14,12 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "event_script.h"
 #include "log.h"
+#include "managesieve_front.h"
 #include "notify.h"
 #include "policy.h"
 #include "receiver.h"
+#include "scripts.h"
 #include "selected.h"
 #include "session_private.h"
 #include "words.h"
@@ -119,6 +120,18 @@ static void write_mechanisms(const struct session *s, struct buffer *to)
 	buffer_fini(&words);
 }
 
+static void add_event_script_capability(const struct session *s, struct buffer *to)
+{
+	const struct backend *b = s->backend;
+
+	if (!sieve_extensions_have(scripts_config(b)->extensions, "imapsieve"))
+		return;
+	if (store_set_level(b->stores) >= STORE_LEVEL_EVENTS)
+		managesieve_add_imap_capability(to, b->cfg, s->client.conn);
+	else if (s->identity.is_proxy && config_string(b->cfg, "sieve_listen") != NULL)
+		buffer_add_str(to, " XUPGRADING");
+}
+
 void session_capabilities(struct session *s, struct buffer *to)
 {
 	const struct backend *b = s->backend;
@@ -134,7 +147,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 			buffer_add_str(to, " LOGINDISABLED");
 	} else {
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
-		event_script_capability(s, to);
+		add_event_script_capability(s, to);
 		if (s->identity.is_proxy)
 			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT");
 		if (session_may_replicate(s))
@@ -220,7 +233,7 @@ static void on_imap_eof(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->cmd != NULL && (s->cmd->awaited != NULL || s->cmd->c.verb == IMAP_APPEND))
+	if (s->cmd != NULL && s->cmd->c.verb == IMAP_APPEND)
 		s->has_eof = true;
 	else
 		conn_close(c);

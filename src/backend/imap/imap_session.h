@@ -61,8 +61,7 @@ struct command {
 	bool is_told_own; /* the command made the change of that modseq, all of it of these messages */
 
 	/* session_ahead.c: */
-	const struct submission *awaited; /* lent until it is answered; NULL: none */
-	bool shares_commit;               /* the next APPEND may begin before this one is answered */
+	bool shares_commit; /* the next APPEND may begin before this one is answered */
 	struct list in_ahead;
 	size_t ahead_bytes;
 
@@ -113,9 +112,7 @@ void session_enter(struct session *s, enum session_state state);
 void session_resume(struct session *s, enum cmd_step step);
 /* A reader whose DONE function resumes a command that waits with CMD_WANT_BODY, or else sends the session's news. */
 struct body_reader session_body_reader(struct session *s);
-/* The command, at hand or behind it, whose AWAITED is SUB. */
-struct command *session_command_of(struct session *s, const struct submission *sub);
-/* That command is done. Its answer is sent after those of all commands before it. */
+/* CMD, the current command or one behind it, is done. Its answer is sent after those of all commands before it. */
 void session_done_in_order(struct session *s, struct command *cmd);
 /* There may be news: tell them in a later turn, unless a command that runs then tells them. */
 void session_wake(struct session *s);
@@ -160,7 +157,5 @@ void session_take_rights(struct session *s);
 bool session_allows(struct session *s, struct command *cmd, enum mailbox_action action, acl_rights_t rights);
 bool session_mailbox(struct session *s, struct command *cmd, struct store_view *v, struct bytes internal,
                      enum mailbox_action action, struct mailbox *m_r, acl_rights_t *rights_r);
-/* Whether ROOT and all below it can be changed as one. False: the tagged answer is set. */
-bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root);
 
 #endif

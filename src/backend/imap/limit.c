@@ -31,24 +31,6 @@ enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct 
 	return limit_answer_error(s, cmd, &e);
 }
 
-enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
-                               const char *key)
-{
-	(void)limit_answer(s, cmd, &(struct limit_hit){ reason, key, config_number(s->backend->cfg, key) });
-	buffer_clear(answer_code(cmd));
-	buffer_add_str(answer_code(cmd), code != NULL ? code : "");
-	return CMD_DONE;
-}
-
-bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name)
-{
-	const bool fits = name.n <= config_number(s->backend->cfg, "metadata_max_name");
-
-	if (!fits)
-		(void)limit_answer_key(s, cmd, "LIMIT", "an entry's name is too long", "metadata_max_name");
-	return fits;
-}
-
 static size_t most(const struct session *s)
 {
 	return s->backend->limits->message_limit;

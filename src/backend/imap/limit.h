@@ -8,11 +8,6 @@
 /* Answers NO with the name and value of a limit. The code is LIMIT, unless an RFC has one for that limit. */
 enum cmd_step limit_answer_error(struct session *s, struct command *cmd, const struct mail_error *e);
 enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit);
-/* The same with CODE, for the configuration key KEY. */
-enum cmd_step limit_answer_key(struct session *s, struct command *cmd, const char *code, const char *reason,
-                               const char *key);
-/* Whether NAME is short enough for a metadata entry or annotation. False: the command is answered. */
-bool limit_allows_entry_name(struct session *s, struct command *cmd, struct bytes name);
 
 /* Keep of the COUNT ascending indices at *INDEX the last, as many as are allowed; then the command's OK tells so. */
 void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t *count);

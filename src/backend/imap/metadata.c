@@ -6,50 +6,11 @@
 
 #include "arena_grow.h"
 #include "imap_writer.h"
-#include "last_login.h"
 #include "list_pattern.h"
 #include "map.h"
 #include "metadata_cyrus.h"
-#include "special_use.h"
 
 #define RESPONSE_BYTES (16u << 10)
-
-static bool is_private(struct bytes name)
-{
-	return bytes_starts(name, BYTES_LIT("/private"));
-}
-
-struct bytes metadata_user(struct session *s, struct arena *a, struct bytes internal, struct bytes name)
-{
-	struct buffer owner = { 0 };
-	struct bytes user = bytes_of(s->identity.user);
-
-	if (!is_private(name))
-		return BYTES_NONE;
-	if (names_administers(&s->user.names, internal) && bytes_equal_str(name, METADATA_SPECIAL_USE) &&
-	    names_owner(&s->user.names, internal, &owner)) {
-		user = arena_copy(a, buffer_bytes(&owner));
-		buffer_fini(&owner);
-	}
-	return user;
-}
-
-bool metadata_use_change(struct session *s, struct arena *a, struct bytes internal, struct attribute_change *c)
-{
-	struct buffer text = { 0 };
-	unsigned uses;
-
-	if (!special_use_parse(c->value, &uses) || !names_is_owner(&s->user.names, internal, c->user) ||
-	    names_is_inbox(&s->user.names, internal, c->user))
-		return false;
-	special_use_write(&text, uses);
-	c->value = arena_copy(a, buffer_bytes(&text));
-	buffer_clear(&text);
-	names_inbox(&s->user.names, c->user, &text);
-	c->words_unique_below = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
-	return true;
-}
 
 struct stored_names {
 	struct bytes *at; /* sorted; lent by the view */
@@ -148,11 +109,11 @@ static void add_those_of(struct collecting *c, struct bytes user, struct bytes t
 static void add_below(struct collecting *c, struct bytes top)
 {
 	struct bytes use = BYTES_LIT(METADATA_SPECIAL_USE), admin = BYTES_LIT(METADATA_ADMIN);
-	struct bytes user = is_private(top) ? bytes_of(c->s->identity.user) : BYTES_NONE;
-	struct bytes owner = metadata_user(c->s, c->a, c->internal, use);
+	struct bytes user = mail_metadata_is_private(top) ? bytes_of(c->s->identity.user) : BYTES_NONE;
+	struct bytes owner = mail_metadata_user(&c->s->user, c->internal, use, c->a);
 
 	add_those_of(c, user, top);
-	if (is_private(top) && !bytes_equal(owner, user) && is_wanted(use, top, c->args->depth))
+	if (mail_metadata_is_private(top) && !bytes_equal(owner, user) && is_wanted(use, top, c->args->depth))
 		add_those_of(c, owner, use);
 	if (c->rows->mailbox == 0 && config_string(c->s->backend->cfg, "metadata_admin") != NULL &&
 	    is_wanted(admin, top, c->args->depth))
@@ -184,7 +145,7 @@ static void add_matching(struct collecting *c)
 {
 	const struct bytes use = BYTES_LIT(METADATA_SPECIAL_USE);
 
-	add_if_matching(c, metadata_user(c->s, c->a, c->internal, use), use);
+	add_if_matching(c, mail_metadata_user(&c->s->user, c->internal, use, c->a), use);
 	add_matching_of(c, bytes_of(c->s->identity.user));
 	for (size_t i = 0; metadata_cyrus_name(i) != NULL; i++)
 		add_if_matching(c, BYTES_NONE, bytes_of(metadata_cyrus_name(i)));
@@ -196,7 +157,7 @@ static void add_matching(struct collecting *c)
 /* The name of an entry in GETANNOTATION. */
 static struct bytes without_scope(struct bytes name)
 {
-	return bytes_from(name, strlen(is_private(name) ? "/private" : "/shared"));
+	return bytes_from(name, strlen(mail_metadata_is_private(name) ? "/private" : "/shared"));
 }
 
 /* The private and the shared value of an annotation become neighbours, in this order. */
@@ -206,19 +167,6 @@ static int compare_annotations(const void *a, const void *b)
 	const int order = bytes_compare(without_scope(x), without_scope(y));
 
 	return order != 0 ? order : bytes_compare(x, y);
-}
-
-/* Whose login METADATA_LAST_LOGIN of INTERNAL is about; empty: nobody's, or the user may not know. */
-static struct bytes last_login_user(struct session *s, struct arena *a, struct bytes internal)
-{
-	struct bytes user = BYTES_NONE;
-	struct buffer owner = { 0 };
-
-	if (names_administers(&s->user.names, internal) && names_owner(&s->user.names, internal, &owner) &&
-	    names_is_inbox(&s->user.names, internal, buffer_bytes(&owner)))
-		user = arena_copy(a, buffer_bytes(&owner));
-	buffer_fini(&owner);
-	return user;
 }
 
 void metadata_collect(struct session *s, struct store_view *v, struct arena *a, mailbox_id_t mailbox,
@@ -236,10 +184,8 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 	for (size_t i = 0; i < args->count; i++) {
 		struct bytes name = args->entries[i].name;
 
-		if (args->depth == METADATA_DEPTH_0 && bytes_equal_str(name, METADATA_LAST_LOGIN))
-			add_row(&c, last_login_user(s, a, internal), name, true);
-		else if (args->depth == METADATA_DEPTH_0)
-			add_row(&c, metadata_user(s, a, internal, name), name, true);
+		if (args->depth == METADATA_DEPTH_0)
+			add_row(&c, mail_metadata_user(&s->user, internal, name, a), name, true);
 		else if (map_put(&c.tops, name, &c) == NULL)
 			add_below(&c, name);
 	}
@@ -252,33 +198,14 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 	map_fini(&c.seen);
 }
 
-/* The value of a row, perhaps in ROOM; p is NULL: there is none. */
-static struct bytes value_of(struct session *s, struct store_view *v, const struct metadata_rows *rows,
-                             const struct attribute *of, struct buffer *room)
-{
-	const struct attribute login = { .user = of->user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
-	bool is_login = bytes_equal_str(of->name, METADATA_LAST_LOGIN);
-	struct bytes value;
-	struct fault why;
-
-	buffer_clear(room);
-	if (metadata_cyrus_value(s, v, rows->mailbox, of->name, room))
-		return buffer_bytes(room);
-	if (rows->mailbox == 0 && bytes_equal_str(of->name, METADATA_ADMIN))
-		return bytes_of(config_string(s->backend->cfg, "metadata_admin"));
-	if (store_view_attribute(v, is_login ? 0 : rows->mailbox, is_login ? &login : of, &value, &why) != STORE_OK)
-		return BYTES_NONE;
-	return value.n == 0 ? BYTES_LIT("") : value;
-}
-
 /* Append the attributes of ROW that were asked for, each with a space before it. */
 static void write_attributes(struct session *s, struct store_view *v, const struct metadata_rows *rows,
                              const struct metadata_row *row, struct buffer *to)
 {
-	const bool is_own = is_private(row->of.name);
+	const bool is_own = mail_metadata_is_private(row->of.name);
 	const char *scope = is_own ? "priv" : "shared";
 	struct buffer room = { 0 };
-	const struct bytes value = value_of(s, v, rows, &row->of, &room);
+	const struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, &row->of, &room);
 
 	if (value.p != NULL || row->is_named) {
 		if ((rows->attributes & (is_own ? ANNOTATION_VALUE_PRIV : ANNOTATION_VALUE_SHARED)) != 0) {
@@ -324,7 +251,7 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 	}
 	while (rows->next < rows->count && to->n - start < (rows->is_one_by_one ? 1 : RESPONSE_BYTES)) {
 		const struct metadata_row *row = &rows->at[rows->next++];
-		struct bytes value = value_of(s, v, rows, &row->of, &room);
+		struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, &row->of, &room);
 
 		if (rows->has_maxsize && value.n > rows->maxsize) {
 			rows->longest = value.n > rows->longest ? value.n : rows->longest;
@@ -346,26 +273,4 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 		buffer_add_str(to, ")\r\n");
 	buffer_fini(&room);
 	return rows->next == rows->count;
-}
-
-void metadata_special_uses(const struct names *names, struct store_view *v, struct special_uses *uses)
-{
-	const struct attribute of = { .user = names->user, .name = BYTES_LIT(METADATA_SPECIAL_USE) };
-	struct buffer inbox = { 0 };
-	struct view_names it;
-	struct bytes name, value;
-	struct fault why;
-	mailbox_id_t id;
-	unsigned set;
-
-	names_inbox(names, of.user, &inbox);
-	buffer_add_u8(&inbox, '.');
-	store_view_names(v, buffer_bytes(&inbox), &it);
-	while (view_names_next(&it, &name, &id)) {
-		if (names_is_below(name, bytes_sub(buffer_bytes(&inbox), 0, inbox.n - 1)) &&
-		    store_view_attribute(v, id, &of, &value, &why) == STORE_OK && special_use_parse(value, &set))
-			special_uses_add(uses, name, set);
-	}
-	view_names_end(&it);
-	buffer_fini(&inbox);
 }

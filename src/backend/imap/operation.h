@@ -7,7 +7,6 @@
 #define ROOST_BACKEND_IMAP_OPERATION_H
 
 #include "imap_session.h"
-#include "mailbox_op.h"
 
 /* Whether CMD is an XOPERATION, XCAUSE or XPEER of a frontend: it is noted for what follows, and has no answer at all.
  */
@@ -18,15 +17,5 @@ bool operation_begin(struct session *s, struct command *cmd, struct bytes text);
 /* The same for a command that is run while earlier ones wait. False, and nothing has changed: something is known of its
  * id, so it has to wait for its turn. */
 bool operation_begin_new(struct session *s, struct command *cmd, struct bytes text);
-/* For a handler of a repeated command with one intent: have ANSWERED called with the answer of then. OP is what the
- * intent was, for those who hear of its commit. Returns CMD_WANT_COMMIT. */
-enum cmd_step operation_repeat(struct session *s, enum intent_op op, submission_fn *answered);
-/* The same for one that changed the mailbox list, of the COUNT mailboxes that are now TO and were FROM, in internal
- * names (mailbox_op_repeat()). */
-enum cmd_step operation_repeat_list(struct session *s, struct command *cmd, const struct rename_pair *pairs,
-                                    size_t count, mailbox_op_fn *ended);
-/* Of a repeated CREATE, which is taken back where the directory does not take it, and may then have been done again:
- * whether it was done last. The command's next intent has the id of that, or a new one. */
-bool operation_stands(struct session *s);
 
 #endif

@@ -325,3 +325,16 @@ struct uid_range *selected_ranges(const struct selected *selected, const uint32_
 	*range_count_r = n;
 	return ranges;
 }
+
+struct mail_handle selected_handle(const struct selected *selected)
+{
+	return (struct mail_handle){ selected->id, selected->rights, selected->reader };
+}
+
+struct message_set selected_set(const struct selected *selected, const uint32_t *index, size_t count, struct arena *a)
+{
+	struct message_set set = { .mailbox = selected_handle(selected), .max_count = selected->count + SELECTED_MORE };
+
+	set.uids = selected_ranges(selected, index, count, a, &set.uid_count);
+	return set;
+}

@@ -8,6 +8,7 @@
 
 #include "imap_session.h"
 #include "intent.h"
+#include "mail_messages.h"
 #include "message_reader.h"
 #include "ticket.h"
 
@@ -62,6 +63,10 @@ bool selected_was_deleted_since(const struct selected *selected, const struct ma
 /* The mailbox as it is now. NO_MAILBOX: it was deleted since, though it may be kept. FAILED with WHY. */
 enum store_result selected_mailbox(const struct selected *selected, struct store_view *v, struct mailbox *m_r,
                                    struct fault *why);
+
+struct mail_handle selected_handle(const struct selected *selected);
+/* The COUNT messages at the ascending INDEX, with their ranges in A. */
+struct message_set selected_set(const struct selected *selected, const uint32_t *index, size_t count, struct arena *a);
 
 /* Whether RIGHTS are others than before; they are the session's from now on. */
 bool selected_take_rights(struct selected *selected, acl_rights_t rights);

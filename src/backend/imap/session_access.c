@@ -57,17 +57,6 @@ bool session_mailbox(struct session *s, struct command *cmd, struct store_view *
 	return mail_find(&s->user, v, internal, action, m_r, rights_r, &e) || answer_refused(s, cmd, &e);
 }
 
-bool session_is_on_one_partition(struct session *s, struct command *cmd, struct bytes root)
-{
-	struct store_view *v = session_view(s, cmd);
-	bool is = v != NULL && __builtin_popcount(store_view_partitions_below(v, root)) <= 1;
-
-	if (v != NULL && !is)
-		(void)answer_no(cmd, "CANNOT", "mailboxes below it are on another partition");
-	store_view_close(&v);
-	return is;
-}
-
 void session_take_rights(struct session *s)
 {
 	struct fault why;

@@ -9,8 +9,6 @@
  * max_inflight has no room. */
 #include "session_private.h"
 
-#include <assert.h>
-
 #include "operation.h"
 #include "selected.h"
 
@@ -128,20 +126,8 @@ bool session_take_ahead(struct session *s)
 	return true;
 }
 
-struct command *session_command_of(struct session *s, const struct submission *sub)
-{
-	struct command *cmd = s->cmd;
-
-	for (struct list *at = s->ahead.next; cmd->awaited != sub; at = at->next) {
-		assert(at != &s->ahead);
-		cmd = LIST_OBJECT(at, struct command, in_ahead);
-	}
-	return cmd;
-}
-
 void session_done_in_order(struct session *s, struct command *cmd)
 {
-	cmd->awaited = NULL;
 	if (cmd != s->cmd) {
 		cmd->step = CMD_DONE;
 		return;

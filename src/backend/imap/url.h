@@ -4,7 +4,7 @@
 
 #include "imap_session.h"
 #include "imap_url.h"
-#include "section_reader.h"
+#include "part_reader.h"
 
 enum url_result {
 	URL_READ,

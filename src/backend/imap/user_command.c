@@ -191,7 +191,7 @@ enum cmd_step user_command_move(struct session *s, struct command *cmd, struct b
 
 	if (!user_command_may_move(s, cmd, root))
 		return CMD_DONE;
-	if (placement_is_here(b, where, &partition)) {
+	if (placement_is_here(&b->mail, where, &partition)) {
 		struct store_view *v = session_view(s, cmd);
 		uint32_t now;
 

@@ -65,7 +65,7 @@ static void add_recipient(struct lmtp_session *s, struct lmtp_recipient r)
 }
 
 /* The recipient's INBOX was made, or could not be. */
-static void created(struct client *c, struct mailbox_op *op);
+static void created(struct client *c, const struct mail_result *r);
 
 /* MAY_CREATE: who has no INBOX may have one made. FOLDER: of XROOST-FOLDER=. */
 static void take_recipient(struct lmtp_session *s, struct bytes address, struct bytes folder, bool ignores_quota,
@@ -135,11 +135,11 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	}
 }
 
-static void created(struct client *c, struct mailbox_op *op)
+static void created(struct client *c, const struct mail_result *r)
 {
 	struct lmtp_session *s = (struct lmtp_session *)c;
 
-	autocreate_note(c, op);
+	(void)r;
 	if (s->line.state != LMTP_CREATING)
 		return;
 	line_session_enter(&s->line, LINE_COMMAND);

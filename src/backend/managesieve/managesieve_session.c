@@ -49,9 +49,9 @@ static void managesieve_welcome(struct managesieve_session *s)
 		managesieve_answer_result(s, result);
 }
 
-static void managesieve_inbox_made(struct client *c, struct mailbox_op *op)
+static void managesieve_inbox_made(struct client *c, const struct mail_result *r)
 {
-	autocreate_note(c, op);
+	(void)r;
 	managesieve_welcome((struct managesieve_session *)c);
 }
 
@@ -59,7 +59,7 @@ static void managesieve_have_inbox(struct managesieve_session *s)
 {
 	struct bytes user = bytes_of(s->front.line.identity.user);
 
-	if (autocreate_is_due(s->backend, user, false))
+	if (autocreate_is_due(&s->backend->mail, user, false))
 		autocreate_start(&s->client, user, managesieve_inbox_made);
 	else
 		managesieve_welcome(s);

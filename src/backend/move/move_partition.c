@@ -25,7 +25,7 @@ size_t move_partition_of_target(struct backend *b, const struct user_job_line *j
 		if (has)
 			return i;
 	}
-	return placement_of(b, job->from);
+	return placement_of(&b->mail, job->from);
 }
 
 bool move_partition_of_source(struct store_view *v, struct bytes root, size_t kept, size_t *partition_r)

@@ -1,4 +1,3 @@
 layer_sources += files(
-  'placement.c',
   'routing.c',
 )

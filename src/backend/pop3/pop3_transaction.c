@@ -6,6 +6,7 @@
 
 #include "acl.h"
 #include "log.h"
+#include "mail_messages.h"
 #include "mime_line_ends.h"
 #include "names.h"
 #include "pop3_private.h"
@@ -255,30 +256,37 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 	}
 }
 
-/* Whether the user may remove messages, by the ACL of now. */
-static bool may_delete(struct pop3_session *s, struct fault *why)
+static struct mail_user session_user(struct pop3_session *s)
 {
 	const struct identity *id = &s->auth.line.identity;
-	const struct mail_user user = mail_user_of(&s->backend->mail, &s->client, bytes_of(id->user), id->is_admin);
-	struct store_view *v = backend_view(s->backend, why);
-	struct mailbox m;
-	bool may = false;
 
-	if (v != NULL && store_view_mailbox_by_id(v, s->drop.mailbox, &m, why) == STORE_OK &&
+	return mail_user_of(&s->backend->mail, &s->client, bytes_of(id->user), id->is_admin);
+}
+
+/* Whether the user may remove messages, by the current ACL. *MAILBOX_R is set if so. */
+static bool may_delete(struct pop3_session *s, struct mail_handle *mailbox_r)
+{
+	const struct mail_user user = session_user(s);
+	struct fault why;
+	struct store_view *v = mail_view(&user, &why);
+	struct mailbox m;
+
+	*mailbox_r = (struct mail_handle){ .rights = 0 };
+	if (v != NULL && store_view_mailbox_by_id(v, s->drop.mailbox, &m, &why) == STORE_OK &&
 	    !names_is_deleted(m.name, NULL, NULL))
-		may = mail_may(&user, MAY_TAKE, m.name, m.acl);
+		*mailbox_r = mail_handle_of(&user, &m);
 	store_view_close(&v);
-	return may;
+	return access_grants(MAY_TAKE, mailbox_r->rights);
 }
 
 static void cmd_dele(struct pop3_session *s, const struct pop3_command *cmd)
 {
 	struct pop3_item *item = pop3_drop_item(&s->drop, cmd->number);
-	struct fault why;
+	struct mail_handle mailbox;
 
 	if (item == NULL) {
 		no_such_message(s);
-	} else if (!may_delete(s, &why)) {
+	} else if (!may_delete(s, &mailbox)) {
 		pop3_reply(s, "-ERR [SYS/PERM] you may not delete messages here");
 	} else {
 		pop3_drop_delete(&s->drop, item);
@@ -298,35 +306,35 @@ static void cmd_xmark(struct pop3_session *s, const struct pop3_command *cmd)
 	pop3_reply(s, "+OK marked");
 }
 
-static const char *update_text(const struct submission *sub)
+static const char *update_text(const struct mail_result *r)
 {
-	switch (sub->request.answer.result) {
-	case STORE_OK:
+	switch (r->error.code) {
+	case MAIL_OK:
 		return "+OK bye";
-	case STORE_NO_MAILBOX:
+	case MAIL_NO_MAILBOX:
 		return "-ERR [SYS/PERM] the mailbox was deleted meanwhile";
-	case STORE_NO_SPACE:
+	case MAIL_NO_SPACE:
 		return "-ERR [SYS/TEMP] no space left, nothing was deleted";
-	case STORE_NOT_MASTER:
-		return sub->request.had_no_effect ? "-ERR [SYS/TEMP] not the master any more, nothing was deleted"
-		                                  : "-ERR [SYS/TEMP] not the master any more, see what was deleted";
+	case MAIL_NOT_MASTER:
+		return "-ERR [SYS/TEMP] not the master any more, nothing was deleted";
 	default:
-		return "-ERR [SYS/TEMP] the mail store has a problem";
+		return r->answer->result == STORE_NOT_MASTER
+		               ? "-ERR [SYS/TEMP] not the master any more, see what was deleted"
+		               : "-ERR [SYS/TEMP] the mail store has a problem";
 	}
 }
 
-/* submission_fn: the deletions are committed, or none is made. */
-static void updated(struct client *c, struct submission *sub)
+/* The deletions are committed, or none is made. There is an answer, since the rights were checked before. */
+static void updated(struct client *c, const struct mail_result *r)
 {
 	struct pop3_session *s = (struct pop3_session *)c;
 
 	log_event(LOG_DEBUG, "pop3.update.done", LOG_U64("conn", c->id), LOG_STR("user", s->auth.line.identity.user),
-	          LOG_U64("lsn", sub->request.answer.lsn),
-	          LOG_STR("result", store_result_name(sub->request.answer.result)),
-	          LOG_U64("removed", sub->request.answer.message_count));
+	          LOG_U64("lsn", r->answer->lsn), LOG_STR("result", store_result_name(r->answer->result)),
+	          LOG_U64("removed", r->answer->message_count));
 	/* A frontend asks the next master, where those that are gone already do no harm. */
 	line_session_end(&s->auth.line,
-	                 s->is_resumable && sub->request.answer.result == STORE_NOT_MASTER ? NULL : update_text(sub));
+	                 s->is_resumable && r->answer->result == STORE_NOT_MASTER ? NULL : update_text(r));
 }
 
 static void cmd_xpeer(struct pop3_session *s, const struct pop3_command *cmd)
@@ -337,26 +345,23 @@ static void cmd_xpeer(struct pop3_session *s, const struct pop3_command *cmd)
 
 static void cmd_quit(struct pop3_session *s)
 {
-	struct submission *sub;
-	struct intent_expunge *in;
-	struct fault why;
+	const struct mail_user user = session_user(s);
+	struct message_set set = { .max_count = 0 };
+	struct arena a = { 0 };
 
 	if (s->drop.deleted == 0) {
 		line_session_end(&s->auth.line, "+OK bye");
 		return;
 	}
-	if (!may_delete(s, &why)) {
+	if (!may_delete(s, &set.mailbox)) {
 		line_session_end(&s->auth.line,
 		                 "-ERR [SYS/PERM] you may not delete messages here any more, nothing was deleted");
 		return;
 	}
 	pop3_enter(s, POP3_UPDATE);
-	sub = submission_new(&s->client);
-	sub->intent.op = INTENT_EXPUNGE;
-	in = &sub->intent.expunge;
-	in->mailbox = s->drop.mailbox;
-	in->uids = pop3_drop_ranges(&s->drop, &sub->arena, &in->uid_count);
-	client_submit(&s->client, sub, updated);
+	set.uids = pop3_drop_ranges(&s->drop, &a, &set.uid_count);
+	mail_expunge(&user, &set, false, updated);
+	arena_fini(&a);
 }
 
 void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd)

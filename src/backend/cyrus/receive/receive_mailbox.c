@@ -110,7 +110,7 @@ static bool place_push(struct push *p)
 {
 	struct backend *b = p->r->backend;
 	const struct bytes root = name_root(p->copy.name);
-	size_t partition = placement_on_disk(b, csync_get_text(p->head, "PARTITION"), root);
+	size_t partition = placement_on_disk(&b->mail, csync_get_text(p->head, "PARTITION"), root);
 	struct copy top;
 
 	if (!copy_find(p->r, root, &top))
@@ -118,7 +118,7 @@ static bool place_push(struct push *p)
 	if (top.id != 0)
 		partition = partition_of(top.id);
 	p->batch.partition = bytes_of(
-		b->stores->names[partition != PARTITION_NONE ? partition : placement_of(b, root)]);
+		b->stores->names[partition != PARTITION_NONE ? partition : placement_of(&b->mail, root)]);
 	return true;
 }
 

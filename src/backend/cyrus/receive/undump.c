@@ -53,7 +53,7 @@ static bool find_reserved_name(struct receiver *r, struct bytes text, struct byt
 static bool place_dump(struct receiver *r, struct dump *d)
 {
 	const struct bytes root = name_root(d->name);
-	size_t partition = placement_on_disk(r->backend, d->partition, root);
+	size_t partition = placement_on_disk(&r->backend->mail, d->partition, root);
 	struct copies all;
 
 	if (!copy_list(r, root, &all))
@@ -63,7 +63,8 @@ static bool place_dump(struct receiver *r, struct dump *d)
 			partition = partition_of(all.at[i].id);
 	}
 	d->partition = bytes_of(
-		r->backend->stores->names[partition != PARTITION_NONE ? partition : placement_of(r->backend, root)]);
+		r->backend->stores
+			->names[partition != PARTITION_NONE ? partition : placement_of(&r->backend->mail, root)]);
 	return true;
 }
 

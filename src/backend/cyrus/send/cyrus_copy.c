@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "cyrus_fit.h"
 #include "log.h"
-#include "metadata.h"
+#include "mail_metadata.h"
 #include "view_others.h"
 
 /* ---- commands and answers ---- */
@@ -158,7 +158,7 @@ static bool list_own_mailboxes(struct cyrus_copy *c)
 	special_uses_fini(&c->uses);
 	c->uses = (struct special_uses){ .set = 0 };
 	if (c->user.n > 0)
-		metadata_special_uses(&names, c->view, &c->uses);
+		mail_special_uses(&names, c->view, &c->uses);
 	return true;
 }
 

@@ -10,7 +10,7 @@
 #include "clock.h"
 #include "cyrus_fit.h"
 #include "cyrus_ids.h"
-#include "metadata.h"
+#include "mail_metadata.h"
 #include "mime.h"
 #include "view_others.h"
 

@@ -258,7 +258,7 @@ static void out_keep_lacking(struct move_out *o)
 	store_view_close(&v);
 	if (partition == PARTITION_NONE) {
 		out_leave(o);
-	} else if (!backend_keeps_deleted(o->backend)) {
+	} else if (!mail_keeps_deleted(&o->backend->mail)) {
 		out_fail(o, false,
 		         arena_printf(&o->arena, "Cyrus lacks %.*s: to keep it here, set expunge_delay and delete_mode",
 		                      BYTES_FMT(o->kept)));

@@ -10,34 +10,28 @@ static enum cmd_step leave(struct session *s, struct command *cmd)
 	return answer_ok(cmd, "left");
 }
 
-static void expunged(struct client *c, struct submission *sub)
+static void expunged(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 	struct command *cmd = s->cmd;
 
 	cmd->is_quiet = true;
-	if (sub->request.answer.result == STORE_OK || sub->request.answer.result == STORE_NO_MAILBOX) {
+	if (r->error.code == MAIL_OK || r->error.code == MAIL_NO_MAILBOX) {
 		if (s->state == SESSION_SELECTED)
 			(void)leave(s, cmd);
 		session_resume(s, CMD_DONE);
 	} else {
-		session_resume(s, answer_result(s, cmd, sub));
+		session_resume(s, answer_error(s, cmd, &r->error));
 	}
 }
 
 enum cmd_step cmd_close(struct session *s, struct command *cmd)
 {
-	struct submission *sub;
+	const struct mail_handle mailbox = selected_handle(s->selected);
 
 	if (s->selected->is_readonly || !access_grants(MAY_EXPUNGE, s->selected->rights))
 		return leave(s, cmd);
-	sub = submission_new(&s->client);
-	sub->intent.op = INTENT_EXPUNGE;
-	sub->intent.expunge = (struct intent_expunge){ .mailbox = s->selected->id,
-		                                       .is_all = true,
-		                                       .most = s->selected->count + SELECTED_MORE,
-		                                       .only_deleted = true };
-	client_submit(&s->client, sub, expunged);
+	mail_expunge_all(&s->user, &mailbox, s->selected->count + SELECTED_MORE, expunged);
 	return CMD_WANT_COMMIT;
 }
 

@@ -6,15 +6,13 @@
 #include "imap_flags.h"
 #include "limit.h"
 
-static void expunged(struct client *c, struct submission *sub)
+static void expunged(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
+	const bool is_ok = r->error.code == MAIL_OK;
 
-	s->cmd->tells_modseq = sub->request.answer.uid_count > 0;
-	if (sub->request.answer.result == STORE_OK)
-		session_resume(s, answer_ok(s->cmd, "expunged"));
-	else
-		session_resume(s, answer_result(s, s->cmd, sub));
+	s->cmd->tells_modseq = is_ok && r->answer->uid_count > 0;
+	session_resume(s, is_ok ? answer_ok(s->cmd, "expunged") : answer_error(s, s->cmd, &r->error));
 }
 
 /* Of the messages named those that are to go, where there may be too many of them. False: the tagged answer is set. */
@@ -49,29 +47,21 @@ static bool limit(struct session *s, struct command *cmd, uint32_t **index, size
 
 enum cmd_step cmd_expunge(struct session *s, struct command *cmd)
 {
-	struct submission *sub;
-	struct intent_expunge *in;
+	struct message_set set;
 	uint32_t *index = NULL;
 	size_t count = 0;
 
 	if (s->selected->is_readonly)
 		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-	if (!session_allows(s, cmd, MAY_EXPUNGE, s->selected->rights))
-		return CMD_DONE;
 	if (cmd->c.is_uid) {
 		(void)selected_resolve(s->selected, &cmd->c.set, true, &cmd->arena, &index, &count);
 		if (!limit(s, cmd, &index, &count))
 			return CMD_DONE;
 	}
-	sub = submission_new(&s->client);
-	sub->intent.op = INTENT_EXPUNGE;
-	in = &sub->intent.expunge;
-	in->mailbox = s->selected->id;
-	in->only_deleted = true;
-	in->is_all = !cmd->c.is_uid;
-	in->most = s->selected->count + SELECTED_MORE;
+	set = selected_set(s->selected, index, count, &cmd->arena);
 	if (cmd->c.is_uid)
-		in->uids = selected_ranges(s->selected, index, count, &sub->arena, &in->uid_count);
-	client_submit(&s->client, sub, expunged);
+		mail_expunge(&s->user, &set, true, expunged);
+	else
+		mail_expunge_all(&s->user, &set.mailbox, set.max_count, expunged);
 	return CMD_WANT_COMMIT;
 }

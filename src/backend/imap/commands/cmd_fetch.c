@@ -9,7 +9,6 @@
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
-#include "event_script.h"
 #include "fetch_answer.h"
 #include "flag_events.h"
 #include "imap_flags.h"
@@ -149,20 +148,21 @@ static enum cmd_step begin(struct session *s, struct command *cmd)
 	return go_on(s, cmd);
 }
 
-static void set_seen(struct client *c, struct submission *sub)
+static void set_seen(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 	struct command *cmd = s->cmd;
 	struct fetching *f = cmd->state;
-	const struct intent_answer *a = &sub->request.answer;
+	const struct intent_answer *a = r->answer;
+	const enum mail_code code = r->error.code;
 	struct bytes copy;
 
-	if (a->result == STORE_NOT_MASTER || a->result == STORE_FAILED) {
-		session_resume(s, answer_result(s, cmd, sub));
+	if (code == MAIL_NOT_MASTER || code == MAIL_OUTCOME_UNKNOWN || code == MAIL_STORE_FAILED) {
+		session_resume(s, answer_error(s, cmd, &r->error));
 		return;
 	}
-	flag_events_log(s, sub);
-	if (a->result == STORE_OK && a->uid_count > 0) { /* a full disk does not keep anybody from reading */
+	flag_events_log(s, r);
+	if (code == MAIL_OK && a->uid_count > 0) { /* a full disk does not keep anybody from reading */
 		copy = arena_copy(&cmd->arena, bytes_make(a->uids, a->uid_count * sizeof(*a->uids)));
 		f->wanted.seen = (const void *)copy.p;
 		f->wanted.seen_count = a->uid_count;
@@ -179,7 +179,7 @@ static bool submit_seen(struct session *s, struct command *cmd)
 	struct fetching *f = cmd->state;
 	struct fault why;
 	struct store_view *v = mail_view(&s->user, &why);
-	struct submission *sub;
+	struct message_set set;
 	struct message msg;
 	uint32_t *unseen;
 	size_t n = 0;
@@ -195,14 +195,8 @@ static bool submit_seen(struct session *s, struct command *cmd)
 	store_view_close(&v);
 	if (n == 0)
 		return false;
-	sub = submission_new(&s->client);
-	sub->intent.op = INTENT_STORE;
-	sub->intent.store =
-		(struct intent_store){ .mailbox = s->selected->id, .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_SEEN };
-	sub->intent.store.reader = arena_copy(&sub->arena, s->selected->reader);
-	sub->intent.store.uids = selected_ranges(s->selected, unseen, n, &sub->arena, &sub->intent.store.uid_count);
-	event_script_mark(s, cmd, sub);
-	client_submit(&s->client, sub, set_seen);
+	set = selected_set(s->selected, unseen, n, &cmd->arena);
+	mail_store(&s->user, &set, &(struct flag_change){ .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_SEEN }, set_seen);
 	return true;
 }
 

@@ -332,7 +332,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 	if ((cmd->c.list_options & LIST_RETURN_METADATA) != 0)
 		l->wants = arena_zalloc(&cmd->arena, sizeof(*l->wants));
 	l->scope = store_view_scope(l->v, &s->user.names, &cmd->arena);
-	metadata_special_uses(&s->user.names, l->v, &l->uses);
+	mail_special_uses(&s->user.names, l->v, &l->uses);
 	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
 	lister_init(&l->lister, &s->user.names, &cmd->c, &l->source);
 	for (size_t i = 0; i < cmd->c.pattern_count; i++)

@@ -20,11 +20,11 @@ static void note_login(const struct session *s)
 		last_login_note(b, bytes_of(id->user));
 }
 
-static void created(struct client *c, struct mailbox_op *op)
+static void created(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 
-	autocreate_note(c, op);
+	(void)r;
 	note_login(s); /* there was no INBOX before */
 	session_resume(s, CMD_DONE);
 }
@@ -37,7 +37,7 @@ static enum cmd_step logged_in(struct session *s, struct command *cmd)
 	session_capabilities(s, answer_code(cmd));
 	note_login(s);
 	/* A frontend says when: his INBOX may be elsewhere. */
-	if (s->identity.is_proxy || !autocreate_is_due(s->backend, bytes_of(s->identity.user), false))
+	if (s->identity.is_proxy || !autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), false))
 		return long_name_transfer(s) ? CMD_WANT_COMMIT : CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
@@ -48,7 +48,7 @@ enum cmd_step cmd_xautocreate(struct session *s, struct command *cmd)
 	if (!s->identity.is_proxy)
 		return answer_bad(cmd, "unknown command");
 	(void)answer_ok(cmd, "done");
-	if (!autocreate_is_due(s->backend, bytes_of(s->identity.user), false))
+	if (!autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), false))
 		return CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;

@@ -10,7 +10,6 @@
 #include "arena_grow.h"
 #include "clock.h"
 #include "dispatch.h"
-#include "event_script.h"
 #include "limit.h"
 #include "metadata.h"
 #include "metadata_cyrus.h"
@@ -28,7 +27,8 @@ struct metadata_command {
 	struct metadata_rows rows;
 	uint64_t longest; /* value that was left out for MAXSIZE */
 
-	struct bytes *targets; /* internal names of the mailboxes to be changed */
+	struct mail_entry *entries; /* that the command names */
+	struct bytes *targets;      /* internal names of the mailboxes to be changed */
 	size_t cap, done;
 };
 
@@ -63,6 +63,10 @@ static struct metadata_command *begin(struct session *s, struct command *cmd, st
 	struct metadata_command *j = arena_zalloc(&cmd->arena, sizeof(*j));
 
 	arena_on_free(&cmd->arena, free_command, j);
+	j->entries = arena_array(&cmd->arena, cmd->c.metadata->count, sizeof(*j->entries));
+	for (size_t i = 0; i < cmd->c.metadata->count; i++)
+		j->entries[i] = (struct mail_entry){ cmd->c.metadata->entries[i].name,
+			                             cmd->c.metadata->entries[i].value };
 	j->is_walking = has_pattern(s, cmd, v);
 	if (j->is_walking)
 		j->scope = store_view_scope(v, &s->user.names, &cmd->arena);
@@ -101,34 +105,20 @@ static bool next_match(struct session *s, struct command *cmd, struct store_view
 	return is_found;
 }
 
-static bool is_shared(struct bytes name)
-{
-	return bytes_starts(name, BYTES_LIT("/shared"));
-}
-
-/* Entries of the murder as a whole are kept by one server: others would answer otherwise. */
-static bool is_kept_here(struct session *s, struct command *cmd)
-{
-	const char *home = config_string(s->backend->cfg, "metadata_server");
-
-	if (home == NULL || bytes_equal_nocase_str(bytes_of(home), s->backend->server) ||
-	    (cmd->c.metadata->count == 1 && metadata_event_script(&cmd->c) != NULL))
-		return true;
-	(void)answer_no(cmd, "CANNOT", "the entries of the server are kept by another one: ask a frontend");
-	return false;
-}
-
 /* The mailbox that the command names, for which the user needs rights; 0 and empty for the server. False: answered. */
 static bool find(struct session *s, struct command *cmd, struct store_view *v, mailbox_id_t *id_r,
                  struct bytes *internal_r, acl_rights_t *rights_r)
 {
+	const struct metadata_command *j = cmd->state;
+	struct mail_error e;
 	struct mailbox m;
 
 	*id_r = 0;
 	*internal_r = BYTES_NONE;
 	*rights_r = 0;
 	if (cmd->c.mailbox.n == 0)
-		return is_kept_here(s, cmd);
+		return mail_metadata_is_stored_here(&s->user, j->entries, cmd->c.metadata->count, &e) ||
+		       answer_refused(s, cmd, &e);
 	if (!session_name(s, cmd, cmd->c.mailbox, internal_r) ||
 	    !session_mailbox(s, cmd, v, *internal_r, MAY_USE_METADATA, &m, rights_r))
 		return false;
@@ -206,7 +196,7 @@ static void warn_of_idle_entries(struct session *s, struct bytes internal, const
 {
 	for (size_t i = 0; i < changes->count; i++) {
 		const char *advice = changes->at[i].is_set
-		                             ? metadata_cyrus_advice(s->backend, internal, changes->at[i].name)
+		                             ? metadata_cyrus_advice(s->user.server, internal, changes->at[i].name)
 		                             : NULL;
 
 		if (advice != NULL)
@@ -217,92 +207,28 @@ static void warn_of_idle_entries(struct session *s, struct bytes internal, const
 
 static enum cmd_step change_next(struct session *s, struct command *cmd);
 
-static void ended(struct client *c, struct submission *sub)
+static void entries_changed(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 	struct metadata_command *j = s->cmd->state;
-	enum store_result result = sub->request.answer.result;
+	const enum mail_code code = r->error.code;
 
-	if (result == STORE_OK && j->done == 0)
-		warn_of_idle_entries(s, sub->intent.attribute.name, &sub->intent.attribute.changes);
-	if (result == STORE_NO_MAILBOX && j->count > 1) /* it was deleted since the pattern selected it */
-		result = STORE_OK;
-	if (result == STORE_OK && ++j->done < j->count)
+	if (code == MAIL_OK && j->done == 0)
+		warn_of_idle_entries(s, r->intent->attribute.name, &r->intent->attribute.changes);
+	/* A mailbox may have been deleted since the pattern selected it. */
+	if (code != MAIL_OK && (code != MAIL_NO_MAILBOX || j->count == 1))
+		answer_change(c, r);
+	else if (++j->done < j->count)
 		session_resume(s, s->state == SESSION_ENDING ? CMD_DONE : change_next(s, s->cmd));
-	else if (result == STORE_OK)
-		session_resume(s, answer_ok(s->cmd, "done"));
-	else if (result == STORE_CONFLICT)
-		session_resume(s, answer_no(s->cmd, "USEATTR", "another mailbox has that special use"));
 	else
-		session_resume(s, answer_result(s, s->cmd, sub));
-}
-
-/* What is wrong with one entry. False: answered. */
-static bool may_set(struct session *s, struct command *cmd, struct bytes internal, const struct metadata_entry *e)
-{
-	const struct config *cfg = s->backend->cfg;
-	uint64_t most = config_number(cfg, "metadata_max_value");
-
-	if (internal.n == 0 && bytes_equal_str(e->name, METADATA_ADMIN))
-		(void)answer_no(cmd, "CANNOT", METADATA_ADMIN " is read-only: metadata_admin sets it");
-	else if (bytes_equal_str(e->name, METADATA_LAST_LOGIN))
-		(void)answer_no(cmd, "CANNOT", METADATA_LAST_LOGIN " is read-only");
-	else if (e->value.p != NULL && metadata_cyrus_is_computed(e->name))
-		(void)answer_no(cmd, "CANNOT", "the entry is read-only");
-	else if (is_shared(e->name) && internal.n == 0 && !s->identity.is_admin)
-		(void)answer_no(cmd, "NOPERM", "you may not set shared entries");
-	else if (!limit_allows_entry_name(s, cmd, e->name))
-		return false;
-	else if (e->value.n > most) {
-		(void)limit_answer_key(s, cmd, NULL, "the value is too long", "metadata_max_value");
-		buffer_addf(answer_code(cmd), "METADATA MAXSIZE %llu", (unsigned long long)most);
-	} else
-		return true;
-	return false;
-}
-
-/* The change that E asks for. False: answered. */
-static bool set_change(struct session *s, struct command *cmd, struct arena *a, struct bytes internal,
-                       const struct metadata_entry *e, struct attribute_change *c)
-{
-	*c = (struct attribute_change){ .user = arena_copy(a, metadata_user(s, a, internal, e->name)),
-		                        .name = arena_copy(a, e->name),
-		                        .value = arena_copy(a, e->value),
-		                        .is_set = e->value.p != NULL };
-	if (internal.n == 0 || !c->is_set || !bytes_equal_str(e->name, METADATA_SPECIAL_USE) ||
-	    metadata_use_change(s, a, internal, c))
-		return true;
-	(void)answer_no(cmd, "USEATTR", "no such special use, or not of this mailbox");
-	return false;
+		session_resume(s, answer_ok(s->cmd, "done"));
 }
 
 static enum cmd_step change_next(struct session *s, struct command *cmd)
 {
-	const struct metadata_args *args = cmd->c.metadata;
 	const struct metadata_command *j = cmd->state;
-	const struct bytes internal = j->targets[j->done];
-	struct submission *sub;
-	struct attribute_change *changes;
-	bool ok = true;
 
-	for (size_t i = 0; ok && i < args->count; i++)
-		ok = may_set(s, cmd, internal, &args->entries[i]);
-	if (!ok)
-		return CMD_DONE;
-	sub = submission_new(&s->client);
-	changes = arena_array(&sub->arena, args->count, sizeof(*changes));
-	sub->intent.op = INTENT_ATTRIBUTE;
-	sub->intent.attribute.name = arena_copy(&sub->arena, internal);
-	sub->intent.attribute.changes.most = (size_t)config_number(s->backend->cfg, "metadata_max_entries");
-	for (size_t i = 0; ok && i < args->count; i++)
-		ok = set_change(s, cmd, &sub->arena, internal, &args->entries[i], &changes[i]);
-	if (!ok) {
-		submission_free(sub);
-		return CMD_DONE;
-	}
-	sub->intent.attribute.changes.at = changes;
-	sub->intent.attribute.changes.count = args->count;
-	client_submit(&s->client, sub, ended);
+	mail_metadata_set(&s->user, j->targets[j->done], j->entries, cmd->c.metadata->count, entries_changed);
 	return CMD_WANT_COMMIT;
 }
 
@@ -311,18 +237,11 @@ static bool add_target(struct session *s, struct command *cmd, struct bytes inte
 {
 	const struct limit_hit limit = { "too many mailboxes for one command", NULL, METADATA_MAILBOXES_MAX };
 	struct metadata_command *j = cmd->state;
+	struct mail_error e;
 
-	if (internal.n > 0 && !session_allows(s, cmd, MAY_USE_METADATA, rights))
-		return false;
-	if (internal.n > 0 && !metadata_may_change(&cmd->c, rights)) {
-		(void)answer_no(cmd, "NOPERM",
-		                (rights & ACL_WRITE) == 0
-		                        ? "you may not set shared entries"
-		                        : "only who administers a mailbox may choose its Sieve script");
-		return false;
-	}
-	if (!event_script_allows_entries(s, cmd, internal))
-		return false;
+	if (internal.n > 0 &&
+	    !mail_metadata_may_set(&s->user, internal, rights, j->entries, cmd->c.metadata->count, &e))
+		return answer_refused(s, cmd, &e);
 	if (j->count == METADATA_MAILBOXES_MAX) {
 		(void)limit_answer(s, cmd, &limit);
 		return false;

@@ -5,16 +5,14 @@
 #include "answer.h"
 #include "selected.h"
 #include "dispatch.h"
-#include "event_script.h"
 #include "flag_events.h"
-#include "imap_flags.h"
 #include "limit.h"
 #include "seqset.h"
 
 #define STORE_TURN 500 /* messages told in one turn of the loop */
 
 struct storing {
-	struct uid_range *uids; /* of all messages named */
+	const struct uid_range *uids; /* of all messages named */
 	size_t uid_count;
 	uint32_t *index;
 	size_t count, at;
@@ -112,121 +110,27 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	return done(s, cmd);
 }
 
-static void stored(struct client *c, struct submission *sub);
-
-static void submit(struct session *s, struct command *cmd, enum intent_store_how how, uint32_t flags, bool has_keywords)
-{
-	const struct storing *st = cmd->state;
-	struct submission *sub = submission_new(&s->client);
-	struct intent_store *in = &sub->intent.store;
-	struct bytes copy;
-
-	sub->intent.op = INTENT_STORE;
-	in->mailbox = s->selected->id;
-	copy = arena_copy(&sub->arena, bytes_make(st->uids, st->uid_count * sizeof(*st->uids)));
-	in->uids = (const void *)copy.p;
-	in->uid_count = st->uid_count;
-	in->how = how;
-	in->flags = flags;
-	in->kept_flags = IMAP_FLAGS_ALL & ~access_flags(s->selected->rights);
-	in->keeps_keywords = !has_keywords;
-	in->is_conditional = cmd->c.has_modseq;
-	in->unchanged_since = cmd->c.modseq;
-	in->reader = arena_copy(&sub->arena, s->selected->reader);
-	if (has_keywords && cmd->c.keyword_count > 0) {
-		struct bytes *keywords = arena_array(&sub->arena, cmd->c.keyword_count, sizeof(*keywords));
-
-		for (size_t i = 0; i < cmd->c.keyword_count; i++)
-			keywords[i] = arena_copy(&sub->arena, cmd->c.keywords[i]);
-		in->keywords = keywords;
-		in->keyword_count = cmd->c.keyword_count;
-	}
-	event_script_mark(s, cmd, sub);
-	client_submit(&s->client, sub, stored);
-}
-
-static void stored(struct client *c, struct submission *sub)
+static void stored(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 	struct command *cmd = s->cmd;
 	struct storing *st = cmd->state;
 
-	if (sub->request.answer.result != STORE_OK) {
-		session_resume(s, answer_result(s, cmd, sub));
+	if (r->error.code != MAIL_OK) {
+		session_resume(s, answer_error(s, cmd, &r->error));
 		return;
 	}
-	flag_events_log(s, sub);
+	flag_events_log(s, r);
 	if (s->state == SESSION_SELECTED)
-		drop_failed(s, cmd, sub->request.answer.new_uids, sub->request.answer.new_uid_count);
+		drop_failed(s, cmd, r->answer->new_uids, r->answer->new_uid_count);
 	cmd->told = st->uids;
 	cmd->told_count = st->uid_count;
-	cmd->told_modseq = sub->request.answer.modseq;
-	cmd->is_told_own = sub->request.answer.message_count > 0;
+	cmd->told_modseq = r->answer->modseq;
+	cmd->is_told_own = r->answer->message_count > 0;
 	if (s->state != SESSION_SELECTED || (cmd->c.is_silent && (s->features & IMAP_F_CONDSTORE) == 0))
 		session_resume(s, done(s, cmd));
 	else
 		session_resume(s, tell(s, cmd));
-}
-
-/* Whether all messages have the parts that are named (RFC 5257 section 3.2.1). False: the tagged answer is set. */
-static bool have_parts(struct session *s, struct command *cmd)
-{
-	const struct storing *st = cmd->state;
-	struct store_view *v;
-	bool have = true;
-
-	if (!annotation_names_parts(cmd->c.annotations, cmd->c.annotation_count))
-		return true;
-	if ((v = session_view(s, cmd)) == NULL)
-		return false;
-	for (size_t i = 0; have && i < st->count; i++) {
-		struct message msg;
-		struct bytes structure;
-		struct fault why;
-
-		have = store_view_message(v, s->selected->id, s->selected->uids[st->index[i]], &msg, &why) !=
-		               STORE_OK ||
-		       (store_view_structure(v, msg.body, &structure, &why) == STORE_OK &&
-		        annotation_has_parts(cmd->c.annotations, cmd->c.annotation_count, structure, &cmd->arena));
-	}
-	store_view_close(&v);
-	if (!have)
-		(void)answer_bad(cmd, "a message has no such part");
-	return have;
-}
-
-/* STORE ANNOTATION (RFC 5257 section 4.5). */
-static enum cmd_step annotate(struct session *s, struct command *cmd)
-{
-	struct storing *st = cmd->state;
-	struct submission *sub;
-	struct intent_attribute *in;
-	struct bytes copy;
-
-	if (s->selected->is_examine)
-		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-	if (st->count == 0)
-		return answer_ok(cmd, "nothing to do");
-	limit_cut(s, cmd, &st->index, &st->count);
-	if (!have_parts(s, cmd))
-		return CMD_DONE;
-	st->uids = selected_ranges(s->selected, st->index, st->count, &cmd->arena, &st->uid_count);
-	sub = submission_new(&s->client);
-	in = &sub->intent.attribute;
-	sub->intent.op = INTENT_ATTRIBUTE;
-	if (!annotation_changes(s, cmd, s->selected->rights, cmd->c.annotations, cmd->c.annotation_count, &sub->arena,
-	                        &in->changes)) {
-		submission_free(sub);
-		return CMD_DONE;
-	}
-	copy = arena_copy(&sub->arena, bytes_make(st->uids, st->uid_count * sizeof(*st->uids)));
-	in->mailbox = s->selected->id;
-	in->uids = (const void *)copy.p;
-	in->uid_count = st->uid_count;
-	in->is_conditional = cmd->c.has_modseq;
-	in->unchanged_since = cmd->c.modseq;
-	client_submit(&s->client, sub, stored);
-	return CMD_WANT_COMMIT;
 }
 
 enum cmd_step cmd_store(struct session *s, struct command *cmd)
@@ -236,26 +140,32 @@ enum cmd_step cmd_store(struct session *s, struct command *cmd)
 		[STORE_HOW_ADD] = INTENT_FLAGS_ADD,
 		[STORE_HOW_TAKE] = INTENT_FLAGS_TAKE,
 	};
-	struct selected *selected = s->selected;
+	const struct imap_command *c = &cmd->c;
+	const struct flag_change change = { hows[c->how], c->flags, c->keywords, c->keyword_count };
+	const bool annotates = c->annotation_count > 0; /* RFC 5257 section 4.5 */
 	struct storing *st = arena_zalloc(&cmd->arena, sizeof(*st));
-	bool may_write = (selected->rights & ACL_WRITE) != 0;
-	uint32_t allowed = access_flags(selected->rights), flags = cmd->c.flags & allowed;
+	struct message_set set;
+	struct mail_error e;
 
 	cmd->state = st;
-	if (!selected_resolve(selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &st->index, &st->count))
+	if (!selected_resolve(s->selected, &cmd->c.set, c->is_uid, &cmd->arena, &st->index, &st->count))
 		return answer_bad(cmd, "no message of that number");
-	if (cmd->c.annotation_count > 0)
-		return annotate(s, cmd);
-	if (selected->is_readonly)
+	if (annotates ? s->selected->is_examine : s->selected->is_readonly)
 		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-	if (allowed == 0 ||
-	    (cmd->c.how != STORE_HOW_REPLACE && flags == 0 && (cmd->c.keyword_count == 0 || !may_write) &&
-	     (cmd->c.flags != 0 || cmd->c.keyword_count > 0)))
-		return answer_no(cmd, "NOPERM", "you may not change these flags");
+	if (!annotates && !mail_store_is_allowed(s->selected->rights, &change, &e))
+		return answer_error(s, cmd, &e);
 	if (st->count == 0)
 		return answer_ok(cmd, "nothing to do");
 	limit_cut(s, cmd, &st->index, &st->count);
-	st->uids = selected_ranges(selected, st->index, st->count, &cmd->arena, &st->uid_count);
-	submit(s, cmd, hows[cmd->c.how], flags, may_write);
+	set = selected_set(s->selected, st->index, st->count, &cmd->arena);
+	set.is_conditional = c->has_modseq;
+	set.unchanged_since = c->modseq;
+	st->uids = set.uids;
+	st->uid_count = set.uid_count;
+	if (annotates)
+		mail_annotate(&s->user, &set, annotation_list(c->annotations, c->annotation_count, &cmd->arena),
+		              c->annotation_count, stored);
+	else
+		mail_store(&s->user, &set, &change, stored);
 	return CMD_WANT_COMMIT;
 }

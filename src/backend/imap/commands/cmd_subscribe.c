@@ -2,32 +2,23 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "log.h"
+#include "mail_mailbox.h"
 
-static void subscribed(struct client *c, struct submission *sub)
+static void subscribed(struct client *c, const struct mail_result *r)
 {
-	struct session *s = (struct session *)c;
-
-	if (sub->request.answer.result != STORE_OK) {
-		session_resume(s, answer_result(s, s->cmd, sub));
-		return;
-	}
-	log_event(LOG_DEBUG,
-	          sub->intent.op == INTENT_SUBSCRIBE ? "imap.mailbox.subscribed" : "imap.mailbox.unsubscribed",
-	          LOG_BYTES("user", sub->intent.subscribe.user), LOG_BYTES("mbox", sub->intent.subscribe.name));
-	session_resume(s, answer_ok(s->cmd, "done"));
+	if (r->error.code == MAIL_OK)
+		log_event(LOG_DEBUG,
+		          r->intent->op == INTENT_SUBSCRIBE ? "imap.mailbox.subscribed" : "imap.mailbox.unsubscribed",
+		          LOG_BYTES("user", r->intent->subscribe.user), LOG_BYTES("mbox", r->intent->subscribe.name));
+	answer_change(c, r);
 }
 
 enum cmd_step cmd_subscribe(struct session *s, struct command *cmd)
 {
-	struct submission *sub;
 	struct bytes internal;
 
 	if (!session_name(s, cmd, cmd->c.mailbox, &internal))
 		return CMD_DONE;
-	sub = submission_new(&s->client);
-	sub->intent.op = cmd->c.verb == IMAP_SUBSCRIBE ? INTENT_SUBSCRIBE : INTENT_UNSUBSCRIBE;
-	sub->intent.subscribe.user = arena_copy(&sub->arena, bytes_of(s->identity.user));
-	sub->intent.subscribe.name = arena_copy(&sub->arena, internal);
-	client_submit(&s->client, sub, subscribed);
+	mail_subscribe(&s->user, internal, cmd->c.verb == IMAP_SUBSCRIBE, subscribed);
 	return CMD_WANT_COMMIT;
 }

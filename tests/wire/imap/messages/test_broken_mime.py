@@ -212,7 +212,7 @@ def test_copies_are_the_same(session, c, stored):
 def test_nul_is_refused_and_said_so(session):
     """And a message of nothing, which is how a client that cannot go on takes its APPEND back."""
     c = session("ann")
-    assert "no octets" in no(c.cmd(b"APPEND INBOX {0+}\r\n")[1])
+    assert "is empty" in no(c.cmd(b"APPEND INBOX {0+}\r\n")[1])
     for m in (b"\0", b"Subject: x\r\n\r\na\0b", b"Sub\0ject: x\r\n\r\n"):
         assert "NUL" in no(c.cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(m), m))[1])
 

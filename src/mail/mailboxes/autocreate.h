@@ -1,0 +1,19 @@
+/* autocreate.h - a user's INBOX and first folders, made when he logs in or is sent mail for the first time (the
+ * autocreate_ keys).
+ *
+ * Everything is reserved at the directory first, INBOX before all, so that of two servers one makes it; the folders are
+ * made before INBOX, so that whatever was broken off is gone on with the next time; what is there already is left. Two
+ * who do it at once both find it done. */
+#ifndef ROOST_MAIL_MAILBOXES_AUTOCREATE_H
+#define ROOST_MAIL_MAILBOXES_AUTOCREATE_H
+
+#include "mail_client.h"
+
+/* Whether the keys say what can be. False with WHY. */
+bool autocreate_check(const struct config *cfg, struct fault *why);
+/* Whether USER has no INBOX here and may have one made: at a login, or for mail that came. */
+bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_mail);
+/* Create it for the client C, log the outcome, and call DONE as mail_user.h describes. */
+void autocreate_start(struct client *c, struct bytes user, mail_done_fn *done);
+
+#endif

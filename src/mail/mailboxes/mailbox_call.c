@@ -1,0 +1,105 @@
+/* mailbox_call.c - the steps that changes of the mailbox list have in common. */
+#include "mailbox_call.h"
+
+static void free_answer(void *arg)
+{
+	struct member_directory_request *r = arg;
+
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
+}
+
+void *mailbox_call_new(size_t size, const struct mail_user *u, struct bytes name, mail_done_fn *done)
+{
+	struct mailbox_call *c = mail_call_new(size, u, done);
+
+	c->user = &c->call.user;
+	c->error = &c->call.result.error;
+	c->name = arena_copy(&c->call.arena, name);
+	arena_on_free(&c->call.arena, free_answer, &c->question);
+	return c;
+}
+
+void mailbox_call_run(struct mailbox_call *c, mailbox_step_fn *step)
+{
+	if (!mail_call_is_wanted(&c->call) || !step(c))
+		mail_call_end(&c->call);
+}
+
+static bool use_answer(struct mailbox_call *c)
+{
+	if (c->question.is_not_master)
+		return mail_store_succeeded(STORE_NOT_MASTER, c->error);
+	if (c->question.outcome != MUPDATE_OUTCOME_OK)
+		return mail_fail(c->error, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
+	return c->answered(c);
+}
+
+static void question_answered(void *arg)
+{
+	mailbox_call_run(arg, use_answer);
+}
+
+bool mailbox_call_ask(struct mailbox_call *c, enum member_directory_verb verb, struct bytes name,
+                      mailbox_step_fn *answered)
+{
+	struct mail_server *server = c->user->server;
+
+	free_answer(&c->question);
+	c->question =
+		(struct member_directory_request){ .verb = verb, .name = name, .done = question_answered, .arg = c };
+	c->answered = answered;
+	server->driver->call_directory(server, &c->question);
+	return true;
+}
+
+static bool refuse_scattered_tree(struct mailbox_call *c)
+{
+	const struct member_directory_request *r = &c->question;
+	const struct bytes name = buffer_bytes(&r->found_name);
+	struct buffer external = { 0 }, why = { 0 };
+
+	if (mail_may(c->user, MAY_LIST, name, buffer_bytes(&r->found_acl)))
+		names_to_external(&c->user->names, name, &external);
+	access_write_elsewhere(&why, buffer_bytes(&external), buffer_bytes(&r->found_server));
+	(void)mail_fail(c->error, MAIL_CANNOT, "%.*s", BYTES_FMT(buffer_bytes(&why)));
+	buffer_fini(&external);
+	buffer_fini(&why);
+	return false;
+}
+
+bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v)
+{
+	if (c->question.is_found)
+		return refuse_scattered_tree(c);
+	return __builtin_popcount(store_view_partitions_below(v, c->name)) <= 1 ||
+	       mail_fail(c->error, MAIL_CANNOT, "mailboxes below it are on another partition");
+}
+
+static void operation_ended(const struct mailbox_op *op, void *arg)
+{
+	struct mailbox_call *c = arg;
+
+	(void)mailbox_op_succeeded(op, c->error);
+	mail_call_end(&c->call);
+}
+
+struct mailbox_op *mailbox_call_op(struct mailbox_call *c)
+{
+	return mailbox_op_new(c->user->client, operation_ended, c);
+}
+
+bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs, size_t count)
+{
+	struct store_view *v = mail_call_view(&c->call);
+	struct mailbox_op *op;
+
+	if (v == NULL)
+		return false;
+	op = mailbox_call_op(c);
+	mailbox_op_repeat(op, v, pairs, count);
+	store_view_close(&v);
+	mailbox_op_start(op);
+	return true;
+}

@@ -1,0 +1,219 @@
+/* mailbox_create.c - the parent of a new name is searched level by level, first in the store and then at the directory.
+ */
+#include "mail_metadata.h"
+#include "mailbox_call.h"
+#include "placement.h"
+#include "words.h"
+
+struct creation {
+	struct mailbox_call c;
+	struct bytes special_use;
+	size_t partition;
+};
+
+/* The letters for one of cyradm's words, else TEXT. Read as letters, "read" would include the right to delete. */
+static struct bytes letters_of_rights(struct bytes text)
+{
+	static const char *const words[][2] = {
+		{ "none", "" },          { "read", "lrs" },         { "post", "lrsp" },
+		{ "append", "lrsip" },   { "write", "lrswipkxte" }, { "delete", "lrxte" },
+		{ "all", "lrswipkxtea" }
+	};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (bytes_equal_str(text, words[i][0]))
+			return bytes_of(words[i][1]);
+	}
+	return text;
+}
+
+/* `defaultacl` as an ACL, which the caller frees in any case. False: the value is wrong. */
+static bool default_acl(const struct config *c, struct buffer *acl_r)
+{
+	struct bytes rest = bytes_of(config_string(c, "defaultacl")), identifier, letters;
+
+	*acl_r = (struct buffer){ 0 };
+	while (words_next(&rest, &identifier)) {
+		struct buffer more = { 0 };
+		acl_rights_t rights = 0;
+
+		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
+		if (!words_next(&rest, &letters))
+			return bytes_equal_str(identifier, "none");
+		if (!acl_rights_parse(letters_of_rights(letters), &rights))
+			return false;
+		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
+		buffer_fini(acl_r);
+		*acl_r = more;
+	}
+	return true;
+}
+
+bool mail_check_default_acl(const struct config *c, struct fault *why)
+{
+	struct buffer acl;
+	bool ok = default_acl(c, &acl);
+
+	buffer_fini(&acl);
+	return ok || config_fault(c, "defaultacl", why, "wants pairs of identifier and rights, such as: anyone lrs");
+}
+
+/* Existing levels stay as they are. So does the name of a user, which a login may have given in UTF-8. */
+static struct bytes new_levels(const struct mailbox_call *c, bool has_parent)
+{
+	return bytes_from(c->target.name, has_parent || names_is_user_root(c->target.above) ? c->target.above.n : 0);
+}
+
+/* The ACL of an INBOX, or of the top of a shared tree. */
+static struct bytes first_acl(struct mailbox_call *c)
+{
+	struct buffer acl = { 0 }, owner = { 0 };
+	struct bytes kept;
+
+	if (names_owner(&c->user->names, c->target.name, &owner))
+		acl_write_default(&acl, buffer_bytes(&owner));
+	else
+		(void)default_acl(c->user->server->cfg, &acl); /* it was checked at the start */
+	kept = arena_copy(&c->call.arena, buffer_bytes(&acl));
+	buffer_fini(&acl);
+	buffer_fini(&owner);
+	return kept;
+}
+
+/* ACL is that of the mailbox c->target.above, and is in the call's arena. NULL: there is no mailbox above. */
+static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
+{
+	const struct names *names = &c->user->names;
+	const bool may = acl == NULL ? names_administers(names, c->target.name)
+	                             : mail_may(c->user, MAY_CREATE_BELOW, c->target.above, *acl);
+	struct fault why;
+
+	/* A user who can neither see nor create the mailbox must not learn that it exists. */
+	if (c->target.is_visible || (c->target.exists && may))
+		return mail_store_succeeded(STORE_EXISTS, c->error);
+	if (!may)
+		return mail_allows(MAY_CREATE_BELOW, 0, c->error);
+	/* An administrator restores names as they were. */
+	if (!names->is_admin && !names_is_canonical(new_levels(c, acl != NULL)))
+		return mail_fail(c->error, MAIL_CANNOT,
+		                 "the name is not modified UTF-7 in its shortest form, or holds a control character");
+	/* Administrators can still rename, since that restores deleted mailboxes. */
+	if (acl != NULL && !mailbox_is_mail(*acl) && !c->target.is_rename)
+		return mail_fail(c->error, MAIL_CANNOT, "the mailbox above it is not for mail");
+	if (acl == NULL && !names_check_new_owner(names, c->target.name, &why))
+		return mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
+	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c);
+	return c->target.allowed(c);
+}
+
+static bool try_next_level(struct mailbox_call *c);
+
+static bool use_remote_level(struct mailbox_call *c)
+{
+	const struct bytes acl = arena_copy(&c->call.arena, buffer_bytes(&c->question.found_acl));
+
+	return c->question.is_found ? decide_creation(c, &acl) : try_next_level(c);
+}
+
+/* Copy the ACL of NAME if this server has that mailbox. FAILED: the call's error is set. */
+static enum store_result find_local_acl(struct mailbox_call *c, struct bytes name, struct bytes *acl_r)
+{
+	struct fault why;
+	struct store_view *v = mail_view(c->user, &why);
+	struct mailbox m;
+	const enum store_result result = v != NULL ? store_view_mailbox(v, name, &m, &why) : STORE_FAILED;
+
+	*acl_r = result == STORE_OK ? arena_copy(&c->call.arena, m.acl) : BYTES_NONE;
+	store_view_close(&v);
+	if (result == STORE_FAILED)
+		(void)mail_fail_with(c->error, &why);
+	return result;
+}
+
+static bool try_next_level(struct mailbox_call *c)
+{
+	const struct bytes above = names_above(c->target.above);
+	enum store_result result;
+	struct bytes acl;
+
+	if (above.n == 0)
+		return decide_creation(c, NULL);
+	c->target.above = above;
+	result = find_local_acl(c, above, &acl);
+	if (result == STORE_FAILED)
+		return false;
+	return result == STORE_OK ? decide_creation(c, &acl)
+	                          : mailbox_call_ask(c, MEMBER_FIND, above, use_remote_level);
+}
+
+bool create_check(struct mailbox_call *c, struct bytes name, bool is_rename, mailbox_step_fn *allowed)
+{
+	enum store_result result;
+	struct bytes acl;
+
+	if (c->user->names.is_admin && names_is_deleted(name, NULL, NULL))
+		return mail_fail(c->error, MAIL_CANNOT, "names of that form are for deleted mailboxes");
+	result = find_local_acl(c, name, &acl);
+	c->target.name = c->target.above = name;
+	c->target.is_rename = is_rename;
+	c->target.allowed = allowed;
+	c->target.exists = result == STORE_OK;
+	c->target.is_visible = c->target.exists && mail_may(c->user, MAY_LIST, name, acl);
+	return result != STORE_FAILED && try_next_level(c);
+}
+
+static bool commit_creation(struct mailbox_call *c)
+{
+	const struct creation *x = (struct creation *)c;
+	const struct mail_entry entry = { BYTES_LIT(METADATA_SPECIAL_USE), x->special_use };
+	struct attribute_change use;
+	const struct attribute_changes uses = { .at = &use, .count = x->special_use.n > 0 };
+	struct mailbox_op *op;
+
+	/* After the check of rights, because the result reveals where the parent is. */
+	if (!c->user->names.is_admin && x->partition != PARTITION_NONE &&
+	    x->partition != placement_of(c->user->server, c->name))
+		return mail_fail(c->error, MAIL_DENIED, "only administrators choose a partition");
+	if (uses.count > 0 && !mail_metadata_change(c->user, c->name, &entry, &c->call.arena, &use, c->error))
+		return false;
+	op = mailbox_call_op(c);
+	op->partition = x->partition;
+	mailbox_op_create(op, c->name, c->target.acl, &uses);
+	mailbox_op_start(op);
+	return true;
+}
+
+/* A creation is undone if the directory rejects it, and may then have been made again, each as a step of the command.
+ * Returns whether the last step was a creation. The client's next operation id is then that step's, else a new one. */
+static bool was_created_last(const struct mail_user *u)
+{
+	struct operation_id *id = &u->client->operation;
+	enum operation_state state = OPERATION_DONE;
+	struct fault why;
+	struct store_view *v = mail_view(u, &why);
+
+	id->step = 0;
+	while (v != NULL && store_view_operation(v, id, &state, &why) == STORE_OK && state == OPERATION_DONE)
+		id->step++;
+	store_view_close(&v);
+	if (id->step % 2 == 0)
+		return false;
+	id->step--;
+	return true;
+}
+
+static bool begin_creation(struct mailbox_call *c)
+{
+	if (c->user->client->is_repeated && was_created_last(c->user))
+		return mailbox_call_repeat(c, &(struct rename_pair){ .to = c->name }, 1);
+	return create_check(c, c->name, false, commit_creation);
+}
+
+void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, mail_done_fn *done)
+{
+	struct creation *x = mailbox_call_new(sizeof(*x), u, m->name, done);
+
+	x->special_use = arena_copy(&x->c.call.arena, m->special_use);
+	x->partition = m->partition;
+	mailbox_call_run(&x->c, begin_creation);
+}

@@ -1,0 +1,78 @@
+/* mailbox_op.h - a change of the mailbox list: at the directory, in the journal, at the directory again.
+ *
+ * Steps, each for all names before the next: RESERVE the new names, commit the intents, ACTIVATE, DELETE what is no
+ * more. It goes through to its end even if the session that asked is gone, so that directory and journal agree; what
+ * the directory could not be told is repaired by the member's comparison. On the loop of the client. */
+#ifndef ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
+#define ROOST_MAIL_MAILBOXES_MAILBOX_OP_H
+
+#include "mail_client.h"
+
+#define MAILBOX_OP_UNREACHABLE "the directory cannot be reached, try again later"
+
+struct mailbox_op;
+/* OP is freed on return. It is also called if the client has gone. */
+typedef void mailbox_op_fn(const struct mailbox_op *op, void *arg);
+
+struct mailbox_op {
+	/* What came of it: */
+	enum store_result result; /* STORE_CONFLICT with is_refused: the directory said NO; with is_unreachable: it is
+	                             not there; with neither, of CREATE: a word of an attribute is another mailbox's */
+	bool is_refused, is_unreachable;
+	const char *in_use; /* with is_refused: why the name cannot be had now; NULL: it is another's */
+	bool is_deposed;    /* with is_refused: because this member is not the master on record; nothing was
+	                       done, or it is to be sent again under its id */
+	bool had_no_effect; /* with STORE_NOT_MASTER and STORE_FAILED */
+	size_t partition;   /* of the new names; may be set before they are given, else placement.h says */
+
+	/* inside: */
+	struct arena arena;
+	struct mail_server *server;
+	struct shard *shard;
+	mailbox_op_fn *ended;
+	void *arg;
+	struct op_name {
+		struct bytes name, acl;
+	} * reserve, *activate, *remove;
+	size_t reserve_count, activate_count, remove_count;
+	struct intent *intents;
+	size_t intent_count;
+	const struct intent_origin *origin; /* in the arena */
+	struct operation_id operation;      /* the last intent has it: the others are done again where they were not */
+	bool must_activate;                 /* CREATE: taken back where the directory does not take it */
+	bool takes_existing;                /* what is there already is as good as made */
+	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
+	size_t at;
+	size_t reserved;
+	struct move_gate_pass pass;
+	struct timer *timer; /* while it waits at the gate */
+	struct member_request request;
+	struct member_directory_request directory;
+};
+
+/* It has the origin and the next operation id of C. It does not check rights. */
+struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg);
+/* One of these; all is copied. */
+void mailbox_op_create(struct mailbox_op *op, struct bytes name, struct bytes acl,
+                       const struct attribute_changes *attributes);
+/* One more; several of these for one OP. Reserved in that order, made in the other: the first is there when all are.
+ * What is there already is left as it is. IS_SUBSCRIBED: by USER. */
+void mailbox_op_also_create(struct mailbox_op *op, struct bytes name, struct bytes acl,
+                            const struct attribute_changes *attributes, bool is_subscribed, struct bytes user);
+/* COUNT mailboxes, in that order. By `delete_mode` they are kept for a while; those that are, go for good. */
+void mailbox_op_delete(struct mailbox_op *op, const struct bytes *names, size_t count);
+/* COUNT mailboxes FROM -> TO with their ACLs. */
+void mailbox_op_rename(struct mailbox_op *op, const struct rename_pair *pairs, const struct bytes *acls, size_t count);
+void mailbox_op_rename_inbox(struct mailbox_op *op, struct bytes from, struct bytes to, struct bytes acl,
+                             uint64_t messages);
+void mailbox_op_set_acl(struct mailbox_op *op, struct bytes name, struct bytes old_acl, struct bytes new_acl);
+/* All of it was done, under the id of C's command, and perhaps the directory was not told: it is told again of the
+ * COUNT mailboxes that are now TO, or were FROM. Either may be empty; what has changed since is left alone. */
+void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct rename_pair *pairs, size_t count);
+/* Begin; ENDED comes later, never from within. */
+void mailbox_op_start(struct mailbox_op *op);
+
+/* For ENDED. False: E is set. */
+bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e);
+
+#endif

@@ -1,0 +1,16 @@
+/* email_id.h - a message's EMAILID (RFC 8474 section 5.1): equal for equal bytes, on all servers.
+ * A message from Cyrus keeps the EMAILID and the THREADID that it had there. */
+#ifndef ROOST_MAIL_MESSAGES_EMAIL_ID_H
+#define ROOST_MAIL_MESSAGES_EMAIL_ID_H
+
+#include "mail_server.h"
+#include "store_view.h"
+
+#define EMAIL_ID_MAX 36
+
+/* The EMAILID of the stored message BODY. OK; FAILED with WHY set, and it is empty. */
+enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why);
+/* The same for its THREADID, which is empty if it has none. */
+enum store_result email_thread_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why);
+
+#endif

@@ -1,0 +1,4 @@
+unit_tests = {
+  'mail_changes': ['mail'],
+  'mail_rights': ['mail'],
+}

@@ -2,7 +2,9 @@
 # upward include does not compile. A layer's name is the last part of its path.
 #
 # Each folder's meson.build adds its files to layer_sources. A layer's own meson.build also sets layer_deps (external libraries) and
-# layer_dirs (its sub-folders) where it needs them.
+# layer_dirs (its sub-folders) where it needs them, and layer_private_dirs for folders of headers that its users must not see.
+#
+# A layer without sources stands for the layers that it uses: its users get their include directories.
 layer_uses = {
   'base': [],
   'protocol/mime': ['base'],
@@ -33,14 +35,29 @@ layer_uses = {
   'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login'],
   'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin'],
   'engine/replica': ['base'],
-  'engine/store': ['base', 'mime', 'names', 'imap', 'csync', 'kv', 'grants'],
-  'engine/member': ['base', 'mime', 'trace', 'names', 'imap', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
+  'engine/store/common': ['base', 'names'],
+  'engine/store/journal': ['base', 'common'],
+  'engine/store/index': ['base', 'names', 'kv', 'grants', 'common'],
+  'engine/store/entries': ['base', 'names', 'kv', 'common', 'journal', 'index'],
+  'engine/store/core': ['base', 'kv', 'common', 'journal', 'index', 'entries'],
+  'engine/store/changes': ['base', 'names', 'kv', 'common', 'journal', 'index', 'entries', 'core'],
+  'engine/store/view': ['base', 'names', 'kv', 'grants', 'common', 'journal', 'index', 'entries', 'core'],
+  'engine/store/body': ['base', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'view'],
+  'engine/store/transfer': ['base', 'names', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'view', 'body'],
+  'engine/store/salvage': ['base', 'names', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'changes', 'transfer'],
+  'engine/store/open': ['base', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage'],
+  'engine/store/tool': ['base', 'names', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'changes', 'view', 'salvage', 'open'],
+  'engine/store/backup': ['base', 'names', 'kv', 'common', 'journal', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool'],
+  # The journal, the index and the entries are not visible outside the store.
+  'engine/store': ['common', 'core', 'changes', 'view', 'body', 'transfer', 'salvage', 'open', 'tool', 'backup'],
+  'engine/imported': ['base', 'mime', 'names', 'csync', 'store'],
+  'engine/member': ['base', 'mime', 'trace', 'names', 'mupdate', 'replica', 'net', 'auth', 'store', 'peer'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'indexer'],
-  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'peer', 'admin', 'role', 'member', 'indexer', 'mail'],
+  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'indexer', 'mail'],
   'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
   'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
-  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'peer'],
+  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8
@@ -55,18 +72,30 @@ foreach path, uses : layer_uses
   layer_sources = []
   layer_deps = []
   layer_dirs = []
+  layer_private_dirs = []
   subdir(path)
   dirs = [include_directories(path)]
   foreach d : layer_dirs
     subdir(path / d)
     dirs += include_directories(path / d)
   endforeach
-  layer_dirs_of += { name: dirs }
   used_deps = []
   used_dirs = []
+  dirs_seen_by_used = []
   foreach u : uses
     used_dirs += layer_dirs_of[u]
     used_deps += layer_dep_of[u]
+    dirs_seen_by_used += layer_visible_dirs_of[u]
+  endforeach
+  if layer_sources.length() == 0
+    layer_dirs_of += { name: used_dirs }
+    layer_visible_dirs_of += { name: dirs_seen_by_used }
+    layer_dep_of += { name: declare_dependency(dependencies: used_deps) }
+    continue
+  endif
+  layer_dirs_of += { name: dirs }
+  foreach d : layer_private_dirs
+    dirs += include_directories(path / d)
   endforeach
   if get_option('grouped')
     layer_sources = run_command(find_program('group-sources'), meson.current_build_dir() / 'grouped' / name, layer_sources, check: true).stdout().strip().split('\n')

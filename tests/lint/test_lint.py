@@ -26,7 +26,7 @@ IN_SRC_ONLY = {"sscanf", "scanf", "fscanf", "usleep", "rand", "srand"}
 # Put together, so that this file does not hold them itself.
 BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
-VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "store"}
+VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "common"}
 # By which layers a pure one is known: no socket, no clock, no file.
 PURE = ["mime", "names", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
@@ -44,7 +44,10 @@ LAYER_ROWS = layer_rows()
 
 
 def layers():
-    return {os.path.basename(path): used for path, used in LAYER_ROWS.items()}
+    """The layers that each layer may use. A layer without files of its own stands for those that it uses."""
+    uses = {os.path.basename(path): used for path, used in LAYER_ROWS.items()}
+    with_files = {layer_of(name) for name in c_files("src")}
+    return {layer: used + [part for u in used if u not in with_files for part in uses.get(u, [])] for layer, used in uses.items()}
 
 
 def layer_of(name):

@@ -1,6 +1,6 @@
 unit_tests = {
   'auth': ['auth'],
-  'grants': ['store'],
+  'grants': ['store', 'index'],
   'groups_cache': ['imap', 'groups'],
   'login': ['login'],
   'token': ['auth'],

@@ -7,3 +7,4 @@ layer_sources += files(
   'sieve_records.c',
   'store_types.c',
 )
+layer_deps = [dep_xxhash, dep_zstd]

@@ -19,3 +19,4 @@ layer_sources += files(
   'index_usage.c',
   'index_verify.c',
 )
+layer_private_dirs = ['private']

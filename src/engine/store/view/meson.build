@@ -1,6 +1,5 @@
 layer_sources += files(
   'imap_event.c',
-  'imported_type.c',
   'store_set.c',
   'store_view.c',
   'view_changes.c',

@@ -19,7 +19,7 @@
 #include "file.h"
 #include "names.h"
 #include "sieve_records.h"
-#include "store_view_private.h"
+#include "store_core.h"
 #include "words.h"
 
 #define CUT_WAIT_MS 3000
@@ -71,7 +71,7 @@ static bool check_not_between(struct store_view *v, mailbox_id_t id, struct stor
 
 static bool check_not_twice(struct store_view *v, struct bytes name, size_t first, struct fault *why)
 {
-	size_t other = store_view_partition(view_numbered(v, first)->next, name);
+	size_t other = store_view_partition_after(v, first, name);
 
 	return other == PARTITION_NONE ||
 	       fault_set(why, FAULT_TRANSIENT, "%.*s is on the partitions %s and %s", BYTES_FMT(name),

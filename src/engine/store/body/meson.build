@@ -2,5 +2,4 @@ layer_sources += files(
   'body.c',
   'body_journal.c',
   'body_slow.c',
-  'view_body.c',
 )

@@ -16,7 +16,7 @@ struct arriving {
 	mailbox_id_t source;  /* its number there; */
 	mailbox_id_t mailbox; /* and here */
 	struct bytes name;    /* that it is to have */
-	struct bytes place;   /* what the source has to know of it (transfer/parcel_form.h) */
+	struct bytes place;   /* what the source has to know of it (parcel_form.h) */
 };
 
 enum kv_result index_arriving_tree(struct kv_txn *t, struct bytes root, struct arriving_tree *r_r);

@@ -4,10 +4,10 @@
 
 #include "index.h"
 
-/* The form of the records, in "meta". An index of another form is rebuilt from the newest checkpoint, and a compacted
- * partition has nothing else to be rebuilt from: so whoever changes a record's form converts those of older checkpoints
- * in load_record() (index_file.c), and goes on writing the old form for members of a lower format level. What is added
- * behind a record or in a table of its own needs neither. */
+/* The format of the records, which is stored in "meta". An index in another format is rebuilt from the newest
+ * checkpoint, and a compacted partition has no other source. So a change of a record's format must convert the records
+ * of older checkpoints in load_record() (index_file.c), and must keep the old format below the format level that
+ * introduces it. Neither is needed for fields at the end of a record, or for a new table. */
 #define INDEX_FORMAT 2
 
 /* Open the index in DIR, with a map of MAP_SIZE bytes. NULL with WHY. */

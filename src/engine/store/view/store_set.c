@@ -81,6 +81,11 @@ size_t store_view_partition(struct store_view *v, struct bytes name)
 	return PARTITION_NONE;
 }
 
+size_t store_view_partition_after(struct store_view *v, size_t after, struct bytes name)
+{
+	return store_view_partition(view_numbered(v, after)->next, name);
+}
+
 uint32_t store_view_partitions_below(struct store_view *v, struct bytes root)
 {
 	uint32_t set = 0;

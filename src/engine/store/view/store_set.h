@@ -56,6 +56,8 @@ uint64_t store_set_level(const struct store_set *set);
 
 /* The partition of the mailbox NAME, or PARTITION_NONE. */
 size_t store_view_partition(struct store_view *v, struct bytes name);
+/* The same among the partitions whose number is above AFTER. */
+size_t store_view_partition_after(struct store_view *v, size_t after, struct bytes name);
 /* That of NAME, else of the nearest mailbox above it, else of the first one below it; or PARTITION_NONE. */
 size_t store_view_partition_near(struct store_view *v, struct bytes name);
 /* A bit for each partition that has ROOT, or a mailbox below it. */
@@ -71,6 +73,8 @@ bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox);
 /* The highest UIDVALIDITY that any partition has given. */
 uint32_t store_view_last_uidvalidity(struct store_view *v);
 
+/* The part of V for that partition, whose LSN and epoch it has; for PARTITION_NONE the first. V owns it. */
+struct store_view *view_numbered(struct store_view *v, size_t partition);
 /* The set that V is a view of; NULL: it is a view of one store. */
 const struct store_set *store_view_set(const struct store_view *v);
 

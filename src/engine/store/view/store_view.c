@@ -305,26 +305,6 @@ uint64_t store_view_bodies(const struct store_view *v)
 	return index_count_bodies(v->txn);
 }
 
-enum store_result store_view_body_size(struct store_view *v, lsn_t body, uint32_t *size_r, struct fault *why)
-{
-	struct index_body b;
-	enum store_result found = view_body_record(v, body, &b, why);
-
-	if (found == STORE_OK)
-		*size_r = b.size;
-	return found;
-}
-
-enum store_result store_view_body_hash(struct store_view *v, lsn_t body, uint64_t *hash_r, struct fault *why)
-{
-	struct index_body b;
-	enum store_result found = view_body_record(v, body, &b, why);
-
-	if (found == STORE_OK)
-		*hash_r = b.hash;
-	return found;
-}
-
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r)
 {
 	store_view_subscriptions_from(v, user, BYTES_NONE, it_r);

@@ -133,16 +133,6 @@ lsn_t store_view_next_body(struct store_view *v, lsn_t after);
 uint64_t store_view_renewed(struct store_view *v);
 /* How many bodies there are. */
 uint64_t store_view_bodies(const struct store_view *v);
-/* Bytes of the body; NO_MAILBOX: no such body. */
-enum store_result store_view_body_size(struct store_view *v, lsn_t body, uint32_t *size_r, struct fault *why);
-/* The hash of the body's bytes: the same for the same bytes, on every member and server. NO_MAILBOX: no such body. */
-enum store_result store_view_body_hash(struct store_view *v, lsn_t body, uint64_t *hash_r, struct fault *why);
-/* Add bytes OFF.. of the body, at most N of them, to OUT (clamped to what there is). Reads the disk: blocks for that
- * long. What is added was read now and its hashes are right: those of the blocks it is in (entry.h), or the body's,
- * which is read whole, where it has one block or is of an old version. NO_MAILBOX: no such body. DAMAGED with WHY: the
- * disk cannot read it, or a hash is wrong; OUT is unchanged. */
-enum store_result store_view_body(struct store_view *v, lsn_t body, uint64_t off, size_t n, struct buffer *out,
-                                  struct fault *why);
 
 /* Names USER subscribed to, in byte order. */
 struct view_subscriptions {

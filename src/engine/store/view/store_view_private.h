@@ -41,9 +41,6 @@ static inline struct store_view *view_part(struct store_view *v, uint64_t *id)
 	return v;
 }
 
-/* The view of that partition; of the first for PARTITION_NONE. */
-struct store_view *view_numbered(struct store_view *v, size_t partition);
-
 /* MAILBOX as the user of V sees it. Lent until another mailbox is asked for. */
 struct seen_reader *store_view_reader(struct store_view *v, mailbox_id_t mailbox);
 

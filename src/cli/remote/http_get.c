@@ -1,4 +1,4 @@
-/* http_get.c - see http_get.h. */
+/* http_get.c - one request on a connection of its own. */
 #include "http_get.h"
 
 #include <stdlib.h>

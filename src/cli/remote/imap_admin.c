@@ -1,4 +1,4 @@
-/* imap_admin.c - see imap_admin.h. */
+/* imap_admin.c - the administrator's account and the rules for TLS, from a tool's configuration. */
 #include "imap_admin.h"
 
 #include "net_address.h"

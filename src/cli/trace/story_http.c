@@ -1,4 +1,4 @@
-/* story_http.c - searches one daemon's record with POST /trace (docs/reference/formats.md "Trace record").
+/* story_http.c - searches one daemon's record with POST /trace (docs/internals/formats.md "Trace record").
  *
  * The first request has neither credentials nor terms. They are sent only after the daemon has asked for them, so they
  * never reach an older daemon, another program on that port, or a connection that the daemon finds insecure. */

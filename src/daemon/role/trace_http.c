@@ -1,4 +1,4 @@
-/* trace_http.c - POST /trace: one authenticated request on each connection (docs/reference/formats.md "Trace record").
+/* trace_http.c - POST /trace: one authenticated request on each connection (docs/internals/formats.md "Trace record").
  *
  * The request is served here and not by the admin port's HTTP library, because a login needs a connection on an event
  * loop: that gives it the accounts, TLS, throttle and deadline of the mail ports. The body is read only after the

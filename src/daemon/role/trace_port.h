@@ -1,5 +1,5 @@
 /* trace_port.h - where `roost trace` reads a daemon's record: connections that the admin port hands over, since a
- * replica serves no mail port. Only administrators get in. Protocol: docs/reference/formats.md "Trace record". */
+ * replica serves no mail port. Only administrators get in. Protocol: docs/internals/formats.md "Trace record". */
 #ifndef ROOST_ROLE_TRACE_PORT_H
 #define ROOST_ROLE_TRACE_PORT_H
 

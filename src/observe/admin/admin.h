@@ -8,7 +8,7 @@
 #include "net_address.h"
 
 /* The target of the CONNECT request that starts TLS for POST /trace, and the challenge with which that path asks for
- * credentials (docs/reference/formats.md "Trace record"). */
+ * credentials (docs/internals/formats.md "Trace record"). */
 #define ADMIN_TRACE_TUNNEL "trace.roost.invalid:443"
 #define ADMIN_TRACE_CHALLENGE "Basic realm=\"Roost trace\""
 

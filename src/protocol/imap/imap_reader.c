@@ -1,4 +1,5 @@
-/* imap_reader.c - see imap_reader.h. */
+/* imap_reader.c - the reader counts literals, and the collector buffers each segment until the reader can see all of
+ * it. */
 #include "imap_reader.h"
 
 #include "imap_response.h"

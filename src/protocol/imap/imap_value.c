@@ -1,4 +1,4 @@
-/* imap_value.c - see imap_value.h. */
+/* imap_value.c - recursive descent over a complete response, with limits on depth and on the number of values. */
 #include "imap_value.h"
 
 #include "imap_lex.h"

@@ -132,7 +132,7 @@ static enum backup_state state_by_own_account(const struct source *s)
 	enum backup_state state = BACKUP_FOLLOWING;
 
 	if (page == NULL)
-		state = stale(s, "cannot be asked for its state at admin_listen");
+		state = stale(s, "does not report its state at admin_listen");
 	else if (page_lists(page, "role", "master"))
 		state = BACKUP_IN_SYNC;
 	else if (!json_is_true(json_object_get(page, "ready")) || json_object_get(page, "failed") != NULL)

@@ -36,10 +36,10 @@ static bool make_backup(const struct args *a, struct fault *why)
 		return false;
 	describe_backup(a->operands[0], false);
 	return r.run.state != BACKUP_STALE || r.is_forced ||
-	       fault_set(
-		       why, FAULT_OPERATOR,
-		       "the backup may lack mail of %s: %s; back up a member that is in sync, or accept this with --force",
-		       r.run.server, reason.what);
+	       fault_set(why, FAULT_OPERATOR,
+	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
+	                 "this with --force",
+	                 r.run.server, reason.what);
 }
 
 static bool verify_backup(const char *dir, struct fault *why)
@@ -51,8 +51,8 @@ static bool verify_backup(const char *dir, struct fault *why)
 		return false;
 	return problems == 0 ||
 	       fault_set(why, FAULT_OPERATOR,
-	                 "%s: %" PRIu64
-	                 " problems found; if a base is damaged, move it away, and `roost backup` makes a new one",
+	                 "%s: %" PRIu64 " problems found; if a full backup is damaged, move it away, and `roost "
+	                 "backup` will write a new one",
 	                 dir, problems);
 }
 
@@ -87,8 +87,8 @@ static bool restore_partitions(const struct args *a, struct fault *why)
 	if (!backup_set_restore_one(&p.all, p.first, &r, why))
 		return false;
 	if (p.all.count > 1)
-		(void)printf(
-			"Run `roost mailbox check` before you start the member: a user who has moved since may be here twice.\n");
+		(void)printf("Run `roost mailbox check` before you start the member: a user who has moved since the "
+		             "backup may be stored twice.\n");
 	return true;
 }
 
@@ -138,7 +138,7 @@ const struct cli_command roost_backup = {
 	               "The exit status is 1 if the member may be missing some of its server's mail, if it is behind "
 	               "the backup, or if DIR holds the backup of another server.",
 	.example = "roost backup /backup && roost backup --verify /backup",
-	.manual = "backup.md",
+	.manual = "backup.md reference/backups.md",
 	.options = OPTIONS(
 		{ .name = "--force",
 		  .help = "Accept a member that is stopped or not in sync, or a backup without a manifest that "
@@ -163,7 +163,7 @@ const struct cli_command roost_restore = {
 	               "If a restore is interrupted, run it again. A member does not start until its restore is "
 	               "complete.",
 	.example = "roost restore --from /backup --user fred",
-	.manual = "backup.md",
+	.manual = "backup.md reference/backups.md",
 	.options = OPTIONS(
 		{ .name = "--from", .value = "DIR", .flags = OPTION_REQUIRED,
 		  .help = "The directory that `roost backup` has written." },

@@ -39,11 +39,14 @@ static bool wait_answer(const char *dir, const char *name, struct buffer *text, 
 	while (!undelete_answered(dir, name, text)) {
 		if (clock_mono_ms() > end)
 			return undelete_give_up(dir, name)
-			               ? fault_set(why, FAULT_OPERATOR,
-			                           "%s: the backend does not take the request; does it run?", dir)
-			               : fault_set(why, FAULT_OPERATOR,
-			                           "%s: the backend took the request and does not answer; see its log",
-			                           dir);
+			               ? fault_set(
+						 why, FAULT_OPERATOR,
+						 "%s: the backend did not pick up the request; check that it is running",
+						 dir)
+			               : fault_set(
+						 why, FAULT_OPERATOR,
+						 "%s: the backend picked up the request but did not respond; see its log",
+						 dir);
 		(void)nanosleep(&pause, NULL);
 	}
 	return true;
@@ -108,12 +111,12 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 	if (config_family(a->config, "partition-", 0, &name, &dir)) {
 		if (wish.as != NULL)
 			return fault_set(why, FAULT_CLIENT,
-			                 "--as is for deleted mailboxes: give -C an administrator's configuration");
+			                 "--as is for deleted mailboxes: use an administrator's configuration with -C");
 		return undelete_messages(a, in, why);
 	}
 	if (args_has(a, "--uid"))
 		return fault_set(why, FAULT_CLIENT,
-		                 "--uid is for expunged messages: give -C the configuration of the master");
+		                 "--uid is for expunged messages: use the master's configuration with -C");
 	return args_has(a, "--list") ? undelete_mailboxes_list(a->config, &wish, a->out, why)
 	                             : undelete_mailboxes(a->config, &wish, why);
 }

@@ -527,7 +527,7 @@ static const struct services *find_master(struct restoring *r, struct bytes name
 		}
 	}
 	if (ok && at == NULL)
-		(void)fault_set(why, FAULT_TRANSIENT, "its server has no master, or is no Roost server");
+		(void)fault_set(why, FAULT_TRANSIENT, "its server has no master, or is not a Roost server");
 	buffer_fini(&server);
 	return at;
 }
@@ -623,9 +623,9 @@ static bool restore_to(const struct config *config, const struct cluster *c, con
 	if (ok && names_is_user_root(buffer_bytes(&root)))
 		ok = restore_subscriptions(at, &r.names, r.v, buffer_bytes(&root), why);
 	if (!r.has_owner_seen && r.seen_added > 0)
-		(void)printf(
-			"%llu messages that had been read may be unread now: a daemon is Cyrus or an earlier version\n",
-			(unsigned long long)r.seen_added);
+		(void)printf("%llu messages that had been read may now be unread, because a daemon is Cyrus or an "
+		             "earlier version of Roost\n",
+		             (unsigned long long)r.seen_added);
 	imap_client_free(&r.to);
 	store_view_close(&r.v);
 	map_fini(&r.there);
@@ -640,7 +640,8 @@ static bool add_backup_reader(struct store_set *set, char *path, lsn_t lsn, stru
 {
 	const char *tmp = getenv("TMPDIR");
 	char *scratch = must_printf("%s/roost-restore.XXXXXX", tmp == NULL ? "/var/tmp" : tmp);
-	bool ok = mkdtemp(scratch) != NULL || fault_set(why, FAULT_OPERATOR, "%s cannot be made: set TMPDIR", scratch);
+	bool ok = mkdtemp(scratch) != NULL ||
+	          fault_set(why, FAULT_OPERATOR, "cannot create %s: set TMPDIR to a writable directory", scratch);
 
 	ok = ok && (set->stores[set->count] = backup_reader_open(path, scratch, lsn, why)) != NULL;
 	set->count += ok;

@@ -84,7 +84,7 @@ static bool ask_server(struct search *s, const struct config *config, struct fau
 	bool ok;
 
 	if (master == NULL)
-		return fault_set(why, FAULT_TRANSIENT, "%s has no master now", s->cluster.servers[s->now].name);
+		return fault_set(why, FAULT_TRANSIENT, "%s currently has no master", s->cluster.servers[s->now].name);
 	s->servers[s->now] = imap_admin_new(config, master, why);
 	if (s->servers[s->now] == NULL || !imap_client_separator(s->servers[s->now], &s->names.sep, why))
 		return false;
@@ -140,8 +140,8 @@ static bool search(struct search *s, const struct config *config, const struct u
 	if (s->count == 0)
 		return fault_set(
 			why, FAULT_CLIENT,
-			"no deleted mailbox %s was found (the name is the internal one); expunged messages come back on the "
-			"master's machine, by -C with its configuration",
+			"no deleted mailbox %s was found (use the internal name); to restore expunged messages, "
+			"run this on the master's host, with its configuration in -C",
 			w->name);
 	qsort(s->at, s->count, sizeof(*s->at), by_name_and_time);
 	return true;

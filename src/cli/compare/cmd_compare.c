@@ -154,7 +154,8 @@ static bool read_source_side(struct compare_run *c)
 	c->folders = r.folder_count;
 	c->messages = r.message_count;
 	if (ok && r.folder_count == 0)
-		return fault_set(&c->why, FAULT_CLIENT, "the source does not show %.*s; before an XFER use --save",
+		return fault_set(&c->why, FAULT_CLIENT,
+		                 "the source does not list %.*s; use --save before an XFER, which deletes it there",
 		                 BYTES_FMT(c->root));
 	return ok && (c->skips_scripts || read_source_scripts(c));
 }
@@ -245,7 +246,7 @@ static void print_compare_summary(const struct compare_run *c, const struct visi
 	if (c->skips_scripts && names_is_user_root(c->root))
 		printer_text(v->out, "; scripts were not compared");
 	if (v->others > 0)
-		printer_text(v->out, "; calendars and the like (%zu) were not compared", v->others);
+		printer_text(v->out, "; calendars and other non-mail folders (%zu) were not compared", v->others);
 	printer_text(v->out, "\n");
 }
 

@@ -174,9 +174,9 @@ static int run_export(const struct args *a)
 	if (!export_is_ok(&e.files))
 		return command_failed(&e.files.why);
 	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders, dir);
-	(void)printf(
-		"%s has no place for: rights, quotas, annotations, special uses, modseqs, what other readers have seen, deleted mail\n",
-		is_mbox ? "mbox" : "Maildir");
+	(void)printf("%s cannot store: rights, quotas, annotations, special uses, modseqs, other users' "
+	             "\\Seen flags, deleted mail\n",
+	             is_mbox ? "mbox" : "Maildir");
 	return 0;
 }
 
@@ -196,7 +196,7 @@ const struct cli_command roost_export = {
 	               "meanwhile. DIR must be new or empty. It contains a file `INCOMPLETE` until everything is on "
 	               "disk. `roost import` can read the result.",
 	.example = "roost export fred --maildir /srv/out/fred",
-	.manual = "migration.md",
+	.manual = "migration.md reference/export.md",
 	.options = OPTIONS(
 		{ .name = "--maildir", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Write Maildir++ to DIR." },

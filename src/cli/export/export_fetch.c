@@ -67,7 +67,7 @@ static bool read_fetched(struct fetching *g, struct bytes line, struct arena *a,
 	do {
 		if (!take_fetch_item(&c, a, f))
 			return fault_set(&g->files->why, FAULT_OPERATOR,
-			                 "the answer for message %" PRIu64 " cannot be read", number);
+			                 "the response for message %" PRIu64 " cannot be read", number);
 	} while (cursor_take(&c, ' '));
 	return true;
 }
@@ -111,8 +111,8 @@ static void write_fetched(struct fetching *g, const struct fetched *f)
 		export_message_begin(g->files, &f->m);
 	}
 	if (f->m.uid != g->uid || f->body.n > g->size - g->offset) {
-		(void)fault_set(&g->files->why, FAULT_OPERATOR, "UID %" PRIu64 " is not as long as the server says",
-		                g->uid);
+		(void)fault_set(&g->files->why, FAULT_OPERATOR,
+		                "UID %" PRIu64 " does not have the size that the server reported", g->uid);
 		return;
 	}
 	g->offset += f->body.n;

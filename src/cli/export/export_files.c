@@ -182,8 +182,8 @@ void export_folder_end(struct export_files *x)
 	if (lines.n > 0)
 		write_exported(x, path_below(x, f->path, "dovecot-keywords"), buffer_bytes(&lines));
 	if (f->short_of_keywords > 0)
-		(void)printf("only for roost import: %" PRIu64
-		             " uses of keywords in %s, as a Maildir has room for %d keywords\n",
+		(void)printf("%" PRIu64 " uses of keywords in %s are readable only by roost import, because a "
+		             "Maildir is limited to %d keywords\n",
 		             f->short_of_keywords, f->path, MAILDIR_KEYWORDS);
 	buffer_fini(&lines);
 }

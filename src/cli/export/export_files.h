@@ -1,4 +1,4 @@
-/* export_files.h - the files of `roost export`: Maildir++ as Dovecot reads it, or mboxrd (docs/leaving.md).
+/* export_files.h - the files of `roost export`: Maildir++ as Dovecot reads it, or mboxrd (docs/reference/export.md).
  * The first failure stays in WHY, and nothing is written after it. What does not fit the format is printed. */
 #ifndef ROOST_VERBS_EXPORT_FILES_H
 #define ROOST_VERBS_EXPORT_FILES_H
@@ -11,7 +11,7 @@
 
 #define MAILDIR_KEYWORDS 26
 
-/* For `roost import`: what the formats have no place for (docs/reference/formats.md, "Exports"). */
+/* For `roost import`: what the formats have no place for (docs/internals/formats.md, "Exports"). */
 #define EXPORT_KEYWORDS_FILE "roost-keywords"
 #define EXPORT_NAMES_FILE "roost-names"
 #define EXPORT_UIDS_FILE ".%s.uids" /* for an empty mbox of this name */

@@ -39,7 +39,7 @@ static bool check_both_ends(struct import_job *j, struct fault *why)
 	if (!ok)
 		return false;
 	if (!has_server)
-		return fault_set(why, FAULT_CLIENT, "the murder has no server %s", j->server);
+		return fault_set(why, FAULT_CLIENT, "the cluster has no server %s", j->server);
 	return j->source->check(j, why);
 }
 
@@ -107,7 +107,7 @@ const struct cli_command roost_import = {
 	.example = "roost import imaps://old.example.com fred mary \\\n"
 	           "    --master boss --password-file secret\n"
 	           "roost import --maildir /home/%u/Maildir fred mary",
-	.manual = "migration.md",
+	.manual = "migration.md reference/import.md",
 	.options = OPTIONS(
 		{ .name = "--maildir", .value = "DIR", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Read a Maildir. In the path, `%u` stands for the user name, and `%n` and `%d` for its "

@@ -26,7 +26,7 @@ static bool read_text_file(struct arena *a, const char *path, size_t limit, stru
 	buffer_fini(&b);
 	return ok && (typed_text_open(text_r, content, path, why) || fault_context(why, "%s", path)) &&
 	       (bytes_find(content, '\0') == content.n ||
-	        fault_set(why, FAULT_CLIENT, "%s holds NUL bytes: save it as UTF-8", path));
+	        fault_set(why, FAULT_CLIENT, "%s contains NUL bytes: save it as UTF-8", path));
 }
 
 const char *import_secret(struct arena *a, const char *path, struct fault *why)
@@ -50,9 +50,9 @@ static bool check_not_remark(struct bytes name, struct fault *why)
 		return true;
 	if (word.p[0] != '(' && word.p[0] != ';' && !bytes_starts(word, BYTES_LIT("//")) && !bytes_equal_str(word, "-"))
 		return true;
-	return fault_set(
-		why, FAULT_CLIENT,
-		"the new name begins like a remark, with '(', ';', '//' or '-': put remarks on lines that begin with '#'");
+	return fault_set(why, FAULT_CLIENT,
+	                 "the new name begins like a comment, with '(', ';', '//' or '-': put comments on lines "
+	                 "that begin with '#'");
 }
 
 /* UNTITLED: the file, if the cells come from one without a header row. Its columns may be swapped. */
@@ -69,7 +69,7 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 
 	for (size_t i = 0; i < old.n; i++) {
 		if (old.p[i] < ' ')
-			return fault_set(why, FAULT_CLIENT, "a name holds a control character");
+			return fault_set(why, FAULT_CLIENT, "a name contains a control character");
 	}
 	if (old.n == 0)
 		return fault_set(why, FAULT_CLIENT, "the name at the source is empty");
@@ -84,7 +84,7 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
 	if (!j->is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
-		return fault_set(why, FAULT_CLIENT, "the user needs a new name that a user of Roost can have");
+		return fault_set(why, FAULT_CLIENT, "the user needs a new name that is valid in Roost");
 	if (map_put(&j->new_names, old, new_name) != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s is named twice", may_be_swapped ? "the user" : old_name);
 	j->accounts = arena_grow(&j->arena, j->accounts, j->account_count, &j->account_cap, sizeof(*j->accounts));
@@ -138,7 +138,8 @@ static bool split_plain_line(struct bytes line, struct bytes cells[COLUMNS], str
 	if (has_separator(cells[cells[COLUMN_NEW].n > 0 ? COLUMN_NEW : COLUMN_OLD]))
 		return fault_set(
 			why, FAULT_CLIENT,
-			"a name contains ',', ';', ':' or '|': separate the fields of all lines in the same way, by tabs, blanks, commas or semicolons");
+			"a name contains ',', ';', ':' or '|': separate the fields of all lines in the same way, "
+			"by tabs, spaces, commas or semicolons");
 	return true;
 }
 
@@ -150,16 +151,16 @@ static bool split_table_row(struct import_job *j, const struct typed_table *tabl
 	/* In "fred ; left", the semicolon may be no separator. */
 	if (table->separator == ';' && !table->has_header && first.n < line.n && typed_trim(first).n > 0 &&
 	    typed_blank(bytes_from(first, first.n - 1)) > 0)
-		return fault_set(
-			why, FAULT_CLIENT,
-			"a ';' after a blank may begin a remark: remove the blank, or put remarks on lines that begin with '#'");
+		return fault_set(why, FAULT_CLIENT,
+		                 "a ';' after a space may begin a comment: remove the space, or put comments on lines "
+		                 "that begin with '#'");
 	if (!typed_table_row(table, &j->arena, line, cells, why) || !check_not_remark(cells[COLUMN_NEW], why))
 		return false;
 	if (typed_blank(cells[COLUMN_PASSWORD]) > 0 &&
 	    (typed_blank(cells[COLUMN_OLD]) > 0 || typed_blank(cells[COLUMN_NEW]) > 0))
 		return fault_set(
 			why, FAULT_CLIENT,
-			"the blank before the password may be part of it: remove the blanks after the separators");
+			"the space before the password may be part of it: remove the spaces after the separators");
 	if (cells[COLUMN_OLD].n == line.n &&
 	    (has_separator(line) || bytes_find(typed_trim(line), ' ') < typed_trim(line).n))
 		return fault_set(why, FAULT_CLIENT, "the fields are not separated as in the first line");

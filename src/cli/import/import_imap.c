@@ -60,7 +60,7 @@ static bool reopen_source(struct import_user *u)
 	if (u->source.asker != NULL)
 		return true;
 	if (u->silences >= SILENCES_MAX)
-		return fault_set(&u->why, FAULT_TRANSIENT, "the source has stopped answering");
+		return fault_set(&u->why, FAULT_TRANSIENT, "the source has stopped responding");
 	if (u->examined == NULL)
 		return import_login(u);
 	if (examine_patiently(u, u->examined, &now) &&
@@ -175,7 +175,7 @@ static bool fetch_bodies(struct import_batch *b, struct source_message **message
 		if (request_bodies(b, messages, count, refusal_r))
 			(void)fault_set(refusal_r, FAULT_CLIENT, "%s",
 			                u->source.has_skipped ? "it is larger than maxmessagesize"
-			                                      : "the source gives no content");
+			                                      : "the source returned no content");
 		else if (u->source.pause == IMPORT_THROTTLED && import_back_off(u, refusal_r))
 			continue;
 		if (u->has_given_up && !b->has_failed)

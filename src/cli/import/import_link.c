@@ -125,7 +125,7 @@ bool import_link_run(struct import_link *l, import_answer_fn *answered, void *ar
 	note_pause(l, &c->response);
 	if (!ok)
 		return fault_set(why, FAULT_CLIENT, "%s says: %.*s", who, BYTES_FMT(c->response.rest));
-	return !call.is_malformed || fault_set(why, FAULT_CLIENT, "%s sends a malformed response", who);
+	return !call.is_malformed || fault_set(why, FAULT_CLIENT, "%s sent a malformed response", who);
 }
 
 struct bytes import_link_response(const struct import_link *l)

@@ -60,7 +60,8 @@ bool import_login_refused(struct import_user *u, const struct import_login *l)
 
 	if (shows_secret(text, bytes_of(l->secret)) || shows_secret(text, bytes_of(l->response)) ||
 	    (u->account->shown != u->account->old_name && shows_secret(text, bytes_of(l->name))))
-		(void)fault_set(&u->why, FAULT_CLIENT, "refused, in words that may hold the secret");
+		(void)fault_set(&u->why, FAULT_CLIENT,
+		                "refused; the response is not shown because it may contain the secret");
 	return fault_context(&u->why, "login");
 }
 
@@ -98,7 +99,7 @@ static bool send_source_login(struct import_user *u, const struct import_login *
 		import_link_begin(l, "AUTHENTICATE %s", login->mechanism);
 		buffer_add_str(&l->sasl, login->response);
 	} else if (import_offers(u, "LOGINDISABLED")) {
-		return fault_set(&u->why, FAULT_CLIENT, "the source takes no password on this connection");
+		return fault_set(&u->why, FAULT_CLIENT, "the source does not accept passwords on this connection");
 	} else {
 		import_link_begin(l, "LOGIN");
 		import_link_add(l, bytes_of(login->name));

@@ -61,8 +61,8 @@ static bool prefers_twin(struct import_pass *p, const struct file_message *m, co
 		is_better = first_st.st_ctime != second_st.st_ctime ? second_st.st_ctime > first_st.st_ctime
 		                                                    : strlen(other) > strlen(m->path);
 	} else if (has_first != TREE_MISSING && has_second != TREE_MISSING && p->files->listing == 1) {
-		(void)fault_set(&p->user->why, FAULT_CLIENT, "%s and %s differ, but have one name: rename one of them",
-		                m->path, other);
+		(void)fault_set(&p->user->why, FAULT_CLIENT,
+		                "%s and %s differ, but have the same name: rename one of them", m->path, other);
 		import_problem(p->user, p->folder);
 	}
 	buffer_fini(&first);

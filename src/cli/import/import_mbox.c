@@ -173,8 +173,8 @@ static bool list_mbox_messages(struct mbox_reader *r)
 	while (first < r->size && mbox_line_start(r, first).n == 0)
 		first = mbox_next_line(r, first);
 	if (first < r->size && !bytes_starts(mbox_line_start(r, first), BYTES_LIT("From ")))
-		return fault_set(&p->user->why, FAULT_CLIENT, "%s is no mbox: it does not begin with \"From \"",
-		                 p->folder->path);
+		return fault_set(&p->user->why, FAULT_CLIENT,
+		                 "%s is not an mbox file: it does not begin with \"From \"", p->folder->path);
 	r->lacks_dates = !mbox_from_date(mbox_line_start(r, first), true, &date);
 	for (uint64_t at = first, end; at < r->size && !r->has_failed; at = end) {
 		struct mbox_fields fields;

@@ -134,7 +134,7 @@ bool import_options_read(struct import_job *j, const struct args *a, struct faul
 	for (size_t i = first_user_operand(a); ok && i < a->count; i++) {
 		ok = j->is_shared || strpbrk(a->operands[i], " \t") == NULL
 		             ? import_accounts_add(j, bytes_of(a->operands[i]), why)
-		             : fault_set(why, FAULT_CLIENT, "a name with blanks belongs in the file of --users");
+		             : fault_set(why, FAULT_CLIENT, "a name with spaces belongs in the file of --users");
 	}
 	return ok && import_accounts_read(j, why);
 }

@@ -233,9 +233,8 @@ static void note_differences(struct import_pass *p, uint64_t renumbered)
 		import_note(p->user, p->folder,
 		            "messages that were moved or removed here, and are not copied again: %zu", count);
 	if (p->has_clash || has_clashing_uids(p))
-		import_note(
-			p->user, p->folder,
-			"both sides have given out the same UIDs: mail programs that saw both must reload the folder");
+		import_note(p->user, p->folder,
+		            "both sides have assigned the same UIDs: clients that saw both must reload the folder");
 	if (p->has_excess_keywords)
 		import_note(p->user, p->folder, "keywords are left out: malformed, or more than a folder can have");
 }

@@ -1,4 +1,4 @@
-/* import_private.h - the parts of `roost import` (docs/import.md).
+/* import_private.h - the parts of `roost import` (docs/reference/import.md).
  *
  * A thread imports one user at a time, folder by folder, from a source (struct import_source) and over two connections
  * to the backend: as the user, and as an administrator. Each folder has a ledger: what the source had at the last run,

@@ -154,7 +154,7 @@ static bool is_refused_for_good(struct import_pass *p)
 	if (push_answer_has(u, " NO IMAP_MAILBOX_EXISTS ") || push_answer_has(u, " NO IMAP_PROTOCOL_BAD_PARAMETERS "))
 		return true;
 	if (push_answer_has(u, " BAD "))
-		(void)fault_context(&u->why, "the backend is too old, or mupdate_authname is no administrator");
+		(void)fault_context(&u->why, "the backend is too old, or mupdate_authname is not an administrator");
 	else if (is_bad_name)
 		(void)fault_set(&u->why, FAULT_CLIENT,
 		                "the backend refuses %s: give this configuration its virtdomains and defaultdomain",

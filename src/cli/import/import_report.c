@@ -78,7 +78,8 @@ bool import_report_end(const struct import_job *j)
 	}
 	print_job_counts(stdout, j, complete, "complete");
 	if (complete < j->account_count)
-		(void)fprintf(stderr,
-		              "roost import: not all was imported: see the lines with FAILED, and run it again\n");
+		(void)fprintf(
+			stderr,
+			"roost import: not everything was imported: see the lines with FAILED, and run it again\n");
 	return complete == j->account_count;
 }

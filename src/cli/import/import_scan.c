@@ -40,7 +40,7 @@ bool import_examine(struct import_link *l, const char *name, struct import_statu
 	if (import_link_run(l, take_folder_status, status_r, why)) {
 		if (status_r->validity != 0 && status_r->exists != UINT32_MAX)
 			return true;
-		(void)fault_set(why, FAULT_CLIENT, "EXAMINE tells no UIDVALIDITY or no EXISTS");
+		(void)fault_set(why, FAULT_CLIENT, "EXAMINE did not return UIDVALIDITY and EXISTS");
 	}
 	*status_r = (struct import_status){ 0 };
 	return false;

@@ -1,4 +1,4 @@
-/* import_state.c - what the import remembers between runs (docs/reference/formats.md, "State of an import").
+/* import_state.c - what the import remembers between runs (docs/internals/formats.md, "State of an import").
  *
  * It is written after the backend has acknowledged, so it may lag and never leads. A message that is missing from a
  * ledger is fetched again and recognised by its content. So additions need no sync, and a torn end is dropped. */

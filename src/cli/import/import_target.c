@@ -340,7 +340,7 @@ bool import_target_append(struct import_pass *p, const struct import_body *b)
 	}
 	if (!imap_response_parse(import_link_response(&u->own), &r) ||
 	    !bytes_to_u64(bytes_from(r.code, bytes_rfind(r.code, ' ') + 1), UINT32_MAX, &uid))
-		return fault_set(&u->why, FAULT_CLIENT, "the backend tells no APPENDUID");
+		return fault_set(&u->why, FAULT_CLIENT, "the backend did not return APPENDUID");
 	b->message->here = (uint32_t)uid;
 	return true;
 }

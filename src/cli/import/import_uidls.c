@@ -78,8 +78,8 @@ static bool ask_pop3(struct uidl_match *m, const char *line)
 	if (!client_stream_write(m->pop3, bytes_of(line), why) ||
 	    !client_stream_read_line(m->pop3, POP3_LINE_MAX, &m->answer, why))
 		return false;
-	return m->answer.p[0] == '+' ||
-	       fault_set(why, FAULT_CLIENT, "the source says: %.*s", BYTES_FMT(bytes_trim(buffer_bytes(&m->answer))));
+	return m->answer.p[0] == '+' || fault_set(why, FAULT_CLIENT, "the source responded: %.*s",
+	                                          BYTES_FMT(bytes_trim(buffer_bytes(&m->answer))));
 }
 
 static bool ask_pop3_lines(struct uidl_match *m, const char *line)
@@ -96,7 +96,7 @@ static bool ask_pop3_lines(struct uidl_match *m, const char *line)
 			return true;
 		}
 	}
-	return fault_set(&m->pass->user->why, FAULT_LIMIT, "the source's answer does not end");
+	return fault_set(&m->pass->user->why, FAULT_LIMIT, "the source's response is unterminated");
 }
 
 static bool log_in_by_pop3(struct uidl_match *m)
@@ -160,7 +160,7 @@ static bool match_uidls(struct uidl_match *m, struct bytes list)
 		uint32_t uid = 0;
 
 		if (!words_next(&line, &word) || !bytes_to_u64(word, UINT32_MAX, &number) || !words_next(&line, &id))
-			return fault_set(&p->user->why, FAULT_CLIENT, "the source's answer to UIDL is malformed");
+			return fault_set(&p->user->why, FAULT_CLIENT, "the source's response to UIDL is malformed");
 		if (map_put(&m->known, id, m) != NULL)
 			continue;
 		if (ask_pop3_lines(m, arena_printf(&p->arena, "TOP %" PRIu64 " 0\r\n", number)))
@@ -172,7 +172,7 @@ static bool match_uidls(struct uidl_match *m, struct bytes list)
 		unmatched += uid == 0;
 	}
 	if (unmatched > 0)
-		import_note(p->user, p->folder, "POP3 ids that fit no message here: %zu", unmatched);
+		import_note(p->user, p->folder, "POP3 ids that match no message here: %zu", unmatched);
 	return true;
 }
 

@@ -37,7 +37,7 @@ static bool import_folders_of_kind(struct import_user *u, enum import_kind kind)
 static bool may_retire(struct import_user *u)
 {
 	if (u->job->source->has_keys && !u->has_mail) {
-		import_note(u, NULL, "the source holds no mail, so the folders that are gone there stay here");
+		import_note(u, NULL, "the source holds no mail, so the folders that are missing there are kept here");
 		u->has_subscriptions = false;
 		return false;
 	}

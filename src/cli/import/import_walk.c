@@ -227,7 +227,7 @@ static bool walk_maildirs(struct tree_walk *w, const char *dir, const char *leve
 			                   below_levels(w, levels, bytes_from(bytes_of(e->name), is_dotted), is_dotted),
 			                   depth + 1);
 		else
-			import_note(u, NULL, "%s is no message, and is left out", path);
+			import_note(u, NULL, "%s is not a message, and is left out", path);
 	}
 	return ok;
 }
@@ -344,7 +344,7 @@ static bool add_single_file(struct tree_walk *w)
 	char *levels = arena_str(&u->arena, bytes_of(u->job->folder != NULL ? u->job->folder : "INBOX"));
 
 	if (!u->job->is_mbox)
-		return fault_set(&u->why, FAULT_CLIENT, "%s is no directory", u->account->path);
+		return fault_set(&u->why, FAULT_CLIENT, "%s is not a directory", u->account->path);
 	for (char *c = levels; (c = strchr(c, '/')) != NULL;)
 		*c = FILES_SEPARATOR;
 	add_walked_folder(w, u->tree->file, levels);

@@ -97,9 +97,10 @@ static int run_demo_command(const struct args *a)
 	d.m->writers = 1; /* its clients are few */
 	ok = mkdtemp(dir) != NULL ? run_demo(&d, dir, &why) : fault_errno(&why, FAULT_OPERATOR, errno, "%s", dir);
 	if (ok && (d.disconnected > 0 || d.counts.once != d.counts.acknowledged || d.counts.twice > 0))
-		ok = fault_set(&why, FAULT_OPERATOR, "clients have noticed it; logs and mail are in %s", dir);
+		ok = fault_set(&why, FAULT_OPERATOR, "clients were affected by a failover; logs and mail are in %s",
+		               dir);
 	if (ok)
-		(void)printf("No client was disconnected, and each acknowledged message is there once.\n");
+		(void)printf("No client was disconnected, and every acknowledged message is stored exactly once.\n");
 	ok = ok && store_remove_tree(dir, TREE_DEPTH, &why);
 	murder_free(d.m);
 	for (size_t i = 0; i < DEMO_CLIENTS; i++)

@@ -72,7 +72,7 @@ static bool apply_options(struct murder *m, const struct args *a, struct fault *
 	m->fronts = fronts;
 	m->is_restarting = !args_has(a, "--no-restart");
 	if (ok && m->partitions + m->writers > PARTITIONS_MAX + 1)
-		return fault_set(why, FAULT_CLIENT, "--partitions and --writers come to more than %d partitions",
+		return fault_set(why, FAULT_CLIENT, "--partitions and --writers add up to more than %d partitions",
 		                 PARTITIONS_MAX);
 	for (char *user; ok && (user = args_next(a, "--user", &position)) != NULL;)
 		ok = take_user(m, user, why);
@@ -91,7 +91,7 @@ static bool take_dir(struct murder *m, int *lock_r, struct fault *why)
 	if (real == NULL)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s", m->dir);
 	if (strpbrk(real, "\r\n#") != NULL || strchr(real, ' ') != NULL) {
-		(void)fault_set(why, FAULT_CLIENT, "%s: choose a --dir without blanks or '#' in its path", real);
+		(void)fault_set(why, FAULT_CLIENT, "%s: choose a --dir without spaces or '#' in its path", real);
 		free(real);
 		return false;
 	}
@@ -101,7 +101,7 @@ static bool take_dir(struct murder *m, int *lock_r, struct fault *why)
 	*lock_r = file_open(path, O_RDWR | O_CREAT, 0600, why);
 	ok = *lock_r >= 0;
 	if (ok && flock(*lock_r, LOCK_EX | LOCK_NB) != 0)
-		ok = fault_set(why, FAULT_OPERATOR, "a murder is running in %s already", m->dir);
+		ok = fault_set(why, FAULT_OPERATOR, "a cluster is already running in %s", m->dir);
 	free(path);
 	return ok;
 }

@@ -41,8 +41,8 @@ static bool check_address(const struct daemon *d, const char *key, struct fault 
 	ok = bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0 && listen(fd, 1) == 0;
 	(void)close(fd);
 	return ok || fault_set(why, FAULT_OPERATOR,
-	                       "%s is in use, which is %s of %s: stop who has it (another murder?), or begin in "
-	                       "another --dir with another --port-base (0: any free ports)",
+	                       "%s is in use, and is needed as %s of %s: stop the process that has it (perhaps another "
+	                       "`roost murder`), or use a new --dir with another --port-base (0 selects free ports)",
 	                       address, key, d->path);
 }
 
@@ -147,7 +147,7 @@ static bool child_ended(struct murder *m, struct daemon *d, int status, bool is_
 	if (!is_up) {
 		last_line(m, d, tail);
 		return fault_set(why, FAULT_OPERATOR, "%s ended while starting: %s", d->name,
-		                 tail[0] == '\0' ? "it said nothing" : tail);
+		                 tail[0] == '\0' ? "it logged nothing" : tail);
 	}
 	d->pause_ms = now - d->started_ms > SETTLED_MS ? 0 : d->pause_ms * 2 + FIRST_PAUSE_MS;
 	if (d->pause_ms > LAST_PAUSE_MS)
@@ -156,7 +156,7 @@ static bool child_ended(struct murder *m, struct daemon *d, int status, bool is_
 	                                : now + (d->pause_ms > m->restart_ms ? d->pause_ms : m->restart_ms);
 	if (!m->is_quiet) {
 		say_end(d, status);
-		(void)printf(m->is_restarting ? "; starting it again\n" : "; it is left so (--no-restart)\n");
+		(void)printf(m->is_restarting ? "; starting it again\n" : "; it is not restarted (--no-restart)\n");
 		(void)fflush(stdout);
 	}
 	return true;

@@ -30,7 +30,7 @@ static bool free_port(struct ports *p, unsigned *port_r, struct fault *why)
 	    getsockname(fd, (struct sockaddr *)&a, &n) != 0 || p->count == sizeof(p->held) / sizeof(p->held[0])) {
 		if (fd >= 0)
 			(void)close(fd);
-		return fault_set(why, FAULT_OPERATOR, "no free port is to be had");
+		return fault_set(why, FAULT_OPERATOR, "no free port is available");
 	}
 	p->held[p->count++] = fd;
 	*port_r = ntohs(a.sin_port);
@@ -45,7 +45,8 @@ static bool choose_address(struct ports *p, uint64_t offset, char to[SERVICE_ADD
 	if (p->base == 0 && !free_port(p, &port, why))
 		return false;
 	if (port > 65535)
-		return fault_set(why, FAULT_CLIENT, "--port-base %llu leaves no room for all ports",
+		return fault_set(why, FAULT_CLIENT,
+		                 "--port-base %llu is too high for the number of ports that are needed",
 		                 (unsigned long long)p->base);
 	(void)snprintf(to, SERVICE_ADDRESS_MAX + 1, "127.0.0.1:%u", port);
 	return true;
@@ -80,7 +81,7 @@ bool murder_make_password(char to[PASSWORD_SIZE + 1], struct fault *why)
 	uint8_t random[PASSWORD_SIZE];
 
 	if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
-		return fault_set(why, FAULT_OPERATOR, "the system gives no random numbers");
+		return fault_set(why, FAULT_OPERATOR, "cannot get random numbers from the system");
 	for (size_t i = 0; i < PASSWORD_SIZE; i++)
 		to[i] = letters[random[i] % (sizeof(letters) - 1)];
 	to[PASSWORD_SIZE] = '\0';
@@ -128,7 +129,7 @@ static bool lay_out(struct murder *m, struct fault *why)
 	size_t pairs = count_found(m, false), fronts = count_found(m, true);
 
 	if (pairs > 0 && m->pairs > 0 && m->pairs != pairs)
-		return fault_set(why, FAULT_CLIENT, "%s holds a murder of %zu pairs; --pairs %zu needs another --dir",
+		return fault_set(why, FAULT_CLIENT, "%s holds a cluster of %zu pairs; --pairs %zu needs another --dir",
 		                 m->dir, pairs, m->pairs);
 	m->is_old = pairs > 0;
 	m->pairs = pairs > 0 ? pairs : m->pairs > 0 ? m->pairs : 2;
@@ -148,7 +149,8 @@ static bool lay_out(struct murder *m, struct fault *why)
 /* What the configurations have in common. */
 static void add_common(const struct murder *m, struct buffer *to, const char *name)
 {
-	buffer_addf(to, "# %s of a local murder; written once, kept and never changed by it.\n", name);
+	buffer_addf(to, "# %s of a local cluster. `roost murder` writes this file once, and keeps your changes.\n",
+	            name);
 	buffer_addf(to, "configdirectory: %s/%s\nusers_file: %s/users\nadmins: admin\nproxyservers: proxy\n", m->dir,
 	            name, m->dir);
 }
@@ -316,7 +318,7 @@ static bool read_found(struct murder *m, struct fault *why)
 
 		if ((pair[0].config == NULL) != (pair[1].config == NULL))
 			return fault_set(why, FAULT_CLIENT,
-			                 "one of %s and %s is missing; put it back, or begin anew in another --dir",
+			                 "one of %s and %s is missing; put it back, or start again in another --dir",
 			                 pair[0].path, pair[1].path);
 		if (pair[0].config != NULL && m->writers > 0 && m->writers != config_number(pair[0].config, "writers"))
 			return fault_set(why, FAULT_CLIENT,
@@ -324,7 +326,7 @@ static bool read_found(struct murder *m, struct fault *why)
 			                 pair[0].path);
 	}
 	if (m->mupdate->config == NULL && m->daemons[1].config != NULL)
-		return fault_set(why, FAULT_CLIENT, "%s is missing; put it back, or begin anew in another --dir",
+		return fault_set(why, FAULT_CLIENT, "%s is missing; put it back, or start again in another --dir",
 		                 m->mupdate->path);
 	return true;
 }

@@ -56,11 +56,11 @@ bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
 			continue;
 		}
 		if (clock_mono_ms() >= end)
-			return fault_set(why, FAULT_OPERATOR, "%s does not get ready within %d s; see %s/log/%s.log",
+			return fault_set(why, FAULT_OPERATOR, "%s did not become ready within %d s; see %s/log/%s.log",
 			                 m->daemons[at].name, READY_MS / 1000, m->dir, m->daemons[at].name);
 		if (murder_nap(STEP_MS)) {
 			*interrupted_r = true;
-			return fault_set(why, FAULT_TRANSIENT, "stopped by a signal before it served");
+			return fault_set(why, FAULT_TRANSIENT, "stopped by a signal before the cluster was ready");
 		}
 	}
 	return true;

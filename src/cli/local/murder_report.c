@@ -63,7 +63,7 @@ bool murder_write_json(const struct murder *m, struct fault *why)
 	text = json_dumps(all, JSON_INDENT(2));
 	ok = text != NULL && file_replace(path, bytes_of(text), 0644, why);
 	if (text == NULL)
-		(void)fault_set(why, FAULT_OPERATOR, "murder.json cannot be made");
+		(void)fault_set(why, FAULT_OPERATOR, "cannot create murder.json");
 	free(text);
 	free(path);
 	json_decref(all);
@@ -92,7 +92,7 @@ static void print_tries(const struct murder *m, const struct daemon *front)
 	}
 	(void)printf("  %s status --murder %s\n  %s failover %s --murder %s\n", m->program, m->dir, m->program,
 	             m->daemons[1].server, m->dir);
-	(void)printf("  kill -9 %d   # %s; the pair goes on without it, and takes it back\n\n", (int)m->daemons[1].pid,
+	(void)printf("  kill -9 %d   # %s; the pair continues without it until it rejoins\n\n", (int)m->daemons[1].pid,
 	             m->daemons[1].name);
 }
 
@@ -100,7 +100,7 @@ void murder_print(const struct murder *m)
 {
 	const struct daemon *front = NULL;
 
-	(void)printf("\nA murder is serving in %s\n\n", m->dir);
+	(void)printf("\nA cluster is serving in %s\n\n", m->dir);
 	for (size_t i = 0; i < m->count; i++) {
 		const struct daemon *d = &m->daemons[i];
 
@@ -123,6 +123,6 @@ void murder_print(const struct murder *m)
 	}
 	(void)printf(" admin (%s)\n\n", m->admin_password);
 	print_tries(m, front);
-	(void)printf("Logs are in %s/log. Ctrl-C stops it all; the mail stays.\n", m->dir);
+	(void)printf("Logs are in %s/log. Ctrl-C stops all daemons; the mail is kept.\n", m->dir);
 	(void)fflush(stdout);
 }

@@ -29,10 +29,10 @@ static bool prepare_client(struct murder *m, struct fault *why)
 			given = password;
 		ok = ok && users_set_password(users, BYTES_LIT("admin"), bytes_of(given), why);
 		if (ok) {
-			buffer_addf(
-				&text,
-				"# The administrator's way in, for `roost status` and its like.\nmupdate_server: 127.0.0.1\nmupdate_port: %s\n",
-				murder_port_of(daemon_address(m->mupdate, "mupdate_listen")));
+			buffer_addf(&text,
+			            "# The administrator's configuration, for `roost status` and other commands.\n"
+			            "mupdate_server: 127.0.0.1\nmupdate_port: %s\n",
+			            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")));
 			buffer_addf(&text, "mupdate_authname: admin\nmupdate_password: %s\nusers_file: %s\n", given,
 			            users);
 			ok = file_replace(path, buffer_bytes(&text), 0600, why);
@@ -47,8 +47,8 @@ static bool prepare_client(struct murder *m, struct fault *why)
 	free(path);
 	free(users);
 	return m->client != NULL &&
-	       (m->admin_password != NULL ||
-	        config_fault(m->client, "mupdate_password", why, "is missing; it is the administrator's"));
+	       (m->admin_password != NULL || config_fault(m->client, "mupdate_password", why,
+	                                                  "is missing; it must be the administrator's password"));
 }
 
 bool murder_add_user(struct murder *m, const char *pair, struct fault *why)
@@ -116,7 +116,7 @@ static bool write_hello(const struct murder *m, struct fault *why)
 			  path,
 			  BYTES_LIT("From: Roost <roost@localhost>\r\nTo: you@localhost\r\nSubject: Hello\r\n"
 	                            "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
-	                            "If you can read this, two machines had it on disk before you were told so.\r\n"),
+	                            "Two machines had this message on disk before its delivery was acknowledged.\r\n"),
 			  0644, why);
 
 	free(path);
@@ -144,7 +144,8 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 		for (size_t k = 0; ok && k < m->count; k++) {
 			if (strcmp(u->name, "proxy") == 0 ||
 			    (m->daemons[k].server != NULL && strcmp(u->name, m->daemons[k].server) == 0))
-				ok = fault_set(why, FAULT_CLIENT, "--user %s: that name is a daemon's", u->name);
+				ok = fault_set(why, FAULT_CLIENT, "--user %s: that name is reserved for a daemon",
+				               u->name);
 		}
 		ok = ok && users_set_password(file, bytes_of(u->name), bytes_of(u->password), why);
 	}

@@ -177,9 +177,10 @@ static bool check_outbox_is_empty(const struct config *config, const char *serve
 	}
 	cluster_fini(&c);
 	if (most < 0)
-		(void)fprintf(stderr,
-		              "%s does not tell whether jobs wait in its outbox: admin_listen does not answer\n",
-		              server);
+		(void)fprintf(
+			stderr,
+			"cannot check whether jobs are waiting in the outbox of %s: admin_listen does not respond\n",
+			server);
 	return most <= 0 || fault_set(why, FAULT_TRANSIENT,
 	                              "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
 	                              (long long)most, server);
@@ -294,7 +295,7 @@ static void print_servers(const struct survey *s, const char *when)
 		const struct survey_server *one = &s->servers[i];
 
 		if (!one->is_up)
-			(void)printf("%s is down, and left out\n", one->name);
+			(void)printf("%s is down, and is skipped\n", one->name);
 		else if (s->has_bytes)
 			(void)printf("%s %s %.1f MB in %zu mailboxes\n", one->name, when, (double)one->bytes / 1048576,
 			             one->mailboxes);

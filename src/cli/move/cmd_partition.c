@@ -144,7 +144,7 @@ static bool drain_partition(const struct args *a, struct fault *why)
 	if (location_of(bytes_of(from)).partition.n == 0)
 		return fault_set(why, FAULT_CLIENT, "%s names no partition: write 'SERVER!NAME'", from);
 	if (location_equal(bytes_of(from), bytes_of(to)))
-		return fault_set(why, FAULT_CLIENT, "%s is neither another server nor another partition", to);
+		return fault_set(why, FAULT_CLIENT, "the target %s must be another server or partition", to);
 	for (size_t round = 0; ok && !is_empty; round++) {
 		struct partition_drain d = { .from = from, .to = to };
 
@@ -172,7 +172,7 @@ const struct cli_command roost_partition = {
 	.description = "A partition is a directory in which a member stores mail. It is written as `SERVER!NAME`, "
 	               "which needs quotes in a shell.",
 	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
-	.manual = "cluster.md",
+	.manual = "cluster.md reference/partitions.md",
 };
 
 const struct cli_command roost_partition_list = {

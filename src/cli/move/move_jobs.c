@@ -85,12 +85,12 @@ static void late(void *arg)
 
 	if (v->has_listed)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "no news for long; what has begun goes on: `roost user jobs` shows it");
+		                "no progress has been reported for a long time; moves that have started continue: see "
+		                "`roost user jobs`");
 	else if (v->is_up)
-		(void)fault_set(v->why, FAULT_CLIENT,
-		                "the mupdate server is of a version that moves no users: upgrade it");
+		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to move users: upgrade it");
 	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "the mupdate server cannot be asked: %s",
+		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 		                mupdate_client_problem(v->visit.client));
 	mupdate_visit_end(&v->visit, false);
 }
@@ -218,7 +218,8 @@ static void on_wish(struct move_visit *v, struct move_wish *w, const struct user
 	} else if (job->missing.n == 0) {
 		end_wish(v, w, BYTES_NONE);
 	} else if (job->is_moved && bytes_equal(job->missing, job->down)) {
-		(void)printf("%.*s is down, and does its part by itself when it is back\n", BYTES_FMT(job->down));
+		(void)printf("%.*s is down, and will do its part automatically when it is back\n",
+		             BYTES_FMT(job->down));
 		end_wish(v, w, BYTES_NONE);
 	} else if (!job->is_moved) {
 		tell(w, job);
@@ -315,7 +316,8 @@ static void on_down(void *arg)
 	if (!v->has_listed || v->visit.is_over)
 		return;
 	(void)fault_set(v->why, FAULT_TRANSIENT,
-	                "the mupdate server was lost; what has begun goes on: run it again, or see `roost user jobs`");
+	                "the connection to the mupdate server was lost; moves that have started continue: run it "
+	                "again, or see `roost user jobs`");
 	mupdate_visit_end(&v->visit, false);
 }
 
@@ -343,7 +345,7 @@ bool move_jobs_drain(const struct config *config, const char *name, size_t round
 	if (w->count == 0)
 		(void)printf("%s has no mailboxes\n", name);
 	else if (round == ROUNDS_MOST)
-		return fault_set(why, FAULT_TRANSIENT, "%s gets new mailboxes all the time: run it again", name);
+		return fault_set(why, FAULT_TRANSIENT, "%s keeps getting new mailboxes: run it again", name);
 	else
 		(void)printf("%s: %zu users and shared names to move\n", name, w->count);
 	return move_jobs_run(config, w, at_once, why);

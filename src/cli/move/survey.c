@@ -154,8 +154,8 @@ bool survey_make(struct survey *s, const struct config *config, bool with_bytes,
 		struct fault one;
 
 		if (master != NULL && !ask_sizes(s, config, c.servers[i].name, &master->at, &one)) {
-			(void)fprintf(stderr, "%s tells no sizes, mailboxes are counted: %s\n", c.servers[i].name,
-			              one.what);
+			(void)fprintf(stderr, "%s does not report sizes, so mailboxes are counted instead: %s\n",
+			              c.servers[i].name, one.what);
 			s->has_bytes = false;
 		}
 	}

@@ -38,7 +38,7 @@ static void late(void *arg)
 	if (v->is_asked)
 		(void)fault_set(v->why, FAULT_TRANSIENT, "the mupdate server did not answer %s in time", v->verb);
 	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "the mupdate server cannot be asked: %s",
+		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 		                mupdate_client_problem(v->visit.client));
 	mupdate_visit_end(&v->visit, false);
 }
@@ -51,9 +51,9 @@ static void visit_answered(void *arg, enum mupdate_outcome outcome, struct bytes
 		return;
 	if (outcome == MUPDATE_OUTCOME_LOST)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "the connection to the mupdate server was lost before its answer");
+		                "the connection to the mupdate server was lost before it responded");
 	else if (outcome != MUPDATE_OUTCOME_OK)
-		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server says: %.*s", BYTES_FMT(text));
+		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server responded: %.*s", BYTES_FMT(text));
 	mupdate_visit_end(&v->visit, outcome == MUPDATE_OUTCOME_OK);
 }
 
@@ -71,7 +71,7 @@ static void one_answered(void *arg, enum mupdate_outcome outcome, struct bytes t
 		return;
 	}
 	if (outcome != MUPDATE_OUTCOME_OK && v->refused++ == 0)
-		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server says: %.*s", BYTES_FMT(text));
+		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server responded: %.*s", BYTES_FMT(text));
 	timer_start(v->visit.deadline, v->timeout_ms, 0);
 	send_more(v);
 }
@@ -109,7 +109,7 @@ static void on_up(void *arg, bool is_roost)
 		return;
 	if (!is_roost && v->cluster != NULL) {
 		(void)fault_set(v->why, FAULT_CLIENT,
-		                "this mupdate server is not one of Roost's: it knows no members and roles");
+		                "this is not a Roost mupdate server, so it has no information on members and roles");
 		mupdate_visit_end(&v->visit, false);
 		return;
 	}

@@ -39,10 +39,12 @@ bool mupdate_visit_run(struct mupdate_visit *v, const struct config *config, str
 	struct bytes word;
 
 	if (!config_word(config, "mupdate_server", 0, &word))
-		return config_fault(config, "mupdate_server", why,
-		                    "is missing; give -C the file of a backend, a frontend or a client");
+		return config_fault(
+			config, "mupdate_server", why,
+			"is missing; use the configuration of a backend, a frontend or an administrator with -C");
 	if (config_string(config, "mupdate_authname") == NULL)
-		return config_fault(config, "mupdate_authname", why, "is missing; it is who asks");
+		return config_fault(config, "mupdate_authname", why,
+		                    "is missing; it is the account for logging in to the mupdate server");
 	if ((tls = tls_client_new(config_string(config, "tls_client_ca_file"), why)) == NULL)
 		return false;
 	*v = (struct mupdate_visit){ .loop = loop_new(why), .late = late, .arg = o->arg };

@@ -69,8 +69,9 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 	if (h->at == NULL && s->is_spread)
 		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is up",
 		                 BYTES_FMT(s->root));
-	return h->at != NULL || fault_set(why, FAULT_TRANSIENT, "%.*s is on %.*s, which is down or no Roost server",
-	                                  BYTES_FMT(s->root), BYTES_FMT(buffer_bytes(&s->server)));
+	return h->at != NULL ||
+	       fault_set(why, FAULT_TRANSIENT, "%.*s is on %.*s, which is down or is not a Roost server",
+	                 BYTES_FMT(s->root), BYTES_FMT(buffer_bytes(&s->server)));
 }
 
 bool tree_home_open(struct tree_home *h, const struct config *config, struct bytes root, struct fault *why)

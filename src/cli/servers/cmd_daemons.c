@@ -98,7 +98,7 @@ const struct cli_command roost_backend = {
 	               "- `SIGTERM`: Stop. A master first hands over to another member, if one is in sync.",
 	.example = "systemctl enable --now roost-backend@backenda1\n"
 	           "roost backend -C /etc/roost/backend-backenda1.conf",
-	.manual = "install.md",
+	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.run = run_backend,
 };
@@ -116,7 +116,7 @@ const struct cli_command roost_frontend = {
 	.example = "systemctl enable --now roost-frontend\n"
 	           "systemctl kill --kill-whom=main --signal=SIGUSR2 roost-frontend\n"
 	           "roost frontend -C /etc/roost/frontend.conf",
-	.manual = "install.md",
+	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.run = run_frontend,
 };
@@ -129,7 +129,7 @@ const struct cli_command roost_mupdate = {
 	               "reloads its configuration and certificates, and SIGTERM stops it.",
 	.example = "systemctl enable --now roost-mupdate\n"
 	           "roost mupdate -C /etc/roost/mupdate.conf",
-	.manual = "cluster.md",
+	.manual = "cluster.md reference/mupdate.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.run = run_mupdate,
 };

@@ -76,7 +76,7 @@ static int hand_over_to(const struct args *a, const char *member, bool is_forced
 		return command_failed(&why);
 	s = find_server(&c, a->operands[0]);
 	if (s == NULL) {
-		(void)fault_set(&why, FAULT_CLIENT, "there is no server %s; `roost status` shows what there is",
+		(void)fault_set(&why, FAULT_CLIENT, "there is no server %s; `roost status` lists the servers",
 		                a->operands[0]);
 		cluster_fini(&c);
 		return command_failed(&why);

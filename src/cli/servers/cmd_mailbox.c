@@ -71,7 +71,7 @@ static int find_mailbox_server(const struct args *a)
 	if (a->out->rows > 0)
 		return 0;
 	(void)fault_set(&why, FAULT_CLIENT,
-	                "the directory has no mailbox %s (the name is the internal one: user.fred.Sent)",
+	                "the directory has no mailbox %s (use the internal name, such as user.fred.Sent)",
 	                a->operands[0]);
 	return command_failed(&why);
 }
@@ -117,7 +117,7 @@ static char *look_up(struct comparison *c, struct bytes name)
 
 	if (c->lookups++ < LOOKUPS_MAX &&
 	    !cluster_command(c->config, "FIND", &name, 1, LIST_MS, keep_text, &text, &why))
-		text = must_printf("what cannot be asked now: %s", why.what);
+		text = must_printf("unknown, because the lookup failed: %s", why.what);
 	return text;
 }
 
@@ -135,10 +135,10 @@ static void compare_capitals(struct comparison *c, struct bytes name)
 	if (!bytes_equal(buffer_bytes(&canonical), name))
 		other = look_up(c, buffer_bytes(&canonical));
 	if (other != NULL) {
-		differences_add(c->out, name,
-		                "there is %.*s, too (%s): move the mail of one to the other, and delete what is "
-		                "empty",
-		                BYTES_FMT(buffer_bytes(&canonical)), other);
+		differences_add(
+			c->out, name,
+			"there is %.*s, too (%s): move the mail from one to the other, and delete the empty one",
+			BYTES_FMT(buffer_bytes(&canonical)), other);
 		c->differences++;
 	}
 	free(other);
@@ -210,15 +210,15 @@ static bool check_against(const struct config *config, const char *server, const
 	c.differences += ok ? print_left(out, &records) : 0;
 	map_fini(&records);
 	if (ok && c.twice > 0)
-		return fault_set(why, FAULT_OPERATOR,
-		                 "%zu mailboxes are here twice; unless they are being moved, see docs/partitions.md",
-		                 c.twice);
-	return ok &&
-	       (c.differences == 0 ||
-	        fault_set(
+		return fault_set(
 			why, FAULT_OPERATOR,
-			"%zu differences; a master repairs them by itself, except where another server has the mailbox",
-			c.differences));
+			"%zu mailboxes are here twice; unless they are being moved, see docs/reference/partitions.md",
+			c.twice);
+	return ok && (c.differences == 0 ||
+	              fault_set(why, FAULT_OPERATOR,
+	                        "%zu differences; a master repairs them automatically, except where another server has "
+	                        "the mailbox",
+	                        c.differences));
 }
 
 static int check_mailboxes(const struct args *a)
@@ -229,7 +229,7 @@ static int check_mailboxes(const struct args *a)
 
 	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir)) {
 		(void)config_fault(a->config, "servername", &why,
-		                   "is missing; give -C the configuration of a backend to check");
+		                   "is missing; use the configuration of the backend to check with -C");
 		return command_failed(&why);
 	}
 	differences_begin(a->out);
@@ -248,7 +248,8 @@ static int give_up(const struct args *a)
 
 	if (!cluster_command(a->config, "XTOLD", &server, 1, ASK_MS, NULL, NULL, &why))
 		return command_failed(&why);
-	(void)printf("%s is not waited for: mailboxes of it that the directory does not have are unknown from now on\n",
+	(void)printf("no longer waiting for %s: any of its mailboxes that are not in the directory now count "
+	             "as nonexistent\n",
 	             a->operands[0]);
 	return 0;
 }

@@ -34,7 +34,8 @@ static bool is_up(const struct cluster *c, const struct replacement *r)
 static bool check_replacement(struct replacement *r, const struct cluster *c, struct fault *why)
 {
 	if (is_up(c, r))
-		return fault_set(why, FAULT_OPERATOR, "member %s of %s runs: stop it first", r->member, r->server);
+		return fault_set(why, FAULT_OPERATOR, "member %s of %s is running: stop it first", r->member,
+		                 r->server);
 	for (size_t i = 0; i < c->server_count; i++) {
 		if (strcasecmp(c->servers[i].name, r->server) == 0)
 			r->is_only = strcmp(c->servers[i].in_sync, r->member) == 0;
@@ -42,21 +43,22 @@ static bool check_replacement(struct replacement *r, const struct cluster *c, st
 	if (r->is_only && !r->is_meant && r->has_several && !store_has_journal(r->dir))
 		return fault_set(
 			why, FAULT_CLIENT,
-			"nothing was changed. Only %s has all that was acknowledged, and %s is empty: use its own disk, or restore a "
-			"backup there. With --yes %s goes on without the mail of the empty partitions",
+			"nothing was changed. Only %s has all acknowledged mail, and %s is empty: use its own "
+			"disk, or restore a backup there. With --yes %s continues without the mail of the empty "
+			"partitions",
 			r->member, r->dir, r->server);
 	if (r->is_only && !r->is_meant && !store_has_journal(r->dir))
 		return fault_set(
 			why, FAULT_CLIENT,
-			"nothing was changed. Only %s has all that was acknowledged, and %s is empty: use its own disk, restore a backup there (roost "
-			"restore), or copy another member's partition there. With --yes %s begins again without any mail, and its members drop what they have",
+			"nothing was changed. Only %s has all acknowledged mail, and %s is empty: use its own "
+			"disk, restore a backup there (roost restore), or copy another member's partition there. "
+			"With --yes %s starts again without any mail, and its members delete their copies",
 			r->member, r->dir, r->server);
 	if (r->is_only && !r->is_meant)
-		return fault_set(
-			why, FAULT_CLIENT,
-			"nothing was changed. Only %s has all that was acknowledged: use its own disk if it can be had. With --yes %s goes on "
-			"with what is in %s, and the rest is gone",
-			r->member, r->server, r->dir);
+		return fault_set(why, FAULT_CLIENT,
+		                 "nothing was changed. Only %s has all acknowledged mail: use its own disk if that is "
+		                 "available. With --yes %s continues with the mail in %s, and the rest is lost",
+		                 r->member, r->server, r->dir);
 	return true;
 }
 
@@ -85,7 +87,7 @@ static bool replace(const struct args *a, struct fault *why)
 	}
 	r.has_several = p.all.count > 1;
 	if (!cluster_read(a->config, &c, why))
-		return fault_context(why, "whether the member runs elsewhere cannot be told");
+		return fault_context(why, "cannot check whether the member is running elsewhere");
 	ok = check_replacement(&r, &c, why);
 	cluster_fini(&c);
 	for (size_t i = p.first; ok && i < p.end; i++) {
@@ -93,7 +95,7 @@ static bool replace(const struct args *a, struct fault *why)
 		if (ok)
 			(void)printf("%s is the partition of member %s of %s from now on.%s\n", p.all.at[i].dir,
 			             r.member, r.server,
-			             i + 1 < p.end ? "" : " Start the member: `roost status` shows how far it is.");
+			             i + 1 < p.end ? "" : " Start the member: `roost status` shows its progress.");
 	}
 	return ok;
 }

@@ -54,24 +54,24 @@ static bool is_dispensable(struct resync *r, const struct cluster *c, struct fau
 			s = &c->servers[i];
 	}
 	if (s == NULL || s->master[0] == '\0')
-		return fault_set(
-			why, FAULT_OPERATOR,
-			"the directory knows of no master of %s: this member may be the only one with its mail",
-			r->server);
+		return fault_set(why, FAULT_OPERATOR,
+		                 "the directory has no master for %s: this member may be the only one with its mail",
+		                 r->server);
 	if (strcmp(s->master, r->member) == 0)
 		return fault_set(why, FAULT_OPERATOR,
-		                 "%s is the master of %s: its mail is what the others are made from", r->member,
+		                 "%s is the master of %s: the other members copy their mail from it", r->member,
 		                 s->name);
 	if (has_word(s->in_sync, r->member))
 		return fault_set(
 			why, FAULT_OPERATOR,
-			"%s is in the in-sync set of %s still, and may be needed if %s is lost: wait until it goes on without (a "
-			"second, if it runs)",
+			"%s is still in the in-sync set of %s, and may be needed if %s is lost: wait until the "
+			"master removes it from the set, which takes about a second if the master is running",
 			r->member, s->name, s->master);
 	if (!has_word(s->in_sync, s->master) || !serves(c, s))
-		return fault_set(why, FAULT_OPERATOR,
-		                 "%s, the master of %s, is not there, or does not serve: nobody to take the mail from",
-		                 s->master, s->name);
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s, the master of %s, is down or not serving, so there is no member to copy the mail from",
+			s->master, s->name);
 	free(r->master);
 	r->master = bytes_to_str(bytes_of(s->master));
 	return true;
@@ -85,14 +85,14 @@ static bool confirm(void *arg, struct fault *why)
 	bool ok;
 
 	if (!cluster_read(r->config, &c, why))
-		return fault_context(why, "whether this member is needed cannot be told");
+		return fault_context(why, "cannot check whether this member is needed");
 	ok = is_dispensable(r, &c, why);
 	cluster_fini(&c);
 	if (ok && !r->is_meant)
 		return fault_set(
 			why, FAULT_CLIENT,
-			"nothing was changed. %s serves and has gone on without %s; with --yes what is here is moved aside, and all "
-			"of it is taken from there",
+			"nothing was changed. %s is serving and no longer needs %s; with --yes the data here is "
+			"moved aside, and everything is copied from the master",
 			r->master, r->member);
 	return ok;
 }
@@ -103,11 +103,11 @@ static bool resync_partition(struct resync *r, const char *dir, bool is_last, st
 
 	if (!store_quarantine(dir, confirm, r, &aside, why))
 		return false;
-	(void)printf("%s: what was here is in %s\n", r->member, aside);
+	(void)printf("%s: the old data is now in %s\n", r->member, aside);
 	if (is_last)
-		(void)printf("Start the member: it takes everything from %s. `roost status` shows how far it is.\n",
+		(void)printf("Start the member: it will copy everything from %s. `roost status` shows its progress.\n",
 		             r->master);
-	(void)printf("When it is in sync, and nothing in there is wanted, remove %s.\n", aside);
+	(void)printf("When it is in sync and you no longer need the old data, remove %s.\n", aside);
 	free(aside);
 	return true;
 }

@@ -63,7 +63,7 @@ static bool is_lost(const struct config *config, struct bytes server, struct fau
 	}
 	cluster_fini(&c);
 	if (ok && !is_known)
-		ok = fault_set(why, FAULT_CLIENT, "the directory knows no server %.*s", BYTES_FMT(server));
+		ok = fault_set(why, FAULT_CLIENT, "the directory has no server %.*s", BYTES_FMT(server));
 	return ok;
 }
 
@@ -75,7 +75,7 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	    !cluster_command(a->config, "LIST", &m->server, 1, LIST_MS, keep_name, m, why))
 		return false;
 	if (!args_has(a, "--yes")) {
-		(void)printf("%zu mailboxes of %s would be forgotten; with --yes they are\n", m->count, a->operands[0]);
+		(void)printf("%zu mailboxes of %s would be forgotten; add --yes to do so\n", m->count, a->operands[0]);
 		return true;
 	}
 	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))

@@ -48,7 +48,7 @@ static bool gather_standbys(struct standby_run *s, const char *only)
 		if (!standby_list_read(&s->list, s->config, master, s->top, &s->why))
 			return false;
 	}
-	return asked > 0 || fault_set(&s->why, FAULT_TRANSIENT, "no such server has a master");
+	return asked > 0 || fault_set(&s->why, FAULT_TRANSIENT, "no matching server has a master");
 }
 
 static int compare_standbys(const void *a, const void *b)
@@ -175,7 +175,7 @@ static bool adopt_standbys(struct standby_run *s)
 	ok = ok && confirm_adoption(s);
 	if (ok)
 		(void)printf("%.*s is on %s\n", BYTES_FMT(s->top), s->list.at[0].master->server);
-	return ok || fault_context(&s->why, "mail may be deferred until this is repeated");
+	return ok || fault_context(&s->why, "mail may be deferred until you repeat this command");
 }
 
 static bool drop_standbys(struct standby_run *s)

@@ -157,7 +157,7 @@ static bool lock_setup_dir(const char *dir, int *fd_r, struct fault *why)
 	if (!file_make_dirs(dir, 0700, why) || (*fd_r = file_open(dir, O_RDONLY | O_DIRECTORY, 0, why)) < 0)
 		return false;
 	return flock(*fd_r, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK ||
-	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is at work in %s; wait for it", dir);
+	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is running in %s; wait for it", dir);
 }
 
 static enum setup_conflict chosen_conflict(const struct args *a)
@@ -203,7 +203,7 @@ const struct cli_command roost_setup = {
 	.example = "roost setup --mupdate localhost --server backenda=localhost \\\n"
 	           "    --frontend localhost\n"
 	           "roost setup install roost-setup/hosts/localhost",
-	.manual = "quickstart.md install.md",
+	.manual = "quickstart.md install.md reference/setup.md",
 	.options = OPTIONS(
 		{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE,
 		  .help = "Keep the plan, the secrets and the hosts' folders in DIR. The default is `roost-setup`." },

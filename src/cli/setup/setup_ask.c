@@ -44,8 +44,8 @@ static bool ask_for_servers(struct setup *s, struct fault *why)
 {
 	for (char letter = 'a'; letter <= 'z'; letter++) {
 		const char *name = arena_printf(&s->arena, "backend%c", letter);
-		const char *question = arena_printf(&s->arena, "Hosts that keep the mail of the server %s, usually two",
-		                                    name);
+		const char *question = arena_printf(&s->arena,
+		                                    "Hosts that store the mail of the server %s, usually two", name);
 
 		if (setup_list_has(&s->servers, name))
 			continue;
@@ -61,8 +61,9 @@ static bool ask_for_servers(struct setup *s, struct fault *why)
 bool setup_ask(struct setup *s, struct fault *why)
 {
 	if (s->old_hosts > 0)
-		(void)printf("%s holds a murder. Your answers are added to it.\n", s->dir);
-	(void)printf("Give hosts as DNS names or IP addresses, separated by blanks. A host may have several roles.\n");
+		(void)printf("%s already holds a cluster. Your answers are added to it.\n", s->dir);
+	(void)printf("Give hosts as DNS names or IP addresses, separated by spaces. A host may have several "
+	             "roles.\n");
 	return (s->mupdate != NULL || ask_for_option(s, "Host of the mupdate server", "mupdate", "", true, why)) &&
 	       ask_for_servers(s, why) &&
 	       ask_for_option(s, "Hosts of frontends", "frontend", "", s->frontends.count == 0, why) &&

@@ -87,7 +87,7 @@ static bool provide_key(struct setup *s, const char *path, EVP_PKEY **key_r, str
 	bio = until_setup_ends(s, release_bio, BIO_new(BIO_s_secmem()));
 	*key_r = until_setup_ends(s, release_pkey, EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
 	if (*key_r == NULL || PEM_write_bio_PrivateKey(bio, *key_r, NULL, NULL, 0, NULL, NULL) != 1)
-		return openssl_failed(path, "cannot make a key", why);
+		return openssl_failed(path, "cannot create a key", why);
 	return save_pem(path, bio, why);
 }
 
@@ -147,7 +147,7 @@ static bool provide_authority(struct setup *s, struct signer *ca, struct fault *
 	if (ca->cert == NULL ||
 	    !add_x509_extension(ca->cert, ca->cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
 	    !add_x509_extension(ca->cert, ca->cert, NID_key_usage, "critical,keyCertSign,cRLSign"))
-		return openssl_failed(path, "cannot make the authority", why);
+		return openssl_failed(path, "cannot create the CA", why);
 	return sign_and_save(s, ca->cert, ca, path, why);
 }
 
@@ -167,10 +167,9 @@ static bool prepare_signer(struct setup *s, struct signer *ca, struct fault *why
 		return true;
 	if (!is_valid_for_days(ca->cert, 0))
 		return fault_set(why, FAULT_OPERATOR,
-		                 "%s/ca.pem is not valid today; set this host's clock, or replace the authority",
-		                 s->dir);
+		                 "%s/ca.pem is not valid today; set this host's clock, or replace the CA", s->dir);
 	if (!setup_exists(path))
-		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back to make certificates", path);
+		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back to issue certificates", path);
 	return provide_key(s, path, &ca->key, why) &&
 	       (X509_check_private_key(ca->cert, ca->key) == 1 ||
 	        fault_set(why, FAULT_OPERATOR,
@@ -220,7 +219,7 @@ static bool provide_certificate(struct setup *s, const char *host, struct signer
 		return false;
 	draft = draft_for_host(s, host, key, ca->cert);
 	if (draft == NULL)
-		return openssl_failed(path, "cannot make the certificate", why);
+		return openssl_failed(path, "cannot create the certificate", why);
 	if (!s->renews && load_certificate(s, path, &old, NULL) && is_as_good_as(old, draft, ca->cert))
 		return true;
 	return prepare_signer(s, ca, why) && sign_and_save(s, draft, ca, path, why);
@@ -235,7 +234,7 @@ bool setup_make_certificates(struct setup *s, struct fault *why)
 		ok = provide_certificate(s, s->hosts.at[i], &ca, why);
 	if (ok && !is_valid_for_days(ca.cert, (int)s->days))
 		(void)printf(
-			"warning: %s/ca.pem expires within %d days, and all certificates with it; replace the authority\n",
+			"warning: %s/ca.pem expires within %d days, and all certificates with it; replace the CA\n",
 			s->dir, (int)s->days);
 	return ok;
 }

@@ -119,8 +119,7 @@ static bool save_other_version(struct setup *s, const struct setup_folder *f, co
 		return false;
 	if (!keeps && rename(path, other) != 0)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot rename", path);
-	(void)printf("%s: %s %s\n", path, keeps ? "kept; copy into it what is new in" : "your version is saved as",
-	             other);
+	(void)printf("%s: %s %s\n", path, keeps ? "kept; merge the changes from" : "your version is saved as", other);
 	return true;
 }
 

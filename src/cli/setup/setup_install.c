@@ -22,7 +22,7 @@ static bool find_daemon_group(struct setup_folder *f, struct fault *why)
 	if (f->has_group || strcmp(f->path, INSTALLED_DIR) != 0)
 		return true;
 	if (account != NULL)
-		return fault_set(why, FAULT_CLIENT, "%s is written by root; run this with sudo", f->path);
+		return fault_set(why, FAULT_CLIENT, "only root can write to %s; run this with sudo", f->path);
 	return fault_set(
 		why, FAULT_OPERATOR,
 		"this host has no user roost; install the package, or run `systemd-sysusers` after `make install`");
@@ -83,10 +83,10 @@ static bool check_same_host(const struct setup *s, struct setup_folder *f, const
 			f->files[i].action = SETUP_BOTH_CHANGED;
 	}
 	return !is_another || s->conflict == SETUP_REPLACE ||
-	       fault_set(
-		       why, FAULT_CLIENT,
-		       "%s has another key than this host: it may be for another host or murder; add --replace if you mean it",
-		       from);
+	       fault_set(why, FAULT_CLIENT,
+	                 "%s has another key than this host: it may be for another host or cluster; add --replace "
+	                 "to install it anyway",
+	                 from);
 }
 
 /* Whether a daemon that runs with the file at PATH cannot take FILE by a reload. */

@@ -27,7 +27,7 @@ static bool plan_list_add(struct setup_list *l, const char *word, struct fault *
 	if (setup_list_has(l, word))
 		return true;
 	if (l->count == SETUP_LIST_MAX)
-		return fault_set(why, FAULT_LIMIT, "setup takes at most %d hosts or names", SETUP_LIST_MAX);
+		return fault_set(why, FAULT_LIMIT, "setup accepts at most %d hosts or names", SETUP_LIST_MAX);
 	l->at[l->count++] = word;
 	return true;
 }
@@ -116,7 +116,7 @@ static bool plan_member(struct setup *s, const char *server, const char *host, s
 	if (of_server == PLAN_SERVER_MEMBERS_MAX || on_host == SETUP_HOST_MEMBERS_MAX ||
 	    s->member_count == SETUP_LIST_MAX)
 		return fault_set(why, FAULT_LIMIT,
-		                 "setup takes at most %d members of a server, %d on a host and %d in all",
+		                 "setup accepts at most %d members of a server, %d on a host and %d in all",
 		                 PLAN_SERVER_MEMBERS_MAX, SETUP_HOST_MEMBERS_MAX, SETUP_LIST_MAX);
 	s->members[s->member_count++] =
 		(struct setup_member){ server, arena_printf(&s->arena, "%s%s%zu", server, joint, of_server + 1), host };
@@ -135,7 +135,7 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 		return plan_list_add(&s->frontends, host, why);
 	if (s->mupdate != NULL && strcmp(s->mupdate, host) != 0)
 		return fault_set(why, FAULT_CLIENT,
-		                 "this murder's mupdate server is on %s; another murder needs another --dir",
+		                 "this cluster's mupdate server is on %s; another cluster needs another --dir",
 		                 s->mupdate);
 	s->mupdate = host;
 	return true;
@@ -187,7 +187,7 @@ bool setup_plan_check(const struct setup *s, struct fault *why)
 	                                                : NULL;
 
 	if (missing != NULL)
-		return fault_set(why, FAULT_CLIENT, "%s holds no murder yet, and a new one needs %s", s->dir, missing);
+		return fault_set(why, FAULT_CLIENT, "%s holds no cluster yet, and a new one needs %s", s->dir, missing);
 	for (size_t i = 0; s->hosts.count > 1 && i < s->hosts.count; i++) {
 		if (net_address_is_loopback(bytes_of(s->hosts.at[i])))
 			return fault_set(why, FAULT_CLIENT,

@@ -1,5 +1,6 @@
 /* setup_private.h - `roost setup`: a plan of hosts, the secrets that are made once, and from both a folder for each
- * host. The layout is in docs/setup.md. All memory is the arena's. Functions that return false or NULL have set WHY. */
+ * host. The layout is in docs/reference/setup.md. All memory is the arena's. Functions that return false or NULL have
+ * set WHY. */
 #ifndef ROOST_VERBS_SETUP_PRIVATE_H
 #define ROOST_VERBS_SETUP_PRIVATE_H
 

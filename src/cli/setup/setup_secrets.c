@@ -23,7 +23,7 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 	text = bytes_trim(text);
 	if (text.n > 0 && bytes_find(text, '\n') == text.n)
 		return arena_str(&s->arena, text);
-	(void)fault_set(why, FAULT_OPERATOR, "%s: is not one line with a password", path);
+	(void)fault_set(why, FAULT_OPERATOR, "%s: must contain one line with a password", path);
 	return NULL;
 }
 

@@ -10,7 +10,7 @@ static bool read_writers(struct bytes text, unsigned *writers_r, struct fault *w
 	uint64_t number;
 
 	if (!bytes_to_u64(bytes_trim(text), WRITERS_MAX, &number) || number == 0)
-		return fault_set(why, FAULT_CLIENT, "writers are a number from 1 to %d", WRITERS_MAX);
+		return fault_set(why, FAULT_CLIENT, "the number of writers must be from 1 to %d", WRITERS_MAX);
 	*writers_r = (unsigned)number;
 	return true;
 }
@@ -70,7 +70,7 @@ void setup_writers_print(const struct setup *s)
 	const unsigned writers = writers_for_cores(s->counted_cores);
 
 	if (s->counted_cores != 0)
-		(void)printf("\nNew servers have %u writer%s, by this machine's cores (%u). For other machines run "
-		             "`roost setup --writers SERVER=N`,\nwith one writer for 4 cores.\n",
+		(void)printf("\nNew servers have %u writer%s, based on this machine's cores (%u). For other machines "
+		             "run `roost setup --writers SERVER=N`,\nwith one writer for 4 cores.\n",
 		             writers, writers == 1 ? "" : "s", s->counted_cores);
 }

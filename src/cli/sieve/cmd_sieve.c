@@ -88,7 +88,7 @@ static bool read_tried_message(const char *path, struct buffer *to, struct fault
 	struct bytes rest = buffer_bytes(&file);
 
 	if (ok && bytes_find(rest, '\0') < rest.n)
-		ok = fault_set(why, FAULT_CLIENT, "%s has NUL bytes: it is UTF-16, or no message", path);
+		ok = fault_set(why, FAULT_CLIENT, "%s has NUL bytes: it is in UTF-16, or is not a message", path);
 	if (bytes_starts(rest, BYTES_LIT("\xef\xbb\xbf")))
 		rest = bytes_from(rest, 3);
 	if (bytes_starts(rest, BYTES_LIT("From ")))

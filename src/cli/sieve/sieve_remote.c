@@ -85,7 +85,7 @@ static bool read_remote_line(struct sieve_remote *r, struct bytes *line_r, struc
 
 		if (framed == MANAGESIEVE_TOO_LONG || size > MANAGESIEVE_FRAME_MAX)
 			return fault_set(why, FAULT_LIMIT,
-			                 "the server sends more than 1 MiB, which no script may have");
+			                 "the server sent more than 1 MiB, which is too large for a script");
 		n = BIO_read(r->bio, piece, sizeof(piece));
 		if (n <= 0)
 			return fault_set(why, FAULT_TRANSIENT, "%s %s", r->server->address,
@@ -114,9 +114,9 @@ static bool ask_remote(struct sieve_remote *r, struct bytes command, remote_line
 			return fault_set(why, FAULT_CLIENT, "%s answers: %.*s", r->server->address,
 			                 BYTES_FMT(bytes_trim(line)));
 		if (take != NULL && !take(r, line))
-			return fault_set(why, FAULT_CLIENT, "%s sends a malformed response", r->server->address);
+			return fault_set(why, FAULT_CLIENT, "%s sent a malformed response", r->server->address);
 	}
-	return fault_set(why, FAULT_TRANSIENT, "%s sends a response without an end", r->server->address);
+	return fault_set(why, FAULT_TRANSIENT, "%s sent an unterminated response", r->server->address);
 }
 
 static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, struct fault *why)
@@ -148,7 +148,7 @@ static bool start_remote_tls(struct sieve_remote *r, struct fault *why)
 
 	if (!ask_remote(r, BYTES_LIT("STARTTLS\r\n"), NULL, why)) {
 		why->kind = FAULT_OPERATOR;
-		return fault_context(why, "STARTTLS has failed (--no-tls does without)");
+		return fault_context(why, "STARTTLS has failed (--no-tls turns it off)");
 	}
 	r->taken = r->in.n; /* nothing that came in clear counts as protected */
 	context = SSL_CTX_new(TLS_client_method());
@@ -238,7 +238,8 @@ bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *t
 	if (ok && map_get(&r->scripts, name) != NULL) {
 		buffer_addf(&command, "GETSCRIPT {%zu+}\r\n%.*s\r\n", name.n, BYTES_FMT(name));
 		ok = ask_remote(r, buffer_bytes(&command), take_remote_text, why) &&
-		     (r->text.p != NULL || fault_set(why, FAULT_CLIENT, "%s sends no text", r->server->address));
+		     (r->text.p != NULL ||
+		      fault_set(why, FAULT_CLIENT, "%s did not send the script's text", r->server->address));
 	}
 	buffer_fini(&command);
 	*text_r = r->text;

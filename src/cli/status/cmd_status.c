@@ -300,14 +300,16 @@ static void print_notes(const json_t *s)
 	size_t i;
 
 	if (is_set(s, "awaited"))
-		(void)printf("%s has yet to tell the mupdate server which mailboxes it has\n", json_text(s, "name"));
+		(void)printf("%s has not yet reported its mailboxes to the mupdate server\n", json_text(s, "name"));
 	json_array_foreach(members, i, m)
 	{
 		json_t *own = json_object_get(m, "status");
 
 		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)
-			(void)printf("%s is asynchronous: the master's disk alone has what the others lag behind\n",
-			             json_text(s, "name"));
+			(void)printf(
+				"%s is asynchronous: changes that the other members have not received yet are only on "
+				"the master's disk\n",
+				json_text(s, "name"));
 	}
 }
 
@@ -432,7 +434,7 @@ const struct cli_command roost_status = {
 	               "- `behind`: It is catching up.\n"
 	               "- `down`: It is not connected.",
 	.example = "roost status",
-	.manual = "monitoring.md",
+	.manual = "monitoring.md reference/status.md",
 	.options = OPTIONS(
 		OPTION_JSON,
 		{ .name = "--check", .error_status = CHECK_UNKNOWN,

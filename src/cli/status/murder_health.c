@@ -25,7 +25,7 @@ static json_t *roster_of_mupdate(const struct config *config, struct fault *why)
 		roster_json(roster, &text);
 		facts = json_loadb((const char *)text.p, text.n, 0, NULL);
 		if (facts == NULL)
-			(void)fault_set(why, FAULT_CLIENT, "the mupdate server tells names that cannot be shown");
+			(void)fault_set(why, FAULT_CLIENT, "the mupdate server sent names that cannot be displayed");
 	}
 	buffer_fini(&text);
 	roster_free(&roster);

@@ -68,7 +68,7 @@ static bool unlist_partition(struct chosen_partitions *p, const char *name, bool
 	if (row == NULL)
 		return fault_set(why, FAULT_CLIENT, "this member has no partition %s", name);
 	if (!is_meant && !check_nothing_is_lost(p, row, why))
-		return fault_context(why, "%s stays (--yes gives up its mail)", name);
+		return fault_context(why, "%s was not removed (--yes abandons its mail)", name);
 	*row = list.at[--list.count];
 	return partition_list_write(p->all.at[0].dir, &list, why);
 }
@@ -78,9 +78,9 @@ static void print_next_step(const struct config *c, const char *name)
 	const unsigned writer = writers_number_of(c, name);
 
 	if (writer != 0 && writer <= config_number(c, "writers"))
-		(void)printf("%s is removed; its files stay. Set writers below %u.\n", name, writer);
+		(void)printf("%s is removed; its files are kept. Set writers below %u.\n", name, writer);
 	else
-		(void)printf("%s is removed; its files stay. Take partition-%s out of the configuration.\n", name,
+		(void)printf("%s is removed; its files are kept. Delete partition-%s from the configuration.\n", name,
 		             name);
 }
 

@@ -26,8 +26,8 @@ static int run_reindex(const struct args *a)
 	}
 	if (!ok)
 		return command_failed(&why);
-	(void)printf("the member makes its search index anew, at its next start if it is not running; "
-	             "\"search_index\" in its /status.json says when it has everything\n");
+	(void)printf("the member will rebuild its search index, at its next start if it is not running; "
+	             "\"search_index\" in its /status.json shows when it has finished\n");
 	return 0;
 }
 

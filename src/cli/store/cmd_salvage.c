@@ -35,8 +35,8 @@ static bool read_selection(const char *word, struct selection *s, struct fault *
 	    bytes_to_u64(bytes_sub(b, dash + 1, slash - dash - 1), UINT64_MAX, &s->name.first) &&
 	    (s->is_all || bytes_to_u64(bytes_from(b, slash + 1), UINT64_MAX, &s->item)))
 		return true;
-	return fault_set(why, FAULT_CLIENT, "\"%s\" is not an item as `roost salvage list` names them, EPOCH-LSN/N",
-	                 word);
+	return fault_set(why, FAULT_CLIENT,
+	                 "\"%s\" is not an item; use the form EPOCH-LSN/N that `roost salvage list` prints", word);
 }
 
 static const char *state_word(enum salvage_state state)
@@ -205,7 +205,8 @@ static bool salvage_from(const struct config *c, const struct store_options *o, 
 		return store_salvage_from(from, o, stdout, why);
 	if (!salvage_want(dir, why))
 		return false;
-	(void)printf("when %s is started next it puts aside what the master lacks, and follows\n",
+	(void)printf("when %s is started next, it will set aside the changes that the master lacks, and then "
+	             "follow the master\n",
 	             config_string(c, "member"));
 	return true;
 }

@@ -25,8 +25,9 @@ static bool verify_partition(const struct args *a, const char *name, const struc
 		return false;
 	return problems == 0 ||
 	       fault_set(why, FAULT_OPERATOR,
-	                 "%s: %" PRIu64 " problems found; where the index alone is wrong, stop the member and "
-	                 "run `roost rebuild`; where the journal is, see \"A damaged journal\" in docs/operations.md",
+	                 "%s: %" PRIu64 " problems found; if only the index is damaged, stop the member and run "
+	                 "`roost rebuild`; if the journal is damaged, see \"Data is damaged\" in "
+	                 "docs/troubleshooting.md",
 	                 o->dir, problems);
 }
 

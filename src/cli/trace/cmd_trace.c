@@ -101,7 +101,7 @@ const struct cli_command roost_trace = {
 	               "The exit status is 1 if nothing was found, and 3 if a host did not respond or runs a version "
 	               "that is too old.",
 	.example = "roost trace '<offer@example.org>'",
-	.manual = "monitoring.md",
+	.manual = "monitoring.md reference/trace.md",
 	.options = OPTIONS(
 		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Show the history of this mailbox name instead of a message." },

@@ -33,7 +33,7 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_CREATED] = "mailbox {mbox} created" BY_WHOM,
 	[TRACE_RENAMED] = "mailbox {old_mbox} renamed to {mbox}" BY_WHOM,
 	[TRACE_DELETED] = "mailbox {mbox} deleted" BY_WHOM OF_MANY,
-	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed for good",
+	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed permanently",
 	[TRACE_DEPARTED] = "mailbox {mbox} moved to another server or partition",
 };
 
@@ -174,7 +174,7 @@ static void write_story_places(const struct story *s, struct buffer *to)
 	if (count == 0)
 		buffer_add_str(to, "\nThese records show no mailbox that has it.\n");
 	if (!story_is_complete(s))
-		buffer_add_str(to, "The story may be incomplete: see the records below.\n");
+		buffer_add_str(to, "This history may be incomplete: see the records below.\n");
 }
 
 static void write_story_host(const struct story_host *h, struct buffer *to)

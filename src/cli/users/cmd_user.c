@@ -24,13 +24,13 @@ bool account_set_password(const char *file, const char *name, bool is_new, struc
 		return fault_set(why, FAULT_CLIENT, "%s is in %s already; `roost user passwd` changes the password",
 		                 name, file);
 	if (!exists && !is_new)
-		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` makes a user", name, file);
+		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
 	if (!password_prompt("Password: ", password, why))
 		return false;
 	if (isatty(STDIN_FILENO)) {
-		ok = password_prompt("Once more: ", again, why);
+		ok = password_prompt("Repeat the password: ", again, why);
 		if (ok && strcmp(password, again) != 0)
-			ok = fault_set(why, FAULT_CLIENT, "the two differ; nothing was changed");
+			ok = fault_set(why, FAULT_CLIENT, "the passwords do not match; nothing was changed");
 		explicit_bzero(again, sizeof(again));
 		if (!ok)
 			return false;
@@ -97,7 +97,7 @@ const struct cli_command roost_user = {
 	               "`del` change only the account in `users_file`.",
 	.example = "roost user create fred\n"
 	           "roost user move fred backendb",
-	.manual = "users.md migration.md",
+	.manual = "users.md migration.md reference/cyrus.md",
 };
 
 const struct cli_command roost_user_add = {

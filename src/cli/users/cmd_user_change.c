@@ -42,7 +42,8 @@ static bool change_login(const struct config *config, const char *from, const ch
 	char *old, *new;
 
 	if (file == NULL || access(file, F_OK) != 0) {
-		(void)printf("logins: not changed here; %s %s where they are kept (users_file of each machine, LDAP)\n",
+		(void)printf("logins: not changed here; %s %s wherever accounts are kept (users_file on each host, or "
+		             "LDAP)\n",
 		             to != NULL ? "rename" : "remove", from);
 		return true;
 	}

@@ -54,15 +54,15 @@ static bool create_login(const struct args *a, const struct cluster *c, struct f
 	char *name;
 
 	if (file == NULL) {
-		(void)printf(
-			"login: none is kept here; run `roost user add` on the frontends, unless they ask LDAP or the like\n");
+		(void)printf("login: none is kept here; run `roost user add` on the frontends, unless they use LDAP "
+		             "or another external source\n");
 		return true;
 	}
 	name = users_spell(file, a->config, bytes_of(a->operands[0]), why);
 	ok = name != NULL && users_exists(file, bytes_of(name), &exists, why) &&
 	     (exists || account_set_password(file, name, true, why));
 	if (ok && exists)
-		(void)printf("%s: has %s already; the password stays\n", file, name);
+		(void)printf("%s: has %s already; the password is unchanged\n", file, name);
 	else if (ok)
 		(void)printf("%s: added %s%s\n", file, name,
 		             c->front_count > 1 ? "; copy the file to frontends that have their own" : "");

@@ -372,8 +372,9 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	printer_field(s->out, "bytes", cell_number(s->bytes));
 	printer_field(s->out, "unseen_is_owners", cell_bool(s->has_owner_seen));
 	if (!s->has_owner_seen)
-		printer_text(s->out,
-		             "UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version\n");
+		printer_text(
+			s->out,
+			"UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version of Roost\n");
 	names_inbox(&n, s->user, &inbox);
 	s->inbox = buffer_bytes(&inbox);
 	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);

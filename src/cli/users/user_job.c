@@ -32,13 +32,13 @@ static void late(void *arg)
 
 	if (v->has_begun)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "no news of %.*s for long; the job goes on: `roost user jobs` shows it",
+		                "no progress from %.*s for a long time; the job continues: see `roost user jobs`",
 		                BYTES_FMT(buffer_bytes(&v->missing)));
 	else if (v->is_up)
 		(void)fault_set(v->why, FAULT_CLIENT,
-		                "the mupdate server is of a version that renames and deletes no users: upgrade it");
+		                "the mupdate server is too old to rename or delete users: upgrade it");
 	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "the mupdate server cannot be asked: %s",
+		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 		                mupdate_client_problem(v->visit.client));
 	mupdate_visit_end(&v->visit, false);
 }
@@ -61,7 +61,7 @@ static void end_if_settled(struct job_visit *v)
 
 	if (!v->has_begun || !bytes_equal(buffer_bytes(&v->missing), down))
 		return;
-	print_words(down, BYTES_NONE, "is down, and does its part by itself when it is back");
+	print_words(down, BYTES_NONE, "is down, and will do its part automatically when it is back");
 	mupdate_visit_end(&v->visit, true);
 }
 
@@ -78,9 +78,9 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		return;
 	}
 	if (outcome == MUPDATE_OUTCOME_LOST) {
-		(void)fault_set(
-			v->why, FAULT_TRANSIENT,
-			"the mupdate server was lost before its answer: `roost user jobs` shows if the job has begun");
+		(void)fault_set(v->why, FAULT_TRANSIENT,
+		                "the connection to the mupdate server was lost before it responded: `roost user jobs` "
+		                "shows whether the job has started");
 	} else {
 		/* What stands in brackets is for daemons. */
 		if (bytes_starts(text, BYTES_LIT("[")))
@@ -174,8 +174,9 @@ static void on_down(void *arg)
 	struct job_visit *v = arg;
 
 	if (v->has_begun && !v->visit.is_over) {
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "the mupdate server was lost; the job goes on: `roost user jobs` shows it");
+		(void)fault_set(
+			v->why, FAULT_TRANSIENT,
+			"the connection to the mupdate server was lost; the job continues: see `roost user jobs`");
 		mupdate_visit_end(&v->visit, false);
 	}
 }

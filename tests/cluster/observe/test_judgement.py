@@ -137,7 +137,7 @@ def test_without_the_mupdate_server(m, tmp_path):
     tool.write()
     apart = scratch.popen([ROOST, "status", "--check", "-C", tool.config], stdout=subprocess.PIPE, text=True)
     r = m.roost("status")
-    assert r.returncode == 1 and "cannot be asked" in r.stderr
+    assert r.returncode == 1 and "cannot query the mupdate server" in r.stderr
     assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down" in r.stdout
     report = apart.communicate(timeout=60)[0]
     assert apart.returncode == 1 and "The mupdate server is down" in report

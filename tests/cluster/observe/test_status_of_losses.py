@@ -34,7 +34,7 @@ def test_who_is_gone_is_told():
         m.revive("mupdate")
         wait_for(lambda: server()["served"] is False, "nobody serves")
         text = lines()
-        assert "yet to tell" in text
+        assert "has not yet reported its mailboxes" in text
         waits = next(x for x in text.splitlines() if "backenda has no master that serves" in x)
         assert f"{master} down" in waits and "members that have all its mail" in text
         down = {x["name"]: x["up"] for x in server()["members"]}

@@ -149,8 +149,8 @@ def test_a_stopped_member_is_rebuilt_and_resynced(m):
     assert run_on(d, "rebuild").count("rebuilt: ") == 3
     run_on(d, "reindex")
     assert os.path.exists(d.values["partition-slow"] + "/search/anew")
-    wait_for(lambda: "what was here" in run_on(d, "resync", "--yes", "--partition", "fast", status=None), "one is set aside")
-    assert run_on(d, "resync", "--yes").count("what was here") == 2
+    wait_for(lambda: "the old data is now in" in run_on(d, "resync", "--yes", "--partition", "fast", status=None), "one is set aside")
+    assert run_on(d, "resync", "--yes").count("the old data is now in") == 2
     wait_for(lambda: run_on(d, "replace", status=None).count("from now on") == 3, "all get a new identity")
     d.start()
     master(m)

@@ -94,7 +94,7 @@ def test_the_tools_know_all_writers():
     for verb in "verify", "dump", "rebuild":
         assert headings(run_on(replica, verb)) == names(3)
     wait_for(lambda: status(master)["in_sync"] == master.name, "the master is alone")
-    assert run_on(replica, "resync", "--yes").count("what was here is in") == 3
+    assert run_on(replica, "resync", "--yes").count("the old data is now in") == 3
     s.leave_alone(replica)
 
     # Both disks are lost.

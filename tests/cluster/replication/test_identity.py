@@ -218,7 +218,7 @@ def test_a_server_without_disk_or_backup_begins_again():
         os.mkdir(one.values["partition-default"])
         assert "roost replace" in run_to_end(one)
         status, text = replace(one)
-        assert status == 1 and "nothing was changed" in text and "--yes backenda begins again without any mail" in text, text
+        assert status == 1 and "nothing was changed" in text and "--yes backenda starts again without any mail" in text, text
         assert replace(one, "--yes")[0] == 0
         one.start()
         wait_for(lambda: s.master() is one, "it serves")

@@ -61,10 +61,10 @@ def test_a_damaged_member_is_restored_by_one_command_and_a_needed_one_refused():
         r = resync(master, "--yes")
         assert r.returncode == 1 and "is the master" in r.stderr, r
         r = resync(replica, "--yes")
-        assert r.returncode == 1 and "does not serve" in r.stderr, r
+        assert r.returncode == 1 and "not serving" in r.stderr, r
         p.mupdate.kill()
         r = resync(replica, "--yes")
-        assert r.returncode == 1 and "cannot be told" in r.stderr, r
+        assert r.returncode == 1 and "cannot check whether this member is needed" in r.stderr, r
         p.mupdate.start()
         master.start()
         wait_for(lambda: p.master is master, "the master is back", 30)

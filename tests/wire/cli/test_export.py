@@ -46,7 +46,7 @@ def export(m, *args, status=0, **more):
 def test_maildir(murder, tmp_path):
     to = tmp_path / "fred"
     said = export(murder, "fred", "--maildir", to)
-    for text in ("3 messages", "2 uses of keywords", "subscription to Shared Folders/news", "shortened: xxx", "no place for: rights"):
+    for text in ("3 messages", "2 uses of keywords", "subscription to Shared Folders/news", "shortened: xxx", "cannot store: rights"):
         assert text in said
     box = mailbox.Maildir(to, create=False)
     head, *rows = (to / "dovecot-uidlist").read_text().splitlines()

@@ -30,7 +30,7 @@ class Tool:
     def end(self):
         """Status, what it says, and what it complains of; but for sizes, which the test does not tell."""
         out, err = self.process.communicate(timeout=60)
-        return self.process.returncode, out, re.sub(r"(?m)^\w+ tells no sizes.*\n", "", err)
+        return self.process.returncode, out, re.sub(r"(?m)^\w+ does not report sizes.*\n", "", err)
 
     def end_served(self):
         """The same while the servers do what they are told. Also how many moves were open at once."""
@@ -95,7 +95,7 @@ def test_server_is_emptied_and_folders_go_to_their_user(moving):
     tool.end()
     moving.c.ok("ACTIVATE", "user.carl", "backendc!default", "")  # which would have it go elsewhere
     status, out, err, most = Tool(moving, "server", "drain", "backenda", "--at-once", "4").end_served()
-    unasked = "backenda does not tell whether jobs wait in its outbox: admin_listen does not answer\n"  # its member is a mock
+    unasked = "cannot check whether jobs are waiting in the outbox of backenda: admin_listen does not respond\n"  # its member is a mock
     assert (status, err) == (0, unasked) and out.endswith("backenda has no mailboxes\n") and most <= 4
     assert servers(moving)["backenda"] == 0 and abs(servers(moving)["backendb"] - servers(moving)["backendc"]) <= 3
     assert moving.where("user.bob.Far") == ["backendb!default"]

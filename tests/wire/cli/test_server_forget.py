@@ -39,7 +39,7 @@ def test_users_of_a_lost_server_begin_again_on_another(m):
     assert r.returncode == 1 and "backenda1 of backenda is connected" in r.stderr, r
     assert roost(m, "server", "forget", "backendx").returncode == 1
     lost.kill()
-    wait_for(lambda: roost(m, "server", "forget", "BackendA").stdout == f"{FOLDERS + 1} mailboxes of BackendA would be forgotten; with --yes they are\n",
+    wait_for(lambda: roost(m, "server", "forget", "BackendA").stdout == f"{FOLDERS + 1} mailboxes of BackendA would be forgotten; add --yes to do so\n",
              "it is known to be down")
     assert "user.olga" in roost(m, "mailbox", "list", "backenda!").stdout
     r = roost(m, "server", "forget", "backenda", "--yes")

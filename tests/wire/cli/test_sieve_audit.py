@@ -69,7 +69,7 @@ INCLUDING = 'OK\r\n"main" ACTIVE\r\n"part"\r\nOK\r\n{44}\r\nrequire "include"; i
 
 @pytest.mark.parametrize("answers, cause", [
     ("OK\r\nmain ACTIVE\r\nOK\r\n", "malformed"), ('OK\r\n"main" ACTIVE DEFAULT\r\nOK\r\n', "malformed"),
-    (INCLUDING + "OK\r\n", "no text"), (f'NO "What is {SECRET}?"\r\n', "refuses the login")])
+    (INCLUDING + "OK\r\n", "did not send the script"), (f'NO "What is {SECRET}?"\r\n', "refuses the login")])
 def test_answers_that_cannot_be_read_fail_the_audit(site, answers, cause):
     def serve():
         with listener.accept()[0] as c:

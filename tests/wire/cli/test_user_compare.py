@@ -92,7 +92,7 @@ def test_the_summary_names_calendars_as_not_compared(murder):
     with contextlib.closing(Sender(murder.first)) as s:
         s.push("user.gus.#calendars.Default", mail("a"), MBOXTYPE="c")
         s.ok("APPLY XADOPT user.gus.#calendars.Default")
-    assert "0 differences; calendars and the like (1) were not compared" in murder.verb("user", "compare", "gus", file)
+    assert "0 differences; calendars and other non-mail folders (1) were not compared" in murder.verb("user", "compare", "gus", file)
 
 
 def test_mailboxes_that_clients_cannot_reach(murder):

@@ -102,7 +102,7 @@ def test_passwords_of_an_import_arrive_unchanged(site, tmp_path, text, login):
     ("a:b:Secret\n", "list:1: a name contains"),
     ("a b x\nc;d;Secret\n", "list:2: a name contains"),
     ("a,b,x\nc d Secret\n", "list:2: the fields are not separated"),
-    ("a, b, Secret\n", "list:1: the blank before the password"),
+    ("a, b, Secret\n", "list:1: the space before the password"),
     ("a,b,Secret,1\n", "list:1: there are more than 3 cells"),
     ('a,b,"Secret\n', "list:1: a quote is not closed"),
     ("Secret/% anyone x\n", "list:1: the user needs a new name"),

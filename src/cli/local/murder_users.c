@@ -112,12 +112,12 @@ static bool write_hello(const struct murder *m, struct fault *why)
 {
 	char *path = must_printf("%s/hello.eml", m->dir);
 	bool ok = access(path, F_OK) == 0 ||
-	          file_replace(
-			  path,
-			  BYTES_LIT("From: Roost <roost@localhost>\r\nTo: you@localhost\r\nSubject: Hello\r\n"
-	                            "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
-	                            "Two machines had this message on disk before its delivery was acknowledged.\r\n"),
-			  0644, why);
+	          file_replace(path,
+	                       BYTES_LIT(
+				       "From: Roost <roost@localhost>\r\nTo: you@localhost\r\nSubject: Hello\r\n"
+				       "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
+				       "If you can read this, two machines had it on disk before it was accepted.\r\n"),
+	                       0644, why);
 
 	free(path);
 	return ok;

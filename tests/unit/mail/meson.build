@@ -1,4 +1,6 @@
 unit_tests = {
+  'column': ['mail'],
   'mail_changes': ['mail'],
   'mail_rights': ['mail'],
+  'uid_list': ['mail'],
 }

@@ -1,6 +1,7 @@
 unit_tests = {
   'column': ['mail'],
   'mail_changes': ['mail'],
+  'mail_query': ['mail'],
   'mail_rights': ['mail'],
   'uid_list': ['mail'],
 }

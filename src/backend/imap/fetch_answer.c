@@ -14,6 +14,7 @@
 #include "imap_date.h"
 #include "imap_flags.h"
 #include "imap_writer.h"
+#include "uid_ranges.h"
 
 #define FETCH_BATCH 16384              /* short answers are handed over together */
 #define FETCH_COLLECT (1u << 20)       /* longer responses are streamed */
@@ -33,17 +34,7 @@ static inline void add_fixed(struct buffer *b, const char *text)
 
 static bool was_set_seen(const struct fetch_wanted *w, uint32_t uid)
 {
-	size_t low = 0, high = w->seen_count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (w->seen[mid].last < uid)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low < w->seen_count && w->seen[low].first <= uid;
+	return uid_ranges_contain(w->seen, w->seen_count, uid);
 }
 
 static struct bytes blob_of(struct fetch_answer *o)

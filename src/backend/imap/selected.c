@@ -11,6 +11,7 @@
 #include "uid_block.h"
 #include "uid_list.h"
 #include "seqset.h"
+#include "uid_ranges.h"
 
 void selected_set_uids(struct selected *selected, const uint32_t *uids, size_t count, uint32_t last_uid)
 {
@@ -84,17 +85,7 @@ bool selected_is_saved(const struct selected *selected, uint32_t uid)
 /* In IMAP4rev2 nothing is recent, and so nothing is claimed. */
 bool selected_is_recent(const struct selected *selected, uint32_t uid)
 {
-	size_t low = 0, high = selected->recent_count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (selected->recents[mid].last < uid)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low < selected->recent_count && uid > selected->recents[low].above;
+	return uid_ranges_contain(selected->recents, selected->recent_count, uid);
 }
 
 size_t selected_recent_count(const struct selected *selected)
@@ -103,7 +94,7 @@ size_t selected_recent_count(const struct selected *selected)
 
 	for (size_t i = 0; i < selected->recent_count; i++)
 		n += uid_position(selected->uids, selected->count, selected->recents[i].last + 1) -
-		     uid_position(selected->uids, selected->count, selected->recents[i].above + 1);
+		     uid_position(selected->uids, selected->count, selected->recents[i].first);
 	return n;
 }
 
@@ -122,7 +113,7 @@ static void claim(struct session *s, struct selected *selected, struct store_vie
 		return;
 	}
 	selected->recents = must_realloc(selected->recents, selected->recent_count + 1, sizeof(*selected->recents));
-	selected->recents[selected->recent_count++] = (struct selected_recent){ above, last };
+	selected->recents[selected->recent_count++] = (struct uid_range){ above + 1, last };
 }
 
 enum store_result selected_take_new(struct session *s, struct selected *selected, struct store_view *v,

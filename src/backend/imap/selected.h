@@ -12,11 +12,6 @@
 #include "message_reader.h"
 #include "ticket.h"
 
-/* UIDs above FIRST, up to LAST, are \Recent in this session. */
-struct selected_recent {
-	uint32_t above, last;
-};
-
 /* So many messages may have come that the session does not know of yet. */
 #define SELECTED_MORE 1000
 
@@ -38,8 +33,8 @@ struct selected {
 	uint32_t modseq_uid; /* and of the modseq behind it those up to this UID */
 	uint32_t *gone;      /* owned; known to be expunged, not told yet; ascending */
 	size_t gone_count, gone_cap;
-	modseq_t before_gone;            /* with GONE: all expunges up to here were told */
-	struct selected_recent *recents; /* owned */
+	modseq_t before_gone;      /* with GONE: all expunges up to here were told */
+	struct uid_range *recents; /* owned; the UIDs that are \Recent in this session */
 	size_t recent_count;
 	uint32_t *saved; /* owned; UIDs that SEARCH RETURN (SAVE) found, ascending (RFC 5182) */
 	size_t saved_count;

@@ -16,25 +16,10 @@
 #include "notify.h"
 #include "number_list.h"
 #include "seqset.h"
+#include "uid_ranges.h"
 
 #define SYNC_TURN_NS 5000000u
 #define SYNC_OUTPUT_MAX (4 * CONN_OUTPUT_HIGH) /* changes of flags are told until so much output waits */
-
-/* RANGES are ascending. */
-static bool is_in(const struct uid_range *ranges, size_t count, uint32_t uid)
-{
-	size_t low = 0, high = count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (ranges[mid].last < uid)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low < count && ranges[low].first <= uid;
-}
 
 /* The number of UID, 0: it is not known; the one AT is looked at first, and it is left behind the one that was found:
  * many changes of one modseq are in the order of UIDs. */
@@ -73,7 +58,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 	while (is_all && view_changes_next(&it, &c)) {
 		uint32_t number = c.uid <= selected->last_uid ? number_near(selected, c.uid, &at) : 0;
 		bool was_told = events == 0 || (cmd != NULL && c.modseq <= cmd->told_modseq &&
-		                                is_in(cmd->told, cmd->told_count, c.uid));
+		                                uid_ranges_contain(cmd->told, cmd->told_count, c.uid));
 
 		if (c.is_gone) {
 			if (selected->gone_count + gone.count == 0)

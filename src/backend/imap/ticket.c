@@ -31,7 +31,8 @@ static void add_set(struct buffer *to, const uint32_t *uids, size_t count)
 static void add_recent(struct buffer *to, const struct selected *selected)
 {
 	for (size_t i = 0; i < selected->recent_count; i++)
-		buffer_addf(to, "%s%u:%u", i == 0 ? "" : ",", selected->recents[i].above, selected->recents[i].last);
+		buffer_addf(to, "%s%u:%u", i == 0 ? "" : ",", selected->recents[i].first - 1,
+		            selected->recents[i].last);
 	if (selected->recent_count == 0)
 		buffer_add_u8(to, '-');
 }

@@ -20,7 +20,7 @@ struct ticket {
 	struct bytes id, name; /* the mailbox's; empty: it is known by its number */
 	uint64_t mailbox, uidvalidity, how, last_uid, modseq, modseq_uid, count, sum, keywords;
 	struct seqset gone;
-	struct selected_recent *recents; /* in the arena */
+	struct uid_range *recents; /* in the arena */
 	size_t recent_count;
 	struct bytes tags; /* of contexts: " a1 a2" */
 };
@@ -57,10 +57,10 @@ static bool take_recents(struct cursor *c, struct arena *a, struct ticket *t)
 		return true;
 	t->recents = arena_array(a, cursor_left(c) / 4 + 1, sizeof(*t->recents));
 	do {
-		if (!imap_take_number(c, UINT32_MAX, &above, &why) || !cursor_take(c, ':') ||
+		if (!imap_take_number(c, UINT32_MAX - 1, &above, &why) || !cursor_take(c, ':') ||
 		    !imap_take_number(c, UINT32_MAX, &last, &why) || last < above)
 			return false;
-		t->recents[t->recent_count++] = (struct selected_recent){ (uint32_t)above, (uint32_t)last };
+		t->recents[t->recent_count++] = (struct uid_range){ (uint32_t)above + 1, (uint32_t)last };
 	} while (cursor_take(c, ','));
 	return true;
 }

@@ -236,6 +236,25 @@ static void a_uid_that_was_given_is_not_given_again(void **state)
 	}
 }
 
+/* The message is larger than a segment, so the journal has only the room that its intent has reserved. */
+static void room_is_reserved_for_the_hashes_of_a_large_message(void **state)
+{
+	const size_t size = 24u << 20;
+	struct store *s = must_open("large");
+	uint8_t *body = calloc(1, size);
+	struct append_target target = { .mailbox = BYTES_LIT("user.fred") };
+	struct intent in = { .op = INTENT_APPEND,
+		             .append = { .targets = &target, .target_count = 1, .body = bytes_make(body, size) } };
+	struct arena a = { 0 };
+
+	(void)make(s, "user.fred");
+	assert_int_equal(run(s, in, &a).result, STORE_OK);
+	assert_int_equal(exists(s, "user.fred"), 1);
+	arena_fini(&a);
+	free(body);
+	store_close(&s);
+}
+
 static void the_head_has_one_form(void **state)
 {
 	struct entry_copy copies[] = {
@@ -290,6 +309,7 @@ int main(void)
 		cmocka_unit_test(too_many_keywords_leave_nothing),
 		cmocka_unit_test(wherever_it_breaks_off_none_came_and_nothing_is_left),
 		cmocka_unit_test(a_uid_that_was_given_is_not_given_again),
+		cmocka_unit_test(room_is_reserved_for_the_hashes_of_a_large_message),
 		cmocka_unit_test(the_head_has_one_form),
 	};
 

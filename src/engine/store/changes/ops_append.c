@@ -354,9 +354,10 @@ static uint64_t cost_of_target(const struct append_target *t)
 	return d == NULL ? cost : cost + d->memory_count * MEMORY_COST;
 }
 
+/* The head has a hash for each block of the body. */
 static uint64_t cost_of_append(const struct intent *in)
 {
-	uint64_t cost = in->append.body.n + in->append.structure.n;
+	uint64_t cost = in->append.body.n + in->append.body.n / ENTRY_BLOCK * 8 + in->append.structure.n;
 
 	for (size_t i = 0; i < in->append.target_count; i++)
 		cost += cost_of_target(&in->append.targets[i]);

@@ -540,7 +540,8 @@ static uint64_t cost_of_salvage(const struct intent *in)
 {
 	const struct salvage_item *item = in->salvage.item;
 
-	return item->body.n + item->structure.n + item->acl.n + 4096 + KEYWORDS_MAX * KEYWORD_NAME_MAX;
+	return item->body.n + item->body.n / ENTRY_BLOCK * 8 + item->structure.n + item->acl.n + 4096 +
+	       KEYWORDS_MAX * KEYWORD_NAME_MAX;
 }
 
 static void effects_of_salvage(const struct intent *in, const struct intent_answer *answer,

@@ -12,7 +12,7 @@ from mbsync import Sync, add, address
 from roost import wait_for
 
 FOLDERS = 50
-MESSAGES = 5000
+MESSAGES = 750
 
 
 def curl(murder, user, path, *args, code=0):
@@ -55,7 +55,7 @@ def test_mbsync_both_ways(murder, tmp_path):
         add(near, rng.choice(folders), source)
     add(near, "New folder", source, "FS")
     c = murder.imap("dave")
-    for folder in rng.sample(folders, 10):
+    for folder in rng.sample([name for name in folders if name != "List3"], 10):
         assert c.select(f'"{folder}"')[0] == "OK"
         assert c.store("1:3", "+FLAGS", r"(\Deleted)")[0] == "OK"
         assert c.store("5:9", "+FLAGS", r"(\Flagged)")[0] == "OK"

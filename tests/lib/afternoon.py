@@ -1,4 +1,4 @@
-"""A Cyrus murder, and an operator who follows docs/cyrus.md with it.
+"""A Cyrus murder, and an operator who follows docs/migration.md with it.
 
 The page's machines 192.0.2.N are 127.0.0.N, and each of its ports is one free port on all of them."""
 import collections
@@ -28,7 +28,7 @@ cyradm() { command cyradm --norc -w secret --port 143 "$@"; }
 
 
 def blocks_of(heading, indent):
-    section = pathlib.Path(ROOT, "docs/cyrus.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = pathlib.Path(ROOT, "docs/migration.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return [textwrap.dedent(b) for b in re.findall(r"(?m)(?:^ {%d}.*\n)+" % indent, section)]
 
 

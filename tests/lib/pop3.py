@@ -47,14 +47,15 @@ class Pop3:
 
     def rest(self):
         """The octets of an answer of many lines, as they were before dots were doubled; each line ends as it came."""
-        lines = []
-        while True:
-            line = self.f.readline()
-            if not line.endswith(b"\n"):
-                raise EOFError(b"".join(lines)[-200:] + line)
-            if line == b".\r\n":
-                return b"".join(lines)
-            lines.append(line[1:] if line.startswith(b".") else line)
+        text, end = bytearray(b"\n"), b"\n.\r\n"
+        while not text.endswith(end):
+            waiting = self.f.peek()  # reading line by line is slow for a large message
+            if not waiting:
+                raise EOFError(bytes(text[-200:]))
+            tail = text[-3:]
+            at = (tail + waiting).find(end)
+            text += self.f.read(len(waiting) if at < 0 else at + len(end) - len(tail))
+        return bytes(text[:-3].replace(b"\n.", b"\n")[1:])
 
     def many(self, text):
         self.ok(text)

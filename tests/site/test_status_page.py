@@ -1,4 +1,4 @@
-"""The status page in headless Chromium. With ROOST_PICTURES=DIR each state is also saved there, for docs/status.md."""
+"""The status page in headless Chromium. With ROOST_PICTURES=DIR each state is also saved there, for the manual."""
 import contextlib
 import json
 import os

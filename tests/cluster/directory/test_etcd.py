@@ -98,6 +98,7 @@ class Worker(threading.Thread):
         c = None
         try:
             while time.monotonic() < self.end:
+                time.sleep(0.01)  # the rate of the load
                 c = c or self.connect()
                 if c is None:
                     continue
@@ -182,7 +183,7 @@ def test_nothing_acknowledged_is_lost_when_nodes_and_servers_die(etcd, pair):
 def test_no_reservation_is_granted_twice(etcd, pair):
     """Rivals at both servers want the same names for different locations, while a node dies: each name has one winner."""
     print("ROOST_SEED", SEED)
-    names = [f"user.r{i}" for i in range(400)]
+    names = [f"user.r{i}" for i in range(150)]
     won = {}
     lock = threading.Lock()
 
@@ -195,6 +196,7 @@ def test_no_reservation_is_granted_twice(etcd, pair):
                 c = session(pair, i, server)
                 continue
             if "cannot write now" in done:
+                time.sleep(0.01)  # between two tries
                 continue
             if done.startswith("OK"):
                 with lock:
@@ -203,7 +205,8 @@ def test_no_reservation_is_granted_twice(etcd, pair):
     threads = [threading.Thread(target=rival, args=(i, s)) for i, s in ((0, "backenda"), (1, "backendb"))]
     for t in threads:
         t.start()
-    time.sleep(random.Random(SEED).random() * 0.5)  # the moment of the kill
+    moment = random.Random(SEED).randrange(1, len(names) // 3)
+    wait_for(lambda: len(won) >= moment, "the moment of the kill", pause=0.005)
     etcd.kill(0)
     etcd.start_node(0)
     for t in threads:

@@ -12,7 +12,7 @@ import pytest
 
 from local import LocalMurder
 from model_faults import Faults
-from roost import SEED
+from roost import SEED, SMALL_SEGMENTS
 
 USERS = [f"u{i}" for i in range(6)]
 LARGE = 16 << 20
@@ -20,21 +20,8 @@ LARGE = 16 << 20
 
 def start_cluster():
     print("ROOST_SEED", SEED)
-    m = LocalMurder(USERS, restart=False).start()
-    lengthen_leases(m)
-    return m
-
-
-def lengthen_leases(m):
-    """So that busy machines keep them while a large message goes from member to member."""
-    for server in m.info["servers"]:
-        for name in m.member_names(server):
-            with open(m.daemon(name)["config"], "a") as f:
-                f.write("lease_ms: 3000\n")
-            m.kill(name)
-            m.revive(name)
-        m.wait_in_sync(server)
-    m.hashes = m.config_hashes()
+    # With a longer lease a busy machine keeps it while a large message goes from member to member.
+    return LocalMurder(USERS, restart=False, settings={**SMALL_SEGMENTS, "lease_ms": 3000}).start()
 
 
 def message(name, size=0):
@@ -64,7 +51,7 @@ def test_an_mta_goes_on(murder, how):
         mta, rng, count = murder.lmtp(), random.Random(f"{SEED}/{number}"), 0
         while not is_over.wait(0.02):  # there is a message under way most of the time; more would only be work
             name, count = f"{how}-{number}-{count}", count + 1
-            codes = mta.deliver("s@example.org", USERS, message(name, rng.choice([100, 10000, 300000])))
+            codes = mta.deliver("s@example.org", USERS, message(name, rng.choices([100, 10000, 300000], [5, 4, 1])[0]))
             names.append(name)
             wrong.extend((name, c) for c in codes if c[0] != 250)
         mta.close()

@@ -14,7 +14,7 @@ NUMBERS = itertools.count()
 
 
 def start_cluster():
-    m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]})
+    m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"journal_segment_size": "64M"})
     m.start_pair()
     m.add_frontend()
     return m
@@ -127,7 +127,7 @@ def test_notify_goes_on(murder, lose):
 def test_a_large_message_goes_on_where_it_was_cut(murder, lose):
     """The client has stopped reading in the midst of it."""
     other, box = filled(murder, 1)
-    text = "Subject: large\r\n\r\n" + "".join(f"{i:014d}\r\n" for i in range(1 << 20)) + "end"
+    text = "Subject: large\r\n\r\n" + "".join(f"{i:06d} " * 73 + "\r\n" for i in range(1 << 15)) + "end"
     append(other, box, text)
     c = client(murder, box)
     c.send("f FETCH 1:2 (FLAGS BODY.PEEK[])\r\n")

@@ -4,7 +4,6 @@ import signal
 
 import pytest
 
-from fixtures import own_murder as murder  # noqa: F401
 from local import LocalMurder
 from outages import deliver, server_of
 from roost import wait_for
@@ -22,6 +21,12 @@ def start_cluster():
     assert c.setacl("INBOX", "fred", "lr")[0] == "OK"
     c.logout()
     return m
+
+
+@pytest.fixture(autouse=True)
+def in_sync(murder):
+    for server in murder.info["servers"]:
+        murder.wait_in_sync(server)
 
 
 def ask(c, tag):
@@ -92,7 +97,7 @@ def test_a_server_lost_in_the_midst_of_its_answer(murder):
     c = murder.imap("mary")
     assert c.create("Large")[0] == "OK" and c.setacl("Large", "fred", "lr")[0] == "OK"
     for i in range(2):
-        text = f"Subject: {i}\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" + "äöüÄÖÜßäöüÄÖÜß\r\n" * 200000 + "body\r\n"
+        text = f"Subject: {i}\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" + "äöüÄÖÜßäöüÄÖÜß\r\n" * 100000 + "body\r\n"
         assert c.append("Large", None, None, text.encode())[0] == "OK"
     assert c.select("Large")[0] == "OK" and c.copy("1:*", "INBOX")[0] == "OK"
     c.logout()

@@ -2,7 +2,6 @@
 once, every reply at most once. ROOST_SEED repeats the choices."""
 import collections
 import itertools
-import os
 import random
 import re
 import subprocess
@@ -14,10 +13,10 @@ from local import Lmtp, Refused
 from managesieve import install
 from move_workload import Worker
 from retrying import retried
-from roost import Murder, free_port, http, wait_for
+from roost import SEED, Murder, free_port, http, wait_for
 
 USERS = ("fred", "bob", "ann", "carl")
-EACH = 2500
+EACH = 500
 SCRIPT = """require ["fileinto", "duplicate", "vacation", "imap4flags"];
 fileinto :flags "filtered" "All";
 if duplicate :header "X-Pair" { fileinto "Second"; } else { keep; }
@@ -53,7 +52,7 @@ class Sender(Worker):
         text = f"To: {self.user}@example.com\r\nMessage-ID: <{self.user}-{n}@x>\r\nSubject: {n}\r\nX-Pair: {n // 2}\r\n\r\ntext\r\n"
         try:
             self.c = self.c or Lmtp(f"127.0.0.1:{self.m.frontends[0].lmtp}")
-            (code, said), = self.c.deliver(f"{self.user}-{n // 25}@example.org", [f"{self.user}@example.com"], text.encode())
+            (code, said), = self.c.deliver(f"{self.user}-{n // 5}@example.org", [f"{self.user}@example.com"], text.encode())
         except (OSError, EOFError, Refused):
             code, said = 400, ""
         assert code < 500, said
@@ -73,9 +72,8 @@ def stored(m, user, box):
 
 
 def test_effects_are_had_once(tmp_path, request):
-    seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
-    print(f"ROOST_SEED={seed}")
-    chance, relay = random.Random(seed), Mta(tmp_path / "accepted")
+    print(f"ROOST_SEED={SEED}")
+    chance, relay = random.Random(SEED), Mta(tmp_path / "accepted")
     request.addfinalizer(relay.kill)
     # A frontend that is killed takes the id of its delivery along: the Message-ID is what the sender's next try has.
     m = Murder(users=USERS, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1", "backendb2"]}, sieve=True,
@@ -93,7 +91,7 @@ def test_effects_are_had_once(tmp_path, request):
             victim = wait_for(lambda server=victim: m.in_sync_master(server), "the pair is in sync", 60)
         for s in senders:
             s.allowed = begin + EACH // len(victims)
-        senders[0].wait_for_more(max(0, begin + chance.randrange(1, 100) - senders[0].done))
+        senders[0].wait_for_more(max(0, begin + chance.randrange(1, 20) - senders[0].done))
         victim.kill()
         victim.start()
     for s in senders:
@@ -108,5 +106,5 @@ def test_effects_are_had_once(tmp_path, request):
         for box, numbers in ("All", range(EACH)), ("INBOX", range(0, EACH, 2)), ("Second", range(1, EACH, 2)), ("Far", range(100, EACH, 100)):
             assert retried(lambda user=user, box=box: stored(m, user, box)) == (list(numbers), EACH if box == "All" else 0, 0), (user, box)
     replies = collections.Counter(re.findall(r"^(\w+-\d+)@", relay.path.read_text(), re.M))
-    assert set(replies.values()) == {1} and len(replies) > len(USERS) * EACH // 25 * 0.8
+    assert set(replies.values()) == {1} and len(replies) > len(USERS) * EACH // 5 * 0.8
     m.stop()

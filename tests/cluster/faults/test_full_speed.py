@@ -5,21 +5,21 @@ import os
 import random
 import re
 import subprocess
-import time
 
 import scratch
 from local import LocalMurder
 from roost import ROOST, SEED, wait_for
 
 LOAD = os.path.join(os.path.dirname(os.path.dirname(os.path.realpath(ROOST))), "bench", "load")
+COUNT = 5000  # messages of a load
 USERS = [f"user{i}" for i in range(8)]
 
 
 class Load:
-    def __init__(self, murder, directory, seconds, name):
+    def __init__(self, murder, directory, name):
         words, self.journal = directory / "words", directory / f"journal-{name}"
         words.write_text("".join(u + "\n" for u in USERS))
-        self.p = scratch.popen([LOAD, "lmtp", "--to", murder.info["frontends"][0]["lmtp"], "--connections", "24", "--seconds", str(seconds),
+        self.p = scratch.popen([LOAD, "lmtp", "--to", murder.info["frontends"][0]["lmtp"], "--connections", "24", "--count", str(COUNT),
                                    "--size", "6000", "--words", str(words), "--id", name, "--journal", str(self.journal)],
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
@@ -27,6 +27,9 @@ class Load:
         out, err = self.p.communicate(timeout=150)
         assert self.p.returncode == 0, err
         return json.loads(out)
+
+    def wait_for_answers(self, count):
+        wait_for(lambda: self.p.poll() is not None or self.journal.read_bytes().count(b"\n") >= count, f"{count} are answered", 150, pause=0.01)
 
     def answers(self):
         """Mark, code (--- where the connection went), user."""
@@ -61,9 +64,9 @@ def test_kill_the_master_at_full_speed(tmp_path):
     rng = random.Random(SEED)
     print("ROOST_SEED", SEED)
     with LocalMurder(USERS, restart=False) as m:
-        load = Load(m, tmp_path, 6, "k")
-        time.sleep(0.5 + rng.random() * 2)  # the moment of the kill
         old = m.wait_master("backenda")
+        load = Load(m, tmp_path, "k")
+        load.wait_for_answers(rng.randrange(COUNT // 10, COUNT // 3))  # the moment of the kill
         m.kill(old)
         result = load.wait()
         new = wait_for(lambda: m.master("backenda"), "a master", 20)
@@ -83,10 +86,9 @@ def test_promote_at_full_speed(tmp_path):
     with LocalMurder(USERS) as m:
         for s in ("backenda", "backendb"):
             m.wait_in_sync(s)
-        load = Load(m, tmp_path, 5, "p")
-        end = time.monotonic() + 4
-        while time.monotonic() < end:
-            time.sleep(rng.random() * 0.7)  # between two hand-overs
+        load = Load(m, tmp_path, "p")
+        for count in sorted(rng.sample(range(COUNT * 2 // 3), 8)):
+            load.wait_for_answers(count)  # the moment of a hand-over
             m.roost("failover", rng.choice(["backenda", "backendb"]), "--murder", m.dir, check=False)
         result = load.wait()
         assert result["refused"] == 0 and result["lost"] == 0, result

@@ -1,4 +1,4 @@
-"""The PROXY protocol and draining: behind HAProxy as docs/balancers.md sets it up, and with headers of the tests' own."""
+"""The PROXY protocol and draining: behind HAProxy as docs/cluster.md sets it up, and with headers of the tests' own."""
 import base64
 import contextlib
 import os
@@ -33,7 +33,7 @@ def v2(address, tlvs=b""):
 
 def block(start):
     """The page's indented block that begins so."""
-    page = pathlib.Path(ROOT, "docs/balancers.md").read_text()
+    page = pathlib.Path(ROOT, "docs/cluster.md").read_text()
     return textwrap.dedent(re.search(rf"(?m)^    {start}.*\n(    .*\n)*", page)[0]).replace("192.0.2.41", BALANCER)
 
 

@@ -168,11 +168,11 @@ def test_deliveries_through_a_frontend_are_there_once():
         try:
             wait_for(lambda: Lmtp(front.values["lmtp_listen"]), "the frontend serves").close()
             p.wait_in_sync(p.one, p.two)
-            answers, ended = {}, threading.Event()
+            answers, ended, has_failed_over = {}, threading.Event(), threading.Event()
 
             def send(n):
                 c, i = Lmtp(front.values["lmtp_listen"]), 0
-                while not ended.is_set():
+                while not ended.wait(0.05 if has_failed_over.is_set() else 0):
                     i += 1
                     answers[f"{n}-{i}"] = c.deliver("s@example.org", ["fred"], message(f"{n}-{i}", 3000))[0][0]
                 c.close()
@@ -184,6 +184,7 @@ def test_deliveries_through_a_frontend_are_there_once():
             before = len(answers)
             wait_for(lambda: len(answers) > before + 200, "deliveries that the master has alone")
             p.take_over(p.two, p.one)
+            has_failed_over.set()
             before = len(answers)
             wait_for(lambda: len(answers) > before + 50, "deliveries to the new one", 30)
             p.one.start()

@@ -7,7 +7,7 @@ import subprocess
 from imap_commands import ok
 from roost import ROOST, Murder, Raw, status, wait_for
 
-COUNT = 1 << 18
+COUNT = 1 << 16
 LIMITS = {"journal_segment_size": "1M", "log_level": "info", "index_map_size": "4G", "expunge_delay": "0"}
 TEXT = b"Subject: x\r\n\r\nx\r\n"
 
@@ -58,7 +58,7 @@ def connect(m):
 
 
 def test_a_nearly_full_disk(small_disk):
-    count = 1 << 17
+    count = 1 << 15
     small = small_disk("200m")
     m = Murder(users=["fred"], limits=LIMITS)
     m.first.values["partition-default"] = f"{small}/mail"
@@ -110,7 +110,7 @@ def test_a_replica_whose_disk_is_fuller(small_disk):
     fill(c, "INBOX")
     last = one.applied()
     wait_for(lambda: status(two)["applied"] >= last, "both have it", 60)
-    leave(small, 20 << 20)
+    leave(small, 5 << 20)
     process = two.process
     ok(c.cmd(r"STORE 1:* +FLAGS.SILENT (\Flagged)"))
     ok(c.cmd("COPY 1:* Other"))

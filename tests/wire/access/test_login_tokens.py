@@ -24,6 +24,7 @@ class Place:
     def __init__(self):
         self.dir = scratch.directory("roost-issuer.")
         self.keys = [Key("RS256", "r1"), Key("ES256", "e1"), Key("EdDSA", "d1")]
+        self.forged = Key("RS256", "r1")
         self.issuer = Server(self.dir)
         self.issuer.answers["/jwks"] = (200, jwks(*self.keys))
         self.issuer.answers["/introspect"] = self.introspect
@@ -114,7 +115,7 @@ def test_curl_logs_in_with_a_token(place, where):
     protocol = where.split("-")[1]
     url = f"{protocol}://127.0.0.1:{port_of(place.m, where)}/"
     for mechanism in ("OAUTHBEARER", "XOAUTH2"):
-        for key, code in ((place.keys[0], 0), (Key("RS256", "r1"), 67)):
+        for key, code in ((place.keys[0], 0), (place.forged, 67)):
             r = subprocess.run(["curl", "-sS", "-m", "10", url, "-u", "fred:", "--oauth2-bearer", token(key, claims()), "--login-options", "AUTH=" + mechanism],
                                capture_output=True, text=True)
             assert r.returncode == code, (mechanism, r)
@@ -307,7 +308,7 @@ def test_a_key_that_cannot_be_asked_for_is_not_the_client_s_fault(place):
             assert ask(token(new, claims())) == "busy"
         wait_for(lambda: "login.check.unavailable" in front.text()[begin:], "it is logged")
         assert "reason=token" not in front.text()[begin:]
-        assert ask(token(Key("RS256", "r1"), claims())) == "no", "of a key that is here"
+        assert ask(token(place.forged, claims())) == "no", "of a key that is here"
         assert ask(token(new, claims(), {"alg": "none"})) == "no" and ask(token(place.keys[0], claims())) == "ok"
         place.issuer.answers["/jwks"] = (200, jwks(*place.keys, new))
         wait_for(lambda: ask(token(new, claims())) == "ok", "the key is there")

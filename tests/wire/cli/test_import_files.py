@@ -376,7 +376,7 @@ def original(cluster):  # noqa: F811
 def test_export_and_import_give_the_same(site, original, form):
     site.run("fred", form, site.root, command="export")
     out = site.run(site.user, form, site.root, env=os.environ | {"TZ": "EET-2"})
-    assert "0 with new UIDs" in out and len(out.splitlines()) == 2
+    assert "0 with new UIDs" in out and len([line for line in out.splitlines() if " so far: " not in line]) == 2
     assert site.folders() == site.folders(user="fred") and site.folders("lsub") == site.folders("lsub", "fred")
     mine, freds = site.client(), site.client("fred")
     for name in ["INBOX", *FOLDERS]:

@@ -29,6 +29,7 @@ def host_at(tmp_path):
         roost("setup", "--dir", tmp_path, "--mupdate", name, "--frontend", name, "--server", f"a={name}")
         host = Host(tmp_path, name)
         host.install(**more)
+        edit(host.etc / "backend-a1.conf", "admins:", "journal_segment_size: 64K\nadmins:")
         return host
     with own_network():
         yield make
@@ -74,7 +75,6 @@ def test_disk_that_fills_up(host_at, small_disk, tmp_path, role):
     for folder in "lib", "spool":
         (host.root / folder / "roost").mkdir(parents=True)
     (host.root / ("spool/roost/a1" if "backend" in role else f"lib/roost/{role}")).symlink_to(disk.path)
-    edit(host.etc / "backend-a1.conf", "admins:", "journal_segment_size: 64K\nadmins:")
     host.start_all()
     host.create_user("fred")
     disk.resize(shutil.disk_usage(disk.path).used + (1 << 20))

@@ -302,12 +302,15 @@ def peak_of(server, f):
 def test_bombs(server):
     """Sixty-four MB in 64 kB: a string, a literal, empty lines. Each meets the limit that it meets in clear."""
     other = Mupdate(server, "admin")
-    zeros = b"x" * (64 << 20)
+
+    def repeated(megabyte, count):
+        """A block of a new compressor refers to nothing before it, so it can follow anything, also itself."""
+        return sync(zlib.compressobj(wbits=-15), megabyte) * count
 
     def throw():
         for head, end in ((b'a FIND "', b"BYE"), (b"a FIND {100000000+}\r\n", b"BYE"), (b"a ", b"BYE")):
             c, z = begin(server, timeout=120)
-            bomb = sync(z, head + zeros)
+            bomb = sync(z, head) + repeated(b"x" * (1 << 20), 64)
             try:
                 c.send(bomb)
             except OSError:
@@ -315,7 +318,7 @@ def test_bombs(server):
             assert end in inflate(rest(c)), head
             c.close()
         c, z = begin(server, timeout=120)
-        c.send(sync(z, b"\r\n" * (16 << 20)))
+        c.send(repeated(b"\r\n" * (1 << 19), 32))
         assert b"BYE" in inflate(rest(c))
         c.close()
 

@@ -88,14 +88,14 @@ def test_client_that_reads_slowly_gets_the_same_and_others_are_served(filled):
     wait_for(lambda: other.cmd("NOOP")[1].startswith("OK"), "another is served")
 
     def pieces(n):
-        out = b""
+        out = bytearray()
         while len(out) < n:
             piece = f.read(min(3000, n - len(out)))
             assert piece
             out += piece
             if len(out) % 120000 < 3000:
                 assert other.cmd("NOOP")[1].startswith("OK")
-        return out
+        return bytes(out)
     got, ended = answer(f.readline, pieces, b"a")
     assert got == [body(n) for n in SIZES] and ended.startswith(b"a OK")
     assert answer(f.readline, f.read, b"b")[1].startswith(b"b OK")

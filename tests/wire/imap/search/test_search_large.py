@@ -1,13 +1,14 @@
 """A search in a large message holds up nobody else: on the one loop of a backend the others' commands are answered meanwhile."""
 import base64
-import select
 
 import pytest
 
-from imap_commands import ok
+from imap_commands import literal, ok
 from roost import Murder
 
-# Some 10 MB, not ASCII, so that all of it is decoded and folded.
+# The second message has 10 MB in one mailbox, and in the other 700 kB, which is still too large to be searched on the loop.
+MAILBOXES = {"Large": 120000, "Medium": 8000}
+# Not ASCII, so that all of it is decoded and folded.
 TEXT = "Größe und Übermaß der Bücher, \u0434\u043b\u0438\u043d\u043d\u043e\u0435 \u043f\u0438\u0441\u044c\u043c\u043e. ".encode()
 
 
@@ -18,14 +19,14 @@ def large():
     m.add_frontend(limits)
     m.create_user("fred")
     c = m.raw().login("fred")
-    ok(c.cmd("CREATE Large"))
-    text = base64.encodebytes(TEXT * 120000 + "Nadelöhr".encode())
-    body = (b"Subject: the large one\r\nX-Other: something\r\nContent-Type: text/plain; charset=utf-8\r\n"
-            b"Content-Transfer-Encoding: base64\r\n\r\n" + text.replace(b"\n", b"\r\n"))
     header = b"Subject: small\r\nX-Long: " + b"filler\r\n " * 60000 + b"needle\r\n\r\nsmall text\r\n"
-    for message in (b"Subject: first\r\n\r\nnadelohr\r\n", body, b"Subject: last\r\nX-Other: last\r\n\r\nplain\r\n", header):
-        c.send(b"a APPEND Large {%d+}\r\n" % len(message) + message + b"\r\n")
-        ok(c.until("a"))
+    for mailbox, repeats in MAILBOXES.items():
+        ok(c.cmd("CREATE " + mailbox))
+        text = base64.encodebytes(TEXT * repeats + "Nadelöhr".encode())
+        body = (b"Subject: the large one\r\nX-Other: something\r\nContent-Type: text/plain; charset=utf-8\r\n"
+                b"Content-Transfer-Encoding: base64\r\n\r\n" + text.replace(b"\n", b"\r\n"))
+        for message in (b"Subject: first\r\n\r\nnadelohr\r\n", body, b"Subject: last\r\nX-Other: last\r\n\r\nplain\r\n", header):
+            ok(c.cmd(f"APPEND {mailbox} ".encode() + literal(message)))
     c.close()
     yield m
     m.stop()
@@ -52,7 +53,7 @@ def session(request, large):
 ])
 def test_what_is_found(large, program, wanted):
     c = large.raw().login("fred")
-    ok(c.cmd("SELECT Large"))
+    ok(c.cmd("SELECT Medium"))
     assert ok(c.cmd("SEARCH CHARSET UTF-8 " + program))[-1] == ("* SEARCH " + wanted).rstrip()
     c.close()
 
@@ -64,11 +65,11 @@ def test_others_are_answered_meanwhile(session, command):
     ok(c.cmd("SELECT Large"))
     c.send("s " + command + "\r\n")
     answered = 0
-    while not select.select([c.s], [], [], 0)[0]:
+    while answered < 10 and c.is_unanswered():
         ok(other.cmd("STATUS INBOX (MESSAGES)"))
         answered += 1
     ok(c.until("s"))
-    assert answered >= 10, answered
+    assert answered == 10
 
 
 def test_a_client_that_goes_meanwhile_leaves_nothing(session, large):
@@ -79,7 +80,7 @@ def test_a_client_that_goes_meanwhile_leaves_nothing(session, large):
         c.send("s SEARCH OR BODY nowhere FUZZY TEXT nothing\r\n")
         ok(other.cmd("NOOP"))
         c.close()
-    ok(other.cmd("SELECT Large"))
+    ok(other.cmd("SELECT Medium"))
     assert ok(other.cmd("SEARCH BODY plain"))[-1] == "* SEARCH 3"
 
 

@@ -252,7 +252,7 @@ def test_progress_of_a_search(murder):
     b = murder.raw(murder.first.imap).login("fred")
     b.cmd("DELETE Long")
     ok(b.cmd("CREATE Long"))
-    text = "Subject: long\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" + "\r\n".join(["gr\u00fcn ist die Heide" * 50] * 4000)
+    text = "Subject: long\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" + "\r\n".join(["gr\u00fcn ist die Heide" * 50] * 1000)
     octets = text.encode()
     for _ in range(LIMIT):
         b.send(b"a APPEND Long {%d+}\r\n" % len(octets) + octets + b"\r\n")

@@ -148,7 +148,7 @@ def test_values_and_operands_reach_the_command(tmp_path):
     assert done.returncode == 0 and 'fileinto "a=b@example.org"' in done.stdout, done
 
 
-@pytest.mark.parametrize("line, status", [("status --check --xyzzy", 3), ("status --check -C /nonexistent", 3), ("status -C /nonexistent", 1),
-                                          ("murder --dir /nonexistent/dir --pairs 0", 1), ("backend", 2)])
+@pytest.mark.parametrize("line, status", [("roost status --check --xyzzy", 3), ("roost status --check -C /nonexistent", 3),
+                                          ("roost status -C /nonexistent", 1), ("roost murder --dir /dev/null --pairs 0", 1), ("roost backend", 2)])
 def test_special_exit_statuses(line, status):
-    assert run(*line.split()).returncode == status
+    assert run(*line.split()[1:]).returncode == status

@@ -183,7 +183,7 @@ def test_bad_files_are_reported_and_the_rest_arrives(site):
     out = site.maildir(status=1)
     for text in ("cur/2 is empty", "cur/3 is larger", "cur/4 is compressed, and damaged", "cur/5 is larger", "cur/6 is compressed, and damaged",
                  "cur/7 is encrypted", "new/9 and cur/9:2,S differ", "cur/fifo: not a regular file", "cur/folder: not a regular file",
-                 "dovecot-uidlist: not a regular file", "cur/.hidden is left out", "notes.txt is no message", "5 copied", "10 failed"):
+                 "dovecot-uidlist: not a regular file", "cur/.hidden is left out", "notes.txt is not a message", "5 copied", "10 failed"):
         assert text in out
     assert "\x1b" not in out and sorted(site.flags().values()) == [r"copy \Seen", "good", "other"] and len(site.folders()) == 3
 
@@ -275,7 +275,7 @@ def test_mbox_files_of_dovecot_and_mutt(site):
         "Work/Empty": pseudo, "Work/Nothing": "", "mutt": entry("m", "X-Keywords: one, two\nX-Mozilla-Status: 0008\n"), "Work/.imap/Empty/dovecot.index": "x",
         ".subscriptions": "Work/Empty\n", "inbox.lock": "1", "photo": "JFIF"})
     before = snapshot(site.root)
-    assert "photo is no mbox" in site.mbox(status=1, env=os.environ | {"TZ": "EET-2"}) and snapshot(site.root) == before
+    assert "photo is not an mbox file" in site.mbox(status=1, env=os.environ | {"TZ": "EET-2"}) and snapshot(site.root) == before
     local = "3-Feb-2011 02:05:06 +0000"
     assert site.messages() == {3: (r"$Work \Seen k2", local, mail("a") + unquoted.replace(b"\n", b"\r\n")),
                                7: (r"\Answered \Deleted \Draft \Flagged", local, mail("b") + b"From x\r\n>From y\r\n\r\nFrom now on\r\nNote: none\r\n"),

@@ -121,6 +121,22 @@ def test_query(m, c, command, expected):
     assert slowly(m, c, command).endswith(expected + b"\r\n")
 
 
+def test_a_context_is_updated_when_its_reads_have_ended(m, c):
+    """The first new message is expunged during its read. Of the other two, only the last one matches."""
+    c.send("s UID SORT RETURN (UPDATE ALL) (REVERSE SIZE) UTF-8 BODY needle\r\n")
+    assert read_answer(c, b"s ") == b'* ESEARCH (TAG "s") UID ALL 1\r\n'
+    must(m.fred, f"SELECT {c.box}")
+    must(m.fred, f"APPEND {c.box} (\\Deleted) ".encode() + b" ".join(map(literal, [PARTS, REPLY, PARTS + b"longer\r\n"])))
+    with m.reads.slow():
+        with m.reads.held(c, "t NOOP\r\n"):
+            assert b"ESEARCH" not in read_answer(c)
+            must(m.fred, "CLOSE")
+            assert "* 3 EXPUNGE" in must(c, "NOOP")
+        c.send("t IDLE\r\n")
+        assert c.line().startswith("+")
+        assert c.line() == '* ESEARCH (TAG "s") UID ADDTO (1 5)'
+
+
 def test_urlfetch(m, c):
     url, = generate(c, rump(what=f"/{c.box}/;UID=1/;SECTION=1"))
     assert slowly(m, c, f'URLFETCH "{url}"') == f'* URLFETCH "{url}" {{6}}\r\nneedle\r\n'.encode()

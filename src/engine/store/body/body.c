@@ -30,6 +30,7 @@ enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h
 		                     .size = b.size,
 		                     .hash = b.hash,
 		                     .stored = b.stored,
+		                     .structure_size = (uint32_t)b.structure.n,
 		                     .backend = slow != NULL ? slow : &body_journal,
 		                     .store = view_store_of(v, id) };
 	return BODY_OK;

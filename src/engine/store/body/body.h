@@ -28,7 +28,7 @@ struct body_handle {
 	uint64_t hash; /* of the message: the same for the same bytes, on every member and server */
 
 	/* Private. */
-	uint32_t stored;
+	uint32_t stored, structure_size;
 	const struct body_backend *backend;
 	struct store *store;
 };

@@ -12,6 +12,8 @@
 
 _Static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
 
+#define HEAD_BESIDE_STRUCTURE 512 /* bytes that are enough for the rest of most heads */
+
 /* Complete blocks of a message. */
 struct body_piece {
 	uint64_t first, end;               /* in the message */
@@ -65,10 +67,12 @@ static bool read_range(const struct body_handle *h, struct body_range range, boo
                        struct fault *why)
 {
 	const size_t start = to->n;
+	const size_t expected = HEAD_BESIDE_STRUCTURE + (size_t)h->structure_size +
+	                        (h->size > ENTRY_BLOCK ? 0 : h->stored);
 	struct body_piece p = { .end = h->size, .stored_end = h->stored };
 	struct journal_reader entry;
 	struct buffer head = { 0 };
-	bool ok = journal_reader_open(&entry, &h->store->journal, untagged(h->id), may_wait, why);
+	bool ok = journal_reader_open(&entry, &h->store->journal, untagged(h->id), expected, may_wait, why);
 
 	if (ok && h->size > ENTRY_BLOCK) {
 		if (journal_reader_read(&entry, JOURNAL_HEAD, 0, SIZE_MAX, &head, why))

@@ -135,15 +135,20 @@ enum journal_part { JOURNAL_HEAD, JOURNAL_BODY };
 bool journal_read(struct journal *j, lsn_t lsn, enum journal_part part, uint64_t from, size_t n, struct buffer *to,
                   struct fault *why);
 /* The same in two steps, for several reads of one entry. A reader is valid as long as the caller's pin. Unless
- * MAY_WAIT, both functions also fail where they would have to wait for the disk; WHY is not reliable then. */
+ * MAY_WAIT, both functions also fail where they would have to wait for the disk; WHY is not reliable then. EXPECTED
+ * is an estimate of how many bytes from the start of the entry will be read, or 0: a few take a single system call. */
+#define JOURNAL_AHEAD_MAX 16384
 struct journal_reader {
 	struct journal *journal;
 	struct segment *segment;
 	uint64_t off;
 	struct entry_header header;
 	bool may_wait;
+	size_t ahead_size;
+	uint8_t ahead[JOURNAL_AHEAD_MAX]; /* the file's bytes from OFF on */
 };
-bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, bool may_wait, struct fault *why);
+bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, size_t expected, bool may_wait,
+                         struct fault *why);
 bool journal_reader_read(const struct journal_reader *r, enum journal_part part, uint64_t from, size_t n,
                          struct buffer *to, struct fault *why);
 /* P is the caller's, until journal_unpin(). Any thread. */

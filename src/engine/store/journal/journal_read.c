@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <linux/magic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
@@ -185,6 +186,10 @@ static bool read_exactly(const struct journal_reader *r, uint64_t off, size_t n,
 	const struct segment *s = r->segment;
 	size_t done = 0;
 
+	if (off - r->off + n <= r->ahead_size) {
+		memcpy(to, r->ahead + (off - r->off), n);
+		return true;
+	}
 	if (!r->may_wait)
 		return read_cached(r->journal, s, off, n, to);
 	while (done < n) {
@@ -203,16 +208,21 @@ static bool read_exactly(const struct journal_reader *r, uint64_t off, size_t n,
 	return true;
 }
 
-bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, bool may_wait, struct fault *why)
+bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, size_t expected, bool may_wait,
+                         struct fault *why)
 {
 	uint8_t header[ENTRY_HEADER];
 
-	*r = (struct journal_reader){ .journal = j, .may_wait = may_wait };
+	r->journal = j;
+	r->may_wait = may_wait;
+	r->ahead_size = 0;
 	if (may_wait ? journal_locate(j, lsn, &r->segment, &r->off, why) != JOURNAL_FOUND
 	             : !locate_cached(j, lsn, &r->segment, &r->off))
 		return false;
 	if (may_wait && r->segment->is_sparse)
 		load_table(r->segment);
+	if (expected > 0 && expected <= sizeof(r->ahead) && read_cached(j, r->segment, r->off, expected, r->ahead))
+		r->ahead_size = expected;
 	if (!read_exactly(r, r->off, sizeof(header), header, why))
 		return false;
 	if (!entry_header_read(bytes_make(header, sizeof(header)), &r->header) || r->header.lsn != lsn ||
@@ -241,7 +251,7 @@ bool journal_read(struct journal *j, lsn_t lsn, enum journal_part part, uint64_t
 {
 	struct journal_reader r;
 
-	return journal_reader_open(&r, j, lsn, true, why) && journal_reader_read(&r, part, from, n, to, why);
+	return journal_reader_open(&r, j, lsn, 0, true, why) && journal_reader_read(&r, part, from, n, to, why);
 }
 
 bool journal_find(struct journal *j, lsn_t lsn, struct bytes *head_r, struct bytes *body_r, struct fault *why)

@@ -270,8 +270,8 @@ def test_nothing_else_is_written_into_a_literal_whose_message_is_gone(cluster):
     assert c.line().endswith(f"{{{len(text)}}}")
     ok(other.cmd("STORE * +FLAGS (\\Deleted)"))
     ok(other.cmd("EXPUNGE"))
-    received = c.f.read()
-    assert len(received) < len(text) and text.startswith(received)
+    assert c.read(len(text)) == text and c.line() == ")"
+    assert c.until("f")[1].startswith("OK")
     subject.close()
 
 

@@ -355,7 +355,7 @@ enum store_result attributes_gather(struct store_turn *turn, const struct intent
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		add_given(e, &cap, a, (uint32_t)i, &of);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	if (kv_has_failed(turn->txn))
 		return STORE_FAILED;
 	return bytes > most ? limit_reached(turn, "the messages have too many bytes of annotations for one command",
@@ -379,7 +379,7 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 		if (of.uid == 0)
 			add_given(e, &cap, a, 0, &of);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	if (kv_has_failed(turn->txn))
 		return STORE_FAILED;
 	return bytes > RENAMED_BYTES_MAX ? limit_reached(turn, "the INBOX has too many bytes of metadata to be renamed",

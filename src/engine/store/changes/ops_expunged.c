@@ -27,7 +27,7 @@ static bool next_reclaimable(struct kv_txn *t, int64_t before, struct index_scan
 			return k_r->time < before;
 		if (before > clock_wall_s() || !is_needed_by_events(t, k_r->mailbox))
 			return true;
-		(void)index_scan_end(scan);
+		index_scan_close(scan);
 		index_scan_kept_by_time(t, KEPT_FOR_EVENTS, k_r->mailbox + 1, scan);
 	}
 	return false;
@@ -41,7 +41,7 @@ bool turn_has_reclaimable(struct kv_txn *t, int64_t before)
 
 	index_scan_kept_by_time(t, 0, 0, &scan);
 	has = next_reclaimable(t, before, &scan, &k);
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	return has;
 }
 
@@ -95,7 +95,7 @@ static bool pick_expunged(struct store_turn *turn, const struct intent_undelete 
 			e->count++;
 		}
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	return !kv_has_failed(turn->txn);
 }
 

@@ -117,7 +117,7 @@ static void remove_old_values(struct importing *w, struct entry *e, size_t *cap,
 			                                       arena_copy(w->a, of.name), BYTES_NONE },
 			                   false);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 /* In a live mailbox annotations that the source does not name may be a user's, and stay. */

@@ -30,7 +30,7 @@ static void forget_behind(struct kv_txn *t, struct bytes name, const struct entr
 		if (!memory_holds(of.value, e->time) && !is_being_remembered(e, d->inbox, of.name))
 			d->memories[d->memory_count++] = (struct entry_memory){ .key = arena_copy(a, of.name) };
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 enum store_result memories_decide(struct store_turn *turn, const struct append_decision *wanted, const struct entry *e,

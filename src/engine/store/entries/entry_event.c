@@ -35,7 +35,7 @@ bool imap_event_seek(struct kv_txn *t, mailbox_id_t mailbox, modseq_t from, mods
 	is_found = index_next_attribute(&scan, &of) && of.name.n == length &&
 	           bytes_starts(of.name, BYTES_LIT(SCRIPT_EVENT)) &&
 	           bytes_read_hex(bytes_from(of.name, length - 16), (uint8_t *)&number, sizeof(number));
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	if (is_found) {
 		*modseq_r = be64toh(number);
 		*value_r = of.value;

@@ -22,6 +22,8 @@
 
 /* End a scan, complete or not. False: it has skipped a damaged record, or the transaction has failed. */
 bool index_scan_end(struct index_scan *s);
+/* The same without a result. A read transaction may have ended already. */
+void index_scan_close(struct index_scan *s);
 
 /* ---- mailboxes ---- */
 

@@ -35,9 +35,14 @@ bool scan_next(struct index_scan *s)
 	return false;
 }
 
-bool index_scan_end(struct index_scan *s)
+void index_scan_close(struct index_scan *s)
 {
 	kv_cursor_end(&s->cursor);
+}
+
+bool index_scan_end(struct index_scan *s)
+{
+	index_scan_close(s);
 	return !s->is_damaged && (s->txn == NULL || !kv_has_failed(s->txn));
 }
 

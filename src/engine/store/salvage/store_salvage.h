@@ -12,10 +12,10 @@ bool store_salvage_resume(struct store *s, struct fault *why);
  * NO_SPACE with WHY set: the suffix could not be put aside whole, for want of room or because it is damaged; to be
  * tried again; CONFLICT: the index of then cannot be had any more; FAILED. */
 enum store_result store_save_after(struct store *s, lsn_t lsn, struct fault *why);
-/* Where it puts them. */
-const char *store_salvage_dir(const struct store *s);
 /* The same for the partition of a member that will not run again, even if expunged mail has been reclaimed since LSN.
  */
 enum store_result store_save_relic_after(struct store *s, lsn_t lsn, struct fault *why);
+/* Where it puts them. */
+const char *store_salvage_dir(const struct store *s);
 
 #endif

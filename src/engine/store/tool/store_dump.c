@@ -50,7 +50,7 @@ static void dump_kept(struct kv_txn *t, const struct mailbox *m, FILE *out)
 		(void)fprintf(out, "expunged uid=%u time=%lld internaldate=%lld size=%u body=%llu\n", msg.uid,
 		              (long long)time, (long long)msg.internaldate, msg.size, (unsigned long long)msg.body);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 /* Of mailbox ID and its messages; 0: of the server. */
@@ -76,7 +76,7 @@ static void dump_attributes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 		dump_text(out, of.value);
 		(void)fputc('\n', out);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 static void dump_block(const struct seen_block *b, FILE *out)
@@ -107,7 +107,7 @@ static void dump_seen(struct kv_txn *t, const struct mailbox *m, FILE *out)
 		dump_text(out, r.user);
 		(void)fprintf(out, " seen=%u modseq=%llu\n", r.seen, (unsigned long long)r.modseq);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 static void put_limit(FILE *out, const char *name, const struct quota_limits *l, enum quota_resource r)
@@ -134,7 +134,7 @@ static void dump_quotas(struct kv_txn *t, FILE *out)
 		              (unsigned long long)q.used[QUOTA_STORAGE], (unsigned long long)q.used[QUOTA_MESSAGE],
 		              (unsigned long long)q.used[QUOTA_MAILBOX]);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 static void dump_subscriptions(struct kv_txn *t, FILE *out)
@@ -150,7 +150,7 @@ static void dump_subscriptions(struct kv_txn *t, FILE *out)
 		dump_text(out, name);
 		(void)fputc('\n', out);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 static bool dump_view(struct store *s, FILE *out, struct fault *why)

@@ -64,7 +64,7 @@ static void verify_bodies(struct verify *v)
 			              (unsigned long long)lsn);
 		}
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 /* A damaged checkpoint is only passed over, but whoever looks should know. */

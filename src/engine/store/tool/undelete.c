@@ -178,7 +178,7 @@ bool undelete_list(const struct store_options *o, struct bytes name, undelete_li
 		if (time != KEPT_FOR_EVENTS)
 			fn(arg, &m, time);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	if (ok && kv_has_failed(t))
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", o->dir);
 	kv_end(&t);

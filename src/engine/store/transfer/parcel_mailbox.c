@@ -202,7 +202,7 @@ static void add_delivered(struct filling *f)
 		buffer_add_u64le(&f->delivered.b, (uint64_t)d.time);
 		f->delivered.count++;
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	f->at.delivered = store_view_lsn(f->view);
 }
 
@@ -219,7 +219,7 @@ static void add_kept(struct filling *f)
 		f->kept.count++;
 		sum += hash_of_uid(m.uid);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	f->has_kept = sum != f->at.kept;
 	f->at.kept = sum;
 }

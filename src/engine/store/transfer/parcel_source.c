@@ -55,7 +55,7 @@ void parcel_list_rows(struct index_scan *scan, struct parcel_list *to)
 		buffer_add_bytes32(&to->b, row.value);
 		to->count++;
 	}
-	(void)index_scan_end(scan);
+	index_scan_close(scan);
 }
 
 void parcel_source_write(struct parcel_source *p, struct parcel_head *h, struct bytes data, struct buffer *to)
@@ -254,7 +254,7 @@ static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, 
 		memcpy(p->answered, row.key.p, SESSION_ID_SIZE);
 		p->is_answering = true;
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	p->has_answered = !has;
 	if (answers.count > 0) {
 		h.records = answers.count;

@@ -294,7 +294,7 @@ bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r,
 		if (index_scanned_body(&scan, &b))
 			*bytes_r += b.stored + b.structure.n + ENTRY_HEADER;
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	kv_end(&t);
 	return true;
 }

@@ -224,7 +224,7 @@ bool view_messages_next(struct view_messages *it, struct message *m_r)
 
 void view_messages_end(struct view_messages *it)
 {
-	(void)index_scan_end(&it->scan);
+	index_scan_close(&it->scan);
 }
 
 enum store_result store_view_message(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct message *m_r,
@@ -328,7 +328,7 @@ bool view_subscriptions_next(struct view_subscriptions *it, struct bytes *name_r
 
 void view_subscriptions_end(struct view_subscriptions *it)
 {
-	(void)index_scan_end(&it->scan);
+	index_scan_close(&it->scan);
 }
 
 bool store_view_is_subscribed(struct store_view *v, struct bytes user, struct bytes name)
@@ -352,7 +352,7 @@ bool view_attributes_next(struct view_attributes *it, struct attribute *of_r)
 
 void view_attributes_end(struct view_attributes *it)
 {
-	(void)index_scan_end(&it->scan);
+	index_scan_close(&it->scan);
 	it->result = kv_has_failed(it->view->txn) ? STORE_FAILED : STORE_OK;
 }
 
@@ -384,6 +384,6 @@ bool view_everyone_attribute(struct view_everyone *it, mailbox_id_t *mailbox_r, 
 
 void view_everyone_end(struct view_everyone *it)
 {
-	(void)index_scan_end(&it->scan);
+	index_scan_close(&it->scan);
 	it->result = kv_has_failed(it->view->txn) ? STORE_FAILED : STORE_OK;
 }

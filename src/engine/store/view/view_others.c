@@ -14,7 +14,7 @@ void store_view_each_attribute(struct store_view *v, mailbox_id_t mailbox, uint3
 	index_scan_attributes(v->txn, mailbox, uid, &scan);
 	while (index_next_attribute(&scan, &of))
 		fn(arg, &of);
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 void store_view_each_reader(struct store_view *v, mailbox_id_t mailbox, view_reader_fn *fn, void *arg)
@@ -28,7 +28,7 @@ void store_view_each_reader(struct store_view *v, mailbox_id_t mailbox, view_rea
 		if (!r.is_block && r.user.n > 0)
 			fn(arg, r.user, r.modseq);
 	}
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 }
 
 bool store_view_shares_seen(struct store_view *v, mailbox_id_t mailbox)
@@ -48,7 +48,7 @@ uint64_t store_view_count_kept(struct store_view *v, mailbox_id_t mailbox)
 	index_scan_kept(v->txn, mailbox, 0, &scan);
 	while (index_next_kept(&scan, &m, &time))
 		count++;
-	(void)index_scan_end(&scan);
+	index_scan_close(&scan);
 	return count;
 }
 

@@ -28,7 +28,7 @@ BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
 VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "common"}
 # By which layers a pure one is known: no socket, no clock, no file.
-PURE = ["mime", "names", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
+PURE = ["mime", "names", "search", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
                   "clock.h", "file.h", "log.h", "poll.h", "netdb.h"}
 

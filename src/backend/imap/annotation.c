@@ -1,14 +1,10 @@
 /* annotation.c - looked up one by one where entries are named, walked where they are matched: a message has few. */
 #include "annotation.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "selected.h"
 #include "imap_writer.h"
 #include "list_pattern.h"
 #include "map.h"
-#include "mime.h"
 
 static const struct {
 	unsigned attribute;

@@ -1,8 +1,8 @@
 /* context.c - see context.h. The command is parsed once more, into memory of the context's own: numbers and "$" in its
  * program are made UIDs as they were then, and "*" goes on to stand for what comes.
  *
- * BUGS: OLDER and YOUNGER are looked at when a message changes, not as time goes by. A message that is damaged matches
- * nothing. */
+ * BUGS: OLDER and YOUNGER are looked at when a message changes, not as time goes by. A damaged message that cannot be
+ * repaired matches nothing. */
 #include "context.h"
 
 #include <stdlib.h>

@@ -94,7 +94,8 @@ struct query_progress {
 	uint64_t done, total; /* units of work; TOTAL grows with each mailbox that is reached */
 };
 
-/* USER is borrowed until query_free(); SPEC is copied. NULL with WHY (client): the filter's charset is unknown. */
+/* USER must have a client, and is borrowed until query_free(); SPEC is copied. NULL with WHY (client): the filter's
+ * charset is unknown. */
 struct query *query_new(struct mail_user *user, const struct query_spec *spec, struct fault *why);
 /* Allowed at any time, also while the query waits; its WAKE is not called afterwards. *Q may be NULL. */
 void query_free(struct query **q);

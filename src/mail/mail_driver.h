@@ -1,7 +1,8 @@
 /* mail_driver.h - how the mail layer changes a server: the functions that its host supplies.
  *
- * A backend passes requests to its member, which replicates them. A unit test applies them to plain stores. All are
- * called on a client's loop. A request is answered on that loop, exactly once, and never from within the call. */
+ * A backend passes requests to its member, which replicates them. A unit test applies them to plain stores. They are
+ * called on a client's loop, unless noted. A request is answered on that loop, exactly once, and never from within the
+ * call. */
 #ifndef ROOST_MAIL_MAIL_DRIVER_H
 #define ROOST_MAIL_MAIL_DRIVER_H
 

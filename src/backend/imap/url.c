@@ -7,10 +7,10 @@
 
 struct url_reader url_reader_of(const struct session *s)
 {
-	struct url_reader r = { s->user.names, bytes_of(s->identity.user), s->identity.is_admin,
-		                s->state == SESSION_SELECTED ? s->selected : NULL, s->backend->limits->frame.messages };
+	struct url_reader r = { s->user, s->state == SESSION_SELECTED ? s->selected : NULL,
+		                s->backend->limits->frame.messages };
 
-	r.names.is_utf8 = true; /* RFC 5092 section 4 */
+	r.user.names.is_utf8 = true; /* RFC 5092 section 4 */
 	return r;
 }
 
@@ -45,14 +45,14 @@ enum url_result url_mailbox(struct store_view *v, const struct url_reader *r, co
 		*rights_r = r->selected->rights;
 		return url_result_of(selected_mailbox(r->selected, v, m_r, why));
 	}
-	if (names_to_internal(&r->names, u->mailbox, &internal, why)) {
+	if (names_to_internal(&r->user.names, u->mailbox, &internal, why)) {
 		struct bytes name = buffer_bytes(&internal);
 
-		result = !r->is_admin && names_is_deleted(name, NULL, NULL)
+		result = !r->user.names.is_admin && names_is_deleted(name, NULL, NULL)
 		                 ? URL_BAD
 		                 : url_result_of(store_view_mailbox(v, name, m_r, why));
 		if (result == URL_READ)
-			*rights_r = names_rights(&r->names, name, m_r->acl);
+			*rights_r = mail_rights(&r->user, name, m_r->acl);
 	}
 	buffer_fini(&internal);
 	return result == URL_READ && u->uidvalidity != 0 && u->uidvalidity != m_r->uidvalidity ? URL_BAD : result;

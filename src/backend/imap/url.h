@@ -13,11 +13,8 @@ enum url_result {
 	URL_FAILED,  /* the bytes cannot be read now: WHY */
 };
 
-/* Whose eyes read: names as he sees them, his rights. */
 struct url_reader {
-	struct names names;
-	struct bytes user;
-	bool is_admin;
+	struct mail_user user;     /* whose names and rights apply */
 	struct selected *selected; /* for a URL without a mailbox; NULL: there is none */
 	size_t budget; /* bytes that may still be read: to pick a field out of a long header costs all of it */
 };

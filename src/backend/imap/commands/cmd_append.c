@@ -178,7 +178,7 @@ static bool open_url_part(struct session *s, struct command *cmd, struct appendi
 		return false;
 	if (imap_url_parse(arena_copy(&cmd->arena, text), &s->backend->limits->command, &cmd->arena, &url, &why) &&
 	    url_is_here(s->backend->cfg, &url) && url.access == URL_ACCESS_NONE &&
-	    (url.user.p == NULL || bytes_equal(url.user, ap->reader.user)))
+	    (url.user.p == NULL || bytes_equal(url.user, ap->reader.user.names.user)))
 		result = url_open(v, &ap->reader, &url, &ap->assembly.reader, &ap->assembly.url, &why);
 	store_view_close(&v);
 	switch (result) {

@@ -150,7 +150,7 @@ static bool authorize(struct session *s, struct command *cmd, struct store_view 
 		(void)answer_no(cmd, NULL, "the URL names nothing that you may read");
 		return false;
 	}
-	result = read_key(v, m.id, reader.user, &key, &why);
+	result = read_key(v, m.id, reader.user.names.user, &key, &why);
 	if (result == STORE_NO_MAILBOX) {
 		*missing_r = arena_copy(&cmd->arena, m.name);
 	} else if (result == STORE_OK) {
@@ -281,7 +281,7 @@ static bool has_token(struct store_view *v, const struct url_reader *owner, cons
 	struct fault why;
 	bool is = u->verifier.p != NULL && bytes_equal_nocase_str(u->mechanism, "INTERNAL") &&
 	          url_mailbox(v, owner, u, &m, &rights, &why) == URL_READ &&
-	          read_key(v, m.id, owner->user, &key, &why) == STORE_OK &&
+	          read_key(v, m.id, owner->user.names.user, &key, &why) == STORE_OK &&
 	          url_token_is_right(buffer_bytes(&key), u->rump, u->verifier);
 
 	wipe(&key);
@@ -331,18 +331,18 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 		return false;
 	if (u.access == URL_ACCESS_NONE) {
 		/* A frontend puts a message together for its user (CATENATE). */
-		if (!s->identity.is_proxy || (u.user.p != NULL && !names_same_user(b->cfg, u.user, reader.user)))
+		if (!s->identity.is_proxy ||
+		    (u.user.p != NULL && !names_same_user(b->cfg, u.user, reader.user.names.user)))
 			return false;
 	} else {
 		if (u.user.p == NULL || u.mailbox.p == NULL || !is_for(s, &u))
 			return false;
 		/* As whoever had it authorized sees it, and with his rights of now. */
-		reader = (struct url_reader){ .user = name_of_user(b, cmd, u.user),
-			                      .is_admin = auth_is_admin(b->cfg, u.user),
+		reader = (struct url_reader){ .user = mail_user_of(s->user.server, NULL, name_of_user(b, cmd, u.user),
+			                                           auth_is_admin(b->cfg, u.user)),
 			                      .budget = (size_t)b->limits->max_message };
-		reader.names = mail_names(&b->mail, reader.user, reader.is_admin);
-		names_allow_domain_admin(&reader.names);
-		reader.names.is_utf8 = true;
+		names_allow_domain_admin(&reader.user.names);
+		reader.user.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
 			return false;
 	}

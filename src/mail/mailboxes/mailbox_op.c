@@ -16,7 +16,7 @@
 
 #define GATE_RETRY_MS 5
 
-static void step(struct mailbox_op *op);
+static void advance_op(struct mailbox_op *op);
 
 struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg)
 {
@@ -261,7 +261,7 @@ static void leave_to_next_master(struct mailbox_op *op)
 	op->is_deposed = true;
 	op->phase = OP_END;
 	op->at = 0;
-	step(op);
+	advance_op(op);
 }
 
 static void directory_answered(void *arg)
@@ -317,7 +317,7 @@ static void directory_answered(void *arg)
 	default:
 		abort(); /* a directory's answer out of place */
 	}
-	step(op);
+	advance_op(op);
 }
 
 static void committed(void *arg)
@@ -347,7 +347,7 @@ static void committed(void *arg)
 		op->phase = mail_outcome_is_unknown(result, op->had_no_effect) ? OP_END : OP_UNDO;
 		op->at = 0;
 	}
-	step(op);
+	advance_op(op);
 }
 
 static void call(struct mailbox_op *op, enum member_directory_verb verb, const struct op_name *name)
@@ -370,7 +370,7 @@ static void commit(struct mailbox_op *op, struct intent *in)
 	op->server->driver->submit(op->server, &op->request);
 }
 
-static void step(struct mailbox_op *op)
+static void advance_op(struct mailbox_op *op)
 {
 	for (;;) {
 		switch (op->phase) {
@@ -446,7 +446,7 @@ static void enter_gate(void *arg)
 		(struct move_gate_pass){ .intents = op->intents, .count = op->intent_count, .request = &op->request };
 	state = op->server->driver->enter_gate(op->server, &op->pass);
 	if (state == MOVE_GATE_OPEN) {
-		step(op);
+		advance_op(op);
 		return;
 	}
 	op->pass.request = NULL;

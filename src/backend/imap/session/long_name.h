@@ -1,7 +1,7 @@
 /* long_name.h - earlier versions kept the subscriptions, private metadata and seen state of a user who logged in as
  * fred@DEFAULTDOMAIN under that name. They are transferred to the short name at the user's next login. */
-#ifndef ROOST_BACKEND_IMAP_LONG_NAME_H
-#define ROOST_BACKEND_IMAP_LONG_NAME_H
+#ifndef ROOST_BACKEND_IMAP_SESSION_LONG_NAME_H
+#define ROOST_BACKEND_IMAP_SESSION_LONG_NAME_H
 
 #include "session_private.h"
 

@@ -4,8 +4,8 @@
  * (answer.h) and says what it waits for. The session tells what changed in the selected mailbox, sends the tagged
  * answer, and takes the next command. One command runs at a time; what the client sends ahead waits unread. Only
  * APPENDs run beside each other (session_ahead.c). */
-#ifndef ROOST_BACKEND_IMAP_SESSION_H
-#define ROOST_BACKEND_IMAP_SESSION_H
+#ifndef ROOST_BACKEND_IMAP_SESSION_IMAP_SESSION_H
+#define ROOST_BACKEND_IMAP_SESSION_IMAP_SESSION_H
 
 #include "backend_private.h"
 #include "body_reader.h"

@@ -1,6 +1,6 @@
 /* session_private.h - an IMAP session, for the files that make it up: imap_session.c and session_*.c. */
-#ifndef ROOST_BACKEND_IMAP_SESSION_PRIVATE_H
-#define ROOST_BACKEND_IMAP_SESSION_PRIVATE_H
+#ifndef ROOST_BACKEND_IMAP_SESSION_SESSION_PRIVATE_H
+#define ROOST_BACKEND_IMAP_SESSION_SESSION_PRIVATE_H
 
 #include "imap_session.h"
 

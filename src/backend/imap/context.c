@@ -12,7 +12,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "clock.h"
-#include "fetch_answer.h"
+#include "fetch_news.h"
 #include "imap_writer.h"
 #include "search_condition.h"
 #include "seqset.h"

@@ -4,10 +4,8 @@
  * nothing, so it can be repeated. */
 #include "fetch_answer.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "annotation.h"
 #include "selected.h"
 #include "email_id.h"
@@ -599,6 +597,21 @@ void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_
 	o->has_blob = false;
 	o->body.id = 0;
 	write_head(o, m, number);
+	o->head_size = o->line.n - o->start;
+}
+
+void fetch_answer_restate(struct fetch_answer *o, const struct mailbox *m, uint32_t number)
+{
+	struct buffer items = { 0 };
+
+	buffer_add(&items, bytes_from(buffer_bytes(&o->line), o->start + o->head_size));
+	o->line.n = o->start;
+	write_head(o, m, number);
+	o->head_size = o->line.n - o->start;
+	buffer_add(&o->line, buffer_bytes(&items));
+	o->has_items = o->has_items || items.n > 0;
+	o->has_blob = false;
+	buffer_fini(&items);
 }
 
 static void stop_reading(struct fetch_answer *o)
@@ -649,86 +662,4 @@ void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, s
 		w->flags = w->flags || items[i].type == FETCH_FLAGS;
 		w->modseq = w->modseq || items[i].type == FETCH_MODSEQ;
 	}
-}
-
-struct fetch_news {
-	struct fetch_wanted wanted;
-	struct fetch_answer answer;
-	size_t head_size;
-};
-
-static struct fetch_news *begin_news(struct session *s, const struct mailbox *m, uint32_t number,
-                                     const struct message *msg, const struct fetch_item *items, size_t count)
-{
-	const uint64_t limit = config_number(s->backend->cfg, "imap_max_unsolicited_fetch");
-	struct fetch_news *n = must_alloc(sizeof(*n));
-
-	*n = (struct fetch_news){ .answer = { .s = s,
-		                              .wanted = &n->wanted,
-		                              .reader = session_body_reader(s),
-		                              .msg = *msg,
-		                              .size_max = limit == 0 ? UINT64_MAX : limit } };
-	fetch_answer_want(&n->wanted, items, count);
-	/* These responses cannot wait for the client. One that is far behind gets no more than UID and flags. */
-	if (limit != 0 && session_pending(s) > CONN_OUTPUT_HIGH + limit)
-		n->wanted.count = 0;
-	fetch_answer_begin(&n->answer, m, number);
-	n->head_size = n->answer.line.n;
-	return n;
-}
-
-/* During the wait the client may have received another number or other flags for the message. */
-static void resume_news(struct fetch_news *n, const struct mailbox *m, uint32_t number, const struct message *msg)
-{
-	struct fetch_answer *o = &n->answer;
-	struct buffer old = o->line;
-	const struct bytes items = bytes_from(buffer_bytes(&old), n->head_size);
-
-	o->msg = *msg;
-	o->has_blob = false;
-	o->line = (struct buffer){ 0 };
-	write_head(o, m, number);
-	n->head_size = o->line.n;
-	buffer_add(&o->line, items);
-	o->has_items = o->has_items || items.n > 0;
-	buffer_fini(&old);
-}
-
-bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct store_view *v, const struct mailbox *m,
-                     uint32_t number, const struct message *msg, const struct fetch_item *items, size_t count)
-{
-	struct fetch_answer *o = *waiting != NULL ? &(*waiting)->answer : NULL;
-	enum body_result result;
-
-	if (o == NULL || o->msg.uid != msg->uid || o->msg.body != msg->body) {
-		fetch_news_free(waiting);
-		*waiting = begin_news(s, m, number, msg, items, count);
-		o = &(*waiting)->answer;
-	} else if (body_read_is_pending(&o->reader)) {
-		return false;
-	} else {
-		resume_news(*waiting, m, number, msg);
-	}
-	o->v = v;
-	result = fetch_answer_continue(o);
-	if (result == BODY_PENDING)
-		return false;
-	if (result != BODY_OK)
-		fetch_answer_drop(o);
-	fetch_answer_flush(o);
-	fetch_news_free(waiting);
-	return true;
-}
-
-bool fetch_news_is_pending(const struct fetch_news *waiting)
-{
-	return waiting != NULL && body_read_is_pending(&waiting->answer.reader);
-}
-
-void fetch_news_free(struct fetch_news **waiting)
-{
-	if (*waiting != NULL)
-		fetch_answer_fini(&(*waiting)->answer);
-	free(*waiting);
-	*waiting = NULL;
 }

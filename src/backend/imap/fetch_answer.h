@@ -37,6 +37,7 @@ struct fetch_answer {
 	struct bytes blob;       /* its structure, from V */
 	struct body_handle body; /* empty until it is needed */
 	bool has_blob, has_items;
+	size_t head_size; /* of its number, UID and flags */
 	size_t next_item;
 	enum { FETCH_NEXT_ITEM, FETCH_MEASURING, FETCH_COPYING } item_phase;
 	struct part_reader section; /* of the item before NEXT_ITEM */
@@ -54,6 +55,8 @@ struct fetch_answer {
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count);
 /* Begin the response for o->msg of mailbox M, which has NUMBER. */
 void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number);
+/* Write the number, UID and flags of a response that is being collected again, for a new view and o->msg. */
+void fetch_answer_restate(struct fetch_answer *o, const struct mailbox *m, uint32_t number);
 /* Continue it until it is complete (the phase is FETCH_IDLE again) or fetch_answer_has_to_wait(). PENDING: call this
  * again when the read has ended. With other results but OK the message could not be read: call this again after a
  * repair, or call fetch_answer_drop(). */
@@ -66,19 +69,6 @@ void fetch_answer_drop(struct fetch_answer *o);
 void fetch_answer_flush(struct fetch_answer *o);
 /* Free what O holds, without sending it. */
 void fetch_answer_fini(struct fetch_answer *o);
-
-/* Send the COUNT ITEMS of MSG, which has NUMBER in mailbox M, as an unsolicited response; \Seen is left alone. A
- * message that cannot be read is skipped, and items beyond imap_max_unsolicited_fetch are left out.
- *
- * False: a read is pending. *WAITING, which is NULL at first, then holds the unfinished response and borrows ITEMS. The
- * session looks for news when the read has ended; call this again then. Another MSG drops the unfinished response. */
-struct fetch_news;
-bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct store_view *v, const struct mailbox *m,
-                     uint32_t number, const struct message *msg, const struct fetch_item *items, size_t count);
-/* Whether the read for WAITING, which may be NULL, has yet to end. */
-bool fetch_news_is_pending(const struct fetch_news *waiting);
-/* Drop the unfinished response, if there is one. */
-void fetch_news_free(struct fetch_news **waiting);
 
 /* The bytes that ITEM, a BODY[...] or BINARY[...] item or the section of a URL, asks for. It borrows from ITEM. */
 struct part_spec fetch_part_spec(const struct fetch_item *item);

@@ -4,6 +4,7 @@ layer_sources += files(
   'context.c',
   'dispatch.c',
   'fetch_answer.c',
+  'fetch_news.c',
   'flag_events.c',
   'inprogress.c',
   'limit.c',

@@ -8,7 +8,7 @@
 #include "answer.h"
 #include "selected.h"
 #include "clock.h"
-#include "fetch_answer.h"
+#include "fetch_news.h"
 #include "metadata.h"
 #include "notify_private.h"
 

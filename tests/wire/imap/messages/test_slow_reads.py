@@ -66,7 +66,7 @@ def read_answer(c, tag=b"t "):
 
 
 def slowly(m, c, command, ms=200):
-    """The untagged answer to COMMAND. Another session of the loop is served while the first read is held."""
+    """The untagged answer to COMMAND. Another client on the same loop is served while the first read is held."""
     with m.reads.slow(ms):
         with m.reads.held(c, b"t " + (command if isinstance(command, bytes) else command.encode()) + b"\r\n"):
             must(m.fred, "NOOP")
@@ -189,11 +189,12 @@ def test_an_unsolicited_fetch_has_the_number_of_its_time(m, c, command):
 
 
 BARE_SIZE = len(BARE) + BARE.count(b"\n")
+UNIT = "octets"  # as POP3 writes it
 
 
 @pytest.mark.parametrize("command, first, rest", [
-    ("RETR 1", f"+OK {len(PARTS)} octets", PARTS),
-    ("TOP 1 0", f"+OK {len(PARTS)} octets", HEADER),
+    ("RETR 1", f"+OK {len(PARTS)} {UNIT}", PARTS),
+    ("TOP 1 0", f"+OK {len(PARTS)} {UNIT}", HEADER),
     ("STAT", f"+OK 2 {len(PARTS) + BARE_SIZE}", None),
     ("LIST 2", f"+OK 2 {BARE_SIZE}", None),
     ("LIST", "+OK 2 messages", b"1 %d\r\n2 %d\r\n" % (len(PARTS), BARE_SIZE)),
@@ -213,7 +214,7 @@ def test_pop3_counts_a_line_end_that_two_pieces_share(m):
     must(m.admin, b"APPEND user/admin ~" + literal(text))
     p = Pop3(m.first.pop3, "admin")
     with m.reads.slow(1):
-        assert p.ok("RETR 1") == f"{len(text) + 3} octets"
+        assert p.ok("RETR 1") == f"{len(text) + 3} {UNIT}"
         assert len(p.rest()) == len(text) + 3
     p.close()
 

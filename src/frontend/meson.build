@@ -10,8 +10,7 @@ layer_sources += files(
   'locations_grants.c',
   'locations_sync.c',
   'locations_update.c',
-  'master_loss.c',
   'probe.c',
   'reach.c',
 )
-layer_dirs = ['imap', 'imap/operations', 'lmtp', 'managesieve', 'pop3']
+layer_dirs = ['imap', 'imap/operations', 'link', 'lmtp', 'managesieve', 'pop3']

@@ -1,0 +1,3 @@
+layer_sources += files(
+  'master_loss.c',
+)

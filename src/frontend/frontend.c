@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "config_advice.h"
 #include "fe_imap.h"
+#include "fe_link.h"
 #include "fe_managesieve.h"
 #include "fe_pop3.h"
 #include "frontend_private.h"
@@ -87,14 +88,7 @@ static void master_changed(void *arg)
 {
 	struct master_change *m = arg;
 
-	LIST_EACH(l, &m->shard->sessions)
-	{
-		struct fe_session *s = LIST_OBJECT(l, struct fe_session, in_shard);
-
-		if (s->class->master_changed != NULL)
-			s->class->master_changed(s, m->server);
-	}
-	fe_lmtp_master_changed(m->shard, m->server);
+	fe_links_check_master(m->shard, m->server);
 	free(m);
 }
 
@@ -201,12 +195,12 @@ static void on_list_whole(void *arg)
 	frontend_names_check(fe);
 }
 
-static const struct locations_events locations_events = { .changed = on_server_changed,
-	                                                  .lost = on_master_lost,
-	                                                  .gone = on_server_gone,
-	                                                  .whole = on_list_whole,
-	                                                  .user_leaves = on_user_leaves,
-	                                                  .moved = frontend_tree_moved };
+static const struct locations_events list_events = { .changed = on_server_changed,
+	                                             .lost = on_master_lost,
+	                                             .gone = on_server_gone,
+	                                             .whole = on_list_whole,
+	                                             .user_leaves = on_user_leaves,
+	                                             .moved = frontend_tree_moved };
 
 /* Tell COUNT of the shard's sessions to go, of those that have not been told. */
 static void give_notice(struct fe_shard *sh, size_t count)
@@ -273,7 +267,7 @@ static void open_shards(struct frontend *fe)
 		fe->shards[i].loop = fe->loops.at[i];
 		list_init(&fe->shards[i].sessions);
 		list_init(&fe->shards[i].lmtp_idle);
-		list_init(&fe->shards[i].lmtp_busy);
+		list_init(&fe->shards[i].links);
 	}
 }
 
@@ -287,7 +281,7 @@ static bool begin(void *arg, struct fault *why)
 		.at = role_services(fe->role),
 		.roster = fe->role->roster,
 		.is_successor = role_is_successor(fe->role),
-		.events = &locations_events,
+		.events = &list_events,
 		.arg = fe,
 	};
 

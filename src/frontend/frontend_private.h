@@ -31,8 +31,8 @@ struct fe_shard {
 	struct loop *loop;
 	struct list sessions;     /* struct fe_session */
 	struct map imap_sessions; /* struct fe_imap by id: who waits for something may be gone when it comes */
-	struct list lmtp_idle;    /* struct lmtp_link, not in use */
-	struct list lmtp_busy;    /* struct lmtp_link, in use */
+	struct list links;        /* struct fe_link, in use */
+	struct list lmtp_idle;    /* struct fe_link, not in use */
 	size_t lmtp_idle_count;
 	size_t dialled_again; /* struct imap_link, of sessions that lost their server, not logged in yet */
 	bool is_ending;
@@ -85,9 +85,7 @@ struct fe_session_facts {
 
 /* What IMAP, LMTP and POP3 sessions have in common. */
 struct fe_session_class {
-	void (*notice)(struct fe_session *s, enum fe_notice why); /* it is told to go; called once */
-	void (*master_changed)(struct fe_session *s,
-	                       const char *server); /* SERVER may have another; NULL: not wanted */
+	void (*notice)(struct fe_session *s, enum fe_notice why);                   /* it is told to go; called once */
 	void (*describe)(const struct fe_session *s, struct fe_session_facts *f_r); /* NULL: it is no user's */
 	void (*tree_moved)(struct fe_session *s,
 	                   struct bytes root); /* as in struct locations_events; NULL: not wanted */
@@ -115,7 +113,7 @@ void frontend_metrics(void *arg, struct buffer *to);
 
 /* frontend_moves.c: the `moved` of struct locations_events; ARG is the frontend. */
 void frontend_tree_moved(void *arg, struct bytes root);
-/* Have all sessions look whether they wait for a former or frozen master of SERVER. On the home loop. */
+/* Have all links check whether they wait for a former or frozen master of SERVER. On the home loop. */
 void frontend_tell_shards(struct frontend *fe, struct bytes server);
 /* A login of the frontend's at the backend at ADDRESS for USER ("": for itself); all is lent. */
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user);
@@ -138,6 +136,5 @@ uint64_t fe_wait_ms(struct fe_wait *w, uint64_t deadline_ms, uint64_t now_ms);
 
 void fe_lmtp_accept(struct conn *c, void *frontend);
 void fe_lmtp_end_idle(struct fe_shard *sh);
-void fe_lmtp_master_changed(struct fe_shard *sh, const char *server);
 
 #endif

@@ -1,4 +1,4 @@
-"""Facilities that have one implementation: starting threads, using libcurl, and framing IMAP responses."""
+"""Facilities that have one implementation: starting threads, using libcurl, framing IMAP responses, and the frontend's link to backends."""
 import re
 
 import pytest
@@ -29,3 +29,11 @@ def test_a_facility_has_one_home(sources, rule):
             for code in [code_of(text)] for m in re.finditer(pattern, code)]
     assert any(name.startswith(homes[0]) for name, _, _ in uses), f"{homes[0]} no longer matches the rule"
     fail_on([f"{name}:{line}: {word} belongs in {homes[0]}; use {instead}" for name, line, word in uses if not name.startswith(tuple(homes))])
+
+
+def test_the_frontend_has_one_link_to_backends(sources):
+    pattern = r"\b(conn_dial|conn_start_tls_client|sasl_client_new|peer_link_may_login|peer_link_failed|locations_is_gone)\b"
+    uses = [(name, line_of(code, m.start()), m[0]) for name, text in sources.items() if re.match(r"src/frontend/\w+/", name)
+            for code in [code_of(text)] for m in re.finditer(pattern, code)]
+    assert any(name == "src/frontend/link/fe_link.c" for name, _, _ in uses), "the link no longer matches the rule"
+    fail_on([f"{name}:{line}: {word} belongs in the link; use fe_link.h" for name, line, word in uses if not name.startswith("src/frontend/link/")])

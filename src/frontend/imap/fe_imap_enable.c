@@ -64,7 +64,7 @@ void fe_imap_enable_all(struct fe_imap *s)
 	{
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
-		if (l->state == LINK_READY)
+		if (fe_link_is_ready(&l->base))
 			imap_link_enable(l);
 	}
 }

@@ -86,7 +86,7 @@ void fe_imap_try(struct fe_imap *s)
 		return;
 	}
 	s->cmd.link = l;
-	if (l->state == LINK_READY)
+	if (fe_link_is_ready(&l->base))
 		fe_imap_link_ready(s, l);
 }
 

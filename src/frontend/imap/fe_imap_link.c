@@ -1,5 +1,4 @@
-/* fe_imap_link.c - a session's connection to a backend: dial, login for the user, then segments. */
-#include <stdio.h>
+/* fe_imap_link.c - IMAP over a link (fe_link.h): the backend's capabilities, then its responses in segments. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,11 +10,14 @@
 #include "peer_link.h"
 #include "words.h"
 
-#define DIAL_MS 3000
-#define SETUP_MS 10000            /* without a word before the client is logged in */
 #define SEGMENT_MAX (1024 * 1024) /* of what is not passed on as it comes */
 #define PIECE (64 * 1024)
 #define AGAIN_MAX 100 /* of a loop's sessions that lost their server together log in at its next master at once */
+
+static struct imap_link *imap_link_of(const struct fe_link *link)
+{
+	return LIST_OBJECT(link, struct imap_link, base);
+}
 
 static void logged_in_or_not(struct imap_link *l)
 {
@@ -30,33 +32,24 @@ static struct fe_imap *leave_session(struct imap_link *l)
 	struct fe_imap *s = l->session;
 
 	logged_in_or_not(l);
-	l->state = LINK_ENDED;
 	l->session = NULL;
 	list_remove(&l->in_session);
 	return s;
 }
 
-static void lost(struct imap_link *l, const char *why)
+static void imap_lost(struct fe_link *link, const char *why)
 {
-	struct fe_imap *s;
+	struct imap_link *l = imap_link_of(link);
 
-	if (l->state == LINK_ENDED)
-		return;
-	s = leave_session(l);
-	conn_abort(l->conn);
-	fe_imap_link_lost(s, l, why);
+	fe_imap_link_lost(leave_session(l), l, why);
 }
 
 void imap_link_drop(struct imap_link *l)
 {
-	bool is_ready = l->state == LINK_READY;
-
-	if (l->state == LINK_ENDED)
+	if (l->base.is_ended)
 		return;
+	fe_link_close(&l->base, l->base.state == LINK_READY ? BYTES_LIT("FQ LOGOUT\r\n") : BYTES_NONE);
 	fe_imap_link_dropped(leave_session(l), l);
-	if (is_ready)
-		conn_write(l->conn, BYTES_LIT("FQ LOGOUT\r\n"));
-	conn_close(l->conn);
 }
 
 static void send_more(struct imap_link *l)
@@ -64,7 +57,7 @@ static void send_more(struct imap_link *l)
 	struct buffer out = { 0 };
 
 	l->unsent_at = imap_framer_add_minus(&out, buffer_bytes(&l->unsent), l->unsent_at);
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 	if (l->unsent_at == l->unsent.n)
 		buffer_fini(&l->unsent);
@@ -73,7 +66,7 @@ static void send_more(struct imap_link *l)
 void imap_link_command(struct imap_link *l, struct bytes command)
 {
 	if (l->has_literal_plus) {
-		conn_write(l->conn, command);
+		conn_write(l->base.conn, command);
 		return;
 	}
 	buffer_clear(&l->unsent);
@@ -103,7 +96,7 @@ void imap_link_unselect(struct imap_link *l)
 {
 	l->is_swallowing = true;
 	l->has_news = false;
-	conn_write(l->conn, BYTES_LIT("FU UNSELECT\r\n"));
+	conn_write(l->base.conn, BYTES_LIT("FU UNSELECT\r\n"));
 }
 
 void imap_link_enable(struct imap_link *l)
@@ -123,7 +116,7 @@ void imap_link_enable(struct imap_link *l)
 	buffer_add_str(&out, "FE ENABLE");
 	imap_write_features(&out, missing);
 	buffer_add_str(&out, "\r\n");
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 	fe_notify_link(l);
 }
@@ -147,69 +140,52 @@ static bool is_of_enable(struct imap_link *l, struct bytes seg)
 	return bytes_starts_nocase(seg, BYTES_LIT("* ENABLED"));
 }
 
-/* No time limit for a master, which may work for long. */
-static void set_patience(struct imap_link *l)
-{
-	struct locations *locations = fe_imap_frontend(l->session)->locations;
-
-	if (locations_is_gone(locations, l->server, SERVICE_IMAP, l->address))
-		conn_set_timeout(l->conn,
-		                 fe_imap_may_repeat(l->session) ? FRONTEND_FORMER_MS : FRONTEND_FORMER_OWES_MS);
-	else if (l->state == LINK_READY)
-		conn_set_timeout(l->conn, 0);
-}
-
-void imap_link_master_changed(struct fe_session *base, const char *server)
-{
-	struct fe_imap *s = LIST_OBJECT(base, struct fe_imap, base);
-
-	LIST_EACH(m, &s->links)
-	{
-		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
-
-		if (strcasecmp(l->server, server) == 0)
-			set_patience(l);
-	}
-}
-
 /* For the backend's log. It has no answer. */
 static void tell_peer(struct imap_link *l)
 {
 	struct buffer out = { 0 };
 
 	buffer_addf(&out, "FP XPEER \"%s\"\r\n", conn_peer(l->session->conn));
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
+}
+
+static void free_login(struct imap_link *l)
+{
+	if (l->login != NULL)
+		imap_login_fini(l->login);
+	free(l->login);
+	l->login = NULL;
+}
+
+static void finish_login(struct imap_link *l)
+{
+	const struct bytes offered = buffer_bytes(&l->login->capabilities);
+
+	capabilities_learn(l->base.shard->fe->capabilities, l->base.server, l->base.address, offered);
+	l->has_literal_plus = words_have(offered, BYTES_LIT("LITERAL+"));
+	l->does_once = words_have(offered, BYTES_LIT("XOPERATION"));
+	l->takes_cyrus_ids = words_have(offered, BYTES_LIT("XCYRUSIDS"));
+	l->takes_cause = words_have(offered, BYTES_LIT("XCAUSE"));
+	l->can_retract = words_have(offered, BYTES_LIT("XRETRACT"));
+	l->can_resume = words_have(offered, BYTES_LIT("XRESUME"));
+	if (words_have(offered, BYTES_LIT("XPEER")))
+		tell_peer(l);
+	free_login(l);
+	logged_in_or_not(l);
+	fe_link_set_ready(&l->base);
+	fe_link_set_timeout(&l->base, 0); /* a master may work on a command for a long time */
+	fe_link_check_master(&l->base);
+	fe_imap_link_ready(l->session, l);
 }
 
 static void login_stepped(struct imap_link *l, enum imap_login_result result, const char *why)
 {
-	struct frontend *fe;
-
-	switch (result) {
-	case IMAP_LOGIN_MORE:
-		break;
-	case IMAP_LOGIN_FAILED:
-		lost(l, why);
-		break;
-	case IMAP_LOGIN_DONE:
-		fe = fe_imap_frontend(l->session);
-		capabilities_learn(fe->capabilities, l->server, l->address, buffer_bytes(&l->login.capabilities));
-		l->has_literal_plus = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("LITERAL+"));
-		l->does_once = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XOPERATION"));
-		l->takes_cyrus_ids = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XCYRUSIDS"));
-		l->takes_cause = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XCAUSE"));
-		l->can_retract = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRETRACT"));
-		l->can_resume = words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"));
-		if (words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XPEER")))
-			tell_peer(l);
-		imap_login_fini(&l->login);
-		logged_in_or_not(l);
-		l->state = LINK_READY;
-		set_patience(l);
-		fe_imap_link_ready(l->session, l);
-		break;
-	}
+	l->base.state = l->login->state == IMAP_LOGIN_STARTTLS ? LINK_STARTTLS : LINK_AUTH;
+	if (result == IMAP_LOGIN_FAILED)
+		fe_link_fail(&l->base, why);
+	else if (result == IMAP_LOGIN_DONE)
+		finish_login(l);
 }
 
 static void pass_segment(struct imap_link *l, struct bytes seg, bool is_first)
@@ -250,113 +226,108 @@ static void read_login_line(struct imap_link *l, struct bytes line)
 	const char *why = NULL;
 
 	buffer_add(&copy, line);
-	conn_consume(l->conn, line.n);
-	result = imap_login_line(&l->login, l->conn, buffer_bytes(&copy), &why);
+	conn_consume(l->base.conn, line.n);
+	result = imap_login_line(l->login, l->base.conn, buffer_bytes(&copy), &why);
 	login_stepped(l, result, why);
 	buffer_fini(&copy);
 }
 
 /* False: no more can be taken now. */
-static bool read_response(struct imap_link *l)
+static bool read_response(struct fe_link *link)
 {
-	struct bytes in = conn_input(l->conn);
+	struct imap_link *l = imap_link_of(link);
+	struct bytes in = conn_input(l->base.conn);
 	struct imap_piece piece;
 	bool may_split;
 
-	if (l->state == LINK_ENDED || in.n == 0)
+	if (in.n == 0)
 		return false;
 	/* The client reads slowly: so does the proxy. */
 	if (conn_is_full(l->session->conn)) {
-		conn_pause(l->conn, true);
+		conn_pause(l->base.conn, true);
 		return false;
 	}
 	/* Another one is in the midst of a response that goes to the client as it comes. */
 	if (fe_imap_is_held(l->session, l)) {
 		l->session->output.is_awaited = true;
-		conn_pause(l->conn, true);
+		conn_pause(l->base.conn, true);
 		return false;
 	}
 	/* A long line, such as the structure of a message with ten thousand parts, is passed on before its end. */
-	may_split = in.n > PIECE && l->state == LINK_READY && !fe_operation_uses(l->session, l);
+	may_split = in.n > PIECE && fe_link_is_ready(&l->base) && !fe_operation_uses(l->session, l);
 	if (!imap_reader_next(&l->reader, in, may_split ? PIECE : SIZE_MAX, &piece)) {
 		if (in.n > SEGMENT_MAX)
-			lost(l, "a line without end");
+			fe_link_fail(link, "a line without end");
 		else
-			conn_want(l->conn, in.n + 1);
+			conn_want(l->base.conn, in.n + 1);
 		return false;
 	}
-	conn_want(l->conn, 0);
-	if (l->state != LINK_READY) {
+	conn_want(l->base.conn, 0);
+	if (!fe_link_is_ready(&l->base)) {
 		l->reader = (struct imap_reader){ 0 }; /* the responses of a login have no literals */
 		read_login_line(l, piece.data);
-		return l->state != LINK_ENDED;
+		return true;
 	}
 	if (piece.is_literal)
 		pass_literal(l, piece.data);
 	else
 		pass_segment(l, piece.data, piece.is_first);
-	if (l->state == LINK_ENDED)
+	if (l->base.is_ended)
 		return false;
 	if (!l->reader.is_in_response && l->collect.cap > PIECE)
 		buffer_fini(&l->collect); /* an idle link does not keep a message's memory */
-	conn_consume(l->conn, piece.data.n);
+	conn_consume(l->base.conn, piece.data.n);
 	return true;
 }
 
-static void on_input(struct conn *c, void *arg)
+static void imap_connected(struct fe_link *link)
 {
-	(void)c;
-	while (read_response(arg))
-		;
-}
-
-static void on_ready(struct conn *c, void *arg)
-{
-	struct imap_link *l = arg;
-	enum imap_login_result result;
+	struct imap_link *l = imap_link_of(link);
 	const char *why = NULL;
+	const enum imap_login_result result = imap_login_ready(l->login, link->conn, &why);
 
-	conn_set_timeout(c, SETUP_MS);
-	if (l->state == LINK_ENDED)
-		return;
-	set_patience(l);
-	result = imap_login_ready(&l->login, c, &why);
+	fe_link_check_master(link);
 	login_stepped(l, result, why);
 }
 
-static void on_timeout(struct conn *c, void *arg)
+static const char *imap_timed_out(const struct fe_link *link)
 {
-	struct imap_link *l = arg;
+	struct imap_link *l = imap_link_of(link);
 	const struct fe_imap *s = l->session;
 
-	(void)c;
-	/* It may not speak: the client has much to read yet, or another server's response goes first. */
-	if (s != NULL && l->state == LINK_READY &&
-	    (conn_pending(s->conn) > CONN_OUTPUT_LOW || conn_is_full(s->conn) || fe_imap_is_held(s, l)))
-		return;
-	lost(l,
-	     l->state == LINK_READY ? "it is not the master any more, or frozen, and says nothing" : "it says nothing");
+	if (link->state != LINK_READY)
+		return "it says nothing";
+	/* Reading may be paused: the client has much to read yet, or another server's response goes first. */
+	if (conn_pending(s->conn) > CONN_OUTPUT_LOW || conn_is_full(s->conn) || fe_imap_is_held(s, l))
+		return NULL;
+	return "it is not the master any more, or frozen, and says nothing";
 }
 
-static void on_closed(struct conn *c, void *arg, const struct fault *why)
+static bool imap_may_repeat(const struct fe_link *link)
 {
-	struct imap_link *l = arg;
+	return fe_imap_may_repeat(imap_link_of(link)->session);
+}
 
-	(void)c;
-	if (why != NULL && l->state != LINK_READY && l->login.state == IMAP_LOGIN_STARTTLS)
-		peer_link_failed(l->address, why->what);
-	lost(l, why == NULL ? "it closed the connection" : why->what);
-	imap_login_fini(&l->login);
+static void imap_link_fini(struct fe_link *link)
+{
+	struct imap_link *l = imap_link_of(link);
+
+	free_login(l);
 	buffer_fini(&l->collect);
 	buffer_fini(&l->unsent);
 	buffer_fini(&l->ticket);
-	free(l->server);
-	free(l->address);
-	free(l);
 }
 
-static const struct conn_events link_events = {
-	.on_ready = on_ready, .on_input = on_input, .on_timeout = on_timeout, .on_closed = on_closed
+static const struct fe_link_protocol imap_protocol = {
+	.size = sizeof(struct imap_link),
+	.service = SERVICE_IMAP,
+	.login_ms = FE_LINK_LOGIN_MS,
+	.connected = imap_connected,
+	.read = read_response,
+	.timed_out = imap_timed_out,
+	.lost = imap_lost,
+	.fini = imap_link_fini,
+	.may_repeat = imap_may_repeat,
 };
 
 struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const char **why_r)
@@ -372,9 +343,9 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	LIST_EACH(m, &s->links)
 	{
 		l = LIST_OBJECT(m, struct imap_link, in_session);
-		if (strcmp(l->server, server) != 0)
+		if (strcmp(l->base.server, server) != 0)
 			continue;
-		if (strcmp(l->address, address) == 0)
+		if (strcmp(l->base.address, address) == 0)
 			return l;
 		/* Another member is master now. */
 		imap_link_drop(l);
@@ -391,19 +362,16 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 		*why_r = "TLS with it cannot be had";
 		return NULL;
 	}
-	l = must_calloc(1, sizeof(*l));
+	l = fe_link_dial(&imap_protocol, s->base.shard, server, address, s->user);
 	l->session = s;
-	l->server = must_strdup(server);
-	l->address = must_strdup(address);
 	l->epoch = epoch;
-	l->login = frontend_imap_login(fe_imap_frontend(s), l->address, s->user);
+	l->login = must_alloc(sizeof(*l->login));
+	*l->login = frontend_imap_login(fe_imap_frontend(s), l->base.address, l->base.user);
 	list_push(&s->links, &l->in_session);
 	fe_watch_dialled(s, l);
 	if (is_again) {
 		l->is_again = true;
 		s->base.shard->dialled_again++;
 	}
-	l->conn = conn_dial(s->base.shard->loop, address, NULL, DIAL_MS, &link_events, l);
-	conn_join_budget(l->conn, s->input.inflight, s->user);
 	return l;
 }

@@ -6,7 +6,7 @@
 #define ROOST_FRONTEND_IMAP_FE_IMAP_LINK_H
 
 #include "buffer.h"
-#include "frontend_private.h"
+#include "fe_link.h"
 #include "imap_login.h"
 #include "imap_reader.h"
 #include "imap_response.h"
@@ -14,21 +14,12 @@
 
 struct fe_imap;
 
-enum imap_link_state {
-	LINK_LOGIN, /* it is dialled, or the backend does not know yet for whom it acts */
-	LINK_READY, /* it takes commands */
-	LINK_ENDED, /* no session has it any more; it goes when its socket is closed */
-};
-
 struct imap_link {
-	enum imap_link_state state;
+	struct fe_link base;
 	struct fe_imap *session; /* NULL once it has ended */
 	struct list in_session;
-	struct conn *conn;
-	char *server, *address;  /* owned */
-	uint64_t epoch;          /* of the server when it was dialled */
-	enum master_end end;     /* what its BYE has announced */
-	struct imap_login login; /* until it is ready; its user is the session's */
+	uint64_t epoch;           /* of the server when it was dialled */
+	struct imap_login *login; /* owned; NULL once it is ready */
 	bool is_again; /* the session lost its server: it counts in the shard's dialled_again until it is logged in */
 
 	/* What comes. */
@@ -73,8 +64,6 @@ void imap_link_command(struct imap_link *l, struct bytes command);
 void imap_link_enable(struct imap_link *l);
 /* Have the backend leave its selected mailbox, quietly. */
 void imap_link_unselect(struct imap_link *l);
-/* If SERVER has another master now, wait no longer for the former one than it needs to say so. */
-void imap_link_master_changed(struct fe_session *s, const char *server);
 
 /* What a session hears from a link. fe_imap_forward.c: it is ready; a segment or a piece of a literal came. */
 void fe_imap_link_ready(struct fe_imap *s, struct imap_link *l);

@@ -46,7 +46,7 @@ static bool survives(struct fe_imap *s, const struct imap_link *l)
 		}
 	}
 	if (had_news)
-		fe_watch_lost(s, l->server);
+		fe_watch_lost(s, l->base.server);
 	return true;
 }
 
@@ -87,7 +87,7 @@ static void refuse_resend(struct fe_imap *s, const char *why)
 /* The command at hand was sent to a server that is lost. */
 static void send_again(struct fe_imap *s, const struct imap_link *l, const char *why)
 {
-	const char *refusal = master_losses_add(&s->cmd.deaths, l->end, l->epoch);
+	const char *refusal = master_losses_add(&s->cmd.deaths, l->base.end, l->epoch);
 
 	if (s->cmd.c.verb == IMAP_IDLE && !s->cmd.is_idling) { /* only the answer to DONE is missing */
 		fe_imap_end(s, "OK", "done");
@@ -112,8 +112,8 @@ static void send_again(struct fe_imap *s, const struct imap_link *l, const char 
 void fe_imap_link_lost(struct fe_imap *s, struct imap_link *l, const char *why)
 {
 	if (s->selected.link == l)
-		log_event(LOG_INFO, "frontend.imap.backend_lost", LOG_U64("conn", s->id), LOG_STR("server", l->server),
-		          LOG_STR("why", why));
+		log_event(LOG_INFO, "frontend.imap.backend_lost", LOG_U64("conn", s->id),
+		          LOG_STR("server", l->base.server), LOG_STR("why", why));
 	if (!survives(s, l) || s->cmd.link != l)
 		return;
 	s->cmd.link = NULL;
@@ -130,7 +130,7 @@ void fe_imap_link_bye(struct fe_imap *s, struct imap_link *l, const struct imap_
 {
 	char *text;
 
-	l->end = master_end_of(r->rest);
+	l->base.end = master_end_of(r->rest);
 	if (s->selected.link != l || bytes_equal_nocase_str(r->code, "UNAVAILABLE"))
 		return;
 	if (bytes_equal_nocase_str(r->code, "NONEXISTENT")) {

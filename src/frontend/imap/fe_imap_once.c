@@ -31,7 +31,7 @@ bool fe_once_tell(struct fe_imap *s, struct imap_link *l, struct fe_command *cmd
 	(void)bytes_read_hex(bytes_make(s->key, 2), &first, 1); /* the key is hexadecimal */
 	buffer_addf(&out, "FO XOPERATION %02x%s %llu\r\n", (unsigned)(first ^ cmd->lane), s->key + 2,
 	            (unsigned long long)cmd->change);
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 	return true;
 }

@@ -39,7 +39,7 @@ void fe_imap_passed(struct fe_imap *s, struct imap_link *l, bool has_more)
 		struct imap_link *other = LIST_OBJECT(m, struct imap_link, in_session);
 
 		if (other != l)
-			conn_pause(other->conn, false);
+			conn_pause(other->base.conn, false);
 	}
 	conn_kick(s->conn);
 }

@@ -111,7 +111,7 @@ bool fe_resume_may(const struct fe_imap *s)
 
 static bool is_awaited_at(const struct fe_imap *s, const struct imap_link *l)
 {
-	return fe_has_selected(s) && s->selected.link == NULL && strcmp(s->selected.server, l->server) == 0;
+	return fe_has_selected(s) && s->selected.link == NULL && strcmp(s->selected.server, l->base.server) == 0;
 }
 
 bool fe_resume_begin(struct fe_imap *s, struct imap_link *l)
@@ -179,8 +179,8 @@ bool fe_resume_is_answer(struct imap_link *l, struct bytes segment)
 		fe_selected_opened(s, l);
 	else
 		imap_link_unselect(l); /* the client has left it meanwhile, or it has moved */
-	log_event(LOG_DEBUG, "frontend.imap.resumed", LOG_U64("conn", s->id), LOG_STR("server", l->server),
-	          LOG_STR("backend", l->address));
+	log_event(LOG_DEBUG, "frontend.imap.resumed", LOG_U64("conn", s->id), LOG_STR("server", l->base.server),
+	          LOG_STR("backend", l->base.address));
 	fe_imap_link_ready(s, l);
 	return true;
 }

@@ -38,7 +38,7 @@ void fe_selected_opened(struct fe_imap *s, struct imap_link *l)
 	s->selected.link = l;
 	buffer_fini(&s->selected.tried);
 	buffer_clear(&s->selected.home);
-	buffer_add_str(&s->selected.home, l->server);
+	buffer_add_str(&s->selected.home, l->base.server);
 }
 
 /* L's server has selected the mailbox that the command at hand names. */
@@ -47,7 +47,7 @@ static void enter(struct fe_imap *s, struct imap_link *l, const struct imap_resp
 	struct fault why;
 
 	free(s->selected.server);
-	s->selected.server = must_strdup(l->server);
+	s->selected.server = must_strdup(l->base.server);
 	fe_selected_opened(s, l);
 	s->selected.is_readonly = bytes_starts_nocase(r->code, BYTES_LIT("READ-ONLY"));
 	buffer_clear(&s->selected.name);

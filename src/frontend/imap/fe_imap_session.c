@@ -34,7 +34,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 		                          .mailbox = buffer_bytes(&s->selected.name) };
 }
 
-static const struct fe_session_class session_class = { notice, imap_link_master_changed, describe, fe_notify_moved };
+static const struct fe_session_class session_class = { notice, describe, fe_notify_moved };
 
 /* ---- what the client sends (imap_input.h) ---- */
 
@@ -91,7 +91,7 @@ static void end_idle(struct fe_imap *s, struct bytes line)
 			fe_imap_bye(s, "not DONE");
 	} else if (s->cmd.link != NULL && s->cmd.is_sent) {
 		s->cmd.is_idling = false;
-		conn_write(s->cmd.link->conn, BYTES_LIT("DONE\r\n"));
+		conn_write(s->cmd.link->base.conn, BYTES_LIT("DONE\r\n"));
 	} else {
 		end_idle_here(s);
 	}
@@ -170,7 +170,7 @@ static void on_drained(struct conn *c, void *arg)
 
 	(void)c;
 	LIST_EACH(m, &s->links)
-	conn_pause(LIST_OBJECT(m, struct imap_link, in_session)->conn, false);
+	conn_pause(LIST_OBJECT(m, struct imap_link, in_session)->base.conn, false);
 	if (s->cmd.operation != NULL && s->cmd.operation->kind->drained != NULL)
 		s->cmd.operation->kind->drained(s);
 }

@@ -60,7 +60,7 @@ static void look(void *arg)
 		if (l == NULL && locations_is_down(fe_imap_locations(s), server))
 			is_late = true;
 		/* One that was there already: the selected mailbox has moved to it. */
-		if (l != NULL && l->state == LINK_READY && !s->is_leaving) {
+		if (l != NULL && fe_link_is_ready(&l->base) && !s->is_leaving) {
 			fe_watch_dialled(s, l);
 			fe_imap_link_ready(s, l);
 		}
@@ -98,7 +98,7 @@ void fe_watch_dialled(struct fe_imap *s, struct imap_link *l)
 	struct bytes rest = buffer_bytes(&s->watch.lost), word;
 
 	while (words_next(&rest, &word)) {
-		if (bytes_equal_str(word, l->server)) {
+		if (bytes_equal_str(word, l->base.server)) {
 			l->is_watching = l->wants_status = true;
 			continue;
 		}

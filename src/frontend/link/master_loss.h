@@ -1,7 +1,7 @@
 /* master_loss.h - whether a command whose connection to a master has ended may be sent to the next master. A command
  * that crashes one member would crash the others, too. Pure. */
-#ifndef ROOST_FRONTEND_MASTER_LOSS_H
-#define ROOST_FRONTEND_MASTER_LOSS_H
+#ifndef ROOST_FRONTEND_LINK_MASTER_LOSS_H
+#define ROOST_FRONTEND_LINK_MASTER_LOSS_H
 
 #include "bytes.h"
 

@@ -1,3 +1,4 @@
 layer_sources += files(
+  'fe_link.c',
   'master_loss.c',
 )

@@ -10,7 +10,7 @@
 
 #include "arena.h"
 #include "buffer.h"
-#include "frontend_private.h"
+#include "fe_link.h"
 #include "lmtp_command.h"
 #include "lmtp_reply.h"
 
@@ -74,7 +74,16 @@ enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, s
 void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r);
 
 /* A connection to a backend's LMTP port, greeted and authenticated. */
-struct lmtp_link;
+struct lmtp_link {
+	struct fe_link base;
+	const struct lmtp_link_events *events; /* NULL: it is idle */
+	void *arg;
+	struct timer *again; /* reports that a reused link is ready */
+	struct buffer mechanisms;
+	struct lmtp_extensions {
+		bool op, check, folder, client, data_at_once, utf8, tls;
+	} has;
+};
 struct lmtp_link_events {
 	void (*on_ready)(void *arg);
 	void (*on_reply)(void *arg, const struct lmtp_reply *reply);
@@ -83,14 +92,7 @@ struct lmtp_link_events {
 /* Take an idle one to SERVER's member at ADDRESS or dial; on_ready follows in any case. */
 struct lmtp_link *lmtp_link_take(struct fe_shard *sh, const char *server, const char *address,
                                  const struct lmtp_link_events *events, void *arg);
-void lmtp_link_write(struct lmtp_link *l, struct bytes b);
 void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
-bool lmtp_link_has_check(const struct lmtp_link *l);
-bool lmtp_link_has_client(const struct lmtp_link *l);
-bool lmtp_link_has_data_at_once(const struct lmtp_link *l);
-bool lmtp_link_has_folder(const struct lmtp_link *l);
-bool lmtp_link_has_op(const struct lmtp_link *l);
-bool lmtp_link_has_utf8(const struct lmtp_link *l);
 /* Give it back for others (IS_CLEAN) or end it; no event comes after. */
 void lmtp_link_release(struct lmtp_link *l, bool is_clean);
 

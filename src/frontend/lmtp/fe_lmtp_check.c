@@ -52,7 +52,7 @@ static void send_check(void *arg)
 	struct fe_check *c = arg;
 	struct buffer out = { 0 };
 
-	if (!lmtp_link_has_check(c->link)) {
+	if (!c->link->has.check) {
 		release_and_end(c);
 		return;
 	}
@@ -62,7 +62,7 @@ static void send_check(void *arg)
 	            c->request.op_id);
 	(void)lmtp_address_write(&out, bytes_of(c->request.recipient->address));
 	buffer_add_str(&out, "> XROOST-CHECK\r\nRSET\r\n");
-	lmtp_link_write(c->link, buffer_bytes(&out));
+	conn_write(c->link->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 

@@ -212,16 +212,16 @@ static void write_rcpt(struct buffer *to, const struct fe_recipient *r)
 static void on_ready(void *arg)
 {
 	struct fe_delivery *d = arg;
-	const bool is_at_once = lmtp_link_has_data_at_once(d->link) && d->message->size <= AT_ONCE_MAX;
+	const bool is_at_once = d->link->has.data_at_once && d->message->size <= AT_ONCE_MAX;
 	struct buffer out = { 0 };
 
 	buffer_addf(&out, "MAIL FROM:%s SIZE=%zu", d->message->mail, d->message->size);
 	/* A backend of the last release takes such mail without the word, and refuses it with it. */
-	if (d->message->is_utf8 && lmtp_link_has_utf8(d->link))
+	if (d->message->is_utf8 && d->link->has.utf8)
 		buffer_add_str(&out, " SMTPUTF8");
-	if (lmtp_link_has_client(d->link))
+	if (d->link->has.client)
 		buffer_addf(&out, " XROOST-CLIENT=%s", d->message->origin);
-	if (lmtp_link_has_op(d->link))
+	if (d->link->has.op)
 		buffer_addf(&out, " XROOST-OP=%s", d->message->op_id);
 	buffer_add_str(&out, "\r\n");
 	d->sent_count = d->accepted_count = d->replies = 0;
@@ -232,7 +232,7 @@ static void on_ready(void *arg)
 
 		if (r->is_answered || strcmp(r->server, d->server) != 0)
 			continue;
-		if (r->folder != NULL && !lmtp_link_has_folder(d->link)) {
+		if (r->folder != NULL && !d->link->has.folder) {
 			bypass_scripts(d, r);
 			continue;
 		}
@@ -247,7 +247,7 @@ static void on_ready(void *arg)
 		return;
 	}
 	buffer_add_str(&out, is_at_once ? "XROOST-DATA\r\n" : "DATA\r\n");
-	lmtp_link_write(d->link, buffer_bytes(&out));
+	conn_write(d->link->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 	if (is_at_once)
 		send_message(d);
@@ -317,7 +317,7 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 			struct lmtp_link *l = d->link;
 
 			d->link = NULL;
-			lmtp_link_write(l, BYTES_LIT("RSET\r\n"));
+			conn_write(l->base.conn, BYTES_LIT("RSET\r\n"));
 			lmtp_link_release(l, false);
 			over(d);
 		} else {

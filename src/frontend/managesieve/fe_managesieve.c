@@ -206,7 +206,7 @@ static void task_send(struct fe_sieve *s)
 		return;
 	}
 	if (s->link == NULL)
-		s->link = sieve_link_dial(s->base.shard, address, s->front.line.identity.user, &owner, s);
+		s->link = sieve_link_dial(s->base.shard, s->server, address, s->front.line.identity.user, &owner, s);
 	sieve_link_ask(s->link, &s->request);
 }
 
@@ -327,15 +327,6 @@ static void fe_sieve_notice(struct fe_session *base, enum fe_notice why)
 	                                    : "BYE (TRYLATER) \"the frontend is stopping\"");
 }
 
-static void fe_sieve_master_changed(struct fe_session *base, const char *server)
-{
-	struct fe_sieve *s = LIST_OBJECT(base, struct fe_sieve, base);
-
-	if (s->link != NULL && bytes_equal_nocase_str(bytes_of(server), s->server) &&
-	    locations_is_gone(task_locations(s), server, SERVICE_SIEVE, sieve_link_address(s->link)))
-		sieve_link_hurry(s->link);
-}
-
 static void fe_sieve_describe(const struct fe_session *base, struct fe_session_facts *f_r)
 {
 	const struct line_session *line = &LIST_OBJECT(base, const struct fe_sieve, base)->front.line;
@@ -345,8 +336,7 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 
 void fe_managesieve_accept(struct conn *c, void *frontend)
 {
-	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_master_changed, fe_sieve_describe,
-		                                       NULL };
+	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_describe, NULL };
 	static const struct managesieve_role hooks = { fe_sieve_logged_in, fe_sieve_command, fe_sieve_closed, false };
 	struct frontend *fe = frontend;
 	const struct line_server server = { fe->config,          fe->name, fe->login_service, fe->tls,

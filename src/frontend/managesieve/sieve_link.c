@@ -1,55 +1,45 @@
-/* sieve_link.c - greeting, STARTTLS, AUTHENTICATE, then commands. An answer is passed on only when it is complete, so a
- * client never has a part of one. */
+/* sieve_link.c - ManageSieve over a link (fe_link.h). An answer is passed on only when it is complete, so a client
+ * never has a part of one. */
 #include "sieve_link.h"
 
-#include <stdlib.h>
-
-#include "alloc.h"
 #include "base64.h"
+#include "fe_link.h"
 #include "log.h"
-#include "peer_link.h"
-#include "policy.h"
-
-#define SLINK_DIAL_MS 3000
-#define SLINK_SETUP_MS 10000
-#define SLINK_ANSWER_MS 60000
 
 struct sieve_link {
-	struct frontend *fe;
-	const struct sieve_link_events *events; /* NULL: it is closing */
+	struct fe_link base;
+	const struct sieve_link_events *events;
 	void *arg;
-	struct conn *conn;
-	char *address, *user; /* owned */
-	enum { SLINK_GREETING, SLINK_STARTTLS, SLINK_AUTH, SLINK_READY } state;
-	struct sasl_client *sasl;
 	struct sieve_request *request; /* NULL: it is idle */
 	struct buffer answer;          /* the lines so far */
 	bool takes_ids;
 };
 
+static struct sieve_link *slink_of(const struct fe_link *link)
+{
+	return LIST_OBJECT(link, struct sieve_link, base);
+}
+
 void sieve_link_drop(struct sieve_link **l)
 {
-	if (*l == NULL)
-		return;
-	(*l)->events = NULL;
-	conn_abort((*l)->conn);
+	if (*l != NULL)
+		fe_link_abort(&(*l)->base);
 	*l = NULL;
 }
 
-static void slink_end(struct sieve_link *l, const char *why, bool may_repeat)
+/* For a failure that another attempt would not cure. */
+static void slink_give_up(struct sieve_link *l, const char *why)
 {
-	const struct sieve_link_events *owner = l->events;
-
-	l->events = NULL;
-	conn_abort(l->conn);
-	owner->lost(l->arg, why, may_repeat);
+	fe_link_abort(&l->base);
+	l->events->lost(l->arg, why, false);
 }
 
-static void slink_lost(struct sieve_link *l, const char *why)
+static void slink_lost(struct fe_link *link, const char *why)
 {
-	if (l->events != NULL)
-		slink_end(l, why,
-		          l->state != SLINK_READY || l->takes_ids || l->request == NULL || !l->request->changes);
+	const struct sieve_link *l = slink_of(link);
+
+	l->events->lost(l->arg, why,
+	                link->state != LINK_READY || l->takes_ids || l->request == NULL || !l->request->changes);
 }
 
 void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
@@ -57,35 +47,13 @@ void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
 	struct buffer out = { 0 };
 
 	l->request = r;
-	if (l->state != SLINK_READY)
+	if (l->base.state != LINK_READY)
 		return;
 	if (r->changes && l->takes_ids)
 		buffer_addf(&out, "XOPERATION \"%s\" %u\r\n", r->session, r->number);
 	buffer_add(&out, buffer_bytes(&r->line));
-	conn_write(l->conn, buffer_bytes(&out));
-	conn_set_timeout(l->conn, SLINK_ANSWER_MS);
-	buffer_fini(&out);
-}
-
-/* MECHANISM: this is the first step; else NULL. */
-static void slink_sasl_step(struct sieve_link *l, const char *mechanism, struct bytes challenge)
-{
-	struct buffer raw = { 0 }, response = { 0 }, out = { 0 };
-	struct fault why;
-
-	if (!base64_decode(&raw, challenge) ||
-	    sasl_client_step(l->sasl, buffer_bytes(&raw), &response, &why) == SASL_FAIL) {
-		slink_lost(l, "its challenge is wrong");
-	} else {
-		if (mechanism != NULL)
-			buffer_addf(&out, "AUTHENTICATE \"%s\" ", mechanism);
-		buffer_add_u8(&out, '"');
-		base64_encode(&out, buffer_bytes(&response));
-		buffer_add_str(&out, "\"\r\n");
-		conn_write(l->conn, buffer_bytes(&out));
-	}
-	buffer_fini(&raw);
-	buffer_fini(&response);
+	conn_write(l->base.conn, buffer_bytes(&out));
+	fe_link_set_timeout(&l->base, FE_LINK_REPLY_MS);
 	buffer_fini(&out);
 }
 
@@ -96,23 +64,10 @@ static bool slink_offers(struct bytes greeting, const char *text)
 
 static void slink_greeted(struct sieve_link *l, struct bytes greeting)
 {
-	const struct config *cfg = l->fe->config;
-	const bool is_tls = conn_is_tls(l->conn), is_loopback = conn_is_loopback(l->conn);
-	const bool is_plain = auth_may_send_plain(cfg, is_tls, is_loopback) && slink_offers(greeting, "PLAIN");
-	const char *mechanism = is_plain ? "PLAIN" : "SCRAM-SHA-256", *refusal;
+	const char *mechanisms = slink_offers(greeting, "PLAIN") ? "PLAIN SCRAM-SHA-256" : "SCRAM-SHA-256";
 
-	if (!is_tls && !is_loopback && peer_link_uses_tls(cfg) && slink_offers(greeting, "\"STARTTLS\"")) {
-		l->state = SLINK_STARTTLS;
-		conn_write(l->conn, BYTES_LIT("STARTTLS\r\n"));
-	} else if (!peer_link_may_login(cfg, l->conn, l->address, &refusal)) {
-		slink_lost(l, refusal);
-	} else {
-		l->state = SLINK_AUTH;
-		l->takes_ids = slink_offers(greeting, MANAGESIEVE_IMPLEMENTATION);
-		l->sasl = sasl_client_new(mechanism, bytes_of(config_string(cfg, "proxy_authname")), bytes_of(l->user),
-		                          bytes_of(config_string(cfg, "proxy_password")));
-		slink_sasl_step(l, mechanism, BYTES_NONE);
-	}
+	(void)fe_link_log_in(&l->base, slink_offers(greeting, "\"STARTTLS\""), bytes_of(mechanisms));
+	l->takes_ids = l->base.state == LINK_AUTH && slink_offers(greeting, MANAGESIEVE_IMPLEMENTATION);
 }
 
 /* LINE is OK (SASL "base64"), with which a SCRAM server proves that it knows the password. */
@@ -122,7 +77,7 @@ static bool slink_is_proven(struct sieve_link *l, struct bytes line)
 	struct buffer raw = { 0 }, response = { 0 };
 	struct fault why;
 	const bool ok = base64_decode(&raw, bytes_sub(rest, 0, bytes_find(rest, '"'))) &&
-	                (raw.n == 0 || sasl_client_step(l->sasl, buffer_bytes(&raw), &response, &why) == SASL_OK);
+	                (raw.n == 0 || sasl_client_step(l->base.sasl, buffer_bytes(&raw), &response, &why) == SASL_OK);
 
 	buffer_fini(&raw);
 	buffer_fini(&response);
@@ -131,21 +86,20 @@ static bool slink_is_proven(struct sieve_link *l, struct bytes line)
 
 static void slink_setup_answered(struct sieve_link *l, struct bytes lines, const struct managesieve_response *r)
 {
-	if (r->status != MANAGESIEVE_OK && l->state == SLINK_AUTH && !bytes_equal_nocase_str(r->code, "TRYLATER")) {
-		log_event(LOG_ERROR, "frontend.managesieve.auth_refused", LOG_STR("backend", l->address),
+	if (r->status != MANAGESIEVE_OK && l->base.state == LINK_AUTH && !bytes_equal_nocase_str(r->code, "TRYLATER")) {
+		log_event(LOG_ERROR, "frontend.managesieve.auth_refused", LOG_STR("backend", l->base.address),
 		          LOG_BYTES("answer", bytes_trim(lines)));
-		slink_end(l, "it refuses proxy_authname", false);
+		slink_give_up(l, "it refuses proxy_authname");
 	} else if (r->status != MANAGESIEVE_OK) {
-		slink_lost(l, "it has a problem");
-	} else if (l->state == SLINK_GREETING) {
+		fe_link_fail(&l->base, "it has a problem");
+	} else if (l->base.state == LINK_GREETING) {
 		slink_greeted(l, lines);
-	} else if (l->state == SLINK_STARTTLS) {
-		conn_start_tls_client(l->conn, l->fe->tls_client);
+	} else if (l->base.state == LINK_STARTTLS) {
+		fe_link_start_tls(&l->base);
 	} else if (bytes_equal_nocase_str(r->code, "SASL") && !slink_is_proven(l, lines)) {
-		slink_lost(l, "its proof of the password is wrong");
+		fe_link_fail(&l->base, "its proof of the password is wrong");
 	} else {
-		l->state = SLINK_READY;
-		sasl_client_free(&l->sasl);
+		fe_link_set_ready(&l->base);
 		sieve_link_ask(l, l->request);
 	}
 }
@@ -156,13 +110,14 @@ static void slink_answered(struct sieve_link *l, struct bytes lines, const struc
 	struct bytes challenge;
 
 	if (r->status == MANAGESIEVE_BYE || l->request == NULL) {
-		slink_lost(l, "it is not the master, or does not have the user");
-	} else if (l->state == SLINK_READY) {
+		fe_link_fail(&l->base, "it is not the master, or does not have the user");
+	} else if (l->base.state == LINK_READY) {
 		l->request = NULL;
-		conn_set_timeout(l->conn, 0);
+		fe_link_set_timeout(&l->base, 0);
 		l->events->answered(l->arg, lines, r);
-	} else if (l->state == SLINK_AUTH && managesieve_read_string(lines, &a, &challenge)) {
-		slink_sasl_step(l, NULL, challenge);
+	} else if (l->base.state == LINK_AUTH && managesieve_read_string(lines, &a, &challenge)) {
+		if (!fe_link_answer_challenge(&l->base, challenge))
+			fe_link_fail(&l->base, "its challenge is wrong");
 	} else {
 		slink_setup_answered(l, lines, r);
 	}
@@ -174,10 +129,10 @@ static void slink_take_line(struct sieve_link *l, size_t size)
 	struct managesieve_response r;
 	struct buffer lines;
 
-	buffer_add(&l->answer, bytes_sub(conn_input(l->conn), 0, size));
-	conn_consume(l->conn, size);
+	buffer_add(&l->answer, bytes_sub(conn_input(l->base.conn), 0, size));
+	conn_consume(l->base.conn, size);
 	r = managesieve_read_response(bytes_from(buffer_bytes(&l->answer), l->answer.n - size));
-	if (r.status == MANAGESIEVE_DATA && l->state != SLINK_AUTH)
+	if (r.status == MANAGESIEVE_DATA && l->base.state != LINK_AUTH)
 		return;
 	lines = l->answer;
 	l->answer = (struct buffer){ 0 };
@@ -185,82 +140,73 @@ static void slink_take_line(struct sieve_link *l, size_t size)
 	buffer_fini(&lines);
 }
 
-static void slink_on_input(struct conn *c, void *arg)
+static bool slink_read(struct fe_link *link)
 {
-	struct sieve_link *l = arg;
+	struct sieve_link *l = slink_of(link);
+	const struct bytes in = conn_input(link->conn);
+	uint64_t size;
+	const enum managesieve_framed framed = managesieve_frame(in, &size);
 
-	while (l->events != NULL) {
-		struct bytes in = conn_input(c);
-		uint64_t size;
-		enum managesieve_framed framed = managesieve_frame(in, &size);
-
-		if (framed == MANAGESIEVE_TOO_LONG || size > MANAGESIEVE_FRAME_MAX - l->answer.n) {
-			slink_end(l, "its answer is too long", false);
-		} else if (framed == MANAGESIEVE_COMPLETE) {
-			slink_take_line(l, (size_t)size);
-		} else {
-			conn_want(c, (size > in.n ? (size_t)size : in.n) + 1);
-			return;
-		}
-	}
+	if (framed == MANAGESIEVE_TOO_LONG || size > MANAGESIEVE_FRAME_MAX - l->answer.n)
+		slink_give_up(l, "its answer is too long");
+	else if (framed == MANAGESIEVE_COMPLETE)
+		slink_take_line(l, (size_t)size);
+	else
+		conn_want(link->conn, (size > in.n ? (size_t)size : in.n) + 1);
+	return framed == MANAGESIEVE_COMPLETE;
 }
 
-/* Also after the handshake, when the backend greets again. */
-static void slink_on_ready(struct conn *c, void *arg)
+/* The backend greets again after the handshake. */
+static void slink_connected(struct fe_link *link)
 {
-	struct sieve_link *l = arg;
-
-	l->state = SLINK_GREETING;
-	conn_set_timeout(c, SLINK_SETUP_MS);
+	link->state = LINK_GREETING;
 }
 
-static void slink_on_timeout(struct conn *c, void *arg)
+static bool slink_may_repeat(const struct fe_link *link)
 {
-	(void)c;
-	slink_lost(arg, "it is silent");
+	return slink_of(link)->takes_ids;
 }
 
-static void slink_on_closed(struct conn *c, void *arg, const struct fault *why)
+static void slink_closed(struct fe_link *link, const struct fault *why)
 {
-	struct sieve_link *l = arg;
+	struct sieve_link *l = slink_of(link);
 
-	(void)c;
-	if (why != NULL && l->events != NULL && l->state == SLINK_STARTTLS)
-		peer_link_failed(l->address, why->what);
-	if (l->events != NULL && l->state == SLINK_READY && l->request != NULL &&
-	    ++l->request->losses > FRONTEND_LOSSES_MAX)
-		slink_end(l, "too many backends were lost over one command", false);
-	slink_lost(l, why == NULL ? "it closed the connection" : why->what);
-	sasl_client_free(&l->sasl);
-	buffer_fini(&l->answer);
-	free(l->address);
-	free(l->user);
-	free(l);
+	if (link->state == LINK_READY && l->request != NULL && ++l->request->losses > FRONTEND_LOSSES_MAX)
+		slink_give_up(l, "too many backends were lost over one command");
 }
 
-struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *address, const char *user,
+static void slink_fini(struct fe_link *link)
+{
+	buffer_fini(&slink_of(link)->answer);
+}
+
+static const struct fe_link_protocol sieve_protocol = {
+	.size = sizeof(struct sieve_link),
+	.service = SERVICE_SIEVE,
+	.login_ms = FE_LINK_LOGIN_MS,
+	.silent = "it is silent",
+	.starttls = "STARTTLS\r\n",
+	.auth = "AUTHENTICATE",
+	.quote = "\"",
+	.connected = slink_connected,
+	.read = slink_read,
+	.lost = slink_lost,
+	.fini = slink_fini,
+	.may_repeat = slink_may_repeat,
+	.closed = slink_closed,
+};
+
+struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, const char *address, const char *user,
                                    const struct sieve_link_events *owner, void *arg)
 {
-	static const struct conn_events of_conn = { .on_ready = slink_on_ready,
-		                                    .on_input = slink_on_input,
-		                                    .on_timeout = slink_on_timeout,
-		                                    .on_closed = slink_on_closed };
-	struct sieve_link *l = must_alloc(sizeof(*l));
+	struct sieve_link *l = fe_link_dial(&sieve_protocol, shard, server, address, user);
 
-	*l = (struct sieve_link){
-		.fe = shard->fe, .events = owner, .arg = arg, .address = must_strdup(address), .user = must_strdup(user)
-	};
-	l->conn = conn_dial(shard->loop, address, NULL, SLINK_DIAL_MS, &of_conn, l);
-	conn_join_budget(l->conn, &shard->fe->inflight, user);
+	l->events = owner;
+	l->arg = arg;
 	return l;
 }
 
 const char *sieve_link_address(const struct sieve_link *l)
 {
-	return l->address;
-}
-
-void sieve_link_hurry(struct sieve_link *l)
-{
-	conn_set_timeout(l->conn, l->takes_ids ? FRONTEND_FORMER_MS : FRONTEND_FORMER_OWES_MS);
+	return l->base.address;
 }

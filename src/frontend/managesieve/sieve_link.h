@@ -24,13 +24,11 @@ struct sieve_link_events {
 };
 
 /* The strings are copied; OWNER lives for ever. */
-struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *address, const char *user,
+struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, const char *address, const char *user,
                                    const struct sieve_link_events *owner, void *arg);
 const char *sieve_link_address(const struct sieve_link *l);
 /* R is borrowed until an event, or until the link is dropped. */
 void sieve_link_ask(struct sieve_link *l, struct sieve_request *r);
-/* Another member is master: give this one only a moment more. */
-void sieve_link_hurry(struct sieve_link *l);
 /* No event comes after. Sets *L to NULL; NULL is allowed. */
 void sieve_link_drop(struct sieve_link **l);
 

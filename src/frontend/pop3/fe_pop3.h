@@ -14,33 +14,25 @@
 
 #include "arena.h"
 #include "buffer.h"
-#include "frontend_private.h"
+#include "fe_link.h"
 #include "pop3_answer.h"
 #include "pop3_auth.h"
 #include "pop3_marks.h"
 #include "pop3_reply.h"
-#include "sasl.h"
 
 struct fe_pop3;
 
-enum pop3_link_state { PLINK_GREETING, PLINK_STLS, PLINK_AUTH, PLINK_PEER, PLINK_MAILDROP, PLINK_READY };
-
 /* The session's connection to a backend. */
 struct pop3_link {
-	struct fe_pop3 *session; /* NULL: nobody's, it is closing */
-	struct conn *conn;
-	char address[LOCATIONS_ADDRESS_MAX];
-	enum pop3_link_state state;
-	struct sasl_client *sasl;
-	struct buffer first; /* the initial response, where it was not sent with the command */
-	char *welcome;       /* owned; what it said to the login */
-	size_t awaited;      /* answers to XLOGIN, XRESUME and XMARK */
-	bool asks_for_plain; /* in the clear: the backend may refuse PLAIN before a password is sent */
-	bool refuses_plain;  /* it has */
-	bool is_paused;      /* the client reads slowly */
-	bool is_asked;       /* the client has said something, and nothing has come since */
+	struct fe_link base;
+	struct fe_pop3 *session; /* not valid after the link has ended */
+	char *welcome;           /* owned; what it said to the login */
+	size_t awaited;          /* answers to XLOGIN, XRESUME and XMARK */
+	bool awaits_peer;        /* the answer to XPEER, which precedes those */
+	bool asks_for_plain;     /* in the clear: the backend may refuse PLAIN before a password is sent */
+	bool is_paused;          /* the client reads slowly */
+	bool is_asked;           /* the client has said something, and nothing has come since */
 	bool is_eof;
-	bool is_former; /* another member is master */
 };
 
 /* The session's states after the login; before it, and at its end, it is in one of enum line_state. */
@@ -116,12 +108,8 @@ void fe_pop3_relay_fini(struct fe_pop3 *s);
 
 /* fe_pop3_link.c */
 struct pop3_link *pop3_link_dial(struct fe_pop3 *s, const char *address);
-/* No event comes after. */
-void pop3_link_drop(struct pop3_link *l);
 /* What the client says. False: the backend takes no more now; on_drained goes on by itself. */
 bool pop3_link_write(struct pop3_link *l, struct bytes b);
-/* If the session's server has another master now, wait no longer for the former one than it needs to say so. */
-void pop3_link_master_changed(struct pop3_link *l);
 /* The client has taken what there was. */
 void pop3_link_resume(struct pop3_link *l);
 /* The client will say no more: what is under way is awaited, no longer than a moment of silence. */

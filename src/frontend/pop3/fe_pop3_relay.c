@@ -115,7 +115,7 @@ static bool forward(struct fe_pop3 *s, const struct pop3_command *cmd, size_t le
 		fe_pop3_end(s, "+OK bye"); /* there is nothing to do */
 		return false;
 	}
-	if (s->link == NULL || s->link->state != PLINK_READY) {
+	if (s->link == NULL || !fe_link_is_ready(&s->link->base)) {
 		find_backend(s);
 		return false;
 	}

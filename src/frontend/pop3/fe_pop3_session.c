@@ -20,7 +20,7 @@ void fe_pop3_end(struct fe_pop3 *s, const char *text)
 {
 	timer_free(&s->retry);
 	if (s->auth.line.state != FPOP3_PIPE && s->link != NULL) {
-		pop3_link_drop(s->link);
+		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 		s->link = NULL;
 	}
 	line_session_end(&s->auth.line, text);
@@ -49,15 +49,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 	f_r->mailbox = BYTES_LIT("INBOX");
 }
 
-static void master_changed(struct fe_session *base, const char *server)
-{
-	struct fe_pop3 *s = LIST_OBJECT(base, struct fe_pop3, base);
-
-	if (s->link != NULL && strcasecmp(s->server, server) == 0)
-		pop3_link_master_changed(s->link);
-}
-
-static const struct fe_session_class session_class = { notice, master_changed, describe, NULL };
+static const struct fe_session_class session_class = { notice, describe, NULL };
 
 /* ---- the way to the INBOX ---- */
 
@@ -181,7 +173,7 @@ void fe_pop3_link_ready(struct fe_pop3 *s, struct bytes text)
 
 	if (s->auth.line.state == FPOP3_RELAY) {
 		log_event(LOG_DEBUG, "frontend.pop3.resumed", LOG_U64("conn", s->id), LOG_STR("user", s->user),
-		          LOG_STR("server", s->server), LOG_STR("backend", s->link->address));
+		          LOG_STR("server", s->server), LOG_STR("backend", s->link->base.address));
 		fe_pop3_relay_found(s);
 		return;
 	}
@@ -211,8 +203,8 @@ void fe_pop3_link_lost(struct fe_pop3 *s, const char *why)
 	unsigned state = s->auth.line.state;
 
 	s->link = NULL;
-	if (state == FPOP3_RELAY && l->state == PLINK_READY) {
-		fe_pop3_relay_lost(s, l->address, why != NULL ? why : "it closed the connection");
+	if (state == FPOP3_RELAY && l->base.state == LINK_READY) {
+		fe_pop3_relay_lost(s, l->base.address, why != NULL ? why : "it closed the connection");
 		return;
 	}
 	if (state == FPOP3_OPENING || state == FPOP3_RELAY) {
@@ -348,7 +340,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	s->is_dead = true;
 	timer_free(&s->retry);
 	if (s->link != NULL)
-		pop3_link_drop(s->link);
+		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 	list_remove(&s->base.in_shard);
 	(void)atomic_fetch_sub(&fe_pop3_frontend(s)->pop3_sessions, 1);
 	pop3_auth_fini(&s->auth);

@@ -148,7 +148,7 @@ void fe_notify_link(struct imap_link *l)
 	struct buffer out = { 0 };
 
 	/* One that idles takes no command: it is told before the next. */
-	if (l->notify_version == s->notify_version || l->state != LINK_READY ||
+	if (l->notify_version == s->notify_version || !fe_link_is_ready(&l->base) ||
 	    (s->cmd.is_idling && s->cmd.is_sent && l == s->cmd.link))
 		return;
 	l->notify_version = s->notify_version;
@@ -157,9 +157,9 @@ void fe_notify_link(struct imap_link *l)
 	if (s->notify == NULL)
 		buffer_add_str(&out, AS_BEFORE);
 	else
-		write_notify(s->notify, l->server, l->wants_status, &out);
+		write_notify(s->notify, l->base.server, l->wants_status, &out);
 	l->wants_status = false;
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 
@@ -316,7 +316,7 @@ static struct imap_link *link_to(const struct fe_imap *s, struct bytes server)
 	{
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
-		if (bytes_equal_str(server, l->server))
+		if (bytes_equal_str(server, l->base.server))
 			return l;
 	}
 	return NULL;
@@ -351,7 +351,7 @@ static void follow_move(struct fe_imap *s, struct bytes root)
 	{
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
-		l->is_watching = l->is_watching && fe_notify_watches(s, bytes_of(l->server));
+		l->is_watching = l->is_watching && fe_notify_watches(s, bytes_of(l->base.server));
 	}
 	rest = buffer_bytes(&s->notify->servers);
 	while (words_next(&rest, &server)) {
@@ -410,7 +410,7 @@ static void fail_job(struct fe_imap *s, const char *status, const char *text)
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
 		for (size_t i = 0; j->is_asking && i <= j->at && i < j->count; i++) {
-			if (strcmp(j->targets[i].server, l->server) != 0)
+			if (strcmp(j->targets[i].server, l->base.server) != 0)
 				continue;
 			l->notify_version = s->notify_version - 1;
 			fe_notify_link(l);
@@ -427,7 +427,7 @@ static size_t lost_target(const struct fe_imap *s, const struct notify_update *j
 
 		LIST_EACH(m, &s->links)
 		is_there = is_there ||
-		           strcmp(j->targets[i].server, LIST_OBJECT(m, struct imap_link, in_session)->server) == 0;
+		           strcmp(j->targets[i].server, LIST_OBJECT(m, struct imap_link, in_session)->base.server) == 0;
 		if (!is_there)
 			return i;
 	}
@@ -459,7 +459,7 @@ static void tell_next_server(struct fe_imap *s)
 
 		l->is_watching = false;
 		for (size_t i = 0; i < j->count; i++) {
-			if (strcmp(j->targets[i].server, l->server) != 0)
+			if (strcmp(j->targets[i].server, l->base.server) != 0)
 				continue;
 			l->notify_version = s->notify_version;
 			l->is_watching = j->targets[i].has_mailboxes;
@@ -489,7 +489,7 @@ static void begin_asking(struct fe_imap *s)
 	if (fe_has_selected(s))
 		add_target(s, bytes_of(s->selected.server), false);
 	LIST_EACH(m, &s->links)
-	add_target(s, bytes_of(LIST_OBJECT(m, struct imap_link, in_session)->server), false);
+	add_target(s, bytes_of(LIST_OBJECT(m, struct imap_link, in_session)->base.server), false);
 	j->is_asking = true;
 	tell_next_server(s);
 }

@@ -79,7 +79,7 @@ static void send_cause(struct imap_link *l, const char *cause)
 	struct buffer out = { 0 };
 
 	buffer_addf(&out, "FC XCAUSE \"%s\"\r\n", cause);
-	conn_write(l->conn, buffer_bytes(&out));
+	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 

@@ -77,7 +77,7 @@ bool fe_orphan_begin(struct fe_imap *s)
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
 		l->notify_version = 0;
-		conn_pause(l->conn, false); /* it may have waited for the client to read */
+		conn_pause(l->base.conn, false); /* it may have waited for the client to read */
 	}
 	return true;
 }

@@ -93,7 +93,7 @@ static void unselect_target(struct fe_imap *s)
 	{
 		struct imap_link *l = LIST_OBJECT(m, struct imap_link, in_session);
 
-		if (conn_id(l->conn) == j->selected_on)
+		if (conn_id(l->base.conn) == j->selected_on)
 			imap_link_unselect(l);
 	}
 	j->selected_on = 0;
@@ -127,7 +127,7 @@ static enum retract_step step_on(const struct fe_imap *s, const struct imap_link
 		return RETRACT_DIRECT;
 	if (l == s->selected.link || s->notify != NULL)
 		return RETRACT_IMPOSSIBLE;
-	return conn_id(l->conn) == j->selected_on ? j->step : RETRACT_SELECT;
+	return conn_id(l->base.conn) == j->selected_on ? j->step : RETRACT_SELECT;
 }
 
 static void retract_write(struct fe_imap *s, struct buffer *out)
@@ -197,7 +197,7 @@ static void retract_tagged(struct fe_imap *s, const struct imap_response *r)
 	const bool is_ok = bytes_equal_nocase_str(r->word, "OK");
 
 	if (is_ok && j->step == RETRACT_SELECT)
-		j->selected_on = conn_id(s->cmd.link->conn);
+		j->selected_on = conn_id(s->cmd.link->base.conn);
 	if (!is_ok) {
 		retract_lost(s, arena_str(&s->cmd.arena, r->rest));
 		return;

@@ -21,7 +21,7 @@ layer_uses = {
   'io/net': ['base'],
   'io/kv': ['base'],
   'io/fulltext': ['base'],
-  'io/client': ['base', 'imap', 'http'],
+  'io/client': ['base', 'imap', 'http', 'net'],
   'io/etcd': ['base', 'client'],
   'access/auth': ['base'],
   'access/groups': ['base', 'names'],
@@ -56,7 +56,7 @@ layer_uses = {
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'indexer'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'indexer', 'mail'],
   'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role'],
-  'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'etcd', 'peer', 'role'],
+  'directory': ['base', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'client', 'etcd', 'peer', 'role'],
   'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer'],
 }
 

@@ -1,20 +1,6 @@
 /* login_http.c - each worker keeps an HTTP client, and with it its connections. */
 #include "login_http.h"
 
-bool login_http_may(const char *url)
-{
-	static const char *const here[] = { "http://127.0.0.1:", "http://127.0.0.1/", "http://[::1]:",
-		                            "http://[::1]/",     "http://localhost:", "http://localhost/" };
-
-	if (bytes_starts_nocase(bytes_of(url), BYTES_LIT("https://")))
-		return true;
-	for (size_t i = 0; i < sizeof(here) / sizeof(here[0]); i++) {
-		if (bytes_starts_nocase(bytes_of(url), bytes_of(here[i])))
-			return true;
-	}
-	return false;
-}
-
 static bool is_worker_stopping(void *worker)
 {
 	return worker_is_stopping(worker);

@@ -11,7 +11,5 @@
 /* Append the answer's body to TO. False with WHY, which names the URL's host only: no connection, another status than
  * 200 (its body is in TO, too), too long an answer, no answer in time, or the worker is being stopped. */
 bool login_http(const struct http_request *r, struct worker *on, struct buffer *to, struct fault *why);
-/* Whether URL may be asked: https, or http on this machine. */
-bool login_http_may(const char *url);
 
 #endif

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "dir_etcd_private.h"
+#include "http_client.h"
 #include "log.h"
 #include "thread.h"
 
@@ -164,15 +165,15 @@ struct bytes dir_etcd_owner(const struct dir_etcd *e)
 /* A password goes in the clear only to this machine, unless allowed. */
 static bool check_endpoints(const struct config *c, struct fault *why)
 {
-	static const char *const near[] = { "http://127.", "http://localhost:", "http://[::1]" };
 	struct bytes url;
 
 	for (size_t i = 0; config_word(c, "etcd_endpoints", i, &url); i++) {
-		bool is_near = false;
+		char *text = bytes_to_str(url);
+		struct http_url parts;
+		const bool is_private = http_url_parse(text, &parts) && parts.is_private;
 
-		for (size_t j = 0; j < sizeof(near) / sizeof(near[0]); j++)
-			is_near = is_near || bytes_starts(url, bytes_of(near[j]));
-		if (bytes_starts(url, BYTES_LIT("http://")) && !is_near && config_string(c, "etcd_user") != NULL &&
+		free(text);
+		if (bytes_starts(url, BYTES_LIT("http://")) && !is_private && config_string(c, "etcd_user") != NULL &&
 		    !config_switch(c, "allowplaintext"))
 			return config_fault(
 				c, "etcd_endpoints", why,

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "client_private.h"
+#include "net_address.h"
 
 #define MAX_CONCURRENT_REQUESTS 128
 #define DEFAULT_MAX_BODY ((size_t)1 << 20)
@@ -292,24 +293,29 @@ bool http_client_send(struct http_client *c, const struct http_request *request,
 	return response_r->result == HTTP_ANSWERED;
 }
 
+static bool has_url_part(CURLU *url, CURLUPart part)
+{
+	char *text = NULL;
+	const bool has = curl_url_get(url, part, &text, 0) == CURLUE_OK;
+
+	curl_free(text);
+	return has;
+}
+
 bool http_url_parse(const char *url, struct http_url *url_r)
 {
 	CURLU *parsed = curl_url();
-	char *scheme = NULL, *host = NULL, *user = NULL;
-	bool ok = curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
-	          curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
-	          curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK && strlen(host) < sizeof(url_r->host);
+	char *scheme = NULL, *host = NULL;
+	const bool ok = curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	                curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+	                curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+	                (strcmp(scheme, "https") == 0 || strcmp(scheme, "http") == 0);
 
-	*url_r = (struct http_url){ 0 };
-	if (ok) {
-		url_r->is_tls = strcmp(scheme, "https") == 0;
-		url_r->has_user = curl_url_get(parsed, CURLUPART_USER, &user, 0) == CURLUE_OK;
-		memcpy(url_r->host, host, strlen(host));
-		ok = url_r->is_tls || strcmp(scheme, "http") == 0;
-	}
+	url_r->is_private = ok && (strcmp(scheme, "https") == 0 || net_address_is_loopback(bytes_of(host)));
+	url_r->has_credentials = ok &&
+	                         (has_url_part(parsed, CURLUPART_USER) || has_url_part(parsed, CURLUPART_PASSWORD));
 	curl_free(scheme);
 	curl_free(host);
-	curl_free(user);
 	curl_url_cleanup(parsed);
 	return ok;
 }

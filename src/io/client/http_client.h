@@ -79,10 +79,10 @@ void http_client_send_all(struct http_client *c, const struct http_request *requ
 void http_response_fini(struct http_response *r);
 
 struct http_url {
-	bool is_tls, has_user;
-	char host[256];
+	bool is_private;      /* a request cannot be read on the network: it uses TLS, or stays on this host */
+	bool has_credentials; /* the URL contains a user name or a password */
 };
-/* Parse URL as a request would. Returns false unless it is an http or https URL with a host. */
+/* Parse URL as a request would. Returns false, with *URL_R zeroed, unless it is an http or https URL with a host. */
 bool http_url_parse(const char *url, struct http_url *url_r);
 
 #endif

@@ -8,7 +8,6 @@
 #include "alloc.h"
 #include "clock.h"
 #include "http_client.h"
-#include "net_address.h"
 #include "version.h"
 
 #define ANSWER_KEPT_BYTES 65536
@@ -22,8 +21,8 @@ bool event_post_check_url(const char *url, bool *is_private_r, struct fault *why
 	*is_private_r = false;
 	if (!http_url_parse(url, &parts))
 		return fault_set(why, FAULT_OPERATOR, "is not a URL of the form http[s]://HOST[:PORT]/PATH");
-	*is_private_r = parts.is_tls || net_address_is_loopback(bytes_of(parts.host));
-	return *is_private_r || !parts.has_user ||
+	*is_private_r = parts.is_private;
+	return *is_private_r || !parts.has_credentials ||
 	       fault_set(why, FAULT_OPERATOR, "its password would cross the network in the clear: use https");
 }
 

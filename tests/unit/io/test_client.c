@@ -205,6 +205,37 @@ static void http_reads_no_files_and_stays_cancelled(void **state)
 	assert_int_equal(close(fd) + unlink(path), 0);
 }
 
+/* These URLs are only parsed. */
+static void a_url_is_private_by_its_scheme_or_its_real_host(void **state)
+{
+	static const struct {
+		const char *url;
+		bool is_valid, is_private, has_credentials;
+	} rows[] = {
+		{ "HTTPS://a.example/b@c", true, true, false },
+		{ "http://127.0.0.1:2379", true, true, false },
+		{ "http://[::1]/", true, true, false },
+		{ "http://u:p@localhost", true, true, true },
+		{ "http://a.example/", true, false, false },
+		{ "http://localhost:x@a.example/", true, false, true },
+		{ "http://127.0.0.1:1@a.example/", true, false, true },
+		{ "http://127.a.example/", true, false, false },
+		{ "http://a.example#@localhost/", true, false, false },
+		{ "http://:p@a.example/", true, false, true },
+		{ "ftp://localhost/", false, false, false },
+		{ "localhost:80", false, false, false },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct http_url url;
+
+		if (http_url_parse(rows[i].url, &url) != rows[i].is_valid || url.is_private != rows[i].is_private ||
+		    url.has_credentials != rows[i].has_credentials)
+			fail_msg("%s", rows[i].url);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +243,7 @@ int main(void)
 		cmocka_unit_test(http_ignores_proxies_and_redirects_and_reuses_its_connection),
 		cmocka_unit_test(http_limits_end_a_request),
 		cmocka_unit_test(http_reads_no_files_and_stays_cancelled),
+		cmocka_unit_test(a_url_is_private_by_its_scheme_or_its_real_host),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

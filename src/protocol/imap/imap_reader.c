@@ -7,11 +7,16 @@
 /* A split line keeps this many bytes for its last part, so that the announcement of a literal is never divided. */
 #define LINE_TAIL 64
 
-static bool is_free_text(struct bytes first_segment)
+static bool ends_in_free_text(struct bytes first_segment)
 {
 	struct imap_response r;
 
-	return imap_response_parse(first_segment, &r) && (r.is_continuation || imap_response_is_status(&r));
+	if (!imap_response_parse(first_segment, &r))
+		return false;
+	if (!imap_response_is_status(&r))
+		return r.is_continuation;
+	/* A response code can hold a literal, as in "a NO [BADCHARSET ({5}". */
+	return !bytes_starts(r.rest, BYTES_LIT("[")) || bytes_find(r.rest, ']') < r.rest.n;
 }
 
 bool imap_reader_next(struct imap_reader *r, struct bytes in, size_t split_size, struct imap_piece *piece_r)
@@ -32,7 +37,7 @@ bool imap_reader_next(struct imap_reader *r, struct bytes in, size_t split_size,
 	*piece_r = (struct imap_piece){ .data = bytes_sub(in, 0, is_partial ? in.n - LINE_TAIL : n),
 		                        .is_first = !r->is_in_response };
 	if (piece_r->is_first)
-		r->is_text = (has_literal || is_partial) && is_free_text(piece_r->data);
+		r->is_text = (has_literal || is_partial) && ends_in_free_text(piece_r->data);
 	r->literal_left = r->is_text ? 0 : literal;
 	r->is_in_line = is_partial;
 	r->is_in_response = is_partial || (has_literal && !r->is_text);

@@ -1,7 +1,7 @@
 /* imap_reader.h - splits an IMAP server's output into responses (RFC 9051 sections 2.2.2 and 4.3). Pure.
  *
  * A response is a segment (a line), followed by a literal and another segment for as long as the last segment announces
- * a literal. Status responses and continuation requests end in free text, so they never announce one.
+ * a literal. Status responses and continuation requests end in free text, which never announces one.
  *
  * imap_reader_next() returns the pieces without copying them, for a proxy that passes large literals on as they arrive.
  * An imap_collector assembles complete responses from the same pieces, within limits. imap_response.h and imap_value.h

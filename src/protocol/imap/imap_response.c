@@ -64,5 +64,7 @@ bool imap_response_parse(struct bytes segment, struct imap_response *r_r)
 
 bool imap_response_is_status(const struct imap_response *r)
 {
-	return words_have(BYTES_LIT("OK NO BAD BYE PREAUTH"), r->word);
+	/* The first test spares the frontend a search for each FETCH response. */
+	return r->word.n > 0 && !ascii_is_digit(r->word.p[0]) &&
+	       words_have(BYTES_LIT("OK NO BAD BYE PREAUTH"), r->word);
 }

@@ -39,6 +39,7 @@ static void responses_do_not_depend_on_how_input_arrives(void **state)
 		{ false, "* A {5}\r\n{1}\r\n {0}\r\n)\r\n", "* A {5}\r\n{1}\r\n {0}\r\n)\r\n|" },
 		{ false, "* A {3}\r\n{1}\r\n* B\r\n", "* A {3}\r\n{1}\r\n|* B\r\n|" },
 		{ false, "a no box {2}\r\n+ go {2}\r\n* OK {2}\r\n", "a no box {2}\r\n|+ go {2}\r\n|* OK {2}\r\n|" },
+		{ false, "* NO [A {2}\r\n\r\n] b\r\n* NO [A] {2}\r\n", "* NO [A {2}\r\n\r\n] b\r\n|* NO [A] {2}\r\n|" },
 		{ false, "* A {1}\r\nx OK {1}\r\ny\r\n", "* A {1}\r\nx OK {1}\r\ny\r\n|" },
 		{ false, "* A {8}\r\n12345678\r\n* A {9}\r\n", "* A {8}\r\n12345678\r\n|!" },
 		{ true, "* A ({9}\r\n1234\r\n789 B)\r\n", "* A (NIL B)\r\n|" },

@@ -127,7 +127,7 @@ enum etcd_result etcd_watch(struct etcd *e, const struct etcd_watch *w, struct f
 	http_response_fini(&r);
 	buffer_fini(&body);
 	buffer_fini(&s.line);
-	if (r.result == HTTP_CANCELLED)
+	if (s.result != ETCD_OK || r.result == HTTP_CANCELLED)
 		return s.result;
 	(void)fault_set(why, FAULT_TRANSIENT, "etcd at %s: %s", etcd_endpoint(e),
 	                r.result == HTTP_ANSWERED ? "the stream ended" : r.detail);

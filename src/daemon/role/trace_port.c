@@ -79,7 +79,8 @@ bool trace_session_begin(struct trace_session *s, struct conn *c, void (*searche
 	list_push(&trace_port.sessions, &s->in_port);
 	if (++trace_port.count <= TRACE_SESSIONS_MAX)
 		return true;
-	conn_write(c, BYTES_LIT("HTTP/1.1 503 Too many traces\r\nConnection: close\r\n\r\n"));
+	conn_write(c, BYTES_LIT("HTTP/1.1 503 Too many traces\r\nConnection: close\r\n\r\n"
+	                        "too many traces are running\n"));
 	conn_close(c);
 	return false;
 }

@@ -11,6 +11,7 @@
 #include "config_lines.h"
 #include "cyrus_spool.h"
 #include "installed.h"
+#include "log.h"
 #include "words.h"
 
 /* L, refused if it names a spool of Cyrus. The reason is lent of ROOM then. */
@@ -189,6 +190,7 @@ static const struct cli_daemon *chosen_role(const struct args *a)
 
 static int run_config_check(const struct args *a)
 {
+	log_set_level(LOG_WARNING); /* the checks log warnings, such as for a certificate that expires soon */
 	if (a->count == 0)
 		return check_installed(a->daemons, chosen_role(a));
 	return show_config_file(a->operands[0], a->daemons, chosen_role(a), false, false);

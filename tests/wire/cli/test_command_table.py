@@ -31,11 +31,10 @@ def read_table():
 
 
 def roost_invocations(example):
-    """The arguments of each `roost` command in a shell snippet."""
-    for line in example.replace("\\\n", " ").splitlines():
-        for part in re.split(r"&&|[;()<>](?![^' ]*')", line):
-            if (words := shlex.split(part))[:1] == ["roost"]:
-                yield words[1:]
+    """The arguments of each `roost` command in a shell snippet or a crontab."""
+    start = r"(?:^ *(?:\$ |(?:[\d*/,]+ ){5}\w+ )?|(?:&&|[;(|]) *)(?:sudo |build/)?roost "
+    for arguments in re.findall(start + r"((?:'[^'\n]*'|[^\n&;()<>|#])+)", example.replace("\\\n", " "), re.M):
+        yield shlex.split(arguments)
 
 
 def test_the_overview_lists_every_command_under_its_task(commands):
@@ -79,6 +78,25 @@ def test_every_example_parses(commands):
     for words in {tuple(words) for c in commands for words in roost_invocations(c["example"])}:
         done = validate(*words)
         assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), words
+
+
+def test_every_command_in_the_manual_parses(commands):
+    """Running text may name a command and its options without their arguments."""
+    names = {tuple(c["name"].split()): {o["name"] for o in c["options"]} for c in commands} | {(): {"--version"}}
+
+    def is_mention(words):
+        name = tuple(word for word in words if not word.startswith("-"))
+        return name in names and set(words) <= {*name, *names[name], "--help"}
+
+    found = {}
+    for page in TOP / "README.md", *TOP.glob("docs/*.md"), *TOP.glob("docs/reference/*.md"):
+        text = page.read_text().replace("$url", "imap://old.example.com")
+        blocks = "".join(re.findall(r"^    .*\n|^```(?s:.*?)^```\n", text, re.M))
+        inline = "\n".join(map(squeeze, re.findall(r"`((?:sudo |build/)?roost\s[^`]+)`", text)))
+        for words in *roost_invocations(blocks), *(words for words in roost_invocations(inline) if not is_mention(words)):
+            found[tuple(words)] = page.name
+    assert len(found) > 100
+    assert [(page, words, done.stderr.partition("\n")[0]) for words, page in found.items() if (done := validate(*words)).returncode != 0] == []
 
 
 def test_every_option_is_used_and_every_used_option_is_declared(commands):

@@ -104,6 +104,8 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
         d.process.send_signal(signal.SIGHUP)
     wait_for(lambda: counts() == [1, 0], "the reload is noticed")
     assert re.fullmatch(f"fred: {reason}", failing()[1]) and failing()[0] == 1
+    failure, = json.loads(roost("sieve", "failing", "--json", "-C", m.cli)[1])["failures"]
+    assert failure["user"] == "fred" and re.fullmatch(reason, failure["problem"] + "\n")
     assert re.search(rf"\nfails +\d+  main\n.*\nThe active script cannot run: {reason}", roost("sieve", "list", "fred", "-C", m.cli)[1])
     assert "backenda has 1 active Sieve script that cannot run: roost sieve failing" in roost("status", "-C", m.cli)[1]
 

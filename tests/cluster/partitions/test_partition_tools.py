@@ -1,4 +1,5 @@
 """The operator's tools on members with several partitions."""
+import json
 import os
 import re
 import shutil
@@ -117,6 +118,8 @@ def test_a_backup_that_is_broken_off_is_restored_as_the_one_before(m):
     for name in NAMES:
         run_on(each, "restore", "--from", backup, "--partition", name)
     assert "user.eve: here twice, on the partitions default and slow" in run_on(each, "mailbox", "check", status=1)
+    found, _ = json.JSONDecoder().raw_decode(run_on(each, "mailbox", "check", "--json", status=1))  # the error message follows
+    assert {"subject": "user.eve", "problem": "here twice, on the partitions default and slow"} in found["differences"]
     assert "user.eve is on the partitions default and slow" in run_on(each, "backup", m.dir + "/twice", status=1)
     few = spare(m, "few", NAMES[:2])
     assert "was completed" in run_on(few, "restore", "--from", m.dir + "/twice", status=1)

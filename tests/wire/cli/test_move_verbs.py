@@ -1,4 +1,5 @@
 """`roost user move`, `roost server drain` and `roost rebalance`. The test is the servers, which have mailboxes and no mail."""
+import json
 import re
 import subprocess
 
@@ -53,6 +54,9 @@ def test_user_is_moved_and_waited_for(moving):
     moving.b.ok("XUSERSTATE", "user.fred", job_of(moving), "1048576", "4194304", "backenda is slow")
     status, out, err = Tool(moving, "user", "jobs").end()
     assert (status, err) == (0, "") and "user.fred\tfrom backenda to backendb\t1.0 of 4.0 MB copied; backenda is slow\n" in out
+    job, = json.loads(Tool(moving, "user", "jobs", "--json").end()[1])["jobs"]
+    assert job.items() >= {"mailbox": "user.fred", "action": "move", "new_name": None, "source": "backenda", "target": "backendb",
+                           "copied_bytes": 1048576, "total_bytes": 4194304, "moved": False, "note": "backenda is slow"}.items()
     assert "user.fred is being moved to backendb" in Tool(moving, "user", "move", "fred", "backendc").end()[2]
     assert "user.fred is being moved to backendb" in Tool(moving, "user", "delete", "fred").end()[2]
     status, out, err, _ = tool.end_served()

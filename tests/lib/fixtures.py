@@ -66,7 +66,7 @@ def each_role(request, murder):
 
 @pytest.fixture
 def with_box(session):
-    """A session of Fred in which Box, with the messages of fill(), is selected."""
+    """Fred is logged in and has selected Box, with the messages of fill()."""
     c = session()
     fill(c)
     yield c

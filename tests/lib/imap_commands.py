@@ -144,3 +144,8 @@ class Picture:
             m = re.search(r"\[UIDVALIDITY (\d+)\]", line)
             if m:
                 self.validity = int(m.group(1))
+
+
+def without_progress(lines):
+    """On a busy machine any command may take long enough to report its progress."""
+    return [line for line in lines if not line.startswith("* OK [INPROGRESS ")]

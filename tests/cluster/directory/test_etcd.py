@@ -1,4 +1,5 @@
 """Mupdate servers that share an etcd of three nodes: nothing granted twice, nothing acknowledged lost, whoever dies."""
+import math
 import os
 import random
 import re
@@ -142,11 +143,16 @@ def check_own_names(d, worker):
 def run_workers(pair, disturb, seconds=6):
     """Workers with names of their own, and two rivals for each name of a common set; DISTURB does its worst meanwhile."""
     end = time.monotonic() + seconds
-    owners = [Worker(pair, [f"user.own{k}x{i}" for i in range(20)], s, SEED + k, end)
+    owners = [Worker(pair, [f"user.own{k}x{i}" for i in range(20)], s, SEED + k, math.inf)
               for k, s in enumerate(["backenda", "backendb", "backenda", "backendb"])]
     for w in owners:
         w.start()
-    disturb(end)
+    try:
+        disturb(end)
+        wait_for(lambda: sum(1 for w in owners for g in w.granted if g[1]) > 200, "enough changes are acknowledged", 120)
+    finally:
+        for w in owners:
+            w.end = 0
     for w in owners:
         w.join()
         assert w.problem is None, w.problem
@@ -177,7 +183,6 @@ def test_nothing_acknowledged_is_lost_when_nodes_and_servers_die(etcd, pair):
     for i in (0, 1):
         pair.wait_ready(i)
     assert sum(check_own_names(pair, w) for w in owners) > 20
-    assert sum(1 for w in owners for g in w.granted if g[1]) > 200
 
 
 def test_no_reservation_is_granted_twice(etcd, pair):

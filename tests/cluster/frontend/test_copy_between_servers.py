@@ -8,7 +8,7 @@ import struct
 import pytest
 
 import released
-from imap_commands import append, must, refused
+from imap_commands import append, must, refused, without_progress
 from relay import Relay
 from roost import PASSWORD, Murder, wait_for
 
@@ -185,7 +185,7 @@ def test_a_move_with_many_gaps(m):
     f = Filing(m, subjects=[f"m{i}" for i in range(1, 81)])
     odd = ",".join(map(str, range(1, 81, 2)))
     must(f.c, r"STORE 2 +FLAGS (\Deleted)")
-    lines = must(f.c, f"UID MOVE {odd} {f.name}")
+    lines = without_progress(must(f.c, f"UID MOVE {odd} {f.name}"))
     assert re.fullmatch(rf"\* OK \[COPYUID \d+ {odd} 2:41\] .*", lines[0]), lines
     left = list(f.subjects)
     for line in lines:

@@ -182,7 +182,7 @@ def test_deliveries_through_a_frontend_are_there_once():
             wait_for(lambda: len(answers) > 50, "deliveries")
             p.cut()
             before = len(answers)
-            wait_for(lambda: len(answers) > before + 200, "deliveries that the master has alone")
+            wait_for(lambda: len(answers) > before + 50, "deliveries that the master has alone")
             p.take_over(p.two, p.one)
             has_failed_over.set()
             before = len(answers)

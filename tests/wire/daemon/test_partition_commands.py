@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from imap_commands import without_progress
 from local import Lmtp
 from operation import Proxy, literal, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, mail, numbers, said, status
@@ -128,7 +129,7 @@ def test_search_asks_the_index_of_the_mailbox(m, direct):
 
     def finds_by_index(expected):
         before = asked()
-        assert c.cmd("SEARCH TEXT mail-77-end")[0] == [f"* SEARCH {expected}"]
+        assert without_progress(c.cmd("SEARCH TEXT mail-77-end")[0]) == [f"* SEARCH {expected}"]
         return asked() > before
     c = direct.user()
     for box, first in ("INBOX", 1), ("Far", 51):

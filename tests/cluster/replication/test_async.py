@@ -1,4 +1,5 @@
 """Asynchronous pairs: what the old master acknowledged alone comes back when it does, and what cannot is kept and told."""
+import json
 import os
 import random
 import re
@@ -83,6 +84,9 @@ def test_what_the_old_master_had_alone_comes_back():
         assert "UID 3 in user.fred was expunged: it would remove mail" in listed
         flags = re.search(r"(\S+) kept UID 2", listed).group(1)
         gone = re.search(r"(\S+) kept UID 3", listed).group(1)
+        items = {item["item"]: item for item in json.loads(p.roost(p.one, "salvage", "list", "--json"))["items"]}
+        assert items.keys() == {flags, gone} and (items[gone]["partition"], items[gone]["state"]) == ("default", "kept")
+        assert items[gone]["description"] == "UID 3 in user.fred was expunged" and items[gone]["reason"].startswith("it would remove mail")
         assert "1 items are to be discarded" in p.roost(p.one, "salvage", "discard", gone)
         assert "1 items are to be applied\n" in p.roost(p.one, "salvage", "apply")
         p.wait_salvaged(p.one, 0)

@@ -85,6 +85,10 @@ def source_problems(name, text, old_lines, old_identifiers):
     return found + [f"{name}: {word}: write MAX_, or name the action" for word in sorted(identifiers)]
 
 
+def test_the_manual_uses_standard_terms():
+    fail_on([f"{name}:{number}: {message}" for name in tracked("*.md", "CHANGES") for number, message in avoided_words(name, read(name))])
+
+
 def test_new_source_files_use_standard_terms():
     texts = {name: read(name) for name in tracked(*SOURCES) if "/corpus/" not in name and not name.endswith("/test_words.py")}
     sources = {name: text for name, text in texts.items() if name.endswith((".c", ".h", ".py")) or text.startswith("#!")}

@@ -7,52 +7,6 @@
 #include "cursor.h"
 #include "index_tables.h"
 
-/* The lowest WIDTH bytes of V. */
-static size_t put_be(uint8_t *to, uint64_t v, size_t width)
-{
-	v = htobe64(v << (8 * (sizeof(v) - width)));
-	memcpy(to, &v, width);
-	return width;
-}
-
-size_t key_u64(uint8_t *to, uint64_t v)
-{
-	return put_be(to, v, 8);
-}
-
-size_t key_message(uint8_t *to, mailbox_id_t mailbox, uint32_t uid)
-{
-	return put_be(to, mailbox, 8) + put_be(to + 8, uid, 4);
-}
-
-size_t key_modseq(uint8_t *to, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
-{
-	return put_be(to, mailbox, 8) + put_be(to + 8, modseq, 8) + put_be(to + 16, uid, 4);
-}
-
-static inline uint64_t read_be(struct bytes key, size_t at, size_t width)
-{
-	uint64_t v = 0;
-
-	if (at <= key.n && key.n - at >= width) {
-		memcpy(&v, key.p + at, width);
-		return be64toh(v) >> (8 * (sizeof(v) - width));
-	}
-	for (size_t i = at; i < at + width && i < key.n; i++)
-		v = v << 8 | key.p[i];
-	return v;
-}
-
-uint64_t key_read_u64(struct bytes key, size_t at)
-{
-	return read_be(key, at, 8);
-}
-
-uint32_t key_read_u32(struct bytes key, size_t at)
-{
-	return (uint32_t)read_be(key, at, 4);
-}
-
 /* A record whose value is one u64. */
 static enum kv_result get_number(struct kv_txn *t, size_t table, struct bytes key, uint64_t *v_r)
 {

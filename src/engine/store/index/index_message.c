@@ -17,7 +17,7 @@ static uint64_t get_le(const uint8_t *from, size_t width)
 
 /* A message: u64 modseq, u64 body, i64 internaldate, u32 size, u8 flags, u64 keywords, i64 savedate unless that is 0.
  */
-bool index_decode_message(struct bytes key, struct bytes value, struct message *m)
+static inline bool decode_message(struct bytes key, struct bytes value, struct message *m)
 {
 	m->uid = key_read_u32(key, 8);
 	if (value.n < MESSAGE_RECORD && value.n != MESSAGE_RECORD - 8)
@@ -30,6 +30,11 @@ bool index_decode_message(struct bytes key, struct bytes value, struct message *
 	m->keywords = get_le(value.p + 29, 8);
 	m->savedate = value.n < MESSAGE_RECORD ? 0 : (int64_t)get_le(value.p + 37, 8);
 	return true;
+}
+
+bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r)
+{
+	return decode_message(key, value, m_r);
 }
 
 typedef enum kv_result get_fn(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
@@ -205,8 +210,8 @@ void index_scan_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, 
 
 bool index_next_message(struct index_scan *s, struct message *m_r)
 {
-	for (; scan_next(s); s->is_damaged = true) {
-		if (index_decode_message(s->key, s->value, m_r))
+	for (; scan_step(s, sizeof(mailbox_id_t)); s->is_damaged = true) {
+		if (decode_message(s->key, s->value, m_r))
 			return true;
 	}
 	return false;

@@ -18,21 +18,17 @@ void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefi
 		memcpy(s_r->start, start.p, start.n);
 }
 
+bool scan_seek(struct index_scan *s)
+{
+	if (!s->is_started)
+		s->cursor = kv_seek(s->txn, s->table, bytes_make(s->start, s->start_length), &s->key, &s->value);
+	s->is_started = true;
+	return s->cursor != NULL;
+}
+
 bool scan_next(struct index_scan *s)
 {
-	bool has;
-
-	if (s->is_started) {
-		has = s->cursor != NULL && kv_next(s->cursor, &s->key, &s->value);
-	} else {
-		s->is_started = true;
-		s->cursor = kv_seek(s->txn, s->table, bytes_make(s->start, s->start_length), &s->key, &s->value);
-		has = s->cursor != NULL;
-	}
-	if (has && s->key.n >= s->prefix_length && memcmp(s->key.p, s->start, s->prefix_length) == 0)
-		return true;
-	kv_cursor_end(&s->cursor);
-	return false;
+	return scan_step(s, s->prefix_length);
 }
 
 void index_scan_close(struct index_scan *s)

@@ -4,6 +4,7 @@
 #define ROOST_STORE_INDEX_INDEX_TABLES_H
 
 #include "index.h"
+#include "index_keys.h"
 
 struct seen_record;
 
@@ -34,16 +35,9 @@ extern const char *const store_tables[T_COUNT];
 
 #define KEY_MAX 64
 
-/* Keys are big-endian, so that they sort. These return the length. */
-size_t key_u64(uint8_t *to, uint64_t v);
-size_t key_message(uint8_t *to, mailbox_id_t mailbox, uint32_t uid);
-size_t key_modseq(uint8_t *to, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid);
 /* What the keys of all attributes of one user (empty: the shared ones) begin with. Returns the length; 0: that cannot
  * be a key. */
 size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid, struct bytes user);
-
-uint64_t key_read_u64(struct bytes key, size_t at);
-uint32_t key_read_u32(struct bytes key, size_t at);
 
 /* ---- records ---- */
 
@@ -67,6 +61,18 @@ enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes ke
 void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefix_length, struct index_scan *s_r);
 /* Advance to the next record, which is then in S's key and value. False: the range has ended. */
 bool scan_next(struct index_scan *s);
+/* The first step of a scan, which seeks its start. False: there is no record, or the scan has ended. */
+bool scan_seek(struct index_scan *s);
+/* scan_next() for a caller that knows the scan's PREFIX_LENGTH, so that the comparison compiles to one instruction. */
+static inline bool scan_step(struct index_scan *s, size_t prefix_length)
+{
+	const bool has = s->cursor != NULL ? kv_next(s->cursor, &s->key, &s->value) : scan_seek(s);
+
+	if (has && s->key.n >= prefix_length && memcmp(s->key.p, s->start, prefix_length) == 0)
+		return true;
+	index_scan_close(s);
+	return false;
+}
 /* The number that the first key of TABLE from FROM on begins with; 0: there is no such key. */
 uint64_t scan_first_number(struct kv_txn *t, size_t table, uint64_t from);
 /* Delete the records of TABLE whose keys begin with PREFIX. IS_COUNTED: they count in the digest. */

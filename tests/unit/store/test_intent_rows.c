@@ -242,6 +242,17 @@ static void test_routes_subjects_and_effects(void **state)
 	}
 }
 
+static void test_only_the_steps_of_a_move_move_mailboxes(void **state)
+{
+	for (size_t i = 0; i < EXAMPLE_COUNT; i++) {
+		const struct intent *in = &examples[i].in;
+
+		assert_int_equal(intent_moves_mailboxes(in),
+		                 in->op == INTENT_ARRIVE || in->op == INTENT_IMPORT ||
+		                         (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale));
+	}
+}
+
 static void expect_within(void *arg, const struct intent_subject *s)
 {
 	const uintptr_t at = s->kind == SUBJECT_ID ? (uintptr_t)s->id : (uintptr_t)s->uidvalidity_above;
@@ -266,6 +277,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_intent_has_an_example),
 		cmocka_unit_test(test_routes_subjects_and_effects),
+		cmocka_unit_test(test_only_the_steps_of_a_move_move_mailboxes),
 		cmocka_unit_test(test_subjects_of_routed_intents_point_into_the_intent),
 	};
 

@@ -14,6 +14,7 @@
 #include "entry_stream.h"
 #include "flusher.h"
 #include "format_level.h"
+#include "intent_subject.h"
 #include "log.h"
 #include "store_term.h"
 #include "turn_trace.h"
@@ -317,16 +318,14 @@ static void end_empty_turn(struct member_partition *p)
 	close_turn(p);
 }
 
-/* Whether mailboxes come from another server: that one removes its copy, and of what a lost master had alone salvage
- * leaves them out. Or whether such a copy is removed, which must not come back. */
-static bool moves_mailboxes(const struct turn *t)
+/* Whether one of T's requests may be answered only after the in-sync set has it. */
+static bool awaits_in_sync(const struct turn *t)
 {
 	LIST_EACH(at, &t->requests)
 	{
 		const struct intent *in = LIST_OBJECT(at, struct member_request, waiting)->intent;
 
-		if (in->needs_in_sync || in->op == INTENT_ARRIVE || in->op == INTENT_IMPORT ||
-		    (in->op == INTENT_SET_ASIDE && in->set_aside.is_stale))
+		if (in->needs_in_sync || intent_moves_mailboxes(in))
 			return true;
 	}
 	return false;
@@ -346,7 +345,7 @@ static uint64_t needed_by_in_sync(struct member_partition *p, const struct extra
 		return t->last;
 	}
 	needs = ahead_note(&t->ahead, t->last, store_turn_numbers(p->store));
-	return moves_mailboxes(t) ? t->last : needs;
+	return awaits_in_sync(t) ? t->last : needs;
 }
 
 /* Whether there is something to do, and it can be committed now. */

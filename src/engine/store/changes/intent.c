@@ -42,6 +42,16 @@ enum intent_route intent_route(const struct intent *in)
 	return rows[in->op]->route;
 }
 
+bool intent_moves_mailboxes(const struct intent *in)
+{
+	return rows[in->op]->moves_mailboxes != NULL && rows[in->op]->moves_mailboxes(in);
+}
+
+bool intent_always_moves(const struct intent *in)
+{
+	return true;
+}
+
 void intent_each_subject(struct intent *in, intent_subject_fn *fn, void *arg)
 {
 	if (rows[in->op]->subjects != NULL)

@@ -36,14 +36,17 @@ struct intent_row {
 	void (*subjects)(struct intent *in, const struct subject_sink *to);
 	/* Report what it has done to mail. NULL: nothing that is traced. */
 	void (*effects)(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to);
+	/* See intent_moves_mailboxes(). NULL: it never does. */
+	bool (*moves_mailboxes)(const struct intent *in);
 };
 
-/* For the last two columns. */
+/* For the last three columns. */
 void subject_name(const struct subject_sink *to, enum subject_kind kind, struct bytes name);
 void subject_id(const struct subject_sink *to, mailbox_id_t *id);
 void subject_new_name(const struct subject_sink *to, struct bytes name, struct bytes partition,
                       uint32_t *uidvalidity_above);
 void effect_report(const struct effect_sink *to, struct intent_effect effect);
+bool intent_always_moves(const struct intent *in);
 
 #define DECLARE_ROW(op, row) extern const struct intent_row row;
 INTENTS(DECLARE_ROW)

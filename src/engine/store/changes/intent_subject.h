@@ -38,4 +38,9 @@ enum intent_route {
 };
 enum intent_route intent_route(const struct intent *in);
 
+/* Whether IN stores mailboxes from another server, or removes the copy that a move has left. The in-sync set must have
+ * such a change before it is answered, even in asynchronous mode: the source then deletes its copy, salvage does not
+ * restore arriving mailboxes, and a removed copy must not reappear. */
+bool intent_moves_mailboxes(const struct intent *in);
+
 #endif

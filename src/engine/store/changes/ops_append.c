@@ -383,5 +383,5 @@ static void effects_of_append(const struct intent *in, const struct intent_answe
 	effect_report(to, (struct intent_effect){ .kind = EFFECT_DELIVERED, .append = &in->append });
 }
 
-const struct intent_row intent_append = { INTENT_GROWS,     cost_of_append,     run_append,
-	                                  ROUTE_BY_TARGETS, subjects_of_append, effects_of_append };
+const struct intent_row intent_append = { INTENT_GROWS,       cost_of_append,    run_append, ROUTE_BY_TARGETS,
+	                                  subjects_of_append, effects_of_append, NULL };

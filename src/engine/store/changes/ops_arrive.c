@@ -349,4 +349,5 @@ static uint64_t cost_of_arrive(const struct intent *in)
 	return arrive->parcel.n + arrive->parcel.n / 8 + (arrive->how == ARRIVE_PARCEL ? 4096 : 4u << 20);
 }
 
-const struct intent_row intent_arrive = { INTENT_GROWS, cost_of_arrive, run_arrive, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_arrive = { INTENT_GROWS, cost_of_arrive, run_arrive,         ROUTE_NAMED,
+	                                  NULL,         NULL,           intent_always_moves };

@@ -425,5 +425,6 @@ static void subjects_of_attribute(struct intent *in, const struct subject_sink *
 		subject_id(to, &in->attribute.mailbox);
 }
 
-const struct intent_row intent_attribute = { INTENT_GROWS,      cost_of_attribute,     run_attribute,
-	                                     ROUTE_BY_SUBJECTS, subjects_of_attribute, NULL };
+const struct intent_row intent_attribute = {
+	INTENT_GROWS, cost_of_attribute, run_attribute, ROUTE_BY_SUBJECTS, subjects_of_attribute, NULL, NULL
+};

@@ -176,6 +176,11 @@ static void effects_of_set_aside(const struct intent *in, const struct intent_an
 		effect_report(to, (struct intent_effect){ .kind = kind, .name = in->set_aside.names[i] });
 }
 
+static bool removes_moved_copy(const struct intent *in)
+{
+	return in->set_aside.is_stale;
+}
+
 static void effects_of_purge(const struct intent *in, const struct intent_answer *answer, const struct effect_sink *to)
 {
 	for (size_t i = 0; i < answer->at; i++)
@@ -183,5 +188,7 @@ static void effects_of_purge(const struct intent *in, const struct intent_answer
 }
 
 const struct intent_row intent_set_aside = { INTENT_FREES,      cost_of_set_aside,     run_set_aside,
-	                                     ROUTE_BY_SUBJECTS, subjects_of_set_aside, effects_of_set_aside };
-const struct intent_row intent_purge = { INTENT_FREES, cost_of_purge, run_purge, ROUTE_NAMED, NULL, effects_of_purge };
+	                                     ROUTE_BY_SUBJECTS, subjects_of_set_aside, effects_of_set_aside,
+	                                     removes_moved_copy };
+const struct intent_row intent_purge = { INTENT_FREES, cost_of_purge,    run_purge, ROUTE_NAMED,
+	                                 NULL,         effects_of_purge, NULL };

@@ -167,6 +167,6 @@ static void effects_of_undelete(const struct intent *in, const struct intent_ans
 				  .kind = EFFECT_RESTORED, .name = in->undelete.name, .target = in->undelete.name });
 }
 
-const struct intent_row intent_reclaim = { INTENT_FREES, cost_of_reclaim, run_reclaim, ROUTE_NAMED, NULL, NULL };
-const struct intent_row intent_undelete = { INTENT_GROWS, cost_of_undelete,     run_undelete,
-	                                    ROUTE_NAMED,  subjects_of_undelete, effects_of_undelete };
+const struct intent_row intent_reclaim = { INTENT_FREES, cost_of_reclaim, run_reclaim, ROUTE_NAMED, NULL, NULL, NULL };
+const struct intent_row intent_undelete = { INTENT_GROWS,         cost_of_undelete,    run_undelete, ROUTE_NAMED,
+	                                    subjects_of_undelete, effects_of_undelete, NULL };

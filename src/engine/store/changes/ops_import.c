@@ -246,5 +246,5 @@ static void subjects_of_import(struct intent *in, const struct subject_sink *to)
 		subject_name(to, SUBJECT_NAME, in->import->rename.pairs[i].to);
 }
 
-const struct intent_row intent_import = { INTENT_GROWS, cost_of_import,     run_import,
-	                                  ROUTE_NAMED,  subjects_of_import, NULL };
+const struct intent_row intent_import = { INTENT_GROWS,       cost_of_import, run_import,         ROUTE_NAMED,
+	                                  subjects_of_import, NULL,           intent_always_moves };

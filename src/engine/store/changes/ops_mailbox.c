@@ -430,19 +430,24 @@ static void subjects_of_subscribe(struct intent *in, const struct subject_sink *
 	subject_name(to, SUBJECT_USER, in->subscribe.user);
 }
 
-const struct intent_row intent_barrier = { INTENT_FREES, NULL, run_barrier, ROUTE_TO_ALL, NULL, NULL };
-const struct intent_row intent_epoch = { INTENT_FREES, NULL, run_epoch, ROUTE_NAMED, NULL, NULL };
-const struct intent_row intent_create = { INTENT_GROWS,      cost_of_create,     run_create,
-	                                  ROUTE_BY_SUBJECTS, subjects_of_create, effects_of_create };
-const struct intent_row intent_delete = { INTENT_FREES,     NULL, run_delete, ROUTE_BY_SUBJECTS, subjects_of_delete,
-	                                  effects_of_delete };
-const struct intent_row intent_rename = { INTENT_CHANGES,    cost_of_rename,     run_rename,
-	                                  ROUTE_BY_SUBJECTS, subjects_of_rename, effects_of_rename };
-const struct intent_row intent_rename_inbox = { INTENT_GROWS,      cost_of_rename_inbox,     run_rename_inbox,
-	                                        ROUTE_BY_SUBJECTS, subjects_of_rename_inbox, effects_of_rename_inbox };
-const struct intent_row intent_set_acl = { INTENT_GROWS,      cost_of_acl,         run_set_acl,
-	                                   ROUTE_BY_SUBJECTS, subjects_of_set_acl, NULL };
+const struct intent_row intent_barrier = { INTENT_FREES, NULL, run_barrier, ROUTE_TO_ALL, NULL, NULL, NULL };
+const struct intent_row intent_epoch = { INTENT_FREES, NULL, run_epoch, ROUTE_NAMED, NULL, NULL, NULL };
+const struct intent_row intent_create = { INTENT_GROWS,       cost_of_create,    run_create, ROUTE_BY_SUBJECTS,
+	                                  subjects_of_create, effects_of_create, NULL };
+const struct intent_row intent_delete = { INTENT_FREES,      NULL, run_delete, ROUTE_BY_SUBJECTS, subjects_of_delete,
+	                                  effects_of_delete, NULL };
+const struct intent_row intent_rename = { INTENT_CHANGES,     cost_of_rename,    run_rename, ROUTE_BY_SUBJECTS,
+	                                  subjects_of_rename, effects_of_rename, NULL };
+const struct intent_row intent_rename_inbox = { INTENT_GROWS,
+	                                        cost_of_rename_inbox,
+	                                        run_rename_inbox,
+	                                        ROUTE_BY_SUBJECTS,
+	                                        subjects_of_rename_inbox,
+	                                        effects_of_rename_inbox,
+	                                        NULL };
+const struct intent_row intent_set_acl = { INTENT_GROWS,        cost_of_acl, run_set_acl, ROUTE_BY_SUBJECTS,
+	                                   subjects_of_set_acl, NULL,        NULL };
 const struct intent_row intent_subscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
-	                                     subjects_of_subscribe, NULL };
+	                                     subjects_of_subscribe, NULL, NULL };
 const struct intent_row intent_unsubscribe = { INTENT_CHANGES,        NULL, run_subscribe, ROUTE_BY_SUBJECTS,
-	                                       subjects_of_subscribe, NULL };
+	                                       subjects_of_subscribe, NULL, NULL };

@@ -472,11 +472,11 @@ static void effects_of_copy(const struct intent *in, const struct intent_answer 
 		effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .mailbox = in->copy.mailbox });
 }
 
-const struct intent_row intent_store = { INTENT_CHANGES,    cost_of_store,     run_store,
-	                                 ROUTE_BY_SUBJECTS, subjects_of_store, NULL };
-const struct intent_row intent_expunge = { INTENT_FREES,      cost_of_expunge,     run_expunge,
-	                                   ROUTE_BY_SUBJECTS, subjects_of_expunge, effects_of_expunge };
-const struct intent_row intent_copy = { INTENT_CHANGES,    cost_of_copy,     run_copy,
-	                                ROUTE_BY_SUBJECTS, subjects_of_copy, effects_of_copy };
-const struct intent_row intent_move = { INTENT_CHANGES,    cost_of_copy,     run_copy,
-	                                ROUTE_BY_SUBJECTS, subjects_of_copy, effects_of_copy };
+const struct intent_row intent_store = { INTENT_CHANGES,    cost_of_store, run_store, ROUTE_BY_SUBJECTS,
+	                                 subjects_of_store, NULL,          NULL };
+const struct intent_row intent_expunge = { INTENT_FREES,        cost_of_expunge,    run_expunge, ROUTE_BY_SUBJECTS,
+	                                   subjects_of_expunge, effects_of_expunge, NULL };
+const struct intent_row intent_copy = { INTENT_CHANGES,   cost_of_copy,    run_copy, ROUTE_BY_SUBJECTS,
+	                                subjects_of_copy, effects_of_copy, NULL };
+const struct intent_row intent_move = { INTENT_CHANGES,   cost_of_copy,    run_copy, ROUTE_BY_SUBJECTS,
+	                                subjects_of_copy, effects_of_copy, NULL };

@@ -254,5 +254,5 @@ static void effects_of_place(const struct intent *in, const struct intent_answer
 		effect_report(to, (struct intent_effect){ .kind = EFFECT_EXPUNGED, .mailbox = in->place.source });
 }
 
-const struct intent_row intent_place = { INTENT_GROWS,      cost_of_place,     run_place,
-	                                 ROUTE_BY_SUBJECTS, subjects_of_place, effects_of_place };
+const struct intent_row intent_place = { INTENT_GROWS,      cost_of_place,    run_place, ROUTE_BY_SUBJECTS,
+	                                 subjects_of_place, effects_of_place, NULL };

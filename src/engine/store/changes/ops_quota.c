@@ -45,8 +45,8 @@ static void subjects_of_set_quota(struct intent *in, const struct subject_sink *
 	subject_name(to, SUBJECT_QUOTA_ROOT, in->set_quota.name);
 }
 
-const struct intent_row intent_set_quota = { INTENT_GROWS,      cost_of_quota,         run_set_quota,
-	                                     ROUTE_BY_SUBJECTS, subjects_of_set_quota, NULL };
+const struct intent_row intent_set_quota = { INTENT_GROWS,          cost_of_quota, run_set_quota, ROUTE_BY_SUBJECTS,
+	                                     subjects_of_set_quota, NULL,          NULL };
 
 enum store_result check_quota(struct store_turn *turn, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
 {

@@ -566,5 +566,5 @@ static void effects_of_salvage(const struct intent *in, const struct intent_answ
 	effect_report(to, effect);
 }
 
-const struct intent_row intent_salvage = { INTENT_GROWS, cost_of_salvage,   run_salvage, ROUTE_NAMED,
-	                                   NULL,         effects_of_salvage };
+const struct intent_row intent_salvage = { INTENT_GROWS, cost_of_salvage,    run_salvage, ROUTE_NAMED,
+	                                   NULL,         effects_of_salvage, NULL };

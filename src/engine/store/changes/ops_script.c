@@ -126,5 +126,5 @@ static void subjects_of_script(struct intent *in, const struct subject_sink *to)
 	subject_name(to, SUBJECT_NAME, in->script.inbox);
 }
 
-const struct intent_row intent_script = { INTENT_GROWS,      cost_of_script,     run_script,
-	                                  ROUTE_BY_SUBJECTS, subjects_of_script, NULL };
+const struct intent_row intent_script = { INTENT_GROWS,       cost_of_script, run_script, ROUTE_BY_SUBJECTS,
+	                                  subjects_of_script, NULL,           NULL };

@@ -14,7 +14,7 @@ static enum store_result run_level(struct store_turn *turn, struct intent *in, s
 	                                                                              : turn_entry(turn, &e);
 }
 
-const struct intent_row intent_level = { INTENT_GROWS, NULL, run_level, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_level = { INTENT_GROWS, NULL, run_level, ROUTE_NAMED, NULL, NULL, NULL };
 
 static enum store_result run_digest(struct store_turn *turn, struct intent *in, struct arena *a,
                                     struct intent_answer *out)
@@ -34,7 +34,7 @@ static uint64_t cost_of_digest(const struct intent *in)
 	return 4096;
 }
 
-const struct intent_row intent_digest = { INTENT_GROWS, cost_of_digest, run_digest, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_digest = { INTENT_GROWS, cost_of_digest, run_digest, ROUTE_NAMED, NULL, NULL, NULL };
 
 static enum store_result run_renew(struct store_turn *turn, struct intent *intent, struct arena *a,
                                    struct intent_answer *out)
@@ -60,4 +60,4 @@ static uint64_t cost_of_renew(const struct intent *in)
 	return cost;
 }
 
-const struct intent_row intent_renew = { INTENT_GROWS, cost_of_renew, run_renew, ROUTE_NAMED, NULL, NULL };
+const struct intent_row intent_renew = { INTENT_GROWS, cost_of_renew, run_renew, ROUTE_NAMED, NULL, NULL, NULL };

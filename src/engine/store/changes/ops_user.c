@@ -42,4 +42,5 @@ static void subjects_of_user(struct intent *in, const struct subject_sink *to)
 	}
 }
 
-const struct intent_row intent_user = { INTENT_CHANGES, cost_of_user, run_user, ROUTE_NAMED, subjects_of_user, NULL };
+const struct intent_row intent_user = { INTENT_CHANGES,   cost_of_user, run_user, ROUTE_NAMED,
+	                                subjects_of_user, NULL,         NULL };

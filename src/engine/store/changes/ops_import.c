@@ -9,6 +9,7 @@
 #include "ops_mailbox.h"
 #include "ops_seen.h"
 #include "store_level.h"
+#include "uid_ranges.h"
 
 static enum store_result open_imported(struct importing *w, struct bytes name)
 {
@@ -127,27 +128,12 @@ struct seen_difference {
 	struct uid_list lists[2]; /* no longer seen; seen */
 };
 
-static bool has_seen(const struct import_seen *set, uint32_t uid)
-{
-	size_t low = 0, high = set->count;
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (set->ranges[middle].last < uid)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < set->count && set->ranges[low].first <= uid;
-}
-
 static bool note_seen_difference(void *arg, const struct message *m)
 {
 	struct seen_difference *d = arg;
-	const bool is_seen = has_seen(&d->in->seen, m->uid);
+	const bool is_seen = uid_ranges_contain(d->in->seen.ranges, d->in->seen.count, m->uid);
 
-	if (is_seen != has_seen(&d->in->seen_before, m->uid))
+	if (is_seen != uid_ranges_contain(d->in->seen_before.ranges, d->in->seen_before.count, m->uid))
 		uid_list_add(&d->lists[is_seen], m->uid);
 	return true;
 }

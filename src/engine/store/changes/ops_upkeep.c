@@ -2,6 +2,7 @@
 #include "intent_row.h"
 #include "store_digest.h"
 #include "turn_private.h"
+
 static enum store_result run_level(struct store_turn *turn, struct intent *in, struct arena *a,
                                    struct intent_answer *out)
 {

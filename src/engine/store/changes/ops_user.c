@@ -3,6 +3,7 @@
 #include "index_seen.h"
 #include "intent_row.h"
 #include "turn_private.h"
+
 static enum store_result run_user(struct store_turn *turn, struct intent *intent, struct arena *a,
                                   struct intent_answer *out)
 {

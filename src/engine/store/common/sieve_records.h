@@ -4,8 +4,6 @@
 
 #include "store_types.h"
 
-#include "store_types.h"
-
 /* Attributes of these two users, under whose names nobody logs in. Those of an INBOX are its user's, and so are
  * renamed, moved, deleted and restored with him; global scripts are the server's. */
 #define SCRIPTS_USER "-sieve"

@@ -97,8 +97,7 @@ struct entry_compressed {
 /* APPEND */
 struct entry_append {
 	uint64_t body_hash; /* of the message, as the sums are */
-	struct bytes
-		sums; /* u64 each, the hashes of the body's blocks; none if it is one block, or of an old version */
+	struct bytes sums;  /* u64 hashes of the body's blocks; none if it is one block, or of an old version */
 	struct entry_compressed compressed;
 	struct bytes op_id, structure;
 	struct entry_delivery *deliveries; /* COUNT */
@@ -109,11 +108,10 @@ struct entry_append {
 /* EPOCH */
 struct entry_epoch {
 	struct bytes master, in_sync;
-	uint64_t id; /* random, from STORE_LEVEL_TERM_IDS on; else 0 */
-	uint32_t
-		uidvalidity; /* unless 0, the new one of the mailbox with the lowest id; the others get the following */
-	uint32_t skipped;    /* how many numbers of each kind are left out (intent.h) */
-	uint32_t validities; /* with SKIPPED: the last UIDVALIDITY that is left out */
+	uint64_t id;          /* random, from STORE_LEVEL_TERM_IDS on; else 0 */
+	uint32_t uidvalidity; /* unless 0, the mailboxes get new ones from this on, in the order of their ids */
+	uint32_t skipped;     /* how many numbers of each kind are left out (intent.h) */
+	uint32_t validities;  /* with SKIPPED: the last UIDVALIDITY that is left out */
 };
 
 /* CREATE */
@@ -230,7 +228,8 @@ struct entry {
 	struct entry_operation operation;
 	struct bytes event; /* entry_event.h; empty: none */
 
-	/* Only the member of its type may be read. The first is the largest, so that an initializer clears all. */
+	/* Only the member of its type may be read. An initializer that names no member clears all of them, because the
+	 * first is the largest; one that names a member clears only that member. */
 	union {
 		struct entry_append append;
 		struct entry_epoch term;

@@ -41,6 +41,7 @@ mailbox_id_t index_next_mailbox(struct kv_txn *t, mailbox_id_t after);
 enum kv_result index_name(struct kv_txn *t, struct bytes name, mailbox_id_t *id_r);
 enum kv_result index_put_name(struct kv_txn *t, struct bytes name, mailbox_id_t id);
 enum kv_result index_del_name(struct kv_txn *t, struct bytes name);
+
 /* ---- subscriptions ---- */
 
 /* Whether the names of a user and a mailbox are short enough to be stored together. */

@@ -1,6 +1,6 @@
 /* uid_ranges.h - sets of UIDs that are stored as ascending, disjoint ranges. */
-#ifndef ROOST_MAIL_UID_RANGES_H
-#define ROOST_MAIL_UID_RANGES_H
+#ifndef ROOST_STORE_COMMON_UID_RANGES_H
+#define ROOST_STORE_COMMON_UID_RANGES_H
 
 #include "store_types.h"
 

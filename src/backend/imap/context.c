@@ -271,7 +271,7 @@ static void remove_result(struct context *x, uint32_t uid, size_t index)
 	note(x, false, is_sort(x) ? place + 1 : 0, uid);
 }
 
-/* Update the results for MSG. False: it is not decided yet. */
+/* Update the results for MSG. False: it is not decided yet, or its FETCH response waits for a read. */
 static bool look(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
                  const struct message *msg, size_t index, uint64_t until_ns)
 {
@@ -279,6 +279,11 @@ static bool look(struct context *x, struct session *s, struct store_view *v, con
 	const enum match_verdict verdict = matcher_test(x->matcher, &c, until_ns);
 
 	if (verdict == MATCH_AGAIN || verdict == MATCH_WAITS)
+		return false;
+	/* The FETCH response for a new message precedes its ADDTO (RFC 5465 sections 5.2 and 7). */
+	if (verdict == MATCH_YES && msg->uid > x->looked_uid && x->cmd.update_item_count > 0 &&
+	    !fetch_news_send(s, &x->waiting, v, m, (uint32_t)index + 1, msg, x->cmd.update_items,
+	                     x->cmd.update_item_count))
 		return false;
 	if (verdict == MATCH_YES && !has_bit(x, index))
 		add_result(x, v, s->selected, msg, index);
@@ -362,15 +367,8 @@ static bool look_at_new(struct context *x, struct session *s, struct store_view 
 	size_t i = selected_position(selected, x->looked_uid + 1);
 
 	for (; i < selected->count && clock_mono_ns() < until_ns; i++) {
-		if (message_reader_get(&reader, selected->uids[i], &msg)) {
-			if (!look(x, s, v, m, &msg, i, until_ns))
-				break;
-			/* RFC 5465 section 7 */
-			if (has_bit(x, i) && x->cmd.update_item_count > 0 &&
-			    !fetch_news_send(s, &x->waiting, v, m, (uint32_t)i + 1, &msg, x->cmd.update_items,
-			                     x->cmd.update_item_count))
-				break;
-		}
+		if (message_reader_get(&reader, selected->uids[i], &msg) && !look(x, s, v, m, &msg, i, until_ns))
+			break;
 		x->looked_uid = selected->uids[i];
 	}
 	message_reader_end(&reader);

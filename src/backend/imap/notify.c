@@ -431,6 +431,11 @@ static bool is_own(const struct notify *n, uint32_t uid)
 	return false;
 }
 
+bool notify_is_reading(const struct session *s)
+{
+	return s->notify != NULL && fetch_news_is_pending(s->notify->waiting);
+}
+
 bool notify_fetch_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns)
 {
 	struct notify *n = s->notify;
@@ -452,7 +457,7 @@ bool notify_fetch_new(struct session *s, struct store_view *v, const struct mail
 	}
 	message_reader_end(&reader);
 	if (i < s->selected->count)
-		return fetch_news_is_pending(n->waiting); /* the end of the read wakes the session */
+		return notify_is_reading(s);
 	fetch_news_free(&n->waiting);
 	n->own_count = 0;
 	return true;

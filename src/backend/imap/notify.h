@@ -27,6 +27,8 @@ bool notify_delays_expunge(const struct session *s);
 /* Fetch what the client wants of the messages that came to the selected mailbox, until the time UNTIL_NS is over.
  * False: not of all. */
 bool notify_fetch_new(struct session *s, struct store_view *v, const struct mailbox *m, uint64_t until_ns);
+/* Whether such a response waits for a read, whose end wakes the session. */
+bool notify_is_reading(const struct session *s);
 /* The selected mailbox is another: nothing in it is new. */
 void notify_selected_anew(struct session *s);
 

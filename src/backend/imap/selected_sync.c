@@ -266,7 +266,8 @@ static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 			tell_count(s);
 		if (!notify_fetch_new(s, v, &m, clock_mono_ns() + SYNC_TURN_NS))
 			selected->is_behind = true;
-		if (contexts_are_there(selected)) {
+		/* FETCH precedes ESEARCH (RFC 5465 section 5.2). */
+		if (contexts_are_there(selected) && !notify_is_reading(s)) {
 			if (!contexts_take_new(s, v, &m, clock_mono_ns() + SYNC_TURN_NS))
 				selected->is_behind = true;
 			contexts_tell(s);

@@ -289,6 +289,10 @@ static void on_timeout(struct conn *c, void *arg)
 		conn_close(c);
 		return;
 	}
+	if (s->cmd != NULL && s->cmd->step == CMD_WANT_BODY && s->client.is_leaving) {
+		session_say_notice(s);
+		return;
+	}
 	if (s->cmd != NULL &&
 	    (s->cmd->step == CMD_WANT_COMMIT || s->cmd->step == CMD_WANT_BODY)) { /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, s->state == SESSION_NOT_AUTHED

@@ -83,7 +83,9 @@ static enum body_result slow_read(const struct body_handle *h, struct body_range
 
 static void find_control_dir(void)
 {
-	control_dir = getenv("ROOST_SLOW_READS");
+	const char *dir = secure_getenv("ROOST_SLOW_READS");
+
+	control_dir = dir != NULL && dir[0] != '\0' ? dir : NULL;
 }
 
 const struct body_backend *body_slow_backend(void)

@@ -10,8 +10,9 @@ import pytest
 import damage
 from imap_commands import fetch, literal, must
 from imap_urls import generate, rump
+from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import Murder, http, wait_for
+from roost import PASSWORD, Murder, http, wait_for
 from slow_reads import SlowReads
 
 DATA = bytes(range(256)) * 4
@@ -27,11 +28,12 @@ SERIAL = itertools.count()
 
 @pytest.fixture(name="m", scope="module")
 def one_loop():
-    m = Murder(loops=1, partitions=["two"])
+    m = Murder(users=["fred", "bob", "ann"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, loops=1, partitions=["two"],
+               sieve=True, limits={"proxy_authname": "frontend", "proxy_password": PASSWORD})
     m.reads = SlowReads()
     with m.reads.environment():
         m.start()
-    for user in "fred", "bob":
+    for user in "fred", "bob", "ann":
         m.create_user(user)
     m.admin = m.raw().login("admin")
     m.fred = m.raw().login("fred")
@@ -85,6 +87,9 @@ def lines_of(size):
     ("BODY.PEEK[]", b"BODY[] " + literal(PARTS, True)),
     ("RFC822", b"FLAGS (\\Seen \\Recent) RFC822 " + literal(PARTS, True)),
     ("RFC822.HEADER", b"RFC822.HEADER " + literal(HEADER, True)),
+    ("RFC822.TEXT", b"FLAGS (\\Seen \\Recent) RFC822.TEXT " + literal(TEXT, True)),
+    ("BODY.PEEK[1.MIME]", b"BODY[1.MIME] " + literal(b"\r\n", True)),
+    ("BODY.PEEK[HEADER.FIELDS.NOT (Subject)]", b"BODY[HEADER.FIELDS.NOT (Subject)] " + literal(HEADER.split(b"\n", 1)[1], True)),
     ("BODY.PEEK[TEXT]<5.9>", b"BODY[TEXT]<5> " + literal(TEXT[5:14], True)),
     ("BODY.PEEK[HEADER.FIELDS (X-Rare)]", b"BODY[HEADER.FIELDS (X-Rare)] " + literal(b"X-Rare: pearl\r\n\r\n", True)),
     ("BINARY.PEEK[2]", b"BINARY[2] ~" + literal(DATA, True)),
@@ -92,6 +97,16 @@ def lines_of(size):
 ], ids=lambda value: value if isinstance(value, str) else "")
 def test_fetch(m, c, item, expected):
     assert slowly(m, c, f"FETCH 1 {item}") == b"* 1 FETCH (" + expected + b")\r\n"
+
+
+def test_pipelined_commands_wait_for_the_read_even_if_the_input_has_ended(m, c):
+    with m.reads.slow():
+        with m.reads.held(c, "t FETCH 2 BODY[TEXT]\r\nu FETCH 2 BODY[TEXT]\r\nv NOOP\r\n"):
+            c.s.shutdown(socket.SHUT_WR)
+            must(m.fred, "NOOP")
+        assert read_answer(c) == b"* 2 FETCH (FLAGS (\\Seen \\Recent) BODY[TEXT] {7}\r\nreply\r\n)\r\n"
+        assert read_answer(c, b"u ") == b"* 2 FETCH (BODY[TEXT] {7}\r\nreply\r\n)\r\n"
+    assert read_answer(c, b"v ") == b""
 
 
 def test_lists_of_messages_read_no_body(m, c):
@@ -162,20 +177,44 @@ def test_copy_to_another_partition(m, c, command):
     assert fetch(c, "BODY.PEEK[]", "*") == PARTS
 
 
-def test_move_of_a_user_to_another_partition(m):
-    bob = m.raw().login("bob")
-    must(bob, b"APPEND INBOX " + literal(PARTS))
-    slowly(m, m.admin, "XFER user/bob two")
-    bob = m.raw().login("bob")
-    must(bob, "SELECT INBOX")
-    assert fetch(bob, "BODY.PEEK[]") == PARTS
+def test_copy_move_and_replace_to_another_server(m, c):
+    proxied = m.raw(m.add_frontend().imap).login("fred")
+    admin = m.raw(m.frontends[-1].imap).login("admin")
+    must(admin, "CREATE away backendb")
+    must(admin, "SETACL away fred lrswite")
+    must(proxied, f"SELECT {c.box}")
+    away = '"Shared Folders/away"'
+    for command in f"COPY 1 {away}", f"MOVE 2 {away}", f'REPLACE 1 {away} CATENATE (URL "/{c.box}/;UID=1/;SECTION=HEADER")':
+        slowly(m, proxied, command)
+    must(proxied, f"SELECT {away}")
+    assert [fetch(proxied, "BODY.PEEK[]", n) for n in (1, 2, 3)] == [PARTS, REPLY, HEADER]
+
+
+@pytest.mark.parametrize("user, target, member", [("bob", "two", "backenda1"), ("ann", "backendb", "backendb1")], ids=["partition", "server"])
+def test_move_of_a_user(m, user, target, member):
+    must(m.raw().login(user), b"APPEND INBOX " + literal(PARTS))
+    slowly(m, m.admin, f"XFER user/{user} {target}")
+    moved = m.raw(m.members[member].imap).login(user)
+    must(moved, "SELECT INBOX")
+    assert fetch(moved, "BODY.PEEK[]") == PARTS
+
+
+def test_a_script_at_an_event(m, c):
+    scripts = ManageSieve(m.first.sieve, "fred")
+    scripts.put("events", 'require ["imapsieve", "body", "imap4flags"]; if body :contains "needle" { addflag "found"; }')
+    scripts.close()
+    must(c, f'SETMETADATA {c.box} (/shared/imapsieve/script "events")')
+    with m.reads.slow():
+        with m.reads.held(c, "t STORE 1 +FLAGS (work)\r\n"):
+            read_answer(c)
+            must(m.fred, "NOOP")
+        wait_for(lambda: "found" in " ".join(must(c, "FETCH 1 FLAGS")), "the script has run")
 
 
 @pytest.mark.parametrize("command", ["NOTIFY SET (selected (MessageNew (UID BODY.PEEK[1] BODY.PEEK[HEADER]) MessageExpunge))",
                                      "SEARCH RETURN (UPDATE (UID BODY.PEEK[1] BODY.PEEK[HEADER])) ALL"], ids=["notify", "context"])
 def test_an_unsolicited_fetch_has_the_number_of_its_time(m, c, command):
-    if "UPDATE" in command:
-        must(c, "NOTIFY SET (selected (MessageNew MessageExpunge))")
+    must(c, "NOTIFY SET (selected (MessageNew MessageExpunge))" if "UPDATE" in command else "SEARCH RETURN (UPDATE) ALL")
     must(c, command)
     must(m.fred, f"SELECT {c.box}")
     with m.reads.slow():
@@ -186,6 +225,7 @@ def test_an_unsolicited_fetch_has_the_number_of_its_time(m, c, command):
             assert "* 2 EXPUNGE" in must(c, "NOOP")
         expected = b"* 2 FETCH (UID 3 BODY[1] {6}\r\nneedle BODY[HEADER] " + literal(HEADER, True) + b")\r\n"
         assert c.read(len(expected)) == expected
+        assert re.fullmatch(r'\* ESEARCH \(TAG "\w+"\) ADDTO \(0 2\)', c.line())
 
 
 BARE_SIZE = len(BARE) + BARE.count(b"\n")

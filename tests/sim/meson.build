@@ -32,6 +32,10 @@ foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_con
     'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add']
   whole_wraps += '-Wl,--wrap=' + f
 endforeach
+if get_option('grouped')
+  # An object of a layer then holds both functions that are used and functions that are replaced. The simulator's come first and win.
+  whole_wraps += '-Wl,--allow-multiple-definition'
+endif
 whole_dirs = []
 foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', 'net', 'auth', 'kv', 'store', 'peer', 'directory', 'member', 'indexer', 'mail', 'backend']
   whole_dirs += layer_visible_dirs_of[name]

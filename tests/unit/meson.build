@@ -9,8 +9,8 @@ unit_wraps = {
 }
 # These take seconds. They start first, and `make check` leaves them out.
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal']
-# These use a real disk, also when TMPDIR is in memory.
-unit_on_disk = ['store']
+# These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
+unit_on_disk = ['digest', 'modseq', 'store']
 unit_arguments = {
   # Journals of the released version.
   'entry': custom_target('stored', input: '../released/stored.tar.xz', output: 'stored.segments', capture: true,

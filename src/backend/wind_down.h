@@ -1,4 +1,4 @@
-/* wind_down.h - a backend between SIGTERM and its stop (docs/balancers.md "Stopping in order"). */
+/* wind_down.h - a backend between SIGTERM and its stop (docs/reference/balancers.md "Graceful stops"). */
 #ifndef ROOST_BACKEND_WIND_DOWN_H
 #define ROOST_BACKEND_WIND_DOWN_H
 

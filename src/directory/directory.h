@@ -1,4 +1,5 @@
-/* directory.h - the mupdate server: RFC 3656 with the state table of docs/architecture.md, and the arbiter of terms. */
+/* directory.h - the mupdate server: RFC 3656 with the state table of docs/internals/directory.md, and the arbiter of
+ * terms. */
 #ifndef ROOST_DIRECTORY_H
 #define ROOST_DIRECTORY_H
 

@@ -1,4 +1,4 @@
-/* client_origin.c - who has asked for a change, for the lines that tell of it (docs/trace.md). */
+/* client_origin.c - who has asked for a change, for the lines that tell of it (docs/reference/trace.md). */
 #include <stdio.h>
 
 #include "clock.h"

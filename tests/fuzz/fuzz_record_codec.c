@@ -16,7 +16,7 @@ static void same_record(struct bytes value, const struct record *r)
 	buffer_fini(&b);
 }
 
-/* What holds whatever the record: docs/architecture.md, the table of states. */
+/* What holds whatever the record: docs/internals/architecture.md, the table of states. */
 static void decide(const struct record *now, enum record_command command, struct bytes location, struct bytes acl,
                    struct bytes deleted_by, struct bytes server)
 {

@@ -1,4 +1,4 @@
-"""The sync stream by hand (docs/reference/formats.md, "Sync stream"): a member that says what a test wants it to say."""
+"""The sync stream by hand (docs/internals/formats.md, "Sync stream"): a member that says what a test wants it to say."""
 import base64
 import ctypes
 import hashlib

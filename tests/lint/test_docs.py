@@ -37,3 +37,9 @@ def test_files_and_functions_are_there():
                 if re.fullmatch(r"(%s)/[\w./-]*" % "|".join(SOURCES), name) and not os.path.exists(os.path.join(TOP, name)):
                     found.append(f"{page}:{number}: {name} is not there")
     fail_on(found)
+
+
+def test_sources_name_pages_that_exist():
+    """Comments and messages refer to the manual by path."""
+    fail_on([f"{name}: there is no {page}" for name in tracked(*SOURCES, "debian") if not name.endswith("/test_words.py")
+             for page in re.findall(r"\bdocs/[a-z/-]+\.md", read(name)) if not os.path.exists(os.path.join(TOP, page))])

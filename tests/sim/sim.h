@@ -6,7 +6,7 @@
  * with its page cache, sectors and recovery in sim_disk.c, the directory's order of things in sim_arbiter.c, the LMTP
  * frontend in sim_client.c. The imitation is what makes a schedule cost milliseconds: tens of thousands can be run
  * where the real store, with its files and LMDB, would allow hundreds. What the imitation leaves out stands in
- * docs/architecture.md.
+ * docs/internals/architecture.md.
  *
  * Time is in microseconds of the world, and jumps from event to event; a member's own clock runs up to 1% faster or
  * slower. Everything that happens follows from the seed: the faults of a schedule from one stream of chance

@@ -1,7 +1,7 @@
 /* users.h - the built-in credential file: names and SCRAM-SHA-256 keys, no passwords.
  *
  * One user a line, "NAME:SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY" (the form of RFC 5803), '#' starts a
- * comment line. The file is looked at again when it has changed. Format: docs/reference/formats.md "users_file". */
+ * comment line. The file is looked at again when it has changed. Format: docs/internals/formats.md "users_file". */
 #ifndef ROOST_AUTH_USERS_H
 #define ROOST_AUTH_USERS_H
 

@@ -1,5 +1,5 @@
 /* operation.h - commands that a frontend may send again, to this master or the next: XOPERATION gives one an id, under
- * which the store does its intents once (docs/reference/formats.md).
+ * which the store does its intents once (docs/internals/formats.md).
  *
  * Most handlers need not know: their intents are answered as they were the first time. Those that look first whether
  * they may, or must, do something ask client->is_repeated: what they look at is as the command has left it. */

@@ -1,5 +1,5 @@
 /* ticket.h - what a frontend needs to put its client's session back at another member: which messages the client knows,
- * under which numbers, and what it was told of them. docs/reference/formats.md has the text of it.
+ * under which numbers, and what it was told of them. docs/internals/formats.md has the text of it.
  *
  * The client's UID list is not in it. It is found again: the messages that are there up to the last UID that was known,
  * those that are gone and were not told, and those that were expunged since. The number of UIDs and their sum prove it.

@@ -2,7 +2,8 @@
  * in the end it has their changes wait, and once they are its own the copy here is removed (move_removal.h).
  *
  * Changes wait no longer than it takes to learn whether the other server has them: a target that has fallen silent
- * cannot commit any more when the directory has allowed the source to go on (docs/directory.md, "Users who move"). */
+ * cannot commit any more when the directory has allowed the source to go on (docs/internals/directory.md, "Users who
+ * move"). */
 #ifndef ROOST_BACKEND_USER_MOVE_SOURCE_H
 #define ROOST_BACKEND_USER_MOVE_SOURCE_H
 

@@ -1,5 +1,5 @@
-/* outbox.h - the master works off the outboxes of its partitions (sieve_records.h, docs/sieve-outbox.md), on threads
- * that nothing else needs. */
+/* outbox.h - the master works off the outboxes of its partitions (sieve_records.h, docs/reference/sieve-delivery.md),
+ * on threads that nothing else needs. */
 #ifndef ROOST_BACKEND_SIEVE_OUTBOX_H
 #define ROOST_BACKEND_SIEVE_OUTBOX_H
 

@@ -1,4 +1,4 @@
-/* outbox_job.c - the bytes of a job (docs/reference/formats.md, "Sieve"). */
+/* outbox_job.c - the bytes of a job (docs/internals/formats.md, "Sieve"). */
 #include "outbox_job.h"
 
 #include "cursor.h"

@@ -7,7 +7,7 @@
  * 3. The old process finishes its sessions (drain.c) and ends.
  *
  * If the new process ends before step 2, the old one notices that its connection is closed, and nothing has changed. If
- * the old one ends, the new one has the sockets and goes on. What they say to each other: docs/reference/formats.md "A
+ * the old one ends, the new one has the sockets and goes on. What they say to each other: docs/internals/formats.md "A
  * frontend's successor". All on the main thread. */
 #ifndef ROOST_ROLE_PRIVATE_H
 #define ROOST_ROLE_PRIVATE_H

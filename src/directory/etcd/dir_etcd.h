@@ -8,7 +8,7 @@
  * What is not durable, who is connected where (presence), is kept there too, under a lease: a mupdate server that dies
  * is forgotten with its connections after DIR_ETCD_LEASE_S seconds.
  *
- * Threads: the writer's (dir_etcd_batch), one that watches, one that keeps the lease. Keys: docs/reference/formats.md.
+ * Threads: the writer's (dir_etcd_batch), one that watches, one that keeps the lease. Keys: docs/internals/formats.md.
  */
 #ifndef ROOST_DIRECTORY_DIR_ETCD_H
 #define ROOST_DIRECTORY_DIR_ETCD_H

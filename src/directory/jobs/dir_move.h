@@ -1,4 +1,4 @@
-/* dir_move.h - the directory's records as text, to move them from one store to another (docs/reference/formats.md
+/* dir_move.h - the directory's records as text, to move them from one store to another (docs/internals/formats.md
  * "Exported directory"). Which store is meant the configuration says, as for the mupdate server. Main thread. */
 #ifndef ROOST_DIRECTORY_DIR_MOVE_H
 #define ROOST_DIRECTORY_DIR_MOVE_H

@@ -1,4 +1,4 @@
-/* dir_moves_foreign.c - what only moves to Cyrus need (docs/directory.md, "Moves to Cyrus"). */
+/* dir_moves_foreign.c - what only moves to Cyrus need (docs/internals/directory.md, "Moves to Cyrus"). */
 #include "dir_jobs_private.h"
 #include "location.h"
 #include "option_words.h"

@@ -1,4 +1,4 @@
-/* frontend_list.h - the stored list of frontends, one value for all of them (docs/reference/formats.md "Directory").
+/* frontend_list.h - the stored list of frontends, one value for all of them (docs/internals/formats.md "Directory").
  * Pure. */
 #ifndef ROOST_DIRECTORY_FRONTEND_LIST_H
 #define ROOST_DIRECTORY_FRONTEND_LIST_H

@@ -1,4 +1,4 @@
-/* record_codec.h - records and configurations to and from bytes, as they are stored (docs/reference/formats.md
+/* record_codec.h - records and configurations to and from bytes, as they are stored (docs/internals/formats.md
  * "Directory"). Pure. */
 #ifndef ROOST_DIRECTORY_RECORD_CODEC_H
 #define ROOST_DIRECTORY_RECORD_CODEC_H

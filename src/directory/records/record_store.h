@@ -1,6 +1,6 @@
 /* record_store.h - the directory's records on disk: mailboxes, who deleted a name last, servers' configurations.
  *
- * Formats: docs/reference/formats.md "Directory". Functions that change take a write transaction of the writer's
+ * Formats: docs/internals/formats.md "Directory". Functions that change take a write transaction of the writer's
  * thread. */
 #ifndef ROOST_DIRECTORY_RECORD_STORE_H
 #define ROOST_DIRECTORY_RECORD_STORE_H

@@ -23,7 +23,7 @@
 #define DIR_FILTERS_MAX MUPDATE_ARGS_MAX
 /* Writes of one session on their way at once. */
 #define DIR_WRITES_MAX 256
-/* Of the extension, that is offered (docs/reference/formats.md, "MUPDATE"). */
+/* Of the extension, that is offered (docs/internals/formats.md, "MUPDATE"). */
 #define DIR_LEVEL 4
 #define DIR_LEVEL_JOBS 3  /* from which on clients know of jobs */
 #define DIR_LEVEL_MOVES 4 /* and of moves */

@@ -1,4 +1,4 @@
-/* dir_terms.c - who is master: terms and promotions, as commands that begin with X (docs/reference/formats.md,
+/* dir_terms.c - who is master: terms and promotions, as commands that begin with X (docs/internals/formats.md,
  * "MUPDATE"). Whoever watches hears of every change, members before the configuration that names them, and before
  * anybody is answered. */
 #include <stdlib.h>

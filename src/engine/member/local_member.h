@@ -124,8 +124,8 @@ enum member_directory_verb {
 	                     target: while it is missing the source keeps its copy, in case that the directory is lost
 	                   */
 
-	/* A move (docs/directory.md "Users who move"). NAME is the job's FROM; ACL, but for the first, its id.
-	 * A source that speaks for Cyrus has in OPTIONS the location for COMMIT, and the server for USER_DONE. */
+	/* A move (docs/internals/directory.md "Users who move"). NAME is the job's FROM; ACL, but for the first, its
+	 * id. A source that speaks for Cyrus has in OPTIONS the location for COMMIT, and the server for USER_DONE. */
 	MEMBER_MOVE,        /* begin one, of all that is at and below NAME, to the server ACL; OPTIONS: `request`, or
 	                       `source` where NAME itself is at another server. TEXT: its id */
 	MEMBER_MOVE_STATE,  /* from the target: COPIED of TOTAL bytes; OPTIONS: what is in the way, for people. At most

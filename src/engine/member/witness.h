@@ -1,5 +1,5 @@
 /* witness.h - a small process beside the backend that sees it end, and tells the followers: they need not wait for the
- * lease of a master whose process has ended (docs/replication.md, "A witness").
+ * lease of a master whose process has ended (docs/internals/replication.md, "Terms and leases").
  *
  * It knows a secret, of which this process's followers have the digest. Who shows the secret proves that the process
  * has ended; so it needs no password, and tells of this process and no other of the member. */

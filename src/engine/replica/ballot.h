@@ -1,5 +1,6 @@
 /* ballot.h - a member has a core for each partition, and one term for all. The cores' questions (ACTION_ASK) are put
- * together here, and the directory is asked one at a time (docs/replication.md, "Several partitions"). Pure. */
+ * together here, and the directory is asked one at a time (docs/internals/replication.md, "Several partitions"). Pure.
+ */
 #ifndef ROOST_REPLICA_BALLOT_H
 #define ROOST_REPLICA_BALLOT_H
 

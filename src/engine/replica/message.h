@@ -1,5 +1,5 @@
 /* message.h - what members say to each other, as bytes. One message is one frame of the sync stream; the frame's length
- * is the transport's. Format: docs/reference/formats.md "Sync stream". Pure. */
+ * is the transport's. Format: docs/internals/formats.md "Sync stream". Pure. */
 #ifndef ROOST_REPLICA_MESSAGE_H
 #define ROOST_REPLICA_MESSAGE_H
 

@@ -9,7 +9,7 @@
  *
  * Each page of the file has a hash: what a disk has changed is FULLTEXT_DAMAGED, not a hit that is missing. A crash of
  * the process or the machine leaves what was committed, or, after a loss of power, what was some commits ago. Format:
- * docs/reference/formats.md "Search index".
+ * docs/internals/formats.md "Search index".
  *
  * One writer (struct fulltext), on one thread; beside it any number of readers, each used by one thread at a time. */
 #ifndef ROOST_FULLTEXT_H

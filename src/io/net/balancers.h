@@ -1,5 +1,5 @@
 /* balancers.h - which connections begin with a PROXY header, and what is believed of it: the keys proxy_protocol_*
- * (docs/balancers.md). The configuration decides, never what a peer sends. Any thread. */
+ * (docs/reference/balancers.md). The configuration decides, never what a peer sends. Any thread. */
 #ifndef ROOST_NET_BALANCERS_H
 #define ROOST_NET_BALANCERS_H
 

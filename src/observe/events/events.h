@@ -1,7 +1,7 @@
 /* events.h - log events go to a webhook and to an OpenTelemetry collector, under the names of RFC 5423.
  *
- * Nobody who logs waits for a receiver. What is promised: docs/webhook.md. There is one set of senders in a process.
- * On the main thread, but for events_metrics(). */
+ * Nobody who logs waits for a receiver. What is promised: docs/reference/webhook.md. There is one set of senders in a
+ * process. On the main thread, but for events_metrics(). */
 #ifndef ROOST_EVENTS_EVENTS_H
 #define ROOST_EVENTS_EVENTS_H
 

@@ -1,5 +1,5 @@
 /* trace_line.h - one thing that has happened to mail, as a struct and as a line of the record. Pure.
- * Format: docs/reference/formats.md "Trace record". Fields: docs/trace.md. */
+ * Format: docs/internals/formats.md "Trace record". Fields: docs/reference/trace.md. */
 #ifndef ROOST_TRACE_LINE_H
 #define ROOST_TRACE_LINE_H
 

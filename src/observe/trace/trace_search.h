@@ -1,4 +1,4 @@
-/* trace_search.h - the lines of a record that match any of some terms (docs/reference/formats.md "Trace record"). */
+/* trace_search.h - the lines of a record that match any of some terms (docs/internals/formats.md "Trace record"). */
 #ifndef ROOST_TRACE_SEARCH_H
 #define ROOST_TRACE_SEARCH_H
 

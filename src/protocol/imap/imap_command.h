@@ -71,7 +71,7 @@ enum imap_verb {
 	IMAP_XFILE,       /* another server's master: file a message for a script (cmd_xfile.c) */
 	IMAP_XCARRY,      /* another server's master: give it the mailboxes that a job says (move_source.c) */
 	IMAP_XFER,        /* an administrator's, as Cyrus has it: move a user, or a shared tree, to another server */
-	IMAP_XAUTOCREATE, /* a frontend's: have the user's INBOX made here, if he has none (docs/reference/formats.md)
+	IMAP_XAUTOCREATE, /* a frontend's: have the user's INBOX made here, if he has none (docs/internals/formats.md)
 	                   */
 	IMAP_XOPERATION,  /* a frontend's: the next command has this id, and is done once (the same page) */
 	IMAP_XCAUSE,      /* a frontend's: the IMAP event that the next command causes (likewise) */

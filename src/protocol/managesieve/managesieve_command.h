@@ -23,7 +23,7 @@ enum managesieve_verb {
 	MANAGESIEVE_SETACTIVE,
 	MANAGESIEVE_DELETESCRIPT,
 	MANAGESIEVE_RENAMESCRIPT,
-	MANAGESIEVE_XAUTOCREATE, /* these two: docs/reference/formats.md */
+	MANAGESIEVE_XAUTOCREATE, /* these two: docs/internals/formats.md */
 	MANAGESIEVE_XOPERATION,
 };
 

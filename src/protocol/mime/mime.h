@@ -44,7 +44,7 @@ struct mime_part *mime_parse(struct bytes message, const struct mime_limits *lim
 void mime_write_envelope(struct buffer *to, struct bytes header);
 void mime_write_structure(struct buffer *to, struct bytes message, const struct mime_part *part, bool is_extended);
 
-/* Parse MESSAGE and append the blob. Format: docs/reference/formats.md "Message structure". */
+/* Parse MESSAGE and append the blob. Format: docs/internals/formats.md "Message structure". */
 void mime_blob_write(struct buffer *to, struct bytes message, const struct mime_limits *limits);
 
 /* Add 1 with each release whose parser makes another blob of some message: stored mail is then parsed again. */

@@ -1,4 +1,4 @@
-/* node_line.h - the lines of the extension (docs/reference/formats.md, "MUPDATE") in which a daemon tells the mupdate
+/* node_line.h - the lines of the extension (docs/internals/formats.md, "MUPDATE") in which a daemon tells the mupdate
  * server where it serves, and others are told so. Pure.
  *
  * Level 2 has one form for members and frontends, XSERVE, with all addresses in one argument (services.h). Level 1 has

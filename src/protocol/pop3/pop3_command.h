@@ -21,7 +21,7 @@ enum pop3_verb {
 	POP3_RSET,
 	POP3_TOP,
 	POP3_UIDL,
-	POP3_XRESUME, /* of a frontend: see docs/reference/formats.md, "POP3 between frontend and backend" */
+	POP3_XRESUME, /* of a frontend: see docs/internals/formats.md, "POP3 between frontend and backend" */
 	POP3_XMARK,
 	POP3_XLOGIN,
 	POP3_XPEER,

@@ -161,8 +161,8 @@ static void test_names_that_cannot_be_kept(void **state)
 	assert_int_equal(commit(f), 1);
 }
 
-/* The table of states, docs/architecture.md. What is there, what is asked, by whom; then the answer, whether followers
- * are told, whether it counts as a move, and what is there afterwards. */
+/* The table of states, docs/internals/directory.md. What is there, what is asked, by whom; then the answer, whether
+ * followers are told, whether it counts as a move, and what is there afterwards. */
 static const struct {
 	enum record_command command;
 	enum record_state now;

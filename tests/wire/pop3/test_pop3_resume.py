@@ -1,4 +1,4 @@
-"""XRESUME and XMARK, with which a frontend goes on with a POP3 session at another master (docs/reference/formats.md)."""
+"""XRESUME and XMARK, with which a frontend goes on with a POP3 session at another master (docs/internals/formats.md)."""
 import pytest
 
 from pop3 import Pop3

@@ -1,5 +1,5 @@
 /* move_out.h - a tree moves to a Cyrus server. That knows of no jobs, so this server does the target's part for it
- * (docs/directory.md, "Moves to Cyrus"). */
+ * (docs/internals/directory.md, "Moves to Cyrus"). */
 #ifndef ROOST_BACKEND_TO_CYRUS_MOVE_OUT_H
 #define ROOST_BACKEND_TO_CYRUS_MOVE_OUT_H
 

@@ -1,4 +1,4 @@
-/* XSCRIPTS, for `roost sieve list` (docs/reference/formats.md, "Sieve"): a user's scripts, and why the active one
+/* XSCRIPTS, for `roost sieve list` (docs/internals/formats.md, "Sieve"): a user's scripts, and why the active one
  * cannot run; or, without a mailbox, the users of this server whose scripts cannot. */
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* entry_repair.c - entries that this member's disk has spoilt are fetched from another member and put back; and the
- * same for others (docs/reference/formats.md, "Sync stream", WANTED, ENTRY, NONE).
+ * same for others (docs/internals/formats.md, "Sync stream", WANTED, ENTRY, NONE).
  *
  * A reader or the scrubber names an entry. Whoever names one that is being repaired waits for the same. The members
  * with a connection are asked in turn, each for at most ASK_MS; what comes is checked and written on the pool, and the

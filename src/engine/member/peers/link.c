@@ -1,4 +1,4 @@
-/* link.c - frames on a connection with another member: u32 length and bytes (docs/reference/formats.md, "Sync stream").
+/* link.c - frames on a connection with another member: u32 length and bytes (docs/internals/formats.md, "Sync stream").
  * Once it is authenticated each frame is a message of the replica core, or for who sends or receives by itself. */
 #include "link.h"
 

@@ -1,4 +1,4 @@
-/* links.c - connections between the members of a server (docs/reference/formats.md, "Sync stream").
+/* links.c - connections between the members of a server (docs/internals/formats.md, "Sync stream").
  *
  * The follower dials: magic, then frames (link.c), of which the first ones are the login (link_login.c). TLS from the
  * first byte if this member has a certificate. The first writer listens for all: who wants another partition names it

@@ -1,5 +1,5 @@
 /* backup_manifest.h - the record of a partition's backup: its server, its last complete run, and where each base ends
- * (docs/reference/formats.md, "Backup"). It is stored twice, so that a lost manifest is told from a backup of an older
+ * (docs/internals/formats.md, "Backup"). It is stored twice, so that a lost manifest is told from a backup of an older
  * version, which has none. */
 #ifndef ROOST_STORE_TRANSFER_BACKUP_MANIFEST_H
 #define ROOST_STORE_TRANSFER_BACKUP_MANIFEST_H

@@ -2,7 +2,7 @@
  * partition as it was at any LSN that they hold.
  *
  * A *base* is a directory named for its LSN: the checkpoint of that LSN, the bodies it refers to, and all entries after
- * it that were added since (docs/reference/formats.md, "Backup"). A crash at any moment leaves what was there, and at
+ * it that were added since (docs/internals/formats.md, "Backup"). A crash at any moment leaves what was there, and at
  * most unnamed files that the next run writes over. */
 #ifndef ROOST_STORE_TRANSFER_STORE_BACKUP_H
 #define ROOST_STORE_TRANSFER_STORE_BACKUP_H

@@ -1,5 +1,5 @@
 /* import.h - INTENT_IMPORT: mailboxes come from a server that is not Roost, with the numbers that they have there
- * (docs/storage.md, "Imported mailboxes").
+ * (docs/internals/storage.md, "Imported mailboxes").
  *
  * A new mailbox gets the name of a standby copy (names_is_standby()), is filled in batches, and is renamed when it is
  * complete. Later batches may go into the live mailbox. Quotas refuse nothing. A batch that is refused may be partly
@@ -22,7 +22,7 @@
 #define IMPORT_UIDL "uidl"       /* a value of `uidl_format` */
 #define IMPORT_ADOPTED "adopted" /* it was taken over from another server of the murder: "yes", or */
 #define IMPORT_UNTOLD "untold"   /* while the directory may not know that */
-/* Users of attributes of the server (docs/reference/formats.md); a unique id or a reader follows. */
+/* Users of attributes of the server (docs/internals/formats.md); a unique id or a reader follows. */
 #define IMPORT_NAME_OF IMPORT_USER "-id:"
 #define IMPORT_READERS_OF IMPORT_USER "-readers:"
 #define IMPORT_SEEN_BY IMPORT_USER "-seen:"

@@ -6,7 +6,7 @@
  * succeed and fail one by one. Any that changes messages may answer NO_SPACE: there is no room for it on the disk.
  *
  * A *reader* is the user whose \Seen is meant, in a mailbox that is not his own; empty: the common one is, as of the
- * owner (docs/storage.md, "Seen state").
+ * owner (docs/internals/storage.md, "Seen state").
  *
  * BUGS: an intent over very many messages (100,000: some 0.3 s) holds the writer thread for that long. */
 #ifndef ROOST_STORE_CHANGES_INTENT_H
@@ -432,7 +432,7 @@ struct intent_answer {
 	struct bytes new_name, new_acl, gone_name; /* empty: none. In the arena, or the item's */
 };
 
-/* Who wants it, for the log (docs/trace.md). Any text may be empty. */
+/* Who wants it, for the log (docs/reference/trace.md). Any text may be empty. */
 struct intent_origin {
 	struct bytes id, user, client, via, sender, msgid, queue, job;
 	struct bytes authcid; /* who has logged in as USER, unless that was a proxy */

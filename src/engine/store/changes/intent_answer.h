@@ -1,5 +1,5 @@
 /* intent_answer.h - the answer to an intent as bytes: an entry carries them, so that whoever is master later can give
- * the same answer again (docs/reference/formats.md, "Operations"). */
+ * the same answer again (docs/internals/formats.md, "Operations"). */
 #ifndef ROOST_STORE_CHANGES_INTENT_ANSWER_H
 #define ROOST_STORE_CHANGES_INTENT_ANSWER_H
 

@@ -1,5 +1,5 @@
 /* ops_seen.h - whose \Seen an intent changes, and what is written down before it is changed for the first time
- * (docs/storage.md, "Seen state"). */
+ * (docs/internals/storage.md, "Seen state"). */
 #ifndef ROOST_STORE_CHANGES_OPS_SEEN_H
 #define ROOST_STORE_CHANGES_OPS_SEEN_H
 

@@ -1,5 +1,5 @@
 /* compressed_body.h - a message as zstd frames, one for each ENTRY_BLOCK of it, so that a part can be read without the
- * rest (docs/reference/formats.md, "Entries"). Any thread. */
+ * rest (docs/internals/formats.md, "Entries"). Any thread. */
 #ifndef ROOST_STORE_ENTRIES_COMPRESSED_BODY_H
 #define ROOST_STORE_ENTRIES_COMPRESSED_BODY_H
 

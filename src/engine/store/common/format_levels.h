@@ -3,7 +3,7 @@
  * A member refuses a journal with entries that it does not know. So nothing may be written before store_format_level()
  * has reached its level, which happens once all members of the server can read it. A new entry type, a new field or a
  * new table gets a name here, at the level after the last release's. Level 0 is the first release. See
- * docs/reference/formats.md, "Format level". */
+ * docs/internals/formats.md, "Format level". */
 #ifndef ROOST_STORE_COMMON_FORMAT_LEVELS_H
 #define ROOST_STORE_COMMON_FORMAT_LEVELS_H
 

@@ -72,7 +72,7 @@ enum salvage_outcome {
 /* The reason in words. */
 const char *salvage_outcome_text(enum salvage_outcome o);
 
-/* An item as bytes, but for its body, which is given beside it (docs/reference/formats.md, "Salvage").
+/* An item as bytes, but for its body, which is given beside it (docs/internals/formats.md, "Salvage").
  */
 void salvage_item_write(struct buffer *to, const struct salvage_item *item);
 /* Lists live in A, bytes are borrowed. False with WHY: malformed. */

@@ -1,4 +1,4 @@
-/* sieve_records.h - where a partition keeps what Sieve needs (docs/reference/formats.md, "Sieve"). */
+/* sieve_records.h - where a partition keeps what Sieve needs (docs/internals/formats.md, "Sieve"). */
 #ifndef ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 #define ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 

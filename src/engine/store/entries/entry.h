@@ -1,4 +1,4 @@
-/* entry.h - the entries of the journal: one effect each, as bytes and as structs (docs/reference/formats.md,
+/* entry.h - the entries of the journal: one effect each, as bytes and as structs (docs/internals/formats.md,
  * "Entries"). Pure.
  *
  * The bytes of an entry are its head (a fixed header and the effect's data) and, for a message, its body. They are the

@@ -1,4 +1,4 @@
-/* entry_event.c - the bytes of an event (docs/reference/formats.md, "Sieve"), and the limits on those that wait. */
+/* entry_event.c - the bytes of an event (docs/internals/formats.md, "Sieve"), and the limits on those that wait. */
 #include "entry_event.h"
 
 #include <endian.h>

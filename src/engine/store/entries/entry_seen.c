@@ -1,5 +1,5 @@
-/* entry_seen.c - SEEN: messages of one mailbox that a reader has seen, or has not (docs/storage.md, "Seen state").
- * Other flags that the same command has changed are in it, too: it is one change, with one modseq.
+/* entry_seen.c - SEEN: messages of one mailbox that a reader has seen, or has not (docs/internals/storage.md, "Seen
+ * state"). Other flags that the same command has changed are in it, too: it is one change, with one modseq.
  *
  * Without a modseq it says what a reader begins with: nobody is told, as nothing is seen otherwise than before. */
 #include "apply_private.h"

@@ -1,5 +1,5 @@
-/* parcel_form.h - a parcel as bytes (docs/reference/formats.md, "Parcels"), and a target's position. Pure. For the
- * files of store/.
+/* parcel_form.h - a parcel as bytes (docs/internals/formats.md, "Batches of a move"), and a target's position. Pure.
+ * For the files of store/.
  *
  * A parcel is a head, which the target journals as it is, and the messages' bytes. What is of a mailbox are records of
  * the source's index, without its number there. */

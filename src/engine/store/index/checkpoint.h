@@ -1,5 +1,5 @@
 /* checkpoint.h - the index at one LSN as a stream of bytes: written from a snapshot to any sink, and read from any
- * source in pieces (docs/reference/formats.md, "Checkpoint"). Memory is bounded by one block, some 256 KiB or one
+ * source in pieces (docs/internals/formats.md, "Checkpoint"). Memory is bounded by one block, some 256 KiB or one
  * larger record.
  *
  * Files of it, named for their LSN in the journal's directory, are checkpoint_file.c. */

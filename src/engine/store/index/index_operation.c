@@ -1,5 +1,5 @@
 /* index_operation.c - the table "operation": a session's id -> number and hash of its command, time, and for each
- * intent of the command its number and answer (docs/reference/formats.md, "Index"). */
+ * intent of the command its number and answer (docs/internals/formats.md, "Index"). */
 #include "index_operation.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* index_seen.h - who has seen what: the table "seen" (docs/storage.md, "Seen state").
+/* index_seen.h - who has seen what: the table "seen" (docs/internals/storage.md, "Seen state").
  *
  * A mailbox has a *common* \Seen, the flag in the messages' own records. A *reader* is a user who has a \Seen of his
  * own there. The reader without a name stands for all who have none yet: what he has seen is what they begin with.

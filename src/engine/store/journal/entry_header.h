@@ -1,5 +1,5 @@
 /* entry_header.h - the fixed header of an entry, which is all that the journal knows of it. The fields that follow
- * are in entry.h (docs/reference/formats.md, "Entries"). Pure. */
+ * are in entry.h (docs/internals/formats.md, "Entries"). Pure. */
 #ifndef ROOST_STORE_JOURNAL_ENTRY_HEADER_H
 #define ROOST_STORE_JOURNAL_ENTRY_HEADER_H
 

@@ -1,4 +1,4 @@
-/* journal.h - the append-only log of a partition: segments of batches of entries (docs/reference/formats.md,
+/* journal.h - the append-only log of a partition: segments of batches of entries (docs/internals/formats.md,
  * "Journal").
  *
  * A batch is what one flush writes and syncs. A batch is begun only after the one before it was synced, so a crash can

@@ -1,4 +1,4 @@
-/* segment.h - one file of the journal, mapped into memory (docs/reference/formats.md, "Journal"). */
+/* segment.h - one file of the journal, mapped into memory (docs/internals/formats.md, "Journal"). */
 #ifndef ROOST_STORE_JOURNAL_SEGMENT_H
 #define ROOST_STORE_JOURNAL_SEGMENT_H
 

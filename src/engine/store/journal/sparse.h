@@ -1,5 +1,5 @@
 /* sparse.h - writing a sparse segment: some of the entries of a range of LSNs, in a file that is complete and synced
- * before anybody looks at it (docs/reference/formats.md, "Sparse segments"). */
+ * before anybody looks at it (docs/internals/formats.md, "Sparse segments"). */
 #ifndef ROOST_STORE_JOURNAL_SPARSE_H
 #define ROOST_STORE_JOURNAL_SPARSE_H
 

@@ -64,7 +64,7 @@ bool cyrus_spool_check_dir(const char *dir, struct fault *why)
 	return store_has_journal(dir) || !(lies_in_spool(dir) || holds_spool(dir, 0, &names)) ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "the directory is part of a Cyrus spool, which Roost neither reads nor writes: keep the "
-	                 "partition's name, give it an empty directory, and move the mail there (docs/cyrus.md)");
+	                 "partition's name, give it an empty directory, and move the mail there (docs/migration.md)");
 }
 
 bool cyrus_spool_check(const struct config *c, struct fault *why)

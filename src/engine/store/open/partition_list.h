@@ -1,4 +1,4 @@
-/* partition_list.h - which partitions belong together (docs/reference/formats.md, "Several partitions").
+/* partition_list.h - which partitions belong together (docs/internals/formats.md, "Several partitions").
  *
  * The mupdate server knows the identity of a member's first partition only. That one lists the others in
  * DIR/partitions, so that a disk that is missing, empty or old is noticed. Each of those has its name in DIR/name. */

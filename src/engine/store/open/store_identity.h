@@ -1,4 +1,4 @@
-/* store_identity.h - whose partition this is: DIR/identity (docs/reference/formats.md "Identity of a partition").
+/* store_identity.h - whose partition this is: DIR/identity (docs/internals/formats.md "Identity of a partition").
  *
  * It is made with the partition and stays with it: what is received from another member, restored, or salvaged does not
  * bring another one along. A copy of the directory has the same identity. So the mupdate server counts the runs,

@@ -1,4 +1,4 @@
-/* salvage_file.h - the files of a partition's salvage/ directory (docs/reference/formats.md, "Salvage"):
+/* salvage_file.h - the files of a partition's salvage/ directory (docs/internals/formats.md, "Salvage"):
  *
  *	EPOCH-LSN.suffix	the entries from LSN on, of EPOCH first, while they are being put aside
  *	EPOCH-LSN.items		what they came to; kept until each item is merged or discarded

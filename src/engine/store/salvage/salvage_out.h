@@ -1,4 +1,4 @@
-/* salvage_out.h - shared by the files that write salvage/ (docs/reference/formats.md, "Salvage"). */
+/* salvage_out.h - shared by the files that write salvage/ (docs/internals/formats.md, "Salvage"). */
 #ifndef ROOST_STORE_SALVAGE_SALVAGE_OUT_H
 #define ROOST_STORE_SALVAGE_SALVAGE_OUT_H
 

@@ -1,4 +1,4 @@
-/* store_dump.c - a partition's logical content as sorted text (docs/reference/formats.md, "Dump"). */
+/* store_dump.c - a partition's logical content as sorted text (docs/internals/formats.md, "Dump"). */
 #include "recent_record.h"
 
 #include "dump_text.h"

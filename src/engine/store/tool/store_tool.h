@@ -7,7 +7,7 @@
 #include "store.h"
 
 /* Print the partition's logical content at the last commit to OUT: sorted text, byte-identical on members at one LSN
- * (docs/reference/formats.md "Dump"). Also while a daemon has it open. false with WHY set. */
+ * (docs/internals/formats.md "Dump"). Also while a daemon has it open. false with WHY set. */
 bool store_dump(const struct store_options *options, FILE *out, struct fault *why);
 /* The same of an open store. Any thread. */
 bool store_dump_open(struct store *s, FILE *out, struct fault *why);

@@ -1,5 +1,5 @@
 /* undelete.h - what an operator asks of a running member about expunged messages: files in DIR/undelete
- * (docs/reference/formats.md). The verb writes "NAME.request", the daemon takes it away and writes "NAME.answer", a
+ * (docs/internals/formats.md). The verb writes "NAME.request", the daemon takes it away and writes "NAME.answer", a
  * line, which the verb takes away. */
 #ifndef ROOST_STORE_CHANGES_UNDELETE_H
 #define ROOST_STORE_CHANGES_UNDELETE_H

@@ -1,6 +1,6 @@
 /* store_copy.h - checkpoints, and a whole copy of a partition from one member to another.
  *
- * A *checkpoint* is the index at one LSN as a file of the journal's directory (docs/reference/formats.md,
+ * A *checkpoint* is the index at one LSN as a file of the journal's directory (docs/internals/formats.md,
  *"Checkpoint"). It is made in three steps, as a flush is: store_checkpoint_begin() on the writer thread,
  *store_checkpoint_run() on any other, store_checkpoint_done() on the writer thread.
  *

@@ -1,4 +1,4 @@
-/* index_tables.h - the tables of the index, and their keys (docs/reference/formats.md, "Index").
+/* index_tables.h - the tables of the index, and their keys (docs/internals/formats.md, "Index").
  * Only the files of index/ can include it. */
 #ifndef ROOST_STORE_INDEX_INDEX_TABLES_H
 #define ROOST_STORE_INDEX_INDEX_TABLES_H

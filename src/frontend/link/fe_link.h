@@ -14,8 +14,8 @@
  * reads and writes CONN directly.
  *
  * A link belongs to its shard's loop. It ends once, by fe_link_fail(), fe_link_abort() or fe_link_close(); later calls
- * of these do nothing. After the end only fini() is called, and the memory stays valid until control returns to the
- * loop. */
+ * of these do nothing. The only callbacks after the end are lost(), from within fe_link_fail(), and fini(), from the
+ * loop. So the memory stays valid until control returns to the loop. */
 #ifndef ROOST_FRONTEND_LINK_FE_LINK_H
 #define ROOST_FRONTEND_LINK_FE_LINK_H
 
@@ -113,7 +113,7 @@ bool fe_link_read_line(struct fe_link *l, size_t max, const char *too_long,
 void fe_link_set_timeout(struct fe_link *l, uint32_t ms);
 /* Shorten the timeout if the backend is frozen or no longer the master, and restore it if the backend has recovered. */
 void fe_link_check_master(struct fe_link *l);
-/* Do that for all of SHARD's links to SERVER. */
+/* Do that for all of SHARD's links to SERVER, except idle ones in a pool. No link ends within this call. */
 void fe_links_check_master(struct fe_shard *shard, const char *server);
 
 /* End the link immediately, and call lost() with WHY. */

@@ -19,7 +19,7 @@ struct selected {
 	mailbox_id_t id;
 	uint32_t uidvalidity;
 	acl_rights_t rights;
-	struct bytes reader; /* session_reader() */
+	struct bytes reader; /* mail_reader() */
 	bool is_examine;
 	bool is_readonly;        /* EXAMINE, or no right to change anything */
 	bool hears_annotations;  /* by SELECT (ANNOTATE) */

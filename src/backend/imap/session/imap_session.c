@@ -94,6 +94,7 @@ void session_bye(struct session *s, const char *text)
 	if (s->state == SESSION_SELECTED) {
 		/* The watch may be calling us: it and the box go with the session. */
 		s->state = SESSION_ENDING;
+		s->client.is_closing = true;
 		return;
 	}
 	session_enter(s, SESSION_ENDING);

@@ -36,9 +36,14 @@ static size_t most(const struct session *s)
 	return s->backend->limits->message_limit;
 }
 
+bool limit_is_exceeded(const struct session *s, size_t count)
+{
+	return most(s) > 0 && count > most(s);
+}
+
 void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t *count)
 {
-	if (most(s) == 0 || *count <= most(s))
+	if (!limit_is_exceeded(s, *count))
 		return;
 	*index += *count - most(s);
 	*count = most(s);
@@ -55,7 +60,7 @@ enum cmd_step limit_refuse(struct session *s, struct command *cmd)
 
 bool limit_refuses(struct session *s, struct command *cmd, const uint32_t *index, size_t count)
 {
-	if (most(s) == 0 || count <= most(s))
+	if (!limit_is_exceeded(s, count))
 		return false;
 	(void)limit_refuse(s, cmd);
 	buffer_addf(answer_code(cmd), " %u", s->selected->uids[index[count - most(s)]]);

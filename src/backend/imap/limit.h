@@ -9,6 +9,7 @@
 enum cmd_step limit_answer_error(struct session *s, struct command *cmd, const struct mail_error *e);
 enum cmd_step limit_answer(struct session *s, struct command *cmd, const struct limit_hit *hit);
 
+bool limit_is_exceeded(const struct session *s, size_t count);
 /* Keep of the COUNT ascending indices at *INDEX the last, as many as are allowed; then the command's OK tells so. */
 void limit_cut(struct session *s, struct command *cmd, uint32_t **index, size_t *count);
 /* Whether COUNT ascending indices are too many for a command that is done as a whole or not at all: then the tagged

@@ -61,9 +61,9 @@ static void report_copy_progress(struct client *c, uint64_t done, uint64_t total
 	inprogress_tell(s, s->cmd, done, total);
 }
 
-/* Rights are checked before the answers that depend on the set. False: the tagged answer is set. */
-static bool needs_copying(struct session *s, struct command *cmd, const struct mail_copy *copy, const uint32_t *index,
-                          size_t count)
+/* Answer a command that does not reach mail_copy(). Missing rights in the target are reported first. */
+static enum cmd_step answer_without_copy(struct session *s, struct command *cmd, const struct mail_copy *copy,
+                                         const uint32_t *index, size_t count)
 {
 	struct store_view *v = session_view(s, cmd);
 	struct mailbox m;
@@ -72,16 +72,12 @@ static bool needs_copying(struct session *s, struct command *cmd, const struct m
 
 	store_view_close(&v);
 	if (!is_found)
-		return false;
-	if (copy->is_move && s->selected->is_readonly) {
-		(void)answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
-		return false;
-	}
+		return CMD_DONE;
+	if (copy->is_move && s->selected->is_readonly)
+		return answer_no(cmd, "READ-ONLY", "the mailbox was opened read-only");
 	if (copy->is_move && !session_allows(s, cmd, MAY_TAKE, s->selected->rights))
-		return false;
-	if (count == 0)
-		(void)answer_ok(cmd, "nothing to do");
-	return count > 0 && (copy->is_move || !limit_refuses(s, cmd, index, count));
+		return CMD_DONE;
+	return limit_refuses(s, cmd, index, count) ? CMD_DONE : answer_ok(cmd, "nothing to do");
 }
 
 enum cmd_step cmd_copy(struct session *s, struct command *cmd)
@@ -92,9 +88,11 @@ enum cmd_step cmd_copy(struct session *s, struct command *cmd)
 
 	if (!selected_resolve(s->selected, &cmd->c.set, cmd->c.is_uid, &cmd->arena, &index, &count))
 		return answer_bad(cmd, "no message of that number");
-	if (!session_name(s, cmd, cmd->c.target, &copy.target) ||
-	    (!s->client.is_repeated && !needs_copying(s, cmd, &copy, index, count)))
+	if (!session_name(s, cmd, cmd->c.target, &copy.target))
 		return CMD_DONE;
+	if (!s->client.is_repeated &&
+	    (count == 0 || (copy.is_move ? s->selected->is_readonly : limit_is_exceeded(s, count))))
+		return answer_without_copy(s, cmd, &copy, index, count);
 	if (copy.is_move)
 		limit_cut(s, cmd, &index, &count);
 	copy.source = selected_set(s->selected, index, count, &cmd->arena);

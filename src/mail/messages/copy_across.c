@@ -373,8 +373,10 @@ static void begin_step(struct copying *x, struct store_view *v)
 	}
 	while (x->at < x->count && sum->uid_count > 0 && x->uids[x->at] <= sum->uids[sum->uid_count - 1].last)
 		x->at++;
-	/* A command that was complete leaves alone what its set has gained since. */
-	if (x->at == x->count || x->crossing->state == CROSSING_COPIED) {
+	/* A command that was complete leaves alone what its set has gained since. A new one without messages continues,
+	 * because its source may have been deleted. */
+	if ((x->at == x->count && (x->count > 0 || x->crossing->is_repeated)) ||
+	    x->crossing->state == CROSSING_COPIED) {
 		finish_crossing(x);
 		return;
 	}

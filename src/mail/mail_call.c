@@ -75,6 +75,7 @@ static void deliver_result(void *arg)
 	struct mail_call *call = arg;
 	struct client *c = call->user.client;
 
+	loop_release(call->loop);
 	if (c != NULL) {
 		const struct crash_suspect outer = crash_enter(c->shard, c->id);
 
@@ -87,6 +88,7 @@ static void deliver_result(void *arg)
 
 void mail_call_end(struct mail_call *call)
 {
+	loop_hold(call->loop); /* a loop that is stopping could drop the post */
 	loop_post(call->loop, deliver_result, call);
 }
 

@@ -23,6 +23,7 @@ static struct fixture {
 	struct shard shard;
 	struct client client;
 	struct mail_user fred, bob;
+	size_t gate_passes; /* changes that have entered the gate and not left it */
 
 	/* The last result of fixture_done(): */
 	struct mail_error error;
@@ -89,6 +90,7 @@ static inline enum move_gate_state fixture_enter_gate(struct mail_server *s, str
 {
 	(void)s;
 	(void)p;
+	fx.gate_passes++;
 	return MOVE_GATE_OPEN;
 }
 
@@ -96,6 +98,7 @@ static inline void fixture_leave_gate(struct mail_server *s, struct move_gate_pa
 {
 	(void)s;
 	(void)p;
+	fx.gate_passes--;
 }
 
 static inline bool fixture_always(struct mail_server *s)

@@ -100,6 +100,34 @@ static void a_copy_is_refused_without_its_target_or_its_messages(void **state)
 	assert_int_equal(count_messages(FIXTURE_FAR), 0);
 }
 
+static void a_copy_between_partitions_notices_that_its_source_is_gone(void **state)
+{
+	struct mail_copy copy = { .source = { .uids = &first_two, .uid_count = 1 }, .target = BYTES_LIT(FIXTURE_FAR) };
+
+	(void)state;
+	assert_int_equal(fixture_create(&fx.fred, "user.fred.Near", PARTITION_NONE), MAIL_OK);
+	copy.source.mailbox = fixture_open(&fx.fred, "user.fred.Near");
+	mail_copy(&fx.fred, &copy, fixture_done);
+	assert_int_equal(fixture_result(), MAIL_OK);
+	mail_delete(&fx.fred, BYTES_LIT("user.fred.Near"), fixture_done);
+	assert_int_equal(fixture_result(), MAIL_OK);
+	mail_copy(&fx.fred, &copy, fixture_done);
+	assert_int_equal(fixture_result(), MAIL_NO_MAILBOX);
+}
+
+static void a_change_ends_on_a_stopping_loop_without_its_client(void **state)
+{
+	(void)state;
+	assert_int_equal(fixture_append_many(&fx.fred, INBOX, LETTER, 0, 2), MAIL_OK);
+	start_copy(FIXTURE_FAR, true, 0);
+	client_fini(&fx.client);
+	loop_stop(fx.loop);
+	loop_run(fx.loop);
+	assert_int_equal(fx.gate_passes, 0);
+	assert_int_equal(count_messages(INBOX), 2);
+	assert_int_equal(count_messages(FIXTURE_FAR), 0);
+}
+
 static void new_messages_get_their_line_ends_and_must_not_be_empty(void **state)
 {
 	(void)state;
@@ -147,6 +175,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(messages_are_copied_and_moved_between_partitions, fixture_setup,
 		                                fixture_teardown),
 		cmocka_unit_test_setup_teardown(a_copy_is_refused_without_its_target_or_its_messages, fixture_setup,
+		                                fixture_teardown),
+		cmocka_unit_test_setup_teardown(a_copy_between_partitions_notices_that_its_source_is_gone,
+		                                fixture_setup, fixture_teardown),
+		cmocka_unit_test_setup_teardown(a_change_ends_on_a_stopping_loop_without_its_client, fixture_setup,
 		                                fixture_teardown),
 		cmocka_unit_test_setup_teardown(new_messages_get_their_line_ends_and_must_not_be_empty, fixture_setup,
 		                                fixture_teardown),

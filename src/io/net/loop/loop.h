@@ -35,6 +35,9 @@ uint64_t loop_now_ms(struct loop *l);
 /* Have FN(ARG) called on L's thread, in the order of the posts of one thread, never from within this call. Any thread.
  * Messages posted after loop_stop() are still run before the thread ends, or dropped if it has ended. */
 void loop_post(struct loop *l, loop_fn *fn, void *arg);
+/* Between these calls L does not end, so a message that is posted to it is certain to run. On L's thread. */
+void loop_hold(struct loop *l);
+void loop_release(struct loop *l);
 
 /* Have FN(ARG) called on a pool thread, where it may block, then DONE(ARG) on L. On L's thread. */
 void loop_work(struct loop *l, loop_fn *fn, loop_fn *done, void *arg);

@@ -14,9 +14,6 @@
 uv_loop_t *loop_uv(struct loop *l);
 /* The thread of a loop that loop_start() made. Any thread. */
 pthread_t loop_thread(const struct loop *l);
-/* Between these calls L does not end, so a message that is posted to it is certain to run. */
-void loop_hold(struct loop *l);
-void loop_release(struct loop *l);
 /* Memory of LOOP_SCRATCH_SIZE bytes that a read may use until its callback returns. */
 uint8_t *loop_scratch(struct loop *l);
 /* The one deflater of the loop's connections, made when first asked for. */

@@ -2,12 +2,8 @@ layer_sources += files(
   'groups.c',
   'groups_cache.c',
   'groups_file.c',
-  'groups_ldap.c',
   'groups_problems.c',
   'groups_system.c',
-  'ldap_client.c',
-  'ldap_link.c',
-  'ldap_pattern.c',
 )
 layer_deps = []
 if dep_ldap.found()

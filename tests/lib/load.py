@@ -1,7 +1,6 @@
 """Concurrent deliveries, and whether what was accepted is there: exactly once what was answered 250, at most once what was not.
 
-The senders run at full speed while a test waits for deliveries, and for a while afterwards, when it causes its fault. While it waits for
-something else they slow down, but never stop.
+The senders run at full speed. A test that has caused its fault and waits for the recovery may slow them down to save processor time.
 """
 import random
 import re
@@ -12,7 +11,6 @@ from roost import wait_for
 
 USERS = ["fred", "mary", "ann", "bob"]
 SENDERS = 6
-BEYOND_GOAL = 10  # deliveries of each sender at full speed after a wait is over
 PAUSE_S = 0.1
 
 
@@ -26,7 +24,8 @@ class Sender(threading.Thread):
         self.stopping = threading.Event()
         self.answers, self.bodies = [], {}
         self.failure = None
-        self.full_speed_until = BEYOND_GOAL  # a number of messages
+        self.full_speed = threading.Event()
+        self.full_speed.set()
 
     def run(self):
         try:
@@ -52,8 +51,7 @@ class Sender(threading.Thread):
                 codes = [None] * len(users)
                 c = None
             self.answers += [(mark, u, code) for u, code in zip(users, codes)]
-            if self.source.n > self.full_speed_until or 250 not in codes:
-                self.stopping.wait(PAUSE_S)
+            (self.full_speed if 250 in codes else self.stopping).wait(PAUSE_S)
         if c:
             c.close()
 
@@ -70,10 +68,13 @@ class Load:
     def wait_for_more(self, n, what, timeout=60):
         goal = self.accepted() + n
         for s in self.senders:
-            s.full_speed_until = s.source.n + n + BEYOND_GOAL
+            s.full_speed.set()
         wait_for(lambda: self.accepted() >= goal, what, timeout, pause=0.01)
+
+    def slow_down(self):
+        """Lasts until the next wait_for_more()."""
         for s in self.senders:
-            s.full_speed_until = s.source.n + BEYOND_GOAL
+            s.full_speed.clear()
 
     def stop(self):
         for s in self.senders:

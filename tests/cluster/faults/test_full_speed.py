@@ -17,7 +17,8 @@ USERS = [f"user{i}" for i in range(8)]
 
 class Load:
     def __init__(self, murder, directory, name):
-        words, self.journal = directory / "words", directory / f"journal-{name}"
+        words, self.journal = directory / f"words-{name}", directory / f"journal-{name}"
+        self.journal.touch()
         words.write_text("".join(u + "\n" for u in USERS))
         self.p = scratch.popen([LOAD, "lmtp", "--to", murder.info["frontends"][0]["lmtp"], "--connections", "24", "--count", str(COUNT),
                                    "--size", "6000", "--words", str(words), "--id", name, "--journal", str(self.journal)],
@@ -28,8 +29,11 @@ class Load:
         assert self.p.returncode == 0, err
         return json.loads(out)
 
+    def answered(self):
+        return self.journal.read_bytes().count(b"\n")
+
     def wait_for_answers(self, count):
-        wait_for(lambda: self.p.poll() is not None or self.journal.read_bytes().count(b"\n") >= count, f"{count} are answered", 150, pause=0.01)
+        wait_for(lambda: self.p.poll() is not None or self.answered() >= count, f"{count} are answered", 150, pause=0.01)
 
     def answers(self):
         """Mark, code (--- where the connection went), user."""
@@ -86,13 +90,16 @@ def test_promote_at_full_speed(tmp_path):
     with LocalMurder(USERS) as m:
         for s in ("backenda", "backendb"):
             m.wait_in_sync(s)
-        load = Load(m, tmp_path, "p")
-        for count in sorted(rng.sample(range(COUNT * 2 // 3), 8)):
-            load.wait_for_answers(count)  # the moment of a hand-over
+        loads = []
+        for _ in range(8):
+            # A hand-over can outlast a load, so a new load starts when the last one is almost complete.
+            if not loads or loads[-1].answered() > COUNT * 2 // 3:
+                loads.append(Load(m, tmp_path, f"p{len(loads)}"))
+            loads[-1].wait_for_answers(loads[-1].answered() + rng.randrange(COUNT // 50, COUNT // 10))  # the moment of a hand-over
             m.roost("failover", rng.choice(["backenda", "backendb"]), "--murder", m.dir, check=False)
-        result = load.wait()
-        assert result["refused"] == 0 and result["lost"] == 0, result
-        check(m, [load], SEED)
+        results = [load.wait() for load in loads]
+        assert all(r["refused"] == 0 and r["lost"] == 0 for r in results), results
+        check(m, loads, SEED)
         m.dumps_equal("backenda")
         m.dumps_equal("backendb")
-        print(result)
+        print(results)

@@ -35,6 +35,7 @@ def test_kill_with_restart(victim, round):
             name = wait_for(lambda: find(server), f"{server} has a master")
             before = m.daemon(name)["pid"]
             m.kill(name)
+            load.slow_down()
             wait_for(lambda: m.daemon(name)["pid"] not in (0, before), f"{name} is started again", 20)
             load.wait_for_more(20, f"deliveries after the kill of {name} (seed {seed})")
         load.stop()
@@ -53,6 +54,7 @@ def test_master_dies_and_its_partner_takes_over(round):
         load.wait_for_more(rng.randrange(50, 400), f"deliveries (seed {seed})")
         old = m.wait_in_sync("backenda") if rng.random() < 0.5 else m.wait_master("backenda")
         m.kill(old)
+        load.slow_down()
         new = wait_for(lambda: m.master("backenda"), "the partner takes over", 20)
         assert new != old
         load.wait_for_more(100, f"deliveries after it (seed {seed})")

@@ -226,6 +226,7 @@ def test_a_member_that_was_away_for_long_takes_a_copy():
         load.wait_for_more(20, "deliveries")
         three.start()
         wait_for(lambda: "driver.copy.taken" in three.text(), "it takes a copy", 30)
+        load.slow_down()
         s.wait_in_sync(2)
         load.wait_for_more(20, "deliveries with it")
         load.stop()

@@ -32,6 +32,7 @@ def test_two_masters_die_one_after_the_other():
             load.wait_for_more(rng.randrange(50, 200), f"deliveries (seed {SEED})")
             victim = s.master()
             victim.kill()
+            load.slow_down()
             dead.append(victim)
             wait_for(s.master, "another takes over", 20)
             s.wait_in_sync(left, 20)
@@ -56,7 +57,9 @@ def test_hand_overs_among_three():
             load.wait_for_more(30, "deliveries")
             s.roost("promote", "backenda", to.name)
             wait_for(lambda: s.master() is to, f"{to.name} is master")
+            load.slow_down()
             s.wait_in_sync(3)
+        load.wait_for_more(30, "deliveries")
         before = s.master()
         s.roost("failover", "backenda")
         assert wait_for(s.master, "somebody is master") is not before

@@ -38,7 +38,7 @@ def run_while_masters_die(murder, user, argv, has_begun, env=None, kills=2):
     reader.start()
     count = 0
     try:
-        wait_for(lambda: has_begun() or process.poll() is not None, "it has begun", 60)
+        wait_for(lambda: has_begun() or process.poll() is not None, "it has begun", 60, pause=0.02)
         while process.poll() is None and count < kills:
             kill_master_of(murder, user)
             count += 1

@@ -172,7 +172,7 @@ def test_a_snapshot_whose_transfer_is_interrupted_arrives(cluster, who, how):
     assert r.returncode == 0, r
     seen = len(replica.text())
     replica.start()
-    wait_for(lambda: "driver.copy.begun" in replica.text()[seen:], "the transfer begins")
+    wait_for(lambda: "driver.copy.begun" in replica.text()[seen:], "the transfer begins", pause=0.02)
     vanish(cluster, master if who == "the sender" else replica, how)
     try:
         if who == "the receiver":

@@ -140,7 +140,7 @@ def test_salvage_goes_on_after_kills_of_both():
             delay.wait(rng.random() * 0.4)  # a moment by the seed, not a wait
             p.one.kill()
         p.one.start()
-        wait_for(lambda: p.status(p.one).get("salvage_pending", 0) > 0 or p.status(p.two).get("mailboxes") == 2, "it has begun", 30)
+        wait_for(lambda: p.status(p.one).get("salvage_pending", 0) > 0 or p.status(p.two).get("mailboxes") == 2, "it has begun", 30, pause=0.02)
         p.two.kill()
         p.two.start()
         # If it had taken everything in, the first is in sync, and can be master again.

@@ -78,7 +78,7 @@ def test_a_copy_that_is_broken_off_goes_on(what):
         fill(s, 150)
         two.start()
         for i in range(3):
-            wait_for(lambda: s.status(two).get("copy", {}).get("percent", 0) > rng.randrange(25 * i + 5, 25 * i + 25), "it goes on", 30)
+            wait_for(lambda: s.status(two).get("copy", {}).get("percent", 0) > rng.randrange(25 * i + 5, 25 * i + 25), "it goes on", 30, pause=0.02)
             assert "driver.copy.taken" not in two.text()
             if i == 0:
                 out = s.roost("status")
@@ -109,7 +109,7 @@ def test_a_copy_that_is_away_is_begun_anew():
         s.begin()
         fill(s)
         two.start()
-        wait_for(lambda: s.status(two).get("copy", {}).get("percent", 0) > 30, "it goes on", 30)
+        wait_for(lambda: s.status(two).get("copy", {}).get("percent", 0) > 30, "it goes on", 30, pause=0.02)
         two.kill()
         first = begun(two)[0][0]
         # Removed, but still open where it was being given.
@@ -249,7 +249,7 @@ def test_a_member_that_ends_while_it_puts_a_copy_in_place():
         for i in range(8):
             tries = len(begun(two)) if os.path.exists(two.log) else 0
             two.start()
-            wait_for(lambda: len(begun(two)) > tries, "it takes a copy")
+            wait_for(lambda: len(begun(two)) > tries, "it takes a copy", pause=0.02)
             time.sleep(rng.random() * 0.15)
             two.kill(signal.SIGTERM if i % 2 else signal.SIGKILL)
             two.start()

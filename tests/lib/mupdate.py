@@ -102,7 +102,7 @@ class Mupdate(Raw):
             line = self.record()
             if line == "":
                 raise EOFError(lines)
-            if line.startswith(tag + " ") and not re.match(rf"{tag} (MAILBOX|RESERVE|DELETE) ", line):
+            if line.startswith(tag + " ") and not line.startswith(("MAILBOX ", "RESERVE ", "DELETE "), len(tag) + 1):
                 return lines, line[len(tag) + 1:]
             lines.append(line)
 
@@ -160,7 +160,8 @@ class Directory(Murder):
 
 
 def is_plain():
-    """Whether the executable has no sanitizer in it, so that what it takes of memory and time is what it takes."""
+    """Whether the executable has no sanitizer in it, so that what it takes of memory and time is what it takes.
+    A wire test that asks belongs in the section [measured] of tests/plan."""
     return not re.search("asan|tsan", os.environ.get("ROOST", ""))
 
 

@@ -139,14 +139,14 @@ def test_lists_and_changes(server, tls):
     assert f.inflated.octets < size / 6, "it was worth it"
     # Each change comes at once and alone: nothing is kept back for more to come.
     w = Mupdate(server, "admin", tls=tls and server.client_tls).compress()
-    took = []
+    kept_back = 0
     for i in range(200):
         name = f"user.change{i % 5}"
-        began = time.monotonic()
         w.ok("ACTIVATE", name, LOCATION, f"acl {i}")
+        w.ok("NOOP")  # the turn of the server's loop in which the change was made is over
+        kept_back += f.is_unanswered()
         assert f.record() == f'u MAILBOX "{name}" "{LOCATION}" "acl {i}"' == plain.record()
-        took.append(time.monotonic() - began)
-    assert sorted(took)[100] < (0.3 if is_plain() else 3), "the disk may have its moments, what is kept back always comes late"
+    assert kept_back < 100, "the kernel may delay some changes, but a server that waits for more delays them all"
     for i in range(5):
         w.ok("DELETE", f"user.change{i}")
         assert f.record() == f'u DELETE "user.change{i}"' == plain.record()
@@ -299,8 +299,17 @@ def peak_of(server, f):
         t.join()
 
 
-def test_bombs(server):
+@pytest.fixture
+def bombed():
+    """An incomplete line is parsed again whenever it grows. Up to the default limit, that takes ten seconds with a sanitizer."""
+    m = Directory(log_level="info", **({} if is_plain() else {"mupdate_max_string": "8K"})).start()
+    yield m
+    m.stop()
+
+
+def test_bombs(bombed):
     """Sixty-four MB in 64 kB: a string, a literal, empty lines. Each meets the limit that it meets in clear."""
+    server = bombed
     other = Mupdate(server, "admin")
 
     def repeated(megabyte, count):
@@ -331,7 +340,7 @@ def test_bombs(server):
 def test_a_bomb_of_commands(server):
     """A million commands in a few kB, whose sender reads nothing for a while: they wait packed, the others are served; then
     all are answered."""
-    other, (c, z) = Mupdate(server, "admin"), begin(server)
+    other, (c, z) = Mupdate(server, "admin"), begin(server, timeout=120)
     count = 1000000 if is_plain() else 100000
 
     def throw():

@@ -1,6 +1,4 @@
 """LMTP commands on a `Raw` connection."""
-import re
-
 from roost import Raw
 
 MESSAGE = b"Subject: hello\r\nFrom: a@example.org\r\n\r\nLine\r\n..two dots\r\n.\r\n"
@@ -12,7 +10,7 @@ def say(l, line):  # noqa: E741
 
 
 def stuffed(message):
-    return re.sub(rb"(?m)^\.", b"..", message) + b".\r\n"
+    return (b"\n" + message).replace(b"\n.", b"\n..")[1:] + b".\r\n"
 
 
 def deliver(l, to, message, extra=""):  # noqa: E741

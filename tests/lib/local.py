@@ -14,6 +14,7 @@ import socket
 import subprocess
 
 import scratch
+from lmtp_commands import stuffed
 from roost import ROOST, SMALL_SEGMENTS, Raw, agreed_master, http, ports, send_signal, wait_for
 
 ADMIN = "adminsecret"
@@ -304,8 +305,7 @@ class Lmtp:
         data = self.reply()
         if data[0] != 354:
             return [(a if a[0] // 100 != 2 else data) if mail[0] == 250 else mail for a in answers]
-        body = re.sub(rb"(?m)^\.", b"..", message)
-        self.s.sendall(body + (b"" if body.endswith(b"\r\n") else b"\r\n") + b".\r\n")
+        self.s.sendall(stuffed(message if message.endswith(b"\r\n") else message + b"\r\n"))
         return [self.reply() if a[0] == 250 else a for a in answers]
 
     def close(self):

@@ -12,7 +12,7 @@ SAMPLES = "/usr/lib/python3.11/test/test_email/data/msg_*.txt"
 
 
 def crlf(data):
-    return re.sub(rb"\r\n|\r|\n", b"\r\n", data)
+    return data.replace(b"\r\n", b"\n").replace(b"\r", b"\n").replace(b"\n", b"\r\n")
 
 
 def samples():

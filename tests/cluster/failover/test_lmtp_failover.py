@@ -10,6 +10,7 @@ import threading
 
 import pytest
 
+from lmtp_commands import stuffed
 from local import LocalMurder
 from model_faults import Faults
 from roost import SEED, SMALL_SEGMENTS
@@ -79,7 +80,7 @@ def test_an_mta_goes_on(murder, how):
 def test_a_large_message(murder, how, part):
     """The master ends when the frontend has a part of it, or is about to give all of it to the backend."""
     faults, mta, name = Faults(murder, SEED, [how]), murder.lmtp(timeout=300), f"large-{how}-{part}"
-    text = re.sub(rb"(?m)^\.", b"..", message(name, LARGE)) + b".\r\n"
+    text = stuffed(message(name, LARGE))
     mta.s.sendall(b"MAIL FROM:<>\r\n" + b"".join(b"RCPT TO:<%s>\r\n" % u.encode() for u in USERS) + b"DATA\r\n")
     assert [mta.reply()[0] for _ in range(len(USERS) + 2)] == [250] * (len(USERS) + 1) + [354]
     mta.s.sendall(text[:int(len(text) * part)])

@@ -8,6 +8,7 @@ import pytest
 
 from imap_answer import fetch
 from imap_commands import no, ok
+from lmtp_commands import stuffed
 from mail import crlf, samples
 from roost import Raw
 
@@ -217,11 +218,6 @@ def test_nul_is_refused_and_said_so(session):
         assert "NUL" in no(c.cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(m), m))[1])
 
 
-def stuffed(message):
-    """What DATA carries of it: lines end with CRLF there (RFC 2821 section 2.3.7)."""
-    return re.sub(rb"(?m)^\.", b"..", message) + (b"" if message.endswith(b"\r\n") else b"\r\n") + b".\r\n"
-
-
 @pytest.mark.parametrize("where", ["backend", "frontend"])
 def test_by_lmtp(fronted, where):
     """What can be sent so (no NUL, line ends as a mail server makes them) arrives to the octet behind the lines that delivery puts before it."""
@@ -238,7 +234,7 @@ def test_by_lmtp(fronted, where):
     for m in wanted:
         l.send("MAIL FROM:<s@example.org> BODY=8BITMIME\r\nRCPT TO:<bob>\r\nDATA\r\n")
         assert [l.reply()[0] for _ in range(3)] == [250, 250, 354]
-        l.send(stuffed(m))
+        l.send(stuffed(m if m.endswith(b"\r\n") else m + b"\r\n"))
         code, text = l.reply()
         assert code == 250, (m[:200], text)
     l.close()

@@ -1,6 +1,7 @@
 """Every command of the client protocols with its most expensive legal arguments under the default limits, and the mail that makes it
 expensive. tests/cluster/limits/test_every_command.py checks the list against the command tables, and bench/fairness uses it as load."""
 import dataclasses
+import functools
 import hashlib
 import re
 import socket
@@ -35,6 +36,7 @@ class Command:
     is_stable: bool = True  # the reader gets the same answer after a failover or a move
 
 
+@functools.cache
 def many(pattern, most=10_000, separator=" ", size=LINE):
     """PATTERN with the numbers from 1 on, as often as fits in SIZE and at most MOST times."""
     words = []

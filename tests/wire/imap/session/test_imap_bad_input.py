@@ -216,8 +216,8 @@ def test_mutated_commands_are_answered(fronted, port, seed):
             continue
         assert lines[-1] == f"e{i} OK done", (sent, lines)
         for line in lines:
-            m = re.match(rf"(?:m{i}|\*) (OK|NO|BAD) ", line)
-            if m:
-                seen[m[1]] = seen.get(m[1], 0) + 1
+            m = re.match(r"(\S+) (OK|NO|BAD) ", line)
+            if m and m[1] in (f"m{i}", "*"):
+                seen[m[2]] = seen.get(m[2], 0) + 1
     assert seen["BAD"] > 500 and seen["OK"] > 20, seen
     c.close()

@@ -10,9 +10,12 @@ from roost import Murder, send_signal, wait_for
 
 def clean(c):
     c.cmd("UNSELECT")
+    existing, subscribed = ({line.split()[-1] for line in ok(c.cmd(f'{verb} "" *'))} for verb in ("LIST", "LSUB"))
     for m in ("Lists/New", "Lists/Lemonade", "Lists/Im2000", "Lists", "misc", "Other", "Box", "Lists2/Lemonade", "Lists2/Im2000", "Lists2"):
-        c.cmd("DELETE " + m)
-        c.cmd("UNSUBSCRIBE " + m)
+        if m in existing:
+            c.cmd("DELETE " + m)
+        if m in subscribed:
+            c.cmd("UNSUBSCRIBE " + m)
 
 
 def send(c, mailbox, subject="x", flags=""):
@@ -344,8 +347,8 @@ def test_unsupported_events(c, group):
     "SET (subtree (MailboxName))", "SET (subtree-one Lists (MailboxName))", "SET (mailboxes () (MailboxName))", "SET (personal (MailboxName)",
     "SET STATUS", "SET STATUS STATUS (personal (MailboxName))", "SET (personal (MailboxName))(selected NONE)", "SET (personal MessageNew)",
 ])
-def test_malformed(c, text):
-    assert c.cmd(("NOTIFY " + text).strip())[1].startswith("BAD"), text
+def test_malformed(session, text):
+    assert session().cmd(("NOTIFY " + text).strip())[1].startswith("BAD"), text
 
 
 def test_examples_without_inner_parentheses(c):

@@ -1,4 +1,5 @@
 """What every test finds: tests/lib on the path, small disks, and directories that go when it has passed."""
+import gc
 import imaplib
 import os
 import subprocess
@@ -18,6 +19,8 @@ from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
 # Nor do new servers get their writers by its cores.
 os.environ["ROOST_CORES"] = "2"
+# By default, Python searches for reference cycles after every 700 new objects, which is a sixth of the time for collecting the tests.
+gc.set_threshold(50_000)
 
 
 class ScratchHooks:

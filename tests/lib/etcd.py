@@ -33,7 +33,9 @@ class Etcd:
                 "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "600", "--logger", "zap"]
         if self.tls:
             argv += ["--cert-file", str(self.tls[0]), "--key-file", str(self.tls[1])]
-        self.processes[i] = scratch.popen(argv + self.options, cwd=self.dir, stdout=subprocess.DEVNULL, stderr=open(f"{self.dir}/n{i}.log", "ab"))
+        env = dict(os.environ, GOMAXPROCS="1", GOGC="400")  # Go's idle threads and its garbage collector cost more than the work
+        self.processes[i] = scratch.popen(argv + self.options, cwd=self.dir, env=env, stdout=subprocess.DEVNULL,
+                                          stderr=open(f"{self.dir}/n{i}.log", "ab"))
 
     def healthy(self, i):
         if not self.tls:

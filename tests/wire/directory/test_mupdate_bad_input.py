@@ -113,11 +113,14 @@ def test_an_argument_too_long(server, c, verb, i):
         assert re.match(BAD, c.record())
         goes_on(c)
     # On its way: the connection ends, with a word.
-    for wrong in (literal("x" * (MAX_STRING + 1)), b"{%d+}\r\n" % (2 ** 64 - 1), b'"%s"' % (b"x" * (MAX_STRING + 1)), b'"%s' % (b"x" * 100000),
-                  b"x" * 300000):
+    complete = [line(b"t", verb, [*args[:i], wrong, *args[i + 1:]])
+                for wrong in (literal("x" * (MAX_STRING + 1)), b"{%d+}\r\n" % (2 ** 64 - 1), b'"%s"' % (b"x" * (MAX_STRING + 1)))]
+    # These get no line end. A server that reads it together with the rest answers BAD and keeps the connection.
+    endless = [line(b"t", verb, [*args[:i], wrong])[:-2] for wrong in (b'"%s' % (b"x" * 100000), b"x" * 300000)]
+    for text in complete + endless:
         d = Mupdate(server, "admin", timeout=60)
         try:
-            d.send(line(b"t", verb, [*args[:i], wrong, *args[i + 1:]]))
+            d.send(text)
         except OSError:
             pass  # it has closed already
         end = d.ends()

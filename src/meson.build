@@ -97,14 +97,20 @@ foreach path, uses : layer_uses
   foreach d : layer_private_dirs
     dirs += include_directories(path / d)
   endforeach
+  options = []
   if get_option('grouped')
+    # A grouped build is for tests. Every byte passes through four small layers, so they are always optimized; the command line never is.
+    if name == 'cli'
+      options = ['optimization=0']
+    elif get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace']
+      options = ['optimization=1']
+    endif
     layer_sources = run_command(find_program('group-sources'), meson.current_build_dir() / 'grouped' / name, layer_sources, check: true).stdout().strip().split('\n')
   endif
   lib = static_library('roost_' + name, layer_sources,
     include_directories: dirs + used_dirs,
     implicit_include_directories: false,
-    # Every octet passes through these small layers, so they are worth optimizing even in a quick build.
-    override_options: get_option('grouped') and get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace'] ? ['optimization=1'] : [],
+    override_options: options,
     dependencies: layer_deps + used_deps + [dep_threads])
   layer_visible_dirs_of += { name: dirs + used_dirs }
   # What a user of this layer links with; include directories are not passed on.

@@ -80,7 +80,8 @@ class Filing:
 
     def finish(self):
         self.relay.hold(None)
-        return self.c.until("c")
+        lines, done = self.c.until("c")
+        return without_progress(lines), done
 
 
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])

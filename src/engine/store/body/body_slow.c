@@ -7,6 +7,7 @@
  *	started  each slow read appends the name of its thread as a line, before it waits
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -19,37 +20,37 @@
 
 static const char *control_dir;
 
-static FILE *open_control(const char *name, const char *mode)
+static int open_control(const char *name, int flags)
 {
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/%s", control_dir, name);
-	return fopen(path, mode);
+	return open(path, flags | O_CLOEXEC, 0600);
 }
 
 /* False: the file does not exist. */
 static bool read_control(const char *name, unsigned long *number_r)
 {
-	FILE *f = open_control(name, "re");
-	char line[32];
+	const int fd = open_control(name, O_RDONLY);
+	char line[32] = "";
 
-	if (f == NULL)
+	if (fd < 0)
 		return false;
-	*number_r = fgets(line, sizeof(line), f) != NULL ? strtoul(line, NULL, 10) : 0;
-	(void)fclose(f);
+	*number_r = read(fd, line, sizeof(line) - 1) > 0 ? strtoul(line, NULL, 10) : 0;
+	(void)close(fd);
 	return true;
 }
 
 static void record_start(void)
 {
-	FILE *f = open_control("started", "ae");
+	const int fd = open_control("started", O_WRONLY | O_CREAT | O_APPEND);
 	char thread[16] = "";
 
-	if (f == NULL)
+	if (fd < 0)
 		return;
 	(void)pthread_getname_np(pthread_self(), thread, sizeof(thread));
-	(void)fprintf(f, "%s\n", thread);
-	(void)fclose(f);
+	(void)dprintf(fd, "%s\n", thread);
+	(void)close(fd);
 }
 
 static void sleep_for(unsigned long ms)

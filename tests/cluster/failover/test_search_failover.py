@@ -226,7 +226,7 @@ def test_made_anew_when_asked_and_when_it_is_gone(one):
     wait_current(m.first, COUNT)
     assert files(m.first)[0] == "1.db"
     r = subprocess.run([ROOST, "reindex", "-C", m.first.config], capture_output=True, text=True)
-    assert r.returncode == 0 and "anew" in r.stdout, r
+    assert r.returncode == 0 and "will rebuild its search index" in r.stdout, r
     wait_for(lambda: files(m.first)[0] == "2.db", "it is made anew")
     wait_current(m.first, COUNT)
     check(m.first.imap, COUNT, m.first)

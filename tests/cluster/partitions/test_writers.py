@@ -144,9 +144,9 @@ def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_ma
     admin(s, "partition", "drain", "backenda!default-3", "backenda!default-2")
     stop_both(s)
     for d in master, replica:
-        assert "Take partition-default-3 out" in run_on(d, "partition", "remove", "default-3")
+        assert "Delete partition-default-3 from the configuration" in run_on(d, "partition", "remove", "default-3")
         del d.values["partition-default-3"]
-    assert "stays" in run_on(master, "partition", "remove", "default-2", status=1)
+    assert "default-2 was not removed" in run_on(master, "partition", "remove", "default-2", status=1)
     s.all_in_sync()
     s.check()
     s.stop()

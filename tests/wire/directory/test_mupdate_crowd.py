@@ -353,8 +353,17 @@ def many_follow(server, c, followers, deaf):
         assert peak - before < 40 << 20, (before, peak)
 
 
-def test_out_of_descriptors(server):
+@pytest.fixture
+def patient_server():
+    """A server that does not close the connections of clients that are slow to log in."""
+    m = Directory(max_connections=str(CONNECTIONS), mupdate_login_timeout_s="600").start()
+    yield m
+    m.stop()
+
+
+def test_out_of_descriptors(patient_server):
     """Whatever max_connections says: who calls when there is no descriptor left is told, and those within go on."""
+    server = patient_server
     pid = server.mupdate.process.pid
     before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (64, before[1]))

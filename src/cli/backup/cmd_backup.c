@@ -132,7 +132,7 @@ const struct cli_command roost_backup = {
 	.operands = "DIR",
 	.usage = "DIR [--force] [-C FILE]\n"
 	         "--verify DIR",
-	.description = "The first run writes a full backup to DIR, which must exist. Later runs add only what is "
+	.description = "The first run writes a full backup to DIR, which it creates if necessary. Later runs add only what is "
 	               "new. An interrupted run does no harm. The backup of one member can restore any member of the "
 	               "same server.\n\n"
 	               "The exit status is 1 if the member may be missing some of its server's mail, if it is behind "

@@ -233,6 +233,10 @@ def test_ids_survive_compaction_a_snapshot_and_a_restore():
         other.kill()
         put_disk(other, "default", None)
         compact()
+        # The loser must not compact the entries that it will have to undo. The restart also ends its delayed write of \Recent.
+        master.stop()
+        master.values["journal_keep"] = "1G"
+        master.write()
         site.all_in_sync()
         assert "driver.copy.taken" in said(other)
         site.copy_directory()

@@ -10,7 +10,7 @@ import threading
 
 from async_pair import Pair, held_files, message
 from local import Lmtp
-from roost import PASSWORD, ROOST, SEED, Daemon, free_port, send_signal, wait_for
+from roost import PASSWORD, ROOST, SEED, Daemon, free_port, kill_together, send_signal, wait_for
 
 
 def marks(c):
@@ -114,7 +114,12 @@ def test_salvage_goes_on_after_kills_of_both():
         c = p.lmtp(p.one)
         assert c.deliver("s@example.org", ["fred"], message("both"))[0][0] == 250
         p.wait_in_sync(p.one, p.two)
-        p.cut()
+        # So many deliveries can outlast a lease, and a replica that is cut off for so long may not take over. This one stays
+        # connected, and loses them afterwards by going back to a copy of its partition.
+        partition = p.two.values["partition-default"]
+        send_signal(p.two.process.pid, signal.SIGSTOP)
+        subprocess.run(["cp", "-a", partition, partition + ".copy"], check=True)
+        send_signal(p.two.process.pid, signal.SIGCONT)
         fred = p.imap(p.one, "fred")
         assert fred.create("Sub")[0] == "OK"
         assert fred.setacl("Sub", "anyone", "p")[0] == "OK"
@@ -131,7 +136,12 @@ def test_salvage_goes_on_after_kills_of_both():
         for t in threads:
             t.join()
         assert len(acked) == 600 and p.status(p.one)["role"] == "master"
-        p.take_over(p.two, p.one)
+        p.wait_in_sync(p.one, p.two)
+        kill_together(p.one, p.two)
+        shutil.rmtree(partition)
+        os.rename(partition + ".copy", partition)
+        p.two.start()
+        wait_for(lambda: p.status(p.two).get("role") == "master", "the other takes over")
 
         # The old one is killed while it puts aside and while it sends; the new one while it merges.
         for _ in range(3):

@@ -178,15 +178,31 @@ def dump_at(member):
     return int(text.split("\n")[1].split()[1]), text
 
 
+def back_up(member, backup):
+    """The output of `roost backup`, and the dump of the state that BACKUP ends with. The master stores \\Recent in the background, so the
+    backup is repeated if an entry was written meanwhile."""
+    output = []
+
+    def attempt():
+        before = dump_at(member)
+        output.append(run("backup", backup, "-C", member.config))
+        return dump_at(member) == before and before
+    state = wait_for(attempt, "no entry is written during a backup")
+    return "".join(output), state
+
+
 def test_backup_of_a_running_member_is_restored_to_any_lsn():
     m, one, two = pair(CHURN | {"journal_keep": "256K"})
     backup = f"{m.dir}/backup"
     try:
         seen = []
         churn(m, one, 2)
-        assert run("backup", backup, "-C", one.config).startswith("base ")
-        seen.append(dump_at(one))
-        assert "nothing to add" in run("backup", backup, "-C", one.config)
+        text, state = back_up(one, backup)
+        assert text.startswith("base ")
+        while state not in seen:
+            seen.append(state)
+            text, state = back_up(one, backup)
+        assert "nothing to add" in text
         for _ in range(2):
             deliver(one, 7)
             c = m.imap("fred", mailbox="INBOX")
@@ -196,17 +212,18 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
             deliver(one, 1)
             # The replica's entries are the same.
             wait_for(lambda: dump_at(two) == dump_at(one), "the replica has applied the same")
-            assert "added" in run("backup", backup, "-C", two.config)
-        seen.append(dump_at(one))
+            text, state = back_up(two, backup)
+            assert "added" in text
+        seen.append(state)
         for i, (lsn, text) in enumerate(seen):
             assert restored(m, f"r{i}", backup, lsn) == text
         assert restored(m, "newest", backup) == seen[-1][1]
         # So much that the journal does not reach back: a new base, and the old one stays.
         churn(m, one, 7)
         wait_for(lambda: status(one)["journal_first"] > seen[-1][0], "the journal does not reach back")
-        text = run("backup", backup, "-C", one.config)
+        text, state = back_up(one, backup)
         assert "whole only from entry" in text and "\nbase " in text, text
-        seen.append(dump_at(one))
+        seen.append(state)
         assert restored(m, "old", backup, seen[1][0]) == seen[1][1]
         assert restored(m, "new", backup) == seen[-1][1]
         assert run("backup", "--verify", backup).count("whole") == 2

@@ -247,7 +247,7 @@ bool file_read_all(const char *path, size_t limit, struct buffer *b, int *errno_
 		}
 		b->n += (size_t)got;
 		if (b->n - start > limit) {
-			(void)fault_set(why, FAULT_OPERATOR, "%s: larger than %zu octets", path, limit);
+			(void)fault_set(why, FAULT_OPERATOR, "%s: larger than %zu bytes", path, limit);
 			break;
 		}
 	}

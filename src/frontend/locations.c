@@ -106,7 +106,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		discard_next(options->config);
 	p->kv = kv_copy_open(p->dir, map_size, tables, T_COUNT, &is_whole, why);
 	if (p->kv == NULL) {
-		(void)fault_context(why, "the mailbox list (it may be removed: it is read anew)");
+		(void)fault_context(why, "the mailbox list (it may be removed: it is then fetched again)");
 		locations_free(&p);
 		return NULL;
 	}

@@ -178,7 +178,7 @@ struct jwks *jwks_parse(struct bytes text, struct fault *why)
 			k->n++;
 	}
 	if (text.n > JWKS_SIZE_MAX)
-		(void)fault_set(why, FAULT_OPERATOR, "is longer than %d octets", JWKS_SIZE_MAX);
+		(void)fault_set(why, FAULT_OPERATOR, "is longer than %d bytes", JWKS_SIZE_MAX);
 	else if (all == NULL)
 		(void)fault_set(why, FAULT_OPERATOR, "is not JSON: %s", bad.text);
 	else if (!json_is_array(keys))

@@ -102,8 +102,8 @@ static void index_names(struct users *u)
 	if (apart.n > 0)
 		log_event(LOG_WARNING, "auth.users.alike", LOG_STR("file", u->path), LOG_U64("names", apart.n),
 		          LOG_BYTES("such_as", buffer_bytes(&names)),
-		          LOG_STR("why", "accounts that differ in capitals only are several people's, for whom "
-		                         "username_tolower does not count: give all but one of each another name"));
+		          LOG_STR("why", "accounts whose names differ only in case belong to different users, and "
+		                         "username_tolower does not apply to them: rename all but one of each group"));
 	user_names_keep_apart(&short_apart);
 	map_fini(&apart);
 	buffer_fini(&lower);

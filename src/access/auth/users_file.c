@@ -119,11 +119,12 @@ void users_line_write(struct buffer *to, struct bytes name, const struct users_k
 static bool check_name(struct bytes name, struct fault *why)
 {
 	if (name.n == 0 || name.n > USERS_NAME_MAX)
-		return fault_set(why, FAULT_CLIENT, "a user's name has 1 to %d octets", USERS_NAME_MAX);
+		return fault_set(why, FAULT_CLIENT, "a user name must be 1 to %d bytes long", USERS_NAME_MAX);
 	for (size_t i = 0; i < name.n; i++) {
 		if (name.p[i] <= ' ' || name.p[i] == 0x7f || name.p[i] == ':' || name.p[i] == '#' ||
 		    typed_blank(bytes_from(name, i)) > 0)
-			return fault_set(why, FAULT_CLIENT, "a user's name has no blanks, controls, ':' or '#'");
+			return fault_set(why, FAULT_CLIENT,
+			                 "a user name must not contain spaces, control characters, ':' or '#'");
 	}
 	return true;
 }
@@ -182,7 +183,7 @@ bool users_set_password(const char *path, struct bytes name, struct bytes passwo
 	if (!check_name(name, why))
 		return false;
 	if (password.n == 0 || password.n > 1024 || bytes_find(password, '\0') < password.n)
-		return fault_set(why, FAULT_CLIENT, "a password has 1 to 1024 octets and no NUL");
+		return fault_set(why, FAULT_CLIENT, "a password must be 1 to 1024 bytes long and must not contain NUL");
 	if (getrandom(key.salt, SALT_SIZE, 0) != SALT_SIZE)
 		return fault_errno(why, FAULT_OPERATOR, errno, "random numbers");
 	prepared = users_prepare(password);

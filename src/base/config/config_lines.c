@@ -90,7 +90,7 @@ static void split_setting(struct arena *a, struct config_line *l, struct bytes l
 	if (typed_is_comment(line))
 		return;
 	if (bytes_find(line, '\0') < line.n) {
-		config_line_judge(l, CONFIG_REFUSED, "holds a NUL octet");
+		config_line_judge(l, CONFIG_REFUSED, "contains a NUL byte");
 	} else if (colon == line.n || (!could_be_key(name) && config_key_of(name) == NULL)) {
 		config_line_judge(l, CONFIG_REFUSED, "is not \"key: value\"; it is not shown, as it may be a password");
 	} else {

@@ -34,7 +34,7 @@ static void warn_about_secret(struct arena *a, struct config_line *l)
 	else if (typed_trim(value).n < value.n)
 		config_line_warn(a, l, "a no-break space at its start or end is part of this secret");
 	else if (value.n > 0 && !bytes_ends(bytes_of(l->text), bytes_from(value, value.n - 1)))
-		config_line_warn(a, l, "the blanks at the end of the line are not part of this secret");
+		config_line_warn(a, l, "the spaces at the end of the line are not part of this secret");
 }
 
 /* Whether TEXT includes a line that sets a secret, as after a stray backslash or a lost line end. */

@@ -196,7 +196,7 @@ static bool check_member(struct bytes member, enum typed_list_kind kind, struct 
 
 	if (typed_next_word(&member, &word) && member.n > 0)
 		return fault_set(why, FAULT_OPERATOR,
-		                 "quotes with a blank inside may be one name or several: remove them");
+		                 "quotes with a space inside may be one name or several: remove them");
 	if (bytes_starts(word, BYTES_LIT("\"")) || bytes_ends(word, BYTES_LIT("\"")))
 		return fault_set(why, FAULT_OPERATOR, "a quote is not closed");
 	if (kind == TYPED_NAMES && bytes_find(word, ';') < word.n)
@@ -229,7 +229,7 @@ bool typed_list(struct bytes list, enum typed_list_kind kind, struct buffer *to,
 			*has_remark_r = is_last && bytes_find(member, '#') + 1 == member.n;
 			member.n -= *has_remark_r;
 		} else if (list.n > 0 && list.p[0] != ',' && typed_blank(list) == 0) {
-			return fault_set(why, FAULT_OPERATOR, "a blank or a comma is missing after a closing quote");
+			return fault_set(why, FAULT_OPERATOR, "a space or a comma is missing after a closing quote");
 		}
 		member = typed_trim(member);
 		if (!check_member(member, kind, why))

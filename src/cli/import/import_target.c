@@ -55,7 +55,7 @@ static bool choose_master(struct import_user *u, const struct cluster *c, const 
 			}
 		}
 	}
-	return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the murder");
+	return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the cluster");
 }
 
 /* Append the internal name of the INBOX, or of the top of a shared tree. The administrator imports that. */

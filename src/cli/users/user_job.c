@@ -161,7 +161,7 @@ static void on_user_jobs(void *arg)
 
 	if (v->from.n == 0) {
 		if (v->out->rows == 0)
-			printer_text(v->out, "no user is being renamed or deleted\n");
+			printer_text(v->out, "no user is being renamed, deleted or moved\n");
 		mupdate_visit_end(&v->visit, true);
 	} else if (!v->has_asked) {
 		v->has_asked = true;

@@ -91,8 +91,9 @@ static void look(void *arg)
 	if (!r->class->can_succeed(r->arg)) {
 		if (loop_now_ms(r->home) - r->takeover->since_ms < PATIENCE_MS)
 			return;
-		(void)cannot_begin(r->takeover, &why,
-		                   "goes on, since this one did not get the mailbox list from the mupdate server");
+		(void)cannot_begin(
+			r->takeover, &why,
+			"keeps running, since this one did not get the mailbox list from the mupdate server");
 		timer_stop(r->takeover->look);
 		ending_begin(&why);
 		return;

@@ -42,7 +42,7 @@ static void on_up(void *arg, bool is_roost)
 
 	if (!is_roost) {
 		log_event(LOG_ERROR, "driver.directory.foreign",
-		          LOG_STR("why", "this mupdate server grants no reigns: a backend needs roost mupdate"));
+		          LOG_STR("why", "this mupdate server cannot appoint masters: a backend needs roost mupdate"));
 		return;
 	}
 	member_join(m);

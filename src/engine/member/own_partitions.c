@@ -141,7 +141,7 @@ static bool add_partition(struct own_partitions *p, size_t number, struct partit
 	    store_is_restored(p->set.stores[0]))
 		return fault_set(
 			why, FAULT_OPERATOR,
-			"%s is restored from a backup, and %s is empty: restore it, too; \"roost replace --yes\" goes on without its mail",
+			"%s is restored from a backup, and %s is empty: restore it, too; \"roost replace --yes\" continues without its mail",
 			p->at[0].dir, one->dir);
 	list_partition(p, number, &one->identity, list);
 	return partition_list_write(p->at[0].dir, list, why);

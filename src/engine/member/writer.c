@@ -222,7 +222,8 @@ static bool read_remote(struct writer *w, struct fault *why)
 	for (size_t i = 0; i < w->count; i++)
 		w->able_count += (w->remote >> i & 1) == 0 ? 1 : 0;
 	return w->able_count > 0 ||
-	       config_fault(c, "sync_remote", why, "names all of sync_peers: one at least has to be able to reign");
+	       config_fault(c, "sync_remote", why,
+	                    "names all of sync_peers: at least one member must be able to become master");
 }
 
 bool member_check_config(const struct config *c, struct fault *why)

@@ -331,7 +331,7 @@ bool kv_check(const struct kv *kv, int fd, bool only_if_short, struct fault *why
 	if (c.problem == NULL)
 		return true;
 	if (c.is_cut)
-		return kv_is_damaged(kv, why, "was cut short: it has %llu octets of %llu", (unsigned long long)c.length,
+		return kv_is_damaged(kv, why, "was cut short: it has %llu of %llu bytes", (unsigned long long)c.length,
 		                     (unsigned long long)((c.last_page + 1) * c.page_size));
 	return kv_is_damaged(kv, why, "%s", c.problem);
 }

@@ -35,8 +35,8 @@ _Noreturn void kv_damaged(const struct kv *kv, const char *why)
 		char *aside = must_printf("%s.damaged", file);
 
 		what_to_do = rename(file, aside) == 0
-		                     ? "nothing: it was set aside as data.mdb.damaged, the next start makes it anew"
-		                     : "remove it: the next start makes it anew";
+		                     ? "nothing: it was set aside as data.mdb.damaged, the next start recreates it"
+		                     : "remove it: the next start recreates it";
 		free(aside);
 	}
 	log_event(LOG_ERROR, "kv.store.damaged", LOG_STR("file", file), LOG_STR("why", why), LOG_STR("do", what_to_do));

@@ -118,7 +118,7 @@ bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why)
 			return true;
 		}
 	}
-	return fault_errno(why, FAULT_OPERATOR, errno, "%s/data.mdb: no room to grow by %zu octets", kv->dir, bytes);
+	return fault_errno(why, FAULT_OPERATOR, errno, "%s/data.mdb: no room to grow by %zu bytes", kv->dir, bytes);
 }
 
 bool kv_is_within(struct kv *kv, uint64_t bytes)

@@ -163,8 +163,8 @@ static void judge_host(struct health *h, struct health_daemon *d)
 			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
 	if (health_flag(d->page, "draining"))
 		health_blame(h, d, HEALTH_NOTICE, "draining",
-		             health_say(h, "%s is stopping, and lets its sessions run out", name),
-		             "Wait: it ends by itself.");
+		             health_say(h, "%s is stopping, and waits for its sessions to end", name),
+		             "No action is needed: it exits automatically.");
 	if (d->life == HEALTH_UP && d->silence[0] != '\0')
 		health_blame(h, d, HEALTH_NOTICE, "status_unreadable",
 		             health_say(h, "%s is connected, but its status cannot be read", name),

@@ -59,7 +59,7 @@ void judge_mupdate(struct health *h)
 	if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
 		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
 		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
-		             "Check etcd and etcd_endpoints. Masters go on serving.");
+		             "Check etcd and etcd_endpoints. Masters continue to serve.");
 		return;
 	}
 	if (json_is_false(json_object_get(m->page, "connected")))

@@ -208,7 +208,7 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		             "Make room on its disk, or run roost reindex there.");
 	if (json_object_get(page, "failed") != NULL)
 		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
-		             health_say(h, "%s acts no more: %s", name, health_string(page, "failed")),
+		             health_say(h, "%s has stopped serving: %s", name, health_string(page, "failed")),
 		             "Check its disk, then restart it.");
 	if (health_flag(page, "diverged"))
 		health_blame(
@@ -221,7 +221,8 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 	if (damaged > 0)
 		health_blame(
 			h, m, HEALTH_WARNING, "damaged",
-			health_say(h, "%s: %lld damaged entries were found, %lld of them not mended: replace the disk",
+			health_say(h,
+		                   "%s: %lld damaged entries were found, %lld of them not repaired: replace the disk",
 		                   name, damaged, lost),
 			"roost verify there shows what is still damaged.");
 	if (json_object_get(page, "differs_in") != NULL)

@@ -344,7 +344,7 @@ static bool escaped_to_internal(const struct names *n, struct bytes external, st
 	if (ok && names_is_moving(made) && !names_is_standby(made))
 		ok = fault_set(why, FAULT_CLIENT, "such names are for mailboxes that come from another server");
 	if (ok && owner_has(made, '%'))
-		ok = fault_set(why, FAULT_CLIENT, "a user's name may not hold '!'");
+		ok = fault_set(why, FAULT_CLIENT, "a user name must not contain '!'");
 	if (ok && (owner_has(made, '*') || names_has_substitute(names_owner_level(made, &owner_at))))
 		ok = fault_set(why, FAULT_CLIENT, "that character is not allowed in a user's name");
 	/* "user.fred@example.com" would be taken for the mailbox of a user whose real one is "example.com!user.fred".

@@ -40,7 +40,7 @@ static bool leads_back(const struct names *n, struct bytes user)
 bool names_check_user(const struct names *n, struct bytes user, struct fault *why)
 {
 	if (user.n == 0 || user.n > NAMES_MAX - ROOM)
-		return fault_set(why, FAULT_CLIENT, "a user's name has 1 to %d octets", NAMES_MAX - ROOM);
+		return fault_set(why, FAULT_CLIENT, "a user name must be 1 to %d bytes long", NAMES_MAX - ROOM);
 	for (size_t i = 0; i < user.n;) {
 		uint8_t c = user.p[i];
 		size_t size = utf8_valid(bytes_from(user, i));
@@ -52,7 +52,7 @@ bool names_check_user(const struct names *n, struct bytes user, struct fault *wh
 		if (c == '^' || c == '!' || c == '/' || c == '%' || c == '*')
 			return fault_set(
 				why, FAULT_CLIENT,
-				"a user's name may not hold '%c', which means something else in names of mailboxes", c);
+				"a user name must not contain '%c', which has a special meaning in mailbox names", c);
 		i += size;
 	}
 	if (user_name_is_acl_keyword(user))

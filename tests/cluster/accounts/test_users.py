@@ -108,7 +108,7 @@ def test_verbs_rename_and_delete(murder):
     status, text = tool(m, "rename", "eve", "ewa")
     assert status == 0 and {"backenda: done", "backendb: done"} < set(text.splitlines()), text
     assert "MESSAGES 1" in "".join(must(m.raw(m.frontends[0].imap).login("ewa"), "STATUS Far (MESSAGES)"))
-    assert tool(m, "jobs") == (0, "no user is being renamed or deleted\n")
+    assert tool(m, "jobs") == (0, "no user is being renamed, deleted or moved\n")
     status, text = tool(m, "delete", "ewa", "--purge")
     assert status == 0 and "backendb: done" in text, text
     assert not must(admin, 'LIST "" user/ewa*')

@@ -74,7 +74,7 @@ def test_servers_are_not_mixed_up(w, backup, tmp_path):
     assert "backup of server backendb, not of backenda" in roost("backup", backup, "--force", w.a1, status=1)
     other = empty_copy(w.a1, tmp_path / "other")
     assert "backup of server backendb, not of backenda" in roost("restore", "--from", backup, other, status=1)
-    assert "restored: " in roost("restore", "--from", backup, "--force", other)
+    assert "restored up to entry " in roost("restore", "--from", backup, "--force", other)
     old = shutil.copytree(backup, tmp_path / "old", ignore=shutil.ignore_patterns("manifest*"))
     assert "unknown server" in roost("backup", "--verify", old)
     assert "another server" in roost("backup", old, w.a1, status=1)

@@ -210,7 +210,7 @@ def test_a_disk_of_the_other_history_is_salvaged():
         second.start()
         site.deliver()
         site.deliver()
-        assert "1 files of items" in site.roost("salvage", "take", first.values["partition-default"], config=second.config)
+        assert "wrote 1 salvage file " in site.roost("salvage", "take", first.values["partition-default"], config=second.config)
         wait_for(lambda: "driver.salvage.done" in said(second), "the items are merged")
         site.check()
 

@@ -123,7 +123,7 @@ def test_a_backup_that_is_broken_off_is_restored_as_the_one_before(m):
     assert "user.eve is on the partitions default and slow" in run_on(each, "backup", m.dir + "/twice", status=1)
     few = spare(m, "few", NAMES[:2])
     assert "was completed" in run_on(few, "restore", "--from", m.dir + "/twice", status=1)
-    assert "give partition-slow" in run_on(few, "restore", "--from", backup, status=1)
+    assert "configure partition-slow" in run_on(few, "restore", "--from", backup, status=1)
     assert "needs --partition" in run_on(few, "restore", "--from", backup, "--lsn", "3", status=1)
     assert not os.path.exists(m.dir + "/few")
     shutil.rmtree(backup + "/partitions/fast")

@@ -306,11 +306,11 @@ def test_a_disk_without_its_member_is_salvaged():
             assert c.deliver("s@example.org", ["fred"], message(f"alone-{i}"))[0][0] == 250
         p.take_over(p.two, p.one)
         out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"])
-        assert "1 files of items" in out, out
+        assert "wrote 1 salvage file " in out, out
         wait_for(lambda: held_files(p.two) == [], "all is merged", 20)
         found = marks(p.imap(p.two, "fred"))
         assert all(len(found[f"alone-{i}"]) == 1 for i in range(10)) and len(found) == 11
         out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"])
-        assert "0 more were here" in out and "0 files" in out, out
+        assert "and 0 more followed it" in out and "wrote 0 salvage files" in out, out
         p.one.start()
         p.settle()

@@ -49,7 +49,7 @@ def test_a_damaged_member_is_restored_by_one_command_and_a_needed_one_refused():
         aside, = [n for n in os.listdir(mail) if n.startswith("set-aside-")]
         assert "journal" in os.listdir(os.path.join(mail, aside)) and "journal" not in os.listdir(mail)
         r = resync(replica, "--yes")
-        assert r.returncode == 1 and "nothing of a member" in r.stderr, r
+        assert r.returncode == 1 and "no files of a member" in r.stderr, r
         replica.start()
         wait_for(lambda: len(status(master)["in_sync"].split()) == 2, "it is in sync again", 60)
         wait_for(lambda: dump(replica) == dump(master), "it has all")

@@ -198,7 +198,7 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
         seen = []
         churn(m, one, 2)
         text, state = back_up(one, backup)
-        assert text.startswith("base ")
+        assert text.startswith("full backup ")
         while state not in seen:
             seen.append(state)
             text, state = back_up(one, backup)
@@ -222,11 +222,11 @@ def test_backup_of_a_running_member_is_restored_to_any_lsn():
         churn(m, one, 7)
         wait_for(lambda: status(one)["journal_first"] > seen[-1][0], "the journal does not reach back")
         text, state = back_up(one, backup)
-        assert "whole only from entry" in text and "\nbase " in text, text
+        assert "complete only from entry" in text and "\nfull backup " in text, text
         seen.append(state)
         assert restored(m, "old", backup, seen[1][0]) == seen[1][1]
         assert restored(m, "new", backup) == seen[-1][1]
-        assert run("backup", "--verify", backup).count("whole") == 2
+        assert run("backup", "--verify", backup).count(": complete,") == 2
         base = sorted(n for n in os.listdir(backup) if len(n) == 16)[0]
         name = sorted(n for n in os.listdir(f"{backup}/{base}") if n.endswith(".seg"))[0]
         with open(f"{backup}/{base}/{name}", "r+b") as f:
@@ -295,8 +295,8 @@ def test_expunged_messages_are_had_back_from_a_running_master_and_go_in_time():
         assert run("undelete", "user.fred", "--list", "-C", one.config).count("uid ") == 3
         assert "not the master" in refused("undelete", "user.fred", "-C", two.config)
         assert "no mailbox" in refused("undelete", "user.nobody", "-C", one.config)
-        assert "1 messages are back, under the UIDs 6:6" in run("undelete", "user.fred", "--uid", "2", "-C", one.config)
-        assert "nothing" in run("undelete", "user.fred", "--since", "2200-01-01", "-C", one.config)
+        assert "restored 1 message with the UIDs 6:6" in run("undelete", "user.fred", "--uid", "2", "-C", one.config)
+        assert "no matching expunged message" in run("undelete", "user.fred", "--since", "2200-01-01", "-C", one.config)
         assert "2 messages" in run("undelete", "user.fred", "--since", "2020-01-01", "-C", one.config)
         c.noop()
         typ, data = c.uid("SEARCH", "UNDELETED")

@@ -116,7 +116,7 @@ def test_a_replica_whose_disk_is_fuller(small_disk):
     ok(c.cmd("COPY 1:* Other"))
     wait_for(lambda: status(one)["in_sync"] == "backenda1", "it goes on alone")
     assert two.process is process and process.poll() is None
-    assert any("driver.follow.refused" in x and "messages at once may need" in x for x in two.text().splitlines())
+    assert any("driver.follow.refused" in x and "messages in one command may need" in x for x in two.text().splitlines())
     leave(small, None)
     wait_for(lambda: len(status(one)["in_sync"].split()) == 2 and status(one)["applied"] == status(two)["applied"], "it has caught up", 60)
     dumps = [subprocess.run([ROOST, "dump", "-C", d.config], check=True, capture_output=True, timeout=60).stdout for d in (one, two)]

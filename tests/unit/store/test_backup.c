@@ -442,7 +442,7 @@ static void histories_that_part_are_not_mixed(void **state)
 	store_close(&s);
 	must_refuse("late", "behind", BACKUP_STALE, "not known to be newer");
 	back_up_to("late", "behind");
-	assert_non_null(strstr(output, "another history"));
+	assert_non_null(strstr(output, "differs from full backup"));
 	s = must_have("late", "after", 0);
 	must_be(&s, other);
 	back_up_to("late", "behind");
@@ -458,7 +458,7 @@ static void histories_that_part_are_not_mixed(void **state)
 	third = dump(s);
 	store_close(&s);
 	back_up_to("late", "same");
-	assert_non_null(strstr(output, "another history"));
+	assert_non_null(strstr(output, "differs from full backup"));
 	s = must_have("late", "sameagain", 0);
 	must_be(&s, third);
 	/* What was in common stays to be restored. */
@@ -557,7 +557,7 @@ static void what_is_not_there_is_refused(void **state)
 
 	(void)state;
 	assert_false(restore_partition(&o, backup_dir(), 1, false, stdout, &why));
-	assert_non_null(strstr(why.what, "as old as that"));
+	assert_non_null(strstr(why.what, "no full backup is that old"));
 	assert_false(restore_partition(&o, backup_dir(), 1u << 30, false, stdout, &why));
 	assert_non_null(strstr(why.what, "ends with entry"));
 	assert_false(restore_partition(&o, "/nonexistent", 0, false, stdout, &why));

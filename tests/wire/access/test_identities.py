@@ -38,10 +38,10 @@ def test_a_user_does_not_get_the_inbox_of_another(murder, where):
     c = Client(murder, where)
     assert c.bare("x.y") == "ok"
     c.close()
-    assert "may not hold '^'" in refused(murder, where, lambda c: c.bare("x^y"))
+    assert "must not contain '^'" in refused(murder, where, lambda c: c.bare("x^y"))
     # Also where somebody speaks for him.
     proxy = "webmail" if where.startswith("frontend") else "frontend"
-    assert "may not hold '^'" in refused(murder, where, lambda c: c.auth("PLAIN", f"x^y\0{proxy}\0{PASSWORD}".encode())[0])
+    assert "must not contain '^'" in refused(murder, where, lambda c: c.auth("PLAIN", f"x^y\0{proxy}\0{PASSWORD}".encode())[0])
 
 
 def test_no_mail_goes_astray_to_a_user_of_a_similar_name(murder):

@@ -128,7 +128,7 @@ def test_cut_short(victim):
         d.mupdate.process = None
         line = victim.refuses(REMEDY)  # again, as nothing was changed
         refused += 1
-        assert f"cut short: it has {n} octets of" in line or n < 2 * PAGE, line
+        assert re.search(rf"cut short: it has {n} of \d+ bytes", line) or n < 2 * PAGE, line
     assert refused >= 10
     victim.write(whole)
     victim.d.start()

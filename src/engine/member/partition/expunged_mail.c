@@ -89,11 +89,12 @@ static void undeleted(void *arg)
 	if (a->result == STORE_OK && a->message_count > 0) {
 		log_event(LOG_INFO, "driver.expunged.undeleted", LOG_BYTES("mailbox", x->asked.intent.name),
 		          LOG_U64("messages", a->message_count), LOG_U64("lsn", a->lsn));
-		(void)snprintf(text, sizeof(text), "ok %zu messages are back, under the UIDs %u:%u%s\n",
-		               a->message_count, a->new_uids[0].first, a->new_uids[0].last,
-		               a->message_count == UNDELETE_MOST ? "; there may be more, ask again" : "");
+		(void)snprintf(text, sizeof(text), "ok restored %zu message%s with the UIDs %u:%u%s\n",
+		               a->message_count, a->message_count == 1 ? "" : "s", a->new_uids[0].first,
+		               a->new_uids[0].last,
+		               a->message_count == UNDELETE_MOST ? "; there may be more: run the command again" : "");
 	} else if (a->result == STORE_OK) {
-		(void)snprintf(text, sizeof(text), "ok nothing of that is kept\n");
+		(void)snprintf(text, sizeof(text), "ok no matching expunged message is available\n");
 	} else {
 		(void)snprintf(text, sizeof(text), "no %s\n", store_result_name(a->result));
 	}
@@ -108,7 +109,7 @@ static void undelete(struct member_partition *p, struct expunged_mail *x)
 	if (x->is_undeleting || !undelete_take(x->dir, &x->asked))
 		return;
 	if (!writer_may_serve(w)) {
-		answer_operator(x, "no this member is not the master; ask at the other\n");
+		answer_operator(x, "no this member is not the master; run the command on the master\n");
 		return;
 	}
 	x->is_undeleting = true;

@@ -51,7 +51,7 @@ static bool check_is_newest(const char *dir, lsn_t base, lsn_t last, struct faul
 
 	if (ok && m.base_count > 0 && base < m.bases[0].base)
 		ok = fault_set(why, FAULT_OPERATOR,
-		               "%s/%016llx: the newest base is missing; --lsn restores an older one", dir,
+		               "%s/%016llx: the newest full backup is missing; --lsn restores an older one", dir,
 		               (unsigned long long)m.bases[0].base);
 	else if (ok && last < backup_manifest_last(&m, base))
 		ok = fault_set(
@@ -77,7 +77,8 @@ bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journ
 	free(bases);
 	if (base == 0)
 		return fault_set(why, FAULT_OPERATOR,
-		                 "%s: no base is as old as that; `roost backup --verify` tells what there is", dir);
+		                 "%s: no full backup is that old; `roost backup --verify` lists the available entries",
+		                 dir);
 	if (!backup_open_base(j, dir, base, why))
 		return false;
 	if (*lsn == 0 && !check_is_newest(dir, base, j->last, why)) {
@@ -89,7 +90,7 @@ bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journ
 	*base_r = base;
 	if (*lsn <= j->last)
 		return true;
-	(void)fault_set(why, FAULT_OPERATOR, "%s: base %llu ends with entry %llu", dir, (unsigned long long)base,
+	(void)fault_set(why, FAULT_OPERATOR, "%s: full backup %llu ends with entry %llu", dir, (unsigned long long)base,
 	                (unsigned long long)j->last);
 	journal_close(j);
 	return false;

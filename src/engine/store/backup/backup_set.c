@@ -165,7 +165,7 @@ static bool match_cut(const struct partition_options *all, const struct backup_c
 		if (k == all->count)
 			return fault_set(
 				why, FAULT_OPERATOR,
-				"the backup has a partition \"%s\": give partition-%s, behind the first partition, or as many writers as it was made with",
+				"the backup has a partition \"%s\": configure partition-%s after the first partition, or as many writers as the backup has",
 				cut->at[i].name, cut->at[i].name);
 		lsns[k] = &cut->at[i].lsn;
 	}

@@ -62,7 +62,7 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 		problems++;
 	}
 	if (problems == 0)
-		(void)fprintf(out, "base %llu: whole, to be restored as of entry %llu to %llu\n",
+		(void)fprintf(out, "full backup %llu: complete, can be restored to any entry from %llu to %llu\n",
 		              (unsigned long long)base, (unsigned long long)base, (unsigned long long)j.last);
 	journal_close(&j);
 	free(path);
@@ -79,7 +79,7 @@ static uint64_t verify_manifest(const char *dir, const struct backup_manifest *m
 		problems++;
 	}
 	if (m->base_count > 0 && newest < m->bases[0].base) {
-		(void)fprintf(out, "%s/%016llx: the newest base is missing\n", dir,
+		(void)fprintf(out, "%s/%016llx: the newest full backup is missing\n", dir,
 		              (unsigned long long)m->bases[0].base);
 		problems++;
 	}
@@ -104,5 +104,5 @@ bool store_backup_verify(const char *dir, FILE *out, uint64_t *problems_r, struc
 		*problems_r += verify_base(dir, bases[i], backup_manifest_last(&m, bases[i]), out);
 	backup_manifest_fini(&m);
 	free(bases);
-	return count > 0 || fault_set(why, FAULT_OPERATOR, "%s: holds no base", dir);
+	return count > 0 || fault_set(why, FAULT_OPERATOR, "%s: contains no full backup", dir);
 }

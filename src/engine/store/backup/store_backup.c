@@ -93,7 +93,7 @@ static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
 	bool ok = list_bodies(*t, &bodies, &count) && store_checkpoint_head(b->s, *t, &head, &texts);
 
 	if (!ok)
-		(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", b->s->dir);
+		(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", b->s->dir);
 	ok = ok && checkpoint_file_write(b->base, t, &head, &never, why) &&
 	     sparse_begin_in(&b->segment, b->base, 1, why);
 	for (size_t i = 0; ok && i < count; i++)
@@ -125,9 +125,10 @@ static bool quarantine_parted(const struct backup *b, lsn_t kept, FILE *out, str
 			free(to);
 			to = must_printf("%s.parted%u", from, n);
 		}
-		ok = rename(from, to) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot become %s", from, to);
+		ok = rename(from, to) == 0 ||
+		     fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be renamed to %s", from, to);
 		if (ok)
-			(void)fprintf(out, "base %llu is of the other history: it is in %s now\n",
+			(void)fprintf(out, "full backup %llu belongs to the other history, and was moved to %s\n",
 			              (unsigned long long)bases[i], to);
 		free(from);
 		free(to);
@@ -145,11 +146,11 @@ static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 	b->base = must_printf("%s/new", b->dir);
 	ok = store_remove_tree(b->base, 1, why) && file_make_dirs(b->base, 0700, why) && write_base(b, t, why) &&
 	     (access(path, F_OK) != 0 || quarantine_parted(b, 0, out, why)) &&
-	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", path)) &&
+	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", path)) &&
 	     file_sync_dir(b->dir, why) && quarantine_parted(b, lsn, out, why);
 	if (ok)
-		(void)fprintf(out, "base %llu: the index, and %llu octets of messages\n", (unsigned long long)lsn,
-		              (unsigned long long)b->bytes);
+		(void)fprintf(out, "full backup %llu: wrote the index and %llu bytes of messages\n",
+		              (unsigned long long)lsn, (unsigned long long)b->bytes);
 	free(path);
 	return ok;
 }
@@ -166,8 +167,9 @@ static bool add_entries(struct backup *b, lsn_t base, lsn_t from, FILE *out, str
 	ok = ok && end_backup_segment(b, last, why);
 	sparse_drop(&b->segment);
 	if (ok)
-		(void)fprintf(out, "base %llu: added entries %llu to %llu, %llu octets\n", (unsigned long long)base,
-		              (unsigned long long)from, (unsigned long long)last, (unsigned long long)b->bytes);
+		(void)fprintf(out, "full backup %llu: added entries %llu to %llu, %llu bytes\n",
+		              (unsigned long long)base, (unsigned long long)from, (unsigned long long)last,
+		              (unsigned long long)b->bytes);
 	return ok;
 }
 
@@ -261,14 +263,14 @@ static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal
 	if (has_parted) {
 		(void)fprintf(
 			b->request->out,
-			"the partition has another history than base %llu from entry %llu on: a new base is made\n",
+			"the partition differs from full backup %llu starting at entry %llu: making a new full backup\n",
 			(unsigned long long)*base, (unsigned long long)common + 1);
 		b->common = common;
 		*base = 0;
 	} else if (applied > j->last && whole > j->last + 1) {
 		(void)fprintf(
 			b->request->out,
-			"the journal is whole only from entry %llu on, base %llu ends with %llu: a new base is made\n",
+			"the journal is complete only from entry %llu, but full backup %llu ends with entry %llu: making a new full backup\n",
 			whole, (unsigned long long)*base, (unsigned long long)j->last);
 		*base = 0;
 	}
@@ -296,7 +298,7 @@ static bool find_end(struct backup *b, struct kv_txn *t, lsn_t *base_r, lsn_t *l
 		ok = false;
 	}
 	if (!ok)
-		return fault_context(why, "the newest base (move it away to begin a new one)");
+		return fault_context(why, "the newest full backup (move it away to start a new one)");
 	*last_r = j.last;
 	ok = compare_with_base(b, t, &j, base_r, why);
 	journal_close(&j);
@@ -374,7 +376,7 @@ static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 	kv_end(t);
 	if (last < store_applied_lsn(b->s))
 		return add_entries(b, base, last + 1, out, why);
-	(void)fprintf(out, "base %llu: nothing to add, it ends with entry %llu\n", (unsigned long long)base,
+	(void)fprintf(out, "full backup %llu: nothing to add, it ends with entry %llu\n", (unsigned long long)base,
 	              (unsigned long long)last);
 	return true;
 }
@@ -385,7 +387,7 @@ static bool back_up(const struct store_options *o, struct backup *b, struct faul
 	bool ok = (b->s = store_open_reader(o, &t, why)) != NULL;
 
 	if (ok && store_applied_lsn(b->s) == 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s: nothing is in there yet", o->dir);
+		ok = fault_set(why, FAULT_OPERATOR, "%s: the partition is still empty", o->dir);
 	ok = ok && bring_up(b, &t, b->request->out, why) && record_bases(b, why);
 	kv_end(&t);
 	if (b->s != NULL)

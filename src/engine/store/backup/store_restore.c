@@ -28,7 +28,7 @@ bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 		char *path = must_printf("%s/%s", o->dir, names[i]);
 
 		if (access(path, F_OK) == 0)
-			ok = fault_set(why, FAULT_OPERATOR, "%s: there is something already; move it away first", path);
+			ok = fault_set(why, FAULT_OPERATOR, "%s already exists; move it away first", path);
 		free(path);
 	}
 	return ok;
@@ -250,9 +250,11 @@ bool store_restore(const struct restore_part *parts, size_t count, bool has_head
 		if (ok && has_headings)
 			(void)fprintf(r->out, "partition %s\n", parts[i].name);
 		if (ok)
-			(void)fprintf(r->out, "restored: as of entry %llu, from base %llu%s\n",
+			(void)fprintf(r->out, "restored up to entry %llu, from full backup %llu%s\n",
 			              (unsigned long long)all[i].lsn, (unsigned long long)all[i].base,
-			              r->is_exact ? "" : "; its first reign gives all mailboxes a new UIDVALIDITY");
+			              r->is_exact
+			                      ? ""
+			                      : "; all mailboxes get a new UIDVALIDITY when the member becomes master");
 		if (all[i].is_open)
 			journal_close(&all[i].backup);
 		file_close(&all[i].lock);

@@ -23,7 +23,7 @@ bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why)
 		ok = (text.n > 0 && text.p[text.n - 1] == '\n' &&
 		      bytes_to_u64(bytes_sub(text, 0, text.n - 1), UINT64_MAX, lsn_r)) ||
 		     fault_set(why, FAULT_OPERATOR,
-		               "%s: damaged; remove this partition's directory and take a copy anew", path);
+		               "%s: damaged; remove this partition's directory, so that it is copied again", path);
 	} else {
 		ok = no == ENOENT;
 	}

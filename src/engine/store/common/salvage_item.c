@@ -228,7 +228,7 @@ void salvage_item_describe(struct buffer *to, const struct salvage_item *item)
 	case SALVAGE_MESSAGE:
 		buffer_add_str(to, "a message of ");
 		buffer_add_u64(to, item->body.n);
-		buffer_add_str(to, " octets arrived in ");
+		buffer_add_str(to, " bytes arrived in ");
 		put_text(to, item->name);
 		buffer_addf(to, " (UID %" PRIu32 " there, ", item->uid);
 		put_date(to, item->internaldate);

@@ -39,7 +39,7 @@ static void check_own(struct store *s, struct kv_txn *t, lsn_t lsn, const struct
 
 	if (g->first == 1 && g->last == UINT32_MAX && index_mailbox(t, g->mailbox, &m) == KV_OK && m.digest != sum)
 		differs(s, lsn, m.name,
-		        "this member's record and its own messages; \"roost rebuild\" makes the index anew");
+		        "this member's record and its own messages; \"roost rebuild\" recreates the index");
 }
 
 static void check_slice(struct store *s, struct kv_txn *t, lsn_t lsn, const struct entry_digest *g)

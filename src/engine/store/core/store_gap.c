@@ -64,7 +64,7 @@ static bool find_wanted(struct store_gap *g, lsn_t from, struct fault *why)
 	body = index_first_body(t, from);
 	g->wanted = body > g->last ? 0 : body;
 	ok = !kv_has_failed(t) ||
-	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", g->store->dir);
+	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", g->store->dir);
 	kv_end(&t);
 	return ok;
 }

@@ -69,7 +69,7 @@ bool store_open_kv(struct store *s, const struct store_options *o, bool is_reade
 	s->kv = index_open(dir, store_map_of(o->map_size == 0 ? MAP_DEFAULT : o->map_size), is_reader, why);
 	free(dir);
 	if (s->kv == NULL)
-		return fault_context(why, "the index (\"roost rebuild\" makes it anew from the journal)");
+		return fault_context(why, "the index (\"roost rebuild\" recreates it from the journal)");
 	return true;
 }
 
@@ -83,7 +83,7 @@ static bool read_meta(struct store *s, uint64_t *format_r, struct fault *why)
 	if (t == NULL)
 		return false;
 	ok = (index_meta(t, "applied", &applied) == KV_OK && index_meta(t, "format", format_r) == KV_OK) ||
-	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	ok = ok && store_level_read(s, t, why);
 	kv_end(&t);
 	if (ok)
@@ -175,8 +175,8 @@ static bool make_index(struct store *s, const struct store_options *o, lsn_t lim
 	if (first > 1)
 		return fault_set(
 			why, FAULT_OPERATOR,
-			"%s: the index must be made anew, but no whole checkpoint is left and the journal is whole only from "
-			"entry %llu on: restore this member from the other",
+			"%s: the index must be rebuilt, but no intact checkpoint is left and the journal is complete only from "
+			"entry %llu: restore this member from another member",
 			s->dir, (unsigned long long)first);
 	return o != NULL ? begin_again(s, o, why) : empty_in_place(s, why);
 }

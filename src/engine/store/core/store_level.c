@@ -37,7 +37,7 @@ bool store_level_read(struct store *s, struct kv_txn *t, struct fault *why)
 	uint64_t level;
 
 	if (index_meta(t, "level", &level) != KV_OK)
-		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	if (level > STORE_FORMAT_LEVEL)
 		return fault_set(why, FAULT_OPERATOR, "%s: " STORE_LEVEL_UNKNOWN, s->dir, (unsigned long long)level,
 		                 STORE_FORMAT_LEVEL);

@@ -32,7 +32,7 @@ static bool has_room(struct store *s, uint64_t count, uint64_t bytes, struct fau
 	return need <= room ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
-		       "%s: to change %llu messages at once may need %llu octets for the index, and there are %llu: make room, or change fewer",
+		       "%s: changing %llu messages in one command may need %llu bytes for the index, but only %llu are available: make room, or change fewer",
 		       s->dir, (unsigned long long)count, (unsigned long long)need, (unsigned long long)room);
 }
 

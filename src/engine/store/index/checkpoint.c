@@ -118,7 +118,7 @@ bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpo
 	/* An end that a damaged page has made up would be a smaller checkpoint, not a wrong one: it must not become
 	 * one. */
 	if (ok && kv_has_failed(t))
-		ok = fault_set(why, FAULT_OPERATOR, "the index is damaged; \"roost rebuild\" makes it anew");
+		ok = fault_set(why, FAULT_OPERATOR, "the index is damaged; \"roost rebuild\" recreates it");
 	if (ok) {
 		buffer_add_u64le(&w.block, w.chain);
 		buffer_add_u32le(&w.block, (uint32_t)table_count);

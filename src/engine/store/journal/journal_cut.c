@@ -92,7 +92,7 @@ static bool write_cut(struct journal *j, const struct segment *s, uint64_t off, 
 	bool ok = fd >= 0;
 
 	if (ok && (rc = posix_fallocate(fd, 0, (off_t)s->size)) != 0)
-		ok = fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu octets", j->dir,
+		ok = fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu bytes", j->dir,
 		                 (unsigned long long)s->size);
 	ok = ok && file_pwritev(fd, &all, 1, 0, fresh, &written, why);
 	if (ok && partial != 0) {

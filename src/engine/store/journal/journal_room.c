@@ -28,7 +28,7 @@ static bool has_index_room(const struct journal *j, uint64_t size, struct fault 
 	if (statvfs(j->dir, &v) != 0 || (uint64_t)v.f_bavail * v.f_frsize >= want)
 		return true;
 	return fault_errno(why, FAULT_OPERATOR, ENOSPC,
-	                   "%s: no room for a segment of %llu octets, and %llu for the index", j->dir,
+	                   "%s: no room for a segment of %llu bytes, and %llu for the index", j->dir,
 	                   (unsigned long long)size, (unsigned long long)want);
 }
 
@@ -50,7 +50,7 @@ static int take_room(const struct journal *j, const char *path, uint64_t size, s
 	int rc = fd < 0 ? 0 : posix_fallocate(fd, 0, (off_t)size);
 
 	if (rc != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu octets", j->dir,
+		(void)fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu bytes", j->dir,
 		                  (unsigned long long)size);
 		file_close(&fd);
 		(void)unlink(path);

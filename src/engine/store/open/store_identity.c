@@ -147,7 +147,7 @@ static bool choose_random(char to[17], struct fault *why)
 	uint64_t random;
 
 	if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
-		return fault_errno(why, FAULT_OPERATOR, errno, "random octets");
+		return fault_errno(why, FAULT_OPERATOR, errno, "random bytes");
 	(void)snprintf(to, 17, "%016llx", (unsigned long long)random);
 	return true;
 }
@@ -156,7 +156,7 @@ static bool make_identity(struct store_identity *id, const char *server, const c
 {
 	*id = (struct store_identity){ .run = 1 };
 	if (strlen(server) > IDENTITY_NAME_MAX || strlen(member) > IDENTITY_NAME_MAX)
-		return fault_set(why, FAULT_OPERATOR, "the name of the server or member is longer than %d octets",
+		return fault_set(why, FAULT_OPERATOR, "the name of the server or member is longer than %d bytes",
 		                 IDENTITY_NAME_MAX);
 	(void)snprintf(id->server, sizeof(id->server), "%s", server);
 	(void)snprintf(id->member, sizeof(id->member), "%s", member);

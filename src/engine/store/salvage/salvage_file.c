@@ -94,7 +94,7 @@ static bool find_records(struct salvage_file *f, uint64_t count, const char *pat
 		f->offsets[i] = at;
 		at += journal_padded(RECORD + (uint64_t)item + body);
 	}
-	return at == f->size || fault_set(why, FAULT_OPERATOR, "%s: goes on behind its last item", path);
+	return at == f->size || fault_set(why, FAULT_OPERATOR, "%s: has extra data after its last item", path);
 }
 
 /* Without a state file every item is pending: it is done once only, however often it is sent. */

@@ -124,7 +124,7 @@ static bool write_items(struct store *s, const struct salvage_tail *x, struct be
 	}
 	ok = ok && salvage_items(net, &items, &count, why);
 	if (ok && b->has_failed)
-		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	if (ok && count > 0)
 		ok = salvage_items_write(s->salvage_dir, x->name, x->last, items, count, why);
 	if (ok)

@@ -198,7 +198,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	is_whole = !kv_has_failed(t) && it.result == STORE_OK;
 	store_view_close(&v);
 	if (!is_whole)
-		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	return ferror(out) == 0 || fault_set(why, FAULT_OPERATOR, "the dump cannot be written");
 }
 

@@ -72,11 +72,11 @@ bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, cha
 	utc_text(clock_wall_s(), UTC_IN_NAMES, stamp);
 	aside = must_printf("%s/set-aside-%s", dir, stamp);
 	if (!store_has_content(dir))
-		ok = fault_set(why, FAULT_OPERATOR, "%s: there is nothing of a member in it", dir);
+		ok = fault_set(why, FAULT_OPERATOR, "%s: contains no files of a member", dir);
 	/* Asked with the lock: nothing can start meanwhile. */
 	ok = ok && confirm(arg, why);
 	if (ok && mkdir(aside, 0700) != 0)
-		ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be made", aside);
+		ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", aside);
 	if (ok)
 		file_give(aside);
 	ok = ok && move_parts(dir, aside, why) && file_sync_dir(aside, why) && file_sync_dir(dir, why);

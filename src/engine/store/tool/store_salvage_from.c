@@ -24,8 +24,9 @@ static bool find_common(const struct store *s, const struct store_options *to, l
 	if (member != NULL)
 		store_close_reader(member);
 	if (ok && *common_r == 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s and %s have no entry in common: they are not of one server",
-		               store_dir(s), to->dir);
+		ok = fault_set(why, FAULT_OPERATOR,
+		               "%s and %s have no entry in common: they belong to different servers", store_dir(s),
+		               to->dir);
 	return ok;
 }
 
@@ -72,9 +73,9 @@ bool store_salvage_from(const char *dir, const struct store_options *to, FILE *o
 		ok = move_items(store_salvage_dir(s), target, names[i], why);
 	if (ok)
 		(void)fprintf(out,
-		              "%s: entry %" PRIu64 " is the last in common, %" PRIu64
-		              " more were here; %zu files of items are in %s\n",
-		              dir, common, last - common, count, target);
+		              "%s: entry %" PRIu64 " is the last common entry, and %" PRIu64
+		              " more followed it; wrote %zu salvage file%s to %s\n",
+		              dir, common, last - common, count, count == 1 ? "" : "s", target);
 	free(names);
 	store_close(&s);
 	free(target);

@@ -90,8 +90,9 @@ bool store_rebuild(const struct store_options *options, FILE *out, struct fault 
 	if (!store_verify(options, out, &problems, why))
 		return false;
 	return problems == 0 ||
-	       fault_set(why, FAULT_OPERATOR,
-	                 "%s: the index is made, but the journal has %llu problems (above): restore this member from "
-	                 "the other",
-	                 options->dir, (unsigned long long)problems);
+	       fault_set(
+		       why, FAULT_OPERATOR,
+		       "%s: the index was rebuilt, but the journal has %llu problems (above): restore this member from "
+		       "another member",
+		       options->dir, (unsigned long long)problems);
 }

@@ -60,7 +60,7 @@ static void verify_bodies(struct verify *v)
 			if (!is_still_there(v, lsn))
 				continue;
 			v->problems++;
-			(void)fprintf(v->out, "body of entry %llu: missing, or not the one that the index means\n",
+			(void)fprintf(v->out, "body of entry %llu: missing, or not the one that the index refers to\n",
 			              (unsigned long long)lsn);
 		}
 	}
@@ -83,7 +83,8 @@ static void verify_checkpoints(struct verify *v)
 		/* A running daemon may have removed it since. */
 		if (!checkpoint_file_read(v->s->journal.dir, lsns[i], &r, &why) && access(path, F_OK) == 0) {
 			v->problems++;
-			(void)fprintf(v->out, "%s (the next start goes by an older one; remove it)\n", why.what);
+			(void)fprintf(v->out, "%s (the next start uses an older checkpoint; remove this one)\n",
+			              why.what);
 		}
 		checkpoint_reader_fini(&r);
 		free(path);

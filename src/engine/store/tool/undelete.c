@@ -180,7 +180,7 @@ bool undelete_list(const struct store_options *o, struct bytes name, undelete_li
 	}
 	index_scan_close(&scan);
 	if (ok && kv_has_failed(t))
-		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", o->dir);
+		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", o->dir);
 	kv_end(&t);
 	store_close_reader(s);
 	return ok;

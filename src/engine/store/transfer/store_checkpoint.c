@@ -145,7 +145,7 @@ bool store_checkpoint_begin(struct store *s, struct fault *why)
 	job->flushed = s->journal.flushed_bytes;
 	if (!store_checkpoint_head(s, t, &job->head, &job->texts)) {
 		free_job(job);
-		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	}
 	s->transfer->checkpoints.job = job;
 	return true;
@@ -329,7 +329,7 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 		ok = ok && add_entry(s, lsn, head, body, out, why);
 	}
 	if (!index_scan_end(&scan) && ok)
-		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	kv_end(&t);
 	journal_unpin(&s->journal, &pin);
 	return ok;

@@ -248,7 +248,7 @@ static bool count_some(struct store *s, struct compaction *c, lsn_t *next, size_
 	}
 	ok = index_scan_end(&scan);
 	kv_end(&t);
-	return ok || fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+	return ok || fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 }
 
 static bool is_damaged(const struct compaction *c, const struct old_segment *o)
@@ -416,7 +416,7 @@ static bool copy_some(struct store *s, struct compaction *c, struct sparse_write
 		ok = copy_entry(s, c, w, lsn, &bytes);
 	}
 	if (!index_scan_end(&scan) && ok)
-		ok = fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", s->dir);
+		ok = fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 	kv_end(&t);
 	journal_unpin(&s->journal, &pin);
 	return ok;

@@ -64,7 +64,7 @@ static enum store_result result(struct store_view *v, enum kv_result r, struct f
 {
 	if (r == KV_OK || r == KV_NOT_FOUND)
 		return r == KV_OK ? STORE_OK : STORE_NO_MAILBOX;
-	(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" makes it anew", v->store->dir);
+	(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", v->store->dir);
 	return STORE_FAILED;
 }
 

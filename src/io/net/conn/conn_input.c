@@ -106,12 +106,21 @@ static void after_stage(struct conn *c)
 	}
 }
 
+/* An owner that waits for the end of a long line asks for one more byte at a time. The stage may exceed that by as
+ * much as a read from the socket does, so that it is not run once for each byte. */
+static size_t stage_room(const struct conn *c)
+{
+	const size_t room = input_room(c);
+
+	return c->want > CONN_INPUT_MAX && room > 0 && room < CONN_SHORT_BUFFER ? CONN_SHORT_BUFFER : room;
+}
+
 void conn_deliver(struct conn *c)
 {
 	size_t n;
 
 	if (c->stage != NULL && may_deliver(c))
-		conn_stage_input(c, input_room(c));
+		conn_stage_input(c, stage_room(c));
 	n = conn_input(c).n;
 	if (may_deliver(c) && n > 0 && (n >= c->want || conn_admit_input(c) != NULL) && c->events->on_input != NULL)
 		c->events->on_input(c, c->arg);

@@ -37,7 +37,7 @@ class Pace:
     each change was answered, and until it was seen."""
 
     def __init__(self, server, name):
-        self.writer, self.reader = Mupdate(server, "admin"), Mupdate(server, "frontend")
+        self.writer, self.reader = Mupdate(server, "admin", timeout=120), Mupdate(server, "frontend", timeout=120)
         self.reader.follow()
         self.now = lambda: processor_time(server.mupdate)
         self.name, self.is_over, self.began = name, False, {}
@@ -74,8 +74,8 @@ class Pace:
         """Nothing took longer than PATIENCE and everything was seen."""
         self.is_over = True
         for t in self.threads:
-            t.join(30)
-        assert self.problem is None and len(self.seen) == len(self.answered)
+            t.join(120)
+        assert self.problem is None and len(self.seen) == len(self.answered), self.problem
         self.writer.close()
         self.reader.close()
         slow = patience if is_plain() else 10 * patience

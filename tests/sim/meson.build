@@ -43,7 +43,7 @@ endforeach
 whole = executable('whole', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c', 'whole/numbers.c', 'whole/threads.c',
   'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
   dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps)
-test('sim_whole', whole, args: ['--seeds', '1..200'], suite: 'sim', timeout: 300)
+test('sim_whole', whole, args: ['--seeds', '1..200'], suite: 'sim', priority: 1, timeout: 300)
 test('sim_whole_async', whole, args: ['--async', '--seeds', '1..100'], suite: 'sim', timeout: 300)
 test('sim_whole_bites', whole, args: ['--lies'], suite: 'sim', timeout: 300)
 test('sim_whole_long', whole, args: ['--seeds', '201..300'], suite: 'long', timeout: 900)

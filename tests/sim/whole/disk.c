@@ -285,14 +285,16 @@ static bool crash_is_due(struct wdisk *d)
 	return d->crash_in > 0 && --d->crash_in == 0;
 }
 
-/* Searches the first COUNT sectors of D. */
-static struct sector *sector_at(struct wdisk *d, size_t count, uint64_t inode, uint64_t number)
+/* For each of the COUNT sectors of INODE from FIRST on: its position in D's sectors plus 1, or 0. Free the result. */
+static size_t *find_sectors(const struct wdisk *d, uint64_t inode, uint64_t first, uint64_t count)
 {
-	for (size_t i = count; i > 0; i--) {
-		if (d->sectors[i - 1].inode == inode && d->sectors[i - 1].number == number)
-			return &d->sectors[i - 1];
+	size_t *positions = must_calloc(count, sizeof(*positions));
+
+	for (size_t i = 0; i < d->sector_count; i++) {
+		if (d->sectors[i].inode == inode && d->sectors[i].number - first < count)
+			positions[d->sectors[i].number - first] = i + 1;
 	}
-	return NULL;
+	return positions;
 }
 
 /* What the file that FD has open has from OFF on; beyond its end are zeros. FD itself may be for writing only. */
@@ -315,11 +317,11 @@ static void read_old(int fd, off_t off, uint8_t *to, size_t n)
 static void keep_old(struct wdisk *d, int fd, off_t off, off_t end, unsigned group)
 {
 	uint64_t inode = inode_of(fd), first = (uint64_t)off / SECTOR, count = ((uint64_t)end - 1) / SECTOR - first + 1;
-	const size_t known = d->sector_count;
+	size_t *positions = find_sectors(d, inode, first, count);
 	uint8_t *old = NULL;
 
 	for (uint64_t i = 0; i < count; i++) {
-		struct sector *s = sector_at(d, known, inode, first + i);
+		struct sector *s = positions[i] == 0 ? NULL : &d->sectors[positions[i] - 1];
 
 		if (s == NULL) {
 			if (old == NULL) {
@@ -337,6 +339,7 @@ static void keep_old(struct wdisk *d, int fd, off_t off, off_t end, unsigned gro
 		s->is_lost = false;
 		s->group = group;
 	}
+	free(positions);
 	free(old);
 }
 

@@ -1,5 +1,10 @@
 # What takes half a minute or more runs where it is asked for by "--suite long".
 add_test_setup('short', exclude_suites: ['long'], is_default: true)
+# There are more than a hundred test programs. Their own code is not worth optimizing, and lld links them several times faster than ld.
+test_options = ['optimization=0']
+test_link_args = meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld')
+quick_tests = []
 subdir('unit')
 subdir('sim')
 subdir('fuzz')
+alias_target('quick-tests', quick_tests)

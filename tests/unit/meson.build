@@ -29,8 +29,9 @@ foreach folder : unit_folders
       dirs += layer_visible_dirs_of[f]
       deps += layer_dep_of[f]
     endforeach
-    program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: wraps,
-      dependencies: deps + [dep_cmocka, dep_threads])
+    program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: test_link_args + wraps,
+      override_options: test_options, dependencies: deps + [dep_cmocka, dep_threads])
+    quick_tests += name in unit_slow ? [] : [program, unit_arguments.get(name, [])]
     test(name, program, args: unit_arguments.get(name, []), suite: name in unit_slow ? ['unit', 'slow'] : 'unit',
       priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
   endforeach

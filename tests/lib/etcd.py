@@ -30,7 +30,8 @@ class Etcd:
         argv = ["etcd", "--name", f"n{i}", "--data-dir", f"{self.dir}/n{i}", "--listen-client-urls", self.endpoints[i],
                 "--advertise-client-urls", self.endpoints[i], "--listen-peer-urls", f"http://127.0.0.1:{peer}",
                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", cluster,
-                "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "600", "--logger", "zap"]
+                "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "600", "--logger", "zap",
+                "--bcrypt-cost", "4"]
         if self.tls:
             argv += ["--cert-file", str(self.tls[0]), "--key-file", str(self.tls[1])]
         env = dict(os.environ, GOMAXPROCS="1", GOGC="400")  # Go's idle threads and its garbage collector cost more than the work

@@ -1,4 +1,5 @@
 """The project's files as text, for the lint rules."""
+import functools
 import os
 import re
 import subprocess
@@ -31,6 +32,7 @@ def c_files(*where):
     return [n for n in tracked(*[w + "/*" for w in where]) if n.endswith((".c", ".h"))]
 
 
+@functools.cache
 def code_of(text, keep_strings=False):
     """TEXT with its comments (and what stands in quotes) blanked; lines stay lines."""
     def blank(m):

@@ -299,17 +299,8 @@ def peak_of(server, f):
         t.join()
 
 
-@pytest.fixture
-def bombed():
-    """An incomplete line is parsed again whenever it grows. Up to the default limit, that takes ten seconds with a sanitizer."""
-    m = Directory(log_level="info", **({} if is_plain() else {"mupdate_max_string": "8K"})).start()
-    yield m
-    m.stop()
-
-
-def test_bombs(bombed):
+def test_bombs(server):
     """Sixty-four MB in 64 kB: a string, a literal, empty lines. Each meets the limit that it meets in clear."""
-    server = bombed
     other = Mupdate(server, "admin")
 
     def repeated(megabyte, count):

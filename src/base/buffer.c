@@ -143,20 +143,14 @@ void buffer_add_u64(struct buffer *b, uint64_t v)
 
 void buffer_vaddf(struct buffer *b, const char *fmt, va_list ap)
 {
-	char first[256]; /* most texts fit, and are formatted only once */
 	va_list again;
-	uint8_t *to;
 	int n;
 
 	va_copy(again, ap);
-	n = vsnprintf(first, sizeof(first), fmt, again);
+	n = vsnprintf(NULL, 0, fmt, again);
 	va_end(again);
 	assert(n >= 0);
-	to = buffer_reserve(b, (size_t)n + 1);
-	if ((size_t)n < sizeof(first))
-		memcpy(to, first, (size_t)n + 1);
-	else
-		(void)vsnprintf((char *)to, (size_t)n + 1, fmt, ap);
+	(void)vsnprintf((char *)buffer_reserve(b, (size_t)n + 1), (size_t)n + 1, fmt, ap);
 	b->n += (size_t)n;
 }
 

@@ -3,10 +3,7 @@
 
 void metric_add(struct buffer *to, const char *name, uint64_t value)
 {
-	buffer_add_str(to, name);
-	buffer_add_u8(to, ' ');
-	buffer_add_u64(to, value);
-	buffer_add_u8(to, '\n');
+	buffer_addf(to, "%s %llu\n", name, (unsigned long long)value);
 }
 
 void metric_add_label(struct buffer *to, const char *name, const char *value)

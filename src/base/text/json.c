@@ -3,29 +3,25 @@
 
 #include "utf8.h"
 
-/* The number of ASCII characters at the start of S that need no escape. */
-static size_t plain_length(struct bytes s)
-{
-	size_t n = 0;
-
-	while (n < s.n && s.p[n] >= ' ' && s.p[n] < 0x7f && s.p[n] != '"' && s.p[n] != '\\')
-		n++;
-	return n;
-}
-
 void json_add_text(struct buffer *to, struct bytes s)
 {
 	buffer_add_u8(to, '"');
 	while (s.n > 0) {
-		size_t n = s.p[0] < 0x80 ? plain_length(s) : utf8_valid(s);
+		size_t n = utf8_valid(s);
 
-		if (n > 0)
-			buffer_add(to, bytes_sub(s, 0, n));
-		else if (s.p[0] == '"' || s.p[0] == '\\')
-			buffer_addf(to, "\\%c", s.p[0]);
-		else
+		if (n == 0) {
 			buffer_addf(to, "\\u%04x", s.p[0]);
-		s = bytes_from(s, n > 0 ? n : 1);
+			n = 1;
+		} else if (n > 1) {
+			buffer_add(to, bytes_sub(s, 0, n));
+		} else if (s.p[0] < ' ' || s.p[0] == 0x7f) {
+			buffer_addf(to, "\\u%04x", s.p[0]);
+		} else {
+			if (s.p[0] == '"' || s.p[0] == '\\')
+				buffer_add_u8(to, '\\');
+			buffer_add_u8(to, s.p[0]);
+		}
+		s = bytes_from(s, n);
 	}
 	buffer_add_u8(to, '"');
 }

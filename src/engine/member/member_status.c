@@ -249,9 +249,6 @@ void member_status_refresh(struct writer *w)
 
 	if (!p->is_replacing)
 		store_get_stats(p->store, &s->stats);
-	/* Only this thread changes the texts, and their lengths change little. */
-	(void)buffer_reserve(&json, s->json.n);
-	(void)buffer_reserve(&metrics, s->metrics.n);
 	write_status(w, &json);
 	write_problems(w, &problems);
 	write_metrics(w, &metrics);

@@ -83,7 +83,7 @@ class Slow(Relay):
     def pump(self, source, to, heard):
         try:
             from_master = source.getpeername()[1] == self.target
-            while data := source.recv(16384):
+            while data := source.recv(min(16384, self.rate // 25)):
                 to.sendall(data)
                 if from_master:
                     threading.Event().wait(len(data) / self.rate)
@@ -118,6 +118,7 @@ def test_a_remote_member_costs_nobody_anything():
         message = b"Subject: x\r\n\r\n" + (b"x" * 76 + b"\r\n") * 4000
         c.deliver("s@example.org", ["fred"], message)
         before = memory_kb(one)
+        relay.rate = 50_000  # Even on a busy machine, the deliveries are much faster than this.
         for i in range(100):
             assert c.deliver("s@example.org", [USERS[i % 4]], message)[0][0] == 250
         assert s.status(three)["applied"] < s.status(one)["applied"] - 30, "the deliveries waited for the slow line"
@@ -125,6 +126,7 @@ def test_a_remote_member_costs_nobody_anything():
         assert memory_kb(one) - before < 60_000, "what it has not got is kept in memory"
         lag = s.status(one)["peers"]["backenda3"]
         assert lag["connected"] and lag["lag"] > 30 and lag["catching_up"]["left"] > 30, lag
+        relay.rate = 400_000
         # One message takes a second there, three leases; still it gets on.
         wait_for(lambda: s.status(three)["applied"] > 8, "it gets on", 30)
         relay.cut()

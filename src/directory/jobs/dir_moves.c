@@ -252,8 +252,6 @@ static struct change *change_of(struct dir_session *s, const struct mupdate_line
 static bool number(struct dir_session *s, const struct mupdate_line *line, size_t arg, struct change **c,
                    uint64_t *number_r)
 {
-	if (*c == NULL)
-		return false;
 	if (bytes_to_u64(line->args[arg], UINT64_MAX - 1, number_r))
 		return true;
 	dir_answer(s, line->tag, "BAD", "a number is wanted");
@@ -273,7 +271,7 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct change *c = change_of(s, line, CHANGE_MOVE_STATE, false);
 
-	if (!number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total))
+	if (c == NULL || !number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total))
 		return;
 	c->said.note = arena_copy(&c->arena, bytes_sub(line->args[4], 0, REGISTRY_TEXT_MAX));
 	dir_job_submit(s, line, c);
@@ -283,7 +281,7 @@ void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct change *c = change_of(s, line, CHANGE_MOVE_THAW, false);
 
-	if (number(s, line, 2, &c, &c->said.attempt))
+	if (c != NULL && number(s, line, 2, &c, &c->said.attempt))
 		dir_job_submit(s, line, c);
 }
 
@@ -327,7 +325,7 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 	const struct open_job *o = dir_move_open(s->dir, line->args[0]);
 	struct bytes location = line->args[4];
 
-	if (!number(s, line, 2, &c, &c->said.attempt) || !number(s, line, 3, &c, &c->asked_epoch))
+	if (c == NULL || !number(s, line, 2, &c, &c->said.attempt) || !number(s, line, 3, &c, &c->asked_epoch))
 		return;
 	if (location.n > REGISTRY_TEXT_MAX || !(location_same_server(location_of(location).server, c->server) ||
 	                                        (o != NULL && job_is_foreign(&o->job) &&

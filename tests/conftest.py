@@ -2,6 +2,7 @@
 import gc
 import imaplib
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -101,7 +102,7 @@ class SmallDisk:
         """Whoever still uses it. It is not below pytest's own directories, which are cleaned while somebody might."""
         if self.is_mounted:
             subprocess.run(["umount", "-l", self.path], check=True)
-        os.rmdir(self.path)
+        shutil.rmtree(self.path, ignore_errors=True)  # A daemon that still runs may write into the bare mount point.
 
 
 @pytest.fixture

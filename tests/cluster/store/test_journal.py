@@ -1,6 +1,7 @@
 """What keeps a running member's journal in shape: checkpoints beside the writing."""
 import os
 import re
+import shutil
 import subprocess
 
 from local import Lmtp
@@ -122,7 +123,7 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
 
 
 def test_full_disk_has_room_for_compaction(small_disk):
-    small = small_disk("12m")
+    small = small_disk("60m")
     m = Murder(users=["fred"], limits={"journal_segment_size": "256K", "log_level": "info", "journal_checkpoint": "1M",
                                        "journal_keep": "512K", "compact_rate": "64K", "expunge_delay": "0"})
     one = m.first
@@ -131,6 +132,8 @@ def test_full_disk_has_room_for_compaction(small_disk):
         m.start()
         m.create_user("fred")
         deliver(one, 250)
+        # The size of the index depends on how long its readers took meanwhile, so the disk gets its size only now.
+        small.resize(shutil.disk_usage(small.path).used + (4 << 20))
         i = m.imap("fred", mailbox="INBOX")
         expunge_all_but(i, 5)
         i.logout()

@@ -103,6 +103,7 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
             wait_for(lambda: status(member)["journal_first"] > 1, "old segments were compacted")
         two.kill()
         churn(m, one, 1)
+        m.expect_event("driver.stream.unreadable")  # A compaction may overtake the returning member, which then takes a copy.
         two.start()
         churn(m, one, 6)
         wait_same(one, two)

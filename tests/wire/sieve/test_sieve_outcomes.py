@@ -83,7 +83,7 @@ def flags(m, user, mailbox="INBOX"):
     """Of each message."""
     with contextlib.closing(m.raw(m.front.imap).login(user)) as c:
         assert c.cmd(f'EXAMINE "{mailbox}"')[1].startswith("OK")
-        text = " ".join(c.cmd("UID FETCH 1:* (FLAGS)")[0])
+        text = " ".join(line for line in c.cmd("UID FETCH 1:* (FLAGS)")[0] if " FETCH (" in line)
     return [found.replace("\\Recent", "").strip() for found in re.findall(r"FLAGS \((.*?)\)", text)]
 
 

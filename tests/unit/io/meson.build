@@ -2,6 +2,7 @@ unit_tests = {
   'address': ['net'],
   'client': ['client'],
   'compress': ['net'],
+  'end_of_input': ['net'],
   'fulltext': ['fulltext'],
   'kv': ['kv'],
   'listener': ['net'],

@@ -15,7 +15,7 @@ from OpenSSL import SSL
 import scratch
 from issuer import Authority
 from login import WHERE, Client, port_of
-from roost import Murder, free_port, wait_for
+from roost import PASSWORD, Murder, free_port, wait_for
 
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures": "1000"}
 TLS = [*WHERE, "backend-sieve", "frontend-sieve"]
@@ -115,6 +115,38 @@ def test_who_ends_tls_hears_the_same(place, where, version):
         s = place.context(version=version).wrap_socket(plain, server_hostname="127.0.0.1")
         assert s.recv(4096)
         s.unwrap().close()
+
+
+@pytest.mark.parametrize("where,key,commands,last", [
+    ("backend", "imaps_listen", f"a LOGIN fred {PASSWORD}\r\nb CREATE late\r\nc SELECT late\r\n", b"\nc OK"),
+    ("frontend", "imaps_listen", "a CAPABILITY\r\n" * 1000 + "b NOOP\r\n", b"\nb OK"),
+    ("backend", "pop3s_listen", f"USER fred\r\nPASS {PASSWORD}\r\nSTAT\r\n", b"\n+OK 0 0"),
+    ("frontend", "pop3s_listen", f"USER fred\r\nPASS {PASSWORD}\r\nSTAT\r\n", b"\n+OK 0 0"),
+], ids=["backend-imap", "frontend-imap", "backend-pop3", "frontend-pop3"])
+def test_commands_that_arrive_with_close_notify_are_answered(place, where, key, commands, last):
+    daemon = place.m.first if where == "backend" else place.m.frontends[0]
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    tls = place.context(version=ssl.TLSVersion.TLSv1_3).wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
+    with socket.create_connection(("127.0.0.1", int(daemon.values[key].split(":")[1])), timeout=60) as s:
+        def complete(call):
+            while True:
+                try:
+                    return call()
+                except ssl.SSLWantReadError:
+                    s.sendall(outgoing.read())
+                    received = s.recv(65536)
+                    assert received, "the connection has ended without close_notify"
+                    incoming.write(received)
+
+        complete(tls.do_handshake)
+        answers = complete(tls.read)
+        tls.write(commands.encode())
+        with pytest.raises(ssl.SSLWantReadError):
+            tls.unwrap()
+        with pytest.raises(ssl.SSLZeroReturnError):
+            while True:
+                answers += complete(tls.read)
+    assert last in answers
 
 
 @pytest.mark.parametrize("where", ["backend-lmtp", "frontend-lmtp", "mupdate"])

@@ -28,7 +28,8 @@ struct conn_events {
 	void (*on_drained)(struct conn *c, void *arg);
 	/* Nothing was read, nor written, for the time set by conn_set_timeout(). NULL: the connection is aborted. */
 	void (*on_timeout)(struct conn *c, void *arg);
-	/* The peer has ended its direction; input left may still be consumed. NULL: the connection is closed. */
+	/* The peer has ended its direction; input left may still be consumed. This waits for the end of a pause, and
+	 * for the on_input of a conn_kick(). NULL: the connection is closed. */
 	void (*on_eof)(struct conn *c, void *arg);
 	/* Gone. WHY is NULL after conn_close() or the peer's orderly end; else the reason. WHY lives during the call.
 	 */

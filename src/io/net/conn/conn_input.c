@@ -83,27 +83,32 @@ static size_t input_room(const struct conn *c)
 	return limit > have ? limit - have : 0;
 }
 
-static void tell_eof(struct conn *c)
+/* Whether the owner has yet to see input that it has asked to get later, or that is not inflated yet. */
+static bool is_input_pending(const struct conn *c)
 {
+	return is_input_paused(c) || !list_is_empty(&c->kicked) || (c->stage != NULL && conn_stage_has_more(c->stage));
+}
+
+/* The end of the input must not overtake the input: most owners close the connection when it is reported. */
+static void report_eof_if_due(struct conn *c)
+{
+	if (!c->owes_eof || c->state != CONN_OPEN || is_input_pending(c))
+		return;
+	c->owes_eof = false;
 	if (c->events->on_eof != NULL)
 		c->events->on_eof(c, c->arg);
 	else
 		conn_close(c);
 }
 
-/* What follows from the stage when the owner has seen what it gave: its fault, or the end that it held back. */
-static void after_stage(struct conn *c)
+/* Called when the owner has seen all that could be inflated. */
+static void close_if_stage_is_broken(struct conn *c)
 {
-	if (c->state != CONN_OPEN)
+	if (c->state != CONN_OPEN || c->stage == NULL || !c->stage->is_broken)
 		return;
-	if (c->stage->is_broken) {
-		(void)fault_context(&c->stage->why, "%s", c->peer);
-		conn_note_why(c, &c->stage->why);
-		conn_close(c); /* what was answered so far still leaves */
-	} else if (c->stage->owes_eof && !conn_stage_has_more(c->stage)) {
-		c->stage->owes_eof = false;
-		tell_eof(c);
-	}
+	(void)fault_context(&c->stage->why, "%s", c->peer);
+	conn_note_why(c, &c->stage->why);
+	conn_close(c); /* what was answered so far still leaves */
 }
 
 /* An owner that waits for the end of a long line asks for one more byte at a time. The stage may exceed that by as
@@ -129,8 +134,8 @@ void conn_deliver(struct conn *c)
 		buffer_drop_front(&c->in, c->in_at);
 		c->in_at = 0;
 	}
-	if (c->stage != NULL)
-		after_stage(c);
+	close_if_stage_is_broken(c);
+	report_eof_if_due(c);
 	conn_count_buffers(c);
 	conn_update_reading(c);
 }
@@ -198,10 +203,9 @@ void conn_ended(struct conn *c)
 
 		(void)fault_set(&why, FAULT_TRANSIENT, "%s: closed during the TLS handshake", c->peer);
 		conn_finish(c, &why);
-	} else if (c->stage != NULL && conn_stage_has_more(c->stage)) {
-		c->stage->owes_eof = true;
 	} else {
-		tell_eof(c);
+		c->owes_eof = true;
+		report_eof_if_due(c);
 	}
 }
 

@@ -51,7 +51,6 @@ struct conn_stage {
 	struct buffer packed; /* input not yet inflated, from packed_at on; owns nothing while all is */
 	size_t packed_at;
 	bool is_full;   /* the inflater holds more than it had room for */
-	bool owes_eof;  /* on_eof is due when all is inflated */
 	bool is_broken; /* and WHY; what came before that is still delivered */
 	struct fault why;
 	struct out_queue clear; /* waits for compression */
@@ -95,7 +94,8 @@ struct conn {
 	size_t in_at;
 	size_t want;
 	bool is_paused, is_reading, has_eof;
-	bool is_held; /* conn_hold() */
+	bool owes_eof; /* on_eof is due when the owner has seen all input */
+	bool is_held;  /* conn_hold() */
 
 	struct conn_stage *stage; /* owned; NULL: not compressed */
 	struct out_queue plain;   /* waits for encryption; unused without TLS */

@@ -115,6 +115,7 @@ void line_session_login(struct line_session *s, enum login_result result)
 	}
 	if (result == LOGIN_WAITS) {
 		line_session_enter(s, LINE_LOGIN);
+		conn_pause(s->conn, true); /* the end of the input waits too */
 		return;
 	}
 	line_session_enter(s, LINE_COMMAND);
@@ -138,6 +139,7 @@ void line_session_login_done(void *arg, enum login_result result)
 {
 	struct line_session *s = arg;
 
+	conn_pause(s->conn, false);
 	if (s->state == LINE_LOGIN)
 		line_session_login(s, result);
 	s->class->resume(s);

@@ -11,7 +11,6 @@
 #include "loop.h"
 
 #include <arpa/inet.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -53,11 +52,12 @@ static void accepted(struct conn *c, void *arg)
 /* The input and its end are both in the socket before the loop runs. */
 static int send_input(const char *address)
 {
-	const struct sockaddr_in to = { .sin_family = AF_INET,
-		                        .sin_port = htons((uint16_t)atoi(strchr(address, ':') + 1)),
-		                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
+	uint64_t port;
 
+	assert_true(bytes_to_u64(bytes_of(strchr(address, ':') + 1), UINT16_MAX, &port));
+	to.sin_port = htons((uint16_t)port);
 	assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof(to)), 0);
 	assert_int_equal(write(fd, INPUT, strlen(INPUT)), strlen(INPUT));
 	assert_int_equal(shutdown(fd, SHUT_WR), 0);

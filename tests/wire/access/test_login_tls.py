@@ -19,6 +19,8 @@ from roost import PASSWORD, Murder, free_port, wait_for
 
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "10", "login_max_failures": "1000"}
 TLS = [*WHERE, "backend-sieve", "frontend-sieve"]
+# The refusal is delayed, so the input always ends during a login.
+POP3_SECOND_TRY = f"USER fred\r\nPASS wrong\r\nUSER fred\r\nPASS {PASSWORD}\r\nSTAT\r\n"
 
 
 class Place:
@@ -120,8 +122,8 @@ def test_who_ends_tls_hears_the_same(place, where, version):
 @pytest.mark.parametrize("where,key,commands,last", [
     ("backend", "imaps_listen", f"a LOGIN fred {PASSWORD}\r\nb CREATE late\r\nc SELECT late\r\n", b"\nc OK"),
     ("frontend", "imaps_listen", "a CAPABILITY\r\n" * 1000 + "b NOOP\r\n", b"\nb OK"),
-    ("backend", "pop3s_listen", f"USER fred\r\nPASS {PASSWORD}\r\nSTAT\r\n", b"\n+OK 0 0"),
-    ("frontend", "pop3s_listen", f"USER fred\r\nPASS {PASSWORD}\r\nSTAT\r\n", b"\n+OK 0 0"),
+    ("backend", "pop3s_listen", POP3_SECOND_TRY, b"\n+OK 0 0"),
+    ("frontend", "pop3s_listen", POP3_SECOND_TRY, b"\n+OK 0 0"),
 ], ids=["backend-imap", "frontend-imap", "backend-pop3", "frontend-pop3"])
 def test_commands_that_arrive_with_close_notify_are_answered(place, where, key, commands, last):
     daemon = place.m.first if where == "backend" else place.m.frontends[0]

@@ -448,6 +448,7 @@ void salvager_open(struct member_partition *p)
 
 void salvager_look(struct member_partition *p)
 {
+	load_files(p); /* the status counts the items before the member can be in sync */
 	p->salvager->look_ms = 0;
 }
 

@@ -258,6 +258,26 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 	return true;
 }
 
+static bool is_in_tree(struct bytes name, const char *root)
+{
+	return root[0] != '\0' && (bytes_equal_str(name, root) || names_is_below(name, bytes_of(root)));
+}
+
+bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&j->all, &it, &key, &value)) {
+		const struct open_job *o = value;
+
+		if (o->kind != USER_JOB_MOVE && (is_in_tree(mailbox, o->from) || is_in_tree(mailbox, o->to)))
+			return true;
+	}
+	return false;
+}
+
 /* Whether the target is Cyrus, whose part the source has yet to do. */
 static bool acts_for_target(const struct open_job *o)
 {

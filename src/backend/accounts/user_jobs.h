@@ -28,6 +28,10 @@ void user_jobs_serve(struct user_jobs *j);
  * is over. On the loop that runs the move. */
 bool user_jobs_begin_freeze(struct user_jobs *j, const char *id);
 
+/* Whether the owner of MAILBOX is being renamed or deleted, under the old or the new name. On the first shard's loop.
+ */
+bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox);
+
 /* MISSING: servers that have yet to do their part; "": it is over. ARE_DOWN: none of them is connected. FAILURE: why it
  * was given up, of a move; NULL: it was not. Lent during the call. OMISSIONS: what this server could not carry over
  * to the new name (user_part.h). */

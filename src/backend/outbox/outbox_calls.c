@@ -3,6 +3,7 @@
 #include "outbox_private.h"
 #include "role.h"
 #include "server_addresses.h"
+#include "user_jobs.h"
 
 #define XFILE_LOOK_MS 100
 
@@ -70,6 +71,32 @@ enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena 
 		return c.request.is_found ? ATTEMPT_DONE : ATTEMPT_NO_MAILBOX;
 	(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server does not answer");
 	return ATTEMPT_LATER;
+}
+
+struct change_call {
+	struct loop_call call;
+	struct bytes mailbox;
+	bool is_changing;
+};
+
+static void run_change_call(void *arg)
+{
+	struct change_call *c = arg;
+
+	c->is_changing = user_jobs_is_changing(c->call.outbox->backend->user_jobs, c->mailbox);
+	end_loop_call(c);
+}
+
+bool outbox_name_is_stable(struct outbox *o, struct bytes mailbox, struct arena *a, struct fault *why)
+{
+	struct change_call c = { .mailbox = mailbox };
+	const char *server;
+
+	/* The directory's answer follows all jobs that it has announced so far. */
+	if (outbox_locate(o, mailbox, a, &server, why) == ATTEMPT_LATER)
+		return false;
+	call_on_loop(o, run_change_call, &c.call);
+	return !c.is_changing || fault_set(why, FAULT_TRANSIENT, "the user is being renamed or deleted");
 }
 
 struct xfile_call {

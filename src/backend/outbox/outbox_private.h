@@ -118,6 +118,8 @@ struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct in
 /* The other server that has MAILBOX, in A. DONE, LATER, NO_MAILBOX. */
 enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,
                            struct fault *why);
+/* False with WHY: the owner of MAILBOX is being renamed or deleted, or the directory cannot be asked. */
+bool outbox_name_is_stable(struct outbox *o, struct bytes mailbox, struct arena *a, struct fault *why);
 /* Send XFILE with COUNT words to SERVER's master. The text of its answer is appended to ANSWER, which may be NULL. */
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
                           struct buffer *answer, struct fault *why);

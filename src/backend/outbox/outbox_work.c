@@ -170,12 +170,24 @@ static enum attempt follow_job_user(struct job_work *w)
 
 static enum attempt attempt_filing(struct job_work *w)
 {
+	const enum attempt found = follow_job_user(w);
 	const struct bytes date = bytes_of(arena_printf(&w->arena, "%lld", (long long)w->message.internaldate));
 	const struct bytes id = w->job.mailbox.n == 0 && w->job.fallback.n > 0 ? w->job.fallback : bytes_of(w->at->id);
 	const struct bytes words[XFILE_WORDS] = { id,           w->job.user, w->job.mailbox,
 		                                  w->job.flags, date,        buffer_bytes(&w->text) };
 
-	return outbox_file(w->outbox, words, &w->arena, &w->why);
+	return found == ATTEMPT_DONE ? outbox_file(w->outbox, words, &w->arena, &w->why) : found;
+}
+
+/* Servers rename a user one after the other, and the mailboxes before the rights. So a folder is missing or forbidden
+ * only if it still is when no rename is in progress. */
+static enum attempt attempt_filing_between_renames(struct job_work *w)
+{
+	const enum attempt result = attempt_filing(w);
+
+	if (w->job.mailbox.n == 0 || (result != ATTEMPT_NO_MAILBOX && result != ATTEMPT_REFUSED))
+		return result;
+	return outbox_name_is_stable(w->outbox, w->job.mailbox, &w->arena, &w->why) ? attempt_filing(w) : ATTEMPT_LATER;
 }
 
 static enum attempt attempt_learning(struct job_work *w)
@@ -201,11 +213,8 @@ static enum attempt attempt_job(struct job_work *w)
 	}
 	if (!load_job_text(w))
 		return ATTEMPT_LATER;
-	if (w->job.kind == OUTBOX_FILE) {
-		const enum attempt found = follow_job_user(w);
-
-		return found == ATTEMPT_DONE ? attempt_filing(w) : found;
-	}
+	if (w->job.kind == OUTBOX_FILE)
+		return attempt_filing_between_renames(w);
 	if (w->job.kind == OUTBOX_LEARN_SPAM || w->job.kind == OUTBOX_LEARN_HAM)
 		return attempt_learning(w);
 	mail.message = buffer_bytes(&w->text);

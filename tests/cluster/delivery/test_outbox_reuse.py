@@ -15,7 +15,7 @@ from roost import PASSWORD, ROOST, Daemon, Murder, wait_for
 @pytest.fixture(name="m", scope="module")
 def start(tmp_path_factory):
     sendmail = mta.Program(tmp_path_factory.mktemp("reuse") / "sendmail")
-    m = Murder(users=["gone", "ann", "bob", "carl", "dora"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
+    m = Murder(users=["gone", "ann", "bob", "carl", "dora", "emil"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True,
                limits={"sendmail": sendmail.path, "proxy_authname": "frontend", "proxy_password": PASSWORD}).start()
     m.sendmail, m.front = sendmail, m.add_frontend()
     m.cli = Daemon(m.dir, "tool", "tool", {**m.first.values, "mupdate_authname": "admin", "mupdate_password": PASSWORD})
@@ -60,27 +60,47 @@ def test_a_refused_redirect_returns_to_its_own_inbox(m):
     assert [count(m, name) for name in ("gone", "ann", "bob", "anna", "robert")] == [0, 0, 0, 1, 1]
 
 
-def test_a_delayed_filing_follows_the_users_own_folder(m, tmp_path):
-    def restart(users_file):
-        assert far.stop() == 0
-        far.values["users_file"] = users_file
-        far.write()
-        far.start()
-        wait_for(lambda: m.is_master(far.name), "it serves")
+def start_far(m, users_file):
+    far = m.members["backendb1"]
+    far.values["users_file"] = users_file
+    far.write()
+    far.start()
+    wait_for(lambda: m.is_master(far.name), "it serves")
 
+
+def delay_filing(m, tmp_path, name):
+    """Queue a filing into NAME's folder on the other server, which refuses the login for it. Returns that server's member."""
     far = m.members["backendb1"]
     m.expected.add("backend.move.auth_refused")
     (tmp_path / "users").touch(0o600)
     (tmp_path / "users").write_text(re.sub("(?m)^backenda:.*\n", "", pathlib.Path(m.users).read_text(encoding="utf-8")))
-    restart(tmp_path / "users")  # so that the filing cannot log in
-    admin(m, m.first, "CREATE user/carl")
-    admin(m, far, "CREATE user/carl/Work")
-    deliver(m, "carl", 'require "fileinto"; fileinto "Work";')
-    wait_for(lambda: re.search("outbox.job.deferred .*to=user.carl.Work", m.first.text()), "the filing waits")
+    assert far.stop() == 0
+    start_far(m, tmp_path / "users")
+    admin(m, m.first, f"CREATE user/{name}")
+    admin(m, far, f"CREATE user/{name}/Work")
+    deliver(m, name, 'require "fileinto"; fileinto "Work";')
+    wait_for(lambda: re.search(f"outbox.job.deferred .*to=user.{name}.Work", m.first.text()), "the filing waits")
+    return far
+
+
+def test_a_filing_waits_for_the_end_of_a_rename(m, tmp_path):
+    far = delay_filing(m, tmp_path, "emil")
+    assert far.stop() == 0
+    user(m, "rename emil emile")
+    outcome = wait_for(lambda: re.search(r"outbox\.job\.(\w+) .*to=user.emile.Work", m.first.text()), "the new name is tried")[1]
+    start_far(m, m.users)
+    assert outcome == "deferred"
+    wait_for(lambda: re.search("mail.message.filed .*mbox=user.emile.Work", far.text()), "the folder has the mail")
+    assert count(m, "emile") == 0
+
+
+def test_a_delayed_filing_follows_the_users_own_folder(m, tmp_path):
+    far = delay_filing(m, tmp_path, "carl")
     user(m, "rename carl karl", "create carl backenda")
     admin(m, m.first, "CREATE user/carl/Work")
     admin(m, m.first, "SETACL user/carl/Work anyone p")
-    restart(m.users)
+    assert far.stop() == 0
+    start_far(m, m.users)
     wait_for(lambda: re.search("mail.message.filed .*mbox=user.karl.Work", far.text()), "the renamed user has the mail")
     assert [count(m, name) for name in ("carl", "carl/Work")] == [0, 0]
 

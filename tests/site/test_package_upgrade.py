@@ -77,6 +77,9 @@ def test_a_daemon_goes_on_if_the_new_program_could_not_serve(site):
     site["dir"].sh("echo 'no_such_key: 1' >>/etc/roost/mupdate.conf")
     assert "refuses /etc/roost/mupdate.conf" in reinstall_without_restart(site["dir"])
     site["front1"].sh("chmod 0 /etc/roost/key.pem")
+    assert "refuses /etc/roost/frontend.conf" in reinstall_without_restart(site["front1"])
+    # The check runs as root, so only the takeover reveals that the daemon's account cannot run the new program.
+    site["front1"].sh("chmod 440 /etc/roost/key.pem; dpkg-statoverride --add root root 700 /usr/bin/roost")
     assert "was not taken over" in reinstall_without_restart(site["front1"])
 
 

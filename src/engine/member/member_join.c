@@ -221,6 +221,15 @@ static void add_partition_names(const struct local_member *m, struct buffer *to)
 	buffer_fini(&names);
 }
 
+static bool have_writers_started(const struct local_member *m)
+{
+	for (size_t i = 0; i < m->count; i++) {
+		if (!atomic_load(&m->writers[i]->has_started))
+			return false;
+	}
+	return true;
+}
+
 static bool is_incomplete(const struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++) {
@@ -286,6 +295,11 @@ void member_join(struct local_member *m)
 	const char *verb;
 	size_t count;
 
+	/* A partition would be reported as incomplete until its writer has examined it. */
+	if (!have_writers_started(m)) {
+		j->again_ms = clock_mono_ms();
+		return;
+	}
 	j->again_ms = 0;
 	(void)services_set(&self.at, SERVICE_SYNC, bytes_of(links_address(m->writers[0])));
 	self.at = mupdate_client_advertised(m->directory, &self.at);

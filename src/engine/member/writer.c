@@ -167,6 +167,7 @@ void writer_start(struct writer *w)
 		log_set_partition(w->partition->name);
 	loop_prefer(w->loop); /* a beacon that comes late costs the term */
 	core_event_journal(w, EVENT_START);
+	atomic_store(&w->has_started, true);
 	salvager_open(w->partition);
 	w->ticker = timer_new(w->loop, on_tick, w);
 	timer_start(w->ticker, 1, tick_ms < 2 ? 2 : tick_ms > 50 ? 50 : tick_ms);

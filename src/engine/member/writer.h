@@ -58,6 +58,7 @@ struct writer {
 	atomic_uint_fast64_t act_until; /* writer_may_serve(): 0: not, UINT64_MAX: while the process lives */
 	atomic_uint_fast64_t able_in;   /* as in struct ballot */
 	atomic_bool is_whole_alone;     /* it would act if an operator made it the master */
+	atomic_bool has_started;        /* the values here describe the partition */
 	atomic_bool is_ready, has_successor;
 	atomic_bool is_used;        /* the partition has committed entries */
 	struct journal_claim claim; /* under the member's lock */

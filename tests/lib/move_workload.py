@@ -60,6 +60,11 @@ def ask(c, line):
     return [x for x in must(c, line) if not re.match(r"\* \d+ (EXISTS|RECENT)$", x)]
 
 
+def without_recent(line):
+    """The flag is stored only once a second, so a message can be recent again after a failover."""
+    return line.replace(r"\Recent ", "").replace(r" \Recent", "").replace(r"\Recent", "")
+
+
 def picture(m, name):
     """What clients see of NAME, and another reader of his folder."""
     admin, c, bob = login(m, "admin"), login(m, name), login(m, "bob")
@@ -72,10 +77,10 @@ def picture(m, name):
                      ask(c, f'GETMETADATA "{box}" (/private/comment /shared/comment)'),
                      ask(admin, f'GETACL "user/{name}{"" if box == "INBOX" else "/" + box}"')]
         ask(c, f'EXAMINE "{box}"')
-        seen[box].append(sorted(line.replace(r"\Recent ", "").replace(r" \Recent", "").replace(r"\Recent", "") for line in ask(c, (
+        seen[box].append(sorted(without_recent(line) for line in ask(c, (
             "FETCH 1:* (UID FLAGS MODSEQ INTERNALDATE RFC822.SIZE EMAILID SAVEDATE ANNOTATION (/* (value.priv value.shared)) BODY.PEEK[])"))))
     ask(bob, f'EXAMINE "Other Users/{name}/Work"')
-    seen["of bob"] = ask(bob, "FETCH 1:* (UID FLAGS)")
+    seen["of bob"] = [without_recent(line) for line in ask(bob, "FETCH 1:* (UID FLAGS)")]
     return seen
 
 

@@ -1,6 +1,8 @@
 """The directory is lost, or an old copy of it is put back, and the servers connect in any order. Mail comes all the time: it may
 have to wait, but no mailbox that is there is ever said not to be, and in the end the directory has all of them, and no others."""
 import os
+import pathlib
+import re
 import shutil
 import signal
 import threading
@@ -156,8 +158,11 @@ def test_an_old_copy_learns_what_is_newer(murder, tmp_path):
         assert c.create(name)[0] == "OK"
     stop_directory(m)
     shutil.copytree(directory_of(m), tmp_path / "copy")
+    log = pathlib.Path(m.dir, "log", "mupdate.log")
+    before = log.stat().st_size
     m.revive("mupdate")
-    wait_for(lambda: awaited(m) == [], "all have told what they have")
+    # After a clean restart no server is awaited, so that does not show whether the masters are back.
+    wait_for(lambda: len(set(re.findall(rb"directory\.server\.told .*server=(\w+)", log.read_bytes()[before:]))) == 2, "both masters have reported")
     assert c.delete("Goes")[0] == c.rename("Old", "New")[0] == c.create("Later")[0] == "OK"
     c.logout()
     wait_for(lambda: m.own_status("mupdate")["problems"] == [], "all members have joined the directory again")

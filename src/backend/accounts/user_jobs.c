@@ -258,11 +258,6 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 	return true;
 }
 
-static bool is_in_tree(struct bytes name, const char *root)
-{
-	return root[0] != '\0' && (bytes_equal_str(name, root) || names_is_below(name, bytes_of(root)));
-}
-
 bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox)
 {
 	struct map_iter it = { 0 };
@@ -272,7 +267,8 @@ bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox)
 	while (map_next(&j->all, &it, &key, &value)) {
 		const struct open_job *o = value;
 
-		if (o->kind != USER_JOB_MOVE && (is_in_tree(mailbox, o->from) || is_in_tree(mailbox, o->to)))
+		if (o->kind != USER_JOB_MOVE && (names_is_in_tree(mailbox, bytes_of(o->from)) ||
+		                                 (o->to[0] != '\0' && names_is_in_tree(mailbox, bytes_of(o->to)))))
 			return true;
 	}
 	return false;

@@ -18,7 +18,7 @@
 
 static bool is_his(const struct user_change *c, struct bytes name)
 {
-	return bytes_equal(name, c->from_root) || names_is_below(name, c->from_root);
+	return names_is_in_tree(name, c->from_root);
 }
 
 /* A deleted mailbox of his that is kept. */

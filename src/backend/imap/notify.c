@@ -525,7 +525,7 @@ static bool is_named(struct session *s, struct bytes external, struct bytes inte
 	struct buffer named = { 0 };
 	struct fault why;
 	bool is = external.n > 0 && names_to_internal(&s->user.names, external, &named, &why) &&
-	          (bytes_equal(internal, buffer_bytes(&named)) || names_is_below(internal, buffer_bytes(&named)));
+	          names_is_in_tree(internal, buffer_bytes(&named));
 
 	buffer_fini(&named);
 	return is;

@@ -76,7 +76,7 @@ static bool has_name(const struct gate_tree *t, struct bytes name)
 	/* The copy that is left here has another name until it is removed. */
 	if (names_is_stale(name, &was))
 		name = was;
-	return bytes_equal(name, root) || names_is_below(name, root);
+	return names_is_in_tree(name, root);
 }
 
 static bool has_mailbox(const struct gate_tree *t, struct store_view *v, mailbox_id_t id)

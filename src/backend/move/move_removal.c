@@ -135,7 +135,7 @@ static bool plan_mailboxes(struct move_removal *r, struct store_view *v)
 	r->count = r->at = 0;
 	store_view_names(v, root, &it);
 	while (r->count < MAILBOXES_AT_ONCE && view_names_next(&it, &name, &id)) {
-		if ((!bytes_equal(name, root) && !names_is_below(name, root)) || !has_arrived(r, name))
+		if (!names_is_in_tree(name, root) || !has_arrived(r, name))
 			continue;
 		names[r->count] = arena_copy(&r->arena, name);
 		r->ids[r->count++] = id;
@@ -154,7 +154,7 @@ static bool plan_stale(struct move_removal *r, struct store_view *v)
 
 	store_view_names(v, bytes_of(arena_printf(&r->arena, "DELETED.%s.", r->root)), &it);
 	while (r->count < MAILBOXES_AT_ONCE && view_names_next(&it, &name, &id)) {
-		if (names_is_stale(name, &was) && (bytes_equal(was, root) || names_is_below(was, root)))
+		if (names_is_stale(name, &was) && names_is_in_tree(was, root))
 			r->ids[r->count++] = id;
 	}
 	view_names_end(&it);

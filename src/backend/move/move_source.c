@@ -72,7 +72,7 @@ static void end_sessions(const struct leaving *l)
 		return;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (!bytes_equal(name, root) && !names_is_below(name, root))
+		if (!names_is_in_tree(name, root))
 			continue;
 		if (count == cap) {
 			cap = cap * 2 + 16;
@@ -255,7 +255,7 @@ void move_source_forget(struct move_source *m, struct bytes root)
 		const struct bytes left = bytes_of(l->root);
 
 		if (l->has_returned || !l->is_over || l->state != LEAVING_MOVED ||
-		    !(bytes_equal(left, root) || names_is_below(left, root) || names_is_below(root, left)))
+		    !(names_is_in_tree(left, root) || names_is_below(root, left)))
 			continue;
 		l->has_returned = true;
 		l->forget_ms = 1;

@@ -112,7 +112,7 @@ static bool is_in_place(const struct arriving *a)
 		return false;
 	store_view_names(v, root, &it);
 	while (!is_there && view_names_next(&it, &name, &id))
-		is_there = bytes_equal(name, root) || names_is_below(name, root);
+		is_there = names_is_in_tree(name, root);
 	view_names_end(&it);
 	store_view_close(&v);
 	return is_there;

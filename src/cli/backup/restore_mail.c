@@ -573,7 +573,7 @@ static bool restore_tree(struct restoring *r, struct bytes root, struct fault *w
 
 	store_view_names(r->v, root, &it);
 	while (ok && view_names_next(&it, &name, &id)) {
-		if (!bytes_equal(name, root) && !names_is_below(name, root))
+		if (!names_is_in_tree(name, root))
 			continue;
 		ok = restore_mailbox(r, id, why);
 		count++;

@@ -63,7 +63,7 @@ bool restore_quotas(struct imap_client *to, const struct names *names, struct st
 	bool ok = true;
 
 	for (store_view_names(v, root, &it); ok && view_names_next(&it, &name, &id);) {
-		if (bytes_equal(name, root) || names_is_below(name, root))
+		if (names_is_in_tree(name, root))
 			ok = restore_quota(to, names, v, name, why);
 	}
 	view_names_end(&it);

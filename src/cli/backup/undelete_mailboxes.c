@@ -40,7 +40,7 @@ static bool is_wanted(const struct undelete_wish *w, const struct kept *k)
 	const struct bytes name = bytes_of(w->name);
 
 	return k->time >= w->since && !names_is_stale(k->internal, NULL) &&
-	       (bytes_equal(k->internal, name) || bytes_equal(k->name, name) || names_is_below(k->name, name));
+	       (bytes_equal(k->internal, name) || names_is_in_tree(k->name, name));
 }
 
 /* "* STATUS name (MESSAGES 3 SIZE 1234)" */

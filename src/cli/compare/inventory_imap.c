@@ -93,7 +93,7 @@ static void note_inventory_folder(void *arg, uint64_t number, const struct imap_
 	    has_list_attribute(word, "\\NonExistent"))
 		return;
 	name = inventory_name(r, external, &is_valid);
-	if (is_valid ? !bytes_equal(name, r->root) && !names_is_below(name, r->root) : !seems_in_tree(r, external))
+	if (is_valid ? !names_is_in_tree(name, r->root) : !seems_in_tree(r, external))
 		return;
 	r->folders = arena_grow(&r->inventory->arena, r->folders, r->folder_count, &r->folder_cap, sizeof(*r->folders));
 	r->folders[r->folder_count++] = (struct inventory_folder){ arena_copy(&r->inventory->arena, external), name };

@@ -26,7 +26,7 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 	const struct bytes server = location_of(location).server;
 	const struct cluster_node *master;
 
-	if (!bytes_equal(name, v->root) && !names_is_below(name, v->root))
+	if (!names_is_in_tree(name, v->root))
 		return;
 	(void)map_put(&v->listed, name, v);
 	master = roost_master_at(v->cluster, server);

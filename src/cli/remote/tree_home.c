@@ -29,8 +29,7 @@ static void note_home(void *arg, struct bytes name, struct bytes location, bool 
 	struct home_search *s = arg;
 
 	/* Cyrus keeps a user's scripts in a mailbox, which a move to it makes early. */
-	if (!is_active || (!bytes_equal(name, s->root) && !names_is_below(name, s->root)) ||
-	    bytes_ends(name, BYTES_LIT(".#sieve")))
+	if (!is_active || !names_is_in_tree(name, s->root) || bytes_ends(name, BYTES_LIT(".#sieve")))
 		return;
 	if (!mailbox_is_mail(acl))
 		buffer_addf(s->not_mail, "left out: %.*s, which is of the type %s\n", BYTES_FMT(name),

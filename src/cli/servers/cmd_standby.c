@@ -119,7 +119,7 @@ static void note_old_record(void *arg, struct bytes name, struct bytes location,
 
 	(void)acl;
 	if (location_same_server(location_of(location).server, bytes_of(s->list.at[0].master->server)) ||
-	    (!bytes_equal(name, s->top) && !names_is_below(name, s->top) && map_get(&s->by_name, name) == NULL))
+	    (!names_is_in_tree(name, s->top) && map_get(&s->by_name, name) == NULL))
 		return;
 	r = arena_alloc(a, sizeof(*r));
 	*r = (struct old_record){ arena_copy(a, name), arena_copy(a, location), is_active, s->records };

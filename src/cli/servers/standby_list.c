@@ -24,7 +24,7 @@ static void add_standby(struct standby_page *p, const struct csync_value *line)
 	s.cyrus_name = arena_copy(&l->arena, csync_text(csync_at(line, 3)));
 	s.root = arena_copy(&l->arena, csync_text(csync_at(line, 4)));
 	if (!bytes_to_u64(csync_text(csync_at(line, 5)), UINT32_MAX, &s.messages) ||
-	    (p->top.n > 0 && !bytes_equal(s.root, p->top) && !names_is_below(s.root, p->top)))
+	    (p->top.n > 0 && !names_is_in_tree(s.root, p->top)))
 		return;
 	l->at = arena_grow(&l->arena, l->at, l->count, &l->cap, sizeof(*l->at));
 	l->at[l->count++] = s;

@@ -469,7 +469,7 @@ static void announce_tree(struct local_member *m, struct bytes root)
 		return;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if ((bytes_equal(name, root) || names_is_below(name, root)) && !is_busy(m, name) &&
+		if (names_is_in_tree(name, root) && !is_busy(m, name) &&
 		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
 			announce_mailbox(m, &mailbox);
 	}

@@ -65,7 +65,7 @@ static void follow_name(struct fe_imap *s)
 	    !names_to_internal(&s->names, s->cmd.c.mailbox, &from, &why))
 		return;
 	root = buffer_bytes(&from);
-	if (bytes_equal(name, root) || names_is_below(name, root)) {
+	if (names_is_in_tree(name, root)) {
 		if (s->cmd.c.verb == IMAP_DELETE) {
 			/* What is below a deleted mailbox stays, unless it was a user's INBOX. */
 			if (bytes_equal(name, root) || names_is_user_root(root))

@@ -27,7 +27,7 @@ static struct bytes *list_tree(struct mailbox_call *c, struct store_view *v, siz
 
 	store_view_names(v, c->name, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (!bytes_equal(name, c->name) && !names_is_below(name, c->name))
+		if (!names_is_in_tree(name, c->name))
 			continue;
 		names = arena_grow(&c->call.arena, names, count, &cap, sizeof(*names));
 		names[count++] = arena_copy(&c->call.arena, name);

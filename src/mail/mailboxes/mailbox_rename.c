@@ -51,7 +51,7 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 
 	store_view_names(v, from, &it);
 	while (view_names_next(&it, &name, &id))
-		cap += bytes_equal(name, from) || names_is_below(name, from);
+		cap += names_is_in_tree(name, from);
 	view_names_end(&it);
 	if (cap > RENAME_MAX) {
 		t->limit = (struct limit_hit){ "too many mailboxes for one command", NULL, RENAME_MAX };
@@ -63,7 +63,7 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 	while (t->count < cap && view_names_next(&it, &name, &id)) {
 		struct rename_pair *p = &t->pairs[t->count];
 
-		if (!bytes_equal(name, from) && !names_is_below(name, from))
+		if (!names_is_in_tree(name, from))
 			continue;
 		if (!names_administers(&c->user->names, name) && !mail_is_mail_name(v, name))
 			continue;

@@ -413,6 +413,11 @@ bool names_is_below(struct bytes child, struct bytes parent)
 	       bytes_find(bytes_from(child, parent.n), '!') == child.n - parent.n;
 }
 
+bool names_is_in_tree(struct bytes name, struct bytes root)
+{
+	return bytes_equal(name, root) || names_is_below(name, root);
+}
+
 bool names_is_visible(const struct names *n, struct bytes internal)
 {
 	struct buffer own = { 0 };
@@ -456,7 +461,7 @@ bool names_is_owner(const struct names *n, struct bytes internal, struct bytes u
 	bool is_own;
 
 	names_inbox(n, user, &inbox);
-	is_own = bytes_equal(internal, buffer_bytes(&inbox)) || names_is_below(internal, buffer_bytes(&inbox));
+	is_own = names_is_in_tree(internal, buffer_bytes(&inbox));
 	buffer_fini(&inbox);
 	return is_own;
 }

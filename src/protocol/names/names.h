@@ -106,6 +106,8 @@ bool names_same_owner(struct bytes a, struct bytes b);
 bool names_owner(const struct names *n, struct bytes internal, struct buffer *to);
 /* Whether CHILD is below PARENT (both internal). */
 bool names_is_below(struct bytes child, struct bytes parent);
+/* Whether NAME is ROOT or below it (both internal). */
+bool names_is_in_tree(struct bytes name, struct bytes root);
 /* Append the internal name below which is what the user sees below INTERNAL. With altnamespace his folders stand beside
  * his INBOX, so there it is another one. */
 void names_parent_of_children(const struct names *n, struct bytes internal, struct buffer *to);

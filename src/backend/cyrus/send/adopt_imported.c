@@ -39,8 +39,8 @@ static enum store_result find_unadopted(struct adopting *a, mailbox_id_t *id_r)
 		return STORE_FAILED;
 	store_view_names_from(v, a->root, a->name, &it);
 	while (result != STORE_OK && view_names_next(&it, &name, id_r)) {
-		if ((bytes_equal(name, a->root) || names_is_below(name, a->root)) &&
-		    has_import_note(v, *id_r, IMPORT_LAST_UID) && !has_import_note(v, *id_r, IMPORT_ADOPTED)) {
+		if (names_is_in_tree(name, a->root) && has_import_note(v, *id_r, IMPORT_LAST_UID) &&
+		    !has_import_note(v, *id_r, IMPORT_ADOPTED)) {
 			a->name = arena_copy(&a->arena, name);
 			result = STORE_OK;
 		}

@@ -80,7 +80,7 @@ bool cyrus_copy_hear(struct cyrus_copy *c, struct bytes in)
 
 bool cyrus_in_tree(const struct cyrus_copy *c, struct bytes name)
 {
-	return bytes_equal(name, c->root) || names_is_below(name, c->root);
+	return names_is_in_tree(name, c->root);
 }
 
 static void forget_copied(struct cyrus_copy *c, struct copied_mailbox *k)

@@ -139,8 +139,7 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	uint64_t deleted = 0;
 
 	for (store_view_names(f->view, root, &it); view_names_next(&it, &name, &id);) {
-		if ((bytes_equal(name, root) || names_is_below(name, root)) &&
-		    store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
+		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
 			fit_mailbox(f, &m);
 	}
 	view_names_end(&it);

@@ -163,7 +163,7 @@ static bool is_of_pass(const struct listing *l, struct bytes name)
 {
 	struct bytes inbox = buffer_bytes(&l->inbox);
 	/* A prefix is not yet a level: user.fred is not above user.freddy. */
-	bool is_own = bytes_equal(name, inbox) || names_is_below(name, inbox);
+	bool is_own = names_is_in_tree(name, inbox);
 
 	return l->pass == PASS_ALL || is_own == (l->pass == PASS_OWN);
 }

@@ -159,8 +159,7 @@ static uint64_t total_of(struct store *store, struct bytes root)
 		return 0;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if ((bytes_equal(name, root) || names_is_below(name, root)) &&
-		    store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
+		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
 			total += m.bytes;
 	}
 	view_names_end(&it);

@@ -69,11 +69,6 @@ void parcel_source_write(struct parcel_source *p, struct parcel_head *h, struct 
 
 /* ---- the list of mailboxes ---- */
 
-static bool is_in_tree(struct bytes name, struct bytes root)
-{
-	return bytes_equal(name, root) || names_is_below(name, root);
-}
-
 /* False: the index is damaged. */
 static bool list_limits(struct kv_txn *t, struct bytes root, struct parcel_list *to)
 {
@@ -82,7 +77,7 @@ static bool list_limits(struct kv_txn *t, struct bytes root, struct parcel_list 
 
 	index_scan_quotas(t, root, &scan);
 	while (index_next_quota(&scan, &q)) {
-		if (!is_in_tree(q.root, root))
+		if (!names_is_in_tree(q.root, root))
 			continue;
 		buffer_add_bytes32(&to->b, q.root);
 		quota_limits_write(&to->b, &q.limits);
@@ -101,7 +96,7 @@ static void list_numbers(struct kv_txn *t, struct bytes root, struct numbers *n)
 	struct index_names names;
 
 	for (index_names_begin(t, root, root, NULL, &names); names.has_name; index_names_advance(&names)) {
-		if (names.id == 0 || !is_in_tree(names.name, root))
+		if (names.id == 0 || !names_is_in_tree(names.name, root))
 			continue;
 		if (n->count == n->cap) {
 			n->cap = n->cap == 0 ? 64 : 2 * n->cap;

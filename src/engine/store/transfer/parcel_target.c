@@ -61,7 +61,7 @@ static bool has_limits(struct bytes limits, struct bytes name)
 	struct bytes root;
 
 	while (cursor_bytes32(&c, MAILBOX_NAME_MAX, &root) && quota_limits_read(&c, &ignored)) {
-		if (bytes_equal(root, name) || names_is_below(name, root))
+		if (names_is_in_tree(name, root))
 			return true;
 	}
 	return false;

@@ -293,8 +293,7 @@ static void check_overlap(void *arg, struct bytes name)
 {
 	struct overlap *o = arg;
 
-	o->is_found = o->is_found || bytes_equal(name, o->root) || names_is_below(name, o->root) ||
-	              names_is_below(o->root, name);
+	o->is_found = o->is_found || names_is_in_tree(name, o->root) || names_is_below(o->root, name);
 }
 
 static bool is_affected(const struct fe_imap *s, struct bytes root)

@@ -1,0 +1,180 @@
+/* account.c - the records of accounts and names. */
+#include "account.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "clock.h"
+#include "user_name.h"
+
+static const char *const state_names[] = {
+	[ACCOUNT_EMPTY] = "empty", [ACCOUNT_NEW] = "new", [ACCOUNT_ACTIVE] = "active", [ACCOUNT_DELETED] = "deleted"
+};
+
+const char *account_state_name(enum account_state state)
+{
+	return state_names[state];
+}
+
+bool accounts_are_kept(struct registry_txn *t)
+{
+	return registry_peek(t, SITE_RECORDS, BYTES_LIT("id")) != NULL;
+}
+
+void account_from_record(const char *id, const json_t *record, struct account *account_r)
+{
+	*account_r = (struct account){ .id = id,
+		                       .name = registry_text(record, "name"),
+		                       .state = ACCOUNT_ACTIVE,
+		                       .server = registry_text(record, "server"),
+		                       .partition = registry_text(record, "partition"),
+		                       .generation = registry_number(record, "generation"),
+		                       .created_us = registry_number(record, "created"),
+		                       .record = record };
+	for (size_t i = 0; i < sizeof(state_names) / sizeof(state_names[0]); i++) {
+		if (strcmp(registry_text(record, "state"), state_names[i]) == 0)
+			account_r->state = (enum account_state)i;
+	}
+}
+
+bool account_by_id(struct registry_txn *t, struct bytes id, struct account *account_r)
+{
+	const json_t *record = registry_get(t, ACCOUNT_RECORDS, id);
+
+	if (record != NULL)
+		account_from_record(registry_copy(t, id), record, account_r);
+	return record != NULL;
+}
+
+/* After two copies of the registry have diverged, a claim may be older than its account's rename or deletion. */
+static bool follow_claim(struct registry_txn *t, struct bytes name, struct account *account_r)
+{
+	const json_t *claim = registry_get(t, NAME_RECORDS, name);
+
+	return claim != NULL && account_by_id(t, bytes_of(registry_text(claim, "account")), account_r) &&
+	       account_r->state != ACCOUNT_DELETED && bytes_equal_str(name, account_r->name);
+}
+
+bool account_by_name(struct registry_txn *t, const struct config *config, struct bytes name, struct account *account_r)
+{
+	struct buffer canonical = { 0 };
+	bool found;
+
+	name = user_name_short(config, name);
+	if (follow_claim(t, name, account_r))
+		return true;
+	user_name_canonical(config, name, &canonical);
+	found = !bytes_equal(buffer_bytes(&canonical), name) && follow_claim(t, buffer_bytes(&canonical), account_r);
+	buffer_fini(&canonical);
+	return found;
+}
+
+json_t *account_edit(struct registry_txn *t, const struct account *a)
+{
+	return registry_edit(t, ACCOUNT_RECORDS, bytes_of(a->id));
+}
+
+static bool is_alias(struct registry_txn *t, struct bytes address)
+{
+	struct buffer lower = { 0 };
+	bool found;
+
+	user_name_lower(address, &lower);
+	found = registry_get(t, ALIAS_RECORDS, buffer_bytes(&lower)) != NULL;
+	buffer_fini(&lower);
+	return found;
+}
+
+bool account_check_name_free(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why)
+{
+	struct buffer other = { 0 };
+	struct account owner;
+	bool is_taken;
+
+	if (account_by_name(t, config, name, &owner))
+		return fault_set(why, FAULT_CLIENT, "the user %s exists already", owner.name);
+	is_taken = is_alias(t, name) ||
+	           (user_name_other_form(config, name, &other) && is_alias(t, buffer_bytes(&other)));
+	buffer_fini(&other);
+	return !is_taken || fault_set(why, FAULT_CLIENT,
+	                              "%.*s is an alias; remove it with `roost alias delete`, or choose another name",
+	                              BYTES_FMT(name));
+}
+
+static void claim_name(struct registry_txn *t, const struct account *a)
+{
+	registry_set_text(registry_edit(t, NAME_RECORDS, bytes_of(a->name)), "account", bytes_of(a->id));
+}
+
+static void release_name(struct registry_txn *t, const struct account *a)
+{
+	if (strcmp(registry_text(registry_get(t, NAME_RECORDS, bytes_of(a->name)), "account"), a->id) == 0)
+		registry_remove(t, NAME_RECORDS, bytes_of(a->name));
+}
+
+void account_new_id(char id[ACCOUNT_ID_LENGTH + 1])
+{
+	unsigned long long random[2];
+
+	/* So few bytes always come complete (getrandom(2)). */
+	if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
+		abort();
+	(void)snprintf(id, ACCOUNT_ID_LENGTH + 1, "%016llx%016llx", random[0], random[1]);
+}
+
+void account_create(struct registry_txn *t, struct bytes name, struct account *a_r)
+{
+	char id[ACCOUNT_ID_LENGTH + 1];
+	json_t *record;
+
+	account_new_id(id);
+	record = registry_edit(t, ACCOUNT_RECORDS, bytes_of(id));
+	registry_set_text(record, "name", name);
+	registry_set_text(record, "state", bytes_of(state_names[ACCOUNT_EMPTY]));
+	registry_set_number(record, "generation", 1);
+	registry_set_number(record, "created", (uint64_t)clock_wall_us());
+	account_from_record(registry_copy(t, bytes_of(id)), record, a_r);
+	claim_name(t, a_r);
+}
+
+void account_set_state(struct registry_txn *t, struct account *a, enum account_state state)
+{
+	const bool was_deleted = a->state == ACCOUNT_DELETED;
+	json_t *record = account_edit(t, a);
+
+	registry_set_text(record, "state", bytes_of(state_names[state]));
+	account_from_record(a->id, record, a);
+	if (state == ACCOUNT_DELETED)
+		release_name(t, a);
+	else if (was_deleted)
+		claim_name(t, a);
+}
+
+void account_set_name(struct registry_txn *t, struct account *a, struct bytes name)
+{
+	json_t *record = account_edit(t, a);
+
+	release_name(t, a);
+	registry_set_text(record, "name", name);
+	account_from_record(a->id, record, a);
+	claim_name(t, a);
+}
+
+void account_set_home(struct registry_txn *t, struct account *a, struct bytes server, struct bytes partition)
+{
+	json_t *record = account_edit(t, a);
+	const bool is_other_server = a->server[0] != '\0' && !bytes_equal_nocase_str(server, a->server);
+	const bool is_other_partition = a->partition[0] != '\0' && partition.n > 0 &&
+	                                !bytes_equal_str(partition, a->partition);
+	struct buffer lower = { 0 };
+
+	user_name_lower(server, &lower);
+	if (is_other_server || is_other_partition)
+		registry_set_number(record, "generation", a->generation + 1);
+	registry_set_text(record, "partition", partition);
+	registry_set_text(record, "server", buffer_bytes(&lower));
+	buffer_fini(&lower);
+	account_from_record(a->id, record, a);
+}

@@ -1,0 +1,89 @@
+/* change.c - the records of the log of changes. The record "site/changes" orders concurrent writers. */
+#include "change.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "account.h"
+#include "clock.h"
+
+#define NUMBER_DIGITS 20
+
+static const char *const kind_names[] = {
+	[CHANGE_RENAME] = "rename", [CHANGE_DELETE] = "delete", [CHANGE_MOVE] = "move"
+};
+
+static struct bytes name_of(uint64_t number, char name[NUMBER_DIGITS + 1])
+{
+	(void)snprintf(name, NUMBER_DIGITS + 1, "%020" PRIu64, number);
+	return bytes_of(name);
+}
+
+uint64_t change_last(struct registry_txn *t)
+{
+	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("changes")), "last");
+}
+
+void change_add(struct registry_txn *t, struct change *c)
+{
+	const uint64_t now = (uint64_t)clock_wall_us(), next = change_last(t) + 1;
+	char name[NUMBER_DIGITS + 1];
+	json_t *record;
+
+	c->number = now > next ? now : next;
+	registry_set_number(registry_edit(t, SITE_RECORDS, BYTES_LIT("changes")), "last", c->number);
+	record = registry_edit(t, CHANGE_RECORDS, name_of(c->number, name));
+	registry_set_text(record, "kind", bytes_of(kind_names[c->kind]));
+	registry_set_text(record, "account", bytes_of(c->account));
+	registry_set_text(record, "mailbox", bytes_of(c->mailbox));
+	registry_set_text(record, "new_mailbox", bytes_of(c->new_mailbox));
+	registry_set_text(record, "source", bytes_of(c->source));
+	registry_set_text(record, "server", bytes_of(c->server));
+	registry_set_text(record, "partition", bytes_of(c->partition));
+	registry_set_text(record, "job", bytes_of(c->job));
+	registry_set_text(record, "options", bytes_of(c->options));
+}
+
+struct search {
+	struct registry_txn *t;
+	struct change *change;
+	bool is_found;
+};
+
+static const char *copy_field(struct search *s, const json_t *record, const char *field)
+{
+	return registry_copy(s->t, bytes_of(registry_text(record, field)));
+}
+
+/* Changes of a kind that a later release has added are skipped. */
+static bool read_change(void *arg, struct bytes name, const json_t *record)
+{
+	struct search *s = arg;
+	struct change *c = s->change;
+
+	for (size_t i = 0; i < sizeof(kind_names) / sizeof(kind_names[0]); i++) {
+		if (strcmp(registry_text(record, "kind"), kind_names[i]) != 0)
+			continue;
+		*c = (struct change){ .kind = (enum change_kind)i,
+			              .account = copy_field(s, record, "account"),
+			              .mailbox = copy_field(s, record, "mailbox"),
+			              .new_mailbox = copy_field(s, record, "new_mailbox"),
+			              .source = copy_field(s, record, "source"),
+			              .server = copy_field(s, record, "server"),
+			              .partition = copy_field(s, record, "partition"),
+			              .job = copy_field(s, record, "job"),
+			              .options = copy_field(s, record, "options") };
+		s->is_found = bytes_to_u64(name, UINT64_MAX, &c->number);
+	}
+	return !s->is_found;
+}
+
+bool change_after(struct registry_txn *t, uint64_t number, struct change *change_r)
+{
+	struct search s = { .t = t, .change = change_r };
+	char name[NUMBER_DIGITS + 1];
+
+	registry_list(t, CHANGE_RECORDS, BYTES_NONE, name_of(number, name), read_change, &s);
+	return s.is_found;
+}

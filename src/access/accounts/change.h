@@ -1,0 +1,33 @@
+/* change.h - the cluster's ordered log of renames, deletions and moves (docs/internals/accounts.md). A partition
+ * records the number of the last change that it has applied, so a restored one knows which it has to apply again. */
+#ifndef ROOST_ACCOUNTS_CHANGE_H
+#define ROOST_ACCOUNTS_CHANGE_H
+
+#include "registry_txn.h"
+
+#define CHANGE_RECORDS "change/" /* by number, in 20 digits */
+
+enum change_kind { CHANGE_RENAME, CHANGE_DELETE, CHANGE_MOVE };
+
+/* Strings that do not apply are empty; change_add() also accepts NULL. Those of change_after() belong to T. */
+struct change {
+	uint64_t number; /* rises across the cluster; about the wall clock in microseconds */
+	enum change_kind kind;
+	const char *account;     /* its id; empty for a shared tree */
+	const char *mailbox;     /* the internal name of the INBOX, or of the root of a moved tree */
+	const char *new_mailbox; /* of a rename */
+	const char *source;      /* of a move: the server that the tree has left, in lower case */
+	const char *server;      /* of a move: the new home, in lower case */
+	const char *partition;   /* of a move; empty: any */
+	const char *job;         /* the id of the directory's job */
+	const char *options;     /* the job's options (option_words.h) */
+};
+
+/* Append C to the log, and set its number. Only in an update. */
+void change_add(struct registry_txn *t, struct change *c);
+/* The first change whose number is greater than NUMBER. False: there is none. */
+bool change_after(struct registry_txn *t, uint64_t number, struct change *change_r);
+/* The number of the last change; 0 if there is none. */
+uint64_t change_last(struct registry_txn *t);
+
+#endif

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'account.c',
+  'change.c',
+)

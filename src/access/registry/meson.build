@@ -1,0 +1,4 @@
+layer_sources += files(
+  'registry_batch.c',
+)
+layer_deps = [dep_jansson, dep_xxhash]

@@ -1,0 +1,57 @@
+/* registry.h - this daemon's copy of the registry (docs/internals/accounts.md). A process has at most one, which its
+ * role opens. Without one, the registry is empty and complete, and every update fails. Any thread.
+ *
+ * One thread, the registry's, writes the copy, decides updates and calls all callbacks. A callback must not wait. */
+#ifndef ROOST_REGISTRY_REGISTRY_H
+#define ROOST_REGISTRY_REGISTRY_H
+
+#include "buffer.h"
+#include "registry_txn.h"
+
+/* A snapshot for reading; never NULL. It is cheap, and must end before the loop's turn does. */
+struct registry_txn *registry_read(void);
+/* Sets *T to NULL; NULL is allowed. */
+void registry_end(struct registry_txn **t);
+
+/* Whether the copy has been synchronized at some time, or the cluster has no registry. Until then, a missing record
+ * proves nothing. */
+bool registry_is_complete(void);
+/* Whether the copy is synchronized and receives changes now, or the directory is of a release without a registry. */
+bool registry_is_current(void);
+
+/* WHY is NULL after a success. A FAULT_TRANSIENT may leave the outcome open. */
+typedef void registry_done_fn(void *arg, const struct fault *why);
+/* Decide an update with FN, and commit it at the directory. DONE, which may be NULL, is called exactly once, after the
+ * copy has the change. It fails immediately if the copy is not current, and at the latest in registry_stop(); without
+ * a running registry it is called from within this call. Concurrent updates share their round trips and syncs. */
+void registry_update(registry_update_fn *fn, registry_done_fn *done, void *arg);
+
+/* NAME is that of a record that was written or removed. It is empty when the copy has become current: look at
+ * everything then. */
+typedef void registry_watch_fn(void *arg, struct bytes name);
+/* Call FN after each change of a record of KIND ("" for all, with the complete key as NAME), and soon with an empty
+ * name if the copy is current already. It lasts until registry_stop(). */
+void registry_watch(const char *kind, registry_watch_fn *fn, void *arg);
+
+/* A batch is records in text form, one a line (registry_batch.h). These two keep records in other places. */
+
+/* Append the line of a stored record, also of a removed one. False: there never was one. */
+bool registry_export_record(struct registry_txn *t, struct bytes key, struct buffer *batch);
+/* Append the lines of the records whose keys begin with PREFIX and are greater than AFTER, removed ones included, until
+ * BATCH has MAX bytes. Sets LAST to the last key. Returns whether more may follow. */
+bool registry_export(struct registry_txn *t, struct bytes prefix, struct bytes after, size_t max, struct buffer *batch,
+                     struct buffer *last);
+/* Adopt the records of BATCH that are newer than the copy's, and pass them on to the directory, now or when it is
+ * reached. BATCH is copied; its limit is REGISTRY_MAX_BATCH. DONE, which may be NULL, follows the local commit. */
+void registry_offer(struct bytes batch, registry_done_fn *done, void *arg);
+
+/* For the role. The copy is in the folder "registry" below DIRECTORY. */
+bool registry_open(const char *directory, struct fault *why);
+/* Fail the pending updates and end the thread. No callback follows, but reading still works. The role calls this when
+ * it begins to stop, before the `stop` of its class. */
+void registry_stop(void);
+void registry_close(void);
+/* Append "registry" to a JSON object. */
+void registry_json(struct buffer *to);
+
+#endif

@@ -1,0 +1,60 @@
+/* registry_txn.h - reading and changing the records of the registry (docs/internals/accounts.md).
+ *
+ * A record is a JSON object. Its key is a kind, which is a literal such as "account/", followed by a name. The same
+ * functions work on a daemon's copy (registry.h) and, in a command, on the directory (registry_remote.h).
+ *
+ * A transaction belongs to one thread. It sees its own changes, and owns every JSON value that it returns. */
+#ifndef ROOST_REGISTRY_REGISTRY_TXN_H
+#define ROOST_REGISTRY_REGISTRY_TXN_H
+
+#include <jansson.h>
+
+#include "bytes.h"
+#include "fault.h"
+
+#define REGISTRY_MAX_KEY 500            /* bytes; a key has no control characters */
+#define REGISTRY_MAX_VALUE (192u << 10) /* bytes of one record */
+#define REGISTRY_MAX_BATCH (512u << 10) /* bytes that one update writes */
+#define REGISTRY_MAX_KEYS 120           /* records that one update reads with registry_get() or writes */
+
+struct registry_txn;
+
+/* Returns NULL if there is no such record. An update is repeated if the record changes before the commit. */
+const json_t *registry_get(struct registry_txn *t, const char *kind, struct bytes name);
+/* The same, but an update does not depend on the record, and it does not count towards REGISTRY_MAX_KEYS. */
+const json_t *registry_peek(struct registry_txn *t, const char *kind, struct bytes name);
+/* The version of the stored record, also of a removed one; 0 if there never was one. */
+uint64_t registry_version(struct registry_txn *t, const char *kind, struct bytes name);
+
+/* Returns the record, or a new empty one, which the commit stores as the caller leaves it. Keep fields that you do not
+ * know: a later release may have added them. A record that is unchanged is not written. Only in an update. */
+json_t *registry_edit(struct registry_txn *t, const char *kind, struct bytes name);
+void registry_remove(struct registry_txn *t, const char *kind, struct bytes name);
+
+/* NAME is the key without the kind. RECORD is lent for the call. Return false to stop. */
+typedef bool registry_list_fn(void *arg, struct bytes name, const json_t *record);
+/* Call FN for each stored record of KIND whose name begins with PREFIX and is greater than AFTER, in order. Both may be
+ * empty. FN may use T. The list ignores T's own changes, and an update does not depend on it. */
+void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
+                   registry_list_fn *fn, void *arg);
+
+/* A copy of TEXT with a NUL, which belongs to T. */
+const char *registry_copy(struct registry_txn *t, struct bytes text);
+
+/* True with WHY, which may be NULL, if a read has failed. A missing record then proves nothing. */
+bool registry_has_failed(const struct registry_txn *t, struct fault *why);
+
+/* Decides one update. It may be called several times, so it must have no other effect than on T and on its results in
+ * ARG. Return false with WHY to change nothing. */
+typedef bool registry_update_fn(void *arg, struct registry_txn *t, struct fault *why);
+
+/* Fields of a record. RECORD may be NULL. A missing field is "", 0 or false. */
+const char *registry_text(const json_t *record, const char *field);
+uint64_t registry_number(const json_t *record, const char *field);
+bool registry_flag(const json_t *record, const char *field);
+/* "", 0 and false remove the field. Bytes of TEXT that are not UTF-8 make the commit fail. */
+void registry_set_text(json_t *record, const char *field, struct bytes text);
+void registry_set_number(json_t *record, const char *field, uint64_t number);
+void registry_set_flag(json_t *record, const char *field, bool flag);
+
+#endif

@@ -1,4 +1,5 @@
 layer_sources += files(
   'account.c',
   'change.c',
+  'drained.c',
 )

@@ -1,0 +1,33 @@
+/* drained.c - the records of servers. */
+#include "drained.h"
+
+#include "buffer.h"
+#include "user_name.h"
+
+bool server_is_drained(struct registry_txn *t, struct bytes name)
+{
+	struct buffer lower = { 0 };
+	bool is_drained;
+
+	user_name_lower(name, &lower);
+	is_drained = lower.n > 0 && registry_flag(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "drained");
+	buffer_fini(&lower);
+	return is_drained;
+}
+
+bool server_check_not_drained(struct registry_txn *t, struct bytes name, struct fault *why)
+{
+	return !server_is_drained(t, name) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "the server %.*s is drained; choose another, or run `roost server undrain %.*s` first",
+	                 BYTES_FMT(name), BYTES_FMT(name));
+}
+
+void server_set_drained(struct registry_txn *t, struct bytes name, bool is_drained)
+{
+	struct buffer lower = { 0 };
+
+	user_name_lower(name, &lower);
+	registry_set_flag(registry_edit(t, SERVER_RECORDS, buffer_bytes(&lower)), "drained", is_drained);
+	buffer_fini(&lower);
+}

@@ -1,5 +1,6 @@
 layer_sources += files(
   'account.c',
+  'account_login.c',
   'change.c',
   'drained.c',
 )

@@ -2,6 +2,7 @@ layer_sources += files(
   'jwks.c',
   'jwt.c',
   'oauth_message.c',
+  'password_hash.c',
   'policy.c',
   'sasl_client.c',
   'sasl_name.c',
@@ -12,4 +13,4 @@ layer_sources += files(
   'users.c',
   'users_file.c',
 )
-layer_deps = [dep_gsasl, dep_ssl, dep_jansson]
+layer_deps = [dep_gsasl, dep_ssl, dep_jansson, dep_crypt, dep_argon2]

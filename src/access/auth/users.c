@@ -21,7 +21,6 @@
 
 #define USERS_FILE_MAX (256 * 1024 * 1024)
 #define LOOK_AGAIN_MS 1000
-#define PASSWORD_MAX 1024
 #define NAMED_MAX 200 /* bytes of names in a warning */
 
 struct user {
@@ -364,7 +363,7 @@ bool users_was_verified(struct users *u, struct bytes name, struct bytes passwor
 {
 	uint8_t print[USERS_KEY_SIZE];
 
-	if (password.n > PASSWORD_MAX || name.n > USERS_NAME_MAX)
+	if (password.n > USERS_PASSWORD_MAX || name.n > USERS_NAME_MAX)
 		return false;
 	fingerprint(u, name, password, print);
 	return was_seen(u, name, print);
@@ -373,21 +372,16 @@ bool users_was_verified(struct users *u, struct bytes name, struct bytes passwor
 bool users_verify(struct users *u, struct bytes name, struct bytes password)
 {
 	struct users_key key;
-	uint8_t stored[USERS_KEY_SIZE], server[USERS_KEY_SIZE], print[USERS_KEY_SIZE];
+	uint8_t print[USERS_KEY_SIZE];
 	bool is_known, is_right;
-	char *prepared;
 
-	if (password.n > PASSWORD_MAX || name.n > USERS_NAME_MAX)
+	if (password.n > USERS_PASSWORD_MAX || name.n > USERS_NAME_MAX)
 		return false;
 	fingerprint(u, name, password, print);
 	if (was_seen(u, name, print))
 		return true;
 	is_known = users_lookup_or_fake(u, name, &key);
-	prepared = users_prepare(password);
-	is_right = users_derive(bytes_of(prepared), key.salt, key.salt_size, key.iterations, stored, server) &&
-	           CRYPTO_memcmp(stored, key.stored, USERS_KEY_SIZE) == 0 && is_known && password.n > 0;
-	explicit_bzero(prepared, strlen(prepared));
-	free(prepared);
+	is_right = users_key_matches(&key, password) && is_known;
 	if (is_right)
 		note_seen(u, name, &key, print);
 	return is_right;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <gsasl.h>
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <stdlib.h>
@@ -76,11 +77,24 @@ static struct bytes take_field(struct bytes *rest, uint8_t end)
 	return field;
 }
 
-bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault *why)
+bool users_key_parse(struct bytes text, const char separators[3], struct users_key *key_r, struct fault *why)
 {
 	uint64_t iterations;
 	size_t n;
 
+	if (!bytes_to_u64(take_field(&text, (uint8_t)separators[0]), 10000000, &iterations) || iterations == 0)
+		return fault_set(why, FAULT_OPERATOR, "the number of iterations is wrong");
+	key_r->iterations = (uint32_t)iterations;
+	if (!decode(take_field(&text, (uint8_t)separators[1]), key_r->salt, 1, USERS_SALT_MAX, &key_r->salt_size))
+		return fault_set(why, FAULT_OPERATOR, "the salt is wrong");
+	if (!decode(take_field(&text, (uint8_t)separators[2]), key_r->stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n) ||
+	    !decode(text, key_r->server, USERS_KEY_SIZE, USERS_KEY_SIZE, &n))
+		return fault_set(why, FAULT_OPERATOR, "a key is wrong");
+	return true;
+}
+
+bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault *why)
+{
 	*line_r = (struct users_line){ 0 };
 	line = bytes_trim(line);
 	if (typed_is_comment(line))
@@ -89,22 +103,11 @@ bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault
 	line = typed_before_remark(line);
 	if (line_r->name.n == 0 || line_r->name.n > USERS_NAME_MAX || !bytes_starts(line, scheme))
 		return fault_set(why, FAULT_OPERATOR, "is not NAME:SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY");
-	line = bytes_from(line, scheme.n);
-	if (!bytes_to_u64(take_field(&line, ':'), 10000000, &iterations) || iterations == 0)
-		return fault_set(why, FAULT_OPERATOR, "the number of iterations is wrong");
-	line_r->key.iterations = (uint32_t)iterations;
-	if (!decode(take_field(&line, '$'), line_r->key.salt, 1, USERS_SALT_MAX, &line_r->key.salt_size))
-		return fault_set(why, FAULT_OPERATOR, "the salt is wrong");
-	if (!decode(take_field(&line, ':'), line_r->key.stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n) ||
-	    !decode(line, line_r->key.server, USERS_KEY_SIZE, USERS_KEY_SIZE, &n))
-		return fault_set(why, FAULT_OPERATOR, "a key is wrong");
-	return true;
+	return users_key_parse(bytes_from(line, scheme.n), ":$:", &line_r->key, why);
 }
 
-void users_line_write(struct buffer *to, struct bytes name, const struct users_key *key)
+void users_key_write(struct buffer *to, const struct users_key *key)
 {
-	buffer_add(to, name);
-	buffer_add_u8(to, ':');
 	buffer_add(to, scheme);
 	buffer_add_u64(to, key->iterations);
 	buffer_add_u8(to, ':');
@@ -113,7 +116,44 @@ void users_line_write(struct buffer *to, struct bytes name, const struct users_k
 	base64_encode(to, bytes_make(key->stored, USERS_KEY_SIZE));
 	buffer_add_u8(to, ':');
 	base64_encode(to, bytes_make(key->server, USERS_KEY_SIZE));
+}
+
+void users_line_write(struct buffer *to, struct bytes name, const struct users_key *key)
+{
+	buffer_add(to, name);
+	buffer_add_u8(to, ':');
+	users_key_write(to, key);
 	buffer_add_u8(to, '\n');
+}
+
+/* Fill in the two keys for the salt and the iterations of *KEY. */
+static bool derive_keys(struct bytes password, struct users_key *key)
+{
+	char *prepared = users_prepare(password);
+	const bool ok = users_derive(bytes_of(prepared), key->salt, key->salt_size, key->iterations, key->stored,
+	                             key->server);
+
+	explicit_bzero(prepared, strlen(prepared));
+	free(prepared);
+	return ok;
+}
+
+bool users_key_make(struct bytes password, struct users_key *key_r, struct fault *why)
+{
+	*key_r = (struct users_key){ .iterations = USERS_ITERATIONS, .salt_size = SALT_SIZE };
+	if (password.n == 0 || password.n > USERS_PASSWORD_MAX || bytes_find(password, '\0') < password.n)
+		return fault_set(why, FAULT_CLIENT, "a password must be 1 to 1024 bytes long and must not contain NUL");
+	if (getrandom(key_r->salt, SALT_SIZE, 0) != SALT_SIZE)
+		return fault_errno(why, FAULT_OPERATOR, errno, "random numbers");
+	return derive_keys(password, key_r) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
+}
+
+bool users_key_matches(const struct users_key *key, struct bytes password)
+{
+	struct users_key derived = *key;
+
+	return derive_keys(password, &derived) && CRYPTO_memcmp(derived.stored, key->stored, USERS_KEY_SIZE) == 0 &&
+	       password.n > 0;
 }
 
 static bool check_name(struct bytes name, struct fault *why)
@@ -174,24 +214,13 @@ static int lock_file(const char *path, struct fault *why)
 
 bool users_set_password(const char *path, struct bytes name, struct bytes password, struct fault *why)
 {
-	struct users_key key = { .iterations = USERS_ITERATIONS, .salt_size = SALT_SIZE };
+	struct users_key key;
 	struct buffer text = { 0 };
-	char *prepared;
 	bool found, ok;
 	int lock;
 
-	if (!check_name(name, why))
+	if (!check_name(name, why) || !users_key_make(password, &key, why))
 		return false;
-	if (password.n == 0 || password.n > 1024 || bytes_find(password, '\0') < password.n)
-		return fault_set(why, FAULT_CLIENT, "a password must be 1 to 1024 bytes long and must not contain NUL");
-	if (getrandom(key.salt, SALT_SIZE, 0) != SALT_SIZE)
-		return fault_errno(why, FAULT_OPERATOR, errno, "random numbers");
-	prepared = users_prepare(password);
-	ok = users_derive(bytes_of(prepared), key.salt, SALT_SIZE, key.iterations, key.stored, key.server);
-	explicit_bzero(prepared, strlen(prepared));
-	free(prepared);
-	if (!ok)
-		return fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
 	lock = lock_file(path, why);
 	ok = lock >= 0 && copy_others(path, name, &text, &found, why);
 	if (ok) {

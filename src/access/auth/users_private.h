@@ -5,6 +5,8 @@
 #include "buffer.h"
 #include "users.h"
 
+#define USERS_PASSWORD_MAX 1024
+
 struct users_line {
 	struct bytes name; /* empty on a comment or blank line */
 	struct users_key key;
@@ -13,6 +15,12 @@ struct users_line {
 /* Parse one line without its end. False with WHY (no file, no line number). */
 bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault *why);
 void users_line_write(struct buffer *to, struct bytes name, const struct users_key *key);
+/* TEXT is the iterations, the salt and both keys, with the three SEPARATORS between them. */
+bool users_key_parse(struct bytes text, const char separators[3], struct users_key *key_r, struct fault *why);
+void users_key_write(struct buffer *to, const struct users_key *key);
+/* A key with a new salt. False with WHY: the password is not allowed. */
+bool users_key_make(struct bytes password, struct users_key *key_r, struct fault *why);
+bool users_key_matches(const struct users_key *key, struct bytes password);
 /* StoredKey and ServerKey of a prepared password (RFC 5802 section 3). */
 bool users_derive(struct bytes password, const uint8_t *salt, size_t salt_size, uint32_t iterations,
                   uint8_t stored_r[USERS_KEY_SIZE], uint8_t server_r[USERS_KEY_SIZE]);

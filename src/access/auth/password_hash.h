@@ -1,0 +1,31 @@
+/* password_hash.h - password hashes in text form (docs/reference/logins.md lists the schemes and their limits).
+ *
+ * A hash is a key as in users_file, a crypt(3) or Argon2 string that begins with '$', or Dovecot's "{SCHEME}DATA".
+ * To give a default scheme to a value without one, put "{SCHEME}" in front of it. No fault quotes a hash. Any thread.
+ */
+#ifndef ROOST_AUTH_PASSWORD_HASH_H
+#define ROOST_AUTH_PASSWORD_HASH_H
+
+#include "buffer.h"
+#include "users.h"
+
+#define PASSWORD_HASH_MAX 512 /* bytes */
+
+/* False with WHY: HASH is malformed, its scheme is unknown, or it costs too much time or memory. Does not block. */
+bool password_hash_check(struct bytes hash, struct fault *why);
+/* Check HASH, and append the form to store: HASH itself, or a new hash if it is a password in plain text. */
+bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *why);
+/* Append a new hash, which also works with SCRAM-SHA-256. False with WHY: the password is not allowed. */
+bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why);
+
+enum password_match {
+	PASSWORD_RIGHT,
+	PASSWORD_WRONG,     /* an empty password always is */
+	PASSWORD_UNCHECKED, /* WHY is set: password_hash_check() fails, or memory is short */
+};
+/* Blocks for up to a few seconds. */
+enum password_match password_hash_verify(struct bytes hash, struct bytes password, struct fault *why);
+/* False: HASH is not a SCRAM-SHA-256 key. */
+bool password_hash_scram_key(struct bytes hash, struct users_key *key_r);
+
+#endif

@@ -1,0 +1,44 @@
+/* domain.h - the domains in the registry, and their administrators (docs/domains.md). Any thread. */
+#ifndef ROOST_ACCOUNTS_DOMAIN_H
+#define ROOST_ACCOUNTS_DOMAIN_H
+
+#include "account.h"
+
+#define DOMAIN_MAX_LENGTH 253
+#define DOMAIN_MAX_ADMINS 100
+
+struct names;
+
+/* Append the name of the record for DOMAIN: its ASCII form (IDNA) in lower case. False with WHY, which may be NULL, if
+ * it is not a valid domain. */
+bool domain_normalize(struct bytes domain, struct buffer *to, struct fault *why);
+/* The domain of USER, which is part of USER or `defaultdomain`. Empty if there is none, or without `virtdomains`. */
+struct bytes domain_of_user(const struct config *config, struct bytes user);
+
+/* The functions below accept any spelling of DOMAIN. */
+
+/* The record, with the fields `admins`, `quota_kb`, `user_quota_kb` and `server`. NULL if there is none. An update does
+ * not depend on it. */
+const json_t *domain_find(struct registry_txn *t, struct bytes domain);
+bool domain_exists(struct registry_txn *t, struct bytes domain);
+/* Create DOMAIN unless it exists, is empty or is invalid. Only in an update; a new domain takes one of its keys. */
+void domain_ensure(struct registry_txn *t, struct bytes domain);
+
+/* Whether the registry lists USER as an administrator of their own domain. The default domain has none. */
+bool domain_has_admin(struct registry_txn *t, const struct config *config, struct bytes user);
+
+/* The remaining functions use this daemon's copy of the registry (domain_admin.c). */
+
+bool domain_is_admin(const struct config *config, struct bytes user);
+/* names_allow_domain_admin(), which also accepts the administrators in the registry. */
+void domain_allow_admin(struct names *n);
+/* Whether AUTHCID is such an administrator, and AUTHZID is a user of the same domain without special rights. */
+bool domain_admin_may_act_as(const struct config *config, struct bytes authcid, struct bytes authzid);
+
+/* Calls FN on the registry's thread with each user who becomes an administrator or ceases to be one. Free the result
+ * after registry_stop(); NULL is allowed. */
+typedef void domain_admin_fn(void *arg, struct bytes user);
+struct domain_watch *domain_watch_admins(domain_admin_fn *fn, void *arg);
+void domain_watch_free(struct domain_watch **w);
+
+#endif

@@ -99,8 +99,15 @@ static void on_node(void *arg, const struct node_line *n)
 	server_addresses_note_member(b->server_addresses, n);
 }
 
-static const struct member_events member_events = { on_serving,   on_changes, on_replaced, on_user_job,
-	                                            on_user_jobs, on_server,  on_node };
+static const struct member_events member_events = {
+	.on_serving = on_serving,
+	.on_changes = on_changes,
+	.on_replaced = on_replaced,
+	.on_user_job = on_user_job,
+	.on_user_jobs = on_user_jobs,
+	.on_server = on_server,
+	.on_node = on_node,
+};
 
 /* admin_source: any thread. */
 

@@ -20,7 +20,9 @@
 #include "wind_down.h"
 
 struct backend;
+struct catch_up;
 struct event_queue;
+struct holds;
 struct lists;
 struct move_gate;
 struct move_source;
@@ -84,6 +86,8 @@ struct backend {
 	struct script_watch *script_watch;
 	struct event_queue *event_queue;
 	struct user_jobs *user_jobs;
+	struct catch_up *catch_up;
+	struct holds *holds;
 	struct lists *lists;
 	struct outbox *outbox;
 	struct move_gate *move_gate;

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'account_stamp.c',
   'last_login.c',
   'server_addresses.c',
   'user_jobs.c',

@@ -34,6 +34,10 @@ struct member_events {
 	 * not wanted. */
 	void (*on_server)(void *arg, struct bytes server, struct bytes master);
 	void (*on_node)(void *arg, const struct node_line *n);
+	/* Whether the list of mailboxes may be compared with the directory's now, and whether NAME must be left out of
+	 * that. The owner calls member_compare() when either obstacle is gone. NULL: there are no obstacles. */
+	bool (*may_report)(void *arg);
+	bool (*is_held)(void *arg, struct bytes name);
 };
 
 struct member_options {
@@ -156,6 +160,8 @@ struct member_directory_request {
 	struct loop *loop;
 };
 void member_directory(struct local_member *m, struct member_directory_request *request);
+/* Compare the list of mailboxes with the directory's again, if this member is the master. Any thread. */
+void member_compare(struct local_member *m);
 /* While NAME is being created, renamed or deleted by a session the comparison with the directory leaves it alone. Any
  * thread; counted, so each begin has its end. */
 void member_name_begin(struct local_member *m, struct bytes name);

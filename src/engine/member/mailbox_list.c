@@ -4,7 +4,8 @@
  * the difference is repaired, ours being the truth about our own server: what the directory lacks is reserved and
  * activated, what it has too much is deleted. When all is answered the directory is told that this was all (XTOLD).
  * Names that a session is working on are left alone: the session tells the directory itself. So are those that have
- * just moved from or to another server: the directory knows better (moving_trees.h).
+ * just moved from or to another server: the directory knows better (moving_trees.h). Names that the owner holds
+ * are reported once it has applied the changes that concern them.
  *
  * A mailbox that the directory has at another server is contested: a user who was moved while the directory has an old
  * copy, or a server that was given up and has come back. It is never taken over, but asked for again after a pause, as
@@ -299,10 +300,11 @@ void member_name_end(struct local_member *m, struct bytes name)
 
 static bool is_busy(struct local_member *m, struct bytes name)
 {
+	const struct member_events *events = m->o.events;
 	struct mailbox_list *l = m->mailboxes;
 	bool busy;
 
-	if (moving_trees_have(&l->moving, name))
+	if (moving_trees_have(&l->moving, name) || (events->is_held != NULL && events->is_held(m->o.arg, name)))
 		return true;
 	(void)pthread_mutex_lock(&l->lock);
 	busy = map_get(&l->busy_names, name) != NULL;
@@ -434,11 +436,23 @@ void mailbox_list_compare(struct local_member *m)
 		end_comparison(m);
 	if (!member_has_joined(m) || !l->is_named || !m->is_serving || l->is_comparing || m->is_closed)
 		return;
+	if (m->o.events->may_report != NULL && !m->o.events->may_report(m->o.arg))
+		return;
 	prefix = must_printf("%s!", m->server);
 	arg = bytes_of(prefix);
 	l->is_comparing = mupdate_client_send(m->directory, "LIST", &arg, 1, on_listed, list_ended, m);
 	l->moving.is_comparing = l->is_comparing;
 	free(prefix);
+}
+
+static void compare_here(void *member)
+{
+	mailbox_list_compare(member);
+}
+
+void member_compare(struct local_member *m)
+{
+	loop_post(m->loop, compare_here, m);
 }
 
 void mailbox_list_named(struct local_member *m, bool is_named)

@@ -1,4 +1,5 @@
 /* intent.c - finds the row of an intent. */
+#include "account_records.h"
 #include "intent_row.h"
 
 #define POINT_TO_ROW(op, row) [op] = &(row),
@@ -19,8 +20,12 @@ enum intent_need intent_need(const struct intent *in)
 {
 	/* What has arrived is served, or goes. */
 	const bool is_end = in->op == INTENT_ARRIVE && in->arrive.how != ARRIVE_PARCEL;
+	/* A deletion, which makes room, is not done before the partition has recorded it. */
+	const bool is_mark = in->op == INTENT_ATTRIBUTE && in->attribute.mailbox == 0 && in->attribute.name.n == 0 &&
+	                     in->attribute.changes.count > 0 &&
+	                     bytes_equal_str(in->attribute.changes.at[0].user, ACCOUNT_USER);
 
-	return in->only_repeats || is_end ? INTENT_FREES : rows[in->op]->need;
+	return in->only_repeats || is_end || is_mark ? INTENT_FREES : rows[in->op]->need;
 }
 
 enum store_result intent_run(struct store_turn *turn, struct intent *in, struct arena *a, struct intent_answer *out)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "account_records.h"
 #include "arena_grow.h"
 #include "index.h"
 #include "index_attribute.h"
@@ -237,8 +238,9 @@ static enum store_result rows_of(struct rows *r, uint32_t uid)
 	for (size_t k = 0; result == STORE_OK && k < 2; k++) {
 		size_t count;
 
-		/* Scripts and events have their own limits, and must not block each other. */
-		if (newest[k] == NULL || bytes_equal_str(newest[k]->user, SCRIPTS_USER))
+		/* Scripts and events have their own limits, and must not block each other. Accounts have none. */
+		if (newest[k] == NULL || bytes_equal_str(newest[k]->user, SCRIPTS_USER) ||
+		    bytes_starts(newest[k]->user, BYTES_LIT(ACCOUNT_USER)))
 			continue;
 		r->out->at = (size_t)(newest[k] - r->in->changes.at);
 		if (index_count_attributes(r->turn->txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
@@ -372,8 +374,9 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 
 	index_scan_mailbox_attributes(turn->txn, from, 0, &scan);
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
-		/* What Sieve keeps is the user's, not the mailbox's. */
-		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER))
+		/* Sieve's data and the account's stamp are the user's, not the mailbox's. */
+		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER) ||
+		    bytes_equal_str(of.user, ACCOUNT_USER))
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		if (of.uid == 0)

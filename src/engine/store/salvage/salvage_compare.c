@@ -1,4 +1,5 @@
 /* salvage_compare.c - what the suffix came to: each thing at its end against the common point. */
+#include "account_records.h"
 #include "recent_record.h"
 #include "salvage.h"
 
@@ -133,6 +134,8 @@ static void compare_value(struct salvage *s, const struct value *v)
 	if ((v->box != NULL && names_is_standby(v->box->name)) || bytes_starts(v->of.user, BYTES_LIT(IMPORT_USER)))
 		return;
 	if (bytes_equal_str(v->of.user, RECENT_USER)) /* the messages are merely recent again */
+		return;
+	if (bytes_starts(v->of.user, BYTES_LIT(ACCOUNT_USER))) /* the new master derives these from the registry */
 		return;
 	if (v->is_set == v->was_set && bytes_equal(v->is, v->was))
 		return;

@@ -1,0 +1,12 @@
+/* account_records.h - where a partition keeps what it knows about accounts (docs/internals/formats.md, "Accounts"). */
+#ifndef ROOST_STORE_COMMON_ACCOUNT_RECORDS_H
+#define ROOST_STORE_COMMON_ACCOUNT_RECORDS_H
+
+/* The attributes of these users are hidden from clients, and are neither dumped nor salvaged. */
+#define ACCOUNT_USER "-account"
+#define REGISTRY_USER "-account-registry" /* of the server: a record's key -> its line (registry_batch.h) */
+
+/* The name of a quarantined mailbox begins like this. names_is_moving() is true of it, so views leave it out. */
+#define QUARANTINE_PREFIX "MOVING.*"
+
+#endif

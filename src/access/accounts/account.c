@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "address.h"
 #include "clock.h"
 #include "user_name.h"
 
@@ -95,7 +96,7 @@ bool account_check_name_free(struct registry_txn *t, const struct config *config
 
 	if (account_by_name(t, config, name, &owner))
 		return fault_set(why, FAULT_CLIENT, "the user %s exists already", owner.name);
-	is_taken = is_alias(t, name) ||
+	is_taken = is_alias(t, name) || (!user_names_have_domains(config) && alias_has_local_part(t, name)) ||
 	           (user_name_other_form(config, name, &other) && is_alias(t, buffer_bytes(&other)));
 	buffer_fini(&other);
 	return !is_taken || fault_set(why, FAULT_CLIENT,

@@ -1,5 +1,7 @@
 layer_sources += files(
   'account.c',
+  'address.c',
+  'alias_edit.c',
   'account_login.c',
   'change.c',
   'domain.c',

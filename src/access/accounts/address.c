@@ -1,0 +1,271 @@
+/* address.c - finds aliases, and follows them to their targets. */
+#include "address.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "names.h"
+#include "user_name.h"
+
+const char *target_field(enum target_kind kind)
+{
+	static const char *const fields[TARGET_KINDS] = { "accounts", "folders", "aliases", "forwards" };
+
+	return fields[kind];
+}
+
+struct address address_split(struct bytes text)
+{
+	const size_t at = bytes_rfind(text, '@');
+	const struct bytes local = bytes_sub(text, 0, at);
+	const size_t plus = bytes_find(local, '+');
+
+	return (struct address){ bytes_sub(local, 0, plus), bytes_from(local, plus), bytes_from(text, at + 1) };
+}
+
+struct bytes address_key(const struct config *config, struct bytes text, struct arena *a)
+{
+	const struct address parts = address_split(text);
+	struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer key = { 0 };
+	struct bytes result;
+
+	user_name_lower(parts.local, &key);
+	if (parts.domain.n > 0) {
+		buffer_add_u8(&key, '@');
+		user_name_lower(parts.domain, &key);
+		names.virt = true; /* an alias has a domain even where users have none */
+		names_spell_domain(&names, &key);
+	}
+	result = arena_copy(a, buffer_bytes(&key));
+	buffer_fini(&key);
+	return result;
+}
+
+bool address_domain_is_ours(struct registry_txn *t, const struct config *config, struct bytes domain)
+{
+	struct arena a = { 0 };
+	const struct bytes key = address_key(config, bytes_of(arena_printf(&a, "@%.*s", BYTES_FMT(domain))), &a);
+	const struct bytes name = bytes_from(key, 1);
+	const bool is_ours = name.n > 0 && name.n <= ADDRESS_MAX_LENGTH && bytes_find(domain, '@') == domain.n &&
+	                     (bytes_equal_nocase(name, bytes_of(config_string(config, "defaultdomain"))) ||
+	                      registry_peek(t, DOMAIN_RECORDS, name) != NULL);
+
+	arena_fini(&a);
+	return is_ours;
+}
+
+static bool note_first(void *found, struct bytes name, const json_t *record)
+{
+	(void)name;
+	(void)record;
+	*(bool *)found = true;
+	return false;
+}
+
+bool address_has_domain_records(struct registry_txn *t)
+{
+	bool found = false;
+
+	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, note_first, &found);
+	return found;
+}
+
+bool address_account(struct registry_txn *t, const struct config *config, struct bytes text, struct account *account_r)
+{
+	struct buffer user = { 0 }, folder = { 0 };
+	bool found;
+
+	names_recipient(config, NULL, text, false, &user, &folder);
+	found = user.n > 0 && account_by_name(t, config, buffer_bytes(&user), account_r);
+	buffer_fini(&user);
+	buffer_fini(&folder);
+	return found;
+}
+
+static void free_seen(void *map)
+{
+	map_fini(map);
+}
+
+/* False: it was seen before. */
+static bool see(struct address_targets *targets, enum target_kind kind, const char *value)
+{
+	struct buffer key = { 0 };
+	bool is_new;
+
+	if (targets->seen == NULL) {
+		targets->seen = arena_zalloc(targets->arena, sizeof(*targets->seen));
+		arena_on_free(targets->arena, free_seen, targets->seen);
+	}
+	buffer_addf(&key, "%d%s", (int)kind, value);
+	is_new = map_put(targets->seen, buffer_bytes(&key), targets) == NULL;
+	buffer_fini(&key);
+	return is_new;
+}
+
+static void append_target(struct address_targets *targets, struct address_target target)
+{
+	/* The array doubles whenever its size is a power of two. */
+	if ((targets->count & (targets->count - 1)) == 0) {
+		struct address_target *larger = arena_array(targets->arena, 2 * targets->count + 1, sizeof(*larger));
+
+		if (targets->count > 0)
+			memcpy(larger, targets->at, targets->count * sizeof(*larger));
+		targets->at = larger;
+	}
+	target.value = arena_str(targets->arena, bytes_of(target.value));
+	target.user = arena_str(targets->arena, bytes_of(target.user));
+	targets->at[targets->count++] = target;
+}
+
+void address_targets_add(struct address_targets *targets, struct address_target target)
+{
+	if (see(targets, target.kind, target.value))
+		append_target(targets, target);
+}
+
+static const json_t *peek_alias(struct registry_txn *t, struct bytes name)
+{
+	return name.n > 0 && name.n <= ADDRESS_MAX_LENGTH ? registry_peek(t, ALIAS_RECORDS, name) : NULL;
+}
+
+struct bytes alias_find(struct registry_txn *t, struct bytes key)
+{
+	const struct bytes local = address_split(key).local;
+
+	if (local.n > 0 && peek_alias(t, key) != NULL)
+		return key;
+	return local.n < key.n && peek_alias(t, local) != NULL ? local : BYTES_NONE;
+}
+
+struct bytes alias_find_catch_all(struct registry_txn *t, struct bytes key)
+{
+	const struct bytes name = bytes_from(key, bytes_rfind(key, '@'));
+
+	return peek_alias(t, name) != NULL ? name : BYTES_NONE;
+}
+
+static bool add_account(struct registry_txn *t, const char *id, struct address_targets *targets, struct fault *why)
+{
+	const json_t *record = registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
+	struct account account;
+
+	if (record == NULL)
+		return fault_set(why, FAULT_TRANSIENT, "the account %s is not known here yet", id);
+	account_from_record(id, record, &account);
+	if (account.state != ACCOUNT_DELETED)
+		append_target(targets, (struct address_target){ TARGET_ACCOUNT, id, account.name });
+	return true;
+}
+
+static bool expand_record(struct registry_txn *t, const json_t *record, unsigned depth, struct address_targets *targets,
+                          struct fault *why);
+
+static bool expand_values(struct registry_txn *t, enum target_kind kind, const json_t *values, unsigned depth,
+                          struct address_targets *targets, struct fault *why)
+{
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < json_array_size(values); i++) {
+		const char *value = json_string_value(json_array_get(values, i));
+
+		if (value == NULL || !see(targets, kind, value))
+			continue;
+		if (targets->seen->n > ADDRESS_MAX_TARGETS)
+			ok = fault_set(why, FAULT_LIMIT, "the alias has too many targets (limit: %d)",
+			               ADDRESS_MAX_TARGETS);
+		else if (kind == TARGET_ACCOUNT)
+			ok = add_account(t, value, targets, why);
+		else if (kind == TARGET_ALIAS)
+			ok = expand_record(t, peek_alias(t, bytes_of(value)), depth + 1, targets, why);
+		else
+			append_target(targets, (struct address_target){ kind, value, "" });
+	}
+	return ok;
+}
+
+static bool expand_record(struct registry_txn *t, const json_t *record, unsigned depth, struct address_targets *targets,
+                          struct fault *why)
+{
+	if (record != NULL && depth > ADDRESS_MAX_DEPTH)
+		return fault_set(why, FAULT_LIMIT, "the aliases are nested too deeply (limit: %d)", ADDRESS_MAX_DEPTH);
+	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
+		if (!expand_values(t, kind, json_object_get(record, target_field(kind)), depth, targets, why))
+			return false;
+	}
+	return true;
+}
+
+bool alias_expand(struct registry_txn *t, struct bytes name, struct address_targets *targets, struct fault *why)
+{
+	return expand_record(t, peek_alias(t, name), 1, targets, why);
+}
+
+bool address_postmasters(struct registry_txn *t, struct bytes domain, struct address_targets *targets,
+                         struct fault *why)
+{
+	const struct bytes key = bytes_of(arena_printf(targets->arena, "postmaster@%.*s", BYTES_FMT(domain)));
+	const size_t before = targets->count;
+
+	/* An alias whose users were all deleted does not hide the next choice. */
+	if (!alias_expand(t, key, targets, why) ||
+	    (targets->count == before && !alias_expand(t, address_split(key).local, targets, why)))
+		return false;
+	return targets->count > before || domain.n == 0 ||
+	       expand_values(t, TARGET_ACCOUNT, json_object_get(registry_peek(t, DOMAIN_RECORDS, domain), "admins"), 1,
+	                     targets, why);
+}
+
+bool address_has_postmaster(struct registry_txn *t, const struct config *config, struct bytes domain)
+{
+	struct arena a = { 0 };
+	struct address_targets targets = { .arena = &a };
+	const struct bytes key = address_key(config, bytes_of(arena_printf(&a, "postmaster@%.*s", BYTES_FMT(domain))),
+	                                     &a);
+	struct account user;
+	bool found;
+
+	(void)address_postmasters(t, address_split(key).domain, &targets, NULL);
+	if (targets.count == 0)
+		(void)alias_expand(t, alias_find_catch_all(t, key), &targets, NULL);
+	found = targets.count > 0 || address_account(t, config, key, &user);
+	arena_fini(&a);
+	return found;
+}
+
+struct index_walk {
+	alias_name_fn *fn;
+	void *arg;
+};
+
+static bool report_indexed(void *arg, struct bytes name, const json_t *record)
+{
+	const struct index_walk *w = arg;
+
+	(void)record;
+	return w->fn(w->arg, bytes_from(name, bytes_find(name, '/') + 1));
+}
+
+void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg)
+{
+	struct index_walk w = { fn, arg };
+	char prefix[ACCOUNT_ID_LENGTH + 2];
+
+	(void)snprintf(prefix, sizeof(prefix), "%.*s/", BYTES_FMT(id));
+	registry_list(t, ALIAS_INDEX_RECORDS, bytes_of(prefix), BYTES_NONE, report_indexed, &w);
+}
+
+bool alias_has_local_part(struct registry_txn *t, struct bytes local)
+{
+	struct buffer prefix = { 0 };
+	bool found = false;
+
+	if (registry_get(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL)) == NULL)
+		return false;
+	user_name_lower(local, &prefix);
+	buffer_add_u8(&prefix, '@');
+	registry_list(t, ALIAS_RECORDS, buffer_bytes(&prefix), BYTES_NONE, note_first, &found);
+	buffer_fini(&prefix);
+	return found;
+}

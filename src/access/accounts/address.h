@@ -1,0 +1,85 @@
+/* address.h - aliases, catch-alls and the postmaster (docs/addresses.md). alias_edit.h changes them.
+ *
+ * The name of an alias is "local@domain", "local" for every domain, or "@domain" for a catch-all, in lower case. A user
+ * always wins over an alias, so callers look for the user first. Any thread. */
+#ifndef ROOST_ACCOUNTS_ADDRESS_H
+#define ROOST_ACCOUNTS_ADDRESS_H
+
+#include "account.h"
+#include "arena.h"
+#include "map.h"
+
+#define ALIAS_INDEX_RECORDS "alias-of/" /* by "ACCOUNT-ID/ALIAS": the account is a target of the alias */
+
+#define ADDRESS_MAX_LENGTH 320  /* bytes */
+#define ADDRESS_MAX_DEPTH 8     /* aliases in one chain */
+#define ADDRESS_MAX_TARGETS 250 /* targets that one address reaches, the aliases on the way included */
+
+/* Parts of an address, borrowed from it. */
+struct address {
+	struct bytes local;
+	struct bytes detail; /* with its '+' */
+	struct bytes domain; /* without its '@' */
+};
+struct address address_split(struct bytes text);
+/* TEXT as the name of an alias: in lower case and without its detail. A domain is spelled as in users' names. */
+struct bytes address_key(const struct config *config, struct bytes text, struct arena *a);
+/* Whether DOMAIN is the default domain or has a record. */
+bool address_domain_is_ours(struct registry_txn *t, const struct config *config, struct bytes domain);
+bool address_has_domain_records(struct registry_txn *t);
+/* The account whose own address TEXT is. Without `virtdomains`, its domain is ignored. */
+bool address_account(struct registry_txn *t, const struct config *config, struct bytes text, struct account *account_r);
+
+/* An alias's record has one array of strings for each kind. */
+enum target_kind {
+	TARGET_ACCOUNT, /* an account id */
+	TARGET_FOLDER,  /* the internal name of a shared folder */
+	TARGET_ALIAS,   /* the name of another alias */
+	TARGET_FORWARD, /* an outside address */
+	TARGET_KINDS,
+};
+/* The array's field in the record. */
+const char *target_field(enum target_kind kind);
+
+struct address_target {
+	enum target_kind kind;
+	const char *value;
+	const char *user; /* the current name of a TARGET_ACCOUNT; else empty */
+};
+
+/* Where mail ends up: no aliases, no deleted accounts, and each target once. Starts as { .arena = A }, which owns all
+ * of it. It must not move. */
+struct address_targets {
+	struct arena *arena;
+	struct address_target *at;
+	size_t count;
+	struct map *seen;
+};
+void address_targets_add(struct address_targets *targets, struct address_target target);
+
+/* The name of the alias for KEY, part of KEY: KEY itself, else its local part. Empty: there is none. */
+struct bytes alias_find(struct registry_txn *t, struct bytes key);
+/* The name of the catch-all of KEY's domain, part of KEY. Empty: there is none. */
+struct bytes alias_find_catch_all(struct registry_txn *t, struct bytes key);
+/* Add the targets of the alias NAME. False with WHY: a limit is exceeded, or an account's record is missing. An update
+ * does not depend on what this reads. */
+bool alias_expand(struct registry_txn *t, struct bytes name, struct address_targets *targets, struct fault *why);
+/* Add the recipients of postmaster@DOMAIN: those of its alias, else the domain's administrators. Fails likewise. */
+bool address_postmasters(struct registry_txn *t, struct bytes domain, struct address_targets *targets,
+                         struct fault *why);
+/* Whether mail to postmaster@DOMAIN reaches anybody, also as a user or through a catch-all. If not, a command should
+ * print ADDRESS_POSTMASTER_HINT, a format for the domain. */
+bool address_has_postmaster(struct registry_txn *t, const struct config *config, struct bytes domain);
+#define ADDRESS_POSTMASTER_HINT \
+	"mail to postmaster@%s is deferred until somebody receives it: roost alias add postmaster USER"
+
+/* NAME is lent for the call. Return false to stop. */
+typedef bool alias_name_fn(void *arg, struct bytes name);
+/* Call FN, in order, for each alias that has the account ID as a direct target. It reads only those. */
+void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg);
+/* Whether an alias "LOCAL@..." exists in any domain. An update is repeated if an alias is added meanwhile. */
+bool alias_has_local_part(struct registry_txn *t, struct bytes local);
+/* The record of SITE_RECORDS that each addition changes. */
+#define ALIAS_SERIAL "alias_serial"
+
+#endif

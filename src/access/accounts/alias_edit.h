@@ -1,0 +1,24 @@
+/* alias_edit.h - changes aliases (address.h), and keeps their index. Only in an update. NAME is an address_key(). */
+#ifndef ROOST_ACCOUNTS_ALIAS_EDIT_H
+#define ROOST_ACCOUNTS_ALIAS_EDIT_H
+
+#include "address.h"
+
+#define ALIAS_MAX_TARGETS 100 /* direct targets of one alias */
+#define ALIAS_MAX_CHANGES 20  /* targets that one update adds or removes */
+
+/* False with WHY: TEXT, as an operator has typed it, cannot name an alias. */
+bool alias_check_name(struct bytes text, struct fault *why);
+/* False with WHY: TEXT is not a complete outside address. */
+bool alias_check_forward(struct bytes text, struct fault *why);
+
+/* Add TARGETS, whose `user` is ignored, to the alias, and create it if necessary. The caller has found the targets in
+ * T. False with WHY: NAME is a user's, mail would loop, or a limit would be exceeded. */
+bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
+               const struct address_target *targets, size_t count, struct fault *why);
+/* False: the alias has no such target. An alias without targets is deleted. */
+bool alias_remove(struct registry_txn *t, struct bytes name, const struct address_target *target);
+/* False: there is no such alias. */
+bool alias_delete(struct registry_txn *t, struct bytes name);
+
+#endif

@@ -13,6 +13,7 @@
 #include "alloc.h"
 #include "config_advice.h"
 #include "dir_etcd.h"
+#include "dir_etcd_registry.h"
 #include "dir_follow.h"
 #include "dir_frontends.h"
 #include "dir_jobs.h"
@@ -20,6 +21,7 @@
 #include "dir_members.h"
 #include "dir_move_private.h"
 #include "dir_presence.h"
+#include "dir_registry.h"
 #include "dir_session.h"
 #include "json.h"
 #include "log.h"
@@ -151,6 +153,7 @@ static void on_reach(void *arg, bool is_in_reach)
 
 	d->is_out_of_reach = !is_in_reach;
 	atomic_store(&d->is_in_reach, is_in_reach);
+	dir_registry_reach_changed(d);
 	if (is_in_reach) {
 		log_event(LOG_INFO, "directory.etcd.reached");
 		dir_terms_foreign(d);
@@ -209,6 +212,8 @@ static struct kv *open_records(struct directory *d, struct fault *why)
 static bool start_writer(struct directory *d, struct fault *why)
 {
 	if (dir_store_is_etcd(d->config)) {
+		if (!dir_etcd_registry_start(d->config, why))
+			return false;
 		d->etcd = dir_etcd_start(d->config, d->kv, d->loop, &etcd_events, d, why);
 		if (d->etcd != NULL)
 			d->writer = dir_writer_start(dir_etcd_batch, d->etcd, d->loop, dir_changes_done, d, why);
@@ -235,6 +240,7 @@ static bool open_store(void *arg, struct role *r, struct fault *why)
 	d->tls_client = r->tls_client;
 	d->is_follower = is_follower(d->config);
 	d->url = d->is_follower ? dir_follow_url(d->config) : must_strdup("(master)");
+	dir_registry_start(d);
 	d->kv = open_records(d, why);
 	return d->kv != NULL && start_writer(d, why) && dir_terms_load(d, why) && dir_jobs_load(d, why) &&
 	       (!d->is_follower || begin_following(d, why));
@@ -296,6 +302,7 @@ static void stop_threads(void *arg)
 	dir_etcd_give_up(d->etcd);
 	dir_writer_stop(&d->writer);
 	dir_etcd_stop(&d->etcd);
+	dir_etcd_registry_stop();
 	dir_follow_stop(&d->follow);
 }
 

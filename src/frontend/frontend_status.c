@@ -5,6 +5,7 @@
 #include "metric.h"
 #include "reach.h"
 #include "role.h"
+#include "registry_link.h"
 
 const char *frontend_role(void *arg)
 {
@@ -17,7 +18,7 @@ bool frontend_is_ready(void *arg)
 	struct frontend *fe = arg;
 
 	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
-	       capabilities_is_settled(fe->capabilities);
+	       capabilities_is_settled(fe->capabilities) && !registry_is_loading();
 }
 
 void frontend_probe(void *arg)

@@ -87,6 +87,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		                                   .roster = options->roster,
 		                                   .is_follower = true,
 		                                   .is_watcher = true,
+		                                   .syncs_registry = true,
 		                                   .events = &locations_events,
 		                                   .arg = p };
 	size_t map_size = (size_t)config_number(options->config, "index_map_size");

@@ -131,7 +131,7 @@ void account_create(struct registry_txn *t, struct bytes name, struct account *a
 	json_t *record;
 
 	account_new_id(id);
-	record = registry_edit(t, ACCOUNT_RECORDS, bytes_of(id));
+	record = registry_create(t, ACCOUNT_RECORDS, bytes_of(id));
 	registry_set_text(record, "name", name);
 	registry_set_text(record, "state", bytes_of(state_names[ACCOUNT_EMPTY]));
 	registry_set_number(record, "generation", 1);

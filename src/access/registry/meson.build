@@ -1,4 +1,7 @@
 layer_sources += files(
+  'registry.c',
   'registry_batch.c',
+  'registry_store.c',
+  'registry_txn.c',
 )
 layer_deps = [dep_jansson, dep_xxhash]

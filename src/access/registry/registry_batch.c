@@ -80,3 +80,21 @@ bool registry_batch_check(struct bytes batch, bool is_request, struct fault *why
 	}
 	return batch.n == 0 || fault_set(why, FAULT_CLIENT, "a line of records is malformed");
 }
+
+void registry_result_add(struct buffer *results, const struct fault *why)
+{
+	if (why == NULL)
+		buffer_add_str(results, "OK\n");
+	else
+		buffer_addf(results, "%s %s\n", why->kind == FAULT_TAKEN ? "CHANGED" : "FAILED", why->what);
+}
+
+bool registry_result_next(struct bytes *results, struct fault *why)
+{
+	const struct bytes line = bytes_sub(*results, 0, bytes_find(*results, '\n'));
+
+	*results = bytes_from(*results, line.n + 1);
+	return bytes_equal_str(line, "OK") ||
+	       fault_set(why, bytes_starts(line, BYTES_LIT("CHANGED ")) ? FAULT_TAKEN : FAULT_TRANSIENT, "%.*s",
+	                 BYTES_FMT(bytes_from(line, bytes_find(line, ' ') + 1)));
+}

@@ -23,4 +23,9 @@ bool registry_batch_next(struct bytes *batch, struct registry_line *line_r);
 bool registry_batch_check(struct bytes batch, bool is_request, struct fault *why);
 bool registry_key_is_valid(struct bytes key);
 
+/* The result of a request is one line: "OK", or a word for the kind of fault and its text. WHY is NULL for OK. */
+void registry_result_add(struct buffer *results, const struct fault *why);
+/* Take the first result off *RESULTS. False with WHY, which may be NULL, unless it is OK. */
+bool registry_result_next(struct bytes *results, struct fault *why);
+
 #endif

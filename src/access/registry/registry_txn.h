@@ -29,6 +29,8 @@ uint64_t registry_version(struct registry_txn *t, const char *kind, struct bytes
 /* Returns the record, or a new empty one, which the commit stores as the caller leaves it. Keep fields that you do not
  * know: a later release may have added them. A record that is unchanged is not written. Only in an update. */
 json_t *registry_edit(struct registry_txn *t, const char *kind, struct bytes name);
+/* The same without reading, for a NAME that nobody can have used, such as a random id. */
+json_t *registry_create(struct registry_txn *t, const char *kind, struct bytes name);
 void registry_remove(struct registry_txn *t, const char *kind, struct bytes name);
 
 /* NAME is the key without the kind. RECORD is lent for the call. Return false to stop. */

@@ -3,5 +3,6 @@ layer_sources += files(
   'http_get.c',
   'imap_admin.c',
   'mupdate_visit.c',
+  'registry_remote.c',
   'tree_home.c',
 )

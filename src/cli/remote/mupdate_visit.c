@@ -32,20 +32,28 @@ static void on_deadline(void *arg)
 		v->late(v->arg);
 }
 
-bool mupdate_visit_run(struct mupdate_visit *v, const struct config *config, struct mupdate_client_options *o,
-                       loop_fn *late, struct fault *why)
+struct tls_context *mupdate_visit_prepare(const struct config *config, struct fault *why)
 {
-	struct tls_context *tls;
 	struct bytes word;
 
 	if (!config_word(config, "mupdate_server", 0, &word))
-		return config_fault(
+		(void)config_fault(
 			config, "mupdate_server", why,
 			"is missing; use the configuration of a backend, a frontend or an administrator with -C");
-	if (config_string(config, "mupdate_authname") == NULL)
-		return config_fault(config, "mupdate_authname", why,
-		                    "is missing; it is the account for logging in to the mupdate server");
-	if ((tls = tls_client_new(config_string(config, "tls_client_ca_file"), why)) == NULL)
+	else if (config_string(config, "mupdate_authname") == NULL)
+		(void)config_fault(config, "mupdate_authname", why,
+		                   "is missing; it is the account for logging in to the mupdate server");
+	else
+		return tls_client_new(config_string(config, "tls_client_ca_file"), why);
+	return NULL;
+}
+
+bool mupdate_visit_run(struct mupdate_visit *v, const struct config *config, struct mupdate_client_options *o,
+                       loop_fn *late, struct fault *why)
+{
+	struct tls_context *tls = mupdate_visit_prepare(config, why);
+
+	if (tls == NULL)
 		return false;
 	*v = (struct mupdate_visit){ .loop = loop_new(why), .late = late, .arg = o->arg };
 	if (v->loop != NULL) {

@@ -17,6 +17,9 @@ struct mupdate_visit {
 	bool is_over, ok;
 };
 
+/* Check that CONFIG names a mupdate server, and return the TLS context for it, which the caller frees. NULL with WHY.
+ */
+struct tls_context *mupdate_visit_prepare(const struct config *config, struct fault *why);
 /* Connect as O says, which needs neither CONFIG nor TLS, and return when the visit is over. LATE, called with O's ARG,
  * is to end it: after 5 s, unless the deadline was started anew. False: the visit's result, or with WHY: it cannot
  * begin.

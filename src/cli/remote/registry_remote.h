@@ -20,6 +20,13 @@ void registry_remote_close(struct registry_remote **r);
 bool registry_remote_run(struct registry_remote *r, registry_update_fn *fn, void *arg, struct fault *why);
 /* The same on a connection of its own. */
 bool registry_remote_once(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
+#define REGISTRY_REMOTE_MAX_UPDATES 32
+/* registry_remote_run() for each of COUNT ARGS, in a few round trips for all. FN is first called with incomplete data,
+ * to learn what it reads, and must not call registry_remote_account(). After a failure, some may be committed. */
+bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
+                             struct fault *why);
+/* Whether the directory lists USER's INBOX. */
+bool registry_remote_has_inbox(struct registry_remote *r, const struct config *config, struct bytes user);
 /* Wait up to a second until every connected daemon has the updates so far. */
 void registry_remote_wait(struct registry_remote *r);
 

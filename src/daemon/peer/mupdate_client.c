@@ -13,6 +13,7 @@
 #include "log.h"
 #include "mupdate_client_private.h"
 #include "net_address.h"
+#include "registry_sync.h"
 
 #define FIRST_PAUSE_MS 50
 #define LAST_PAUSE_MS 5000
@@ -76,6 +77,8 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 	}
 	timer_start(c->again, c->is_to_rest ? LAST_PAUSE_MS : pause_ms, 0);
 	c->is_to_rest = false;
+	if (c->o.syncs_registry)
+		registry_sync_disconnected();
 	drop_commands(c);
 	roster_disconnected(c->o.roster, c->last);
 	if (was_up && c->o.events->on_down != NULL)
@@ -119,6 +122,8 @@ static void handle(struct mupdate_client *c, const struct mupdate_line *line)
 {
 	if (c->state != CLIENT_UP)
 		client_login_line(c, line);
+	else if (c->o.syncs_registry && bytes_equal_str(line->tag, "*") && bytes_starts(line->word, BYTES_LIT("XREG")))
+		registry_sync_pushed(line);
 	else if (bytes_equal_str(line->tag, "*"))
 		client_pushed_line(c, line);
 	else if (bytes_equal_str(line->tag, CLIENT_UPDATE_TAG))
@@ -242,6 +247,8 @@ void client_came_up(struct mupdate_client *c)
 	c->pulse = pulse_new(c->loop, conn_daemon_patience() * (c->level > 0 ? 1 : OTHERS_PATIENCE), ask, is_silent, c);
 	log_event(LOG_INFO, "peer.mupdate.connected", LOG_STR("peer", conn_peer(c->conn)));
 	roster_connected(c->o.roster);
+	if (c->o.syncs_registry)
+		registry_sync_connected();
 	if (c->o.events->on_up != NULL)
 		c->o.events->on_up(c->o.arg, c->level > 0);
 	if (c->o.is_watcher && c->level > 0)
@@ -295,6 +302,8 @@ struct mupdate_client *mupdate_client_start(struct loop *l, const struct mupdate
 	backoff_init(&c->backoff, FIRST_PAUSE_MS, LAST_PAUSE_MS);
 	c->again = timer_new(l, dial, c);
 	list_init(&c->commands);
+	if (c->o.syncs_registry)
+		registry_sync_start(c, l);
 	dial(c);
 	return c;
 }
@@ -321,6 +330,8 @@ void mupdate_client_stop(struct mupdate_client **cp)
 			conn_write(c->conn, BYTES_LIT("Q LOGOUT\r\n"));
 		conn_close(c->conn);
 	}
+	if (c->o.syncs_registry)
+		registry_sync_stop();
 	drop_commands(c);
 	timer_free(&c->again);
 	pulse_free(&c->pulse);

@@ -89,6 +89,7 @@ struct mupdate_client_options {
 	struct tls_context *tls; /* for STARTTLS where offered and the peer is not on loopback; NULL: none. Lent */
 	bool is_follower;        /* send UPDATE */
 	bool is_watcher;         /* send XWATCH where the extension is offered */
+	bool syncs_registry;     /* keep the copy of registry.h synchronized; one client of a process does */
 	struct roster *roster;   /* is told all that concerns it; NULL: none. Lent */
 	const struct mupdate_client_events *events;
 	void *arg;

@@ -10,14 +10,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "config_lines.h"
 #include "events.h"
 #include "inherited.h"
 #include "log.h"
 #include "login_limits.h"
+#include "registry.h"
 #include "reload.h"
 #include "trace.h"
 #include "trace_port.h"
+
+#define REGISTRY_MIN_MAP (32u << 20)
 
 static bool check_config(const void *arg, const struct config *c, struct fault *why)
 {
@@ -195,6 +199,7 @@ void role_stop_serving(struct role *r)
 	drain_end(r);
 	timer_free(&r->sampler);
 	close_listeners(r);
+	registry_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
 	if (!r->class->has_loops)
@@ -234,6 +239,18 @@ static bool take_signals(struct role *r, struct fault *why)
 
 /* Life. */
 
+/* Daemons of different roles may share a configdirectory. */
+static bool open_registry(const struct role *r, struct fault *why)
+{
+	const char *parent = config_string(r->config, "configdirectory");
+	const uint64_t share = config_number(r->config, "index_map_size") / 4;
+	char *dir = parent != NULL ? must_printf("%s/registry-%s", parent, r->class->name) : NULL;
+	const bool ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP, why);
+
+	free(dir);
+	return ok;
+}
+
 /* BEGIN comes after the signals: it may find at once that this process has to end (ending.h). */
 static bool open_all(struct role *r, struct fault *why)
 {
@@ -245,6 +262,8 @@ static bool open_all(struct role *r, struct fault *why)
 	users_use_default_domain(r->users, c);
 	if (config_switch(c, "username_tolower"))
 		users_ignore_case(r->users);
+	if (!open_registry(r, why))
+		return false;
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
 	return r->login_service != NULL && (!r->class->has_successors || takeover_begin(r, why)) &&
 	       r->class->open(r->arg, r, why) && start_loops(r, why) && open_listeners(r, why) && bind_admin(r, why) &&
@@ -270,6 +289,7 @@ static bool close_all(struct role *r, struct fault *why)
 	tls_free(&r->tls_client);
 	login_service_close(&r->login_service);
 	users_close(&r->users);
+	registry_close();
 	roster_free(&r->roster);
 	trace_stop();
 	events_stop();

@@ -10,6 +10,7 @@
 #include "json.h"
 #include "metric.h"
 #include "peer_link.h"
+#include "registry.h"
 #include "reload_state.h"
 #include "role_private.h"
 #include "version.h"
@@ -116,6 +117,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	full_ports_json(r, to);
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
+	registry_json(to);
 	if (!r->class->serves_people)
 		return;
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));

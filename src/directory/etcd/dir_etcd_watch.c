@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "dir_etcd_private.h"
+#include "dir_etcd_registry.h"
 #include "dir_move_private.h"
 #include "log.h"
 #include "record_codec.h"
@@ -93,6 +94,8 @@ static void on_event(void *arg, struct bytes key, const struct bytes *value)
 		ok = take_server(e, name, value, &why);
 	else if (in_table(key, "job/", &name) || in_table(key, "move/", &name))
 		ok = take_job(e, name, value, &why);
+	else if (in_table(key, DIR_ETCD_REGISTRY, &name) && value != NULL)
+		dir_etcd_registry_note(name, *value);
 	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
 		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
 	else if (in_table(key, "member/", &name) || in_table(key, "frontend/", &name) ||
@@ -112,7 +115,7 @@ static bool hand_over(struct dir_etcd *e, int64_t revision)
 	struct presence *heard = e->heard;
 	struct fault why;
 
-	if (!e->has_failed && !dir_mirror_commit(e->mirror, &changes, &why)) {
+	if (!e->has_failed && (!dir_etcd_registry_flush(&why) || !dir_mirror_commit(e->mirror, &changes, &why))) {
 		log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(&why));
 		e->has_failed = true;
 	}
@@ -196,6 +199,7 @@ static enum etcd_result list(struct dir_etcd *e, struct fault *why)
 	enum etcd_result result = ETCD_OK;
 
 	e->has_failed = !dir_mirror_list_begin(e->mirror, why);
+	dir_etcd_registry_begin_list();
 	dir_prefix_end(e->prefix, &to);
 	buffer_add(&l.last, e->prefix);
 	push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
@@ -210,6 +214,7 @@ static enum etcd_result list(struct dir_etcd *e, struct fault *why)
 	if (result == ETCD_OK && !atomic_load(&e->is_stopping) && !e->has_failed && end_list(e, why)) {
 		push_presence(e, PRESENCE_LISTED, BYTES_NONE, BYTES_NONE);
 		(void)hand_over(e, revision);
+		dir_etcd_registry_end_list();
 		log_event(LOG_INFO, "directory.etcd.copied", LOG_STR("endpoint", etcd_endpoint(e->watching)),
 		          LOG_I64("revision", revision), LOG_U64("ms", dir_etcd_now_ms() - began));
 	} else if (result == ETCD_OK) {

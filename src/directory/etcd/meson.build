@@ -1,6 +1,7 @@
 layer_sources += files(
   'dir_etcd.c',
   'dir_etcd_lease.c',
+  'dir_etcd_registry.c',
   'dir_etcd_watch.c',
   'dir_etcd_write.c',
 )

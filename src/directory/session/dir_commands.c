@@ -4,6 +4,7 @@
 #include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
+#include "dir_registry.h"
 #include "dir_session.h"
 #include "location.h"
 #include "log.h"
@@ -300,6 +301,16 @@ static const struct command_row rows[] = {
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
+	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_ack },
+	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_follow },
+	{ "XREGGET", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_get },
+	{ "XREGLIST", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_list },
+	{ "XREGOFFER", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_offer },
+	{ "XREGOPEN", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_open },
+	{ "XREGPULL", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_pull },
+	{ "XREGPUT", 1, MUPDATE_ARGS_MAX, T_STREAMING | T_MASTER, NULL, dir_registry_put },
+	{ "XREGSYNCED", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_synced },
+	{ "XREGWAIT", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },
 	{ "XTOLD", 1, 1, T_MASTER, NULL, dir_told },

@@ -11,11 +11,13 @@
 
 #include "alloc.h"
 #include "dir_members.h"
+#include "dir_registry.h"
 #include "dir_rival.h"
 #include "log.h"
 #include "option_words.h"
 #include "policy.h"
 #include "pulse.h"
+#include "registry_link.h"
 #include "user_name.h"
 #include "version.h"
 #include "words.h"
@@ -62,7 +64,7 @@ static void send_banner(struct dir_session *s)
 		buffer_add_str(&out, "* STARTTLS\r\n");
 	buffer_add_str(&out, "* COMPRESS \"DEFLATE\"\r\n* PARTIAL-UPDATE\r\n");
 	if (!s->dir->is_follower)
-		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\"\r\n");
+		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\"\r\n");
 	buffer_add_str(&out, "* OK MUPDATE");
 	mupdate_add_text(&out, bytes_of(host));
 	buffer_addf(&out, " \"Roost\" \"%s\"", roost_version);
@@ -264,8 +266,8 @@ static bool before_login(struct dir_session *s, const struct mupdate_line *line)
 /* Whether the session may take a command: not while a list is being sent or much output waits. */
 static bool may_take(const struct dir_session *s)
 {
-	return !s->is_over && !s->is_login_waiting && !s->is_claiming && s->list.kind == LIST_NONE &&
-	       s->writes < DIR_WRITES_MAX && conn_pending(s->conn) < INPUT_PAUSE_AT;
+	return !s->is_over && !s->is_login_waiting && !s->is_claiming && !s->is_awaiting_registry &&
+	       s->list.kind == LIST_NONE && s->writes < DIR_WRITES_MAX && conn_pending(s->conn) < INPUT_PAUSE_AT;
 }
 
 /* Whether the input may be a whole line by now. Who sends byte by byte does not have it read again for each. */
@@ -277,6 +279,13 @@ static bool may_be_line(struct dir_session *s, struct bytes in)
 		return false;
 	s->looked_at = in.n;
 	return true;
+}
+
+static size_t max_string(const struct dir_session *s)
+{
+	const size_t max = (size_t)config_number(s->dir->config, "mupdate_max_string");
+
+	return s->uses_registry && max < REGISTRY_MAX_STRING ? REGISTRY_MAX_STRING : max;
 }
 
 static bool take_line(struct dir_session *s)
@@ -291,8 +300,7 @@ static bool take_line(struct dir_session *s)
 		conn_want(s->conn, in.n + 1);
 		return false;
 	}
-	switch (mupdate_line_parse(in, (size_t)config_number(s->dir->config, "mupdate_max_string"), &s->arena, &line,
-	                           &used, &why)) {
+	switch (mupdate_line_parse(in, max_string(s), &s->arena, &line, &used, &why)) {
 	case MUPDATE_MORE:
 		conn_want(s->conn, used);
 		return false;
@@ -432,6 +440,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	dir_left(s);
 	(void)map_take_u64(&s->dir->sessions, s->id);
 	dir_rival_left(s);
+	dir_registry_left(s);
 	(void)atomic_fetch_sub(&s->dir->session_count, 1);
 	if (s->is_streaming)
 		(void)atomic_fetch_sub(&s->dir->follower_count, 1);

@@ -124,6 +124,11 @@ struct dir_session {
 	struct pulse *pulse;      /* of a daemon that can be asked whether it lives; NULL: it cannot */
 	size_t left;              /* bytes of input that were left when it was looked at last */
 
+	bool uses_registry;                      /* it may send the registry's long strings */
+	bool follows_registry;                   /* a daemon with a copy of the registry; set before it joins */
+	bool is_awaiting_registry;               /* nothing else is taken */
+	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */
+
 	size_t writes; /* with the writer */
 	size_t go_ahead_at;
 	size_t looked_at; /* so much input was no whole line, for want of its end */

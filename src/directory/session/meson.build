@@ -3,6 +3,7 @@ layer_sources += files(
   'dir_commands.c',
   'dir_frontends.c',
   'dir_nodes.c',
+  'dir_registry.c',
   'dir_rival.c',
   'dir_session.c',
   'dir_stream.c',

@@ -292,6 +292,7 @@ void member_directory_open(struct local_member *m)
 	const struct mupdate_client_options o = { .config = m->o.config,
 		                                  .authzid = m->name,
 		                                  .tls = m->o.tls_client,
+		                                  .syncs_registry = true,
 		                                  .roster = m->o.roster,
 		                                  .events = &events,
 		                                  .arg = m };

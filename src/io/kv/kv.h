@@ -42,6 +42,10 @@ enum kv_result {
  * KV_FAILED, but where !is_durable it ends the process as well. */
 struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count, bool is_durable,
                    bool is_reader, struct fault *why);
+/* A durable copy that several processes may write, as during a takeover. It keeps no reserve. A file that cannot be
+ * opened because it is damaged is set aside, as with later damage. WHY is not NULL. */
+struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                          struct fault *why);
 /* All transactions have ended before. Sets *KV to NULL; NULL is allowed. */
 void kv_close(struct kv **kv);
 /* Bring all commits to the disk. */

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -12,6 +13,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "log.h"
 
 #define READERS_MAX 1024
 /* A head and a slot a reader, with what LMDB rounds up. */
@@ -268,6 +270,48 @@ struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, 
 		remove_empty(kv);
 	if (!ok)
 		kv_close(&kv);
+	return kv;
+}
+
+/* The file is checked only while no other process writes it. */
+static bool share_file(struct kv *kv, const char *path, struct fault *why)
+{
+	kv->fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
+	if (kv->fd < 0 || (flock(kv->fd, LOCK_EX | LOCK_NB) == 0 && !kv_check(kv, kv->fd, true, why)))
+		return false;
+	return flock(kv->fd, LOCK_SH) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s", path);
+}
+
+static struct kv *open_shared(const char *dir, const char *path, size_t map_size, const char *const *tables,
+                              size_t table_count, struct fault *why)
+{
+	struct kv *kv = must_calloc(1, sizeof(*kv));
+
+	kv->table_count = table_count;
+	kv->dir = must_strdup(dir);
+	kv->is_durable = kv->is_copy = true;
+	kv->fd = -1;
+	if (!file_make_dirs(dir, 0700, why) || !take_lock_room(dir, why) || !share_file(kv, path, why) ||
+	    !open_env(kv, map_size, tables, false, why) || !file_sync_dir(dir, why)) {
+		remove_empty(kv);
+		kv_close(&kv);
+	}
+	return kv;
+}
+
+struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                          struct fault *why)
+{
+	char *path = must_printf("%s/data.mdb", dir), *aside = must_printf("%s.damaged", path);
+	struct kv *kv = is_known_lmdb(why) ? open_shared(dir, path, map_size, tables, table_count, why) : NULL;
+
+	if (kv == NULL && strstr(why->what, KV_REMEDY) != NULL && rename(path, aside) == 0) {
+		log_event(LOG_ERROR, "kv.store.damaged", LOG_STR("file", path), LOG_FAULT(why),
+		          LOG_STR("do", "nothing: it was set aside as data.mdb.damaged, and is recreated"));
+		kv = open_shared(dir, path, map_size, tables, table_count, why);
+	}
+	free(path);
+	free(aside);
 	return kv;
 }
 

@@ -1,0 +1,484 @@
+/* registry.c - the registry's thread. It takes all queued jobs, runs them in one LMDB transaction, and then reports
+ * the changes and the results. An update that another process has to commit waits in `sent` for its answer. */
+#include "registry.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "json.h"
+#include "list.h"
+#include "log.h"
+#include "map.h"
+#include "registry_store.h"
+#include "thread.h"
+
+#define MAX_QUEUED_BYTES (64u << 20)
+#define MAX_ATTEMPTS 200
+#define MAX_JOBS_PER_COMMIT 256
+
+enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
+
+struct job {
+	struct list in_list;
+	enum job_kind kind;
+	uint64_t number;    /* the id of an answer, or a state */
+	struct buffer text; /* a request, or a batch */
+	size_t queued_bytes;
+	registry_update_fn *decide;
+	registry_watch_fn *watch;
+	const char *watched_kind;
+	registry_done_fn *done;
+	void *arg;
+	unsigned attempts;
+	bool has_failed, is_to_send;
+	struct fault why;
+};
+
+/* One transaction. */
+struct turn {
+	struct registry_view view;
+	struct buffer changed;
+};
+
+static struct {
+	struct kv *kv;
+	bool is_temporary;
+	pthread_t thread;
+	atomic_bool is_complete;
+	_Atomic(enum registry_state) state;
+	_Atomic(const struct registry_link *) link;
+
+	/* The thread's own. */
+	struct map sent;      /* struct job by id */
+	struct list watchers; /* jobs of JOB_WATCH */
+	uint64_t last_id;
+
+	pthread_mutex_t lock; /* guards the rest */
+	pthread_cond_t wake;
+	struct list queue;
+	size_t queued_bytes;
+	bool is_running;
+	struct fault problem; /* FAULT_NONE: the copy can be written */
+} registry = { .lock = PTHREAD_MUTEX_INITIALIZER, .wake = PTHREAD_COND_INITIALIZER };
+
+struct registry_txn *registry_read(void)
+{
+	struct registry_view *v = must_calloc(1, sizeof(*v));
+
+	v->kv = registry.kv;
+	return registry_txn_new(&registry_snapshot_source, v);
+}
+
+bool registry_is_complete(void)
+{
+	return registry.kv == NULL || atomic_load(&registry.is_complete);
+}
+
+bool registry_is_current(void)
+{
+	return registry.kv == NULL || atomic_load(&registry.state) == REGISTRY_CURRENT;
+}
+
+bool registry_is_loading(void)
+{
+	return !registry_is_complete() && atomic_load(&registry.state) == REGISTRY_LOADING;
+}
+
+void registry_set_link(const struct registry_link *link)
+{
+	atomic_store(&registry.link, link);
+}
+
+/* Submitting jobs. */
+
+static void fail(struct job *j, enum fault_kind kind, const char *text)
+{
+	j->has_failed = !fault_set(&j->why, kind, "%s", text);
+}
+
+static void finish(struct job *j)
+{
+	if (j->done != NULL)
+		j->done(j->arg, j->has_failed ? &j->why : NULL);
+	buffer_fini(&j->text);
+	free(j);
+}
+
+static struct job *new_job(enum job_kind kind, struct bytes text, registry_done_fn *done, void *arg)
+{
+	struct job *j = must_calloc(1, sizeof(*j));
+
+	j->kind = kind;
+	j->done = done;
+	j->arg = arg;
+	buffer_add(&j->text, text);
+	return j;
+}
+
+static void submit(struct job *j)
+{
+	bool is_running;
+
+	(void)pthread_mutex_lock(&registry.lock);
+	is_running = registry.is_running;
+	if (is_running) {
+		if (j->text.n > 0 && registry.queued_bytes > MAX_QUEUED_BYTES) {
+			fail(j, FAULT_TRANSIENT, "the registry's disk does not keep up with the changes");
+			buffer_fini(&j->text);
+		}
+		j->queued_bytes = j->text.n;
+		registry.queued_bytes += j->queued_bytes;
+		list_push(&registry.queue, &j->in_list);
+		(void)pthread_cond_signal(&registry.wake);
+	}
+	(void)pthread_mutex_unlock(&registry.lock);
+	if (!is_running) {
+		fail(j, FAULT_TRANSIENT, "the daemon is stopping");
+		finish(j);
+	}
+}
+
+void registry_update(registry_update_fn *fn, registry_done_fn *done, void *arg)
+{
+	struct job *j = new_job(JOB_UPDATE, BYTES_NONE, done, arg);
+
+	j->decide = fn;
+	submit(j);
+}
+
+void registry_commit(struct bytes request, registry_done_fn *done, void *arg)
+{
+	submit(new_job(JOB_COMMIT, request, done, arg));
+}
+
+void registry_merge(struct bytes batch, registry_done_fn *done, void *arg)
+{
+	submit(new_job(JOB_MERGE, batch, done, arg));
+}
+
+void registry_offer(struct bytes batch, registry_done_fn *done, void *arg)
+{
+	submit(new_job(JOB_OFFER, batch, done, arg));
+}
+
+void registry_answer(uint64_t id, const struct fault *why)
+{
+	struct job *j = new_job(JOB_ANSWER, BYTES_NONE, NULL, NULL);
+
+	j->number = id;
+	j->has_failed = why != NULL;
+	if (why != NULL)
+		j->why = *why;
+	submit(j);
+}
+
+void registry_set_state(enum registry_state state)
+{
+	struct job *j = new_job(JOB_STATE, BYTES_NONE, NULL, NULL);
+
+	/* A frontend must not count as ready in the meantime. */
+	if (state == REGISTRY_LOADING)
+		atomic_store(&registry.state, state);
+	j->number = state;
+	submit(j);
+}
+
+void registry_watch(const char *kind, registry_watch_fn *fn, void *arg)
+{
+	struct job *j = new_job(JOB_WATCH, BYTES_NONE, NULL, arg);
+
+	j->watch = fn;
+	j->watched_kind = kind;
+	submit(j);
+}
+
+/* Within the transaction. */
+
+static void run_update(struct turn *turn, struct job *j)
+{
+	const struct registry_link *link = atomic_load(&registry.link);
+	struct buffer batch = { 0 };
+
+	if (atomic_load(&registry.state) != REGISTRY_CURRENT || link == NULL) {
+		fail(j, FAULT_TRANSIENT, "the registry is not synchronized with the cluster; see `roost status`");
+		return;
+	}
+	if (j->kind == JOB_UPDATE) {
+		struct registry_txn *t = registry_txn_new(&registry_store_source, &turn->view);
+
+		buffer_clear(&j->text);
+		j->has_failed = !registry_txn_decide(t, j->decide, j->arg, &j->text, &j->why);
+		registry_end(&t);
+	}
+	if (j->has_failed || j->text.n == 0)
+		return;
+	if (link->commit != NULL)
+		j->is_to_send = true;
+	else if (registry.is_temporary)
+		fail(j, FAULT_OPERATOR, "the mupdate server cannot store its registry; see `roost status`");
+	else if (registry_store_stamp(turn->view.txn, buffer_bytes(&j->text), &batch))
+		registry_store_merge(turn->view.txn, buffer_bytes(&batch), true, &turn->changed);
+	else
+		fail(j, FAULT_TAKEN, "a record has changed meanwhile");
+	buffer_fini(&batch);
+}
+
+/* The job's text becomes the records that were new. */
+static void run_offer(struct turn *turn, struct job *j)
+{
+	struct buffer adopted = { 0 };
+
+	j->has_failed = !registry_batch_check(buffer_bytes(&j->text), false, &j->why);
+	if (!j->has_failed)
+		registry_store_merge(turn->view.txn, buffer_bytes(&j->text), true, &adopted);
+	buffer_add(&turn->changed, buffer_bytes(&adopted));
+	buffer_fini(&j->text);
+	j->text = adopted;
+}
+
+static void run_job(struct turn *turn, struct job *j)
+{
+	const struct registry_link *link = atomic_load(&registry.link);
+
+	if (j->has_failed)
+		return;
+	if (j->kind == JOB_UPDATE || j->kind == JOB_COMMIT) {
+		run_update(turn, j);
+	} else if (j->kind == JOB_OFFER) {
+		run_offer(turn, j);
+	} else if (j->kind == JOB_MERGE) {
+		/* During a takeover, the other process may have stored a record that is news to this one's watchers. */
+		registry_store_merge(turn->view.txn, buffer_bytes(&j->text), link != NULL && link->changed != NULL,
+		                     &turn->changed);
+	} else if (j->kind == JOB_STATE && j->number == REGISTRY_CURRENT && !atomic_load(&registry.is_complete)) {
+		registry_store_set_complete(turn->view.txn);
+	}
+}
+
+/* After the transaction. */
+
+static void notify_watchers(struct bytes changed)
+{
+	struct registry_line line;
+
+	while (registry_batch_next(&changed, &line)) {
+		LIST_EACH(m, &registry.watchers)
+		{
+			const struct job *w = LIST_OBJECT(m, struct job, in_list);
+			const struct bytes kind = bytes_of(w->watched_kind);
+
+			if (bytes_starts(line.key, kind) && line.key.n > kind.n)
+				w->watch(w->arg, bytes_from(line.key, kind.n));
+		}
+	}
+}
+
+static void enter_state(enum registry_state state)
+{
+	if (state == REGISTRY_CURRENT)
+		atomic_store(&registry.is_complete, true);
+	if (atomic_exchange(&registry.state, state) == state || state != REGISTRY_CURRENT)
+		return;
+	LIST_EACH(m, &registry.watchers)
+	{
+		const struct job *w = LIST_OBJECT(m, struct job, in_list);
+
+		w->watch(w->arg, BYTES_NONE);
+	}
+}
+
+static void take_answer(const struct job *answer)
+{
+	struct job *j = map_take_u64(&registry.sent, answer->number);
+
+	if (j == NULL)
+		return;
+	j->is_to_send = false;
+	if (answer->has_failed && answer->why.kind == FAULT_TAKEN && j->kind == JOB_UPDATE) {
+		if (++j->attempts < MAX_ATTEMPTS) {
+			submit(j);
+			return;
+		}
+		fail(j, FAULT_TRANSIENT, "other changes of the same records keep interfering");
+	} else {
+		j->has_failed = answer->has_failed;
+		j->why = answer->why;
+	}
+	finish(j);
+}
+
+static void conclude(struct job *j)
+{
+	const struct registry_link *link = atomic_load(&registry.link);
+
+	if (j->kind == JOB_WATCH) {
+		list_push(&registry.watchers, &j->in_list);
+		if (atomic_load(&registry.state) == REGISTRY_CURRENT)
+			j->watch(j->arg, BYTES_NONE);
+		return;
+	}
+	if (j->is_to_send && !j->has_failed) {
+		(void)map_put_u64(&registry.sent, ++registry.last_id, j);
+		link->commit(registry.last_id, buffer_bytes(&j->text));
+		return;
+	}
+	if (j->kind == JOB_ANSWER)
+		take_answer(j);
+	else if (j->kind == JOB_STATE)
+		enter_state((enum registry_state)j->number);
+	else if (j->kind == JOB_OFFER && !j->has_failed && j->text.n > 0 && link != NULL && link->offer != NULL)
+		link->offer(buffer_bytes(&j->text));
+	finish(j);
+}
+
+/* WHY is NULL when a write has succeeded. */
+static void set_problem(const struct fault *why)
+{
+	bool is_new;
+
+	(void)pthread_mutex_lock(&registry.lock);
+	is_new = why != NULL && registry.problem.kind == FAULT_NONE;
+	registry.problem = why != NULL ? *why : (struct fault){ .kind = FAULT_NONE };
+	(void)pthread_mutex_unlock(&registry.lock);
+	if (is_new)
+		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(why));
+}
+
+static void run_turn(struct list *jobs)
+{
+	const struct registry_link *link;
+	struct turn turn = { .view.kv = registry.kv };
+	struct fault why;
+	struct list *m;
+	bool ok = (turn.view.txn = kv_write(registry.kv, &why)) != NULL;
+
+	for (m = jobs->next; ok && m != jobs; m = m->next)
+		run_job(&turn, LIST_OBJECT(m, struct job, in_list));
+	ok = ok && kv_commit(&turn.view.txn, &why);
+	if (!ok || (turn.changed.n > 0 && !registry.is_temporary))
+		set_problem(ok ? NULL : &why);
+	link = atomic_load(&registry.link);
+	if (ok && turn.changed.n > 0 && link != NULL && link->changed != NULL)
+		link->changed(buffer_bytes(&turn.changed));
+	if (ok)
+		notify_watchers(buffer_bytes(&turn.changed));
+	buffer_fini(&turn.changed);
+	while ((m = list_shift(jobs)) != NULL) {
+		struct job *j = LIST_OBJECT(m, struct job, in_list);
+
+		if (!ok && j->kind != JOB_ANSWER) {
+			j->has_failed = true;
+			j->why = why;
+		}
+		conclude(j);
+	}
+}
+
+/* Move the next jobs to JOBS. A change of the state ends them, because later updates depend on it. False: stop. */
+static bool take_jobs(struct list *jobs)
+{
+	bool is_running;
+
+	(void)pthread_mutex_lock(&registry.lock);
+	while (registry.is_running && list_is_empty(&registry.queue))
+		(void)pthread_cond_wait(&registry.wake, &registry.lock);
+	is_running = registry.is_running;
+	for (size_t i = 0; is_running && i < MAX_JOBS_PER_COMMIT && !list_is_empty(&registry.queue); i++) {
+		struct job *j = LIST_OBJECT(list_shift(&registry.queue), struct job, in_list);
+
+		registry.queued_bytes -= j->queued_bytes;
+		list_push(jobs, &j->in_list);
+		if (j->kind == JOB_STATE)
+			break;
+	}
+	(void)pthread_mutex_unlock(&registry.lock);
+	return is_running;
+}
+
+static void abandon(struct job *j)
+{
+	fail(j, FAULT_TRANSIENT, "the daemon is stopping");
+	finish(j);
+}
+
+static void *run(void *unused)
+{
+	struct map_iter it = { 0 };
+	struct list jobs, *m;
+	struct bytes key;
+	void *j;
+
+	(void)unused;
+	list_init(&jobs);
+	while (take_jobs(&jobs))
+		run_turn(&jobs);
+	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
+		abandon(LIST_OBJECT(m, struct job, in_list));
+	while (map_next(&registry.sent, &it, &key, &j))
+		abandon(j);
+	map_fini(&registry.sent);
+	return NULL;
+}
+
+/* Life. */
+
+bool registry_open(const char *directory, size_t map_size, struct fault *why)
+{
+	struct fault failure;
+	struct kv_txn *t;
+
+	registry.kv = directory != NULL ? registry_store_open(directory, map_size, &failure) : NULL;
+	registry.is_temporary = registry.kv == NULL;
+	set_problem(registry.is_temporary && directory != NULL ? &failure : NULL);
+	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
+		return fault_context(why, "the registry");
+	t = kv_read(registry.kv, NULL);
+	atomic_store(&registry.is_complete, t != NULL && registry_store_is_complete(t));
+	kv_end(&t);
+	atomic_store(&registry.state, REGISTRY_DETACHED);
+	list_init(&registry.queue);
+	list_init(&registry.watchers);
+	registry.queued_bytes = 0;
+	registry.is_running = true;
+	if (!thread_start(&registry.thread, "registry", run, NULL, why))
+		registry.is_running = false;
+	return registry.is_running;
+}
+
+void registry_stop(void)
+{
+	bool was_running;
+
+	(void)pthread_mutex_lock(&registry.lock);
+	was_running = registry.is_running;
+	registry.is_running = false;
+	(void)pthread_cond_signal(&registry.wake);
+	(void)pthread_mutex_unlock(&registry.lock);
+	if (was_running)
+		(void)pthread_join(registry.thread, NULL);
+}
+
+void registry_close(void)
+{
+	registry_stop();
+	kv_close(&registry.kv);
+	atomic_store(&registry.link, NULL);
+}
+
+void registry_json(struct buffer *to)
+{
+	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
+
+	json_key(to, "registry");
+	buffer_add_u8(to, '{');
+	json_key_bool(to, "current", registry_is_current());
+	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
+	kv_end(&t);
+	(void)pthread_mutex_lock(&registry.lock);
+	if (registry.problem.kind != FAULT_NONE)
+		json_key_string(to, "problem", bytes_of(registry.problem.what));
+	(void)pthread_mutex_unlock(&registry.lock);
+	buffer_add_u8(to, '}');
+}

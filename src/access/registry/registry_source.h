@@ -1,0 +1,27 @@
+/* registry_source.h - where a transaction reads from. For the registry's own code and its transports. */
+#ifndef ROOST_REGISTRY_REGISTRY_SOURCE_H
+#define ROOST_REGISTRY_REGISTRY_SOURCE_H
+
+#include "registry_batch.h"
+#include "registry_txn.h"
+
+/* LINE is lent for the call. Return false to stop. */
+typedef bool registry_line_fn(void *arg, const struct registry_line *line);
+
+struct registry_source {
+	/* Set *LINE_R, which is lent until the next call; its version is 0 if there never was such a record. */
+	bool (*get)(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why);
+	/* Give FN the records whose keys begin with PREFIX and are greater than AFTER, removed ones included. */
+	bool (*scan)(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+	             struct fault *why);
+	void (*end)(void *arg); /* may be NULL */
+};
+
+struct registry_txn *registry_txn_new(const struct registry_source *source, void *arg);
+/* The ARG of registry_txn_new(). */
+void *registry_txn_source(const struct registry_txn *t);
+/* Run FN on T, and append the request that commits its changes; nothing if there are none. False with WHY. */
+bool registry_txn_decide(struct registry_txn *t, registry_update_fn *fn, void *arg, struct buffer *request,
+                         struct fault *why);
+
+#endif

@@ -1,0 +1,299 @@
+/* registry_store.c - three tables: the records by key, their keys by bucket, and the digests with a few counters. */
+#include "registry_store.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "cursor.h"
+
+enum table { T_RECORDS, T_BUCKETS, T_NUMBERS, T_COUNT };
+static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
+
+#define BUCKET_DIGITS 4 /* of a bucket's name, which also begins the keys of T_BUCKETS */
+#define HIGHEST BYTES_LIT("highest")
+#define COMPLETE BYTES_LIT("complete")
+
+struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why)
+{
+	return kv_open_shared(dir, map_size, tables, T_COUNT, why);
+}
+
+struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
+{
+	const char *parent = getenv("TMPDIR");
+	char *dir = must_printf("%s/roost-registry.XXXXXX", parent != NULL && parent[0] != '\0' ? parent : "/tmp");
+	struct kv *kv = NULL;
+
+	if (mkdtemp(dir) == NULL) {
+		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s", dir);
+	} else {
+		kv = kv_open(dir, map_size, tables, T_COUNT, false, false, why);
+		for (size_t i = 0; i < 2; i++) {
+			char *path = must_printf("%s/%s", dir, i == 0 ? "data.mdb" : "lock.mdb");
+
+			(void)unlink(path);
+			free(path);
+		}
+		(void)rmdir(dir);
+	}
+	free(dir);
+	return kv;
+}
+
+static uint64_t get_number(struct kv_txn *t, struct bytes name)
+{
+	struct bytes value = BYTES_NONE;
+	struct cursor c;
+	uint64_t number;
+
+	(void)kv_get(t, T_NUMBERS, name, &value);
+	c = cursor_of(value);
+	return cursor_u64le(&c, &number) ? number : 0;
+}
+
+static void put_number(struct kv_txn *t, struct bytes name, uint64_t number)
+{
+	uint8_t value[8];
+
+	for (size_t i = 0; i < sizeof(value); i++)
+		value[i] = (uint8_t)(number >> (8 * i));
+	if (!kv_has_failed(t))
+		(void)kv_put(t, T_NUMBERS, name, bytes_make(value, sizeof(value)));
+}
+
+static struct registry_line line_of(struct bytes key, struct bytes stored)
+{
+	struct registry_line line = { .key = key };
+	struct cursor c = cursor_of(stored);
+
+	if (cursor_u64le(&c, &line.version))
+		line.value = bytes_from(stored, sizeof(line.version));
+	return line;
+}
+
+static struct registry_line get_line(struct kv_txn *t, struct bytes key)
+{
+	struct bytes stored;
+
+	return line_of(key, !kv_has_failed(t) && kv_get(t, T_RECORDS, key, &stored) == KV_OK ? stored : BYTES_NONE);
+}
+
+static struct bytes bucket_name(size_t bucket, char name[BUCKET_DIGITS + 1])
+{
+	(void)snprintf(name, BUCKET_DIGITS + 1, "%04zu", bucket % REGISTRY_BUCKETS);
+	return bytes_of(name);
+}
+
+uint64_t registry_line_digest(const struct registry_line *line)
+{
+	return line->version == 0 ? 0 : XXH64(line->key.p, line->key.n, line->version);
+}
+
+static void put_line(struct kv_txn *t, const struct registry_line *line, uint64_t old_version, struct buffer *scratch)
+{
+	const struct registry_line old = { .key = line->key, .version = old_version };
+	char name[BUCKET_DIGITS + 1];
+	const struct bytes bucket = bucket_name(XXH64(line->key.p, line->key.n, 0) % REGISTRY_BUCKETS, name);
+
+	put_number(t, bucket, get_number(t, bucket) ^ registry_line_digest(&old) ^ registry_line_digest(line));
+	buffer_clear(scratch);
+	buffer_add_u64le(scratch, line->version);
+	buffer_add(scratch, line->value);
+	if (kv_has_failed(t) || kv_put(t, T_RECORDS, line->key, buffer_bytes(scratch)) != KV_OK || old_version != 0)
+		return;
+	buffer_clear(scratch);
+	buffer_add(scratch, bucket);
+	buffer_add(scratch, line->key);
+	(void)kv_put(t, T_BUCKETS, buffer_bytes(scratch), BYTES_NONE);
+}
+
+void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current)
+{
+	struct buffer scratch = { 0 };
+	struct registry_line line;
+	uint64_t highest = 0;
+
+	while (!kv_has_failed(t) && registry_batch_next(&batch, &line) && registry_key_is_valid(line.key)) {
+		const uint64_t version = get_line(t, line.key).version;
+
+		if (line.version > version) {
+			put_line(t, &line, version, &scratch);
+			highest = line.version > highest ? line.version : highest;
+		}
+		if (line.version > version || (line.version == version && !only_new))
+			registry_batch_add(current, &line);
+	}
+	if (highest > 0 && !kv_has_failed(t) && highest > get_number(t, HIGHEST))
+		put_number(t, HIGHEST, highest);
+	buffer_fini(&scratch);
+}
+
+bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer *batch)
+{
+	const uint64_t now = (uint64_t)clock_wall_us(), next = get_number(t, HIGHEST) + 1;
+	const size_t start = batch->n;
+	struct registry_line line;
+
+	while (registry_batch_next(&request, &line)) {
+		if (get_line(t, line.key).version != line.version) {
+			batch->n = start;
+			return false;
+		}
+		line.version = now > next ? now : next;
+		if (!bytes_equal_str(line.value, REGISTRY_UNCHANGED))
+			registry_batch_add(batch, &line);
+	}
+	return true;
+}
+
+bool registry_store_is_complete(struct kv_txn *t)
+{
+	return get_number(t, COMPLETE) != 0;
+}
+
+void registry_store_set_complete(struct kv_txn *t)
+{
+	put_number(t, COMPLETE, 1);
+}
+
+size_t registry_store_count(struct kv_txn *t)
+{
+	return kv_count(t, T_RECORDS);
+}
+
+/* The source of transactions. */
+
+static bool begin_view(struct registry_view *v, struct fault *why)
+{
+	return v->txn != NULL || (v->txn = kv_read(v->kv, why)) != NULL;
+}
+
+static bool check_view(const struct registry_view *v, struct fault *why)
+{
+	return !kv_has_failed(v->txn) || fault_set(why, FAULT_TRANSIENT, "this daemon's registry cannot be read");
+}
+
+static bool view_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
+{
+	struct registry_view *v = arg;
+
+	*line_r = (struct registry_line){ .key = key };
+	if (v->kv == NULL)
+		return true;
+	if (!begin_view(v, why))
+		return false;
+	*line_r = get_line(v->txn, key);
+	return check_view(v, why);
+}
+
+static bool view_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+                      struct fault *why)
+{
+	struct registry_view *v = arg;
+	struct bytes key, stored;
+	struct kv_cursor *c;
+
+	if (v->kv == NULL)
+		return true;
+	if (!begin_view(v, why) || !check_view(v, why))
+		return false;
+	c = kv_seek(v->txn, T_RECORDS, bytes_compare(after, prefix) > 0 ? after : prefix, &key, &stored);
+	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &stored)) {
+		const struct registry_line line = line_of(key, stored);
+
+		if (!bytes_equal(key, after) && !fn(fn_arg, &line))
+			break;
+	}
+	kv_cursor_end(&c);
+	return check_view(v, why);
+}
+
+static void free_view(void *arg)
+{
+	struct registry_view *v = arg;
+
+	kv_end(&v->txn);
+	free(v);
+}
+
+const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
+const struct registry_source registry_snapshot_source = { .get = view_get, .scan = view_scan, .end = free_view };
+
+/* NULL: there is no copy, or it cannot be read. */
+static struct kv_txn *tables_of(struct registry_txn *snapshot)
+{
+	struct registry_view *v = registry_txn_source(snapshot);
+
+	return v->kv != NULL && begin_view(v, NULL) ? v->txn : NULL;
+}
+
+bool registry_stamp(struct registry_txn *t, struct bytes request, struct buffer *batch)
+{
+	struct kv_txn *txn = tables_of(t);
+
+	return txn != NULL && registry_store_stamp(txn, request, batch) && !kv_has_failed(txn);
+}
+
+bool registry_digests(struct registry_txn *t, uint64_t digests_r[REGISTRY_BUCKETS])
+{
+	struct kv_txn *txn = tables_of(t);
+	struct bytes name, value;
+	struct kv_cursor *c = txn != NULL ? kv_seek(txn, T_NUMBERS, BYTES_NONE, &name, &value) : NULL;
+	uint64_t bucket;
+
+	memset(digests_r, 0, REGISTRY_BUCKETS * sizeof(digests_r[0]));
+	for (bool has = c != NULL; has && bytes_to_u64(name, REGISTRY_BUCKETS - 1, &bucket);
+	     has = kv_next(c, &name, &value))
+		digests_r[bucket] = line_of(name, value).version;
+	kv_cursor_end(&c);
+	return txn != NULL && !kv_has_failed(txn);
+}
+
+/* Move C to the first key of a wanted bucket, unless *KEY is one. */
+static bool skip_to_wanted(struct kv_cursor *c, struct bytes wanted, struct bytes *key)
+{
+	char name[BUCKET_DIGITS + 1];
+	struct bytes unused;
+	uint64_t bucket;
+
+	while (bytes_to_u64(bytes_sub(*key, 0, BUCKET_DIGITS), REGISTRY_BUCKETS - 1, &bucket)) {
+		const size_t next = bucket + bytes_find(bytes_from(wanted, bucket), '1');
+
+		if (next >= wanted.n || next >= REGISTRY_BUCKETS)
+			return false;
+		if (next == bucket)
+			return true;
+		if (!kv_reseek(c, bucket_name(next, name), key, &unused))
+			return false;
+	}
+	return false;
+}
+
+bool registry_export_buckets(struct registry_txn *t, struct bytes wanted, struct buffer *position, struct buffer *batch)
+{
+	struct kv_txn *txn = tables_of(t);
+	struct bytes key, unused;
+	struct kv_cursor *c = NULL;
+
+	if (txn == NULL)
+		return false;
+	c = kv_seek(txn, T_BUCKETS, bytes_sub(buffer_bytes(position), 0, KV_KEY_MAX), &key, &unused);
+	buffer_clear(position);
+	for (bool has = c != NULL; has && skip_to_wanted(c, wanted, &key); has = kv_next(c, &key, &unused)) {
+		const struct registry_line line = get_line(txn, bytes_from(key, BUCKET_DIGITS));
+
+		if (batch->n >= REGISTRY_PAGE_BYTES) {
+			buffer_add(position, key);
+			break;
+		}
+		registry_batch_add(batch, &line);
+	}
+	kv_cursor_end(&c);
+	return !kv_has_failed(txn);
+}

@@ -1,0 +1,34 @@
+/* registry_store.h - the copy's tables in LMDB; private to the registry. A function that writes leaves a failure in its
+ * transaction, whose commit then fails. */
+#ifndef ROOST_REGISTRY_REGISTRY_STORE_H
+#define ROOST_REGISTRY_REGISTRY_STORE_H
+
+#include "kv.h"
+#include "registry_link.h"
+#include "registry_source.h"
+
+/* The argument of registry_store_source. A read transaction begins at the first access unless TXN is set. */
+struct registry_view {
+	struct kv *kv; /* NULL: the registry is empty */
+	struct kv_txn *txn;
+};
+extern const struct registry_source registry_store_source;
+/* The same for a view that the transaction owns. */
+extern const struct registry_source registry_snapshot_source;
+
+/* A damaged copy is set aside. NULL with WHY. */
+struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why);
+/* A copy without files, which ends with the process. */
+struct kv *registry_store_open_temporary(size_t map_size, struct fault *why);
+
+/* Store the lines of BATCH that are newer. Append to CURRENT those that the copy has afterwards, or with ONLY_NEW those
+ * that it did not have before. */
+void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current);
+/* Whether the versions in REQUEST are the copy's. If so, append its changes to BATCH with a new version. */
+bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer *batch);
+
+bool registry_store_is_complete(struct kv_txn *t);
+void registry_store_set_complete(struct kv_txn *t);
+size_t registry_store_count(struct kv_txn *t);
+
+#endif

@@ -1,0 +1,452 @@
+/* registry_remote.c - the MUPDATE client runs on a loop of its own, and the command's thread waits for each answer. */
+#include "registry_remote.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "map.h"
+#include "mupdate_visit.h"
+#include "names.h"
+#include "registry_link.h"
+#include "registry_source.h"
+
+#define CONNECT_MS 5000
+#define ANSWER_MS 30000
+#define PATIENCE_MS 7000 /* daemons find a restarted directory within 5 s */
+#define BRIEF_PATIENCE_MS 2000
+#define PAUSE_US 20000
+#define MAX_ATTEMPTS 200
+
+struct registry_remote {
+	const struct config *config;
+	struct tls_context *tls;
+	struct loop *loop;
+	struct mupdate_client *client;
+	struct timer *deadline;
+	bool has_written;
+	struct map cache; /* lines by key, in ARENA; emptied after each commit */
+	struct arena arena;
+
+	/* The call in progress. The loop owns these until it posts IS_ANSWERED. */
+	sem_t is_answered;
+	bool is_waiting, is_broken, ok, has_record;
+	const char *command;
+	const struct bytes *args;
+	size_t count;
+	struct buffer text;
+	struct fault why;
+};
+
+/* On the loop. */
+
+static void end_call(struct registry_remote *r, bool ok)
+{
+	timer_stop(r->deadline);
+	r->is_waiting = false;
+	r->ok = ok;
+	(void)sem_post(&r->is_answered);
+}
+
+static void on_up(void *arg, bool is_roost)
+{
+	struct registry_remote *r = arg;
+
+	(void)is_roost;
+	if (r->is_waiting && r->command == NULL)
+		end_call(r, true);
+}
+
+static void on_deadline(void *arg)
+{
+	struct registry_remote *r = arg;
+
+	r->is_broken = true;
+	end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: %s",
+	                      mupdate_client_is_up(r->client) ? "no answer" : mupdate_client_problem(r->client)));
+}
+
+static void on_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct registry_remote *r = arg;
+
+	if (r->is_waiting)
+		r->has_record = is_active;
+}
+
+static void on_answer(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct registry_remote *r = arg;
+
+	if (!r->is_waiting)
+		return;
+	r->is_broken = outcome == MUPDATE_OUTCOME_LOST;
+	buffer_add(&r->text, text);
+	end_call(r, outcome == MUPDATE_OUTCOME_OK ||
+	                    fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(text)));
+}
+
+static void begin_call(void *arg)
+{
+	static const struct mupdate_client_events events = { .on_up = on_up };
+	struct registry_remote *r = arg;
+
+	r->is_waiting = true;
+	r->has_record = false;
+	buffer_clear(&r->text);
+	if (r->command == NULL) {
+		const struct mupdate_client_options o = {
+			.config = r->config, .tls = r->tls, .events = &events, .arg = r
+		};
+
+		r->deadline = timer_new(r->loop, on_deadline, r);
+		timer_start(r->deadline, CONNECT_MS, 0);
+		r->client = mupdate_client_start(r->loop, &o);
+	} else if (!r->is_broken &&
+	           mupdate_client_send(r->client, r->command, r->args, r->count, on_record, on_answer, r)) {
+		timer_start(r->deadline, ANSWER_MS, 0);
+	} else {
+		end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: connection lost"));
+	}
+}
+
+static void disconnect(void *arg)
+{
+	struct registry_remote *r = arg;
+
+	mupdate_client_stop(&r->client);
+	timer_free(&r->deadline);
+}
+
+/* On the command's thread. */
+
+/* COMMAND NULL: connect. The answer is in R's TEXT. */
+static bool call(struct registry_remote *r, const char *command, const struct bytes *args, size_t count,
+                 struct fault *why)
+{
+	r->command = command;
+	r->args = args;
+	r->count = count;
+	loop_post(r->loop, begin_call, r);
+	while (sem_wait(&r->is_answered) != 0)
+		continue;
+	if (!r->ok && why != NULL)
+		*why = r->why;
+	return r->ok;
+}
+
+static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struct fault *why)
+{
+	const uint64_t start = clock_mono_ms();
+
+	while (mupdate_client_level(r->client) >= REGISTRY_LEVEL) {
+		const uint64_t waited = clock_mono_ms() - start;
+		struct bytes answer;
+
+		if (!call(r, "XREGOPEN", NULL, 0, why))
+			return false;
+		answer = buffer_bytes(&r->text);
+		if (bytes_equal_str(answer, "yes"))
+			return true;
+		if (bytes_equal_str(answer, "unknown") && waited > PATIENCE_MS)
+			return fault_set(
+				why, FAULT_TRANSIENT,
+				"no backend or frontend has connected to the mupdate server since it started, so its "
+				"accounts may be outdated; see `roost status`");
+		if (bytes_equal_str(answer, "no") || (bytes_equal_str(answer, "not yet") && waited > BRIEF_PATIENCE_MS))
+			break;
+		(void)usleep(PAUSE_US);
+	}
+	*is_old_r = true;
+	return fault_set(why, FAULT_OPERATOR,
+	                 "the cluster keeps no accounts yet: the mupdate server and all backends and frontends must be "
+	                 "upgraded first; see `roost status`");
+}
+
+struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why)
+{
+	struct registry_remote *r = must_calloc(1, sizeof(*r));
+	bool is_old = false;
+
+	(void)sem_init(&r->is_answered, 0, 0);
+	r->config = config;
+	r->tls = mupdate_visit_prepare(config, why);
+	r->loop = r->tls != NULL ? loop_start("registry", why) : NULL;
+	if (r->loop == NULL || !call(r, NULL, NULL, 0, why) || !check_accounts_kept(r, &is_old, why))
+		registry_remote_close(&r);
+	if (is_old_r != NULL)
+		*is_old_r = is_old;
+	return r;
+}
+
+static void empty_cache(struct registry_remote *r)
+{
+	map_fini(&r->cache);
+	arena_fini(&r->arena);
+}
+
+void registry_remote_wait(struct registry_remote *r)
+{
+	(void)call(r, "XREGWAIT", NULL, 0, NULL);
+	r->has_written = false;
+}
+
+void registry_remote_close(struct registry_remote **rp)
+{
+	struct registry_remote *r = *rp;
+
+	if (r == NULL)
+		return;
+	*rp = NULL;
+	if (r->has_written)
+		registry_remote_wait(r);
+	if (r->loop != NULL) {
+		loop_post(r->loop, disconnect, r);
+		loop_stop(r->loop);
+		loop_join(&r->loop);
+	}
+	tls_free(&r->tls);
+	empty_cache(r);
+	buffer_fini(&r->text);
+	(void)sem_destroy(&r->is_answered);
+	free(r);
+}
+
+/* Reading. */
+
+/* Cache the records of KEYS, which has one a line. */
+static bool fetch(struct registry_remote *r, struct bytes keys, struct fault *why)
+{
+	while (keys.n > 0) {
+		const size_t size = REGISTRY_PAGE_BYTES + bytes_find(bytes_from(keys, REGISTRY_PAGE_BYTES), '\n');
+		const struct bytes part = bytes_sub(keys, 0, size);
+		const size_t before = keys.n;
+		struct registry_line line;
+
+		if (!call(r, "XREGGET", &part, 1, why))
+			return false;
+		for (struct bytes rest = arena_copy(&r->arena, buffer_bytes(&r->text));
+		     registry_batch_next(&rest, &line);) {
+			struct registry_line *copy = arena_alloc(&r->arena, sizeof(*copy));
+
+			*copy = line;
+			(void)map_put(&r->cache, line.key, copy);
+			keys = bytes_from(keys, line.key.n + 1);
+		}
+		if (keys.n == before)
+			return fault_set(why, FAULT_OPERATOR,
+			                 "the mupdate server has not sent the records that were asked for");
+	}
+	return true;
+}
+
+static bool remote_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
+{
+	struct registry_remote *r = arg;
+	const struct registry_line *line;
+
+	if (map_get(&r->cache, key) == NULL && !fetch(r, key, why))
+		return false;
+	line = map_get(&r->cache, key);
+	*line_r = line != NULL ? *line : (struct registry_line){ .key = key };
+	return true;
+}
+
+/* An answer is the last key if more may follow, a line feed, and the records. */
+static bool remote_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+                        struct fault *why)
+{
+	struct registry_remote *r = arg;
+	struct buffer page = { 0 };
+	bool ok, continues = true;
+
+	do {
+		const struct bytes args[] = { prefix, after };
+		struct registry_line line;
+
+		ok = call(r, "XREGLIST", args, 2, why);
+		buffer_clear(&page);
+		buffer_add(&page, ok ? buffer_bytes(&r->text) : BYTES_NONE);
+		after = bytes_sub(buffer_bytes(&page), 0, bytes_find(buffer_bytes(&page), '\n'));
+		for (struct bytes rest = bytes_from(buffer_bytes(&page), after.n + 1);
+		     continues && registry_batch_next(&rest, &line);)
+			continues = fn(fn_arg, &line);
+	} while (continues && after.n > 0);
+	buffer_fini(&page);
+	return ok;
+}
+
+static const struct registry_source remote_source = { .get = remote_get, .scan = remote_scan };
+
+/* A source that knows only the cache, and notes the other keys. */
+struct rehearsal {
+	struct registry_remote *remote;
+	struct buffer missing;
+};
+
+static bool rehearse_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
+{
+	struct rehearsal *h = arg;
+	const struct registry_line *line = map_get(&h->remote->cache, key);
+
+	*line_r = line != NULL ? *line : (struct registry_line){ .key = key };
+	if (line == NULL) {
+		buffer_add(&h->missing, key);
+		buffer_add_u8(&h->missing, '\n');
+	}
+	return true;
+}
+
+static bool rehearse_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+                          struct fault *why)
+{
+	return true;
+}
+
+static const struct registry_source rehearsal_source = { .get = rehearse_get, .scan = rehearse_scan };
+
+/* Updating. */
+
+static bool decide(const struct registry_source *source, void *source_arg, registry_update_fn *fn, void *arg,
+                   struct buffer *request, struct fault *why)
+{
+	struct registry_txn *t = registry_txn_new(source, source_arg);
+	const bool ok = registry_txn_decide(t, fn, arg, request, why);
+
+	registry_end(&t);
+	return ok;
+}
+
+/* Sets *RESULTS_R, which is valid until the next call. */
+static bool put(struct registry_remote *r, const struct bytes *requests, size_t count, struct bytes *results_r,
+                struct fault *why)
+{
+	r->has_written = true;
+	if (!call(r, "XREGPUT", requests, count, why))
+		return fault_context(why, "it is not known whether the change was made");
+	*results_r = buffer_bytes(&r->text);
+	return true;
+}
+
+bool registry_remote_run(struct registry_remote *r, registry_update_fn *fn, void *arg, struct fault *why)
+{
+	struct fault failure = { .kind = FAULT_TAKEN };
+	bool ok = false;
+
+	for (int i = 0; i < MAX_ATTEMPTS && !ok && failure.kind == FAULT_TAKEN; i++) {
+		struct buffer request = { 0 };
+		struct bytes text, results;
+
+		failure.kind = FAULT_NONE;
+		ok = decide(&remote_source, r, fn, arg, &request, &failure);
+		text = buffer_bytes(&request);
+		ok = ok && (text.n == 0 ||
+		            (put(r, &text, 1, &results, &failure) && registry_result_next(&results, &failure)));
+		buffer_fini(&request);
+		empty_cache(r);
+	}
+	if (!ok && failure.kind == FAULT_TAKEN)
+		failure.kind = FAULT_TRANSIENT;
+	if (!ok && why != NULL)
+		*why = failure;
+	return ok;
+}
+
+bool registry_remote_once(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
+{
+	struct registry_remote *r = registry_remote_open(config, NULL, why);
+	const bool ok = r != NULL && registry_remote_run(r, fn, arg, why);
+
+	registry_remote_close(&r);
+	return ok;
+}
+
+/* Cache what the updates read if nothing exists yet, and then what they read after finding that. */
+static bool prefetch(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
+                     struct fault *why)
+{
+	bool ok = true;
+
+	for (int pass = 0; pass < 2 && ok; pass++) {
+		struct rehearsal h = { .remote = r };
+		struct buffer request = { 0 };
+		struct fault ignored;
+
+		for (size_t i = 0; i < count; i++) {
+			buffer_clear(&request);
+			(void)decide(&rehearsal_source, &h, fn, args[i], &request, &ignored);
+		}
+		ok = fetch(r, buffer_bytes(&h.missing), why);
+		buffer_fini(&request);
+		buffer_fini(&h.missing);
+	}
+	return ok;
+}
+
+bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
+                             struct fault *why)
+{
+	struct buffer requests[REGISTRY_REMOTE_MAX_UPDATES] = { 0 };
+	struct bytes texts[REGISTRY_REMOTE_MAX_UPDATES], results = BYTES_NONE;
+	bool is_done[REGISTRY_REMOTE_MAX_UPDATES];
+	bool ok = prefetch(r, fn, args, count, why);
+	size_t sent = 0;
+
+	for (size_t i = 0; ok && i < count; i++) {
+		ok = decide(&remote_source, r, fn, args[i], &requests[i], why);
+		if (requests[i].n > 0)
+			texts[sent++] = buffer_bytes(&requests[i]);
+	}
+	empty_cache(r);
+	ok = ok && (sent == 0 || put(r, texts, sent, &results, why));
+	for (size_t i = 0; i < count; i++) {
+		is_done[i] = requests[i].n == 0 || registry_result_next(&results, NULL);
+		buffer_fini(&requests[i]);
+	}
+	for (size_t i = 0; ok && i < count; i++)
+		ok = is_done[i] || registry_remote_run(r, fn, args[i], why);
+	return ok;
+}
+
+/* Accounts. */
+
+static bool has_account(struct registry_remote *r, const struct config *config, struct bytes name)
+{
+	struct registry_txn *t = registry_txn_new(&remote_source, r);
+	struct account account;
+	const bool found = account_by_name(t, config, name, &account) || registry_has_failed(t, NULL);
+
+	registry_end(&t);
+	return found;
+}
+
+bool registry_remote_has_inbox(struct registry_remote *r, const struct config *config, struct bytes user)
+{
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer inbox = { 0 };
+	struct bytes name;
+	bool found;
+
+	names_inbox(&names, user, &inbox);
+	name = buffer_bytes(&inbox);
+	found = call(r, "FIND", &name, 1, NULL) && r->has_record;
+	buffer_fini(&inbox);
+	return found;
+}
+
+bool registry_remote_account(struct registry_txn *t, const struct config *config, const char *name,
+                             struct account *account_r, struct fault *why)
+{
+	struct registry_remote *r = registry_txn_source(t);
+	const uint64_t end = clock_mono_ms() + BRIEF_PATIENCE_MS;
+
+	while (!has_account(r, config, bytes_of(name)) && clock_mono_ms() < end &&
+	       registry_remote_has_inbox(r, config, bytes_of(name))) {
+		(void)usleep(PAUSE_US);
+		map_fini(&r->cache);
+	}
+	return account_by_name(t, config, bytes_of(name), account_r) ||
+	       fault_set(why, FAULT_CLIENT, "there is no user %s", name);
+}

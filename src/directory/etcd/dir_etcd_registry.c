@@ -1,0 +1,400 @@
+/* dir_etcd_registry.c - a value in etcd is the version, a tab, and the record. A transaction expects etcd to have what
+ * the copy has. If etcd is newer, the copy catches up and the request is refused. If it is older, as after its restore,
+ * the transaction is repeated on what it has. */
+#include "dir_etcd_registry.h"
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "dir_etcd.h"
+#include "list.h"
+#include "map.h"
+#include "registry_link.h"
+#include "thread.h"
+
+#define MAX_ATTEMPTS 8
+#define RETRY_MS 2000
+#define UPLOAD_BYTES (128u << 10)
+
+struct task {
+	struct list in_queue;
+	uint64_t id; /* 0: an offer */
+	struct buffer text;
+};
+
+static struct {
+	struct etcd *etcd;
+	struct bytes prefix;
+	pthread_t thread;
+
+	/* The watcher's own. */
+	struct buffer noted;
+	uint64_t listed_digest;
+
+	pthread_mutex_t lock; /* guards the rest */
+	pthread_cond_t wake;
+	struct list queue;
+	bool is_running;
+	bool needs_upload; /* etcd may lack any record of the copy */
+} shared = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+struct merging {
+	sem_t is_done;
+	bool ok;
+	struct fault *why;
+};
+
+static void on_merged(void *arg, const struct fault *why)
+{
+	struct merging *m = arg;
+
+	m->ok = why == NULL;
+	if (why != NULL && m->why != NULL)
+		*m->why = *why;
+	(void)sem_post(&m->is_done);
+}
+
+static bool merge_now(struct bytes batch, struct fault *why)
+{
+	struct merging m = { .why = why };
+
+	(void)sem_init(&m.is_done, 0, 0);
+	registry_merge(batch, on_merged, &m);
+	while (sem_wait(&m.is_done) != 0)
+		continue;
+	(void)sem_destroy(&m.is_done);
+	return m.ok;
+}
+
+/* Append the line of a record that etcd has, unless it is damaged. */
+static void add_stored(struct buffer *batch, struct bytes key, struct bytes value)
+{
+	const size_t start = batch->n;
+
+	buffer_add(batch, key);
+	buffer_add_u8(batch, '\t');
+	buffer_add(batch, value);
+	buffer_add_u8(batch, '\n');
+	if (!registry_batch_check(bytes_from(buffer_bytes(batch), start), false, NULL))
+		batch->n = start;
+}
+
+/* Writing. */
+
+/* One transaction, with its retries. */
+struct attempt {
+	struct bytes expected; /* a batch with every key involved, as the copy has it */
+	struct bytes changes;  /* a batch of the records to store */
+	struct map found;      /* struct buffer by key: what etcd has reported */
+	bool has_compared;
+	struct buffer newer; /* records of etcd that the copy lacks */
+};
+
+static void forget_found(struct attempt *a)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&a->found, &it, &key, &value)) {
+		buffer_fini(value);
+		free(value);
+	}
+	map_fini(&a->found);
+}
+
+static void on_found(void *arg, struct bytes key, struct bytes value)
+{
+	struct attempt *a = arg;
+	struct buffer *copy = must_calloc(1, sizeof(*copy));
+
+	buffer_add(copy, value);
+	(void)map_put(&a->found, bytes_from(key, shared.prefix.n + sizeof(DIR_ETCD_REGISTRY) - 1), copy);
+}
+
+static void encode(const struct registry_line *line, struct buffer *key, struct buffer *value)
+{
+	buffer_clear(key);
+	buffer_add(key, shared.prefix);
+	buffer_add_str(key, DIR_ETCD_REGISTRY);
+	buffer_add(key, line->key);
+	buffer_clear(value);
+	buffer_add_u64(value, line->version);
+	buffer_add_u8(value, '\t');
+	buffer_add(value, line->value);
+}
+
+static uint64_t found_version(const struct attempt *a, struct bytes key)
+{
+	const struct buffer *found = map_get(&a->found, key);
+	const struct bytes value = found != NULL ? buffer_bytes(found) : BYTES_NONE;
+	uint64_t version;
+
+	return bytes_to_u64(bytes_sub(value, 0, bytes_find(value, '\t')), INT64_MAX, &version) ? version : 0;
+}
+
+/* An offer writes nothing before etcd has turned out to differ. */
+static void build(const struct attempt *a, bool is_offer, struct etcd_txn *txn)
+{
+	struct buffer key = { 0 }, value = { 0 };
+	struct registry_line line;
+
+	for (struct bytes rest = a->expected; registry_batch_next(&rest, &line);) {
+		const struct buffer *found = map_get(&a->found, line.key);
+
+		encode(&line, &key, &value);
+		if (a->has_compared ? found == NULL : line.version == 0)
+			etcd_txn_if_absent(txn, buffer_bytes(&key));
+		else
+			etcd_txn_if_equal(txn, buffer_bytes(&key), buffer_bytes(found != NULL ? found : &value));
+	}
+	for (struct bytes rest = a->changes; (a->has_compared || !is_offer) && registry_batch_next(&rest, &line);) {
+		encode(&line, &key, &value);
+		if (found_version(a, line.key) < line.version)
+			etcd_txn_put(txn, buffer_bytes(&key), buffer_bytes(&value), 0);
+	}
+	buffer_fini(&key);
+	buffer_fini(&value);
+}
+
+static void collect_newer(struct attempt *a)
+{
+	struct registry_line line;
+
+	for (struct bytes rest = a->expected; registry_batch_next(&rest, &line);) {
+		if (found_version(a, line.key) > line.version)
+			add_stored(&a->newer, line.key, buffer_bytes(map_get(&a->found, line.key)));
+	}
+}
+
+/* False with WHY, a FAULT_TAKEN if etcd has newer records than an update expects. */
+static bool write_through(struct bytes expected, struct bytes changes, bool is_offer, struct fault *why)
+{
+	struct attempt a = { .expected = expected, .changes = changes };
+	enum etcd_result result = ETCD_DIFFERS;
+	bool ok;
+
+	for (int i = 0; i < MAX_ATTEMPTS && result == ETCD_DIFFERS && (is_offer || a.newer.n == 0); i++) {
+		struct etcd_txn txn = { 0 };
+		int64_t revision;
+
+		build(&a, is_offer, &txn);
+		forget_found(&a);
+		result = etcd_txn_do(shared.etcd, &txn, &revision, on_found, &a, why);
+		etcd_txn_fini(&txn);
+		a.has_compared = true;
+		if (result == ETCD_DIFFERS)
+			collect_newer(&a);
+	}
+	if (result == ETCD_OK)
+		buffer_add(&a.newer, changes);
+	if (result == ETCD_OK || result == ETCD_DIFFERS)
+		ok = merge_now(buffer_bytes(&a.newer), why) &&
+		     (result == ETCD_OK || fault_set(why, FAULT_TAKEN, "a record has changed meanwhile"));
+	else
+		ok = fault_context(why, "the directory's store");
+	forget_found(&a);
+	buffer_fini(&a.newer);
+	return ok;
+}
+
+static void run_commit(const struct task *task)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer expected = { 0 }, changes = { 0 };
+	struct registry_line line;
+	struct fault why;
+	bool ok = registry_stamp(t, buffer_bytes(&task->text), &changes) ||
+	          fault_set(&why, FAULT_TAKEN, "a record has changed meanwhile");
+
+	for (struct bytes rest = buffer_bytes(&task->text); ok && registry_batch_next(&rest, &line);) {
+		if (!registry_export_record(t, line.key, &expected))
+			registry_batch_add(&expected, &(struct registry_line){ .key = line.key });
+	}
+	registry_end(&t);
+	ok = ok && write_through(buffer_bytes(&expected), buffer_bytes(&changes), false, &why);
+	registry_answer(task->id, ok ? NULL : &why);
+	buffer_fini(&expected);
+	buffer_fini(&changes);
+}
+
+static bool upload(struct bytes batch)
+{
+	struct registry_line line;
+	struct fault why;
+
+	while (batch.n > 0) {
+		struct bytes rest = batch, part;
+
+		for (size_t i = 0; i < REGISTRY_MAX_KEYS && batch.n - rest.n < UPLOAD_BYTES; i++)
+			(void)registry_batch_next(&rest, &line);
+		part = bytes_sub(batch, 0, batch.n - rest.n);
+		if (part.n == 0 || !write_through(part, part, true, &why))
+			return false;
+		batch = rest;
+	}
+	return true;
+}
+
+/* Upload the next page of the copy. LAST is empty afterwards if that was the last one, or it has failed. */
+static bool upload_page(struct buffer *last)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer batch = { 0 };
+	const bool has_more = registry_export(t, BYTES_NONE, buffer_bytes(last), UPLOAD_BYTES, &batch, last);
+	bool ok = !registry_has_failed(t, NULL);
+
+	registry_end(&t);
+	ok = ok && upload(buffer_bytes(&batch));
+	if (!ok || !has_more)
+		buffer_clear(last);
+	buffer_fini(&batch);
+	return ok;
+}
+
+static void free_task(struct task *task)
+{
+	buffer_fini(&task->text);
+	free(task);
+}
+
+/* Tasks go before the pages of an upload. The lock is held except during the work. */
+static void *run(void *unused)
+{
+	struct buffer last = { 0 };
+	uint64_t upload_at_ms = 0;
+
+	(void)unused;
+	(void)pthread_mutex_lock(&shared.lock);
+	while (shared.is_running) {
+		struct list *m = list_shift(&shared.queue);
+		struct task *task = m != NULL ? LIST_OBJECT(m, struct task, in_queue) : NULL;
+		bool ok = true;
+
+		if (task == NULL && last.n == 0) {
+			const struct timespec until = clock_deadline(RETRY_MS);
+
+			if (!shared.needs_upload || clock_mono_ms() < upload_at_ms) {
+				(void)pthread_cond_timedwait(&shared.wake, &shared.lock, &until);
+				continue;
+			}
+			shared.needs_upload = false;
+		}
+		(void)pthread_mutex_unlock(&shared.lock);
+		if (task == NULL)
+			ok = upload_page(&last);
+		else if (task->id == 0)
+			ok = upload(buffer_bytes(&task->text));
+		else
+			run_commit(task);
+		if (task != NULL)
+			free_task(task);
+		(void)pthread_mutex_lock(&shared.lock);
+		if (!ok) {
+			shared.needs_upload = true;
+			upload_at_ms = clock_mono_ms() + RETRY_MS;
+		}
+	}
+	(void)pthread_mutex_unlock(&shared.lock);
+	buffer_fini(&last);
+	return NULL;
+}
+
+void dir_etcd_registry_commit(uint64_t id, struct bytes request)
+{
+	struct task *task = must_calloc(1, sizeof(*task));
+
+	task->id = id;
+	buffer_add(&task->text, request);
+	(void)pthread_mutex_lock(&shared.lock);
+	list_push(&shared.queue, &task->in_queue);
+	(void)pthread_cond_signal(&shared.wake);
+	(void)pthread_mutex_unlock(&shared.lock);
+}
+
+void dir_etcd_registry_offer(struct bytes batch)
+{
+	dir_etcd_registry_commit(0, batch);
+}
+
+/* Watching. */
+
+void dir_etcd_registry_note(struct bytes key, struct bytes value)
+{
+	add_stored(&shared.noted, key, value);
+}
+
+bool dir_etcd_registry_flush(struct fault *why)
+{
+	const bool ok = shared.noted.n == 0 || merge_now(buffer_bytes(&shared.noted), why);
+	struct registry_line line;
+
+	for (struct bytes rest = buffer_bytes(&shared.noted); registry_batch_next(&rest, &line);)
+		shared.listed_digest ^= registry_line_digest(&line);
+	buffer_fini(&shared.noted);
+	return ok;
+}
+
+void dir_etcd_registry_begin_list(void)
+{
+	buffer_fini(&shared.noted);
+	shared.listed_digest = 0;
+}
+
+void dir_etcd_registry_end_list(void)
+{
+	struct registry_txn *t = registry_read();
+	uint64_t digests[REGISTRY_BUCKETS], difference = shared.listed_digest;
+
+	(void)registry_digests(t, digests);
+	registry_end(&t);
+	for (size_t i = 0; i < REGISTRY_BUCKETS; i++)
+		difference ^= digests[i];
+	(void)pthread_mutex_lock(&shared.lock);
+	shared.needs_upload = shared.needs_upload || difference != 0;
+	(void)pthread_cond_signal(&shared.wake);
+	(void)pthread_mutex_unlock(&shared.lock);
+}
+
+/* Life. */
+
+bool dir_etcd_registry_start(const struct config *c, struct fault *why)
+{
+	pthread_condattr_t attributes;
+
+	shared.etcd = dir_etcd_client(c, why);
+	if (shared.etcd == NULL)
+		return false;
+	shared.prefix = bytes_of(config_string(c, "etcd_prefix"));
+	list_init(&shared.queue);
+	(void)pthread_condattr_init(&attributes);
+	(void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&shared.wake, &attributes);
+	(void)pthread_condattr_destroy(&attributes);
+	shared.is_running = true;
+	if (thread_start(&shared.thread, "etcd-registry", run, NULL, why))
+		return true;
+	etcd_close(&shared.etcd);
+	return false;
+}
+
+void dir_etcd_registry_stop(void)
+{
+	struct list *m;
+
+	if (shared.etcd == NULL)
+		return;
+	(void)pthread_mutex_lock(&shared.lock);
+	shared.is_running = false;
+	(void)pthread_cond_signal(&shared.wake);
+	(void)pthread_mutex_unlock(&shared.lock);
+	(void)pthread_join(shared.thread, NULL);
+	while ((m = list_shift(&shared.queue)) != NULL)
+		free_task(LIST_OBJECT(m, struct task, in_queue));
+	buffer_fini(&shared.noted);
+	(void)pthread_cond_destroy(&shared.wake);
+	etcd_close(&shared.etcd);
+}

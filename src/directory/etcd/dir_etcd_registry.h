@@ -1,0 +1,27 @@
+/* dir_etcd_registry.h - the registry's records in etcd, below "registry/". One thread writes them, and the watcher of
+ * dir_etcd.h merges what other mupdate servers have written. */
+#ifndef ROOST_DIRECTORY_DIR_ETCD_REGISTRY_H
+#define ROOST_DIRECTORY_DIR_ETCD_REGISTRY_H
+
+#include "config.h"
+#include "fault.h"
+
+#define DIR_ETCD_REGISTRY "registry/"
+
+bool dir_etcd_registry_start(const struct config *c, struct fault *why);
+/* After the watcher has ended. Allowed if it was not started. */
+void dir_etcd_registry_stop(void);
+
+/* For struct registry_link. */
+void dir_etcd_registry_commit(uint64_t id, struct bytes request);
+void dir_etcd_registry_offer(struct bytes batch);
+
+/* For the watcher: etcd has this record. */
+void dir_etcd_registry_note(struct bytes key, struct bytes value);
+/* Wait until the copy has the records that were noted. False with WHY. */
+bool dir_etcd_registry_flush(struct fault *why);
+/* A list of all keys begins, or has ended and is flushed. Records that etcd lacks are then uploaded. */
+void dir_etcd_registry_begin_list(void);
+void dir_etcd_registry_end_list(void);
+
+#endif

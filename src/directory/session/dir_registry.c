@@ -1,0 +1,416 @@
+/* dir_registry.c - a session takes no other command while the registry works for it, so its answers stay in order. */
+#include "dir_registry.h"
+
+#include <stdlib.h>
+
+#include "account.h"
+#include "alloc.h"
+#include "dir_etcd_registry.h"
+#include "dir_move_private.h"
+#include "registry_link.h"
+
+#define WAIT_MS 1000
+
+/* A command that the registry's thread works on. */
+struct pending {
+	uint64_t session;
+	struct buffer tag;
+	size_t count, left;
+	bool is_offer;
+	struct part {
+		struct pending *of;
+		struct buffer result;
+	} parts[MUPDATE_ARGS_MAX];
+};
+
+/* XREGWAIT. */
+struct barrier {
+	struct list in_list;
+	struct dir_session *session;
+	struct buffer tag;
+	uint64_t number;
+	struct timer *deadline;
+};
+
+/* The registry is the process's, and so is this. */
+static struct {
+	struct directory *dir;
+	struct list barriers;
+	uint64_t last_barrier;
+	bool has_compared; /* a daemon's copy, in this run */
+} server;
+
+static void answer_with(struct dir_session *s, struct bytes tag, struct bytes data)
+{
+	struct buffer out = { 0 };
+
+	buffer_add(&out, tag);
+	buffer_add_str(&out, " OK");
+	mupdate_add_string(&out, data);
+	buffer_add_str(&out, "\r\n");
+	conn_write(s->conn, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
+/* Ends T and frees DATA. */
+static void answer_read(struct dir_session *s, struct bytes tag, struct registry_txn *t, bool ok, struct buffer *data)
+{
+	if (ok && !registry_has_failed(t, NULL))
+		answer_with(s, tag, buffer_bytes(data));
+	else
+		dir_answer(s, tag, "NO", "the registry cannot be read now");
+	registry_end(&t);
+	buffer_fini(data);
+}
+
+static void resume(struct dir_session *s)
+{
+	s->is_awaiting_registry = false;
+	dir_session_resume(s);
+}
+
+/* Returns the next session that follows the registry, or NULL. */
+static struct dir_session *next_follower(struct map_iter *it)
+{
+	struct bytes key;
+	void *value;
+
+	while (map_next(&server.dir->sessions, it, &key, &value)) {
+		struct dir_session *s = value;
+
+		if (s->follows_registry && !s->is_over)
+			return s;
+	}
+	return NULL;
+}
+
+static void push(const char *word, struct bytes data)
+{
+	struct buffer out = { 0 };
+	struct map_iter it = { 0 };
+	struct dir_session *s;
+
+	buffer_addf(&out, "* %s", word);
+	mupdate_add_string(&out, data);
+	buffer_add_str(&out, "\r\n");
+	while ((s = next_follower(&it)) != NULL) {
+		if (conn_pending(s->conn) > config_number(s->dir->config, "mupdate_max_pending")) {
+			s->follows_registry = false;
+			conn_abort(s->conn);
+		} else {
+			conn_write(s->conn, buffer_bytes(&out));
+		}
+	}
+	buffer_fini(&out);
+}
+
+static void push_changes(void *arg)
+{
+	struct buffer *batch = arg;
+
+	for (struct bytes rest = buffer_bytes(batch); rest.n > 0;) {
+		const size_t size = REGISTRY_PAGE_BYTES + bytes_find(bytes_from(rest, REGISTRY_PAGE_BYTES), '\n') + 1;
+
+		push("XREG", bytes_sub(rest, 0, size));
+		rest = bytes_from(rest, size);
+	}
+	buffer_fini(batch);
+	free(batch);
+}
+
+static void on_changed(struct bytes batch)
+{
+	struct buffer *copy = must_calloc(1, sizeof(*copy));
+
+	buffer_add(copy, batch);
+	loop_post(server.dir->loop, push_changes, copy);
+}
+
+/* Reading. */
+
+void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	uint64_t digests[REGISTRY_BUCKETS];
+	struct buffer out = { 0 };
+	const bool ok = registry_digests(t, digests);
+
+	s->follows_registry = s->uses_registry = true;
+	for (size_t i = 0; i < REGISTRY_BUCKETS; i++) {
+		for (int shift = 60; shift >= 0; shift -= 4)
+			buffer_add_u8(&out, (uint8_t) "0123456789abcdef"[digests[i] >> shift & 15]);
+	}
+	answer_read(s, line->tag, t, ok, &out);
+}
+
+/* Append the answer that carries a page: where the next one begins, a line feed, and BATCH. Frees both. */
+static void add_page(struct buffer *out, struct buffer *position, struct buffer *batch)
+{
+	buffer_add(out, buffer_bytes(position));
+	buffer_add_u8(out, '\n');
+	buffer_add(out, buffer_bytes(batch));
+	buffer_fini(position);
+	buffer_fini(batch);
+}
+
+/* XREGPULL buckets position */
+void dir_registry_pull(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer position = { 0 }, batch = { 0 }, out = { 0 };
+	bool ok;
+
+	buffer_add(&position, line->args[1]);
+	ok = registry_export_buckets(t, line->args[0], &position, &batch);
+	add_page(&out, &position, &batch);
+	answer_read(s, line->tag, t, ok, &out);
+}
+
+/* XREGLIST prefix after */
+void dir_registry_list(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer last = { 0 }, batch = { 0 }, out = { 0 };
+
+	if (!registry_export(t, line->args[0], line->args[1], REGISTRY_PAGE_BYTES, &batch, &last))
+		buffer_clear(&last);
+	add_page(&out, &last, &batch);
+	answer_read(s, line->tag, t, true, &out);
+}
+
+/* XREGGET keys: one a line. The answer may end before the last one. */
+void dir_registry_get(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer out = { 0 };
+
+	for (struct bytes keys = line->args[0]; keys.n > 0 && out.n < REGISTRY_PAGE_BYTES;) {
+		const struct registry_line absent = { .key = bytes_sub(keys, 0, bytes_find(keys, '\n')) };
+
+		if (!registry_export_record(t, absent.key, &out) && registry_key_is_valid(absent.key))
+			registry_batch_add(&out, &absent);
+		keys = bytes_from(keys, absent.key.n + 1);
+	}
+	answer_read(s, line->tag, t, true, &out);
+}
+
+static bool has_released_daemon(void)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&server.dir->sessions, &it, &key, &value)) {
+		const struct dir_session *s = value;
+
+		if ((s->has_joined || s->front != NULL) && !s->follows_registry)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the cluster keeps accounts: "yes", "no", "not yet" or "unknown". The last two may change in a moment. */
+void dir_registry_open(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	const bool are_kept = accounts_are_kept(t), is_current = registry_is_current();
+	struct buffer out = { 0 };
+
+	s->uses_registry = true;
+	if (!are_kept && has_released_daemon())
+		buffer_add_str(&out, "no");
+	else
+		buffer_add_str(&out, !is_current ? "unknown" : are_kept ? "yes" : "not yet");
+	answer_read(s, line->tag, t, true, &out);
+}
+
+/* Writing. */
+
+static void answer_pending(void *arg)
+{
+	struct pending *p = arg;
+	struct dir_session *s = dir_session_find(server.dir, p->session);
+	struct buffer all = { 0 };
+	struct bytes results;
+	struct fault why;
+
+	for (size_t i = 0; i < p->count; i++) {
+		buffer_add(&all, buffer_bytes(&p->parts[i].result));
+		buffer_fini(&p->parts[i].result);
+	}
+	results = buffer_bytes(&all);
+	if (s != NULL && p->is_offer && !registry_result_next(&results, &why))
+		dir_answer(s, buffer_bytes(&p->tag), "NO", why.what);
+	else if (s != NULL)
+		answer_with(s, buffer_bytes(&p->tag), results);
+	if (s != NULL)
+		resume(s);
+	buffer_fini(&all);
+	buffer_fini(&p->tag);
+	free(p);
+}
+
+static void on_result(void *arg, const struct fault *why)
+{
+	struct part *part = arg;
+
+	registry_result_add(&part->result, why);
+	if (--part->of->left == 0)
+		loop_post(server.dir->loop, answer_pending, part->of);
+}
+
+static struct pending *begin_pending(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct pending *p = must_calloc(1, sizeof(*p));
+
+	p->session = s->id;
+	p->count = p->left = line->count;
+	for (size_t i = 0; i < p->count; i++)
+		p->parts[i].of = p;
+	buffer_add(&p->tag, line->tag);
+	s->is_awaiting_registry = true;
+	return p;
+}
+
+/* XREGOFFER batch */
+void dir_registry_offer(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct pending *p = begin_pending(s, line);
+
+	p->is_offer = true;
+	registry_offer(line->args[0], on_result, &p->parts[0]);
+}
+
+/* XREGPUT request...: each is committed or refused separately. */
+void dir_registry_put(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct pending *p;
+	struct fault why;
+
+	for (size_t i = 0; i < line->count; i++) {
+		if (!registry_batch_check(line->args[i], true, &why)) {
+			dir_answer(s, line->tag, "NO", why.what);
+			return;
+		}
+	}
+	p = begin_pending(s, line);
+	for (size_t i = 0; i < line->count; i++)
+		registry_commit(line->args[i], on_result, &p->parts[i]);
+}
+
+void dir_registry_reach_changed(struct directory *d)
+{
+	registry_set_state(server.has_compared && !d->is_out_of_reach ? REGISTRY_CURRENT : REGISTRY_DETACHED);
+}
+
+void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
+{
+	if (!s->follows_registry) {
+		dir_answer(s, line->tag, "BAD", "XREGFOLLOW comes first");
+		return;
+	}
+	server.has_compared = true;
+	dir_registry_reach_changed(s->dir);
+	dir_answer(s, line->tag, "OK", "done");
+}
+
+/* Waiting for the daemons. */
+
+static void free_barrier(struct barrier *b)
+{
+	list_remove(&b->in_list);
+	timer_free(&b->deadline);
+	buffer_fini(&b->tag);
+	free(b);
+}
+
+static void end_barrier(void *arg)
+{
+	struct barrier *b = arg;
+
+	dir_answer(b->session, buffer_bytes(&b->tag), "OK", "done");
+	resume(b->session);
+	free_barrier(b);
+}
+
+static void check_barriers(void)
+{
+	struct map_iter it = { 0 };
+	const struct dir_session *s;
+	uint64_t reached = UINT64_MAX;
+
+	if (list_is_empty(&server.barriers))
+		return;
+	while ((s = next_follower(&it)) != NULL)
+		reached = s->registry_asked > s->registry_acked && s->registry_acked < reached ? s->registry_acked
+		                                                                               : reached;
+	LIST_EACH(m, &server.barriers)
+	{
+		struct barrier *b = LIST_OBJECT(m, struct barrier, in_list);
+
+		if (b->number <= reached)
+			end_barrier(b);
+	}
+}
+
+void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct barrier *b = must_calloc(1, sizeof(*b));
+	struct buffer number = { 0 };
+	struct map_iter it = { 0 };
+	struct dir_session *follower;
+
+	b->session = s;
+	b->number = ++server.last_barrier;
+	b->deadline = timer_new(s->dir->loop, end_barrier, b);
+	buffer_add(&b->tag, line->tag);
+	timer_start(b->deadline, WAIT_MS, 0);
+	list_push(&server.barriers, &b->in_list);
+	s->is_awaiting_registry = true;
+	while ((follower = next_follower(&it)) != NULL)
+		follower->registry_asked = b->number;
+	buffer_add_u64(&number, b->number);
+	push("XREGASK", buffer_bytes(&number));
+	buffer_fini(&number);
+	check_barriers();
+}
+
+/* XREGACK number */
+void dir_registry_ack(struct dir_session *s, const struct mupdate_line *line)
+{
+	if (!bytes_to_u64(line->args[0], server.last_barrier, &s->registry_acked)) {
+		dir_answer(s, line->tag, "BAD", "this number was not asked for");
+		return;
+	}
+	dir_answer(s, line->tag, "OK", "done");
+	check_barriers();
+}
+
+/* Life. */
+
+void dir_registry_left(struct dir_session *s)
+{
+	if (!s->uses_registry && !s->is_awaiting_registry)
+		return;
+	s->follows_registry = false;
+	LIST_EACH(m, &server.barriers)
+	{
+		struct barrier *b = LIST_OBJECT(m, struct barrier, in_list);
+
+		if (b->session == s)
+			free_barrier(b);
+	}
+	check_barriers();
+}
+
+void dir_registry_start(struct directory *d)
+{
+	static const struct registry_link in_lmdb = { .changed = on_changed };
+	static const struct registry_link in_etcd = { .commit = dir_etcd_registry_commit,
+		                                      .offer = dir_etcd_registry_offer,
+		                                      .changed = on_changed };
+
+	server.dir = d;
+	list_init(&server.barriers);
+	registry_set_link(dir_store_is_etcd(d->config) ? &in_etcd : &in_lmdb);
+}

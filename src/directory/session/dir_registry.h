@@ -1,0 +1,27 @@
+/* dir_registry.h - the registry's commands at the mupdate server (docs/internals/formats.md); on the loop. */
+#ifndef ROOST_DIRECTORY_DIR_REGISTRY_H
+#define ROOST_DIRECTORY_DIR_REGISTRY_H
+
+#include "dir_session.h"
+
+void dir_registry_start(struct directory *d);
+/* The shared store has been reached or lost. */
+void dir_registry_reach_changed(struct directory *d);
+/* S has ended. */
+void dir_registry_left(struct dir_session *s);
+
+/* For daemons. */
+void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_pull(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_offer(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_ack(struct dir_session *s, const struct mupdate_line *line);
+/* For daemons and commands. */
+void dir_registry_put(struct dir_session *s, const struct mupdate_line *line);
+/* For commands. */
+void dir_registry_open(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_get(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_list(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line);
+
+#endif

@@ -1,0 +1,62 @@
+"""The registry's records at a mupdate server, read and written as a command does."""
+import json
+
+from mupdate import Mupdate
+from roost import wait_for
+
+
+class Registry(Mupdate):
+    """M has a `mupdate_port`."""
+
+    def __init__(self, m):
+        super().__init__(m, "admin")
+        self.ask("XREGOPEN")
+
+    def ask(self, verb, *args):
+        lines, done = self.do(verb, *args)
+        assert done.startswith('OK "'), (verb, done)
+        return done[4:-1]
+
+    def wait_until_current(self):
+        wait_for(lambda: self.ask("XREGOPEN") in ("yes", "not yet"), "a daemon has compared its registry")
+        return self
+
+    def versioned(self, key):
+        _, version, value = self.ask("XREGGET", key).rstrip("\n").split("\t")
+        return int(version), json.loads(value) if value else None
+
+    def get(self, key):
+        return self.versioned(key)[1]
+
+    def rows(self, prefix):
+        after = ""
+        while True:
+            after, _, page = self.ask("XREGLIST", prefix, after).partition("\n")
+            yield from (line.split("\t") for line in page.split("\n") if line)
+            if not after:
+                return
+
+    def all(self, prefix):
+        return {key: json.loads(value) for key, _, value in self.rows(prefix) if value}
+
+    def count(self):
+        """Of all records, removed ones included."""
+        return sum(1 for _ in self.rows(""))
+
+    def put(self, key, value):
+        """VALUE None removes the record."""
+        assert self.ask("XREGPUT", request(key, self.versioned(key)[0], value)) == "OK\n"
+
+    def account(self, name):
+        """The record of the account that has NAME, with its "id"; or None."""
+        claim = self.get(f"name/{name}")
+        return claim and {**self.get(f"account/{claim['account']}"), "id": claim["account"]}
+
+
+def request(key, version, value):
+    return f"{key}\t{version}\t{'' if value is None else value if value == '=' else json.dumps(value)}\n"
+
+
+def connect(m):
+    """A session, once the mupdate server accepts updates."""
+    return wait_for(lambda: Registry(m), "the mupdate server listens").wait_until_current()

@@ -1,6 +1,15 @@
 /* account_login.c - the records of logins. */
 #include "account_login.h"
 
+#include <string.h>
+
+#include "base64.h"
+#include "user_name.h"
+#include "utf8.h"
+
+#define KEY_PREFIX_SIZE 9    /* bytes */
+#define MAX_IMPORTED_KEYS 64 /* of one name; the oldest is forgotten */
+
 const char *account_login_hash(struct registry_txn *t, const struct account *a)
 {
 	return registry_text(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "hash");
@@ -10,4 +19,158 @@ void account_set_login(struct registry_txn *t, const struct account *a, struct b
 {
 	registry_set_text(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "hash", hash);
 	registry_set_flag(account_edit(t, a), "held", false);
+}
+
+bool account_check_enabled(const struct account *a, struct fault *why)
+{
+	if (registry_flag(a->record, "disabled"))
+		return fault_set(why, FAULT_CLIENT, "the account is disabled; `roost user enable` allows its logins");
+	return !registry_flag(a->record, "held") ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "the account was restored from a backup, and may have an old password; "
+	                 "`roost user passwd` or `roost user enable` allows its logins");
+}
+
+void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled)
+{
+	json_t *record = account_edit(t, a);
+
+	registry_set_flag(record, "disabled", is_disabled);
+	if (!is_disabled)
+		registry_set_flag(record, "held", false);
+}
+
+static json_t *array_field(json_t *record, const char *field)
+{
+	if (!json_is_array(json_object_get(record, field)))
+		(void)json_object_set_new(record, field, json_array());
+	return json_object_get(record, field);
+}
+
+static json_t *key_prefix(struct bytes stored_key)
+{
+	struct buffer text = { 0 };
+	json_t *prefix;
+
+	base64_encode(&text, bytes_sub(stored_key, 0, KEY_PREFIX_SIZE));
+	prefix = json_stringn((const char *)text.p, text.n);
+	buffer_fini(&text);
+	return prefix;
+}
+
+static bool has_key(const json_t *keys, struct bytes stored_key)
+{
+	json_t *prefix = key_prefix(stored_key);
+	bool found = false;
+
+	for (size_t i = 0; !found && i < json_array_size(keys); i++)
+		found = json_equal(json_array_get(keys, i), prefix);
+	json_decref(prefix);
+	return found;
+}
+
+void account_note_imported(struct registry_txn *t, const struct config *config, struct bytes name,
+                           struct bytes stored_key)
+{
+	struct buffer lower = { 0 };
+	json_t *keys;
+
+	user_name_lower(user_name_short(config, name), &lower);
+	keys = array_field(registry_edit(t, IMPORTED_RECORDS, buffer_bytes(&lower)), "keys");
+	if (!has_key(keys, stored_key))
+		(void)json_array_append_new(keys, key_prefix(stored_key));
+	if (json_array_size(keys) > MAX_IMPORTED_KEYS)
+		(void)json_array_remove(keys, 0);
+	buffer_fini(&lower);
+}
+
+bool account_is_imported(struct registry_txn *t, const struct config *config, struct bytes name,
+                         struct bytes stored_key)
+{
+	struct buffer lower = { 0 };
+	const json_t *record;
+
+	user_name_lower(user_name_short(config, name), &lower);
+	record = registry_peek(t, IMPORTED_RECORDS, buffer_bytes(&lower));
+	buffer_fini(&lower);
+	return record != NULL && has_key(json_object_get(record, "keys"), stored_key);
+}
+
+bool account_app_password(struct registry_txn *t, const struct account *a, size_t index, struct app_password *p_r)
+{
+	const json_t *login = registry_get(t, LOGIN_RECORDS, bytes_of(a->id));
+	const json_t *entry = json_array_get(json_object_get(login, "app_passwords"), index);
+
+	*p_r = (struct app_password){ .name = registry_text(entry, "name"),
+		                      .hash = registry_text(entry, "hash"),
+		                      .protocols = registry_text(entry, "protocols"),
+		                      .created_us = registry_number(entry, "created") };
+	return entry != NULL;
+}
+
+/* If there is none of that name, *INDEX_R is their number. */
+static bool find_app_password(struct registry_txn *t, const struct account *a, const char *name, size_t *index_r)
+{
+	struct app_password p;
+
+	for (*index_r = 0; account_app_password(t, a, *index_r, &p); ++*index_r) {
+		if (strcmp(p.name, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool is_valid_name(struct bytes name)
+{
+	for (size_t i = 0, n; i < name.n; i += n) {
+		n = utf8_valid(bytes_from(name, i));
+		if (n == 0 || name.p[i] < ' ' || name.p[i] == 0x7f)
+			return false;
+	}
+	return name.n > 0 && name.n <= APP_PASSWORD_NAME_MAX;
+}
+
+static json_t *edit_app_passwords(struct registry_txn *t, const struct account *a)
+{
+	return array_field(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords");
+}
+
+bool account_add_app_password(struct registry_txn *t, const struct account *a, const struct app_password *p,
+                              struct fault *why)
+{
+	json_t *entry;
+	size_t count;
+
+	if (!is_valid_name(bytes_of(p->name)))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the name of an application password must be 1 to %d bytes of UTF-8 without control characters",
+			APP_PASSWORD_NAME_MAX);
+	if (find_app_password(t, a, p->name, &count))
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s already has an application password \"%s\"; revoke it, or choose another name",
+		                 a->name, p->name);
+	if (count >= MAX_APP_PASSWORDS)
+		return fault_set(why, FAULT_LIMIT, "%s already has %zu application passwords (limit: %d); revoke one",
+		                 a->name, count, MAX_APP_PASSWORDS);
+	entry = json_object();
+	registry_set_text(entry, "name", bytes_of(p->name));
+	registry_set_text(entry, "hash", bytes_of(p->hash));
+	registry_set_text(entry, "protocols", bytes_of(p->protocols));
+	registry_set_number(entry, "created", p->created_us);
+	(void)json_array_append_new(edit_app_passwords(t, a), entry);
+	return true;
+}
+
+bool account_revoke_app_password(struct registry_txn *t, const struct account *a, const char *name, struct fault *why)
+{
+	size_t index;
+
+	if (!find_app_password(t, a, name, &index))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"%s has no application password of that name; `roost user app-password list` shows the names",
+			a->name);
+	(void)json_array_remove(edit_app_passwords(t, a), index);
+	return true;
 }

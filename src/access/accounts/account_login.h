@@ -1,12 +1,47 @@
-/* account_login.h - an account's login in the registry. */
+/* account_login.h - an account's login in the registry. The functions that change something are for updates. */
 #ifndef ROOST_ACCOUNTS_ACCOUNT_LOGIN_H
 #define ROOST_ACCOUNTS_ACCOUNT_LOGIN_H
 
 #include "account.h"
 
+/* By user name: { "keys": [...] }, the StoredKeys' first bytes of the lines of users_file that the cluster replaces. */
+#define IMPORTED_RECORDS "imported/"
+
+#define MAX_APP_PASSWORDS 50     /* of one account */
+#define APP_PASSWORD_NAME_MAX 64 /* bytes */
+#define APP_PASSWORD_PROTOCOLS "imap pop3 sieve smtp"
+
 /* The password hash, which belongs to T; empty if the cluster has no password for A. */
 const char *account_login_hash(struct registry_txn *t, const struct account *a);
-/* HASH is a result of password_hash_make() or password_hash_import(). It also clears `held`. Only in an update. */
+/* HASH is a result of password_hash_make() or password_hash_import(). It also clears `held`. */
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash);
+
+/* False with WHY: A is disabled or held. */
+bool account_check_enabled(const struct account *a, struct fault *why);
+/* Enabling also clears `held`. */
+void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled);
+
+/* A line of users_file is void once the cluster has replaced it. Otherwise a copy of the file would let its password in
+ * again after the account is renamed or deleted. STORED_KEY is that of struct users_key. */
+void account_note_imported(struct registry_txn *t, const struct config *config, struct bytes name,
+                           struct bytes stored_key);
+bool account_is_imported(struct registry_txn *t, const struct config *config, struct bytes name,
+                         struct bytes stored_key);
+
+/* The strings belong to the transaction. */
+struct app_password {
+	const char *name;
+	const char *hash;      /* from app_password_hash() */
+	const char *protocols; /* words of APP_PASSWORD_PROTOCOLS */
+	uint64_t created_us;   /* wall clock */
+};
+
+/* A's application password number INDEX, from 0. False after the last. */
+bool account_app_password(struct registry_txn *t, const struct account *a, size_t index, struct app_password *p_r);
+/* False with WHY: the name is invalid or in use, or A has too many. */
+bool account_add_app_password(struct registry_txn *t, const struct account *a, const struct app_password *p,
+                              struct fault *why);
+/* False with WHY: there is none of that name. */
+bool account_revoke_app_password(struct registry_txn *t, const struct account *a, const char *name, struct fault *why);
 
 #endif

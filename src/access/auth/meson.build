@@ -1,4 +1,5 @@
 layer_sources += files(
+  'app_password.c',
   'jwks.c',
   'jwt.c',
   'oauth_message.c',

@@ -33,7 +33,9 @@ struct sasl_options {
 	/* Appends the name by which the user NAME is called here: for each name that is sent, before it is looked at.
 	 * NULL: as it is written. */
 	void (*spell)(void *arg, struct bytes name, struct buffer *to);
-	void *spell_arg;
+	/* Replaces users_lookup_or_fake() on USERS for SCRAM. May be NULL. */
+	bool (*find_key)(void *arg, struct bytes name, struct users_key *key_r);
+	void *arg;               /* of both */
 	const char *oauth_error; /* members of the JSON that a refused token is answered with, behind its status; may be
 	                            "" */
 };

@@ -115,7 +115,8 @@ static enum sasl_result first(struct sasl_server *s, struct bytes in, struct buf
 	if (getrandom(ours, sizeof(ours), 0) != sizeof(ours))
 		abort();
 	x = s->scram = must_calloc(1, sizeof(*x));
-	x->is_known = users_lookup_or_fake(s->o.users, bytes_of(s->authcid), &x->key);
+	x->is_known = s->o.find_key != NULL ? s->o.find_key(s->o.arg, bytes_of(s->authcid), &x->key)
+	                                    : users_lookup_or_fake(s->o.users, bytes_of(s->authcid), &x->key);
 	buffer_add(&x->bound, bytes_sub(in, 0, in.n - bare.n));
 	buffer_add(&x->bound, binding);
 	buffer_add(&x->nonce, bytes_from(client_nonce, 2));

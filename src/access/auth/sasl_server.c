@@ -34,7 +34,7 @@ static char *spelled(const struct sasl_server *s, struct bytes name)
 
 	if (s->o.spell == NULL)
 		return bytes_to_str(name);
-	s->o.spell(s->o.spell_arg, name, &to);
+	s->o.spell(s->o.arg, name, &to);
 	copy = bytes_to_str(buffer_bytes(&to));
 	buffer_fini(&to);
 	return copy;

@@ -68,6 +68,16 @@ struct login_class {
 
 enum login_phase { LOGIN_IDLE, LOGIN_HELD, LOGIN_EXCHANGE, LOGIN_CHECKING, LOGIN_LOOKING_UP, LOGIN_PENALTY };
 
+#define LOGIN_APP_NAME_MAX 64
+
+/* Where an attempt's password is checked. */
+struct login_proof {
+	const char *source;                        /* fixed text; NULL: no password is used */
+	uint64_t credential;                       /* identifies the account and its hash in the cluster; else 0 */
+	char app_password[LOGIN_APP_NAME_MAX + 1]; /* the name of the application password that was sent */
+	bool is_undecided;                         /* SCRAM: it is not known whether the user exists */
+};
+
 /* Embedded in a session. Its fields are login.c's. */
 struct login {
 	const struct login_class *class;
@@ -88,6 +98,7 @@ struct login {
 	uint64_t groups_until_ms;          /* while LOOKING_UP the user's groups, who is in otherwise */
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
 	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
+	struct login_proof proof;
 	struct throttle_address address;
 	bool is_inside;    /* the gate counts us */
 	uint64_t what;     /* stands for what is tried */

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "login_cluster.h"
 #include "login_private.h"
 #include "names.h"
 #include "policy.h"
@@ -31,18 +32,13 @@ static bool looks_names_up(const struct login *l)
 	return l->class->has_mailboxes && groups_have_canonical_names(l->service->groups);
 }
 
-static bool is_special_account(const struct login_service *s, struct bytes name)
-{
-	return login_is_privileged(s, name) || user_name_is_listed(s->config, "submitservers", name);
-}
-
 static bool is_local_account(const struct login_service *s, struct bytes name)
 {
 	struct users_key key;
 	const bool is_local = users_lookup(s->users, name, &key);
 
 	OPENSSL_cleanse(&key, sizeof(key));
-	return is_local;
+	return is_local || login_cluster_has_password(s, name);
 }
 
 static bool is_usable_name(struct bytes name)
@@ -68,7 +64,7 @@ static bool check_found_name(const struct login_service *s, struct bytes name, s
 	if (!is_usable_name(name))
 		return fault_set(why, FAULT_CLIENT, "the value of ldap_user_attribute cannot be a user's name");
 	/* Users can often edit their own entries. */
-	return !is_special_account(s, name) ||
+	return !login_is_special(s, name) ||
 	       fault_set(why, FAULT_CLIENT, "%.*s has special rights, and must log in by that name", BYTES_FMT(name));
 }
 
@@ -78,7 +74,7 @@ static enum canonical_result look_name_up(const struct login_service *s, struct 
 {
 	const struct config *c = s->config;
 
-	if (is_special_account(s, given))
+	if (login_is_special(s, given))
 		return CANONICAL_DONE;
 	switch (groups_canonical_name(s->groups, user_name_short(c, given), use != NAME_FOR_PASSWORD, name_r, why)) {
 	case GROUPS_NAME_PENDING:

@@ -1,8 +1,8 @@
 /* login_canonical.h - replaces the names in a login with their canonical forms from LDAP (`ldap_user_attribute`).
  *
  * Accounts with special rights are never looked up, nor is the user that a frontend acts for. A name that
- * LDAP does not know is kept if users_file has it, or if an administrator acts as it. Any other is refused, because it
- * could be a second name of somebody known to saslauthd or a token's issuer. All on the login's loop. */
+ * LDAP does not know is kept if it has a password here, or if an administrator acts as it. Any other is refused,
+ * because it could be a second name of somebody known to saslauthd or a token's issuer. All on the login's loop. */
 #ifndef ROOST_LOGIN_LOGIN_CANONICAL_H
 #define ROOST_LOGIN_LOGIN_CANONICAL_H
 

@@ -21,9 +21,15 @@ enum login_reason {
 	REASON_COUNT,
 };
 
+extern const char *const login_reasons[REASON_COUNT];
+
+#define LOGIN_SOURCE_CLUSTER "cluster"
+#define LOGIN_SOURCE_FILE "file"
+
 struct login_service {
 	const struct config *config;
 	struct users *users;
+	bool is_for_people;                             /* if not, only users_file is used */
 	const struct names_source *mailboxes;           /* NULL: there are none here */
 	bool (*is_server)(void *arg, const char *name); /* may be NULL */
 	void *servers_arg;
@@ -35,23 +41,58 @@ struct login_service {
 	const char *saslauthd;            /* path; NULL: passwords are the users_file's */
 	struct workers *workers;          /* NULL: nobody else is asked */
 	struct workers *hashers;          /* on which passwords are compared with the users_file's keys */
+	struct workers *slow_hashers;     /* for imported hashes; NULL unless it is for people */
+	struct login_cache *cache;        /* NULL unless it is for people */
 	uint8_t secret[32];               /* of this process, for what stands for what was tried */
 	char *oauth_error;                /* owned; see sasl.h */
 	atomic_uint max_failures;         /* these are of the configuration; SIGHUP sets them */
 	atomic_uint_fast64_t timeout_ms;
-	atomic_bool wants_certificates, name_is_email;
+	atomic_bool wants_certificates, name_is_email, logs_logins;
 	atomic_uint_fast64_t accepted, refused[REASON_COUNT], turned_away, unavailable;
 };
 
 /* What came of asking. */
-enum check_result { CHECK_RIGHT, CHECK_WRONG, CHECK_EXPIRED, CHECK_SCOPE, CHECK_UNAVAILABLE, CHECK_WAITS };
+enum check_result {
+	CHECK_RIGHT,
+	CHECK_WRONG,
+	CHECK_EXPIRED,
+	CHECK_SCOPE,
+	CHECK_UNAVAILABLE,
+	CHECK_WAITS,
+	CHECK_UNKNOWN, /* only from a source of passwords: it has no such user */
+};
 
 /* Whether what Q asks about is right, and whom a token names (NAME_R). CHECK_WAITS: L->check is set, and
  * login_checked() is called on the login's loop, unless login_check_drop() comes first. */
 enum check_result login_check(struct login *l, const struct sasl_question *q, struct buffer *name_r, struct fault *why);
 void login_checked(struct login *l, enum check_result result, struct bytes name, struct fault *why);
 void login_check_drop(struct login *l);
+/* For a source that has returned CHECK_WAITS without setting L->check: ask all sources again. */
+void login_check_again(struct login *l);
+/* As `find_key` of struct sasl_options, for the login ARG. */
+bool login_find_key(void *arg, struct bytes name, struct users_key *key_r);
 /* Whether NAME is the account of an administrator, a daemon or another server. */
 bool login_is_privileged(const struct login_service *s, struct bytes name);
+/* The same, or one of `submitservers`. */
+bool login_is_special(const struct login_service *s, struct bytes name);
+
+/* login.c */
+void login_wipe(struct buffer *b);
+void login_end_attempt(struct login *l);
+/* Pass RESULT to the session, unless it is LOGIN_WAITS. */
+void login_report(struct login *l, enum login_result result);
+/* Enter PHASE, and call FN with L after MS. */
+void login_wait(struct login *l, enum login_phase phase, loop_fn *fn, uint64_t ms);
+const char *login_mechanism_name(const struct login *l);
+bool login_uses_token(const struct login *l);
+
+/* login_accept.c: the exchange has succeeded. */
+enum login_result login_accept(struct login *l);
+
+/* login_refuse.c. login_refuse() is login_note_failure(), unless that has been done, and then login_hold_back(). */
+void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why);
+enum login_result login_hold_back(struct login *l);
+enum login_result login_refuse(struct login *l, enum login_reason reason, const struct fault *why);
+enum login_result login_unavailable(struct login *l, const struct fault *why);
 
 #endif

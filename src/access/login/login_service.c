@@ -1,216 +1,25 @@
-/* login_service.c - from the configuration to the gate, the issuer and saslauthd; and the questions that go to them. */
+/* login_service.c - from the configuration to the gate, the issuer and saslauthd. */
 #include "login_service.h"
 
-#include <netinet/in.h>
-#include <openssl/crypto.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 
 #include "alloc.h"
-#include "clock.h"
 #include "conn_limits.h"
 #include "groups_problems.h"
 #include "json.h"
 #include "log.h"
+#include "login_cache.h"
 #include "login_private.h"
-#include "login_saslauthd.h"
 #include "metric.h"
-#include "net_address.h"
 #include "policy.h"
 #include "user_name.h"
 
 #define WAITING_MAX 1000
 /* A password costs thousands of hashes, as many as its account's line says: not on a loop. */
 #define HASHERS 2
-
-/* A question that somebody is asked. */
-struct login_check {
-	struct work_item item;
-	struct login_service *service;
-	struct login *login; /* NULL: it is gone; on its loop's thread only */
-	const char *protocol;
-	char client[INET6_ADDRSTRLEN]; /* address */
-	enum sasl_question_kind kind;
-	bool is_of_file;            /* the users_file is asked */
-	struct buffer name, secret; /* of the question */
-	enum check_result result;
-	struct buffer user; /* whom the token names */
-	struct fault why;
-};
-
-static enum check_result check_of(enum oauth_result r)
-{
-	static const enum check_result results[] = {
-		[OAUTH_RIGHT] = CHECK_RIGHT,
-		[OAUTH_WRONG] = CHECK_WRONG,
-		[OAUTH_EXPIRED] = CHECK_EXPIRED,
-		[OAUTH_SCOPE] = CHECK_SCOPE,
-		[OAUTH_UNAVAILABLE] = CHECK_UNAVAILABLE,
-		[OAUTH_ASK] = CHECK_WAITS,
-	};
-
-	return results[r];
-}
-
-/* A name with the default domain may be stored with or without it. */
-static enum saslauthd_result ask_saslauthd(struct login_check *c, struct worker *on)
-{
-	const struct login_service *s = c->service;
-	const struct bytes name = buffer_bytes(&c->name), local = user_name_short(s->config, name),
-			   secret = buffer_bytes(&c->secret);
-	const enum saslauthd_result result = login_saslauthd(s->saslauthd, name, secret, c->protocol, c->client,
-	                                                     s->timeout_ms, on, &c->why);
-
-	if (result != SASLAUTHD_WRONG || local.n == name.n)
-		return result;
-	return login_saslauthd(s->saslauthd, local, secret, c->protocol, c->client, s->timeout_ms, on, &c->why);
-}
-
-/* On a worker's thread. */
-static void run(struct work_item *w, struct worker *on)
-{
-	struct login_check *c = (struct login_check *)w;
-	struct login_service *s = c->service;
-
-	if (c->is_of_file) {
-		c->result = users_verify(s->users, buffer_bytes(&c->name), buffer_bytes(&c->secret)) ? CHECK_RIGHT
-		                                                                                     : CHECK_WRONG;
-		return;
-	}
-	if (c->kind == SASL_TOKEN) {
-		c->result = check_of(oauth_ask(s->oauth, buffer_bytes(&c->secret), on, &c->user, &c->why));
-		return;
-	}
-	switch (ask_saslauthd(c, on)) {
-	case SASLAUTHD_RIGHT:
-		c->result = CHECK_RIGHT;
-		break;
-	case SASLAUTHD_WRONG:
-		c->result = CHECK_WRONG;
-		break;
-	case SASLAUTHD_UNAVAILABLE:
-		c->result = CHECK_UNAVAILABLE;
-		break;
-	}
-}
-
-static void wipe(struct buffer *b)
-{
-	if (b->p != NULL)
-		explicit_bzero(b->p, b->n);
-	buffer_fini(b);
-}
-
-static void free_check(struct login_check *c)
-{
-	wipe(&c->secret);
-	buffer_fini(&c->name);
-	buffer_fini(&c->user);
-	free(c);
-}
-
-static void done(struct work_item *w, bool was_run)
-{
-	struct login_check *c = (struct login_check *)w;
-	struct login *l = c->login;
-
-	if (!was_run) {
-		c->result = CHECK_UNAVAILABLE;
-		(void)fault_set(&c->why, FAULT_TRANSIENT, "too many others are waiting for an answer");
-	}
-	if (l != NULL) {
-		l->check = NULL;
-		login_checked(l, c->result, buffer_bytes(&c->user), &c->why);
-	}
-	free_check(c);
-}
-
-void login_check_drop(struct login *l)
-{
-	if (l->check != NULL)
-		l->check->login = NULL;
-	l->check = NULL;
-}
-
-static enum check_result ask(struct login *l, struct workers *whom, const struct sasl_question *q, struct fault *why)
-{
-	struct login_service *s = l->service;
-	struct login_check *c = must_calloc(1, sizeof(*c));
-
-	c->item = (struct work_item){
-		.run = run, .done = done, .loop = conn_loop(l->conn), .until_ms = clock_mono_ms() + s->timeout_ms
-	};
-	c->service = s;
-	c->login = l;
-	c->protocol = l->class->protocol;
-	(void)snprintf(c->client, sizeof(c->client), "%.*s", BYTES_FMT(net_address_host(bytes_of(conn_peer(l->conn)))));
-	c->kind = q->kind;
-	c->is_of_file = whom == s->hashers;
-	buffer_add(&c->name, q->name);
-	buffer_add(&c->secret, q->secret);
-	l->check = c;
-	if (workers_add(whom, &c->item))
-		return CHECK_WAITS;
-	l->check = NULL;
-	free_check(c);
-	(void)fault_set(why, FAULT_TRANSIENT, "too many others are waiting for an answer");
-	return CHECK_UNAVAILABLE;
-}
-
-struct refreshing {
-	struct work_item item;
-	struct oauth *oauth;
-};
-
-static void run_refresh(struct work_item *w, struct worker *on)
-{
-	oauth_refresh(((struct refreshing *)w)->oauth, on);
-}
-
-static void done_refresh(struct work_item *w, bool was_run)
-{
-	if (!was_run)
-		oauth_refresh(((struct refreshing *)w)->oauth, NULL);
-	free(w);
-}
-
-/* The keys are old: have them asked for, while they are used. */
-static void refresh(struct login_service *s)
-{
-	struct refreshing *r = must_calloc(1, sizeof(*r));
-
-	r->item = (struct work_item){
-		.run = run_refresh, .done = done_refresh, .loop = loop_current(), .until_ms = UINT64_MAX
-	};
-	r->oauth = s->oauth;
-	if (!workers_add(s->workers, &r->item))
-		done_refresh(&r->item, false);
-}
-
-enum check_result login_check(struct login *l, const struct sasl_question *q, struct buffer *name_r, struct fault *why)
-{
-	struct login_service *s = l->service;
-	struct users_key key = { 0 };
-	enum oauth_result result;
-
-	if (q->kind == SASL_TOKEN) {
-		if (oauth_is_due(s->oauth))
-			refresh(s);
-		result = oauth_check(s->oauth, q->secret, name_r, why);
-		return result == OAUTH_ASK ? ask(l, s->workers, q, why) : check_of(result);
-	}
-	/* Whom the file has, nobody else is asked about; nor about daemons' names: whoever had one of them there could
-	 * act as everybody. */
-	if (s->saslauthd != NULL && q->secret.n > 0 && !auth_is_daemon(s->config, q->name) &&
-	    !users_lookup(s->users, q->name, &key))
-		return ask(l, s->workers, q, why);
-	OPENSSL_cleanse(&key, sizeof(key));
-	return users_was_verified(s->users, q->name, q->secret) ? CHECK_RIGHT : ask(l, s->hashers, q, why);
-}
-
-/* ---- life ---- */
+/* Imported hashes can be much slower, and must not delay the logins of daemons and administrators. */
+#define SLOW_HASHERS 4
 
 /* What a refused client is told beside the status (RFC 7628 section 3.2.2). */
 static char *error_of(const struct config *c)
@@ -240,6 +49,10 @@ static bool open_checks(struct login_service *s, struct fault *why)
 
 	bool has_none;
 
+	s->cache = login_cache_new();
+	s->slow_hashers = workers_start(SLOW_HASHERS, WAITING_MAX, why);
+	if (s->slow_hashers == NULL)
+		return false;
 	s->groups = groups_open(c, &has_none, why);
 	if (s->groups == NULL && !has_none)
 		return false;
@@ -284,6 +97,7 @@ static void take_config(struct login_service *s)
 
 	s->max_failures = (unsigned)config_number(c, "login_max_failures");
 	s->timeout_ms = config_number(c, "login_check_timeout_ms");
+	s->logs_logins = s->is_for_people && config_switch(c, "log_logins");
 	s->wants_certificates = config_string(c, "tls_login_ca_file") != NULL;
 	s->name_is_email = bytes_equal_str(bytes_of(config_string(c, "tls_login_name")), "email");
 }
@@ -296,6 +110,7 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 
 	s->config = c;
 	s->users = users;
+	s->is_for_people = for_people;
 	s->by_address = conn_tally_new();
 	s->by_user = conn_tally_new();
 	take_config(s);
@@ -336,12 +151,18 @@ bool login_is_privileged(const struct login_service *s, struct bytes name)
 	return is;
 }
 
+bool login_is_special(const struct login_service *s, struct bytes name)
+{
+	return login_is_privileged(s, name) || user_name_is_listed(s->config, "submitservers", name);
+}
+
 void login_service_stop(struct login_service *s)
 {
 	if (s == NULL)
 		return;
 	workers_stop(s->workers);
 	workers_stop(s->hashers);
+	workers_stop(s->slow_hashers);
 }
 
 void login_service_close(struct login_service **sp)
@@ -353,6 +174,8 @@ void login_service_close(struct login_service **sp)
 	*sp = NULL;
 	workers_free(&s->workers);
 	workers_free(&s->hashers);
+	workers_free(&s->slow_hashers);
+	login_cache_free(&s->cache);
 	oauth_close(&s->oauth);
 	throttle_free(&s->throttle);
 	conn_tally_free(&s->by_address);
@@ -392,12 +215,10 @@ void login_service_lookups_json(struct buffer *to)
 
 void login_service_metrics(struct login_service *s, struct buffer *to)
 {
-	static const char *const reasons[REASON_COUNT] = { "credentials", "token",         "expired",
-		                                           "scope",       "authorization", "malformed" };
 	size_t tokens, keys;
 
 	for (size_t i = 0; i < REASON_COUNT; i++)
-		buffer_addf(to, "roost_login_refused_total{reason=\"%s\"} %llu\n", reasons[i],
+		buffer_addf(to, "roost_login_refused_total{reason=\"%s\"} %llu\n", login_reasons[i],
 		            (unsigned long long)atomic_load(&s->refused[i]));
 	metric_add(to, "roost_login_accepted_total", atomic_load(&s->accepted));
 	metric_add(to, "roost_login_turned_away_total", atomic_load(&s->turned_away));

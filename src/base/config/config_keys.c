@@ -288,6 +288,7 @@ const struct config_key config_keys[] = {
 
 	/* Log and threads */
 	{ "log_level", "MBF", CONFIG_CHOICE, "info", 0, 0, "error warning info debug", "Lowest level that is logged" },
+	{ "log_logins", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL, "Log the successful logins of users" },
 	{ "log_target", "MBF", CONFIG_CHOICE, "auto", 0, 0, "auto stderr journal syslog",
 	  "Destination of the log; journal is standard error with each line's priority, which auto chooses under systemd" },
 	{ "log_facility", "MBF", CONFIG_CHOICE, "mail", 0, 0,

@@ -1,0 +1,202 @@
+/* login_cluster.c - reads accounts and their logins from this daemon's copy of the registry. */
+#include "login_cluster.h"
+
+#include <openssl/crypto.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "account_login.h"
+#include "app_password.h"
+#include "login_private.h"
+#include "map.h"
+#include "names.h"
+#include "policy.h"
+#include "registry.h"
+
+#define MAX_DECOY_RECORDS 16 /* that are read to find a hash */
+
+_Static_assert(LOGIN_APP_NAME_MAX == APP_PASSWORD_NAME_MAX, "a proof holds the name of an application password");
+
+bool login_cluster_applies(const struct login *l, struct bytes name)
+{
+	return l->service->is_for_people && !login_is_special(l->service, name);
+}
+
+bool login_cluster_check_complete(struct fault *why)
+{
+	return registry_is_complete() ||
+	       fault_set(why, FAULT_TRANSIENT, "this daemon has not yet received the accounts from the mupdate server");
+}
+
+/* An account is named like its INBOX, which may be stored in modified UTF-7. */
+static bool find_account(struct registry_txn *t, const struct login_service *s, struct bytes name, struct account *a_r)
+{
+	struct buffer stored = { 0 };
+	struct names n;
+	bool found = account_by_name(t, s->config, name, a_r);
+
+	if (found || names_is_mutf7(name))
+		return found;
+	n = names_of(s->config, name, false);
+	n.source = s->mailboxes;
+	names_stored_user(&n, name, &stored);
+	found = account_by_name(t, s->config, buffer_bytes(&stored), a_r);
+	buffer_fini(&stored);
+	return found;
+}
+
+/* Ends *T. False with WHY: a read has failed. */
+static bool end_reading(struct registry_txn **t, struct fault *why)
+{
+	const bool has_failed = registry_has_failed(*t, why);
+
+	registry_end(t);
+	return !has_failed;
+}
+
+bool login_cluster_has_password(const struct login_service *s, struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool has = find_account(t, s, name, &a) && account_login_hash(t, &a)[0] != '\0';
+
+	registry_end(&t);
+	return has;
+}
+
+/* 0 for an empty hash. */
+static uint64_t credential_of(const struct account *a, const char *hash)
+{
+	return hash[0] == '\0' ? 0 : (map_hash(bytes_of(a->id)) ^ map_hash(bytes_of(hash))) | 1;
+}
+
+static void match_app_password(struct login *l, struct registry_txn *t, const struct account *a, struct bytes password)
+{
+	const char *protocol = strcmp(l->class->protocol, "pop") == 0 ? "pop3" : l->class->protocol;
+	struct buffer hash = { 0 };
+	struct app_password p;
+
+	if (!app_password_hash(password, &hash))
+		return;
+	for (size_t i = 0; account_app_password(t, a, i, &p); i++) {
+		if (strlen(p.hash) == hash.n && CRYPTO_memcmp(p.hash, hash.p, hash.n) == 0 &&
+		    bytes_has_word(bytes_of(p.protocols), bytes_of(protocol))) {
+			(void)snprintf(l->proof.app_password, sizeof(l->proof.app_password), "%s", p.name);
+			l->proof.credential = credential_of(a, p.hash);
+		}
+	}
+	buffer_fini(&hash);
+}
+
+bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
+                        struct fault *why)
+{
+	struct registry_txn *t;
+	struct account a;
+
+	if (!login_cluster_applies(l, name))
+		return true;
+	t = registry_read();
+	if (find_account(t, l->service, name, &a)) {
+		match_app_password(l, t, &a, password);
+		if (l->proof.credential == 0) {
+			const char *hash = account_login_hash(t, &a);
+
+			buffer_add_str(hash_r, hash);
+			l->proof.credential = credential_of(&a, hash);
+		}
+	}
+	return end_reading(&t, why);
+}
+
+bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key)
+{
+	struct registry_txn *t;
+	bool has;
+
+	if (!login_cluster_applies(l, name))
+		return false;
+	t = registry_read();
+	has = account_is_imported(t, l->service->config, name, bytes_make(key->stored, sizeof(key->stored)));
+	registry_end(&t);
+	return has;
+}
+
+struct decoy {
+	struct buffer *hash;
+	size_t records;
+};
+
+static bool take_decoy(void *arg, struct bytes id, const json_t *record)
+{
+	struct decoy *d = arg;
+
+	buffer_add_str(d->hash, registry_text(record, "hash"));
+	return d->hash->n == 0 && ++d->records < MAX_DECOY_RECORDS;
+}
+
+/* Ids are random, so the login that follows a pseudo-random id is a fair sample. */
+void login_cluster_decoy(const struct login *l, struct bytes name, struct buffer *hash_r)
+{
+	struct decoy d = { .hash = hash_r };
+	char start[ACCOUNT_ID_LENGTH + 1];
+	struct registry_txn *t;
+	struct users_key fake;
+
+	if (!l->service->is_for_people)
+		return;
+	(void)users_lookup_or_fake(l->service->users, name, &fake);
+	(void)snprintf(start, sizeof(start), "%02x%02x%02x%02x", fake.salt[0], fake.salt[1], fake.salt[2],
+	               fake.salt[3]);
+	t = registry_read();
+	registry_list(t, LOGIN_RECORDS, BYTES_NONE, bytes_of(start), take_decoy, &d);
+	if (hash_r->n == 0)
+		registry_list(t, LOGIN_RECORDS, BYTES_NONE, BYTES_NONE, take_decoy, &d);
+	registry_end(&t);
+}
+
+/* Whether the password that was checked is still the one in force. A is NULL if the name has no account. */
+static bool is_proof_current(const struct login_proof *proof, struct registry_txn *t, const struct account *a)
+{
+	struct app_password p;
+
+	if (proof->source == NULL)
+		return true;
+	if (a == NULL)
+		return proof->credential == 0;
+	if (proof->app_password[0] == '\0')
+		return proof->credential == credential_of(a, account_login_hash(t, a));
+	for (size_t i = 0; account_app_password(t, a, i, &p); i++) {
+		if (proof->credential == credential_of(a, p.hash))
+			return true;
+	}
+	return false;
+}
+
+static bool admit_user(const struct login *l, struct bytes name, const struct login_proof *proof, struct fault *why)
+{
+	struct registry_txn *t;
+	struct account a;
+	bool found, ok;
+
+	if (!login_cluster_applies(l, name))
+		return true;
+	t = registry_read();
+	found = find_account(t, l->service, name, &a);
+	ok = (is_proof_current(proof, t, found ? &a : NULL) ||
+	      fault_set(why, FAULT_CLIENT, "the password is not this account's current one")) &&
+	     (!found || account_check_enabled(&a, why));
+	return end_reading(&t, why) && ok;
+}
+
+bool login_cluster_admit(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)
+{
+	const struct config *c = l->service->config;
+	/* Webmail logs in for a user with its own account. A backend cannot tell whether a frontend does so for an
+	 * administrator. */
+	const bool is_webmail = l->class->daemons == LOGIN_NO_DAEMONS && auth_is_proxy(c, authcid) &&
+	                        !auth_is_any_admin(c, authcid);
+
+	return is_webmail ? admit_user(l, authzid, &(struct login_proof){ 0 }, why)
+	                  : admit_user(l, authcid, &l->proof, why);
+}

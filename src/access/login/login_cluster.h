@@ -1,0 +1,27 @@
+/* login_cluster.h - what the registry says about a login. It never applies to names with special rights, so that no
+ * record can open or lock them. All on the login's loop. */
+#ifndef ROOST_LOGIN_LOGIN_CLUSTER_H
+#define ROOST_LOGIN_LOGIN_CLUSTER_H
+
+#include "login.h"
+
+bool login_cluster_applies(const struct login *l, struct bytes name);
+/* False with WHY: a user whom the registry does not know may exist. */
+bool login_cluster_check_complete(struct fault *why);
+bool login_cluster_has_password(const struct login_service *s, struct bytes name);
+
+/* If PASSWORD is an application password of NAME for this protocol, put its name into L's proof. Otherwise append
+ * NAME's hash, if the cluster has one, to HASH_R. False with WHY: the registry cannot be read. */
+bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
+                        struct fault *why);
+/* Whether the cluster has replaced NAME's line of users_file, which has KEY. */
+bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key);
+/* Append the hash of some account, if there is any, for an unknown NAME. It is always the same for one name, so the
+ * time of a check varies among unknown names as it does among real ones. */
+void login_cluster_decoy(const struct login *l, struct bytes name, struct buffer *hash_r);
+
+/* AUTHCID has proved itself. False with WHY, a FAULT_CLIENT unless the registry cannot be read: the account may not log
+ * in, or its password has changed during the exchange. */
+bool login_cluster_admit(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why);
+
+#endif

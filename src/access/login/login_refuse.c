@@ -1,0 +1,82 @@
+/* login_refuse.c - an attempt that fails: it is counted and logged, and its answer is delayed. */
+#include "clock.h"
+#include "log.h"
+#include "login_canonical.h"
+#include "login_private.h"
+#include "net_address.h"
+
+const char *const login_reasons[REASON_COUNT] = {
+	[REASON_CREDENTIALS] = "credentials",
+	[REASON_TOKEN] = "token",
+	[REASON_EXPIRED] = "expired",
+	[REASON_SCOPE] = "scope",
+	[REASON_AUTHORIZATION] = "authorization",
+	[REASON_MALFORMED] = "malformed",
+};
+
+static void penalty_over(void *arg)
+{
+	struct login *l = arg;
+
+	login_end_attempt(l);
+	login_report(l, LOGIN_REFUSED);
+}
+
+/* Who the client is, or says it is. */
+static struct bytes said_name(const struct login *l)
+{
+	struct bytes name = sasl_server_authcid(l->sasl);
+
+	if (name.n == 0)
+		name = login_canonical_given(l);
+	return name.n > 0 ? name : sasl_server_authzid(l->sasl);
+}
+
+/* Count it and log it. The log line is one that is read by programs: docs/authentication.md. */
+void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why)
+{
+	struct login_service *s = l->service;
+	/* A token that the issuer did sign is nobody's guess: a hundred of them run out in any large office. */
+	bool is_genuine = reason == REASON_EXPIRED || reason == REASON_SCOPE;
+	unsigned there = is_genuine ? 0 : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
+
+	l->is_counted = true;
+	l->failures++;
+	l->is_spent = l->failures >= s->max_failures;
+	atomic_fetch_add(&s->refused[reason], 1);
+	log_event(LOG_INFO, "login.attempt.refused", LOG_STR("protocol", l->class->protocol),
+	          LOG_U64("conn", conn_id(l->conn)),
+	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_BYTES("user", said_name(l)),
+	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_STR("reason", login_reasons[reason]),
+	          LOG_U64("failures", l->failures), LOG_U64("of_address", there), LOG_FAULT(why));
+}
+
+/* Hold the answer back. Whoever waits for his refusal is not inside any more: others of his address may be looked at.
+ */
+enum login_result login_hold_back(struct login *l)
+{
+	uint64_t delay = throttle_delay_ms(l->service->throttle, l->failures);
+
+	login_end_attempt(l);
+	if (delay == 0)
+		return LOGIN_REFUSED;
+	login_wait(l, LOGIN_PENALTY, penalty_over, delay);
+	return LOGIN_WAITS;
+}
+
+enum login_result login_refuse(struct login *l, enum login_reason reason, const struct fault *why)
+{
+	if (!l->is_counted)
+		login_note_failure(l, reason, why);
+	return login_hold_back(l);
+}
+
+enum login_result login_unavailable(struct login *l, const struct fault *why)
+{
+	atomic_fetch_add(&l->service->unavailable, 1);
+	log_event(LOG_WARNING, "login.check.unavailable", LOG_STR("protocol", l->class->protocol),
+	          LOG_U64("conn", conn_id(l->conn)), LOG_BYTES("user", said_name(l)),
+	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_FAULT(why));
+	login_end_attempt(l);
+	return LOGIN_UNAVAILABLE;
+}

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cursor.h"
+#include "registry_offline.h"
 
 enum table { T_RECORDS, T_BUCKETS, T_NUMBERS, T_COUNT };
 static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
@@ -224,6 +225,19 @@ static void free_view(void *arg)
 
 const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
 const struct registry_source registry_snapshot_source = { .get = view_get, .scan = view_scan, .end = free_view };
+
+bool registry_read_offline(const char *directory, registry_update_fn *fn, void *arg, struct fault *why)
+{
+	/* LMDB extends the map to the size of the data. */
+	struct registry_view v = { .kv = kv_open(directory, 1u << 20, tables, T_COUNT, true, true, why) };
+	struct registry_txn *t = registry_txn_new(&registry_store_source, &v);
+	const bool ok = v.kv != NULL && fn(arg, t, why) && !registry_has_failed(t, why);
+
+	registry_end(&t);
+	kv_end(&v.txn);
+	kv_close(&v.kv);
+	return ok;
+}
 
 /* NULL: there is no copy, or it cannot be read. */
 static struct kv_txn *tables_of(struct registry_txn *snapshot)

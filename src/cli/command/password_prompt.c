@@ -39,3 +39,17 @@ bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fa
 	line[password.n] = '\0';
 	return true;
 }
+
+bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why)
+{
+	char again[PASSWORD_LINE_MAX];
+	bool ok = password_prompt("Password: ", line, why);
+
+	if (!ok || !isatty(STDIN_FILENO))
+		return ok;
+	ok = password_prompt("Repeat the password: ", again, why) &&
+	     (strcmp(line, again) == 0 ||
+	      fault_set(why, FAULT_CLIENT, "the passwords do not match; nothing was changed"));
+	explicit_bzero(again, sizeof(again));
+	return ok;
+}

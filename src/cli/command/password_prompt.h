@@ -8,5 +8,7 @@
 
 /* Read one line into LINE. On a terminal, print PROMPT first and do not echo the input. */
 bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fault *why);
+/* The same for a new password, which is typed twice on a terminal. */
+bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why);
 
 #endif

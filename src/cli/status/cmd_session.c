@@ -1,4 +1,6 @@
 /* cmd_session.c - `roost session list [USER]|end USER`: the mail clients that are connected to the frontends. */
+#include "cmd_session.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -51,7 +53,7 @@ static void print_session(void *arg, struct bytes line)
 }
 
 /* Ask each frontend that is up. Those that cannot be asked are named, and the others are asked all the same. */
-static int ask_frontends(const struct args *a, const char *command, bool is_end)
+static int ask_frontends(const struct args *a, const char *command)
 {
 	const struct config *config = a->config;
 	struct session_list l = { .out = a->out };
@@ -69,37 +71,44 @@ static int ask_frontends(const struct args *a, const char *command, bool is_end)
 		if (f->is_up && !imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
 			status = command_failed(&why);
 	}
-	if (status == 0 && is_end && a->out->rows == 0)
-		(void)fprintf(stderr,
-		              "roost session: found no session to end; `roost session list` shows the users' names\n");
 	cluster_fini(&c);
 	return status;
 }
 
-static int request_sessions(const struct args *a, bool is_end)
+static int request_sessions(const struct args *a, const char *user, bool is_end)
 {
 	struct buffer command = { 0 };
 	int status;
 
 	buffer_add_str(&command, is_end ? "XSESSIONS \"END\"" : "XSESSIONS \"LIST\"");
-	if (a->count > 0) {
+	if (user != NULL) {
 		buffer_add_u8(&command, ' ');
-		imap_write_string(&command, bytes_of(a->operands[0]), true);
+		imap_write_string(&command, bytes_of(user), true);
 	}
 	buffer_add_u8(&command, '\0');
-	status = ask_frontends(a, (const char *)command.p, is_end);
+	status = ask_frontends(a, (const char *)command.p);
 	buffer_fini(&command);
 	return status;
 }
 
 static int run_session_list(const struct args *a)
 {
-	return request_sessions(a, false);
+	return request_sessions(a, a->operands[0], false);
+}
+
+int session_end_all(const struct args *a, const char *user)
+{
+	return request_sessions(a, user, true);
 }
 
 static int run_session_end(const struct args *a)
 {
-	return request_sessions(a, true);
+	const int status = session_end_all(a, a->operands[0]);
+
+	if (status == 0 && a->out->rows == 0)
+		(void)fprintf(stderr,
+		              "roost session: found no session to end; `roost session list` shows the users' names\n");
+	return status;
 }
 
 /* clang-format off */

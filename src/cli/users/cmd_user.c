@@ -1,4 +1,4 @@
-/* cmd_user.c - `roost user add|passwd|del NAME -C FILE`: the credential file (users_file). */
+/* cmd_user.c - `roost user add|del NAME -C FILE`: the credential file (users_file). */
 #include "cmd_user.h"
 
 #include <stdio.h>
@@ -8,12 +8,13 @@
 
 #include "command.h"
 #include "password_prompt.h"
+#include "user_logins.h"
 #include "user_name.h"
 #include "users.h"
 
 bool account_set_password(const char *file, const char *name, bool is_new, struct fault *why)
 {
-	char password[PASSWORD_LINE_MAX], again[PASSWORD_LINE_MAX];
+	char password[PASSWORD_LINE_MAX];
 	bool exists, ok;
 
 	if (access(file, F_OK) != 0)
@@ -25,29 +26,33 @@ bool account_set_password(const char *file, const char *name, bool is_new, struc
 		                 name, file);
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
-	if (!password_prompt("Password: ", password, why))
-		return false;
-	if (isatty(STDIN_FILENO)) {
-		ok = password_prompt("Repeat the password: ", again, why);
-		if (ok && strcmp(password, again) != 0)
-			ok = fault_set(why, FAULT_CLIENT, "the passwords do not match; nothing was changed");
-		explicit_bzero(again, sizeof(again));
-		if (!ok)
-			return false;
-	}
-	ok = users_set_password(file, bytes_of(name), bytes_of(password), why);
+	ok = password_prompt_new(password, why) && users_set_password(file, bytes_of(name), bytes_of(password), why);
 	explicit_bzero(password, sizeof(password));
 	return ok;
+}
+
+char *account_file_name(const struct config *config, const char *name, struct fault *why)
+{
+	const char *file = config_string(config, "users_file");
+
+	if (file != NULL)
+		return users_spell(file, config, bytes_of(name), why);
+	(void)config_fault(config, "users_file", why, "is missing; it names the file to change");
+	return NULL;
+}
+
+enum installed_need account_choose_config(const struct args *a)
+{
+	char *frontend = installed_of_role("frontend", NULL);
+	const enum installed_need need = frontend != NULL ? INSTALLED_ACCOUNTS : INSTALLED_ADMIN;
+
+	free(frontend);
+	return need;
 }
 
 static bool add_account(const struct config *config, const char *file, const char *name, struct fault *why)
 {
 	return user_name_check_unreserved(config, bytes_of(name), why) && account_set_password(file, name, true, why);
-}
-
-static bool change_password(const struct config *config, const char *file, const char *name, struct fault *why)
-{
-	return account_set_password(file, name, false, why);
 }
 
 static bool remove_account(const struct config *config, const char *file, const char *name, struct fault *why)
@@ -59,17 +64,15 @@ typedef bool account_change_fn(const struct config *config, const char *file, co
 
 static int change_account(const struct args *a, account_change_fn *change)
 {
-	const char *file = config_string(a->config, "users_file");
 	struct fault why;
-	char *name;
-	bool ok;
+	char *name = account_file_name(a->config, a->operands[0], &why);
+	const bool ok = name != NULL && change(a->config, config_string(a->config, "users_file"), name, &why);
 
-	if (file == NULL) {
-		(void)config_fault(a->config, "users_file", &why, "is missing; it names the file to change");
-		return command_failed(&why);
-	}
-	name = users_spell(file, a->config, bytes_of(a->operands[0]), &why);
-	ok = name != NULL && change(a->config, file, name, &why);
+	if (name != NULL && login_overrides_file(a->config, name))
+		(void)fprintf(
+			stderr,
+			"%s has a login in the cluster, which overrides users_file and is unchanged. Use `roost user passwd` or `roost user disable`.\n",
+			name);
 	free(name);
 	return ok ? 0 : command_failed(&why);
 }
@@ -77,11 +80,6 @@ static int change_account(const struct args *a, account_change_fn *change)
 static int run_user_add(const struct args *a)
 {
 	return change_account(a, add_account);
-}
-
-static int run_user_passwd(const struct args *a)
-{
-	return change_account(a, change_password);
 }
 
 static int run_user_del(const struct args *a)
@@ -93,8 +91,8 @@ static int run_user_del(const struct args *a)
 const struct cli_command roost_user = {
 	.name = "user",
 	.summary = "Create, list, rename, move and delete users",
-	.description = "`create`, `rename` and `delete` change both the account and the mail. `add`, `passwd` and "
-	               "`del` change only the account in `users_file`.",
+	.description = "`create`, `rename` and `delete` change both the account and the mail. `add` and `del` "
+	               "change only the account in `users_file`.",
 	.example = "roost user create fred\n"
 	           "roost user move fred backendb",
 	.manual = "users.md migration.md reference/cyrus.md",
@@ -109,17 +107,6 @@ const struct cli_command roost_user_add = {
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_ACCOUNTS,
 	.run = run_user_add,
-};
-
-const struct cli_command roost_user_passwd = {
-	.name = "user passwd",
-	.summary = "Change a password in users_file",
-	.operands = "NAME",
-	.description = "Reads the new password from standard input. Mail is not affected.",
-	.example = "roost user passwd fred",
-	.options = OPTIONS(OPTION_CONFIG),
-	.config = INSTALLED_ACCOUNTS,
-	.run = run_user_passwd,
 };
 
 const struct cli_command roost_user_del = {

@@ -1,0 +1,270 @@
+/* cmd_user_access.c - `roost user disable|enable NAME` and `roost user app-password add|list|revoke`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "account_login.h"
+#include "app_password.h"
+#include "clock.h"
+#include "cmd_session.h"
+#include "command.h"
+#include "names.h"
+#include "registry_remote.h"
+#include "user_logins.h"
+#include "utc.h"
+#include "words.h"
+
+struct access_change {
+	const struct args *args;
+	const char *user;
+	bool is_in_file;
+	char account_name[REGISTRY_MAX_KEY + 1]; /* a result */
+	bool disables;
+	struct app_password password;
+};
+
+/* A user of users_file may have neither an INBOX nor an account yet. */
+static bool find_user(struct registry_txn *t, struct access_change *c, struct account *account_r, struct fault *why)
+{
+	const struct config *config = c->args->config;
+	const bool ok = c->is_in_file ? login_account_make(t, config, bytes_of(c->user), account_r, why)
+	                              : (!names_is_mutf7(bytes_of(c->user)) &&
+	                                 login_account_find(t, config, bytes_of(c->user), account_r)) ||
+	                                        registry_remote_account(t, config, c->user, account_r, why);
+
+	if (ok)
+		(void)snprintf(c->account_name, sizeof(c->account_name), "%s", account_r->name);
+	return ok;
+}
+
+static bool change_access(struct access_change *c, registry_update_fn *fn, struct fault *why)
+{
+	const struct config *config = c->args->config;
+	struct users_key key;
+
+	return login_name_check_ordinary(config, bytes_of(c->user), why) &&
+	       login_file_lookup(config, c->user, &c->is_in_file, &key, why) &&
+	       registry_remote_once(config, fn, c, why);
+}
+
+static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct access_change *c = arg;
+	struct account a;
+
+	if (!find_user(t, c, &a, why))
+		return false;
+	account_set_disabled(t, &a, c->disables);
+	return true;
+}
+
+static int run_user_disable(const struct args *a)
+{
+	struct access_change c = { .args = a, .user = a->operands[0], .disables = true };
+	struct fault why;
+	int status;
+
+	if (!change_access(&c, set_disabled, &why))
+		return command_failed(&why);
+	printer_field(a->out, "user", cell_str(c.account_name));
+	printer_field(a->out, "disabled", cell_bool(true));
+	printer_text(a->out, "%s is disabled, and still receives mail.\n", c.account_name);
+	status = session_end_all(a, c.account_name);
+	if (status != 0)
+		(void)fputs("roost user: some sessions may continue; end them with `roost session end`\n", stderr);
+	return status;
+}
+
+static int run_user_enable(const struct args *a)
+{
+	struct access_change c = { .args = a, .user = a->operands[0] };
+	struct fault why;
+
+	if (!change_access(&c, set_disabled, &why))
+		return command_failed(&why);
+	printer_field(a->out, "user", cell_str(c.account_name));
+	printer_field(a->out, "disabled", cell_bool(false));
+	printer_text(a->out, "%s is enabled.\n", c.account_name);
+	return 0;
+}
+
+/* Append the protocols of --protocols, or all, separated by spaces and in a fixed order. */
+static bool read_protocols(const struct args *a, struct buffer *to, struct fault *why)
+{
+	const char *given = args_has(a, "--protocols") ? args_text(a, "--protocols") : APP_PASSWORD_PROTOCOLS;
+	struct buffer list = { 0 };
+	struct bytes rest, word;
+	bool ok = true;
+
+	for (const char *p = given; *p != '\0'; p++)
+		buffer_add_u8(&list, *p == ',' ? ' ' : (uint8_t)*p);
+	for (rest = buffer_bytes(&list); words_next(&rest, &word);)
+		ok = ok && words_have(BYTES_LIT(APP_PASSWORD_PROTOCOLS), word);
+	for (rest = BYTES_LIT(APP_PASSWORD_PROTOCOLS); words_next(&rest, &word);) {
+		if (words_have(buffer_bytes(&list), word))
+			buffer_addf(to, "%s%.*s", to->n > 0 ? " " : "", BYTES_FMT(word));
+	}
+	buffer_fini(&list);
+	return (ok && to->n > 0) ||
+	       fault_set(why, FAULT_CLIENT, "--protocols takes one or more of: " APP_PASSWORD_PROTOCOLS);
+}
+
+static bool store_app_password(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct access_change *c = arg;
+	struct account a;
+
+	return find_user(t, c, &a, why) && account_add_app_password(t, &a, &c->password, why);
+}
+
+/* Standard output gets only the password, so that a script can use it. */
+static bool add_app_password(struct access_change *c, struct fault *why)
+{
+	char password[APP_PASSWORD_LENGTH + 1];
+	struct buffer hash = { 0 }, protocols = { 0 };
+	bool ok = read_protocols(c->args, &protocols, why);
+
+	app_password_make(password);
+	(void)app_password_hash(bytes_of(password), &hash);
+	buffer_add_u8(&hash, '\0');
+	buffer_add_u8(&protocols, '\0');
+	c->password.hash = (const char *)hash.p;
+	c->password.protocols = (const char *)protocols.p;
+	c->password.created_us = (uint64_t)clock_wall_us();
+	ok = ok && change_access(c, store_app_password, why);
+	if (ok) {
+		(void)fprintf(stderr, "This password is valid for %s, and will not be shown again:\n",
+		              c->password.protocols);
+		printer_text(c->args->out, "%s\n", password);
+	}
+	explicit_bzero(password, sizeof(password));
+	buffer_fini(&hash);
+	buffer_fini(&protocols);
+	return ok;
+}
+
+static bool remove_app_password(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct access_change *c = arg;
+	struct account a;
+
+	return find_user(t, c, &a, why) && account_revoke_app_password(t, &a, c->password.name, why);
+}
+
+static bool revoke_app_password(struct access_change *c, struct fault *why)
+{
+	if (!change_access(c, remove_app_password, why))
+		return false;
+	printer_field(c->args->out, "user", cell_str(c->account_name));
+	printer_field(c->args->out, "revoked", cell_str(c->password.name));
+	printer_text(c->args->out, "The password is revoked. Open sessions continue until `roost session end`.\n");
+	return true;
+}
+
+/* It changes nothing, so it is not repeated. */
+static bool print_app_passwords(void *arg, struct registry_txn *t, struct fault *why)
+{
+	static const struct table_column columns[] = {
+		{ .key = "name", .heading = "NAME", .width = -20 },
+		{ .key = "protocols", .heading = "PROTOCOLS", .width = -20 },
+		{ .key = "created", .heading = "CREATED" },
+		{ 0 },
+	};
+	struct access_change *c = arg;
+	char created[UTC_TEXT];
+	struct app_password p;
+	struct account a;
+
+	if (!find_user(t, c, &a, why))
+		return false;
+	printer_list(c->args->out, "app_passwords", columns);
+	for (size_t i = 0; account_app_password(t, &a, i, &p); i++) {
+		utc_text((int64_t)(p.created_us / 1000000), UTC_READABLE, created);
+		PRINTER_ROW(c->args->out, cell_str(p.name), cell_str(p.protocols), cell_str(created));
+	}
+	return true;
+}
+
+static bool is_action(const struct args *a, const char *action)
+{
+	return strcmp(a->operands[0], action) == 0;
+}
+
+static bool check_app_password(const struct args *a, struct fault *why)
+{
+	struct buffer protocols = { 0 };
+	bool ok;
+
+	if (!is_action(a, "add") && !is_action(a, "list") && !is_action(a, "revoke"))
+		return fault_set(why, FAULT_CLIENT, "the action must be add, list or revoke");
+	if (a->count != (is_action(a, "list") ? 2 : 3))
+		return fault_set(why, FAULT_CLIENT, a->count == 2 ? "NAME is missing" : "list takes no NAME");
+	if (!is_action(a, "add"))
+		return !args_has(a, "--protocols") || fault_set(why, FAULT_CLIENT, "--protocols is only for add");
+	if (args_has(a, "--json"))
+		return fault_set(why, FAULT_CLIENT, "add prints only the password, and has no --json");
+	ok = read_protocols(a, &protocols, why);
+	buffer_fini(&protocols);
+	return ok;
+}
+
+static int run_user_app_password(const struct args *a)
+{
+	struct access_change c = { .args = a, .user = a->operands[1], .password.name = a->operands[2] };
+	struct fault why;
+	bool ok;
+
+	if (is_action(a, "list"))
+		ok = registry_remote_once(a->config, print_app_passwords, &c, &why);
+	else
+		ok = is_action(a, "add") ? add_app_password(&c, &why) : revoke_app_password(&c, &why);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_user_disable = {
+	.name = "user disable",
+	.summary = "Refuse a user's logins, but keep delivering their mail",
+	.operands = "NAME",
+	.description = "Refuses the user's logins with any password, token or certificate, and ends and lists their "
+	               "sessions. Administrators can still act as the user.",
+	.example = "roost user disable fred",
+	.manual = "authentication.md",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_disable,
+};
+
+const struct cli_command roost_user_enable = {
+	.name = "user enable",
+	.summary = "Allow a user's logins again",
+	.operands = "NAME",
+	.description = "Undoes `roost user disable`. It also confirms a login that was restored from a backup.",
+	.example = "roost user enable fred",
+	.manual = "authentication.md",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_enable,
+};
+
+const struct cli_command roost_user_app_password = {
+	.name = "user app-password",
+	.summary = "Add, list or revoke a user's application passwords",
+	.operands = "ACTION USER [NAME]",
+	.usage = "add USER NAME [--protocols LIST]\n"
+	         "list USER [--json]\n"
+	         "revoke USER NAME [--json]",
+	.description = "An application password is an additional password for one device or program. `add` generates "
+	               "one and prints it once. NAME identifies it in the list and in the log.",
+	.example = "roost user app-password add fred phone --protocols imap,smtp\n"
+	           "roost user app-password revoke fred phone",
+	.manual = "authentication.md",
+	.options = OPTIONS(
+		{ .name = "--protocols", .value = "LIST", .flags = OPTION_ONCE,
+		  .help = "Accept the password only for these of `imap`, `pop3`, `sieve` and `smtp`, separated by "
+		          "commas. The default is all four." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_app_password,
+	.run = run_user_app_password,
+};
+/* clang-format on */

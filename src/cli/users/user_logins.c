@@ -1,0 +1,132 @@
+/* user_logins.c - finds a login in the registry and in users_file. */
+#include "user_logins.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "account_login.h"
+#include "alloc.h"
+#include "names.h"
+#include "policy.h"
+#include "registry_offline.h"
+#include "registry_remote.h"
+#include "user_name.h"
+
+static bool is_named_by(const struct config *config, const char *key, struct bytes name)
+{
+	const char *value = config_string(config, key);
+
+	return value != NULL && user_name_same(config, bytes_of(value), name);
+}
+
+/* An administrator's configuration lists no accounts, so the names that `roost setup` gives them are assumed. */
+bool login_name_is_special(const struct config *config, struct bytes name)
+{
+	return auth_is_privileged(config, name) || user_name_is_listed(config, "submitservers", name) ||
+	       is_named_by(config, "mupdate_authname", name) || is_named_by(config, "proxy_authname", name) ||
+	       (!config_is_set(config, "admins") && bytes_has_word(BYTES_LIT("admin proxy mta"), name));
+}
+
+bool login_name_check_ordinary(const struct config *config, struct bytes name, struct fault *why)
+{
+	return !login_name_is_special(config, name) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "%.*s has special rights, so only the users_file of each daemon decides about its logins",
+	                 BYTES_FMT(name));
+}
+
+/* An account is named like its INBOX, which may be stored in modified UTF-7. */
+bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
+                        struct account *account_r)
+{
+	struct buffer encoded = { 0 };
+	bool found = account_by_name(t, config, name, account_r);
+
+	if (found || names_is_mutf7(name))
+		return found;
+	names_encode_user(name, &encoded);
+	found = account_by_name(t, config, buffer_bytes(&encoded), account_r);
+	buffer_fini(&encoded);
+	return found;
+}
+
+bool login_account_make(struct registry_txn *t, const struct config *config, struct bytes name,
+                        struct account *account_r, struct fault *why)
+{
+	const struct names names = names_of(config, BYTES_NONE, false);
+	struct buffer canonical = { 0 };
+	bool ok;
+
+	if (login_account_find(t, config, name, account_r))
+		return true;
+	user_name_canonical(config, user_name_short(config, name), &canonical);
+	name = buffer_bytes(&canonical);
+	ok = names_check_new_user(&names, name, why) && account_check_name_free(t, config, name, why);
+	if (ok)
+		account_create(t, name, account_r);
+	buffer_fini(&canonical);
+	return ok;
+}
+
+bool login_file_lookup(const struct config *config, const char *name, bool *found_r, struct users_key *key_r,
+                       struct fault *why)
+{
+	const char *file = config_string(config, "users_file");
+	struct users *users;
+
+	*found_r = false;
+	if (file == NULL || access(file, F_OK) != 0)
+		return true;
+	users = users_open(file, why);
+	if (users == NULL)
+		return false;
+	users_use_default_domain(users, config);
+	if (config_switch(config, "username_tolower"))
+		users_ignore_case(users);
+	*found_r = users_lookup(users, bytes_of(name), key_r);
+	users_close(&users);
+	return true;
+}
+
+struct login_query {
+	const struct config *config;
+	const char *name;
+};
+
+static bool has_cluster_login(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct login_query *q = arg;
+	struct account a;
+
+	return (login_account_find(t, q->config, bytes_of(q->name), &a) && account_login_hash(t, &a)[0] != '\0') ||
+	       fault_set(why, FAULT_CLIENT, "the cluster has no such login");
+}
+
+bool login_is_in_local_copy(const struct config *config, const char *name)
+{
+	static const char *const roles[] = { "frontend", "backend", "mupdate" };
+	const char *parent = config_string(config, "configdirectory");
+	struct login_query q = { config, name };
+	struct fault why;
+	bool found = false;
+
+	for (size_t i = 0; parent != NULL && !found && i < sizeof(roles) / sizeof(roles[0]); i++) {
+		char *dir = must_printf("%s/registry-%s", parent, roles[i]);
+
+		found = access(dir, F_OK) == 0 && registry_read_offline(dir, has_cluster_login, &q, &why);
+		free(dir);
+	}
+	return found;
+}
+
+bool login_overrides_file(const struct config *config, const char *name)
+{
+	struct login_query q = { config, name };
+	struct fault why;
+
+	if (login_name_is_special(config, bytes_of(name)))
+		return false;
+	if (config_is_set(config, "configdirectory"))
+		return login_is_in_local_copy(config, name);
+	return config_is_set(config, "mupdate_server") && registry_remote_once(config, has_cluster_login, &q, &why);
+}

@@ -249,6 +249,7 @@ void dir_told(struct dir_session *s, const struct mupdate_line *line)
 		                          : "only the server's master or an administrator may say that");
 		return;
 	}
+	s->is_telling = false;
 	c = change_new(CHANGE_TOLD);
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dir_accounts.h"
 #include "dir_session.h"
 #include "json.h"
 #include "metric.h"
@@ -322,6 +323,8 @@ void dir_status_changed(struct directory *d)
 	}
 	buffer_add_u8(&status, ']');
 	status_problems(d, &status);
+	dir_accounts_daemons_json(d, &status);
+	dir_accounts_daemons_changed(d);
 	metrics_of_presence(d, &metrics);
 	update_roster(d);
 	(void)pthread_mutex_lock(&d->told.lock);

@@ -12,6 +12,7 @@
 
 #include "alloc.h"
 #include "config_advice.h"
+#include "dir_accounts.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
 #include "dir_follow.h"
@@ -83,6 +84,8 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_bool(to, "expects_frontends",
 	              !d->is_follower && !dir_store_is_etcd(d->config) &&
 	                      config_word(d->config, "proxyservers", 0, &word));
+	if (!d->is_follower)
+		dir_accounts_missing_json(to);
 	role_facts_json(d->role, to);
 	(void)pthread_mutex_lock(&d->told.lock);
 	json_sep(to);
@@ -156,6 +159,7 @@ static void on_reach(void *arg, bool is_in_reach)
 	dir_registry_reach_changed(d);
 	if (is_in_reach) {
 		log_event(LOG_INFO, "directory.etcd.reached");
+		dir_accounts_forget_reports(d);
 		dir_terms_foreign(d);
 		dir_awaited_begin(d);
 		dir_moves_resume(d);
@@ -251,8 +255,10 @@ static bool begin(void *arg, struct fault *why)
 	struct directory *d = arg;
 
 	(void)why;
-	if (!d->is_follower)
+	if (!d->is_follower) {
 		dir_first_begin(d);
+		dir_accounts_start(d);
+	}
 	if (!d->is_follower && d->etcd == NULL) {
 		dir_frontends_load(d);
 		dir_awaited_begin(d);
@@ -291,6 +297,7 @@ static void stop(void *arg)
 	timer_free(&d->settling);
 	timer_free(&d->patience);
 	dir_hold_stop(d);
+	dir_accounts_stop(d);
 	dir_sessions_end(d, "shutting down");
 }
 
@@ -313,6 +320,7 @@ static bool close_store(void *arg, struct fault *why)
 	(void)why;
 	free(d->url);
 	kv_close(&d->kv);
+	dir_accounts_free(d);
 	dir_jobs_fini(d);
 	registry_fini(&d->registry);
 	map_fini(&d->sessions);

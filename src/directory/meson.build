@@ -7,4 +7,4 @@ layer_sources += files(
   'dir_status.c',
   'directory.c',
 )
-layer_dirs = ['etcd', 'jobs', 'records', 'session']
+layer_dirs = ['accounts', 'etcd', 'jobs', 'records', 'session']

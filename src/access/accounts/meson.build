@@ -6,4 +6,5 @@ layer_sources += files(
   'change.c',
   'domain.c',
   'drained.c',
+  'missing.c',
 )

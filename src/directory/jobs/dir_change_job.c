@@ -2,7 +2,6 @@
 #include "dir_change_private.h"
 
 #include "location.h"
-#include "option_words.h"
 
 static void refuse_for_job(struct change *c, const struct job *job)
 {
@@ -23,7 +22,9 @@ enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct chan
 		*may_r = !job.move.is_moved || bytes_equal(job.move.source, job.move.target) ||
 		         !location_same_server(job.move.source, c->server) || !job_concerns(&job, c->name);
 	else
-		*may_r = job.id.n == 0 || c->command != RECORD_RESERVE;
+		*may_r = job.id.n == 0 || c->command != RECORD_RESERVE ||
+		         (c->is_report && c->has_joined && !bytes_has_word(job.missing, c->server) &&
+		          bytes_equal(job_scope_of(c->name), job.to));
 	if (result == KV_OK && !*may_r)
 		refuse_for_job(c, &job);
 	return result;
@@ -44,14 +45,6 @@ enum kv_result change_put_job(const struct dir_view *v, void *at, struct change 
 	return result;
 }
 
-/* Whether both are one: what was asked for again. */
-static bool is_same(const struct job *a, const struct job *b)
-{
-	return bytes_equal(a->from, b->from) && bytes_equal(a->to, b->to) &&
-	       bytes_equal(a->move.source, b->move.source) && bytes_equal(a->move.target, b->move.target) &&
-	       bytes_equal(option_words_find(a->options, "partition"), option_words_find(b->options, "partition"));
-}
-
 /* Whether there is, or was since it was asked for, a user of the new name. */
 static enum kv_result check_new_name(const struct dir_view *v, void *at, struct change *c, bool *may_r)
 {
@@ -59,7 +52,7 @@ static enum kv_result check_new_name(const struct dir_view *v, void *at, struct 
 	struct record taken = { .state = RECORD_NONE };
 	enum kv_result result = v->get_job(at, c->job.to, &other);
 
-	if (result == KV_OK && other.id.n == 0)
+	if (result == KV_OK && other.id.n == 0 && c->logged_id.n == 0)
 		result = v->get_record(at, c->job.to, &taken);
 	*may_r = other.id.n == 0 && taken.state == RECORD_NONE;
 	if (result == KV_OK && other.id.n > 0)
@@ -76,7 +69,7 @@ enum kv_result change_decide_job(const struct dir_view *v, void *at, struct chan
 	enum kv_result result = v->get_job(at, job_scope_of(c->job.from), &now);
 
 	if (result == KV_OK && now.id.n > 0) {
-		c->is_ok = is_same(&now, &c->job);
+		c->is_ok = job_is_same(&now, &c->job);
 		if (c->is_ok)
 			c->text = arena_str(&c->arena, now.id);
 		else
@@ -116,8 +109,7 @@ enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct
 	}
 	if (!bytes_has_word(now.missing, c->server))
 		return KV_OK;
-	if (c->member.n > 0 && bytes_equal(c->server, now.move.source) && !bytes_equal(c->server, now.move.target) &&
-	    bytes_has_word(now.missing, now.move.target)) {
+	if (c->member.n > 0 && job_awaits_target(&now, c->server)) {
 		change_refuse(c, "the target has yet to serve the mailboxes");
 		return KV_OK;
 	}

@@ -14,6 +14,7 @@
 #include <sys/random.h>
 
 #include "alloc.h"
+#include "dir_accounts.h"
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
@@ -101,8 +102,9 @@ static bool takes_part(const struct directory *d, const struct server *s)
 	return (s->epoch > 0 || s->is_foreign || !list_is_empty(&s->members)) && dir_is_configured(d, s->name);
 }
 
-/* Append the servers that have a part. NULL, or the one that cannot do it. */
-static const char *participants(struct directory *d, struct buffer *to)
+/* Append the servers that have a part. NULL, or the one that cannot do it. Other mail servers are left out for a user
+ * without mailboxes. */
+static const char *participants(struct directory *d, bool has_mailboxes, struct buffer *to)
 {
 	struct map_iter it = { 0 };
 	struct bytes name;
@@ -111,7 +113,7 @@ static const char *participants(struct directory *d, struct buffer *to)
 	while (map_next(&d->registry.servers, &it, &name, &value)) {
 		const struct server *s = value;
 
-		if (!takes_part(d, s))
+		if (!takes_part(d, s) || (s->is_foreign && !has_mailboxes))
 			continue;
 		if (s->is_foreign || dir_server_is_old(s, DIR_LEVEL_JOBS))
 			return s->name;
@@ -168,7 +170,8 @@ static const char *refusal(struct dir_session *s, const struct job *job)
 
 	if (map_get(&d->jobs.open, job->from) != NULL)
 		return NULL; /* the record decides */
-	if (!dir_has_mailboxes(d, job->from, BYTES_NONE, job->missing, &is_elsewhere, &is_ok) && is_ok)
+	if (!dir_has_mailboxes(d, job->from, BYTES_NONE, job->missing, &is_elsewhere, &is_ok) && is_ok &&
+	    !dir_accounts_has_owner(d, job->from))
 		return "[NONEXISTENT] there is no such user";
 	if (is_elsewhere)
 		return "[XOLD] a mailbox of the user is on a server that does not know such jobs";
@@ -182,7 +185,10 @@ void dir_job_submit(struct dir_session *s, const struct mupdate_line *line, stru
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);
 	s->writes++;
-	dir_writer_submit(s->dir->writer, c);
+	if (c->kind == CHANGE_JOB || c->kind == CHANGE_JOB_DONE)
+		dir_accounts_submit_job(s, c);
+	else
+		dir_writer_submit(s->dir->writer, c);
 }
 
 const char *dir_job_id(struct arena *a)
@@ -193,6 +199,14 @@ const char *dir_job_id(struct arena *a)
 	/* As many bytes as these come complete, once the system has any (getrandom(2)). */
 	assert(n == (ssize_t)sizeof(id));
 	return arena_printf(a, "%016llx", (unsigned long long)id);
+}
+
+static bool is_account_only(struct directory *d, struct bytes inbox)
+{
+	bool is_ok;
+
+	return dir_accounts_has_owner(d, inbox) && !dir_has_mailboxes(d, inbox, BYTES_NONE, BYTES_NONE, NULL, &is_ok) &&
+	       is_ok;
 }
 
 void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
@@ -213,13 +227,15 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 		no = "these are not the INBOXes of two users";
 	else if (request.n > 0 && bytes_has_word(buffer_bytes(&s->dir->jobs.done), request))
 		no = "[XDONE] it was done";
-	else if ((old = participants(s->dir, &missing)) != NULL)
+	else if ((old = participants(s->dir, !is_account_only(s->dir, job.from), &missing)) != NULL)
 		no = arena_printf(&s->arena, "[XOLD] %s does not know such jobs", old);
 	else {
 		job.missing = buffer_bytes(&missing);
 		no = refusal(s, &job);
 	}
 	if (no != NULL) {
+		if (s->has_joined && bytes_starts(bytes_of(no), BYTES_LIT("[XOLD]")))
+			dir_accounts_expect(s->dir, job.from, job.to);
 		dir_answer(s, line->tag, "NO", no);
 	} else {
 		c = change_new(CHANGE_JOB);

@@ -69,6 +69,19 @@ bool job_is_move(const struct job *job)
 	return job->move.target.n > 0;
 }
 
+bool job_is_same(const struct job *a, const struct job *b)
+{
+	return bytes_equal(a->from, b->from) && bytes_equal(a->to, b->to) &&
+	       bytes_equal(a->move.source, b->move.source) && bytes_equal(a->move.target, b->move.target) &&
+	       bytes_equal(option_words_find(a->options, "partition"), option_words_find(b->options, "partition"));
+}
+
+bool job_awaits_target(const struct job *job, struct bytes server)
+{
+	return bytes_equal(server, job->move.source) && !bytes_equal(server, job->move.target) &&
+	       bytes_has_word(job->missing, job->move.target);
+}
+
 bool job_is_foreign(const struct job *job)
 {
 	return job_is_move(job) && option_words_find(job->options, "foreign").n > 0;

@@ -34,6 +34,10 @@ bool job_decode(struct bytes value, struct job *job_r);
 struct job job_copy(struct arena *a, const struct job *job);
 
 bool job_is_move(const struct job *job);
+/* Whether both were asked for with the same arguments. */
+bool job_is_same(const struct job *a, const struct job *b);
+/* Whether SERVER is the source of a move whose target has yet to finish. */
+bool job_awaits_target(const struct job *job, struct bytes server);
 /* Whether it is a move to another mail server, for which the source speaks. */
 bool job_is_foreign(const struct job *job);
 /* Whether the row of a mailbox at LOCATION has yet to follow the move JOB. Within one server a move is from its other

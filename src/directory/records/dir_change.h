@@ -46,6 +46,7 @@ struct change {
 	struct bytes server; /* whose member (or account) asks; lower-cased; empty: an administrator */
 	struct bytes member; /* which member; empty: not told apart, all may write */
 	bool has_joined;     /* MEMBER is Roost's, which writes only as master: else it is refused, not ignored */
+	bool is_report;      /* the server is reporting the mailboxes that it has */
 
 	uint64_t asked_epoch;
 	struct term wanted; /* of a change of configuration */
@@ -56,9 +57,10 @@ struct change {
 	enum claim_verdict verdict;
 	bool is_old;
 
-	struct job job;       /* asked for, by FROM and ID; then as it is now; nobody is MISSING: it is over */
-	struct job_move said; /* of CHANGE_MOVE_...: the new state, LOCATION and ATTEMPT */
-	bool is_last;         /* of CHANGE_MOVE_ROW: then see whether there are more */
+	struct job job;         /* asked for, by FROM and ID; then as it is now; nobody is MISSING: it is over */
+	struct bytes logged_id; /* of JOB, if the registry has it; its new name is then taken already */
+	struct job_move said;   /* of CHANGE_MOVE_...: the new state, LOCATION and ATTEMPT */
+	bool is_last;           /* of CHANGE_MOVE_ROW: then see whether there are more */
 
 	bool is_ok;
 	const char *text; /* of the answer; in the arena or fixed */

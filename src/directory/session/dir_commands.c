@@ -1,6 +1,7 @@
 /* dir_commands.c - the commands of RFC 3656 section 4 after authentication: the one table, and what each does. */
 #include <string.h>
 
+#include "dir_accounts.h"
 #include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
@@ -140,6 +141,7 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 	if (s->member != NULL)
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	c->has_joined = s->has_joined;
+	c->is_report = s->is_telling;
 	s->writes++;
 	dir_writer_submit(s->dir->writer, c);
 	return true;
@@ -331,6 +333,22 @@ static const struct command_row *row_of(struct bytes word)
 	return NULL;
 }
 
+static bool run_command(struct dir_session *s, const struct mupdate_line *line, const struct command_row *row)
+{
+	const char *refusal = NULL;
+	const enum admission admission = dir_accounts_admit(s, line, &refusal);
+
+	if (admission == ADMISSION_HELD || (admission == ADMISSION_REFUSED && s->writes > 0))
+		return false;
+	if (admission == ADMISSION_REFUSED)
+		dir_answer(s, line->tag, "NO", refusal);
+	else if (row->fn != NULL)
+		return row->fn(s, line);
+	else
+		row->extends(s, line);
+	return true;
+}
+
 bool dir_command(struct dir_session *s, const struct mupdate_line *line)
 {
 	const struct command_row *row = row_of(line->word);
@@ -359,10 +377,7 @@ bool dir_command(struct dir_session *s, const struct mupdate_line *line)
 		dir_answer(s, line->tag, "BAD", "read-only session");
 		return true;
 	}
-	if (row->fn != NULL)
-		return row->fn(s, line);
-	row->extends(s, line);
-	return true;
+	return run_command(s, line, row);
 }
 
 static void log_move(struct directory *d, const struct change *c)
@@ -417,6 +432,7 @@ void dir_changes_done(void *arg, struct change *first)
 		}
 		if (c->kind == CHANGE_MOVE_ROW)
 			dir_move_row_noted(d, c);
+		dir_accounts_noted(d, c);
 	}
 	while (first != NULL) {
 		struct change *c = first;

@@ -309,7 +309,7 @@ void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 		dir_answer(s, line->tag, "BAD", "XREGFOLLOW comes first");
 		return;
 	}
-	server.has_compared = true;
+	server.has_compared = s->has_synced_registry = true;
 	dir_registry_reach_changed(s->dir);
 	dir_answer(s, line->tag, "OK", "done");
 }

@@ -28,6 +28,7 @@
 #define DIR_LEVEL_JOBS 3  /* from which on clients know of jobs */
 #define DIR_LEVEL_MOVES 4 /* and of moves */
 
+struct dir_accounts;
 struct dir_etcd;
 struct role;
 
@@ -60,9 +61,10 @@ struct directory {
 	struct list questions; /* dir_rival.c */
 	struct registry registry;
 	struct {
-		struct map open;    /* struct open_job by the old name */
-		struct buffer done; /* words: ids of commands whose jobs were done lately */
-	} jobs;                     /* dir_jobs.c */
+		struct map open;       /* struct open_job by the old name */
+		struct buffer done;    /* words: ids of commands whose jobs were done lately */
+	} jobs;                        /* dir_jobs.c */
+	struct dir_accounts *accounts; /* NULL at a follower */
 	bool is_stopping;
 	struct buffer line;      /* scratch of a broadcast */
 	bool began_empty;        /* the store had no records, and nobody knew of any, when this process came to it */
@@ -126,6 +128,8 @@ struct dir_session {
 
 	bool uses_registry;                      /* it may send the registry's long strings */
 	bool follows_registry;                   /* a daemon with a copy of the registry; set before it joins */
+	bool has_synced_registry;                /* its copy has been compared */
+	uint64_t join_asked_ms;                  /* when it first asked to join */
 	bool is_awaiting_registry;               /* nothing else is taken */
 	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */
 

@@ -14,6 +14,7 @@
 #include "clock.h"
 #include "instance.h"
 #include "links.h"
+#include "location.h"
 #include "log.h"
 #include "mailbox_list.h"
 #include "member_private.h"
@@ -158,6 +159,10 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 			j->waits_since_ms = now;
 		}
 		j->again_ms = now + AGAIN_MS;
+		return;
+	}
+	if (bytes_starts(text, BYTES_LIT(MUPDATE_SYNCING))) {
+		j->again_ms = now;
 		return;
 	}
 	if (bytes_starts(text, BYTES_LIT("[XRENEW] "))) {

@@ -1,0 +1,40 @@
+/* dir_accounts.h - keeps the accounts in the registry consistent with the directory's mailboxes and jobs
+ * (docs/internals/directory.md). On the loop. At a following mupdate server these functions do nothing. */
+#ifndef ROOST_DIRECTORY_DIR_ACCOUNTS_H
+#define ROOST_DIRECTORY_DIR_ACCOUNTS_H
+
+#include "dir_session.h"
+
+void dir_accounts_start(struct directory *d);
+void dir_accounts_stop(struct directory *d);
+/* After the registry's thread and the loop have ended. */
+void dir_accounts_free(struct directory *d);
+
+/* C has been decided, here or at another mupdate server. */
+void dir_accounts_noted(struct directory *d, struct change *c);
+/* A daemon has connected or left, or a server's record has changed. */
+void dir_accounts_daemons_changed(struct directory *d);
+/* The shared store may have been restored, so the servers' earlier reports prove nothing. */
+void dir_accounts_forget_reports(struct directory *d);
+
+enum admission {
+	ADMISSION_GRANTED,
+	ADMISSION_HELD,    /* leave the line in the input; the session is resumed later */
+	ADMISSION_REFUSED, /* answer NO with *REFUSAL_R, which is in the session's arena */
+};
+/* Whether the accounts allow the command LINE now. */
+enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_line *line, const char **refusal_r);
+
+/* Submit C, a CHANGE_JOB or CHANGE_JOB_DONE of S, after recording it in the registry. Takes C. */
+void dir_accounts_submit_job(struct dir_session *s, struct change *c);
+/* Whether the owner of INBOX has an account. */
+bool dir_accounts_has_owner(struct directory *d, struct bytes inbox);
+/* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */
+void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to);
+
+/* Append the daemons that accounts wait for, or that ignore them, to the status. */
+void dir_accounts_daemons_json(struct directory *d, struct buffer *to);
+/* Append the missing accounts to the status. Any thread. */
+void dir_accounts_missing_json(struct buffer *to);
+
+#endif

@@ -1,0 +1,98 @@
+/* dir_accounts_private.h - the state that the files of this folder share. On the loop unless noted. */
+#ifndef ROOST_DIRECTORY_DIR_ACCOUNTS_PRIVATE_H
+#define ROOST_DIRECTORY_DIR_ACCOUNTS_PRIVATE_H
+
+#include "dir_accounts.h"
+#include "inbox_plan.h"
+#include "job_log.h"
+#include "registry.h"
+
+#define DAEMON_RECORDS "daemon/"
+
+#define ACCOUNTS_RETRY_MS 1000
+#define ACCOUNTS_MAX_QUEUED 100000 /* users who await a check; beyond that, a scan finds them */
+#define ACCOUNTS_ROUND 256         /* users who are checked in one turn of the loop */
+
+/* Changes of the registry that the loop has yet to see. LOCK guards the rest. */
+struct registry_news {
+	pthread_mutex_t lock;
+	struct buffer keys; /* one a line */
+	bool is_posted, has_become_current, has_overflowed;
+};
+
+enum scan_phase { SCAN_IDLE, SCAN_MAILBOXES, SCAN_ACCOUNTS };
+
+struct dir_accounts {
+	struct directory *dir;
+	struct registry_news news;
+	bool has_been_current, are_kept;
+	struct timer *timer;
+	uint64_t due_ms;    /* of the timer; 0: stopped */
+	struct buffer held; /* ids of sessions, 8 bytes each */
+
+	bool have_daemons_changed;
+	size_t site_updates; /* in progress */
+	uint64_t site_retry_ms;
+
+	struct map reports; /* by server: see dir_inbox_scan.c */
+	struct map checks;  /* struct inbox_check by user */
+	struct list queue;  /* those that are due */
+	struct list delayed;
+	struct list deleting; /* those that may turn out to be renames */
+	struct map ending;    /* users whose deletion or rename is being committed */
+	struct map expected;  /* struct expectation by the old INBOX */
+	size_t inbox_updates; /* in progress */
+	struct {
+		enum scan_phase phase;
+		struct buffer at;
+		bool is_wanted;
+	} scan;
+
+	struct map jobs; /* struct tracked_job by id */
+};
+
+/* dir_accounts.c */
+/* Whether the cluster keeps accounts, and they can be changed now. */
+bool accounts_are_ready(const struct dir_accounts *a);
+/* Look for work after DELAY_MS at the latest. */
+void accounts_wake(struct dir_accounts *a, uint64_t delay_ms);
+void accounts_read_news(struct dir_accounts *a);
+/* As registry_update(), but DONE is called on the loop. */
+void accounts_update(struct dir_accounts *a, registry_update_fn *fn, registry_done_fn *done, void *arg);
+/* S takes no commands until the next look for work. */
+void accounts_hold(struct dir_accounts *a, struct dir_session *s);
+
+/* dir_site.c */
+void site_work(struct dir_accounts *a);
+
+/* dir_inboxes.c */
+/* Compare the account of USER with the record of the INBOX, after DELAY_MS. */
+void inboxes_check(struct dir_accounts *a, struct bytes user, uint64_t delay_ms);
+void inboxes_check_owner(struct dir_accounts *a, struct bytes mailbox);
+/* The INBOX FROM has been renamed to TO, or deleted if TO is empty, without the registry. */
+void inboxes_follow(struct dir_accounts *a, struct bytes from, struct bytes to);
+/* C is a decided CHANGE_RECORD. */
+void inboxes_noted(struct dir_accounts *a, const struct change *c);
+/* Whether the account of USER is about to be deleted or renamed. The check is then made due. */
+bool inboxes_hasten(struct dir_accounts *a, struct bytes user);
+void inboxes_work(struct dir_accounts *a);
+void inboxes_fini(struct dir_accounts *a);
+
+/* dir_inbox_scan.c */
+/* C is a decided CHANGE_TOLD. */
+void scan_note_report(struct dir_accounts *a, const struct change *c);
+/* What the directory's records prove about SERVER. */
+struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes server);
+/* Queue some checks. */
+void scan_work(struct dir_accounts *a);
+
+/* dir_job_sync.c */
+/* The registry has, or had, the job ID. */
+void jobs_track(struct dir_accounts *a, struct bytes id);
+void jobs_noted(struct dir_accounts *a, struct change *c);
+/* Repair the differences between the directory's jobs and the registry's. Returns whether the directory's may be sent
+ * to a member. IS_URGENT: a member is waiting for that. */
+bool jobs_sync(struct dir_accounts *a, bool is_urgent);
+void jobs_fini(struct dir_accounts *a);
+
+#endif

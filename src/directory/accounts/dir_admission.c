@@ -1,0 +1,147 @@
+/* dir_admission.c - the commands that accounts can delay or refuse: joining, and claiming an INBOX. */
+#include "dir_accounts_private.h"
+#include "dir_jobs_private.h"
+#include "location.h"
+#include "missing.h"
+#include "node_line.h"
+#include "option_words.h"
+#include "record_store.h"
+
+/* A registry that cannot be synchronized must not keep a server without a master. */
+#define JOIN_PATIENCE_MS 30000
+
+static bool has_logged_job(const struct dir_accounts *a)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&a->dir->jobs.open, &it, &key, &value);) {
+		if (a->are_kept || option_words_find(((const struct open_job *)value)->job.options, "change").n > 0)
+			return true;
+	}
+	return false;
+}
+
+/* A member acts on the jobs that it receives when it joins, and then reports its mailboxes. The registry has to be
+ * current for both, because the directory may be empty or old. */
+static enum admission admit_member(struct dir_accounts *a, struct dir_session *s, const struct mupdate_line *line,
+                                   const char **refusal_r)
+{
+	const uint64_t now = loop_now_ms(a->dir->loop);
+	struct node_line claim;
+	bool is_current;
+
+	if (s->server == NULL || !node_line_read(line, &claim) || claim.server.n == 0)
+		return ADMISSION_GRANTED;
+	if (s->join_asked_ms == 0)
+		s->join_asked_ms = now;
+	if (now > s->join_asked_ms + JOIN_PATIENCE_MS)
+		return ADMISSION_GRANTED;
+	accounts_read_news(a);
+	is_current = a->has_been_current && registry_is_current();
+	/* The synchronization uses this connection, so the session cannot be held for it. */
+	if (s->follows_registry && (has_logged_job(a) ? !is_current || !s->has_synced_registry
+	                                              : !is_current && !bytes_equal_str(claim.epoch, "0"))) {
+		*refusal_r = MUPDATE_SYNCING "the registry is not synchronized yet";
+		return ADMISSION_REFUSED;
+	}
+	if (is_current ? !a->are_kept || jobs_sync(a, true) : !has_logged_job(a))
+		return ADMISSION_GRANTED;
+	accounts_hold(a, s);
+	return ADMISSION_HELD;
+}
+
+static bool has_record(struct directory *d, struct bytes name)
+{
+	struct fault why;
+	struct record record;
+	struct kv_txn *t = kv_read(d->kv, &why);
+	const bool has = t == NULL || record_get(t, name, &record) != KV_OK || record.state != RECORD_NONE;
+
+	kv_end(&t);
+	return has;
+}
+
+/* Why SERVER must not have the INBOX of USER, which has no record. NULL: it may. */
+static const char *claim_refusal(struct dir_session *s, struct registry_txn *t, struct bytes user, struct bytes server,
+                                 bool is_creation)
+{
+	struct buffer text = { 0 };
+	struct account account;
+	struct job job;
+	struct fault why;
+	const char *refusal;
+
+	if (job_log_find_by_user(t, user, &job)) {
+		if (!is_creation || job_is_move(&job))
+			return NULL;
+		job_write_refusal(&text, &job);
+	} else if (!inbox_account(t, user, &account)) {
+		/* The name may also be another spelling of an account's. */
+		if (!is_creation || account_by_name(t, s->dir->config, user, &account) ||
+		    account_check_name_free(t, s->dir->config, user, &why))
+			return NULL;
+		buffer_add_str(&text, why.what);
+	} else if (account.state == ACCOUNT_EMPTY || location_same_server(bytes_of(account.server), server) ||
+	           account_is_missing(t, &account)) {
+		return NULL;
+	} else {
+		buffer_addf(&text, "the home of %s is %s", account.name, account.server);
+	}
+	refusal = arena_printf(&s->arena, "[INUSE] %.*s", BYTES_FMT(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return refusal;
+}
+
+static enum admission admit_inbox(struct dir_accounts *a, struct dir_session *s, const struct mupdate_line *line,
+                                  const char **refusal_r)
+{
+	const bool is_creation = bytes_equal_str(line->word, "RESERVE") && !s->is_telling;
+	struct buffer user = { 0 };
+	enum admission result = ADMISSION_GRANTED;
+	struct registry_txn *t;
+
+	/* An administrator may activate any record, and the state table decides about existing ones. */
+	if ((s->server == NULL && !is_creation) || has_record(a->dir, line->args[0]) ||
+	    dir_move_has(a->dir, line->args[0]))
+		return ADMISSION_GRANTED;
+	(void)inbox_owner(line->args[0], &user);
+	if (accounts_are_ready(a) && inboxes_hasten(a, buffer_bytes(&user))) {
+		accounts_hold(a, s);
+		result = ADMISSION_HELD;
+	} else {
+		t = registry_read();
+		*refusal_r = claim_refusal(s, t, buffer_bytes(&user), location_of(line->args[1]).server, is_creation);
+		result = *refusal_r != NULL ? ADMISSION_REFUSED : ADMISSION_GRANTED;
+		registry_end(&t);
+	}
+	buffer_fini(&user);
+	return result;
+}
+
+enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_line *line, const char **refusal_r)
+{
+	struct dir_accounts *a = s->dir->accounts;
+
+	if (a == NULL)
+		return ADMISSION_GRANTED;
+	if (bytes_equal_str(line->word, "XSERVE") || bytes_equal_str(line->word, "XJOIN"))
+		return admit_member(a, s, line, refusal_r);
+	if (a->are_kept && (bytes_equal_str(line->word, "RESERVE") || bytes_equal_str(line->word, "ACTIVATE")) &&
+	    job_is_inbox(line->args[0]))
+		return admit_inbox(a, s, line, refusal_r);
+	return ADMISSION_GRANTED;
+}
+
+bool dir_accounts_has_owner(struct directory *d, struct bytes inbox)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer user = { 0 };
+	struct account account;
+	const bool has = d->accounts != NULL && inbox_owner(inbox, &user) &&
+	                 inbox_account(t, buffer_bytes(&user), &account);
+
+	buffer_fini(&user);
+	registry_end(&t);
+	return has;
+}

@@ -1,0 +1,146 @@
+/* dir_inbox_scan.c - after a server's report, all INBOXes and all accounts are checked in the background. */
+#include "dir_accounts_private.h"
+#include "json.h"
+#include "missing.h"
+#include "record_store.h"
+
+#define STEP_RECORDS 2048
+#define STATUS_MAX_COUNTED 1000
+#define STATUS_MAX_NAMED 5
+
+/* The values of dir_accounts.reports. */
+static char reported, given_up;
+
+void scan_note_report(struct dir_accounts *a, const struct change *c)
+{
+	if (!c->is_ok)
+		return;
+	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
+	if (map_put(&a->reports, c->server, c->member.n > 0 ? &reported : &given_up) != &reported || c->member.n == 0 ||
+	    a->dir->etcd != NULL || dir_is_awaited(a->dir, registry_server(&a->dir->registry, c->server, true)))
+		a->scan.is_wanted = true;
+	accounts_wake(a, 0);
+}
+
+struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes server)
+{
+	const struct server *s = registry_server(&a->dir->registry, server, false);
+	const char *report = s != NULL ? map_get(&a->reports, bytes_of(s->name)) : NULL;
+	const bool is_awaited = s != NULL && dir_is_awaited(a->dir, s);
+	/* Cyrus reports only when it starts. */
+	const bool is_foreign = s == NULL || s->is_foreign || (s->epoch == 0 && list_is_empty(&s->members));
+
+	return (struct server_facts){
+		.is_foreign = is_foreign,
+		.is_reported = !is_awaited && (is_foreign || report == &reported),
+		.is_complete = !is_awaited && (is_foreign || report != NULL || !dir_is_configured(a->dir, s->name)),
+	};
+}
+
+static void remember_position(struct dir_accounts *a, struct bytes key)
+{
+	buffer_clear(&a->scan.at);
+	buffer_add(&a->scan.at, key);
+}
+
+/* Returns whether more follow. */
+static bool scan_mailboxes(struct dir_accounts *a)
+{
+	struct record_cursor c;
+	struct record record;
+	struct bytes name;
+	struct fault why;
+	struct kv_txn *t = kv_read(a->dir->kv, &why);
+	size_t records = 0, inboxes = 0;
+	bool has_more;
+
+	if (t == NULL)
+		return true;
+	record_cursor_open(t, buffer_bytes(&a->scan.at), false, &c);
+	while ((has_more = record_cursor_get(&c, &name, &record)) && records++ < STEP_RECORDS &&
+	       inboxes < ACCOUNTS_ROUND) {
+		if (record.state == RECORD_ACTIVE && job_is_inbox(name)) {
+			inboxes_check_owner(a, name);
+			inboxes++;
+		}
+		record_cursor_next(&c);
+	}
+	if (has_more)
+		remember_position(a, name);
+	(void)record_cursor_close(&c);
+	kv_end(&t);
+	return has_more;
+}
+
+struct account_step {
+	struct dir_accounts *accounts;
+	size_t count;
+};
+
+static bool check_account(void *arg, struct bytes id, const json_t *record)
+{
+	struct account_step *step = arg;
+	struct account account;
+
+	account_from_record("", record, &account);
+	if (account.state == ACCOUNT_ACTIVE)
+		inboxes_check(step->accounts, bytes_of(account.name), 0);
+	remember_position(step->accounts, id);
+	return ++step->count < ACCOUNTS_ROUND;
+}
+
+/* Returns whether more may follow. */
+static bool scan_accounts(struct dir_accounts *a)
+{
+	struct account_step step = { a, 0 };
+	struct registry_txn *t = registry_read();
+
+	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, bytes_of(registry_copy(t, buffer_bytes(&a->scan.at))),
+	              check_account, &step);
+	registry_end(&t);
+	return step.count == ACCOUNTS_ROUND;
+}
+
+void scan_work(struct dir_accounts *a)
+{
+	if (a->scan.phase == SCAN_IDLE && a->scan.is_wanted) {
+		a->scan.is_wanted = false;
+		a->scan.phase = SCAN_MAILBOXES;
+	}
+	if (a->scan.phase == SCAN_IDLE || (a->scan.phase == SCAN_MAILBOXES ? scan_mailboxes(a) : scan_accounts(a)))
+		return;
+	a->scan.phase = a->scan.phase == SCAN_MAILBOXES ? SCAN_ACCOUNTS : SCAN_IDLE;
+	buffer_clear(&a->scan.at);
+}
+
+struct missing_summary {
+	struct buffer *to;
+	size_t count;
+};
+
+static bool summarize(void *arg, const struct account *account, uint64_t since_us)
+{
+	struct missing_summary *summary = arg;
+
+	(void)since_us;
+	if (summary->count++ < STATUS_MAX_NAMED) {
+		json_sep(summary->to);
+		json_add_text(summary->to, bytes_of(account->name));
+	}
+	return summary->count < STATUS_MAX_COUNTED;
+}
+
+void dir_accounts_missing_json(struct buffer *to)
+{
+	struct missing_summary summary = { to, 0 };
+	struct registry_txn *t = registry_read();
+
+	json_key(to, "missing_accounts");
+	buffer_add_str(to, "{\"names\":[");
+	accounts_list_missing(t, summarize, &summary);
+	buffer_add_u8(to, ']');
+	json_key_u64(to, "count", summary.count);
+	json_key_bool(to, "more", summary.count == STATUS_MAX_COUNTED);
+	buffer_add_u8(to, '}');
+	registry_end(&t);
+}

@@ -1,0 +1,410 @@
+/* dir_inboxes.c - the queue of users whose account and INBOX have to be compared. A round checks some of them, and the
+ * next one begins when all its updates have ended, so a user's checks never overlap. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "dir_accounts_private.h"
+#include "location.h"
+#include "log.h"
+#include "record_store.h"
+
+#define POLL_MS 20
+/* Cyrus renames a mailbox with DELETE, RESERVE and ACTIVATE on a connection of its own. A deletion therefore counts
+ * only when the connection ends, or after this time. */
+#define CYRUS_RENAME_MS 1000
+#define EXPECTATION_MS 10000
+#define MAX_EXPECTATIONS 1000
+
+struct inbox_check {
+	struct list in_queue;
+	struct dir_accounts *accounts;
+	struct arena arena;
+	struct bytes user, new_user;
+	struct bytes deleted_at; /* the server of the deleted record; empty: any */
+	struct inbox_events events;
+	uint64_t due_ms;  /* 0: it is in the queue */
+	uint64_t session; /* that deleted the INBOX, and may yet reserve a new name */
+	struct inbox_plan plan;
+};
+
+/* A rename or deletion that is not a job. */
+struct expectation {
+	char *to; /* empty for a deletion */
+	uint64_t until_ms;
+};
+
+static void free_check(struct inbox_check *k)
+{
+	arena_fini(&k->arena);
+	free(k);
+}
+
+static void schedule(struct dir_accounts *a, struct inbox_check *k, uint64_t delay_ms)
+{
+	list_remove(&k->in_queue);
+	k->due_ms = delay_ms > 0 ? loop_now_ms(a->dir->loop) + delay_ms : 0;
+	list_push(delay_ms == 0 ? &a->queue : k->session != 0 ? &a->deleting : &a->delayed, &k->in_queue);
+	accounts_wake(a, k->session != 0 && delay_ms > 0 ? POLL_MS : delay_ms);
+}
+
+static struct inbox_check *add_check(struct dir_accounts *a, struct bytes user, uint64_t delay_ms)
+{
+	struct inbox_check *k = map_get(&a->checks, user);
+
+	if (k == NULL) {
+		k = must_calloc(1, sizeof(*k));
+		k->accounts = a;
+		k->user = arena_copy(&k->arena, user);
+		list_init(&k->in_queue);
+		(void)map_put(&a->checks, user, k);
+		schedule(a, k, delay_ms);
+	} else if (delay_ms == 0 && k->due_ms != 0 && k->session == 0) {
+		schedule(a, k, 0);
+	}
+	return k;
+}
+
+void inboxes_check(struct dir_accounts *a, struct bytes user, uint64_t delay_ms)
+{
+	if (a->checks.n >= ACCOUNTS_MAX_QUEUED || !a->are_kept)
+		a->scan.is_wanted = true;
+	else
+		(void)add_check(a, user, delay_ms);
+}
+
+void inboxes_check_owner(struct dir_accounts *a, struct bytes mailbox)
+{
+	struct buffer user = { 0 };
+
+	if (inbox_owner(mailbox, &user))
+		inboxes_check(a, buffer_bytes(&user), 0);
+	buffer_fini(&user);
+}
+
+static struct inbox_check *check_of(struct dir_accounts *a, struct bytes inbox)
+{
+	struct buffer user = { 0 };
+	struct inbox_check *k;
+
+	(void)inbox_owner(inbox, &user);
+	k = add_check(a, buffer_bytes(&user), 0);
+	buffer_fini(&user);
+	return k;
+}
+
+static void set_new_user(struct inbox_check *k, struct bytes inbox)
+{
+	struct buffer user = { 0 };
+
+	(void)inbox_owner(inbox, &user);
+	k->new_user = arena_copy(&k->arena, buffer_bytes(&user));
+	buffer_fini(&user);
+}
+
+/* Renames and deletions without a job. */
+
+void inboxes_follow(struct dir_accounts *a, struct bytes from, struct bytes to)
+{
+	struct inbox_check *k = check_of(a, from);
+
+	k->events.is_deleted = k->events.is_announced = true;
+	set_new_user(k, to);
+}
+
+static void drop_expectation(struct dir_accounts *a, struct bytes from)
+{
+	struct expectation *e = map_take(&a->expected, from);
+
+	if (e == NULL)
+		return;
+	inboxes_check_owner(a, bytes_of(e->to));
+	free(e->to);
+	free(e);
+}
+
+void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to)
+{
+	struct dir_accounts *a = d->accounts;
+	struct expectation *e;
+
+	if (a == NULL || !a->are_kept || a->expected.n >= MAX_EXPECTATIONS)
+		return;
+	drop_expectation(a, from);
+	e = must_alloc(sizeof(*e));
+	*e = (struct expectation){ bytes_to_str(to), loop_now_ms(d->loop) + EXPECTATION_MS };
+	(void)map_put(&a->expected, from, e);
+	accounts_wake(a, EXPECTATION_MS);
+}
+
+static void expire_expectations(struct dir_accounts *a)
+{
+	struct bytes from;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &from, &value);) {
+		if (((const struct expectation *)value)->until_ms <= loop_now_ms(a->dir->loop))
+			drop_expectation(a, from);
+		else
+			accounts_wake(a, ACCOUNTS_RETRY_MS);
+	}
+}
+
+/* Whether an existing account is about to get INBOX by a rename. */
+static bool is_expected(const struct dir_accounts *a, struct bytes inbox)
+{
+	struct bytes from;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &from, &value);) {
+		if (bytes_equal_str(inbox, ((const struct expectation *)value)->to))
+			return true;
+	}
+	return false;
+}
+
+static void note_deletion(struct dir_accounts *a, const struct change *c)
+{
+	const struct bytes server = location_of(c->before.location).server;
+	const struct expectation *e = map_get(&a->expected, c->name);
+	struct inbox_check *k = check_of(a, c->name);
+
+	/* An administrator who removes the record of a Roost server has not deleted the user. */
+	if (c->server.n == 0 && !scan_server_facts(a, server).is_foreign)
+		return;
+	k->events.is_deleted = true;
+	k->deleted_at = arena_copy(&k->arena, server);
+	if (!c->has_joined) {
+		k->session = c->session;
+		schedule(a, k, CYRUS_RENAME_MS);
+	} else if (e != NULL) {
+		inboxes_follow(a, c->name, bytes_of(e->to));
+		drop_expectation(a, c->name);
+	}
+}
+
+/* The write C follows its session's deletion of an INBOX. */
+static void end_deletion(struct dir_accounts *a, const struct change *c)
+{
+	LIST_EACH(at, &a->deleting)
+	{
+		struct inbox_check *k = LIST_OBJECT(at, struct inbox_check, in_queue);
+
+		if (k->session != c->session)
+			continue;
+		if (c->command == RECORD_RESERVE && c->is_ok && job_is_inbox(c->name) &&
+		    location_same_server(location_of(c->location).server, k->deleted_at))
+			set_new_user(k, c->name);
+		k->session = 0;
+		schedule(a, k, 0);
+	}
+}
+
+bool inboxes_hasten(struct dir_accounts *a, struct bytes user)
+{
+	struct inbox_check *k = map_get(&a->checks, user);
+
+	if (k == NULL || !k->events.is_deleted)
+		return map_get(&a->ending, user) != NULL;
+	k->session = 0;
+	schedule(a, k, 0);
+	return true;
+}
+
+/* Cyrus may log in as an administrator, and also activates the mailboxes that it has transferred. */
+static bool is_activation(struct dir_accounts *a, const struct change *c)
+{
+	if (c->command != RECORD_ACTIVATE || c->after.state != RECORD_ACTIVE)
+		return false;
+	if (c->server.n > 0)
+		return c->before.state != RECORD_ACTIVE;
+	return scan_server_facts(a,
+	                         location_of(c->before.state != RECORD_NONE ? c->before.location : c->location).server)
+	        .is_foreign;
+}
+
+void inboxes_noted(struct dir_accounts *a, const struct change *c)
+{
+	/* The mupdate server that has received a write looks after the account. */
+	if (c->session == 0 || !a->are_kept || c->is_ignored)
+		return;
+	end_deletion(a, c);
+	if (!c->is_ok || !job_is_inbox(c->name))
+		return;
+	if (c->is_report || a->checks.n >= ACCOUNTS_MAX_QUEUED) {
+		/* A scan follows a server's first report. */
+		if (!c->is_report || scan_server_facts(a, c->server).is_reported)
+			inboxes_check_owner(a, c->name);
+	} else if (c->command == RECORD_DELETE && c->before.state == RECORD_ACTIVE) {
+		note_deletion(a, c);
+	} else if (is_activation(a, c)) {
+		check_of(a, c->name)->events.is_activated = true;
+	} else if (c->command != RECORD_RESERVE) {
+		inboxes_check_owner(a, c->name);
+	}
+}
+
+/* Rounds. */
+
+/* The mupdate server's configuration need not have `virtdomains`, so both forms of the name are tried. False: the
+ * directory cannot be read. */
+static bool find_inbox(struct kv_txn *kv, struct inbox_check *k, struct inbox_facts *f, bool *has_job_r)
+{
+	const int forms = bytes_find(k->user, '@') < k->user.n ? 2 : 1;
+	struct buffer name = { 0 };
+	struct job job;
+	bool ok = true;
+
+	for (int i = 0; ok && i < forms && f->record.state == RECORD_NONE; i++) {
+		buffer_clear(&name);
+		inbox_name(k->user, i == 0, &name);
+		f->mailbox = arena_copy(&k->arena, buffer_bytes(&name));
+		ok = record_get(kv, f->mailbox, &f->record) == KV_OK && job_get(kv, f->mailbox, &job) == KV_OK;
+		*has_job_r = *has_job_r || (ok && job.id.n > 0);
+	}
+	buffer_fini(&name);
+	if (ok)
+		f->record = (struct record){ f->record.state, arena_copy(&k->arena, f->record.location), BYTES_NONE };
+	return ok;
+}
+
+static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_check *k)
+{
+	struct inbox_facts f = { .user = k->user, .events = k->events, .new_user = k->new_user };
+	struct registry_txn *t;
+	struct account account;
+	bool has_job = false;
+
+	k->plan.action = INBOX_KEEP;
+	if (!find_inbox(kv, k, &f, &has_job) || has_job || is_expected(a, f.mailbox))
+		return;
+	t = registry_read();
+	f.server = scan_server_facts(a, location_of(f.record.location).server);
+	if (inbox_account(t, k->user, &account)) {
+		f.home = scan_server_facts(a, bytes_of(account.server));
+		if (k->deleted_at.n > 0 && !location_same_server(k->deleted_at, bytes_of(account.server)))
+			f.events.is_deleted = false;
+	}
+	k->plan = inbox_plan_make(t, &f);
+	if (registry_has_failed(t, NULL))
+		k->plan.action = INBOX_KEEP;
+	registry_end(&t);
+}
+
+static bool apply_plan(void *arg, struct registry_txn *t, struct fault *why)
+{
+	return inbox_plan_apply(t, &((const struct inbox_check *)arg)->plan, why);
+}
+
+static void retry(struct dir_accounts *a, const struct inbox_check *failed)
+{
+	struct inbox_check *k = add_check(a, failed->user, ACCOUNTS_RETRY_MS);
+
+	k->events.is_activated = k->events.is_activated || failed->events.is_activated;
+	if (!failed->events.is_deleted)
+		return;
+	k->events = failed->events;
+	k->new_user = arena_copy(&k->arena, failed->new_user);
+	k->deleted_at = arena_copy(&k->arena, failed->deleted_at);
+}
+
+static void plan_applied(void *arg, const struct fault *why)
+{
+	struct inbox_check *k = arg;
+	struct dir_accounts *a = k->accounts;
+
+	a->inbox_updates--;
+	(void)map_take(&a->ending, k->user);
+	if (why != NULL && (why->kind == FAULT_TRANSIENT || why->kind == FAULT_OPERATOR))
+		retry(a, k);
+	else if (why != NULL)
+		log_event(LOG_WARNING, "directory.account.refused", LOG_BYTES("user", k->user), LOG_FAULT(why));
+	else if (k->plan.action == INBOX_MARK_MISSING)
+		log_event(LOG_ERROR, "directory.account.missing", LOG_BYTES("user", k->user));
+	else if (k->plan.action == INBOX_RENAME || k->plan.action == INBOX_DELETE)
+		log_event(LOG_INFO, "directory.account.followed", LOG_BYTES("user", k->user),
+		          LOG_BYTES("to", k->new_user));
+	free_check(k);
+}
+
+static void run_round(struct dir_accounts *a)
+{
+	struct fault why;
+	struct kv_txn *kv = kv_read(a->dir->kv, &why);
+	bool is_renaming = false;
+	struct list *at;
+
+	/* A rename ends the round, because the new name must not be adopted meanwhile. */
+	for (size_t n = 0; kv != NULL && !is_renaming && n < ACCOUNTS_ROUND && (at = list_shift(&a->queue)) != NULL;
+	     n++) {
+		struct inbox_check *k = LIST_OBJECT(at, struct inbox_check, in_queue);
+
+		(void)map_take(&a->checks, k->user);
+		make_plan(a, kv, k);
+		if (k->plan.action == INBOX_KEEP) {
+			free_check(k);
+			continue;
+		}
+		is_renaming = k->plan.action == INBOX_RENAME;
+		if (k->events.is_deleted)
+			(void)map_put(&a->ending, k->user, k);
+		a->inbox_updates++;
+		accounts_update(a, apply_plan, plan_applied, k);
+	}
+	if (a->inbox_updates == 0 && (!list_is_empty(&a->queue) || a->scan.phase != SCAN_IDLE || a->scan.is_wanted))
+		accounts_wake(a, kv != NULL ? 1 : ACCOUNTS_RETRY_MS);
+	kv_end(&kv);
+}
+
+static void queue_due_checks(struct dir_accounts *a)
+{
+	const uint64_t now = loop_now_ms(a->dir->loop);
+
+	LIST_EACH(at, &a->deleting)
+	{
+		struct inbox_check *k = LIST_OBJECT(at, struct inbox_check, in_queue);
+
+		if (k->due_ms > now && dir_session_find(a->dir, k->session) != NULL) {
+			accounts_wake(a, POLL_MS);
+			continue;
+		}
+		k->session = 0;
+		schedule(a, k, 0);
+	}
+	/* These have equal delays, and must not crowd out the checks that clients wait for. */
+	for (size_t n = 0; !list_is_empty(&a->delayed); n++) {
+		struct inbox_check *k = LIST_OBJECT(a->delayed.next, struct inbox_check, in_queue);
+
+		if (k->due_ms > now || n == ACCOUNTS_ROUND / 2) {
+			accounts_wake(a, k->due_ms > now ? k->due_ms - now : 1);
+			return;
+		}
+		schedule(a, k, 0);
+	}
+}
+
+void inboxes_work(struct dir_accounts *a)
+{
+	if (a->inbox_updates > 0)
+		return;
+	expire_expectations(a);
+	queue_due_checks(a);
+	if (list_is_empty(&a->queue))
+		scan_work(a);
+	run_round(a);
+}
+
+void inboxes_fini(struct dir_accounts *a)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&a->checks, &it, &key, &value);)
+		free_check(value);
+	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &key, &value);) {
+		free(((struct expectation *)value)->to);
+		free(value);
+	}
+	map_fini(&a->checks);
+	map_fini(&a->expected);
+	map_fini(&a->ending);
+}

@@ -1,0 +1,222 @@
+/* dir_site.c - creates "site/id" once every daemon follows the registry. The records "daemon/SERVER/MEMBER" and
+ * "daemon//FRONTEND" remember what was last seen, for daemons that are down or connected to another mupdate server. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "dir_accounts_private.h"
+#include "json.h"
+#include "log.h"
+#include "option_words.h"
+#include "words.h"
+
+/* What is known of all daemons. */
+struct survey {
+	struct directory *dir;
+	struct registry_txn *t;
+	struct arena arena;
+	struct buffer awaited, released; /* JSON strings, separated by commas */
+	size_t following;
+	bool has_history; /* a member knows a term from before it joined */
+};
+
+struct daemon_note {
+	struct dir_accounts *accounts;
+	char *key; /* NULL: the update creates the site */
+	bool follows;
+	char id[ACCOUNT_ID_LENGTH + 1]; /* empty: the site existed */
+};
+
+static void add_name(struct buffer *to, struct bytes name)
+{
+	json_sep(to);
+	json_add_text(to, name);
+}
+
+static const json_t *daemon_record(struct survey *v, const char *server, struct bytes name)
+{
+	return registry_peek(v->t, DAEMON_RECORDS,
+	                     bytes_of(arena_printf(&v->arena, "%s/%.*s", server, BYTES_FMT(name))));
+}
+
+/* NODE is NULL for a member that has not joined since this process started. */
+static void survey_daemon(struct survey *v, const char *server, struct bytes name, const struct node *node)
+{
+	const json_t *record = daemon_record(v, server, name);
+	const struct dir_session *s = node != NULL ? dir_session_find(v->dir, node->session) : NULL;
+
+	if (s != NULL ? s->follows_registry : registry_flag(record, "follows")) {
+		v->following++;
+		return;
+	}
+	add_name(&v->awaited, name);
+	if (s != NULL || (node != NULL && node->session != 0 && record != NULL))
+		add_name(&v->released, name);
+}
+
+static bool count_member(void *count, struct bytes name, const json_t *record)
+{
+	(void)name;
+	(void)record;
+	++*(uint64_t *)count;
+	return true;
+}
+
+/* A member that is down and not in sync is known only from the number of members that its partners report. */
+static bool lacks_members(struct survey *v, const struct server *server, uint64_t known)
+{
+	uint64_t recorded = 0, reported;
+
+	registry_list(v->t, DAEMON_RECORDS, bytes_of(arena_printf(&v->arena, "%s/", server->name)), BYTES_NONE,
+	              count_member, &recorded);
+	LIST_EACH(at, &server->members)
+	{
+		const struct member *m = LIST_OBJECT(at, struct member, in_server);
+
+		if (m->claim_epoch > 0 &&
+		    bytes_to_u64(option_words_find(bytes_of(m->node.options), "members"), UINT64_MAX, &reported) &&
+		    reported > known && reported > recorded)
+			return true;
+	}
+	return false;
+}
+
+static void survey_server(struct survey *v, struct server *server)
+{
+	struct bytes in_sync = bytes_of(server->in_sync), name;
+	uint64_t known = 0;
+
+	LIST_EACH(at, &server->members)
+	{
+		const struct member *m = LIST_OBJECT(at, struct member, in_server);
+
+		survey_daemon(v, server->name, bytes_of(m->node.name), &m->node);
+		v->has_history = v->has_history || m->claim_epoch > 0;
+		known++;
+	}
+	while (words_next(&in_sync, &name)) {
+		if (server_member(server, name, false) != NULL)
+			continue;
+		survey_daemon(v, server->name, name, NULL);
+		known++;
+	}
+	if (lacks_members(v, server, known))
+		add_name(&v->awaited, bytes_of(arena_printf(&v->arena, "another member of %s", server->name)));
+}
+
+static void survey_begin(struct directory *d, struct survey *v)
+{
+	struct bytes name;
+	void *value;
+
+	*v = (struct survey){ .dir = d, .t = registry_read() };
+	for (struct map_iter it = { 0 }; map_next(&d->registry.fronts, &it, &name, &value);)
+		survey_daemon(v, "", name, value);
+	for (struct map_iter it = { 0 }; map_next(&d->registry.servers, &it, &name, &value);) {
+		struct server *server = value;
+
+		if (!server->is_foreign && dir_is_configured(d, server->name))
+			survey_server(v, server);
+	}
+	/* A directory that was lost knows nothing about the members of these. */
+	for (struct map_iter it = { 0 }; v->has_history && map_next(&d->registry.servers, &it, &name, &value);) {
+		const struct server *server = value;
+
+		if (!server->is_foreign && dir_is_awaited(d, server) && server->epoch == 0 &&
+		    list_is_empty(&server->members))
+			add_name(&v->awaited, name);
+	}
+}
+
+static void survey_end(struct survey *v)
+{
+	registry_end(&v->t);
+	arena_fini(&v->arena);
+	buffer_fini(&v->awaited);
+	buffer_fini(&v->released);
+}
+
+void dir_accounts_daemons_json(struct directory *d, struct buffer *to)
+{
+	struct survey v;
+	bool are_kept;
+
+	if (d->accounts == NULL)
+		return;
+	are_kept = d->accounts->are_kept;
+	survey_begin(d, &v);
+	json_key_bool(to, "keeps_accounts", are_kept);
+	json_key(to, are_kept ? "ignoring_accounts" : "accounts_wait_for");
+	buffer_add_u8(to, '[');
+	buffer_add(to, buffer_bytes(are_kept ? &v.released : &v.awaited));
+	buffer_add_u8(to, ']');
+	survey_end(&v);
+}
+
+static bool write_note(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct daemon_note *n = arg;
+
+	(void)why;
+	n->id[0] = '\0';
+	if (n->key != NULL) {
+		(void)json_object_set_new(registry_edit(t, DAEMON_RECORDS, bytes_of(n->key)), "follows",
+		                          json_boolean(n->follows));
+	} else if (registry_get(t, SITE_RECORDS, BYTES_LIT("id")) == NULL) {
+		account_new_id(n->id);
+		registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT("id")), "id", bytes_of(n->id));
+	}
+	return true;
+}
+
+static void note_written(void *arg, const struct fault *why)
+{
+	struct daemon_note *n = arg;
+
+	n->accounts->site_updates--;
+	if (why != NULL)
+		n->accounts->site_retry_ms = loop_now_ms(n->accounts->dir->loop) + ACCOUNTS_RETRY_MS;
+	else if (n->id[0] != '\0')
+		log_event(LOG_INFO, "directory.accounts.enabled", LOG_STR("site", n->id));
+	free(n->key);
+	free(n);
+}
+
+/* Takes KEY. */
+static void submit_note(struct dir_accounts *a, char *key, bool follows)
+{
+	struct daemon_note *n = must_alloc(sizeof(*n));
+
+	*n = (struct daemon_note){ .accounts = a, .key = key, .follows = follows };
+	a->site_updates++;
+	accounts_update(a, write_note, note_written, n);
+}
+
+static void remember_daemon(void *arg, struct node *node)
+{
+	struct survey *v = arg;
+	const struct dir_session *s = dir_session_find(v->dir, node->session);
+	const json_t *record = s != NULL ? daemon_record(v, node->server, bytes_of(node->name)) : NULL;
+
+	if (s != NULL && (record == NULL || registry_flag(record, "follows") != s->follows_registry))
+		submit_note(v->dir->accounts, must_printf("%s/%s", node->server, node->name), s->follows_registry);
+}
+
+void site_work(struct dir_accounts *a)
+{
+	const uint64_t now = loop_now_ms(a->dir->loop);
+	struct survey v;
+
+	if (!a->have_daemons_changed || a->site_updates > 0)
+		return;
+	if (now < a->site_retry_ms) {
+		accounts_wake(a, a->site_retry_ms - now);
+		return;
+	}
+	survey_begin(a->dir, &v);
+	if (!a->are_kept && v.awaited.n == 0 && v.following > 0 && !registry_has_failed(v.t, NULL))
+		submit_note(a, NULL, false);
+	registry_each(&a->dir->registry, remember_daemon, &v);
+	a->have_daemons_changed = a->site_updates > 0;
+	survey_end(&v);
+}

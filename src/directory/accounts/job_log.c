@@ -1,0 +1,247 @@
+/* job_log.c - a job's record only advances, so updates may be repeated and may arrive in any order. */
+#include "job_log.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "change.h"
+#include "inbox_plan.h"
+#include "location.h"
+#include "missing.h"
+#include "option_words.h"
+#include "words.h"
+
+/* The owner of MAILBOX, which belongs to T; empty if it is shared. */
+static struct bytes owner_of(struct registry_txn *t, struct bytes mailbox)
+{
+	struct buffer user = { 0 };
+	const char *copy;
+
+	(void)inbox_owner(mailbox, &user);
+	copy = registry_copy(t, buffer_bytes(&user));
+	buffer_fini(&user);
+	return bytes_of(copy);
+}
+
+static struct bytes field(struct registry_txn *t, const json_t *record, const char *name)
+{
+	return bytes_of(registry_copy(t, bytes_of(registry_text(record, name))));
+}
+
+enum job_log_state job_log_find(struct registry_txn *t, struct bytes id, struct job *job_r)
+{
+	const json_t *r = registry_get(t, JOB_RECORDS, id);
+
+	if (r == NULL)
+		return registry_version(t, JOB_RECORDS, id) != 0 ? JOB_FINISHED : JOB_UNLOGGED;
+	*job_r = (struct job){ .id = bytes_of(registry_copy(t, id)),
+		               .from = field(t, r, "mailbox"),
+		               .to = field(t, r, "new_mailbox"),
+		               .options = field(t, r, "options"),
+		               .missing = field(t, r, "waits_for"),
+		               .move = { .source = field(t, r, "source"),
+		                         .target = field(t, r, "target"),
+		                         .is_moved = registry_flag(r, "moved"),
+		                         .location = field(t, r, "location"),
+		                         .attempt = registry_number(r, "attempt") } };
+	return JOB_OPEN;
+}
+
+bool job_log_find_by_user(struct registry_txn *t, struct bytes user, struct job *job_r)
+{
+	const json_t *busy = user.n > 0 ? registry_get(t, BUSY_RECORDS, user) : NULL;
+
+	return busy != NULL && job_log_find(t, field(t, busy, "job"), job_r) == JOB_OPEN;
+}
+
+/* Write JOB's record and claim its users' names, or remove both if it waits for no server. */
+static void store(struct registry_txn *t, const struct job *job)
+{
+	const struct bytes users[] = { owner_of(t, job->from), owner_of(t, job->to) };
+	json_t *r;
+
+	for (size_t i = 0; i < 2 && users[i].n > 0; i++) {
+		if (job->missing.n > 0)
+			registry_set_text(registry_edit(t, BUSY_RECORDS, users[i]), "job", job->id);
+		else if (bytes_equal_str(job->id, registry_text(registry_get(t, BUSY_RECORDS, users[i]), "job")))
+			registry_remove(t, BUSY_RECORDS, users[i]);
+	}
+	if (job->missing.n == 0) {
+		registry_remove(t, JOB_RECORDS, job->id);
+		return;
+	}
+	r = registry_edit(t, JOB_RECORDS, job->id);
+	registry_set_text(r, "mailbox", job->from);
+	registry_set_text(r, "new_mailbox", job->to);
+	registry_set_text(r, "options", job->options);
+	registry_set_text(r, "waits_for", job->missing);
+	registry_set_text(r, "source", job->move.source);
+	registry_set_text(r, "target", job->move.target);
+	registry_set_flag(r, "moved", job->move.is_moved);
+	registry_set_text(r, "location", job->move.location);
+	registry_set_number(r, "attempt", job->move.attempt);
+}
+
+static struct change change_of_user(struct registry_txn *t, const struct job *job, const struct account *a)
+{
+	return (struct change){ .account = a != NULL ? a->id : NULL,
+		                .mailbox = registry_copy(t, job->from),
+		                .job = registry_copy(t, job->id),
+		                .options = registry_copy(t, job->options) };
+}
+
+/* Beginning. */
+
+/* Returns A, filled with the account, or NULL. An INBOX that has none yet gets one now. */
+static struct account *find_or_adopt(struct registry_txn *t, struct bytes user, struct bytes inbox_at,
+                                     struct account *a)
+{
+	if (!inbox_account(t, user, a)) {
+		if (inbox_at.n == 0)
+			return NULL;
+		account_create(t, user, a);
+		registry_set_number(account_edit(t, a), "created", 0);
+	}
+	if (a->state == ACCOUNT_EMPTY && inbox_at.n > 0) {
+		account_set_home(t, a, location_of(inbox_at).server, location_of(inbox_at).partition);
+		account_set_state(t, a, ACCOUNT_ACTIVE);
+	}
+	return a;
+}
+
+/* A user may change the case of their own name. */
+static bool check_new_name(struct registry_txn *t, const struct config *config, struct bytes name,
+                           const struct account *a, struct fault *why)
+{
+	struct account owner;
+	struct fault taken;
+
+	if (inbox_account(t, name, &owner))
+		return fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] the user %s exists already", owner.name);
+	if (a != NULL && account_by_name(t, config, name, &owner) && strcmp(owner.id, a->id) == 0)
+		return true;
+	return account_check_name_free(t, config, name, &taken) ||
+	       fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] %s", taken.what);
+}
+
+static void delete_account(struct registry_txn *t, struct account *a, bool purges)
+{
+	account_set_state(t, a, ACCOUNT_DELETED);
+	account_unmark_missing(t, a);
+	if (purges && registry_get(t, LOGIN_RECORDS, bytes_of(a->id)) != NULL)
+		registry_remove(t, LOGIN_RECORDS, bytes_of(a->id));
+}
+
+/* Adds the change's number to the options of *JOB. */
+static bool change_account(struct registry_txn *t, const struct config *config, struct job *job, struct bytes inbox_at,
+                           struct fault *why)
+{
+	struct account account, *a = find_or_adopt(t, owner_of(t, job->from), inbox_at, &account);
+	struct change change = change_of_user(t, job, a);
+	struct buffer options = { 0 };
+
+	if (job->to.n > 0 && !check_new_name(t, config, owner_of(t, job->to), a, why))
+		return false;
+	if (a != NULL && job->to.n > 0)
+		account_set_name(t, a, owner_of(t, job->to));
+	else if (a != NULL)
+		delete_account(t, a, bytes_equal_str(option_words_find(job->options, "purge"), "1"));
+	change.kind = job->to.n > 0 ? CHANGE_RENAME : CHANGE_DELETE;
+	change.new_mailbox = registry_copy(t, job->to);
+	change_add(t, &change);
+	buffer_addf(&options, "change=%" PRIu64 "%s%s", change.number, job->options.n > 0 ? " " : "", change.options);
+	job->options = bytes_of(registry_copy(t, buffer_bytes(&options)));
+	buffer_fini(&options);
+	return true;
+}
+
+static bool refuse_for(const struct job *open, struct fault *why)
+{
+	struct buffer text = { 0 };
+
+	job_write_refusal(&text, open);
+	(void)fault_set(why, FAULT_CLIENT, "[INUSE] %.*s", BYTES_FMT(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return false;
+}
+
+bool job_log_begin(struct registry_txn *t, const struct config *config, const struct job *job, struct bytes inbox_at,
+                   struct job *job_r, struct fault *why)
+{
+	if (job_log_find_by_user(t, owner_of(t, job->from), job_r))
+		return job_is_same(job, job_r) || refuse_for(job_r, why);
+	if (job_log_find_by_user(t, owner_of(t, job->to), job_r))
+		return refuse_for(job_r, why);
+	*job_r = *job;
+	if (!job_is_move(job) && !change_account(t, config, job_r, inbox_at, why))
+		return false;
+	store(t, job_r);
+	return true;
+}
+
+/* Progress. */
+
+unsigned job_stage(const struct job *job)
+{
+	return !job->move.is_moved ? 0 : option_words_find(job->options, "back").n == 0 ? 1 : 2;
+}
+
+bool job_waits_within(const struct job *a, const struct job *b)
+{
+	struct bytes servers = a->missing, server;
+
+	while (words_next(&servers, &server)) {
+		if (!bytes_has_word(b->missing, server))
+			return false;
+	}
+	return true;
+}
+
+bool job_log_is_behind(struct registry_txn *t, const struct job *job)
+{
+	struct job logged;
+	const enum job_log_state state = job_log_find(t, job->id, &logged);
+
+	if (state != JOB_OPEN)
+		return state == JOB_UNLOGGED && job->move.is_moved && job->missing.n > 0;
+	return job_stage(job) > job_stage(&logged) ||
+	       (job_stage(job) == job_stage(&logged) && !job_waits_within(&logged, job));
+}
+
+/* The home changes only if the INBOX has moved, and not just the folders that another server had. */
+static void commit_move(struct registry_txn *t, const struct job *job)
+{
+	const struct location at = location_of(job->move.location);
+	const struct bytes user = owner_of(t, job->from);
+	struct account account, *a = user.n > 0 && inbox_account(t, user, &account) ? &account : NULL;
+	struct change change = change_of_user(t, job, a);
+
+	if (a != NULL && job_is_inbox(job->from) && bytes_equal_str(job->move.source, a->server))
+		account_set_home(t, a, job->move.target, at.partition);
+	change.kind = CHANGE_MOVE;
+	change.source = registry_copy(t, job->move.source);
+	change.server = registry_copy(t, job->move.target);
+	change.partition = registry_copy(t, at.partition);
+	change_add(t, &change);
+}
+
+void job_log_advance(struct registry_txn *t, const struct job *job)
+{
+	struct job logged = { .missing = job->missing }, next;
+	struct buffer missing = { 0 };
+	struct bytes servers = job->missing, server;
+
+	if (!job_log_is_behind(t, job))
+		return;
+	(void)job_log_find(t, job->id, &logged);
+	next = job_stage(job) > job_stage(&logged) ? *job : logged;
+	if (job_stage(job) > job_stage(&logged))
+		commit_move(t, job);
+	while (words_next(&servers, &server)) {
+		if (bytes_has_word(logged.missing, server))
+			buffer_addf(&missing, "%s%.*s", missing.n > 0 ? " " : "", BYTES_FMT(server));
+	}
+	next.missing = buffer_bytes(&missing);
+	store(t, &next);
+	buffer_fini(&missing);
+}

@@ -1,0 +1,35 @@
+/* job_log.h - the directory's jobs in the registry, with their effects on accounts and on the log of changes. The
+ * record of a finished job is removed, so its version proves that the job is over. Any thread. */
+#ifndef ROOST_DIRECTORY_JOB_LOG_H
+#define ROOST_DIRECTORY_JOB_LOG_H
+
+#include "config.h"
+#include "job_record.h"
+#include "registry_txn.h"
+
+#define JOB_RECORDS "job/"   /* by the job's id */
+#define BUSY_RECORDS "busy/" /* by user name: { "job": id } */
+
+enum job_log_state { JOB_UNLOGGED, JOB_OPEN, JOB_FINISHED };
+
+/* *JOB_R is filled for JOB_OPEN, and belongs to T. */
+enum job_log_state job_log_find(struct registry_txn *t, struct bytes id, struct job *job_r);
+/* The open job that concerns USER. */
+bool job_log_find_by_user(struct registry_txn *t, struct bytes user, struct job *job_r);
+
+/* Rises when a move commits, and again when it is reversed. */
+unsigned job_stage(const struct job *job);
+/* Whether every server that A waits for is one that B waits for. */
+bool job_waits_within(const struct job *a, const struct job *b);
+
+/* In an update: record JOB, and rename or delete its account. INBOX_AT is the location of the INBOX, or empty. *JOB_R,
+ * which belongs to T, is the job to run: JOB with its change's number, or an equal one that is open already. False with
+ * a FAULT_CLIENT that begins with an IMAP response code. */
+bool job_log_begin(struct registry_txn *t, const struct config *config, const struct job *job, struct bytes inbox_at,
+                   struct job *job_r, struct fault *why);
+/* Whether job_log_advance() would change something. */
+bool job_log_is_behind(struct registry_txn *t, const struct job *job);
+/* In an update: record the commit of a move, and the servers that have finished. */
+void job_log_advance(struct registry_txn *t, const struct job *job);
+
+#endif

@@ -47,7 +47,7 @@ static void end_update(void *arg)
 	struct update *u = arg;
 
 	if (u->has_failed && u->why.kind == FAULT_OPERATOR)
-		log_event(LOG_ERROR, "directory.account.unwritten", LOG_FAULT(&u->why));
+		log_event(LOG_WARNING, "directory.account.unwritten", LOG_FAULT(&u->why));
 	u->done(u->arg, u->has_failed ? &u->why : NULL);
 	accounts_wake(u->accounts, u->has_failed ? ACCOUNTS_RETRY_MS : 0);
 	loop_release(u->accounts->dir->loop);

@@ -319,7 +319,7 @@ static void plan_applied(void *arg, const struct fault *why)
 	else if (why != NULL)
 		log_event(LOG_WARNING, "directory.account.refused", LOG_BYTES("user", k->user), LOG_FAULT(why));
 	else if (k->plan.action == INBOX_MARK_MISSING)
-		log_event(LOG_ERROR, "directory.account.missing", LOG_BYTES("user", k->user));
+		log_event(LOG_WARNING, "directory.account.missing", LOG_BYTES("user", k->user));
 	else if (k->plan.action == INBOX_RENAME || k->plan.action == INBOX_DELETE)
 		log_event(LOG_INFO, "directory.account.followed", LOG_BYTES("user", k->user),
 		          LOG_BYTES("to", k->new_user));

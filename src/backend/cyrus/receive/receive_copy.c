@@ -133,7 +133,7 @@ bool copy_list(struct receiver *r, struct bytes root, struct copies *all)
 	return r->code == NULL;
 }
 
-void change_add(struct change_list *l, struct bytes user, struct bytes name, struct bytes value)
+void change_list_add(struct change_list *l, struct bytes user, struct bytes name, struct bytes value)
 {
 	l->at = arena_grow(l->arena, l->at, l->count, &l->cap, sizeof(*l->at));
 	l->at[l->count++] =
@@ -142,7 +142,7 @@ void change_add(struct change_list *l, struct bytes user, struct bytes name, str
 
 void change_note(struct change_list *l, const char *name, struct bytes value)
 {
-	change_add(l, BYTES_LIT(IMPORT_USER), bytes_of(name), value);
+	change_list_add(l, BYTES_LIT(IMPORT_USER), bytes_of(name), value);
 }
 
 struct attribute_changes change_all(const struct change_list *l)

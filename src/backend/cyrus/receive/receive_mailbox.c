@@ -158,8 +158,8 @@ static bool claim_unique_id(struct push *p)
 static bool add_push_metadata(struct push *p, const struct csync_value *head, bool is_set, struct change_list *to)
 {
 	if (head_has_letter(head, "OPTIONS", 'S'))
-		change_add(to, BYTES_NONE, BYTES_LIT("/shared/vendor/cmu/cyrus-imapd/sharedseen"),
-		           bytes_of(is_set ? "true" : ""));
+		change_list_add(to, BYTES_NONE, BYTES_LIT("/shared/vendor/cmu/cyrus-imapd/sharedseen"),
+		                bytes_of(is_set ? "true" : ""));
 	for (const struct csync_value *v = csync_at(csync_get(head, "ANNOTATIONS"), 0); v != NULL; v = v->next) {
 		if (!receive_metadata(p->r, v, p->type, is_set, to))
 			return false;
@@ -188,8 +188,8 @@ static bool plan_push_settings(struct push *p, struct change_list *to)
 	if (names_is_user_root(p->copy.name))
 		change_note(to, IMPORT_UIDL, bytes_of(uidl));
 	if (!p->copy.is_live && recent > 0 && recent <= p->last_uid)
-		change_add(to, BYTES_LIT(RECENT_USER), BYTES_LIT(RECENT_NAME),
-		           bytes_of(arena_printf(&p->r->arena, "%u %u", p->batch.uidvalidity, (uint32_t)recent)));
+		change_list_add(to, BYTES_LIT(RECENT_USER), BYTES_LIT(RECENT_NAME),
+		                bytes_of(arena_printf(&p->r->arena, "%u %u", p->batch.uidvalidity, (uint32_t)recent)));
 	return add_push_metadata(p, p->copy.head, false, to) && add_push_metadata(p, p->head, true, to);
 }
 

@@ -58,7 +58,7 @@ static bool add_annotation(struct receiver *r, const struct csync_value *map, st
 	    value.n > ATTRIBUTE_VALUE_MAX)
 		return receiver_refuse(r, NO_BAD, "an annotation cannot have that name, user or size: %.*s",
 		                       BYTES_FMT(name));
-	change_add(to, arena_copy(to->arena, user), arena_copy(to->arena, name), arena_copy(to->arena, value));
+	change_list_add(to, arena_copy(to->arena, user), arena_copy(to->arena, name), arena_copy(to->arena, value));
 	return true;
 }
 

@@ -13,7 +13,7 @@ bool receive_note_id(struct receiver *r, struct bytes id, struct bytes name)
 {
 	struct change_list changes = { .arena = &r->arena };
 
-	change_add(&changes, import_table(r, IMPORT_NAME_OF, id), BYTES_LIT("name"), name);
+	change_list_add(&changes, import_table(r, IMPORT_NAME_OF, id), BYTES_LIT("name"), name);
 	return copy_set(r, NULL, &changes);
 }
 
@@ -81,8 +81,8 @@ bool receive_seen(struct receiver *r, const struct csync_value *arg)
 	    !read_seen_uids(r, arg, &in.seen) || !read_seen_uids(r, stored_seen(r, in.reader, id), &in.seen_before) ||
 	    !receive_find_id(r, id, &c))
 		return false;
-	change_add(&changes, import_table(r, IMPORT_SEEN_BY, in.reader), id, head_text(r, arg, NULL, BYTES_NONE));
-	change_add(&changes, import_table(r, IMPORT_READERS_OF, id), in.reader, BYTES_LIT("yes"));
+	change_list_add(&changes, import_table(r, IMPORT_SEEN_BY, in.reader), id, head_text(r, arg, NULL, BYTES_NONE));
+	change_list_add(&changes, import_table(r, IMPORT_READERS_OF, id), in.reader, BYTES_LIT("yes"));
 	return submit_seen(r, &c, &in) && copy_set(r, NULL, &changes) && receive_find_id(r, id, &later) &&
 	       (later.last_uid == c.last_uid || submit_seen(r, &later, &in));
 }
@@ -97,7 +97,7 @@ bool receive_readers(struct receiver *r, const struct copy *c, uint32_t after)
 		return r->code == NULL;
 	store_view_attributes(r->view, 0, 0, import_table(r, IMPORT_READERS_OF, c->object_id), &it);
 	while (view_attributes_next(&it, &of))
-		change_add(&readers, arena_copy(&r->arena, of.name), BYTES_NONE, BYTES_NONE);
+		change_list_add(&readers, arena_copy(&r->arena, of.name), BYTES_NONE, BYTES_NONE);
 	view_attributes_end(&it);
 	for (size_t i = 0; i < readers.count; i++) {
 		struct intent_import in = { .how = IMPORT_SEEN, .reader = readers.at[i].user, .after = after };

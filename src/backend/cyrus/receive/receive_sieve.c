@@ -27,7 +27,7 @@ static bool is_active_script(struct receiver *r, const struct copy *inbox, struc
 
 static void plan_active_script(struct change_list *to, struct bytes name)
 {
-	change_add(to, BYTES_LIT(SCRIPTS_USER), BYTES_LIT(SCRIPT_ACTIVE), name);
+	change_list_add(to, BYTES_LIT(SCRIPTS_USER), BYTES_LIT(SCRIPT_ACTIVE), name);
 }
 
 static bool plan_pushed_script(struct receiver *r, const struct copy *inbox, struct bytes name, struct bytes text,
@@ -38,15 +38,15 @@ static bool plan_pushed_script(struct receiver *r, const struct copy *inbox, str
 	if (!managesieve_is_name(name) || name.n > SCRIPT_NAME_MAX || text.n > SCRIPT_TEXT_MAX)
 		return receiver_refuse(r, NO_BAD, "%.*s: a script cannot have that name or size: %.*s",
 		                       BYTES_FMT(inbox->name), BYTES_FMT(name));
-	change_add(to, BYTES_LIT(SCRIPTS_USER), key, script_record(text, &r->arena));
-	change_add(to, BYTES_LIT(IMPORT_USER), key, bytes_of(arena_printf(&r->arena, "%u", uid)));
+	change_list_add(to, BYTES_LIT(SCRIPTS_USER), key, script_record(text, &r->arena));
+	change_list_add(to, BYTES_LIT(IMPORT_USER), key, bytes_of(arena_printf(&r->arena, "%u", uid)));
 	return true;
 }
 
 static void plan_script_removal(struct receiver *r, const struct copy *inbox, struct bytes name, struct change_list *to)
 {
-	change_add(to, BYTES_LIT(SCRIPTS_USER), pushed_script_key(r, name), BYTES_NONE);
-	change_add(to, BYTES_LIT(IMPORT_USER), pushed_script_key(r, name), BYTES_NONE);
+	change_list_add(to, BYTES_LIT(SCRIPTS_USER), pushed_script_key(r, name), BYTES_NONE);
+	change_list_add(to, BYTES_LIT(IMPORT_USER), pushed_script_key(r, name), BYTES_NONE);
 	if (is_active_script(r, inbox, name))
 		plan_active_script(to, BYTES_NONE);
 }
@@ -282,7 +282,7 @@ bool receive_script_mailbox(struct receiver *r, struct bytes name, const struct 
 	if (r->event != CSYNC_LINE)
 		return receiver_refuse(r, NO_BAD, "MAILBOX takes no files");
 	for (size_t i = 0; i < p.changes.count; i++)
-		change_add(&p.gone, p.changes.at[i].user, p.changes.at[i].name, p.changes.at[i].value);
+		change_list_add(&p.gone, p.changes.at[i].user, p.changes.at[i].name, p.changes.at[i].value);
 	change_note(&p.gone, COPY_SIEVE_HEAD, head_text(r, head, NULL, BYTES_NONE));
 	return store_scripts(r, &p.inbox, &p.gone);
 }

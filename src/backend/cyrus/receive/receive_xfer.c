@@ -21,7 +21,7 @@ static bool set_xfer_marker(struct receiver *r, struct bytes root, bool is_set)
 {
 	struct change_list changes = { .arena = &r->arena };
 
-	change_add(&changes, BYTES_LIT(XFER_MARKERS), xfer_marker_name(root), is_set ? root : BYTES_NONE);
+	change_list_add(&changes, BYTES_LIT(XFER_MARKERS), xfer_marker_name(root), is_set ? root : BYTES_NONE);
 	return copy_set(r, NULL, &changes);
 }
 

@@ -151,7 +151,7 @@ struct bytes copy_attribute(struct receiver *r, mailbox_id_t mailbox, struct byt
 /* C NULL: of the server. */
 bool copy_set(struct receiver *r, const struct copy *c, const struct change_list *changes);
 /* An empty VALUE removes it. Nothing is copied. */
-void change_add(struct change_list *l, struct bytes user, struct bytes name, struct bytes value);
+void change_list_add(struct change_list *l, struct bytes user, struct bytes name, struct bytes value);
 void change_note(struct change_list *l, const char *name, struct bytes value);
 struct attribute_changes change_all(const struct change_list *l);
 

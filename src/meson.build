@@ -13,6 +13,7 @@ layer_uses = {
   'protocol/imap': ['base', 'mime', 'names', 'search'],
   'protocol/sieve': ['base', 'mime'],
   'protocol/lmtp': ['base'],
+  'protocol/mta': ['base'],
   'protocol/pop3': ['base'],
   'protocol/managesieve': ['base'],
   'protocol/mupdate': ['base'],
@@ -58,7 +59,7 @@ layer_uses = {
   'engine/indexer': ['base', 'mime', 'fulltext', 'store'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'indexer', 'registry', 'accounts'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'indexer', 'mail', 'registry', 'accounts', 'sources'],
-  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
+  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
   'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
 }

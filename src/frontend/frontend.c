@@ -13,6 +13,7 @@
 #include "fe_imap.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
+#include "fe_mta.h"
 #include "fe_pop3.h"
 #include "frontend_private.h"
 #include "log.h"
@@ -395,10 +396,14 @@ static const struct role_service services[] = {
 	{ .key = "pop3_listen", .accept = fe_pop3_accept, POP3_SERVICE },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, POP3_SERVICE },
 	{ .key = "sieve_listen", .accept = fe_managesieve_accept, MANAGESIEVE_SERVICE },
+	{ .key = "socketmap_listen", .accept = fe_socketmap_accept },
+	{ .key = "socketmap_socket", .is_local = true, .accept = fe_socketmap_accept },
+	{ .key = "dovecot_auth_listen", .accept = fe_dovecot_auth_accept },
+	{ .key = "dovecot_auth_socket", .is_local = true, .accept = fe_dovecot_auth_accept },
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check, NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check, fe_mta_check_config, NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,

@@ -13,4 +13,4 @@ layer_sources += files(
   'probe.c',
   'reach.c',
 )
-layer_dirs = ['imap', 'imap/operations', 'link', 'lmtp', 'managesieve', 'pop3']
+layer_dirs = ['imap', 'imap/operations', 'link', 'lmtp', 'managesieve', 'mta', 'pop3']

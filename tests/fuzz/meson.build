@@ -20,6 +20,7 @@ fuzz_targets = {
   'lmtp_data': ['base', 'lmtp'],
   'mime': ['base', 'mime'],
   'mime_header': ['base', 'mime'],
+  'mta_request': ['base', 'mta'],
   'mupdate_line': ['base', 'mupdate'],
   'oauth_message': ['base', 'auth'],
   'csync': ['base', 'csync'],

@@ -78,7 +78,8 @@ static void on_deadline(void *arg)
 
 static void start_deadline(struct login *l, bool is_first)
 {
-	const uint64_t ms = config_number(l->service->config, l->class->timeout_key) * 1000;
+	const char *key = l->class->timeout_key; /* NULL: the session has a deadline of its own */
+	const uint64_t ms = key == NULL ? 0 : config_number(l->service->config, key) * 1000;
 
 	l->is_overdue = false;
 	if (ms == 0 || (l->class->is_for_delivery && conn_is_loopback(l->conn)))

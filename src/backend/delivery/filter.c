@@ -151,7 +151,8 @@ static const struct sieve_host backend_host = {
 static struct bytes address_of_user(struct filter *f)
 {
 	const struct bytes user = folder_of_user(f->user).n > 0 ? f->input.recipient : f->user;
-	struct bytes domain = bytes_from(f->input.recipient, bytes_rfind(f->input.recipient, '@') + 1);
+	const struct bytes target = f->target.n > 0 ? f->target : f->input.recipient;
+	struct bytes domain = bytes_from(target, bytes_rfind(target, '@') + 1);
 
 	if (bytes_find(user, '@') < user.n)
 		return user;

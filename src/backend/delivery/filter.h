@@ -45,6 +45,7 @@ struct filter {
 	struct filter_event *event;       /* NULL: this is no IMAP event (filter_event.h) */
 	struct bytes user;                /* may be a FOLDER_USER (outbox_job.h) */
 	struct bytes keeps_in;            /* the internal name of the mailbox that `keep` means */
+	struct bytes target; /* the address to which the envelope's recipient has led; empty at an IMAP event */
 	enum quota_check quota;
 	struct sieve_input input; /* message, envelope and time */
 

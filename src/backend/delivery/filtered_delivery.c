@@ -546,17 +546,19 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 		if (x->to[i].state == TO_PLAIN)
 			continue;
 		f = x->to[i].filter = arena_alloc(&sub->arena, sizeof(*f));
-		*f = (struct filter){ .backend = backend_of(c->shard),
-			              .kept = &sub->arena,
-			              .delivery = &x->delivery,
-			              .user = recipients[i].user,
-			              .keeps_in = recipients[i].folder.n > 0 ? recipients[i].folder
-			                                                     : in->targets[i].mailbox,
-			              .quota = in->targets[i].quota,
-			              .input = { .message = in->body,
-			                         .sender = sender,
-			                         .recipient = recipients[i].address,
-			                         .now = in->targets[i].internaldate } };
+		*f = (struct filter){
+			.backend = backend_of(c->shard),
+			.kept = &sub->arena,
+			.delivery = &x->delivery,
+			.user = recipients[i].user,
+			.keeps_in = recipients[i].folder.n > 0 ? recipients[i].folder : in->targets[i].mailbox,
+			.target = recipients[i].address,
+			.quota = in->targets[i].quota,
+			.input = { .message = in->body,
+			           .sender = sender,
+			           .recipient = recipients[i].alias.n > 0 ? recipients[i].alias : recipients[i].address,
+			           .now = in->targets[i].internaldate }
+		};
 		arena_on_free(&sub->arena, free_filter, f);
 	}
 	sub->answered = answered;

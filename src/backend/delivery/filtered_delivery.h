@@ -8,6 +8,7 @@
 struct filtered_recipient {
 	struct bytes user; /* whose scripts run; empty: none do */
 	struct bytes address;
+	struct bytes alias;  /* the address that the sender has used; empty: ADDRESS */
 	struct bytes folder; /* on another server: `keep` means it instead of the target; empty: none */
 
 	/* answered: the message is not delivered now, since the user's groups cannot be looked up */

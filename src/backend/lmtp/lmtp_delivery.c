@@ -193,6 +193,7 @@ static struct filtered_recipient *filtered_recipients(const struct lmtp_session 
 		all[i].user = arena_copy(a, s->recipients[i].filtering_user);
 		all[i].folder = arena_copy(a, s->recipients[i].folder);
 		all[i].address = arena_copy(a, s->recipients[i].address);
+		all[i].alias = arena_copy(a, s->recipients[i].alias);
 	}
 	return all;
 }

@@ -67,11 +67,12 @@ static void add_recipient(struct lmtp_session *s, struct lmtp_recipient r)
 /* The recipient's INBOX was made, or could not be. */
 static void created(struct client *c, const struct mail_result *r);
 
-/* MAY_CREATE: who has no INBOX may have one made. FOLDER: of XROOST-FOLDER=. */
-static void take_recipient(struct lmtp_session *s, struct bytes address, struct bytes folder, bool ignores_quota,
-                           bool may_create)
+/* MAY_CREATE: who has no INBOX may have one made. FOLDER: of XROOST-FOLDER=, and ALIAS likewise. */
+static void take_recipient(struct lmtp_session *s, struct bytes address, struct bytes folder, struct bytes alias,
+                           bool ignores_quota, bool may_create)
 {
-	struct lmtp_recipient r = { .ignores_quota = ignores_quota,
+	struct lmtp_recipient r = { .alias = alias.n > 0 ? arena_copy(&s->arena, alias) : BYTES_NONE,
+		                    .ignores_quota = ignores_quota,
 		                    .may_be_again = s->has_op_id ||
 		                                    config_switch(s->backend->cfg, "duplicatesuppression") };
 	bool is_unknown;
@@ -79,6 +80,7 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 
 	if (is_unknown && may_create && lmtp_recipient_create(&s->client, address, created)) {
 		s->waiting = arena_copy(&s->arena, address);
+		s->waiting_alias = r.alias;
 		s->waiting_ignores_quota = ignores_quota;
 		line_session_enter(&s->line, LMTP_CREATING);
 		conn_pause(s->client.conn, true);
@@ -131,7 +133,7 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	} else {
 		take_recipient(s, cmd->address,
 		               line->identity.is_proxy && cmd->folder.n <= NAMES_MAX ? cmd->folder : BYTES_NONE,
-		               cmd->ignores_quota, true);
+		               line->identity.is_proxy ? cmd->alias : BYTES_NONE, cmd->ignores_quota, true);
 	}
 }
 
@@ -147,7 +149,7 @@ static void created(struct client *c, const struct mail_result *r)
 		lmtp_say_notice(s);
 		return;
 	}
-	take_recipient(s, s->waiting, BYTES_NONE, s->waiting_ignores_quota, false);
+	take_recipient(s, s->waiting, BYTES_NONE, s->waiting_alias, s->waiting_ignores_quota, false);
 	conn_pause(c->conn, false);
 	conn_kick(c->conn);
 }

@@ -37,6 +37,7 @@ struct lmtp_session {
 	struct lmtp_recipient *recipients; /* owned */
 	size_t recipient_count, recipient_cap;
 	struct bytes waiting; /* CREATING: the recipient's address, in the arena */
+	struct bytes waiting_alias;
 	bool waiting_ignores_quota;
 	struct filtered_recipient *filtered; /* COMMITTING: the submission's; NULL: no script runs */
 

@@ -49,7 +49,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	bool is_over = false;
 
 	if (v != NULL)
-		result = lmtp_route(b, v, address, a, &r->mailbox, &r->id, &why);
+		result = lmtp_route(b, v, address, r->alias.n > 0, a, &r->mailbox, &r->id, &why);
 	if (result == STORE_OK)
 		find_scripts(b, v, address, a, r);
 	if (result == STORE_OK && r->filtering_user.n == 0) /* a script may store nothing */

@@ -26,7 +26,7 @@ void lmtp_route_user(const struct backend *b, struct bytes address, bool in_lowe
 }
 
 static enum store_result route(struct backend *b, struct store_view *v, struct bytes address, bool in_lower_case,
-                               struct buffer *internal, struct mailbox *m_r, struct fault *why)
+                               bool is_aliased, struct buffer *internal, struct mailbox *m_r, struct fault *why)
 {
 	const struct names n = names_of(b->cfg, BYTES_NONE, false);
 	struct buffer user = { 0 };
@@ -34,7 +34,9 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 
 	buffer_clear(internal);
 	names_recipient(b->cfg, &b->mail.names, address, in_lower_case, &user, internal);
-	if (internal->n > 0)
+	if (internal->n > 0 && is_aliased && user.n == 0)
+		result = store_view_mailbox(v, buffer_bytes(internal), m_r, why);
+	else if (internal->n > 0)
 		result = find_folder(b, v, buffer_bytes(internal), m_r, why);
 	if (result == STORE_NO_MAILBOX && user.n > 0) {
 		buffer_clear(internal);
@@ -46,15 +48,15 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 	return result;
 }
 
-enum store_result lmtp_route(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
-                             struct bytes *name_r, mailbox_id_t *id_r, struct fault *why)
+enum store_result lmtp_route(struct backend *b, struct store_view *v, struct bytes address, bool is_aliased,
+                             struct arena *a, struct bytes *name_r, mailbox_id_t *id_r, struct fault *why)
 {
 	struct buffer internal = { 0 };
 	struct mailbox m;
-	enum store_result result = route(b, v, address, false, &internal, &m, why);
+	enum store_result result = route(b, v, address, false, is_aliased, &internal, &m, why);
 
 	if (result == STORE_NO_MAILBOX && config_switch(b->cfg, "lmtp_downcase_rcpt"))
-		result = route(b, v, address, true, &internal, &m, why);
+		result = route(b, v, address, true, is_aliased, &internal, &m, why);
 	if (result == STORE_OK) {
 		*name_r = arena_copy(a, buffer_bytes(&internal));
 		*id_r = m.id;

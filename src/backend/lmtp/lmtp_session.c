@@ -65,7 +65,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_add_login_extensions(line, &out);
 	buffer_add_str(
 		&out,
-		"250-IGNOREQUOTA\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250 XROOST-OP\r\n");
+		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250 XROOST-OP\r\n");
 	conn_write(line->conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }

@@ -29,6 +29,16 @@ const struct config_key config_keys[] = {
 	{ "lmtp_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for LMTP" },
 	{ "lmtpsocket", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Path of a UNIX socket for LMTP without a login; the permissions of its directory decide who may deliver" },
+	{ "socketmap_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address at which an MTA looks up domains, recipients, aliases and senders, in Postfix's socketmap protocol" },
+	{ "socketmap_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Path of a UNIX socket for the same; the permissions of its directory decide who may connect" },
+	{ "dovecot_auth_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address at which an MTA checks SMTP logins, in Dovecot's authentication protocol" },
+	{ "dovecot_auth_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Path of a UNIX socket for the same; the permissions of its directory decide who may connect" },
+	{ "mta_networks", "F", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Addresses or networks that may use socketmap_listen and dovecot_auth_listen, besides loopback. Neither has TLS" },
 	{ "pop3_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for POP3; STLS is offered if there is a certificate" },
 	{ "pop3s_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for POP3 over TLS" },
@@ -546,7 +556,7 @@ const char config_keys_of_start[] =
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
-	"lmtpsocket expunge_mode "
+	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket expunge_mode "
 	"log_target log_facility log_socket "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "
 	"ldap_ca_dir ldap_client_cert ldap_client_key ldap_referrals ldap_referral_uri ldap_scope ldap_user_attribute ldap_member_scope "

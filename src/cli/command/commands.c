@@ -26,12 +26,21 @@ extern const struct cli_command
 	roost_user_show, roost_user_rename, roost_user_delete, roost_user_move, roost_user_jobs, roost_user_adopt,
 	roost_user_compare, roost_session, roost_session_list, roost_session_end, roost_sieve, roost_sieve_check,
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
+extern const struct cli_command roost_user_set;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list,
 	&roost_user_disable, &roost_user_enable, &roost_user_app_password, &roost_user_import_logins,
+	&roost_user_set,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end, &roost_sieve,
 	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_failing, &roost_sieve_audit, NULL
+};
+
+extern const struct cli_command
+	roost_alias, roost_alias_add, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
+static const struct cli_command *const address_commands[] = {
+	&roost_alias, &roost_alias_add, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
+	NULL
 };
 
 extern const struct cli_command
@@ -79,13 +88,10 @@ static const struct {
 	const char *title;
 	const struct cli_command *const *commands;
 } command_groups[] = {
-	{ "Get started", start_commands },
-	{ "Monitor the cluster", monitor_commands },
-	{ "Manage users", user_commands },
-	{ "Back up and restore", backup_commands },
-	{ "Migrate from and to other mail servers", migration_commands },
-	{ "Manage servers", server_commands },
-	{ "Check and repair a member", repair_commands },
+	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
+	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
+	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
+	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
 	{ "Run the daemons", daemon_commands },
 };
 

@@ -1,4 +1,6 @@
 layer_sources += files(
+  'cmd_alias.c',
+  'cmd_alias_list.c',
   'cmd_user.c',
   'cmd_user_access.c',
   'cmd_user_change.c',
@@ -6,6 +8,7 @@ layer_sources += files(
   'cmd_user_import_logins.c',
   'cmd_user_list.c',
   'cmd_user_passwd.c',
+  'cmd_user_set.c',
   'last_logins.c',
   'user_job.c',
   'user_logins.c',

@@ -31,7 +31,9 @@ struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool i
 void fe_message_unref(struct fe_message *m);
 
 struct fe_recipient {
-	char *address; /* between < and > */
+	char *address;    /* between < and > */
+	char *alias;      /* the address of the RCPT, if ADDRESS is one of its targets; owned; else NULL */
+	bool shares_rcpt; /* it belongs to the same RCPT as the previous recipient */
 	char server[LOCATIONS_SERVER_MAX];
 	/* The address's folder, if SERVER is asked in its place because it has the owner's scripts; owned; else NULL.
 	 */
@@ -40,6 +42,20 @@ struct fe_recipient {
 	bool ignores_quota, is_answered;
 	char reply[256]; /* final: without its line end */
 };
+
+void fe_recipient_fini(struct fe_recipient *r);
+
+/* fe_lmtp_alias.c: an alias has one RCPT and one reply, but several recipients. */
+
+/* The address of R's RCPT. */
+struct bytes fe_recipient_rcpt(const struct fe_recipient *r);
+/* How many of the COUNT recipients from FIRST on belong to its RCPT. */
+size_t fe_recipients_of_rcpt(const struct fe_recipient *first, size_t count);
+/* The one of those whose reply the client gets: a temporary failure, else a permanent one, else a success. A failure's
+ * text is extended by how many of them have the message. */
+struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t count);
+/* An operation id that is the same whenever an MTA repeats the delivery of BODY. */
+void fe_lmtp_repeatable_id(struct bytes from, struct bytes body, char id_r[FRONTEND_ID_SIZE]);
 
 /* The delivery of one message to the recipients on one server. */
 struct fe_delivery;
@@ -67,6 +83,7 @@ struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_reque
 void fe_check_cancel(struct fe_check **check);
 
 /* fe_lmtp_route.c: the server for mail to ADDRESS; R's server and folder are set with LOCATIONS_FOUND only.
+ * If R has an alias, a shared folder needs no right to post.
  * LOCATIONS_FAILED: the mailbox is being made or moved, or the list cannot be read. */
 enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, struct fe_recipient *r);
 
@@ -81,7 +98,7 @@ struct lmtp_link {
 	struct timer *again; /* reports that a reused link is ready */
 	struct buffer mechanisms;
 	struct lmtp_extensions {
-		bool op, check, folder, client, data_at_once, utf8, tls;
+		bool op, check, folder, alias, client, data_at_once, utf8, tls;
 	} has;
 };
 struct lmtp_link_events {

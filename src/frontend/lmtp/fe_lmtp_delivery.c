@@ -73,6 +73,13 @@ void fe_message_unref(struct fe_message *m)
 	free(m);
 }
 
+void fe_recipient_fini(struct fe_recipient *r)
+{
+	free(r->address);
+	free(r->alias);
+	free(r->folder);
+}
+
 static void answer(struct fe_recipient *r, const char *reply)
 {
 	r->is_answered = true;
@@ -196,16 +203,22 @@ static void bypass_scripts(struct fe_delivery *d, struct fe_recipient *r)
 	r->is_unfiltered = true;
 }
 
-static void write_rcpt(struct buffer *to, const struct fe_recipient *r)
+static void write_in_hex(struct buffer *to, const char *parameter, const char *value)
+{
+	buffer_addf(to, " %s=", parameter);
+	for (const char *c = value; *c != '\0'; c++)
+		buffer_addf(to, "%02x", (unsigned char)*c);
+}
+
+static void write_rcpt(struct buffer *to, const struct fe_recipient *r, const struct lmtp_extensions *has)
 {
 	buffer_add_str(to, "RCPT TO:<");
 	(void)lmtp_address_write(to, bytes_of(r->address));
 	buffer_add_str(to, r->ignores_quota ? "> IGNOREQUOTA" : ">");
-	if (r->folder != NULL) {
-		buffer_add_str(to, " XROOST-FOLDER=");
-		for (const char *c = r->folder; *c != '\0'; c++)
-			buffer_addf(to, "%02x", (unsigned char)*c);
-	}
+	if (r->folder != NULL)
+		write_in_hex(to, "XROOST-FOLDER", r->folder);
+	if (r->alias != NULL && has->alias)
+		write_in_hex(to, "XROOST-ALIAS", r->alias);
 	buffer_add_str(to, "\r\n");
 }
 
@@ -236,7 +249,7 @@ static void on_ready(void *arg)
 			bypass_scripts(d, r);
 			continue;
 		}
-		write_rcpt(&out, r);
+		write_rcpt(&out, r, &d->link->has);
 		d->sent[d->sent_count++] = i;
 	}
 	if (d->sent_count == 0) {

@@ -72,6 +72,7 @@ static void lhlo_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 	l->has.op |= bytes_equal_nocase_str(r->text, "XROOST-OP");
 	l->has.check |= bytes_equal_nocase_str(r->text, "XROOST-CHECK");
 	l->has.folder |= bytes_equal_nocase_str(r->text, "XROOST-FOLDER");
+	l->has.alias |= bytes_equal_nocase_str(r->text, "XROOST-ALIAS");
 	l->has.client |= bytes_equal_nocase_str(r->text, "XROOST-CLIENT");
 	l->has.data_at_once |= bytes_equal_nocase_str(r->text, "XROOST-DATA");
 	l->has.utf8 |= bytes_equal_nocase_str(r->text, "SMTPUTF8");

@@ -47,7 +47,8 @@ static void prefer_server_of_scripts(struct frontend *fe, struct arena *a, struc
 /* The server of the folder if anyone may post there, else that of the user's INBOX; the backend finds the mailbox
  * again. FOLDER is for prefer_server_of_scripts(); NULL: no script runs. */
 static enum locations_result find_server(struct frontend *fe, struct arena *a, struct bytes address, bool in_lower_case,
-                                         struct buffer *user, struct place *place, struct buffer *folder)
+                                         bool is_aliased, struct buffer *user, struct place *place,
+                                         struct buffer *folder)
 {
 	const struct names n = names_of(fe->config, BYTES_NONE, true);
 	struct buffer name = { 0 };
@@ -57,6 +58,10 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 	names_recipient(fe->config, &fe->mailbox_names, address, in_lower_case, user, &name);
 	if (name.n > 0)
 		result = locations_find(fe->locations, buffer_bytes(&name), a, place);
+	if (is_aliased && user->n == 0) {
+		buffer_fini(&name);
+		return result;
+	}
 	if (result == LOCATIONS_FOUND &&
 	    (!place->is_active || (acl_effective(place->acl, BYTES_LIT("anyone"), false) & ACL_POST) == 0))
 		result = LOCATIONS_NONE;
@@ -80,15 +85,15 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 	return result;
 }
 
-static enum locations_result find_place(struct frontend *fe, struct arena *a, struct bytes address, struct place *place,
-                                        struct buffer *folder)
+static enum locations_result find_place(struct frontend *fe, struct arena *a, struct bytes address, bool is_aliased,
+                                        struct place *place, struct buffer *folder)
 {
 	struct buffer user = { 0 };
-	enum locations_result result = find_server(fe, a, address, false, &user, place, folder);
+	enum locations_result result = find_server(fe, a, address, false, is_aliased, &user, place, folder);
 
 	if ((result == LOCATIONS_NONE || result == LOCATIONS_UNKNOWN) &&
 	    config_switch(fe->config, "lmtp_downcase_rcpt"))
-		result = find_server(fe, a, address, true, &user, place, folder);
+		result = find_server(fe, a, address, true, is_aliased, &user, place, folder);
 	buffer_fini(&user);
 	return result;
 }
@@ -106,7 +111,8 @@ void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r)
 	struct buffer folder = { 0 };
 	struct place place;
 
-	if (find_place(fe, &a, bytes_of(r->address), &place, r->is_unfiltered ? NULL : &folder) == LOCATIONS_FOUND &&
+	if (find_place(fe, &a, bytes_of(r->address), r->alias != NULL, &place, r->is_unfiltered ? NULL : &folder) ==
+	            LOCATIONS_FOUND &&
 	    place.is_active && place.location.n > 0)
 		set_route(r, &place, &folder);
 	buffer_fini(&folder);
@@ -118,7 +124,7 @@ enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, s
 	struct arena a = { 0 };
 	struct buffer folder = { 0 };
 	struct place place;
-	enum locations_result result = find_place(fe, &a, address, &place, &folder);
+	enum locations_result result = find_place(fe, &a, address, r->alias != NULL, &place, &folder);
 
 	/* One that is only reserved is being made, or moved. */
 	if (result == LOCATIONS_FOUND && !place.is_active)

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "deferrals.h"
+#include "fe_address.h"
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
@@ -17,6 +18,7 @@
 #include "trace_header.h"
 
 #define PIPELINED_MAX (64u << 10) /* bytes of waiting commands among which DATA is looked for */
+#define TOO_MANY_RECIPIENTS "452 4.5.3 too many recipients (limit: lmtp_max_recipients)"
 
 struct fe_lmtp;
 
@@ -28,6 +30,7 @@ struct waiter {
 /* The states in which no line is read; else the session is in one of enum line_state. */
 enum fe_lmtp_state {
 	FLMTP_BODY = LINE_OWNERS, /* bytes are the message */
+	FLMTP_LOOKING_UP,         /* LDAP or SQL is asked for an address; nothing is read */
 	FLMTP_CHECKING,   /* the last recipient's server is asked whether the mailbox is full; nothing is read */
 	FLMTP_DELIVERING, /* the servers have it; nothing is read */
 };
@@ -43,6 +46,9 @@ struct fe_lmtp {
 	struct inflight_share share; /* of the body */
 	struct fe_recipient *rcpts;
 	size_t rcpt_count, rcpt_cap;
+	struct fe_lookup lookup;
+	struct buffer waiting; /* the address, while FLMTP_LOOKING_UP */
+	bool waiting_ignores_quota;
 	struct fe_check *check; /* while FLMTP_CHECKING */
 	bool skips_checks;      /* for the rest of this transaction */
 	struct fe_delivery **deliveries;
@@ -77,18 +83,22 @@ static void reply_final(struct fe_lmtp *s, const char *text)
 	reply(s, text);
 }
 
+static void drop_recipients(struct fe_lmtp *s, size_t first)
+{
+	while (s->rcpt_count > first)
+		fe_recipient_fini(&s->rcpts[--s->rcpt_count]);
+}
+
 static void reset(struct fe_lmtp *s)
 {
-	for (size_t i = 0; i < s->rcpt_count; i++) {
-		free(s->rcpts[i].address);
-		free(s->rcpts[i].folder);
-	}
+	drop_recipients(s, 0);
 	free(s->rcpts);
 	s->rcpts = NULL;
-	s->rcpt_count = s->rcpt_cap = 0;
+	s->rcpt_cap = 0;
 	s->has_mail = s->is_over_size = s->skips_checks = false;
 	s->no_room = NULL;
 	buffer_fini(&s->from);
+	buffer_fini(&s->waiting);
 	buffer_fini(&s->msgid);
 	buffer_fini(&s->queue);
 	buffer_fini(&s->body);
@@ -163,9 +173,13 @@ static const struct fe_session_class session_class = { .notice = notice };
 static void finish(struct fe_lmtp *s)
 {
 	line_session_enter(&s->line, LINE_COMMAND);
-	for (size_t i = 0; i < s->rcpt_count; i++) {
-		(void)atomic_fetch_add(s->rcpts[i].reply[0] == '2' ? &fe_of(s)->accepted : &fe_of(s)->refused, 1);
-		give_verdict(s, bytes_of(s->rcpts[i].address), s->rcpts[i].server, s->rcpts[i].reply);
+	for (size_t i = 0, count; i < s->rcpt_count; i += count) {
+		const struct fe_recipient *r;
+
+		count = fe_recipients_of_rcpt(&s->rcpts[i], s->rcpt_count - i);
+		r = fe_recipients_verdict(&s->rcpts[i], count);
+		(void)atomic_fetch_add(r->reply[0] == '2' ? &fe_of(s)->accepted : &fe_of(s)->refused, 1);
+		give_verdict(s, fe_recipient_rcpt(r), r->server, r->reply);
 	}
 	free(s->deliveries);
 	free(s->waiters);
@@ -189,12 +203,25 @@ static void delivered(void *arg)
 		finish(s);
 }
 
+/* If one target of an alias fails, the MTA repeats the delivery for all. The others recognize it by its id. A message
+ * without a Message-ID or a queue id may equal another one, so it keeps the random id. */
+static void choose_operation_id(struct fe_lmtp *s)
+{
+	bool has_list = false;
+
+	for (size_t i = 0; i < s->rcpt_count; i++)
+		has_list = has_list || s->rcpts[i].shares_rcpt;
+	if (has_list && (s->msgid.n > 0 || s->queue.n > 0))
+		fe_lmtp_repeatable_id(buffer_bytes(&s->from), buffer_bytes(&s->body), s->id);
+}
+
 static void deliver(struct fe_lmtp *s)
 {
 	struct fe_message *m = fe_message_new(fe_of(s), buffer_bytes(&s->from), s->is_utf8, buffer_bytes(&s->body));
 	struct fe_recipient **group = must_calloc(s->rcpt_count, sizeof(*group));
 	bool *taken = must_calloc(s->rcpt_count, sizeof(*taken));
 
+	choose_operation_id(s);
 	memcpy(m->op_id, s->id, sizeof(m->op_id));
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };
@@ -239,8 +266,10 @@ static void end_of_data(struct fe_lmtp *s)
 		deliver(s);
 		return;
 	}
-	for (size_t i = 0; i < s->rcpt_count; i++)
-		give_verdict(s, bytes_of(s->rcpts[i].address), "", text);
+	for (size_t i = 0; i < s->rcpt_count; i++) {
+		if (!s->rcpts[i].shares_rcpt)
+			give_verdict(s, fe_recipient_rcpt(&s->rcpts[i]), "", text);
+	}
 	reset(s);
 }
 
@@ -255,9 +284,8 @@ static void recipient_checked(void *arg, const char *refusal, bool is_late)
 	line_session_enter(&s->line, LINE_COMMAND);
 	s->skips_checks = is_late;
 	if (refusal != NULL) {
-		give_verdict(s, bytes_of(r->address), r->server, refusal);
-		free(r->address);
-		s->rcpt_count--;
+		give_verdict(s, fe_recipient_rcpt(r), r->server, refusal);
+		drop_recipients(s, s->rcpt_count - 1);
 	} else {
 		reply(s, "250 2.1.5 ok");
 	}
@@ -282,33 +310,78 @@ static bool check_recipient(struct fe_lmtp *s)
 	return true;
 }
 
+static void add_recipient(void *arg, const struct fe_recipient *r)
+{
+	struct fe_lmtp *s = arg;
+
+	if (s->rcpt_count == s->rcpt_cap) {
+		s->rcpt_cap = s->rcpt_cap == 0 ? 4 : s->rcpt_cap * 2;
+		s->rcpts = must_realloc(s->rcpts, s->rcpt_cap, sizeof(*s->rcpts));
+	}
+	s->rcpts[s->rcpt_count++] = *r;
+}
+
+/* The recipients from FIRST on are those of the latest RCPT. */
+static void accept_rcpt(struct fe_lmtp *s, size_t first, bool ignores_quota)
+{
+	if (s->rcpt_count > config_number(fe_of(s)->config, "lmtp_max_recipients")) {
+		drop_recipients(s, first);
+		reply(s, TOO_MANY_RECIPIENTS);
+		return;
+	}
+	for (size_t i = first; i < s->rcpt_count; i++) {
+		s->rcpts[i].ignores_quota = ignores_quota;
+		s->rcpts[i].shares_rcpt = i > first;
+	}
+	if (s->rcpt_count > first + 1 || !check_recipient(s))
+		reply(s, "250 2.1.5 ok");
+}
+
+/* False: LDAP or SQL has yet to answer. */
+static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_quota)
+{
+	const size_t first = s->rcpt_count;
+	const enum fe_address_result result = fe_address_route(&s->lookup, address, add_recipient, s);
+	char text[FAULT_WHAT_MAX + 16];
+
+	if (result == FE_ADDRESS_WAITS)
+		return false;
+	line_session_enter(&s->line, LINE_COMMAND);
+	if (result == FE_ADDRESS_FOUND) {
+		accept_rcpt(s, first, ignores_quota);
+	} else if (result == FE_ADDRESS_UNKNOWN) {
+		give_verdict(s, address, "", "550 5.1.1 no such mailbox");
+	} else {
+		(void)snprintf(text, sizeof(text), "451 4.3.0 %s", s->lookup.why.what);
+		give_verdict(s, address, "", text);
+	}
+	fe_lookup_end(&s->lookup);
+	return true;
+}
+
+static void source_answered(void *arg)
+{
+	struct fe_lmtp *s = arg;
+
+	if (s->line.state == FLMTP_LOOKING_UP && look_up_rcpt(s, buffer_bytes(&s->waiting), s->waiting_ignores_quota) &&
+	    s->line.state == LINE_COMMAND)
+		conn_pause(s->line.conn, false);
+}
+
 static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct fe_lmtp *s = session_of(line);
-	struct fe_recipient r = { .ignores_quota = cmd->ignores_quota };
-	enum locations_result result;
 
 	if (!s->has_mail) {
 		reply(s, "503 5.5.1 MAIL first");
 	} else if (s->rcpt_count >= config_number(fe_of(s)->config, "lmtp_max_recipients")) {
-		reply(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
-	} else if (!locations_is_ready(fe_of(s)->locations)) {
-		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox list is not there yet");
-	} else if ((result = fe_lmtp_route(fe_of(s), cmd->address, &r)) == LOCATIONS_NONE) {
-		give_verdict(s, cmd->address, "", "550 5.1.1 no such mailbox");
-	} else if (result == LOCATIONS_UNKNOWN) {
-		give_verdict(s, cmd->address, "", "451 4.3.0 that mailbox is not known now, try again later");
-	} else if (result == LOCATIONS_FAILED) {
-		give_verdict(s, cmd->address, "", "451 4.3.0 the mailbox is not ready, try again later");
-	} else {
-		if (s->rcpt_count == s->rcpt_cap) {
-			s->rcpt_cap = s->rcpt_cap == 0 ? 4 : s->rcpt_cap * 2;
-			s->rcpts = must_realloc(s->rcpts, s->rcpt_cap, sizeof(*s->rcpts));
-		}
-		r.address = bytes_to_str(cmd->address);
-		s->rcpts[s->rcpt_count++] = r;
-		if (!check_recipient(s))
-			reply(s, "250 2.1.5 ok");
+		reply(s, TOO_MANY_RECIPIENTS);
+	} else if (!look_up_rcpt(s, cmd->address, cmd->ignores_quota)) {
+		buffer_clear(&s->waiting);
+		buffer_add(&s->waiting, cmd->address);
+		s->waiting_ignores_quota = cmd->ignores_quota;
+		line_session_enter(line, FLMTP_LOOKING_UP);
+		conn_pause(line->conn, true);
 	}
 }
 
@@ -467,6 +540,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 			fe_delivery_cancel(s->deliveries[i]);
 	}
 	fe_check_cancel(&s->check);
+	fe_lookup_end(&s->lookup);
 	free(s->deliveries);
 	free(s->waiters);
 	list_remove(&s->base.in_shard);
@@ -518,6 +592,7 @@ void fe_lmtp_accept(struct conn *c, void *arg)
 	struct fe_lmtp *s = must_calloc(1, sizeof(*s));
 
 	line_session_init(&s->line, &class_of_lmtp.line, &server, c);
+	s->lookup = (struct fe_lookup){ .fe = fe, .is_delivery = true, .asker = { .wake = source_answered, .arg = s } };
 	fe_session_begin(&s->base, &session_class, fe, c);
 	(void)atomic_fetch_add(&fe->lmtp_sessions, 1);
 	conn_set_events(c, &events, s);

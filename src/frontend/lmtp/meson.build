@@ -1,4 +1,7 @@
 layer_sources += files(
+  'fe_address.c',
+  'fe_address_route.c',
+  'fe_lmtp_alias.c',
   'fe_lmtp_check.c',
   'fe_lmtp_delivery.c',
   'fe_lmtp_link.c',

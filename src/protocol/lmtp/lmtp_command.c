@@ -107,6 +107,25 @@ static enum lmtp_parse parse_mail_parameter(struct bytes word, struct lmtp_comma
 	return LMTP_PARSE_BAD_PARAMETER;
 }
 
+/* Whether the address could be passed on: quotes around a domain, for one, are not of an address. */
+static bool is_writable(struct bytes address)
+{
+	struct buffer text = { 0 };
+	bool ok = lmtp_address_write(&text, address);
+
+	buffer_fini(&text);
+	return ok;
+}
+
+static bool read_hex_value(struct bytes parameter, struct arena *a, struct bytes *value_r)
+{
+	const struct bytes hex = bytes_from(parameter, bytes_find(parameter, '=') + 1);
+	uint8_t *value = arena_alloc(a, hex.n / 2);
+
+	*value_r = bytes_make(value, hex.n / 2);
+	return hex.n > 0 && bytes_read_hex(hex, value, hex.n / 2);
+}
+
 static enum lmtp_parse parse_rcpt_parameter(struct bytes word, struct arena *a, struct lmtp_command *cmd,
                                             struct fault *why)
 {
@@ -118,27 +137,15 @@ static enum lmtp_parse parse_rcpt_parameter(struct bytes word, struct arena *a, 
 		cmd->is_check = true;
 		return LMTP_PARSE_OK;
 	}
-	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FOLDER="))) {
-		const struct bytes hex = bytes_from(word, 14);
-		uint8_t *name = arena_alloc(a, hex.n / 2);
-
-		if (hex.n == 0 || !bytes_read_hex(hex, name, hex.n / 2))
-			return syntax(why, "XROOST-FOLDER= wants hex digits");
-		cmd->folder = bytes_make(name, hex.n / 2);
-		return LMTP_PARSE_OK;
-	}
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FOLDER=")))
+		return read_hex_value(word, a, &cmd->folder) ? LMTP_PARSE_OK
+		                                             : syntax(why, "XROOST-FOLDER= wants hex digits");
+	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-ALIAS=")))
+		return read_hex_value(word, a, &cmd->alias) && is_writable(cmd->alias)
+		               ? LMTP_PARSE_OK
+		               : syntax(why, "XROOST-ALIAS= wants an address in hex digits");
 	(void)fault_set(why, FAULT_CLIENT, "parameter not known: %.*s", BYTES_FMT(bytes_sub(word, 0, 64)));
 	return LMTP_PARSE_BAD_PARAMETER;
-}
-
-/* Whether the address could be passed on: quotes around a domain, for one, are not of an address. */
-static bool is_writable(struct bytes address)
-{
-	struct buffer text = { 0 };
-	bool ok = lmtp_address_write(&text, address);
-
-	buffer_fini(&text);
-	return ok;
 }
 
 /* "FROM:<address> parameter ..." or "TO:<address> parameter ..." */

@@ -44,6 +44,8 @@ struct lmtp_command {
 	bool is_check;
 	/* RCPT: XROOST-FOLDER=, decoded. In the arena. */
 	struct bytes folder;
+	/* RCPT: XROOST-ALIAS=, decoded: the address that the sender has used. In the arena. */
+	struct bytes alias;
 	/* MAIL: XROOST-CLIENT=, not checked. Borrowed from the line. */
 	struct bytes client;
 	/* MAIL: XROOST-OP=. */

@@ -11,6 +11,7 @@ unit_tests = {
   'lmtp': ['lmtp'],
   'managesieve': ['managesieve'],
   'mime': ['mime'],
+  'mta': ['mta'],
   'mupdate': ['mupdate'],
   'pop3': ['pop3'],
   'pop3_answer': ['pop3'],

@@ -10,6 +10,7 @@ layer_sources += files(
   'conn_move.c',
   'conn_output.c',
   'conn_queue.c',
+  'conn_relay.c',
   'conn_timer.c',
   'conn_tls.c',
   'deflater.c',

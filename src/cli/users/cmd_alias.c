@@ -1,0 +1,337 @@
+/* cmd_alias.c - `roost alias add`, `remove` and `delete`. */
+#include <string.h>
+
+#include "alias_edit.h"
+#include "cluster.h"
+#include "command.h"
+#include "names.h"
+#include "registry_remote.h"
+#include "tree_home.h"
+#include "user_name.h"
+
+#define FIND_MS 20000
+
+struct alias_change {
+	const struct args *args;
+	struct arena arena;
+	struct bytes name;
+	struct address_target targets[ALIAS_MAX_CHANGES];
+	size_t count;
+	size_t given_count; /* the targets from options, which come first */
+	bool is_deleted, lacks_postmaster;
+};
+
+static const char *key_of(struct alias_change *c, const char *address)
+{
+	return arena_str(&c->arena, address_key(c->args->config, bytes_of(address), &c->arena));
+}
+
+static void note_mailbox_found(void *found, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)name;
+	(void)location;
+	(void)is_active;
+	(void)acl;
+	*(bool *)found = true;
+}
+
+static bool check_mailbox_exists(const struct config *config, struct bytes internal, bool *exists_r, struct fault *why)
+{
+	*exists_r = false;
+	return cluster_command(config, "FIND", &internal, 1, FIND_MS, note_mailbox_found, exists_r, why);
+}
+
+/* Users of Cyrus backends, and those whom the directory has yet to adopt, have an INBOX but no account. */
+static bool check_no_inbox(struct alias_change *c, struct fault *why)
+{
+	const struct config *config = c->args->config;
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer user = { 0 }, inbox = { 0 };
+	bool exists = false, ok = true;
+
+	names_recipient(config, NULL, c->name, false, &user, &inbox);
+	if (user.n > 0) {
+		names_inbox(&names, buffer_bytes(&user), &inbox);
+		ok = check_mailbox_exists(config, buffer_bytes(&inbox), &exists, why);
+	}
+	if (exists)
+		ok = fault_set(why, FAULT_CLIENT, "%.*s is the address of the user %.*s, so it cannot be an alias",
+		               BYTES_FMT(c->name), BYTES_FMT(buffer_bytes(&user)));
+	buffer_fini(&user);
+	buffer_fini(&inbox);
+	return ok;
+}
+
+static bool read_folder_option(struct alias_change *c, const char *folder, bool must_exist, struct fault *why)
+{
+	struct buffer internal = { 0 };
+	bool exists = true, ok = tree_home_root(c->args->config, folder, true, &internal, why);
+	size_t offset;
+
+	if (ok && names_owner_level(buffer_bytes(&internal), &offset).n > 0)
+		ok = fault_set(why, FAULT_CLIENT, "%s is a user's folder; only a shared one can be a target", folder);
+	ok = ok && (!must_exist || check_mailbox_exists(c->args->config, buffer_bytes(&internal), &exists, why));
+	c->targets[c->count++] = (struct address_target){ TARGET_FOLDER, arena_str(&c->arena, buffer_bytes(&internal)),
+		                                          folder };
+	buffer_fini(&internal);
+	return ok && (exists || fault_set(why, FAULT_CLIENT, "there is no shared folder %s", folder));
+}
+
+static bool read_target_options(struct alias_change *c, bool is_addition, struct fault *why)
+{
+	const char *value;
+
+	for (size_t i = 0; (value = args_next(c->args, "--folder", &i)) != NULL;) {
+		if (!read_folder_option(c, value, is_addition, why))
+			return false;
+	}
+	for (size_t i = 0; (value = args_next(c->args, "--forward", &i)) != NULL;) {
+		if (!alias_check_forward(bytes_of(value), why))
+			return false;
+		c->targets[c->count++] = (struct address_target){ TARGET_FORWARD, value, value };
+	}
+	c->given_count = c->count;
+	return true;
+}
+
+/* Without `virtdomains`, fred@DOMAIN is the user fred only if DOMAIN is the site's. */
+static bool may_be_local(struct alias_change *c, struct registry_txn *t, const char *word)
+{
+	const struct bytes domain = address_split(bytes_of(word)).domain;
+
+	return domain.n == 0 || bytes_equal_nocase(domain, address_split(c->name).domain) ||
+	       address_domain_is_ours(t, c->args->config, domain);
+}
+
+/* WORD is a user, else an alias, else an address at another site. */
+static bool find_target(struct alias_change *c, struct registry_txn *t, const char *word,
+                        struct address_target *target_r, struct fault *why)
+{
+	const struct config *config = c->args->config;
+	const bool is_local = may_be_local(c, t, word);
+	const char *key = key_of(c, word);
+	const struct bytes alias = strcmp(key, "") == 0 ? BYTES_NONE : alias_find(t, bytes_of(key));
+	struct account user;
+
+	if (address_split(bytes_of(word)).detail.n > 0 && is_local)
+		return fault_set(why, FAULT_CLIENT, "the target %s cannot have a detail; that of each message is kept",
+		                 word);
+	if (account_by_name(t, config, bytes_of(word), &user) ||
+	    (is_local && address_account(t, config, bytes_of(word), &user)))
+		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
+	else if (alias.n > 0 && (is_local || alias.n == strlen(key)))
+		*target_r = (struct address_target){ TARGET_ALIAS, arena_str(&c->arena, alias), word };
+	else if (bytes_equal_str(c->name, key))
+		return fault_set(why, FAULT_CLIENT, "that would be a loop: %s cannot be its own target", word);
+	else if (!is_local)
+		*target_r = (struct address_target){ TARGET_FORWARD, word, word };
+	else if (!registry_remote_account(t, config, word, &user, why))
+		return fault_set(why, FAULT_CLIENT, "there is no user or alias %s", word);
+	else
+		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
+	return target_r->kind != TARGET_FORWARD || alias_check_forward(bytes_of(word), why);
+}
+
+static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_change *c = arg;
+
+	c->count = c->given_count;
+	for (size_t i = 1; i < c->args->count; i++) {
+		if (!find_target(c, t, c->args->operands[i], &c->targets[c->count++], why))
+			return false;
+	}
+	return alias_add(t, c->args->config, c->name, c->targets, c->count, why);
+}
+
+/* A deleted account no longer has its name, so the name is looked for among the targets. */
+static bool remove_account_named(struct alias_change *c, struct registry_txn *t, const char *word)
+{
+	const json_t *ids = json_object_get(registry_get(t, ALIAS_RECORDS, c->name), target_field(TARGET_ACCOUNT));
+	const struct config *config = c->args->config;
+	struct bytes name = bytes_of(word);
+
+	if (!user_names_have_domains(config) && may_be_local(c, t, word))
+		name = bytes_sub(name, 0, bytes_rfind(name, '@'));
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		const char *id = arena_str(&c->arena, bytes_of(json_string_value(json_array_get(ids, i))));
+		const struct bytes user = bytes_of(
+			registry_text(registry_peek(t, ACCOUNT_RECORDS, bytes_of(id)), "name"));
+
+		if (user_name_same(config, user, name) || user_name_same(config, user, bytes_of(word)) ||
+		    strcmp(id, word) == 0)
+			return alias_remove(t, c->name, &(struct address_target){ TARGET_ACCOUNT, id, word });
+	}
+	return false;
+}
+
+static bool remove_target_named(struct alias_change *c, struct registry_txn *t, const char *word)
+{
+	return alias_remove(t, c->name, &(struct address_target){ TARGET_FORWARD, word, word }) ||
+	       remove_account_named(c, t, word) ||
+	       alias_remove(t, c->name, &(struct address_target){ TARGET_ALIAS, key_of(c, word), word });
+}
+
+static void note_postmaster(struct alias_change *c, struct registry_txn *t)
+{
+	const struct address parts = address_split(c->name);
+
+	c->lacks_postmaster = (parts.local.n == 0 || bytes_equal_str(parts.local, "postmaster")) &&
+	                      address_domain_is_ours(t, c->args->config, parts.domain) &&
+	                      !address_has_postmaster(t, c->args->config, parts.domain);
+}
+
+static bool no_such_alias(const struct alias_change *c, struct fault *why)
+{
+	return fault_set(why, FAULT_CLIENT, "there is no alias %.*s", BYTES_FMT(c->name));
+}
+
+static bool remove_alias_targets(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_change *c = arg;
+	const char *missing = NULL;
+
+	if (registry_get(t, ALIAS_RECORDS, c->name) == NULL)
+		return no_such_alias(c, why);
+	for (size_t i = 0; i < c->given_count; i++) {
+		if (!alias_remove(t, c->name, &c->targets[i]))
+			missing = c->targets[i].user;
+	}
+	for (size_t i = 1; i < c->args->count; i++) {
+		if (!remove_target_named(c, t, c->args->operands[i]))
+			missing = c->args->operands[i];
+	}
+	c->is_deleted = registry_get(t, ALIAS_RECORDS, c->name) == NULL;
+	note_postmaster(c, t);
+	return missing == NULL ||
+	       fault_set(why, FAULT_CLIENT, "%s is not a target of %.*s", missing, BYTES_FMT(c->name));
+}
+
+static bool delete_alias(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_change *c = arg;
+
+	c->is_deleted = alias_delete(t, c->name);
+	note_postmaster(c, t);
+	return c->is_deleted || no_such_alias(c, why);
+}
+
+static void print_alias_change(struct alias_change *c, bool is_addition)
+{
+	struct printer *out = c->args->out;
+
+	printer_field(out, "alias", cell_text(c->name));
+	printer_field(out, "deleted", cell_bool(c->is_deleted));
+	if (!is_addition)
+		printer_text(out, "%s the alias %.*s\n", c->is_deleted ? "deleted" : "changed", BYTES_FMT(c->name));
+	for (size_t i = 0; is_addition && i < c->count; i++)
+		printer_text(out, "%.*s %s %s\n", BYTES_FMT(c->name),
+		             c->targets[i].kind == TARGET_FORWARD  ? "is forwarded to the outside address"
+		             : c->targets[i].kind == TARGET_FOLDER ? "is delivered to the shared folder"
+		                                                   : "is delivered to",
+		             c->targets[i].user);
+	if (c->lacks_postmaster)
+		printer_text(out, ADDRESS_POSTMASTER_HINT "\n", arena_str(&c->arena, address_split(c->name).domain));
+}
+
+static int change_alias(const struct args *a, registry_update_fn *fn)
+{
+	struct alias_change c = { .args = a };
+	const bool is_addition = fn == add_alias_targets;
+	struct fault why;
+	bool ok;
+
+	c.name = address_key(a->config, bytes_of(a->operands[0]), &c.arena);
+	ok = alias_check_name(bytes_of(a->operands[0]), &why) &&
+	     (fn == delete_alias || read_target_options(&c, is_addition, &why)) &&
+	     (!is_addition || check_no_inbox(&c, &why)) && registry_remote_once(a->config, fn, &c, &why);
+	if (ok)
+		print_alias_change(&c, is_addition);
+	arena_fini(&c.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+static int run_alias_add(const struct args *a)
+{
+	return change_alias(a, add_alias_targets);
+}
+
+static int run_alias_remove(const struct args *a)
+{
+	return change_alias(a, remove_alias_targets);
+}
+
+static int run_alias_delete(const struct args *a)
+{
+	return change_alias(a, delete_alias);
+}
+
+static bool check_target_count(const struct args *a, struct fault *why)
+{
+	size_t count = a->count - 1;
+
+	for (size_t i = 0; args_next(a, "--folder", &i) != NULL;)
+		count++;
+	for (size_t i = 0; args_next(a, "--forward", &i) != NULL;)
+		count++;
+	return (count > 0 && count <= ALIAS_MAX_CHANGES) ||
+	       fault_set(why, FAULT_CLIENT, "name 1 to %d targets", ALIAS_MAX_CHANGES);
+}
+
+/* clang-format off */
+#define TARGET_OPTIONS \
+	{ .name = "--folder", .value = "NAME", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY, \
+	  .help = "The target is this shared folder." }, \
+	{ .name = "--forward", .value = "ADDRESS", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY, \
+	  .help = "The target is this outside address, even if it is in one of the site's domains." }
+
+const struct cli_command roost_alias = {
+	.name = "alias",
+	.summary = "Manage aliases, forwarding addresses and catch-alls",
+	.description = "An ALIAS is `local@domain`, `local` for every domain, or `@domain` for all addresses of the "
+	               "domain that are otherwise unknown.",
+	.example = "roost alias add sales@example.org fred anna\n"
+	           "roost alias list",
+	.manual = "addresses.md",
+};
+
+const struct cli_command roost_alias_add = {
+	.name = "alias add",
+	.summary = "Create an alias, or add targets to it",
+	.operands = "ALIAS [TARGET...]",
+	.description = "A TARGET is a user, another alias, or an address in a domain of another site. The command "
+	               "refuses loops, and an ALIAS that is a user's address.",
+	.example = "roost alias add sales@example.org fred anna\n"
+	           "roost alias add support@example.org --folder Support\n"
+	           "roost alias add postmaster fred\n"
+	           "roost alias add @example.org fred",
+	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_target_count,
+	.run = run_alias_add,
+};
+
+const struct cli_command roost_alias_remove = {
+	.name = "alias remove",
+	.summary = "Remove targets from an alias",
+	.operands = "ALIAS [TARGET...]",
+	.description = "Removes each TARGET, as `roost alias show` prints it. An alias without targets is deleted.",
+	.example = "roost alias remove sales@example.org anna",
+	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_target_count,
+	.run = run_alias_remove,
+};
+
+const struct cli_command roost_alias_delete = {
+	.name = "alias delete",
+	.summary = "Delete an alias",
+	.operands = "ALIAS",
+	.description = "Deletes ALIAS. Other aliases that have it as a target continue to deliver to their remaining "
+	               "targets.",
+	.example = "roost alias delete sales@example.org",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_alias_delete,
+};
+/* clang-format on */

@@ -1,0 +1,172 @@
+/* cmd_alias_list.c - `roost alias list` and `show`. */
+#include "address.h"
+#include "command.h"
+#include "names.h"
+#include "registry_remote.h"
+
+static const struct table_column alias_columns[] = {
+	{ "alias", "ALIAS", -32, false },
+	{ "kind", "KIND", -7, true },
+	{ "target", "TARGET", 0, true },
+	{ "deleted", NULL, 0, false },
+	{ "account", NULL, 0, false },
+	{ NULL, "", 0, false },
+	{ 0 },
+};
+
+struct alias_listing {
+	const struct args *args;
+	struct registry_txn *t;
+	struct arena arena;
+	struct bytes name;   /* the alias to show, or "@DOMAIN" to list */
+	const char *account; /* the id whose aliases are listed; NULL: all */
+};
+
+static void print_alias_target(struct alias_listing *l, struct bytes alias, enum target_kind kind, struct bytes value)
+{
+	static const char *const kinds[TARGET_KINDS] = { "user", "folder", "alias", "forward" };
+	struct names names = names_of(l->args->config, BYTES_NONE, true);
+	struct account account = { .name = "", .state = ACCOUNT_DELETED };
+	struct buffer target = { 0 };
+	bool is_deleted = kind == TARGET_ALIAS && registry_peek(l->t, ALIAS_RECORDS, value) == NULL;
+
+	names.is_utf8 = true;
+	if (kind == TARGET_ACCOUNT) {
+		const json_t *record = registry_peek(l->t, ACCOUNT_RECORDS, value);
+
+		if (record != NULL)
+			account_from_record("", record, &account);
+		is_deleted = account.state == ACCOUNT_DELETED;
+	}
+	if (kind == TARGET_FOLDER)
+		names_to_external(&names, value, &target);
+	else
+		buffer_add(&target, account.name[0] != '\0' ? bytes_of(account.name) : value);
+	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(kinds[kind]), cell_text(buffer_bytes(&target)),
+	            cell_bool(is_deleted), kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL),
+	            cell_str(is_deleted ? "(deleted)" : ""));
+	buffer_fini(&target);
+}
+
+static void print_alias(struct alias_listing *l, struct bytes name, const json_t *record)
+{
+	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
+		const json_t *values = json_object_get(record, target_field(kind));
+
+		for (size_t i = 0; i < json_array_size(values); i++)
+			print_alias_target(l, name, kind, bytes_of(json_string_value(json_array_get(values, i))));
+	}
+}
+
+static bool print_listed_alias(void *arg, struct bytes name, const json_t *record)
+{
+	struct alias_listing *l = arg;
+	const char *domain = args_text(l->args, "--domain");
+
+	if (domain == NULL || bytes_equal(address_split(name).domain, bytes_from(l->name, 1)))
+		print_alias(l, name, record);
+	return true;
+}
+
+static bool print_alias_named(void *arg, struct bytes name)
+{
+	struct alias_listing *l = arg;
+
+	return print_listed_alias(l, name, registry_peek(l->t, ALIAS_RECORDS, name));
+}
+
+/* It only peeks, so it is not repeated and can print as it reads. */
+static bool list_aliases(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_listing *l = arg;
+
+	(void)why;
+	l->t = t;
+	printer_list(l->args->out, "aliases", alias_columns);
+	if (l->account != NULL)
+		aliases_of_account(t, bytes_of(l->account), print_alias_named, l);
+	else
+		registry_list(t, ALIAS_RECORDS, BYTES_NONE, BYTES_NONE, print_listed_alias, l);
+	return true;
+}
+
+static bool find_listed_user(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_listing *l = arg;
+	struct account user;
+
+	if (!registry_remote_account(t, l->args->config, args_text(l->args, "--user"), &user, why))
+		return false;
+	l->account = arena_str(&l->arena, bytes_of(user.id));
+	return true;
+}
+
+static int run_alias_list(const struct args *a)
+{
+	struct alias_listing l = { .args = a };
+	struct fault why;
+	bool ok;
+
+	if (args_has(a, "--domain"))
+		l.name = address_key(a->config, bytes_of(arena_printf(&l.arena, "@%s", args_text(a, "--domain"))),
+		                     &l.arena);
+	ok = (!args_has(a, "--user") || registry_remote_once(a->config, find_listed_user, &l, &why)) &&
+	     registry_remote_once(a->config, list_aliases, &l, &why);
+	arena_fini(&l.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+static bool show_alias(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct alias_listing *l = arg;
+	struct bytes name = alias_find(t, l->name);
+
+	if (name.n == 0 && address_split(l->name).local.n == 0)
+		name = alias_find_catch_all(t, l->name);
+	if (name.n == 0)
+		return fault_set(why, FAULT_CLIENT, "there is no alias %.*s", BYTES_FMT(l->name));
+	l->t = t;
+	printer_list(l->args->out, "aliases", alias_columns);
+	print_alias(l, name, registry_peek(t, ALIAS_RECORDS, name));
+	return true;
+}
+
+static int run_alias_show(const struct args *a)
+{
+	struct alias_listing l = { .args = a };
+	struct fault why;
+	bool ok;
+
+	l.name = address_key(a->config, bytes_of(a->operands[0]), &l.arena);
+	ok = registry_remote_once(a->config, show_alias, &l, &why);
+	arena_fini(&l.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_alias_list = {
+	.name = "alias list",
+	.summary = "List the aliases",
+	.description = "Prints one line for each target of each alias.",
+	.example = "roost alias list --user fred",
+	.options = OPTIONS(
+		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the aliases in this domain." },
+		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the aliases that have this user as a direct target." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_alias_list,
+};
+
+const struct cli_command roost_alias_show = {
+	.name = "alias show",
+	.summary = "Show the targets of an alias",
+	.operands = "ALIAS",
+	.description = "Prints one line for each target of ALIAS.",
+	.example = "roost alias show sales@example.org",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_alias_show,
+};
+/* clang-format on */

@@ -1,0 +1,272 @@
+/* fe_address.c - a lookup that has to wait for LDAP or SQL starts from the beginning when the answer has arrived. */
+#include "fe_address.h"
+
+#include "alias_edit.h"
+#include "registry.h"
+#include "user_name.h"
+
+enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why)
+{
+	(void)fault_set(&l->why, FAULT_TRANSIENT, "%s", why);
+	return FE_ADDRESS_DEFERRED;
+}
+
+/* A record that is missing or unreadable proves nothing. */
+static enum fe_address_result unknown_if_certain(struct fe_lookup *l, struct registry_txn *t)
+{
+	if (!registry_is_complete() || registry_has_failed(t, NULL))
+		return fe_address_defer(l, "the addresses are not known here yet, try again later");
+	return FE_ADDRESS_UNKNOWN;
+}
+
+/* The source's own message may name hosts and queries, so it is not passed on to the sender. */
+static enum fe_address_result result_of_source(struct fe_lookup *l, enum source_result result)
+{
+	if (result == SOURCE_UNAVAILABLE)
+		return fe_address_defer(l, "the user database cannot be reached, try again later");
+	return result == SOURCE_WAITS   ? FE_ADDRESS_WAITS
+	       : result == SOURCE_FOUND ? FE_ADDRESS_FOUND
+	                                : FE_ADDRESS_UNKNOWN;
+}
+
+static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_txn *t, struct bytes domain)
+{
+	struct source_answer answer;
+	enum fe_address_result result;
+
+	if (address_domain_is_ours(t, l->fe->config, domain))
+		return FE_ADDRESS_FOUND;
+	result = result_of_source(l, sources_ask(&l->asker, SOURCE_DOMAIN, domain, &answer, &l->why));
+	return result == FE_ADDRESS_UNKNOWN ? unknown_if_certain(l, t) : result;
+}
+
+static enum fe_address_result find_ours(struct fe_lookup *l, struct registry_txn *t, struct bytes address)
+{
+	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	struct account user;
+
+	if (alias_find(t, key).n == key.n || alias_find_catch_all(t, key).n > 0 ||
+	    (user_names_have_domains(l->fe->config) && address_account(t, l->fe->config, address, &user)))
+		return FE_ADDRESS_FOUND;
+	return find_domain(l, t, address_split(key).domain);
+}
+
+static void add_user(struct fe_lookup *l, const char *name)
+{
+	address_targets_add(&l->targets, (struct address_target){ TARGET_ACCOUNT, name, name });
+}
+
+/* ADDRESS leads to a mailbox without any alias. */
+static void add_mailbox_of(struct fe_lookup *l, struct bytes address)
+{
+	const struct config *config = l->fe->config;
+	struct buffer user = { 0 }, folder = { 0 };
+
+	names_recipient(config, &l->fe->mailbox_names, address, false, &user, &folder);
+	if (user.n > 0)
+		add_user(l, arena_str(&l->arena, buffer_bytes(&user)));
+	else if (folder.n > 0)
+		address_targets_add(&l->targets,
+		                    (struct address_target){ TARGET_FOLDER, arena_str(&l->arena, buffer_bytes(&folder)),
+		                                             "" });
+	buffer_fini(&user);
+	buffer_fini(&folder);
+}
+
+static enum fe_address_result resolve_address(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
+                                              unsigned depth);
+
+/* A target of the source's entry for KEY. One that does not exist is left out, like a deleted account. */
+static enum fe_address_result follow_source_target(struct fe_lookup *l, struct registry_txn *t, struct bytes key,
+                                                   const char *target, unsigned depth)
+{
+	const struct bytes domain = address_split(bytes_of(target)).domain;
+	enum fe_address_result result = FE_ADDRESS_FOUND;
+
+	if (domain.n > 0 && !bytes_equal_nocase(domain, address_split(key).domain))
+		result = find_ours(l, t, bytes_of(target));
+	if (result == FE_ADDRESS_FOUND)
+		result = resolve_address(l, t, bytes_of(target), depth + 1);
+	else if (result == FE_ADDRESS_UNKNOWN && !alias_check_forward(bytes_of(target), NULL))
+		return fe_address_defer(l, "the user database has an invalid target for this address");
+	else if (result == FE_ADDRESS_UNKNOWN)
+		address_targets_add(&l->targets, (struct address_target){ TARGET_FORWARD, target, "" });
+	return result == FE_ADDRESS_UNKNOWN ? FE_ADDRESS_FOUND : result;
+}
+
+/* *IS_REFUSED_R: the result is FE_ADDRESS_UNKNOWN, and no other rule may find the address. */
+static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_txn *t, struct bytes key, unsigned depth,
+                                         bool *is_refused_r)
+{
+	struct source_answer answer;
+	const enum source_result found = sources_ask(&l->asker, l->is_delivery ? SOURCE_RECIPIENT : SOURCE_ADDRESS, key,
+	                                             &answer, &l->why);
+	enum fe_address_result result = result_of_source(l, found);
+
+	*is_refused_r = found == SOURCE_REFUSED;
+	if (result == FE_ADDRESS_FOUND && answer.user[0] != '\0')
+		add_user(l, answer.user);
+	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < answer.target_count; i++)
+		result = follow_source_target(l, t, key, answer.targets[i], depth);
+	return result;
+}
+
+static enum fe_address_result expand_alias(struct fe_lookup *l, struct registry_txn *t, struct bytes name)
+{
+	if (!alias_expand(t, name, &l->targets, &l->why))
+		return FE_ADDRESS_DEFERRED;
+	return l->targets.count > 0 ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
+}
+
+static enum fe_address_result find_catch_all(struct fe_lookup *l, struct registry_txn *t, struct bytes key,
+                                             unsigned depth)
+{
+	const struct bytes name = bytes_from(key, bytes_rfind(key, '@'));
+	bool is_refused;
+
+	if (name.n == 0 || name.n == key.n)
+		return FE_ADDRESS_UNKNOWN;
+	l->is_catch_all = true;
+	return alias_find_catch_all(t, key).n > 0 ? expand_alias(l, t, name)
+	                                          : ask_source(l, t, name, depth, &is_refused);
+}
+
+/* RFC 5321 section 4.5.1 requires this address in every domain. */
+static enum fe_address_result find_postmaster(struct fe_lookup *l, struct registry_txn *t, struct bytes key,
+                                              unsigned depth)
+{
+	const struct bytes domain = address_split(key).domain;
+	enum fe_address_result result;
+
+	if (!address_postmasters(t, domain, &l->targets, &l->why))
+		return FE_ADDRESS_DEFERRED;
+	if (l->targets.count > 0)
+		return FE_ADDRESS_FOUND;
+	if ((result = find_catch_all(l, t, key, depth)) != FE_ADDRESS_UNKNOWN || !address_has_domain_records(t))
+		return result;
+	if (domain.n > 0 && (result = find_domain(l, t, domain)) != FE_ADDRESS_FOUND)
+		return result;
+	return l->is_delivery
+	               ? fe_address_defer(l, "nobody receives this mail yet; see `roost alias add postmaster USER`")
+	               : FE_ADDRESS_FOUND;
+}
+
+/* Neither an alias nor the source has the address. PLACE is the result of its route. ACCOUNT may be NULL. */
+static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
+                                                    enum locations_result place, const struct account *account,
+                                                    unsigned depth)
+{
+	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+
+	if (place == LOCATIONS_FOUND || place == LOCATIONS_FAILED ||
+	    (account != NULL && account->state != ACCOUNT_EMPTY)) {
+		l->is_direct = depth == 1;
+		add_mailbox_of(l, address);
+		return FE_ADDRESS_FOUND;
+	}
+	if (place == LOCATIONS_UNKNOWN)
+		return fe_address_defer(l, "that mailbox is not known now, try again later");
+	if (account != NULL)
+		return FE_ADDRESS_UNKNOWN;
+	return bytes_equal_str(address_split(key).local, "postmaster") ? find_postmaster(l, t, key, depth)
+	                                                               : find_catch_all(l, t, key, depth);
+}
+
+static enum locations_result place_of_address(struct fe_lookup *l, struct bytes address)
+{
+	struct fe_recipient r = { 0 };
+	const enum locations_result place = fe_lmtp_route(l->fe, address, &r);
+
+	fe_recipient_fini(&r);
+	return place;
+}
+
+static enum fe_address_result resolve_address(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
+                                              unsigned depth)
+{
+	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	const enum locations_result place = place_of_address(l, address);
+	enum fe_address_result result;
+	struct account account;
+	bool has_account = false, is_refused = false;
+
+	if (map_put(&l->visited, key, l) != NULL)
+		return FE_ADDRESS_FOUND;
+	if (depth > ADDRESS_MAX_DEPTH || l->visited.n + l->targets.count > ADDRESS_MAX_TARGETS)
+		return fe_address_defer(l, "the alias has too many targets or levels");
+	if (place == LOCATIONS_NONE || place == LOCATIONS_UNKNOWN) {
+		const struct bytes alias = alias_find(t, key);
+
+		has_account = address_account(t, l->fe->config, address, &account);
+		if (!has_account && unknown_if_certain(l, t) == FE_ADDRESS_DEFERRED)
+			return FE_ADDRESS_DEFERRED;
+		if (!has_account && alias.n > 0 && (result = expand_alias(l, t, alias)) != FE_ADDRESS_UNKNOWN)
+			return result;
+	}
+	if (address_split(key).local.n > 0 &&
+	    ((result = ask_source(l, t, key, depth, &is_refused)) != FE_ADDRESS_UNKNOWN || is_refused))
+		return result;
+	return resolve_without_alias(l, t, address, place, has_account ? &account : NULL, depth);
+}
+
+static void forget_results(struct fe_lookup *l)
+{
+	map_fini(&l->visited);
+	arena_fini(&l->arena);
+	l->targets = (struct address_targets){ .arena = &l->arena };
+	l->is_catch_all = l->is_local_only = l->is_direct = false;
+}
+
+/* ADDRESS without FE_ADDRESS_LOCAL_ONLY. */
+static struct bytes unmarked_address(struct fe_lookup *l, struct bytes address)
+{
+	const struct bytes mark = BYTES_LIT(FE_ADDRESS_LOCAL_ONLY),
+			   local = bytes_sub(address, 0, bytes_rfind(address, '@'));
+
+	l->is_local_only = local.n > mark.n && bytes_equal_nocase(bytes_from(local, local.n - mark.n), mark);
+	if (!l->is_local_only)
+		return address;
+	return bytes_of(arena_printf(&l->arena, "%.*s%.*s", BYTES_FMT(bytes_sub(local, 0, local.n - mark.n)),
+	                             BYTES_FMT(bytes_from(address, local.n))));
+}
+
+enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
+{
+	struct registry_txn *t;
+	enum fe_address_result result;
+
+	if (!locations_is_ready(l->fe->locations))
+		return fe_address_defer(l, "the mailbox list is not there yet");
+	forget_results(l);
+	l->address = unmarked_address(l, address);
+	t = registry_read();
+	result = resolve_address(l, t, l->address, 1);
+	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
+		result = unknown_if_certain(l, t);
+	registry_end(&t);
+	return result;
+}
+
+enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain)
+{
+	struct registry_txn *t = registry_read();
+	const enum fe_address_result result = find_domain(l, t, domain);
+
+	registry_end(&t);
+	return result;
+}
+
+enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes address)
+{
+	struct registry_txn *t = registry_read();
+	const enum fe_address_result result = find_ours(l, t, unmarked_address(l, address));
+
+	registry_end(&t);
+	return result;
+}
+
+void fe_lookup_end(struct fe_lookup *l)
+{
+	sources_end(&l->asker);
+	forget_results(l);
+}

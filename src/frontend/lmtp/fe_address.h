@@ -1,0 +1,54 @@
+/* fe_address.h - who gets the mail for an address: a mailbox, or the targets of an alias (docs/addresses.md). The order
+ * is the user, the registry's aliases, LDAP or SQL, the postmaster, and the catch-all. On a loop's thread. */
+#ifndef ROOST_FRONTEND_LMTP_FE_ADDRESS_H
+#define ROOST_FRONTEND_LMTP_FE_ADDRESS_H
+
+#include "address.h"
+#include "fe_lmtp.h"
+#include "sources.h"
+
+/* Appended to an alias's local part, it means the alias without its outside addresses. The alias map returns that form
+ * to the MTA, which forwards the other copies itself. */
+#define FE_ADDRESS_LOCAL_ONLY "=roost-local"
+
+enum fe_address_result {
+	FE_ADDRESS_FOUND,
+	FE_ADDRESS_UNKNOWN,  /* the mail bounces */
+	FE_ADDRESS_DEFERRED, /* WHY is set */
+	FE_ADDRESS_WAITS,    /* the asker's WAKE follows; then repeat the call */
+};
+
+/* Starts with FE, IS_DELIVERY and the asker's WAKE and ARG, and must not move. The results last until the next call. */
+struct fe_lookup {
+	struct frontend *fe;
+	bool is_delivery; /* else an MTA only asks, and no account is created */
+	struct source_asker asker;
+
+	struct bytes address;           /* without FE_ADDRESS_LOCAL_ONLY */
+	struct address_targets targets; /* an account's `value` may be its name */
+	bool is_catch_all, is_local_only;
+	bool is_direct; /* the address is that of the only target */
+	struct fault why;
+
+	/* Private. */
+	struct arena arena;
+	struct map visited;
+};
+
+/* For a RCPT: call ADD with each mailbox, or with none unless the result is FE_ADDRESS_FOUND. ADD owns the recipient's
+ * strings. */
+typedef void fe_recipient_fn(void *arg, const struct fe_recipient *r);
+enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg);
+/* Set the targets, whose mailboxes need not be ready. Unless IS_DELIVERY, a postmaster may have none. */
+enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address);
+/* Whether DOMAIN is the default domain, has a record, or is in LDAP or SQL. */
+enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain);
+/* Whether ADDRESS is in such a domain, or a record names it with its domain. Otherwise it may be anybody's on the
+ * Internet, even if a user or an alias has the same local part. */
+enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes address);
+/* Set WHY, which the sender may see, and return FE_ADDRESS_DEFERRED. */
+enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why);
+/* Free the results and cancel the wake. L can be used again. */
+void fe_lookup_end(struct fe_lookup *l);
+
+#endif

@@ -1,0 +1,124 @@
+/* fe_address_route.c - turns the targets of an address into recipients for the backends. */
+#include "fe_address.h"
+
+#include "log.h"
+#include "registry.h"
+#include "trace.h"
+
+/* The address under which a backend finds TARGET. FROM is the one that the sender has used. */
+static struct bytes address_of_target(struct fe_lookup *l, const struct address_target *target, struct bytes from)
+{
+	const struct config *config = l->fe->config;
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct bytes name = bytes_of(target->user), detail = address_split(from).detail, domain;
+	struct buffer folder = { 0 };
+	const char *address;
+
+	if (target->kind == TARGET_FOLDER) {
+		buffer_addf(&folder, "%.*s+", BYTES_FMT(bytes_of(config_string(config, "postuser"))));
+		names_to_external(&names, bytes_of(target->value), &folder);
+		name = buffer_bytes(&folder);
+		detail = BYTES_NONE;
+	}
+	domain = names.virt ? bytes_of(names.default_domain) : address_split(from).domain;
+	if (names.virt && bytes_rfind(name, '@') < name.n) {
+		domain = bytes_from(name, bytes_rfind(name, '@') + 1);
+		name.n -= domain.n + 1;
+	}
+	address = arena_printf(&l->arena, "%.*s%.*s%s%.*s", BYTES_FMT(name), BYTES_FMT(detail), domain.n > 0 ? "@" : "",
+	                       BYTES_FMT(domain));
+	buffer_fini(&folder);
+	return bytes_of(address);
+}
+
+/* Whether a backend reads ADDRESS as USER's. It does not if the name contains '+', for example. */
+static bool reaches_user(struct fe_lookup *l, struct bytes address, const char *user)
+{
+	struct buffer found = { 0 }, folder = { 0 };
+	bool reaches;
+
+	names_recipient(l->fe->config, &l->fe->mailbox_names, address, false, &found, &folder);
+	reaches = names_same_user(l->fe->config, buffer_bytes(&found), bytes_of(user));
+	buffer_fini(&found);
+	buffer_fini(&folder);
+	return reaches;
+}
+
+static bool expects_inbox(struct fe_lookup *l, const char *user)
+{
+	struct registry_txn *t = registry_read();
+	struct account account;
+	const bool expects = account_by_name(t, l->fe->config, bytes_of(user), &account) &&
+	                     account.state != ACCOUNT_EMPTY;
+
+	registry_end(&t);
+	return expects;
+}
+
+/* The caller ends *R with fe_recipient_fini() in any case. */
+static enum fe_address_result route_target(struct fe_lookup *l, const struct address_target *target, struct bytes from,
+                                           struct fe_recipient *r)
+{
+	const struct bytes address = l->is_direct ? from : address_of_target(l, target, from);
+	enum locations_result place = LOCATIONS_NONE;
+
+	*r = (struct fe_recipient){ .address = bytes_to_str(address),
+		                    .alias = l->is_direct ? NULL : bytes_to_str(from) };
+	if (target->kind == TARGET_FORWARD)
+		return l->is_local_only
+		               ? FE_ADDRESS_UNKNOWN
+		               : fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it "
+		                                     "up in the socketmap \"aliases\"");
+	if (l->is_direct || target->kind == TARGET_FOLDER || reaches_user(l, address, target->user))
+		place = fe_lmtp_route(l->fe, address, r);
+	if (place == LOCATIONS_FOUND)
+		return FE_ADDRESS_FOUND;
+	if (place == LOCATIONS_UNKNOWN)
+		return fe_address_defer(l, "that mailbox is not known now, try again later");
+	if (place == LOCATIONS_FAILED || (target->kind == TARGET_ACCOUNT && expects_inbox(l, target->user)))
+		return fe_address_defer(l, "the mailbox is not ready, try again later");
+	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(from)),
+	          LOG_BYTES("target", trace_censor(address)));
+	return FE_ADDRESS_UNKNOWN;
+}
+
+/* No target gets the message until all can, because the MTA can only repeat the delivery for all of them. */
+static enum fe_address_result route_targets(struct fe_lookup *l, struct bytes from, fe_recipient_fn *add, void *arg)
+{
+	struct fe_recipient *all = arena_array(&l->arena, l->targets.count + 1, sizeof(*all));
+	enum fe_address_result result = FE_ADDRESS_FOUND;
+	size_t count = 0;
+
+	for (size_t i = 0; i < l->targets.count && result != FE_ADDRESS_DEFERRED; i++) {
+		result = route_target(l, &l->targets.at[i], from, &all[count]);
+		if (result == FE_ADDRESS_FOUND)
+			count++;
+		else
+			fe_recipient_fini(&all[count]);
+	}
+	for (size_t i = 0; i < count; i++) {
+		if (result == FE_ADDRESS_DEFERRED)
+			fe_recipient_fini(&all[i]);
+		else
+			add(arg, &all[i]);
+	}
+	return result == FE_ADDRESS_DEFERRED ? result : count > 0 ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
+}
+
+enum fe_address_result fe_address_route(struct fe_lookup *l, struct bytes address, fe_recipient_fn *add, void *arg)
+{
+	struct fe_recipient r = { 0 };
+	enum fe_address_result result;
+
+	if (!sources_are_used() && locations_is_ready(l->fe->locations) &&
+	    fe_lmtp_route(l->fe, address, &r) == LOCATIONS_FOUND) {
+		r.address = bytes_to_str(address);
+		add(arg, &r);
+		return FE_ADDRESS_FOUND;
+	}
+	result = fe_address_resolve(l, address);
+	/* Both addresses of a target have to fit into one command to its backend. */
+	if (result == FE_ADDRESS_FOUND && !l->is_direct && l->address.n > ADDRESS_MAX_LENGTH)
+		return FE_ADDRESS_UNKNOWN;
+	return result == FE_ADDRESS_FOUND ? route_targets(l, l->address, add, arg) : result;
+}

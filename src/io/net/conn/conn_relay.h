@@ -1,0 +1,11 @@
+/* conn_relay.h - a connection on which another server, such as an MTA, makes requests for its own clients. */
+#ifndef ROOST_NET_CONN_RELAY_H
+#define ROOST_NET_CONN_RELAY_H
+
+#include "conn.h"
+
+/* From now on conn_peer() is CLIENT ("192.0.2.1:0"), which is copied. conn_is_tls() is true, because the other server
+ * decides whether its client needs TLS. On C's loop. */
+void conn_relay_for(struct conn *c, const char *client);
+
+#endif

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'dovecot_auth.c',
+  'socketmap.c',
+)

@@ -3,11 +3,12 @@
 
 #include "registry.h"
 
-bool account_expects_inbox(const struct config *config, struct bytes user)
+bool account_expects_inbox(const struct config *config, struct bytes user, const char *server)
 {
 	struct registry_txn *t = registry_read();
 	struct account a;
-	const bool expects = user.n > 0 && account_by_name(t, config, user, &a) && a.state != ACCOUNT_EMPTY;
+	const bool expects = user.n > 0 && account_by_name(t, config, user, &a) && a.state != ACCOUNT_EMPTY &&
+	                     (server == NULL || bytes_equal_nocase_str(bytes_of(server), a.server));
 
 	registry_end(&t);
 	return expects;

@@ -5,6 +5,7 @@
 #include "lmtp_quota.h"
 #include "lmtp_route.h"
 #include "log.h"
+#include "missing.h"
 #include "outbox_job.h"
 #include "scripts.h"
 #include "store_view.h"
@@ -37,6 +38,17 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 	buffer_fini(&user);
 }
 
+static bool is_inbox_expected(const struct backend *b, struct bytes address)
+{
+	struct buffer user = { 0 };
+	bool is_expected;
+
+	lmtp_route_user(b, address, config_switch(b->cfg, "lmtp_downcase_rcpt"), &user);
+	is_expected = account_expects_inbox(b->cfg, buffer_bytes(&user), b->server);
+	buffer_fini(&user);
+	return is_expected;
+}
+
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
                                 struct lmtp_recipient *r, bool *is_unknown_r)
 {
@@ -58,6 +70,8 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	*is_unknown_r = false;
 	if (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address)))
 		return "450 4.3.2 [XNOTMASTER] the mailbox is at another server now";
+	if (result == STORE_NO_MAILBOX && is_inbox_expected(b, address))
+		return "451 4.3.0 the mailbox is not ready, try again later";
 	*is_unknown_r = result == STORE_NO_MAILBOX;
 	if (result == STORE_NO_MAILBOX)
 		return "550 5.1.1 user unknown";

@@ -84,6 +84,8 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why))
 		return false;
 	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
+	if (m->count > 0)
+		(void)fputs("Mail for their users is deferred; see `roost user missing`.\n", stderr);
 	return true;
 }
 

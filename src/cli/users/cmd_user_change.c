@@ -7,6 +7,7 @@
 
 #include "command.h"
 #include "user_job.h"
+#include "user_logins.h"
 #include "user_name.h"
 #include "users.h"
 
@@ -34,26 +35,32 @@ static bool remove_other_form(const struct config *config, const char *file, con
 	return ok;
 }
 
-/* The login: TO is NULL: it goes. */
-static bool change_login(const struct config *config, const char *from, const char *to, struct fault *why)
+/* Change the login in users_file; TO is NULL for a deletion. IS_IN_CLUSTER: the job has changed the login in force. */
+static bool change_login(const struct config *config, const char *from, const char *to, bool is_in_cluster,
+                         struct fault *why)
 {
 	const char *file = config_string(config, "users_file");
 	bool exists = false, ok;
 	char *old, *new;
 
+	if (is_in_cluster)
+		(void)printf("login in the cluster: %s\n",
+		             to != NULL ? "renamed, with the same password" : "no longer works");
 	if (file == NULL || access(file, F_OK) != 0) {
-		(void)printf("logins: not changed here; %s %s wherever accounts are kept (users_file on each host, or "
-		             "LDAP)\n",
-		             to != NULL ? "rename" : "remove", from);
+		if (!is_in_cluster)
+			(void)printf(
+				"logins: not changed here; %s %s wherever accounts are kept (users_file on each host, or "
+				"LDAP)\n",
+				to != NULL ? "rename" : "remove", from);
 		return true;
 	}
 	old = users_spell(file, config, bytes_of(from), why);
 	new = old == NULL || to == NULL ? NULL : canonical(config, to);
 	ok = old != NULL && users_exists(file, bytes_of(old), &exists, why);
-	if (ok && !exists)
+	if (ok && !exists && !is_in_cluster)
 		(void)printf("%s: has no %s; if logins are kept elsewhere, such as in LDAP, change them there\n", file,
 		             from);
-	else if (ok && (new == NULL || strcmp(old, new) != 0))
+	else if (ok && exists && (new == NULL || strcmp(old, new) != 0))
 		ok = new != NULL ? users_rename(file, bytes_of(old), bytes_of(new), why)
 		                 : users_delete(file, bytes_of(old), why);
 	if (ok && exists && (new == NULL || !user_name_same(config, bytes_of(old), bytes_of(new))))
@@ -92,8 +99,9 @@ static int run_user_rename(const struct args *a)
 {
 	const char *from = a->operands[0], *to = a->operands[1];
 	struct fault why;
+	const bool is_in_cluster = login_overrides_file(a->config, from);
 	const bool ok = is_login_free(a->config, from, to, &why) && user_job_run(a->config, from, to, false, &why) &&
-	                change_login(a->config, from, to, &why);
+	                change_login(a->config, from, to, is_in_cluster, &why);
 
 	return ok ? 0 : command_failed(&why);
 }
@@ -101,8 +109,9 @@ static int run_user_rename(const struct args *a)
 static int run_user_delete(const struct args *a)
 {
 	struct fault why;
+	const bool is_in_cluster = login_overrides_file(a->config, a->operands[0]);
 	const bool ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &why) &&
-	                change_login(a->config, a->operands[0], NULL, &why);
+	                change_login(a->config, a->operands[0], NULL, is_in_cluster, &why);
 
 	return ok ? 0 : command_failed(&why);
 }
@@ -120,7 +129,7 @@ const struct cli_command roost_user_rename = {
 	.summary = "Rename a user on all servers",
 	.operands = "OLD NEW",
 	.description = "Changes the name on all servers, including in the access rights of other users' mailboxes, "
-	               "and in `users_file`.",
+	               "and in `users_file`. The user keeps their password, aliases and groups.",
 	.example = "roost user rename fred frederick",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -15,7 +15,8 @@
 #include "user_name.h"
 #include "words.h"
 
-#define QUIET_MS 600000 /* without news of the job: a server may have a very large user */
+#define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
+#define QUIET_MS 600000              /* without news of the job: a server may have a very large user */
 
 struct job_visit {
 	struct mupdate_visit visit;
@@ -81,6 +82,8 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
 		                "the connection to the mupdate server was lost before it responded: `roost user jobs` "
 		                "shows whether the job has started");
+	} else if (bytes_starts(text, BYTES_LIT(UNAVAILABLE))) {
+		(void)fault_set(v->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(bytes_from(text, strlen(UNAVAILABLE))));
 	} else {
 		/* What stands in brackets is for daemons. */
 		if (bytes_starts(text, BYTES_LIT("[")))

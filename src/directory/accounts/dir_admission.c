@@ -9,6 +9,18 @@
 
 /* A registry that cannot be synchronized must not keep a server without a master. */
 #define JOIN_PATIENCE_MS 30000
+/* After a restart, the first daemon connects within this time. */
+#define COMMAND_PATIENCE_MS 5000
+
+/* Whether S first waited for the registry more than MS ago. */
+static bool has_waited(struct dir_session *s, uint64_t ms)
+{
+	const uint64_t now = loop_now_ms(s->dir->loop);
+
+	if (s->waiting_since_ms == 0)
+		s->waiting_since_ms = now;
+	return now > s->waiting_since_ms + ms;
+}
 
 static bool has_logged_job(const struct dir_accounts *a)
 {
@@ -27,15 +39,12 @@ static bool has_logged_job(const struct dir_accounts *a)
 static enum admission admit_member(struct dir_accounts *a, struct dir_session *s, const struct mupdate_line *line,
                                    const char **refusal_r)
 {
-	const uint64_t now = loop_now_ms(a->dir->loop);
 	struct node_line claim;
 	bool is_current;
 
 	if (s->server == NULL || !node_line_read(line, &claim) || claim.server.n == 0)
 		return ADMISSION_GRANTED;
-	if (s->join_asked_ms == 0)
-		s->join_asked_ms = now;
-	if (now > s->join_asked_ms + JOIN_PATIENCE_MS)
+	if (has_waited(s, JOIN_PATIENCE_MS))
 		return ADMISSION_GRANTED;
 	accounts_read_news(a);
 	is_current = a->has_been_current && registry_is_current();
@@ -83,7 +92,9 @@ static const char *claim_refusal(struct dir_session *s, struct registry_txn *t, 
 			return NULL;
 		buffer_add_str(&text, why.what);
 	} else if (account.state == ACCOUNT_EMPTY || location_same_server(bytes_of(account.server), server) ||
-	           account_is_missing(t, &account)) {
+	           account_is_missing(t, &account) ||
+	           (account.state == ACCOUNT_ACTIVE && is_creation &&
+	            scan_server_facts(s->dir->accounts, bytes_of(account.server)).is_complete)) {
 		return NULL;
 	} else {
 		buffer_addf(&text, "the home of %s is %s", account.name, account.server);
@@ -130,6 +141,11 @@ enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_li
 	if (a->are_kept && (bytes_equal_str(line->word, "RESERVE") || bytes_equal_str(line->word, "ACTIVATE")) &&
 	    job_is_inbox(line->args[0]))
 		return admit_inbox(a, s, line, refusal_r);
+	if (a->are_kept && !accounts_are_ready(a) && !s->follows_registry && bytes_equal_str(line->word, "XUSER") &&
+	    !has_waited(s, COMMAND_PATIENCE_MS)) {
+		accounts_hold(a, s);
+		return ADMISSION_HELD;
+	}
 	return ADMISSION_GRANTED;
 }
 

@@ -5,6 +5,7 @@
 
 #include "acl.h"
 #include "fe_lmtp.h"
+#include "missing.h"
 #include "names.h"
 #include "policy.h"
 #include "user_name.h"
@@ -72,6 +73,8 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 		names_inbox(&n, buffer_bytes(user), &name);
 		result = locations_find(fe->locations, buffer_bytes(&name), a, place);
 	}
+	if (result == LOCATIONS_NONE && account_expects_inbox(fe->config, buffer_bytes(user), NULL))
+		result = LOCATIONS_FAILED;
 	/* The server that would get his INBOX says whether there is to be one. */
 	if (result == LOCATIONS_NONE && user->n > 0 && may_have_inbox(fe, buffer_bytes(user))) {
 		bool has_server = locations_any_server(fe->locations, buffer_bytes(&name), place->server);

@@ -23,6 +23,9 @@ void judge_certificates(struct health *h);
 bool judge_isolation(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
+void judge_missing_accounts(struct health *h);
+/* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */
+const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
 void judge_hosts(struct health *h);
 

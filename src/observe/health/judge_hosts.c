@@ -174,6 +174,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 static void judge_versions(struct health *h)
 {
 	const struct health_daemon *first = NULL;
+	const char *accounts = judge_account_upgrade(h);
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
 		const char *text;
@@ -185,10 +186,15 @@ static void judge_versions(struct health *h)
 			continue;
 		text = health_say(h, "Versions differ: %s is %s, %s is %s", first->name, health_version(h, first),
 		                  d->name, health_version(h, d));
+		if (accounts[0] != '\0')
+			text = health_say(h, "%s. %s", text, accounts);
 		health_add(h, (struct health_problem){ HEALTH_NOTICE, "versions_differ", "murder", text,
 		                                       "Finish the upgrade. They work together meanwhile." });
 		return;
 	}
+	if (accounts[0] != '\0')
+		health_add(h, (struct health_problem){ HEALTH_NOTICE, "versions_differ", "murder", accounts,
+		                                       "Upgrade and start these daemons." });
 }
 
 void judge_hosts(struct health *h)

@@ -4,6 +4,7 @@ layer_sources += files(
   'health_figures.c',
   'health_report.c',
   'health_words.c',
+  'judge_accounts.c',
   'judge_hosts.c',
   'judge_routes.c',
   'judge_servers.c',

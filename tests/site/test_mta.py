@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import smtplib
+import ssl
 import subprocess
 import textwrap
 
@@ -68,25 +69,35 @@ def installed(request, debian):
     return request.param, root
 
 
-@pytest.mark.parametrize("node", ["front", "mx"])
-def test_recipe(installed, node, tmp_path, request):
-    mta, root = installed[0], copy_of(installed[1])
+def set_up_site(root, tmp_path, request, frontend_keys=""):
     net = Namespaces(["front", "mx", "sender"])
     request.addfinalizer(net.close)
     at = net.address("front")
     roost("setup", "--dir", tmp_path, "--mupdate", at, "--server", f"a={at}", "--frontend", at, "--public-name", "mail.example.org")
     front = Host(tmp_path, at, functools.partial(net.inside, "front"))
     front.install()
+    with open(front.etc / "frontend.conf", "a") as f:
+        f.write(frontend_keys)
     front.start_all()
     front.create_user("fred")
 
     (root / "etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 mx.example.org\n{at} mail.example.org\n")
     for name in "ca.pem", "passwords/mta":
         shutil.copy(tmp_path / name, root)
-    everywhere, elsewhere = recipe(mta)
+    return net, front
+
+
+def start_mta(net, node, root, script, request):
     with net.inside(node):
-        process = scratch.popen(within(root, everywhere + (elsewhere if node == "mx" else "") + START[mta]), env={"PATH": "/usr/sbin:/usr/bin"})
-    request.addfinalizer(process.kill)
+        request.addfinalizer(scratch.popen(within(root, script), env={"PATH": "/usr/sbin:/usr/bin"}).kill)
+
+
+@pytest.mark.parametrize("node", ["front", "mx"])
+def test_recipe(installed, node, tmp_path, request):
+    mta, root = installed[0], copy_of(installed[1])
+    net, _ = set_up_site(root, tmp_path, request)
+    everywhere, elsewhere = recipe(mta)
+    start_mta(net, node, root, everywhere + (elsewhere if node == "mx" else "") + START[mta], request)
 
     with net.inside("sender"), wait_for(lambda: smtplib.SMTP(net.address(node), 25, "sender.test", timeout=60), mta, 120) as smtp:
         smtp.ehlo()
@@ -99,3 +110,68 @@ def test_recipe(installed, node, tmp_path, request):
         wait_for(lambda: imap.select()[1] != [b"0"], "the message")
         message = imap.fetch("1", "BODY[]")[1][0][1].decode()
     assert mta in message and "It works." in message
+
+
+def submission(address):
+    smtp = smtplib.SMTP(address, 587, "client.test", timeout=60)
+    smtp.starttls(context=ssl._create_unverified_context())
+    smtp.ehlo()
+    return smtp
+
+
+def log_in(smtp, mechanism, user, password="secret"):
+    smtp.user, smtp.password = user, password
+    try:
+        return smtp.auth(mechanism, getattr(smtp, "auth_" + mechanism.lower()), initial_response_ok=mechanism == "PLAIN")[0]
+    except smtplib.SMTPAuthenticationError as e:
+        return e.smtp_code
+
+
+def subjects(user):
+    with imaplib.IMAP4("127.0.0.1", timeout=30) as imap:
+        imap.login(user, "secret")
+        imap.select()
+        return sorted(re.search(rb"Subject: (\w+)", imap.fetch(n, "BODY[]")[1][0][1])[1] for n in imap.search(None, "ALL")[1][0].split())
+
+
+def test_asking_roost(installed, tmp_path, request):
+    mta, root = installed[0], copy_of(installed[1])
+    (root / "run/roost").mkdir()
+    keys = recipe("Let the MTA ask Roost")[0].replace("/run/", f"{root}/run/") + "max_connections_per_user: 2\n"
+    net, front = set_up_site(root, tmp_path, request, keys)
+    front.create_user("bob")
+    front.roost("domain", "create", "example.org")
+    front.roost("alias", "add", "sales@example.org", "fred", "bob")
+    # The forwarded copy returns to Roost, where it can be seen.
+    front.roost("alias", "add", "press@example.org", "fred", "--forward", "bob@example.org")
+    if mta == "Exim":
+        subprocess.run(["openssl", "req", "-x509", "-nodes", "-subj", "/CN=mx", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                        "-keyout", "exim.key", "-out", "exim.crt"], cwd=root / "etc/exim4", check=True)
+        (root / "etc/exim4/exim.key").chmod(0o644)
+    start_mta(net, "front", root, recipe(mta)[0] + recipe(f"{mta} asks Roost")[0] + START[mta], request)
+
+    with net.inside("sender"):
+        with wait_for(lambda: smtplib.SMTP(net.address("front"), 25, "sender.test", timeout=60), mta, 120) as smtp:
+            smtp.sendmail("", "Press+x@example.org", "From: a@example.org\nSubject: forwarded\n\ntext\n")
+            smtp.mail("")
+            assert smtp.rcpt("nobody-here@example.org")[0] == 550 and smtp.rcpt("fred@elsewhere.test")[0] >= 400
+        for mechanism in "PLAIN", "LOGIN":
+            with submission(net.address("front")) as smtp:
+                assert log_in(smtp, mechanism, "fred") == 235
+                smtp.sendmail("sales@example.org", "sales@example.org", f"From: sales@example.org\nSubject: {mechanism}\n\ntext\n")
+        with submission(net.address("front")) as smtp:
+            assert (log_in(smtp, "PLAIN", "fred", "wrong"), log_in(smtp, "PLAIN", "fred")) == (535, 235)
+            for sender, is_own in ("fred+x@example.org", True), ("bob@example.org", False), ("fred@elsewhere.test", False):
+                worst = max(smtp.mail(sender)[0], smtp.rcpt("bob@example.org")[0])
+                assert worst == 250 if is_own else worst >= 500, sender
+                smtp.rset()
+    assert net.address("sender") in front.wait_for_line("frontend", "login.attempt.refused protocol=smtp")
+
+    with net.inside("front"):
+        wait_for(lambda: subjects("fred") == subjects("bob") == [b"LOGIN", b"PLAIN", b"forwarded"], "the messages")
+        for _ in range(2):
+            imap = imaplib.IMAP4("127.0.0.1", timeout=30)
+            request.addfinalizer(imap.shutdown)
+            wait_for(lambda: imap.login("bob", "secret"), "a free connection")
+    with net.inside("sender"), submission(net.address("front")) as smtp:
+        assert log_in(smtp, "PLAIN", "bob") // 100 == 4, "a user at the limit of connections fails temporarily"

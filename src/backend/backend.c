@@ -29,6 +29,7 @@
 #include "receiver.h"
 #include "renewal.h"
 #include "role.h"
+#include "salvage_forward.h"
 #include "script_watch.h"
 #include "scripts.h"
 #include "server_addresses.h"
@@ -99,6 +100,14 @@ static void on_node(void *arg, const struct node_line *n)
 	server_addresses_note_member(b->server_addresses, n);
 }
 
+static bool divert_salvage(void *arg, size_t partition, const struct salvage_item *item, bool is_forced,
+                           enum salvage_outcome *outcome_r)
+{
+	struct backend *b = arg;
+
+	return salvage_forward(b->salvage_forwards, partition, item, is_forced, outcome_r);
+}
+
 static const struct member_events member_events = {
 	.on_serving = on_serving,
 	.on_changes = on_changes,
@@ -107,6 +116,7 @@ static const struct member_events member_events = {
 	.on_user_jobs = on_user_jobs,
 	.on_server = on_server,
 	.on_node = on_node,
+	.divert_salvage = divert_salvage,
 };
 
 /* admin_source: any thread. */
@@ -330,6 +340,7 @@ static bool begin(void *arg, struct fault *why)
 	b->move_gate = move_gate_new(b);
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
+	b->salvage_forwards = salvage_forwards_new(b);
 	b->server_addresses = server_addresses_new();
 	login_service_know_servers(b->login_service, is_known_server, b);
 	b->user_jobs = user_jobs_new(b);
@@ -450,6 +461,7 @@ static bool close_disk(void *arg, struct fault *why)
 	outbox_free(&b->outbox);
 	lists_free(&b->lists);
 	move_source_free(&b->move_source);
+	salvage_forwards_free(&b->salvage_forwards);
 	move_gate_free(&b->move_gate);
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_fini(&b->shards[i]);

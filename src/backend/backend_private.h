@@ -26,6 +26,7 @@ struct holds;
 struct lists;
 struct move_gate;
 struct move_source;
+struct salvage_forwards;
 struct outbox;
 struct renewal;
 struct type_conversion;
@@ -90,6 +91,7 @@ struct backend {
 	struct holds *holds;
 	struct lists *lists;
 	struct outbox *outbox;
+	struct salvage_forwards *salvage_forwards;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;

@@ -105,6 +105,9 @@ static char *find_for_need(enum installed_need need, struct fault *why)
 
 	if (need == INSTALLED_MEMBER)
 		return installed_of_role("backend", why);
+	if (need == INSTALLED_ANY)
+		return (path = find_installed("admin", false, "", NULL)) != NULL ? path
+		                                                                 : installed_of_role("backend", why);
 	if (need == INSTALLED_EITHER)
 		return find_admin_or_member(why);
 	if (need == INSTALLED_ACCOUNTS)

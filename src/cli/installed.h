@@ -31,6 +31,7 @@ enum installed_need {
 	INSTALLED_VIEW,     /* any account at the mupdate server */
 	INSTALLED_ACCOUNTS, /* the users_file that people log in with */
 	INSTALLED_MEMBER,   /* partitions */
+	INSTALLED_ANY,      /* an administrator's, else a member's */
 	INSTALLED_EITHER,   /* an administrator's or a member's, which make the command do different things */
 };
 

@@ -2,9 +2,11 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "drained.h"
 #include "location.h"
 #include "locations_private.h"
 #include "names.h"
+#include "registry.h"
 
 struct load {
 	uint64_t inboxes;
@@ -116,9 +118,18 @@ static bool is_in_serverlist(const struct locations *p, struct bytes server)
 	return i == 0;
 }
 
+static bool is_drained(struct bytes server)
+{
+	struct registry_txn *t = registry_read();
+	const bool is = server_is_drained(t, server);
+
+	registry_end(&t);
+	return is;
+}
+
 static bool is_candidate(const struct locations *p, struct bytes name, const struct known_server *s, bool is_up)
 {
-	return (s->down_ms == 0) == is_up && is_in_serverlist(p, name);
+	return (s->down_ms == 0) == is_up && is_in_serverlist(p, name) && !is_drained(name);
 }
 
 /* How many users a server may have to get another one: some more than the one that has fewest. So servers fill evenly,

@@ -87,3 +87,25 @@ bool change_after(struct registry_txn *t, uint64_t number, struct change *change
 	registry_list(t, CHANGE_RECORDS, BYTES_NONE, name_of(number, name), read_change, &s);
 	return s.is_found;
 }
+
+struct walk {
+	struct registry_txn *t;
+	change_fn *fn;
+	void *arg;
+};
+
+static bool visit_change(void *arg, struct bytes name, const json_t *record)
+{
+	const struct walk *w = arg;
+	struct change c;
+	struct search s = { .t = w->t, .change = &c };
+
+	return read_change(&s, name, record) || w->fn(w->arg, &c);
+}
+
+void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *arg)
+{
+	char name[NUMBER_DIGITS + 1];
+
+	registry_list(t, CHANGE_RECORDS, BYTES_NONE, name_of(number, name), visit_change, &(struct walk){ t, fn, arg });
+}

@@ -27,6 +27,9 @@ struct change {
 void change_add(struct registry_txn *t, struct change *c);
 /* The first change whose number is greater than NUMBER. False: there is none. */
 bool change_after(struct registry_txn *t, uint64_t number, struct change *change_r);
+/* Call FN for each change whose number is greater than NUMBER, in order, until it returns false. */
+typedef bool change_fn(void *arg, const struct change *c);
+void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *arg);
 /* The number of the last change; 0 if there is none. */
 uint64_t change_last(struct registry_txn *t);
 

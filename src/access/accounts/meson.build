@@ -1,5 +1,6 @@
 layer_sources += files(
   'account.c',
+  'account_history.c',
   'address.c',
   'alias_edit.c',
   'account_login.c',

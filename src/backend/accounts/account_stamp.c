@@ -6,11 +6,9 @@
 
 #include "account_records.h"
 
-#define STAMP_NAME "stamp"
-
 struct attribute_change account_stamp_removal(void)
 {
-	return (struct attribute_change){ .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(STAMP_NAME) };
+	return (struct attribute_change){ .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_STAMP) };
 }
 
 struct attribute_change account_stamp_change(const struct account *account, struct arena *a)
@@ -24,7 +22,7 @@ struct attribute_change account_stamp_change(const struct account *account, stru
 
 bool account_stamp_read(struct store_view *v, mailbox_id_t inbox, struct account_stamp *stamp_r)
 {
-	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(STAMP_NAME) };
+	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_STAMP) };
 	struct bytes value;
 	struct fault why;
 

@@ -10,6 +10,7 @@ layer_sources += files(
   'limit.c',
   'metadata.c',
   'notify.c',
+  'parcel_stream.c',
   'notify_tell.c',
   'operation.c',
   'quota_answer.c',

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'kept_fetch.c',
   'move_gate.c',
   'move_leftovers.c',
   'move_partition.c',
@@ -7,4 +8,6 @@ layer_sources += files(
   'move_source.c',
   'move_target.c',
   'move_target_end.c',
+  'salvage_forward.c',
+  'salvage_route.c',
 )

@@ -9,6 +9,7 @@
 #include "chosen_partitions.h"
 #include "command.h"
 #include "restore_mail.h"
+#include "time_option.h"
 
 /* Print the server, age and source of the backup in DIR. With ONLY_WARNINGS a backup of a good source is not shown. */
 static void describe_backup(const char *dir, bool only_warnings)
@@ -104,6 +105,10 @@ static enum installed_need config_for_restore(const struct args *a)
 
 static bool check_restore(const struct args *a, struct fault *why)
 {
+	if (!is_partial_restore(a) && (args_has(a, "--as") || args_has(a, "--until")))
+		return fault_set(why, FAULT_CLIENT, "--as and --until need --user or --mailbox");
+	if (args_has(a, "--until") && args_number(a, "--until", 0) == 0)
+		return fault_set(why, FAULT_CLIENT, "--until takes a time after 1970");
 	return !args_has(a, "--user") || !args_has(a, "--mailbox") ||
 	       fault_set(why, FAULT_CLIENT, "--user cannot be combined with --mailbox");
 }
@@ -114,6 +119,8 @@ static int run_restore(const struct args *a)
 		                                     .from = args_text(a, "--from"),
 		                                     .partition = args_text(a, "--partition"),
 		                                     .lsn = args_number(a, "--lsn", 0),
+		                                     .until = args_number(a, "--until", 0),
+		                                     .as = args_text(a, "--as"),
 		                                     .user = args_text(a, "--user"),
 		                                     .mailbox = args_text(a, "--mailbox") };
 	struct fault why;
@@ -155,11 +162,13 @@ const struct cli_command roost_restore = {
 	.name = "restore",
 	.summary = "Restore a member, a user or a folder from a backup",
 	.usage = "--from DIR [--lsn N] [--exact] [--force] [--partition NAME] [-C FILE]\n"
-	         "--from DIR [--lsn N] (--user NAME | --mailbox NAME) [--partition NAME] [-C FILE | --murder DIR]",
+	         "--from DIR (--user NAME | --mailbox NAME) [--as NAME] [--lsn N | --until TIME] [--partition NAME] "
+	         "[-C FILE | --murder DIR]",
 	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
 	               "only if all members of the server are lost.\n\n"
 	               "The second form adds the missing messages of one user or folder to a running cluster. It is "
-	               "safe to repeat.\n\n"
+	               "safe to repeat. It finds a user who has been renamed since the backup, and refuses to put an "
+	               "earlier user's mail into a new account of the same name.\n\n"
 	               "If a restore is interrupted, run it again. A member does not start until its restore is "
 	               "complete.",
 	.example = "roost restore --from /backup --user fred",
@@ -179,6 +188,11 @@ const struct cli_command roost_restore = {
 		  .help = "Restore only this user." },
 		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
 		  .help = "Restore only the folder with this internal name, and its subfolders." },
+		{ .name = "--as", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Restore into this user, or with `--mailbox` into the folder with this internal name." },
+		{ .name = "--until", .value = "TIME", .excludes = "--lsn", .parse = time_option_parse,
+		  .expects = TIME_OPTION_EXPECTS,
+		  .help = "Restore the user or folder as it was at TIME, which is " TIME_OPTION_FORMS "." },
 		OPTION_PARTITION,
 		OPTION_CLUSTER),
 	.choose_config = config_for_restore,

@@ -9,6 +9,8 @@ struct restore_selection {
 	const struct config *config;
 	const char *from, *user, *mailbox;
 	const char *partition; /* NULL: all */
+	const char *as;        /* the user or mailbox to restore into; NULL: the same account */
+	uint64_t until;        /* seconds since 1970; 0: the latest state */
 	uint64_t lsn;          /* 0: the latest state */
 };
 

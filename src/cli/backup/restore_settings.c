@@ -1,42 +1,54 @@
-/* restore_settings.c - the administrator sets quotas; subscriptions can only be set in the user's name. */
-#include "restore_settings.h"
-
+/* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "imap_writer.h"
+#include "restore_private.h"
+#include "view_scripts.h"
 
-/* Send "WORD mailbox" and REST. */
-static bool send_for_mailbox(struct imap_client *to, const struct names *names, const char *word, struct bytes internal,
-                             struct bytes rest, struct fault *why)
+bool restore_scripts(struct restoring *r, struct fault *why)
 {
-	struct buffer command = { 0 }, name = { 0 };
-	bool ok;
+	struct view_scripts it;
+	struct mailbox top;
+	size_t added = 0, all = 0;
+	bool ok = true;
 
-	names_to_external(names, internal, &name);
-	buffer_addf(&command, "%s ", word);
-	imap_write_string(&command, buffer_bytes(&name), true);
-	buffer_add(&command, rest);
-	ok = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
-	buffer_fini(&command);
-	buffer_fini(&name);
+	if (store_view_mailbox(r->v, r->id.from, &top, why) != STORE_OK)
+		return true;
+	restore_select_name(r, r->id.to);
+	for (store_view_scripts(r->v, top.id, &it); ok && view_scripts_next(&it); all++) {
+		restore_begin(r, "XADDSCRIPT");
+		buffer_add_u8(&r->command, ' ');
+		restore_add_literal(&r->command, it.name);
+		buffer_add_u8(&r->command, ' ');
+		restore_add_literal(&r->command, it.text);
+		buffer_add_str(&r->command, it.is_active ? " ACTIVE" : "");
+		if (restore_send(r, NULL, NULL, why))
+			added++;
+		else
+			ok = strstr(why->what, "[ALREADYEXISTS]") != NULL;
+	}
+	if (view_scripts_end(&it) != STORE_OK)
+		ok = fault_set(why, FAULT_OPERATOR, "the backup's scripts cannot be read");
+	if (all > 0)
+		(void)printf("%.*s: %zu of %zu scripts added\n", BYTES_FMT(r->id.to), added, all);
 	return ok;
 }
 
-static bool restore_quota(struct imap_client *to, const struct names *names, struct store_view *v, struct bytes root,
-                          struct fault *why)
+static bool restore_quota(struct restoring *r, struct bytes old_name, struct fault *why)
 {
 	static const char *const resources[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 	struct buffer limits = { 0 };
 	const char *space = "";
 	struct quota q;
-	const enum store_result result = store_view_quota(v, root, &q, why);
+	const enum store_result result = store_view_quota(r->v, old_name, &q, why);
+	struct bytes root;
 	bool ok;
 
 	if (result != STORE_OK)
 		return result == STORE_NO_MAILBOX;
-	if (send_for_mailbox(to, names, "GETQUOTA", root, BYTES_NONE, why))
+	if (!restore_identity_mailbox(&r->id, old_name, &root, why))
+		return false;
+	if (restore_send_for(r->to, &r->names, "GETQUOTA", root, BYTES_NONE, why))
 		return true;
 	buffer_add_str(&limits, " (");
 	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
@@ -47,87 +59,63 @@ static bool restore_quota(struct imap_client *to, const struct names *names, str
 	}
 	buffer_add_u8(&limits, ')');
 	ok = strstr(why->what, "[NONEXISTENT]") != NULL &&
-	     send_for_mailbox(to, names, "SETQUOTA", root, buffer_bytes(&limits), why);
+	     restore_send_for(r->to, &r->names, "SETQUOTA", root, buffer_bytes(&limits), why);
 	if (ok)
 		(void)printf("%.*s: quota restored%.*s\n", BYTES_FMT(root), BYTES_FMT(buffer_bytes(&limits)));
 	buffer_fini(&limits);
 	return ok || fault_context(why, "the quota of %.*s was not restored", BYTES_FMT(root));
 }
 
-bool restore_quotas(struct imap_client *to, const struct names *names, struct store_view *v, struct bytes root,
-                    struct fault *why)
+bool restore_quotas(struct restoring *r, struct fault *why)
 {
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
 	bool ok = true;
 
-	for (store_view_names(v, root, &it); ok && view_names_next(&it, &name, &id);) {
-		if (names_is_in_tree(name, root))
-			ok = restore_quota(to, names, v, name, why);
+	for (store_view_names(r->v, r->id.from, &it); ok && view_names_next(&it, &name, &id);) {
+		if (names_is_in_tree(name, r->id.from))
+			ok = restore_quota(r, name, why);
 	}
 	view_names_end(&it);
 	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
 }
 
-struct subscriber {
-	struct names names;
-	bool has_subscriptions;
-};
-
-static void note_subscriber(void *arg, struct bytes line)
+static void note_subscription(void *arg, struct bytes line)
 {
-	struct subscriber *s = arg;
-
-	if (bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ")))
-		s->names.alt = bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ((\"\" "));
-	else if (bytes_starts_nocase(line, BYTES_LIT("* LSUB ")))
-		s->has_subscriptions = true;
+	*(bool *)arg = *(bool *)arg || bytes_starts_nocase(line, BYTES_LIT("* LSUB "));
 }
 
 /* NAME is the first subscription, and IT has the others. */
-static bool subscribe_as(const struct services *at, const struct names *names, const char *user,
-                         struct view_subscriptions *it, struct bytes name, struct fault *why)
+static bool subscribe_owner(struct restoring *r, struct view_subscriptions *it, struct bytes name, struct fault *why)
 {
-	struct imap_client *to = imap_admin_new(names->config, at, why);
-	struct subscriber s = { .names = *names };
+	struct restore_session *s = restore_session(r, r->id.to_owner, why);
+	bool has_some = false;
+	bool ok = s != NULL && imap_client_run(s->client, BYTES_LIT("LSUB \"\" *"), note_subscription, &has_some, why);
 	size_t count = 0;
-	bool ok;
 
-	if (to == NULL)
-		return false;
-	s.names.is_admin = false;
-	s.names.user = bytes_of(user);
-	imap_client_act_as(to, user);
-	ok = imap_client_run(to, BYTES_LIT("NAMESPACE"), note_subscriber, &s, why) &&
-	     imap_client_run(to, BYTES_LIT("LSUB \"\" *"), note_subscriber, &s, why);
-	for (bool has_next = !s.has_subscriptions; ok && has_next; has_next = view_subscriptions_next(it, &name)) {
-		ok = send_for_mailbox(to, &s.names, "SUBSCRIBE", name, BYTES_NONE, why);
+	for (bool has_next = true; ok && has_next; has_next = view_subscriptions_next(it, &name)) {
+		ok = restore_identity_mailbox(&r->id, name, &name, why);
+		if (!ok || name.n == 0 || (has_some && map_get(&r->created, name) == NULL))
+			continue;
+		ok = restore_send_for(s->client, &s->names, "SUBSCRIBE", name, BYTES_NONE, why);
 		count += ok;
 	}
 	if (count > 0)
-		(void)printf("%s: %zu subscriptions restored\n", user, count);
-	imap_client_free(&to);
+		(void)printf("%.*s: %zu subscriptions restored\n", BYTES_FMT(r->id.to_owner), count);
 	return ok;
 }
 
-bool restore_subscriptions(const struct services *at, const struct names *names, struct store_view *v,
-                           struct bytes inbox, struct fault *why)
+bool restore_subscriptions(struct restoring *r, struct fault *why)
 {
 	struct view_subscriptions it;
-	struct buffer owner = { 0 };
 	struct bytes name;
-	char *user;
 	bool ok;
 
-	(void)names_owner(names, inbox, &owner);
-	user = bytes_to_str(buffer_bytes(&owner));
-	store_view_subscriptions(v, bytes_of(user), &it);
-	ok = !view_subscriptions_next(&it, &name) || subscribe_as(at, names, user, &it, name, why);
+	store_view_subscriptions(r->v, r->id.from_owner, &it);
+	ok = !view_subscriptions_next(&it, &name) || subscribe_owner(r, &it, name, why);
 	view_subscriptions_end(&it);
 	if (ok && it.result != STORE_OK)
 		ok = fault_set(why, FAULT_OPERATOR, "the backup cannot be read");
-	free(user);
-	buffer_fini(&owner);
 	return ok || fault_context(why, "the mail is restored, but the subscriptions are not");
 }

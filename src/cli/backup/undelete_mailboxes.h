@@ -1,5 +1,4 @@
-/* undelete_mailboxes.h - deleted mailboxes are had back from any machine: an administrator asks the servers' masters,
- * by IMAP. */
+/* undelete_mailboxes.h - restores deleted mailboxes from any host, as an administrator of the servers' masters. */
 #ifndef ROOST_VERBS_UNDELETE_MAILBOXES_H
 #define ROOST_VERBS_UNDELETE_MAILBOXES_H
 
@@ -10,13 +9,13 @@ struct undelete_wish {
 	const char *name; /* internal: it and all below it; or that of one deleted mailbox */
 	int64_t since;    /* only what was deleted then or later; seconds since 1970 */
 	const char *as;   /* the name that NAME gets; NULL: its own */
+	bool only_lists;
 };
 
-/* Print what there is. False with WHY, also where there is nothing. */
-bool undelete_mailboxes_list(const struct config *config, const struct undelete_wish *w, struct printer *out,
-                             struct fault *why);
-/* Have them back, of each the last that was deleted, and print each. A name that is taken gets an end that says so.
- * False with WHY: what was printed is back all the same. */
-bool undelete_mailboxes(const struct config *config, const struct undelete_wish *w, struct fault *why);
+/* List the matching mailboxes; or restore the last one of each name, and print it. A name that is taken gets a suffix.
+ * *COUNT_R is the number of matches; with none, nothing is printed. False with WHY: those that were printed are
+ * restored all the same. */
+bool undelete_mailboxes(const struct config *config, const struct undelete_wish *w, struct printer *out,
+                        size_t *count_r, struct fault *why);
 
 #endif

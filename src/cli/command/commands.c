@@ -25,6 +25,7 @@ extern const struct cli_command
 	roost_user_missing, roost_user_recreate,
 	roost_user_disable, roost_user_enable, roost_user_app_password, roost_user_import_logins,
 	roost_user_show, roost_user_rename, roost_user_delete, roost_user_move, roost_user_jobs, roost_user_adopt,
+	roost_user_gather,
 	roost_user_compare, roost_session, roost_session_list, roost_session_end, roost_sieve, roost_sieve_check,
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
 extern const struct cli_command roost_user_set;
@@ -33,7 +34,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_disable, &roost_user_enable, &roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
-	&roost_user_missing, &roost_user_recreate,
+	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end, &roost_sieve,
 	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_failing, &roost_sieve_audit, NULL
 };
@@ -60,12 +61,12 @@ static const struct cli_command *const migration_commands[] = {
 
 extern const struct cli_command
 	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_server,
-	roost_server_drain, roost_server_forget, roost_partition, roost_partition_list, roost_partition_drain,
-	roost_partition_remove, roost_rebalance;
+	roost_server_drain, roost_server_undrain, roost_server_forget, roost_partition, roost_partition_list,
+	roost_partition_drain, roost_partition_remove, roost_rebalance;
 static const struct cli_command *const server_commands[] = {
 	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_server,
-	&roost_server_drain, &roost_server_forget, &roost_partition, &roost_partition_list, &roost_partition_drain,
-	&roost_partition_remove, &roost_rebalance, NULL
+	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_partition, &roost_partition_list,
+	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, NULL
 };
 
 extern const struct cli_command

@@ -1,16 +1,12 @@
-/* cmd_move.c - `roost user move NAME SERVER`, `roost server drain SERVER`, `roost rebalance`: users go to other
+/* cmd_move.c - `roost user move NAME SERVER` and `roost rebalance`: users go to other
  * servers while they work. */
-#include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "alloc.h"
 #include "cluster.h"
 #include "command.h"
-#include "http_get.h"
 #include "location.h"
 #include "move_check.h"
 #include "move_jobs.h"
@@ -82,142 +78,9 @@ static int run_user_move(const struct args *a)
 	return ok ? 0 : command_failed(&why);
 }
 
-/* The server that is up and has least; NULL: there is none but BUT. */
-static struct survey_server *lightest(const struct survey *s, const struct survey_server *but)
-{
-	struct survey_server *best = NULL;
-
-	for (size_t i = 0; i < s->server_count; i++) {
-		struct survey_server *one = &s->servers[i];
-
-		if (one->is_up && one != but &&
-		    (best == NULL ||
-		     survey_weight(s, one->mailboxes, one->bytes) < survey_weight(s, best->mailboxes, best->bytes)))
-			best = one;
-	}
-	return best;
-}
-
-/* P goes to TARGET, as far as the survey knows. */
-static void add_wish(struct move_wishes *w, struct survey_server *source, struct survey_server *target,
-                     const struct survey_part *p)
-{
-	move_wishes_add(w, p->root, source->name, target->name);
-	source->mailboxes -= p->mailboxes;
-	source->bytes -= p->bytes;
-	target->mailboxes += p->mailboxes;
-	target->bytes += p->bytes;
-}
-
-/* ---- drain ---- */
-
-/* Where the user whose folders P are has his INBOX, if that is a server that is up. */
-static struct survey_server *home_of(const struct survey *s, const struct survey_part *p)
-{
-	for (size_t i = 0; !p->has_root && i < s->part_count; i++) {
-		struct survey_server *server = survey_server(s, s->parts[i].server);
-
-		if (s->parts[i].has_root && strcmp(s->parts[i].root, p->root) == 0 && server != NULL && server->is_up)
-			return server;
-	}
-	return NULL;
-}
-
-static bool wish_all_away(const struct survey *s, const char *name, struct move_wishes *w, struct fault *why)
-{
-	struct survey_server *source = survey_server(s, name), *target;
-
-	if (source == NULL)
-		return fault_set(why, FAULT_CLIENT, "there is no server %s", name);
-	for (size_t i = 0; i < s->part_count; i++) {
-		const struct survey_part *p = &s->parts[i];
-
-		if (strcasecmp(p->server, name) != 0)
-			continue;
-		if (!source->is_up)
-			return fault_set(why, FAULT_TRANSIENT, "%s is down: nothing can be moved from it", name);
-		target = home_of(s, p);
-		if (target == NULL)
-			target = lightest(s, source);
-		if (target == NULL)
-			return fault_set(why, FAULT_CLIENT, "no other server is up");
-		add_wish(w, source, target, p);
-	}
-	return true;
-}
-
-/* -1: it does not tell. */
-static json_int_t outbox_jobs_of(const struct cluster_node *member)
-{
-	const char *admin = member->at.at[SERVICE_ADMIN];
-	struct buffer body = { 0 };
-	json_t *status = NULL;
-	json_int_t jobs;
-
-	if (admin[0] != '\0' && http_get(admin, "/status.json", FIND_MS, &body) == 200)
-		status = json_loadb((const char *)body.p, body.n, 0, NULL);
-	jobs = status == NULL ? -1 : json_integer_value(json_object_get(status, "outbox_jobs"));
-	json_decref(status);
-	buffer_fini(&body);
-	return jobs;
-}
-
-/* Jobs do not move with their users. */
-static bool check_outbox_is_empty(const struct config *config, const char *server, struct fault *why)
-{
-	json_int_t most = -1;
-	struct cluster c;
-
-	if (!cluster_read(config, &c, why))
-		return false;
-	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
-		const json_int_t jobs = m->is_up && strcasecmp(m->server, server) == 0 ? outbox_jobs_of(m) : -1;
-
-		most = jobs > most ? jobs : most;
-	}
-	cluster_fini(&c);
-	if (most < 0)
-		(void)fprintf(
-			stderr,
-			"cannot check whether jobs are waiting in the outbox of %s: admin_listen does not respond\n",
-			server);
-	return most <= 0 || fault_set(why, FAULT_TRANSIENT,
-	                              "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
-	                              (long long)most, server);
-}
-
-static bool drain(const struct config *config, const char *name, size_t at_once, struct fault *why)
-{
-	bool ok = true;
-
-	for (size_t round = 0; ok; round++) {
-		struct move_wishes w = { 0 };
-		struct survey s;
-		size_t count;
-
-		ok = survey_make(&s, config, round == 0, why) && wish_all_away(&s, name, &w, why);
-		count = w.count;
-		ok = ok && move_jobs_drain(config, name, round, &w, at_once, why);
-		move_wishes_fini(&w);
-		survey_fini(&s);
-		if (count == 0)
-			break;
-	}
-	return ok && check_outbox_is_empty(config, name, why);
-}
-
-static int run_server_drain(const struct args *a)
-{
-	struct fault why;
-
-	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), &why)
-	               ? 0
-	               : command_failed(&why);
-}
-
 /* ---- rebalance ---- */
 
-/* The server that is up and has most. */
+/* The server that has most, among those that are up and not drained. */
 static struct survey_server *heaviest(const struct survey *s)
 {
 	struct survey_server *best = NULL;
@@ -225,8 +88,9 @@ static struct survey_server *heaviest(const struct survey *s)
 	for (size_t i = 0; i < s->server_count; i++) {
 		struct survey_server *one = &s->servers[i];
 
-		if (one->is_up && (best == NULL || survey_weight(s, one->mailboxes, one->bytes) >
-		                                           survey_weight(s, best->mailboxes, best->bytes)))
+		if (one->is_up && !one->is_drained &&
+		    (best == NULL ||
+		     survey_weight(s, one->mailboxes, one->bytes) > survey_weight(s, best->mailboxes, best->bytes)))
 			best = one;
 	}
 	return best;
@@ -261,7 +125,7 @@ static uint64_t average(const struct survey *s)
 	uint64_t sum = 0, count = 0;
 
 	for (size_t i = 0; i < s->server_count; i++) {
-		if (!s->servers[i].is_up)
+		if (!s->servers[i].is_up || s->servers[i].is_drained)
 			continue;
 		sum += survey_weight(s, s->servers[i].mailboxes, s->servers[i].bytes);
 		count++;
@@ -274,7 +138,7 @@ static void wish_even(const struct survey *s, struct move_wishes *w)
 	uint64_t even = average(s) / EVEN;
 
 	for (;;) {
-		struct survey_server *source = heaviest(s), *target = lightest(s, source);
+		struct survey_server *source = heaviest(s), *target = survey_lightest(s, source);
 		struct survey_part *p;
 		uint64_t gap;
 
@@ -284,7 +148,7 @@ static void wish_even(const struct survey *s, struct move_wishes *w)
 		      survey_weight(s, target->mailboxes, target->bytes);
 		if (gap <= even || (p = choose_user(s, source, gap)) == NULL)
 			return;
-		add_wish(w, source, target, p);
+		survey_plan_move(w, source, target, p);
 		p->has_root = false; /* once is enough */
 	}
 }
@@ -294,7 +158,9 @@ static void print_servers(const struct survey *s, const char *when)
 	for (size_t i = 0; i < s->server_count; i++) {
 		const struct survey_server *one = &s->servers[i];
 
-		if (!one->is_up)
+		if (one->is_drained)
+			(void)printf("%s is drained, and is skipped\n", one->name);
+		else if (!one->is_up)
 			(void)printf("%s is down, and is skipped\n", one->name);
 		else if (s->has_bytes)
 			(void)printf("%s %s %.1f MB in %zu mailboxes\n", one->name, when, (double)one->bytes / 1048576,
@@ -351,18 +217,6 @@ const struct cli_command roost_user_move = {
 	.config = INSTALLED_ADMIN,
 	.check = check_move_target,
 	.run = run_user_move,
-};
-
-const struct cli_command roost_server_drain = {
-	.name = "server drain",
-	.summary = "Move all mailboxes of a server to other servers",
-	.operands = "SERVER",
-	.description = "Remove SERVER from the frontends' `serverlist` first. If the command is interrupted, you can "
-	               "run it again.",
-	.example = "roost server drain backendb --at-once 5",
-	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
-	.config = INSTALLED_ADMIN,
-	.run = run_server_drain,
 };
 
 const struct cli_command roost_rebalance = {

@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
+#include "kept_mail.h"
 #include "location.h"
 #include "map.h"
 #include "move_jobs.h"
@@ -155,7 +156,7 @@ static bool drain_partition(const struct args *a, struct fault *why)
 		move_wishes_fini(&d.wishes);
 		map_fini(&d.roots);
 	}
-	return ok;
+	return ok && kept_mail_evacuate(a->config, from, to, why);
 }
 
 static int run_partition_drain(const struct args *a)

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "kept_mail.h"
 #include "location.h"
 #include "mupdate_visit.h"
 #include "option_words.h"
@@ -46,6 +47,7 @@ void move_wishes_fini(struct move_wishes *w)
 		free(w->at[i].root);
 		free(w->at[i].source);
 		free(w->at[i].target);
+		free(w->at[i].failure);
 	}
 	free(w->at);
 }
@@ -119,9 +121,11 @@ static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes tex
 	v->running--;
 	if (text.n > 0 && v->failed++ == 0)
 		(void)fault_set(v->why, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
-	if (text.n > 0 && v->wishes->count > 1)
+	if (text.n > 0)
+		w->failure = bytes_to_str(text);
+	if (text.n > 0 && v->wishes->count > 1 && !v->wishes->is_quiet)
 		(void)printf("%s stays: %.*s\n", w->root, BYTES_FMT(text));
-	else if (text.n == 0)
+	else if (text.n == 0 && !v->wishes->is_quiet)
 		(void)printf("%s is on %s\n", w->root, w->target);
 	(void)fflush(stdout);
 	begin_more(v);
@@ -218,10 +222,11 @@ static void on_wish(struct move_visit *v, struct move_wish *w, const struct user
 	} else if (job->missing.n == 0) {
 		end_wish(v, w, BYTES_NONE);
 	} else if (job->is_moved && bytes_equal(job->missing, job->down)) {
-		(void)printf("%.*s is down, and will do its part automatically when it is back\n",
-		             BYTES_FMT(job->down));
+		(void)fprintf(v->wishes->is_quiet ? stderr : stdout,
+		              "%.*s is down, and will do its part automatically when it is back\n",
+		              BYTES_FMT(job->down));
 		end_wish(v, w, BYTES_NONE);
-	} else if (!job->is_moved) {
+	} else if (!job->is_moved && !v->wishes->is_quiet) {
 		tell(w, job);
 	}
 }
@@ -335,8 +340,11 @@ static bool visit(struct move_visit *v, const struct config *config)
 bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at_once, struct fault *why)
 {
 	struct move_visit v = { .why = why, .wishes = w, .at_once = at_once };
+	const bool ok = w->count == 0 || visit(&v, config);
 
-	return w->count == 0 || visit(&v, config);
+	if (v.failed < v.next && v.running == 0)
+		kept_mail_follow(config, w);
+	return ok;
 }
 
 bool move_jobs_drain(const struct config *config, const char *name, size_t round, struct move_wishes *w, size_t at_once,

@@ -19,18 +19,20 @@ struct move_wish {
 	char *root, *source, *target; /* owned; SOURCE is NULL: where ROOT is */
 	enum { MOVE_WAITS, MOVE_ASKED, MOVE_OPEN, MOVE_OVER } state;
 	uint64_t told_ms; /* when its progress was printed last */
+	char *failure;    /* owned; why it was not made, if it is over */
 	bool is_told;     /* what it waits for was printed */
 };
 struct move_wishes {
 	struct move_wish *at;
 	size_t count, room;
+	bool is_quiet; /* nothing is printed */
 };
 void move_wishes_add(struct move_wishes *w, const char *root, const char *source, const char *target);
 void move_wishes_fini(struct move_wishes *w);
 
 /* Have them made in this order, AT_ONCE at a time, and print how they get on. Blocks the calling thread. Who is
- * interrupted leaves what has begun under way; the same wish again waits for it. False with WHY: some could not be
- * made. */
+ * interrupted leaves what has begun under way; the same wish again waits for it. Their deleted folders follow them.
+ * False with WHY: some could not be made. */
 bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at_once, struct fault *why);
 /* The same as round ROUND, from 0, of emptying NAME. The caller repeats it until W is empty. */
 bool move_jobs_drain(const struct config *config, const char *name, size_t round, struct move_wishes *w, size_t at_once,

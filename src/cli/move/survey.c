@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "arena.h"
 #include "cluster.h"
+#include "drained_servers.h"
 #include "imap_admin.h"
 #include "imap_lex.h"
 #include "location.h"
@@ -119,13 +120,15 @@ static bool ask_sizes(struct survey *s, const struct config *config, const char 
 	return ok;
 }
 
-static void add_up(struct survey *s, const struct cluster *c)
+static void add_up(struct survey *s, const struct cluster *c, struct bytes drained)
 {
 	s->server_count = c->server_count;
 	s->servers = must_calloc(c->server_count + 1, sizeof(*s->servers));
 	for (size_t i = 0; i < c->server_count; i++)
 		s->servers[i] = (struct survey_server){ .name = must_strdup(c->servers[i].name),
-			                                .is_up = master_of(c, &c->servers[i]) != NULL };
+			                                .is_up = master_of(c, &c->servers[i]) != NULL,
+			                                .is_drained = bytes_has_word(drained,
+			                                                             bytes_of(c->servers[i].name)) };
 	for (size_t i = 0; i < s->part_count; i++) {
 		struct survey_server *server = survey_server(s, s->parts[i].server);
 
@@ -140,12 +143,15 @@ static void add_up(struct survey *s, const struct cluster *c)
 
 bool survey_make(struct survey *s, const struct config *config, bool with_bytes, struct fault *why)
 {
+	struct buffer drained = { 0 };
 	struct cluster c;
 
 	*s = (struct survey){ .has_bytes = with_bytes };
 	if (!cluster_read(config, &c, why))
 		return false;
-	if (!cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, s, why)) {
+	if (!cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, s, why) ||
+	    !drained_servers_read(config, &drained, why)) {
+		buffer_fini(&drained);
 		cluster_fini(&c);
 		return false;
 	}
@@ -159,7 +165,8 @@ bool survey_make(struct survey *s, const struct config *config, bool with_bytes,
 			s->has_bytes = false;
 		}
 	}
-	add_up(s, &c);
+	add_up(s, &c, buffer_bytes(&drained));
+	buffer_fini(&drained);
 	cluster_fini(&c);
 	return true;
 }
@@ -190,4 +197,29 @@ struct survey_server *survey_server(const struct survey *s, const char *name)
 uint64_t survey_weight(const struct survey *s, size_t mailboxes, uint64_t bytes)
 {
 	return s->has_bytes ? bytes : mailboxes;
+}
+
+struct survey_server *survey_lightest(const struct survey *s, const struct survey_server *but)
+{
+	struct survey_server *best = NULL;
+
+	for (size_t i = 0; i < s->server_count; i++) {
+		struct survey_server *one = &s->servers[i];
+
+		if (one->is_up && !one->is_drained && one != but &&
+		    (best == NULL ||
+		     survey_weight(s, one->mailboxes, one->bytes) < survey_weight(s, best->mailboxes, best->bytes)))
+			best = one;
+	}
+	return best;
+}
+
+void survey_plan_move(struct move_wishes *w, struct survey_server *source, struct survey_server *target,
+                      const struct survey_part *p)
+{
+	move_wishes_add(w, p->root, source->name, target->name);
+	source->mailboxes -= p->mailboxes;
+	source->bytes -= p->bytes;
+	target->mailboxes += p->mailboxes;
+	target->bytes += p->bytes;
 }

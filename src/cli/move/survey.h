@@ -5,6 +5,7 @@
 #include "config.h"
 #include "fault.h"
 #include "map.h"
+#include "move_jobs.h"
 
 /* All that SERVER has of one user, or below one shared name. */
 struct survey_part {
@@ -22,6 +23,7 @@ struct survey_server {
 	size_t mailboxes;
 	uint64_t bytes;
 	bool is_up; /* it has a master */
+	bool is_drained;
 };
 
 struct survey {
@@ -41,5 +43,10 @@ void survey_fini(struct survey *s);
 struct survey_server *survey_server(const struct survey *s, const char *name);
 /* How much is in a part, or on a server: bytes, or mailboxes where bytes are not known. */
 uint64_t survey_weight(const struct survey *s, size_t mailboxes, uint64_t bytes);
+/* The server that has least, among those that are up and not drained; NULL: there is none but BUT. */
+struct survey_server *survey_lightest(const struct survey *s, const struct survey_server *but);
+/* Add the move of P to W, and count P for TARGET. */
+void survey_plan_move(struct move_wishes *w, struct survey_server *source, struct survey_server *target,
+                      const struct survey_part *p);
 
 #endif

@@ -2,6 +2,7 @@ layer_sources += files(
   'cluster.c',
   'http_get.c',
   'imap_admin.c',
+  'masters.c',
   'mupdate_visit.c',
   'registry_remote.c',
   'tree_home.c',

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "command.h"
+#include "drained_servers.h"
 #include "health_report.h"
 #include "murder_health.h"
 #include "node_line.h"
@@ -73,25 +74,30 @@ static json_t *is_served(const json_t *members)
 	return is_known ? json_false() : json_null();
 }
 
-static json_t *server_json(const struct health *h, const struct health_server *s)
+static json_t *server_json(const struct health *h, const struct health_server *s, struct bytes drained)
 {
 	json_t *members = members_json(h, s);
 
-	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
 	                 "master", s->master, "in_sync", s->in_sync, "served", is_served(members), "awaited",
-	                 s->is_awaited, "members", members);
+	                 s->is_awaited, "drained", bytes_has_word(drained, bytes_of(s->name)), "members", members);
 }
 
 static json_t *collect_status(const struct config *config, const struct health *h)
 {
 	json_t *servers = json_array(), *fronts = json_array();
 	struct bytes host = BYTES_LIT("");
+	struct buffer drained = { 0 };
+	struct fault ignored;
 
+	if (h->mupdate->is_joined)
+		(void)drained_servers_read(config, &drained, &ignored);
 	(void)config_word(config, "mupdate_server", 0, &host);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (s->is_listed || s->epoch > 0)
-			(void)json_array_append_new(servers, server_json(h, s));
+			(void)json_array_append_new(servers, server_json(h, s, buffer_bytes(&drained)));
 	}
+	buffer_fini(&drained);
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		json_t *one = json_pack("{s:s, s:b}", "name", f->name, "up", is_shown_up(h, f));
 
@@ -299,6 +305,8 @@ static void print_notes(const json_t *s)
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
 
+	if (is_set(s, "drained"))
+		(void)printf("%s is drained, and gets no new users\n", json_text(s, "name"));
 	if (is_set(s, "awaited"))
 		(void)printf("%s has not yet reported its mailboxes to the mupdate server\n", json_text(s, "name"));
 	json_array_foreach(members, i, m)

@@ -14,10 +14,12 @@
 #include <string.h>
 
 #include "dir_jobs_private.h"
+#include "drained.h"
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
 #include "record_store.h"
+#include "registry.h"
 #include "words.h"
 
 /* Rows that follow in one chain: with the commit they are one transaction of LMDB. */
@@ -127,6 +129,16 @@ static bool has_rows_to_move(struct directory *d, const struct job *job)
 	return has;
 }
 
+static const char *refusal_if_drained(struct dir_session *s, const struct server *server)
+{
+	struct registry_txn *t = registry_read();
+	struct fault why;
+	const bool is_open = server_check_not_drained(t, bytes_of(server->name), &why);
+
+	registry_end(&t);
+	return is_open ? NULL : arena_printf(&s->arena, "[CANNOT] %s", why.what);
+}
+
 /* Fill what JOB needs beside its name and OPTIONS. NULL, or why it cannot begin; words in brackets are for daemons. */
 static const char *prepare(struct dir_session *s, struct job *job)
 {
@@ -152,6 +164,8 @@ static const char *prepare(struct dir_session *s, struct job *job)
 	if (location_same_server(source, target) && partition.n == 0)
 		return arena_printf(&s->arena, "[CANNOT] %.*s is on %s already", BYTES_FMT(job->from), to->name);
 	if ((no = server_refusal(s, source, &from)) != NULL)
+		return no;
+	if (from != to && (no = refusal_if_drained(s, to)) != NULL)
 		return no;
 	if (!dir_has_mailboxes(s->dir, job->from, source, BYTES_NONE, NULL, &is_ok) && is_ok)
 		return arena_printf(&s->arena, "[NONEXISTENT] %s has no mailbox %.*s", from->name,

@@ -216,7 +216,8 @@ static enum fe_step choose_any(struct fe_imap *s, struct bytes internal)
 		                     "[UNAVAILABLE] whether there is such a mailbox is not known: a server has yet to "
 		                     "tell the directory what it has");
 	if (!locations_any_server(fe_imap_locations(s), internal, server))
-		return fe_imap_reply(s, "NO", "[UNAVAILABLE] no server is known, or none of serverlist");
+		return fe_imap_reply(s, "NO",
+		                     "[UNAVAILABLE] no server is known, or none of serverlist that is not drained");
 	return fe_imap_choose(s, server);
 }
 

@@ -1,8 +1,10 @@
 /* mailbox_create.c - the parent of a new name is searched level by level, first in the store and then at the directory.
  */
+#include "drained.h"
 #include "mail_metadata.h"
 #include "mailbox_call.h"
 #include "placement.h"
+#include "registry.h"
 #include "words.h"
 
 struct creation {
@@ -162,6 +164,19 @@ bool create_check(struct mailbox_call *c, struct bytes name, bool is_rename, mai
 	return result != STORE_FAILED && try_next_level(c);
 }
 
+/* A drained server accepts only subfolders of the mailboxes that have yet to leave it. */
+static bool check_server_accepts(struct mailbox_call *c)
+{
+	struct registry_txn *t = registry_read();
+	struct fault why;
+	const bool is_open = server_check_not_drained(t, bytes_of(c->user->server->name), &why);
+	struct bytes acl;
+
+	registry_end(&t);
+	return is_open || find_local_acl(c, c->target.above, &acl) == STORE_OK ||
+	       mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
+}
+
 static bool commit_creation(struct mailbox_call *c)
 {
 	const struct creation *x = (struct creation *)c;
@@ -174,6 +189,8 @@ static bool commit_creation(struct mailbox_call *c)
 	if (!c->user->names.is_admin && x->partition != PARTITION_NONE &&
 	    x->partition != placement_of(c->user->server, c->name))
 		return mail_fail(c->error, MAIL_DENIED, "only administrators choose a partition");
+	if (!check_server_accepts(c))
+		return false;
 	if (uses.count > 0 && !mail_metadata_change(c->user, c->name, &entry, &c->call.arena, &use, c->error))
 		return false;
 	op = mailbox_call_op(c);

@@ -108,7 +108,7 @@ FORMS = [
     'XADDSCRIPT BOX "s" "keep;"']
 NO_MAILBOX = """AUTHENTICATE CANCELUPDATE CAPABILITY CHECK CLOSE COMPRESS ENABLE EXPUNGE FETCH ID IDLE LOGIN LOGOUT NAMESPACE NOOP SEARCH SORT STARTTLS
     STORE THREAD UNAUTHENTICATE UNSELECT XSESSIONS""".split()
-DAEMONS_ONLY = "XAUTOCREATE XCARRY XCAUSE XFILE XOPERATION XPEER XRESUME XRETRACT".split()
+DAEMONS_ONLY = "XAUTOCREATE XCARRY XCAUSE XFILE XKEPT XOPERATION XPEER XRESUME XRETRACT".split()
 
 
 def answers(c, user, name):
@@ -170,7 +170,7 @@ def test_a_domain_administrator_manages_the_domain(log_in):
     assert "77" in ok(chief.cmd("GETQUOTA user/olga"))[0] and "77" in ok(admin.cmd("GETQUOTA user/olga@north.test"))[0]
     for line in ("RENAME user/olga user/olga@south.test", "RENAME user/olga user/olga@main.test", "RENAME user Staff", "XFER user/olga backendb",
                  "RENAME user/olga user/olga backendb", "CREATE user/per backendb", "CREATE user/per second", 'SETMETADATA "" (/shared/comment "x")',
-                 "XSCRIPTS user/olga", "XFERCHECK user/olga", 'XSESSIONS "LIST"', 'XFILE "a"', "XAUTOCREATE"):
+                 "XSCRIPTS user/olga", "XFERCHECK user/olga", 'XSESSIONS "LIST"', 'XFILE "a"', 'XKEPT "EXPUNGED" "user.olga" "1"', "XAUTOCREATE"):
         assert not chief.cmd(line)[1].startswith("OK"), line
     ok(chief.cmd("DELETE user/olga"))
     ok(chief.cmd("DELETE Notices"))

@@ -139,7 +139,7 @@ def test_the_man_pages_are_current():
     ("config check --role back", "--role takes one of backend|frontend|mupdate"),
     ("restore --user fred", "--from is required"),
     ("restore --from d --user a --mailbox b", "--user cannot be combined with --mailbox"),
-    ("undelete user.fred --json", "--json needs --list"),
+    ("undelete user.fred --uid 3 --as x", "--messages and --uid cannot be combined with --folders or --as"),
     # An operand or a value could be a password, and is not repeated.
     ("user add fred s3cret", "too many arguments"),
     ("user add fred --password=s3cret", 'unknown option "--password"'),

@@ -3,19 +3,14 @@
  *  - XCARRY "HAVE" "id" "offset" "base64": a piece of what it has (parcel_position());
  *  - XCARRY "READ" "id" "level" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
  *  - XCARRY "FREEZE" "id" with "OK [XFROZEN attempt epoch]": changes wait. It says so again while it is at work;
- *  - XCARRY "THAW" "id": it could not commit.
- *
- * Parcels are read on a pool thread, each when the one before has left. */
-#include <stdlib.h>
-
-#include "alloc.h"
+ *  - XCARRY "THAW" "id": it could not commit. */
 #include "answer.h"
 #include "base64.h"
 #include "clock.h"
 #include "dispatch.h"
 #include "move_partition.h"
 #include "move_source_private.h"
-#include "parcel.h"
+#include "parcel_stream.h"
 #include "scripts.h"
 #include "sieve_records.h"
 
@@ -64,84 +59,13 @@ static enum cmd_step note_position(struct session *s, struct command *cmd)
 	return is_ok ? answer_ok(cmd, "noted") : answer_bad(cmd, "that piece does not fit");
 }
 
-/* The answer to READ. A pool thread has it while IS_WORKING. */
-struct reading {
-	struct store *store;
-	struct parcel_source *source;
-	struct buffer parcel;
-	enum parcel_next next;
-	struct fault why;
-	bool is_working;
-};
-
-static void free_reading(void *arg)
+static bool is_job_open(struct session *s, struct command *cmd)
 {
-	struct reading *r = arg;
+	struct leaving *l = find_job(s, cmd); /* this also notes that the target is alive */
 
-	if (r->is_working)
-		return; /* read_one_done() does */
-	parcel_source_free(&r->source);
-	buffer_fini(&r->parcel);
-	free(r);
-}
-
-/* loop_fn on a pool thread. */
-static void read_one(void *arg)
-{
-	struct reading *r = arg;
-	struct store_view *v = store_view_open(r->store, &r->why);
-
-	r->next = v == NULL ? PARCEL_FAILED : parcel_source_next(r->source, v, &r->parcel, &r->why);
-	store_view_close(&v);
-}
-
-static enum cmd_step read_more(struct session *s, struct command *cmd);
-
-static void release_parcel(void *arg)
-{
-	free(arg);
-}
-
-/* client_worked_fn. */
-static void read_one_done(struct client *c, void *arg)
-{
-	struct reading *r = arg;
-	struct session *s = (struct session *)c;
-	char *line;
-
-	r->is_working = false;
-	if (c == NULL || s->cmd == NULL) {
-		free_reading(r);
-		return;
-	}
-	if (r->next == PARCEL_FAILED) {
-		session_resume(s, answer_fault(s, s->cmd, &r->why));
-		return;
-	}
-	if (r->next == PARCEL_END) {
-		session_resume(s, answer_ok(s->cmd, "that is all now"));
-		return;
-	}
-	line = arena_printf(&s->cmd->arena, "* XCARRY {%zu}\r\n", r->parcel.n);
-	session_write_str(s, line);
-	conn_write_lent(c->conn, buffer_bytes(&r->parcel), release_parcel, r->parcel.p);
-	r->parcel = (struct buffer){ 0 };
-	session_write_str(s, "\r\n");
-	s->cmd->resume = read_more;
-	session_resume(s, CMD_WANT_OUTPUT);
-}
-
-static enum cmd_step read_more(struct session *s, struct command *cmd)
-{
-	struct reading *r = cmd->state;
-	struct leaving *l = find_job(s, cmd); /* it may be over; and the target lives */
-
-	if (l == NULL)
-		return CMD_DONE;
-	release_job(l);
-	r->is_working = true;
-	(void)client_read(&s->client, read_one, read_one_done, r);
-	return CMD_WANT_COMMIT;
+	if (l != NULL)
+		release_job(l);
+	return l != NULL;
 }
 
 /* Bytes of the tree's messages, for who watches. */
@@ -220,7 +144,7 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 	struct backend *b = s->backend;
 	struct leaving *l = find_job(s, cmd);
 	struct parcel_tree tree;
-	struct reading *r;
+	struct parcel_source *source;
 	struct fault why;
 	size_t partition;
 	char *line;
@@ -231,18 +155,14 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 		release_job(l);
 		return CMD_DONE;
 	}
-	r = must_calloc(1, sizeof(*r));
-	r->store = b->stores->stores[partition];
-	r->source = parcel_source_new(&tree, buffer_bytes(&l->position), l->state == LEAVING_FROZEN, &why);
+	source = parcel_source_new(&tree, buffer_bytes(&l->position), l->state == LEAVING_FROZEN, &why);
 	line = arena_printf(&cmd->arena, "* XCARRY TOTAL %llu\r\n",
-	                    (unsigned long long)total_of(r->store, bytes_of(l->root)));
+	                    (unsigned long long)total_of(b->stores->stores[partition], bytes_of(l->root)));
 	release_job(l);
-	cmd->state = r;
-	arena_on_free(&cmd->arena, free_reading, r);
-	if (r->source == NULL)
+	if (source == NULL)
 		return answer_fault(s, cmd, &why);
 	session_write_str(s, line);
-	return read_more(s, cmd);
+	return parcel_stream_start(s, cmd, b->stores->stores[partition], source, is_job_open);
 }
 
 static void wait_for_writer(struct session *s, submission_fn *passed)

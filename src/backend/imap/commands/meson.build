@@ -40,6 +40,7 @@ layer_sources += files(
   'cmd_xfer.c',
   'cmd_xfercheck.c',
   'cmd_xfile.c',
+  'cmd_xkept.c',
   'cmd_xresume.c',
   'cmd_xretract.c',
   'cmd_xscripts.c',

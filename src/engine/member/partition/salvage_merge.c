@@ -78,10 +78,17 @@ static void submit_merge(struct merge *merge)
 {
 	struct member_partition *p = merge->partition;
 	struct writer *w = p->writer;
+	enum salvage_outcome outcome;
 
 	/* What came now might be missing at the other server, and go with the copy here. */
 	if (mailbox_list_is_moving(w->member, merge->item.name)) {
 		finish_merge(merge, SALVAGE_RETRY);
+		return;
+	}
+	if (w->o->events->divert_salvage != NULL &&
+	    w->o->events->divert_salvage(w->o->arg, w->number, &merge->item, merge->intent.salvage.is_forced,
+	                                 &outcome)) {
+		finish_merge(merge, outcome);
 		return;
 	}
 	merge->request = (struct member_request){

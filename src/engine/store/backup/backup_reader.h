@@ -11,4 +11,12 @@ struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn
 /* Sets *S to NULL, which may be NULL. */
 void backup_reader_close(struct store **s);
 
+/* Times are seconds since 1970. Most entries of clients' changes have one; the others count with the one before them.
+ */
+
+/* The last entry of the backup in DIR that was made at or before TIME. False with WHY: no full backup is that old. */
+bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct fault *why);
+/* The time of the entry LSN. */
+bool backup_reader_time_of(const char *dir, lsn_t lsn, uint64_t *time_r, struct fault *why);
+
 #endif

@@ -4,6 +4,7 @@ layer_sources += files(
   'backup_manifest.c',
   'backup_reader.c',
   'backup_set.c',
+  'backup_time.c',
   'backup_verify.c',
   'store_backup.c',
   'store_restore.c',

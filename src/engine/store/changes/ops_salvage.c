@@ -15,8 +15,6 @@
 #include "ops_mailbox.h"
 #include "quota.h"
 
-static const struct bytes op_prefix = { (const uint8_t *)"salvage:", 8 };
-
 static enum store_result find_mark(struct store_turn *turn, struct bytes key, uint64_t *value_r)
 {
 	return result_of_kv(index_salvaged(turn->txn, key, value_r));
@@ -135,12 +133,8 @@ static enum store_result do_message(struct store_turn *turn, const struct intent
 	}
 	if (result != STORE_OK)
 		return result;
-	/* The delivery's own id, under which a frontend may have sent it again; else one of the item. */
-	if (item->op_id.n == 0) {
-		buffer_add(&op_id, op_prefix);
-		buffer_add(&op_id, salvage_item_key(item, key));
-		append.op_id = buffer_bytes(&op_id);
-	}
+	salvage_item_delivery_id(item, &op_id);
+	append.op_id = buffer_bytes(&op_id);
 	t.mailbox = m.name;
 	result = intent_run(turn, &(struct intent){ .op = INTENT_APPEND, .append = append }, a, &appended);
 	buffer_fini(&op_id);

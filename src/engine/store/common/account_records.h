@@ -5,6 +5,7 @@
 /* The attributes of these users are hidden from clients, and are neither dumped nor salvaged. */
 #define ACCOUNT_USER "-account"
 #define REGISTRY_USER "-account-registry" /* of the server: a record's key -> its line (registry_batch.h) */
+#define ACCOUNT_STAMP "stamp"             /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
 
 /* The name of a quarantined mailbox begins like this. names_is_moving() is true of it, so views leave it out. */
 #define QUARANTINE_PREFIX "MOVING.*"

@@ -131,6 +131,20 @@ struct bytes salvage_item_key(const struct salvage_item *item, uint8_t to[SALVAG
 	return bytes_make(to, n);
 }
 
+bool salvage_item_names_account(const struct salvage_item *item)
+{
+	return item->kind == SALVAGE_MESSAGE || item->kind == SALVAGE_MAILBOX || item->kind == SALVAGE_QUOTA;
+}
+
+void salvage_item_delivery_id(const struct salvage_item *item, struct buffer *to)
+{
+	uint8_t key[SALVAGED_KEY_MAX];
+
+	buffer_add(to, item->op_id.n > 0 ? item->op_id : BYTES_LIT("salvage:"));
+	if (item->op_id.n == 0)
+		buffer_add(to, salvage_item_key(item, key));
+}
+
 uint64_t salvage_value_hash(struct bytes value)
 {
 	uint64_t hash = entry_hash(value);

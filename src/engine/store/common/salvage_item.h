@@ -40,7 +40,7 @@ struct salvage_item {
 	struct bytes user;
 	bool is_on;
 	uint64_t modseq; /* FLAGS, EXPUNGE: the message's at the common point; ATTRIBUTE: hash of the value of then, 0:
-	                    none */
+	                    none; else see salvage_item_names_account() */
 	uint8_t flags;   /* MESSAGE: those it has; FLAGS: added */
 	uint8_t taken_flags;
 	const struct bytes *keywords; /* likewise, names */
@@ -81,6 +81,12 @@ bool salvage_item_read(struct bytes in, struct arena *a, struct salvage_item *it
 void salvage_item_describe(struct buffer *to, const struct salvage_item *item);
 /* Bytes that name it, for SALVAGED entries; of a MAILBOX those that name its mailbox. */
 struct bytes salvage_item_key(const struct salvage_item *item, uint8_t to[SALVAGED_KEY_MAX]);
+/* Whether the item can take effect by a mailbox's name alone. Then its MODSEQ is the number that the first 16 digits of
+ * the owner's account id form, or 0 if that is unknown. */
+bool salvage_item_names_account(const struct salvage_item *item);
+/* Append the delivery id under which a MESSAGE is stored: its own, under which a frontend may have sent it again, or
+ * one made of its key. */
+void salvage_item_delivery_id(const struct salvage_item *item, struct buffer *to);
 /* Of an attribute's VALUE, as in modseq: never 0. */
 uint64_t salvage_value_hash(struct bytes value);
 /* Bytes that name the mailbox of the suffix that it is about. */

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'salvage_accounts.c',
   'salvage_compare.c',
   'salvage_file.c',
   'salvage_out.c',

@@ -19,6 +19,7 @@
 #include "index_seen.h"
 #include "log.h"
 #include "salvage.h"
+#include "salvage_accounts.h"
 #include "salvage_file.h"
 #include "store_core.h"
 #include "store_index.h"
@@ -125,8 +126,12 @@ static bool write_items(struct store *s, const struct salvage_tail *x, struct be
 	ok = ok && salvage_items(net, &items, &count, why);
 	if (ok && b->has_failed)
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
-	if (ok && count > 0)
-		ok = salvage_items_write(s->salvage_dir, x->name, x->last, items, count, why);
+	if (ok && count > 0) {
+		struct salvage_item *owned = salvage_accounts_add(b->t, items, count);
+
+		ok = salvage_items_write(s->salvage_dir, x->name, x->last, owned, count, why);
+		free(owned);
+	}
 	if (ok)
 		log_event(LOG_WARNING, "store.suffix.saved", LOG_STR("dir", s->salvage_dir),
 		          LOG_U64("epoch", x->name.epoch), LOG_U64("from", x->name.first), LOG_U64("to", x->last),

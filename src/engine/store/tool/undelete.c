@@ -13,6 +13,7 @@
 #include "file.h"
 #include "index.h"
 #include "store_reader.h"
+#include "store_view.h"
 
 #define MAGIC "roost-undelete 1\n"
 #define REQUEST_MAX (64u << 10)
@@ -159,29 +160,46 @@ bool undelete_answer(const char *dir, const char *name, const char *text, struct
 	return ok;
 }
 
-bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg, struct fault *why)
+static enum store_result list_kept(struct kv_txn *t, struct bytes name, uint32_t first, size_t max,
+                                   undelete_list_fn *fn, void *arg)
 {
-	struct kv_txn *t = NULL;
-	struct store *s = store_open_reader(o, &t, why);
 	struct index_scan scan;
 	struct message m;
 	mailbox_id_t id = 0;
 	int64_t time;
-	bool ok;
+
+	if (index_name(t, name, &id) != KV_OK)
+		return kv_has_failed(t) ? STORE_FAILED : STORE_NO_MAILBOX;
+	index_scan_kept(t, id, first, &scan);
+	while (max > 0 && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
+		if (time != KEPT_FOR_EVENTS) {
+			fn(arg, &m, time);
+			max--;
+		}
+	}
+	index_scan_close(&scan);
+	return kv_has_failed(t) ? STORE_FAILED : STORE_OK;
+}
+
+enum store_result undelete_list_view(struct store_view *v, struct bytes name, uint32_t first, size_t max,
+                                     undelete_list_fn *fn, void *arg)
+{
+	return list_kept(store_view_txn(v), name, first, max, fn, arg);
+}
+
+bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg, struct fault *why)
+{
+	struct kv_txn *t = NULL;
+	struct store *s = store_open_reader(o, &t, why);
+	enum store_result result;
 
 	if (s == NULL)
 		return false;
-	ok = index_name(t, name, &id) == KV_OK ||
-	     fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(name));
-	index_scan_kept(t, id, 0, &scan);
-	while (ok && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
-		if (time != KEPT_FOR_EVENTS)
-			fn(arg, &m, time);
-	}
-	index_scan_close(&scan);
-	if (ok && kv_has_failed(t))
-		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", o->dir);
+	result = list_kept(t, name, 0, SIZE_MAX, fn, arg);
 	kv_end(&t);
 	store_close_reader(s);
-	return ok;
+	if (result == STORE_NO_MAILBOX)
+		return fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(name));
+	return result == STORE_OK ||
+	       fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", o->dir);
 }

@@ -34,5 +34,8 @@ bool undelete_parse_uids(struct bytes text, struct arena *a, struct intent_undel
 typedef void undelete_list_fn(void *arg, const struct message *m, int64_t expunged_s);
 bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg,
                    struct fault *why);
+/* The same in a view of one partition, for at most MAX messages from the UID FIRST on. OK, NO_MAILBOX or FAILED. */
+enum store_result undelete_list_view(struct store_view *v, struct bytes name, uint32_t first, size_t max,
+                                     undelete_list_fn *fn, void *arg);
 
 #endif

@@ -1,0 +1,68 @@
+/* account_history.c - the log says which account gave up a name, and that account's record says where it is now. */
+#include "account_history.h"
+
+#include "change.h"
+#include "names.h"
+
+bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r)
+{
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer user = { 0 };
+	const bool is_found = names_owner(&names, inbox, &user) &&
+	                      account_by_name(t, config, buffer_bytes(&user), account_r);
+
+	buffer_fini(&user);
+	return is_found;
+}
+
+struct release_search {
+	struct bytes inbox;
+	const char *account;
+};
+
+static bool find_release(void *arg, const struct change *c)
+{
+	struct release_search *s = arg;
+
+	if (c->kind != CHANGE_MOVE && bytes_equal_str(s->inbox, c->mailbox))
+		s->account = c->account;
+	return s->account == NULL;
+}
+
+bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
+                   struct account *account_r)
+{
+	struct release_search s = { .inbox = inbox };
+
+	change_each(t, after, find_release, &s);
+	if (s.account == NULL)
+		return history_holder(t, config, inbox, account_r);
+	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
+}
+
+void history_inbox(const struct config *config, const struct account *a, struct buffer *to)
+{
+	struct names names = names_of(config, BYTES_NONE, true);
+
+	/* An administrator's configuration need not set `virtdomains`. */
+	names.virt = names.virt || bytes_find(bytes_of(a->name), '@') < bytes_of(a->name).n;
+	names_inbox(&names, bytes_of(a->name), to);
+}
+
+bool history_revive(struct registry_txn *t, const struct config *config, struct account *a, struct bytes inbox,
+                    struct bytes server, struct fault *why)
+{
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct buffer user = { 0 };
+	bool is_free;
+
+	(void)names_owner(&names, inbox, &user);
+	is_free = account_check_name_free(t, config, buffer_bytes(&user), why);
+	if (is_free) {
+		account_set_name(t, a, buffer_bytes(&user));
+		account_set_home(t, a, server, BYTES_NONE);
+		account_set_state(t, a, server.n > 0 ? ACCOUNT_ACTIVE : ACCOUNT_EMPTY);
+	}
+	buffer_fini(&user);
+	return is_free;
+}

@@ -1,0 +1,24 @@
+/* account_history.h - finds the account that older data belongs to, and lets a deleted account return. INBOX is an
+ * internal name. The lookups read the log of changes from AFTER on, which is a change's number or a time in
+ * microseconds. */
+#ifndef ROOST_ACCOUNTS_ACCOUNT_HISTORY_H
+#define ROOST_ACCOUNTS_ACCOUNT_HISTORY_H
+
+#include "account.h"
+
+/* The account that has INBOX now. */
+bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r);
+/* The account that had INBOX at AFTER: the first to give up that name since then, else the one that has it now. It may
+ * have been deleted, or created later than AFTER. */
+bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
+                   struct account *account_r);
+/* Append the internal name of A's INBOX. */
+void history_inbox(const struct config *config, const struct account *a, struct buffer *to);
+
+/* Bring the deleted account A back as the owner of INBOX, with its aliases, groups and login. With a SERVER it is
+ * active there; otherwise it is empty until an INBOX is created. False with WHY: the name is taken. Only in an update.
+ */
+bool history_revive(struct registry_txn *t, const struct config *config, struct account *a, struct bytes inbox,
+                    struct bytes server, struct fault *why);
+
+#endif

@@ -1,0 +1,295 @@
+/* XKEPT, by which `roost undelete` and the commands that move users reach deleted mailboxes and expunged messages.
+ * Names are internal. See docs/internals/formats.md, "Kept mail". */
+#include <inttypes.h>
+
+#include "account_stamp.h"
+#include "answer.h"
+#include "dispatch.h"
+#include "imap_writer.h"
+#include "kept_fetch.h"
+#include "log.h"
+#include "parcel_stream.h"
+#include "placement.h"
+#include "server_addresses.h"
+#include "undelete.h"
+
+#define KEPT_PAGE 1000 /* rows in one response */
+
+/* The arguments that follow the subcommand. */
+enum { ARG_NAME = 1, ARG_SECOND, ARG_THIRD, ARG_FOURTH };
+
+static void write_kept_mailbox(struct buffer *to, struct store_view *v, const char *partition, const struct mailbox *m)
+{
+	struct account_stamp stamp;
+
+	(void)account_stamp_read(v, m->id, &stamp);
+	buffer_add_str(to, "* XKEPT ");
+	imap_write_string(to, m->name, false);
+	buffer_add_u8(to, ' ');
+	imap_write_string(to, bytes_of(partition), false);
+	buffer_addf(to, " %u %u ", m->uidvalidity, m->exists);
+	imap_write_string(to, bytes_of(stamp.id), false);
+	buffer_add_str(to, "\r\n");
+}
+
+/* Returns how many rows it has added. */
+static size_t list_partition(struct store_view *v, struct bytes prefix, struct bytes after, size_t max,
+                             const char *name, struct buffer *to, bool *has_failed)
+{
+	struct view_names it;
+	struct bytes found;
+	struct mailbox m;
+	struct fault why;
+	mailbox_id_t id;
+	size_t count = 0;
+
+	store_view_names_from(v, prefix, after, &it);
+	while (count < max && !*has_failed && view_names_next(&it, &found, &id)) {
+		if (bytes_equal(found, after) || !names_is_deleted(found, NULL, NULL) || names_is_stale(found, NULL))
+			continue;
+		*has_failed = store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK;
+		if (!*has_failed)
+			write_kept_mailbox(to, v, name, &m);
+		count++;
+	}
+	view_names_end(&it);
+	*has_failed = *has_failed || it.result != STORE_OK;
+	return count;
+}
+
+/* LIST prefix partition name: the next page after that row, or the first one. */
+static enum cmd_step list_kept_mailboxes(struct session *s, struct command *cmd)
+{
+	const struct store_set *stores = s->backend->stores;
+	const struct bytes *words = cmd->c.words;
+	const size_t first = words[ARG_SECOND].n == 0 ? 0 : store_set_find(stores, words[ARG_SECOND]);
+	struct buffer out = { 0 };
+	bool has_failed = false;
+
+	if (first == PARTITION_NONE || !bytes_starts(words[ARG_NAME], BYTES_LIT("DELETED.")))
+		return answer_bad(cmd, "LIST takes the beginning of deleted names, and a row of its own response");
+	for (size_t i = first, count = 0; i < stores->count && count < KEPT_PAGE && !has_failed; i++) {
+		struct fault why;
+		struct store_view *v = store_view_open(stores->stores[i], &why);
+
+		has_failed = v == NULL;
+		if (v != NULL)
+			count += list_partition(v, words[ARG_NAME], i == first ? words[ARG_THIRD] : BYTES_NONE,
+			                        KEPT_PAGE - count, stores->names[i], &out, &has_failed);
+		store_view_close(&v);
+	}
+	session_write(s, buffer_bytes(&out));
+	buffer_fini(&out);
+	return has_failed ? answer_store_result(s, cmd, STORE_FAILED) : answer_ok(cmd, "listed");
+}
+
+/* The partition that the command names, else that for a new mailbox of the former name. False: the command has been
+ * answered. */
+static bool find_kept_partition(struct session *s, struct command *cmd, size_t *partition_r)
+{
+	const struct bytes partition = cmd->c.words[ARG_SECOND];
+	struct bytes was;
+
+	if (!names_is_deleted(cmd->c.words[ARG_NAME], &was, NULL)) {
+		(void)answer_no(cmd, "CANNOT", "that is not the name of a deleted mailbox");
+		return false;
+	}
+	*partition_r = partition.n > 0 ? store_set_find(s->backend->stores, partition)
+	                               : placement_of(s->user.server, was);
+	if (*partition_r == PARTITION_NONE)
+		(void)answer_no(cmd, "CANNOT", "there is no such partition");
+	return *partition_r != PARTITION_NONE;
+}
+
+static bool is_still_kept(struct session *s, struct command *cmd)
+{
+	enum store_result result;
+	struct store_view *v;
+	struct mailbox m;
+	struct fault why;
+	size_t partition;
+
+	if (!find_kept_partition(s, cmd, &partition))
+		return false;
+	v = store_view_open(s->backend->stores->stores[partition], &why);
+	result = v == NULL ? STORE_FAILED : store_view_mailbox(v, cmd->c.words[ARG_NAME], &m, &why);
+	store_view_close(&v);
+	if (result != STORE_OK)
+		(void)answer_store_result(s, cmd, result);
+	return result == STORE_OK;
+}
+
+/* READ name partition */
+static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
+{
+	struct parcel_source *source;
+	struct buffer origin = { 0 };
+	struct fault why;
+	size_t partition;
+
+	if (!find_kept_partition(s, cmd, &partition))
+		return CMD_DONE;
+	mail_partition_origin(s->user.server, partition, &origin);
+	source = parcel_source_new(&(struct parcel_tree){ .root = cmd->c.words[ARG_NAME],
+	                                                  .source = buffer_bytes(&origin) },
+	                           BYTES_NONE, false, &why);
+	buffer_fini(&origin);
+	if (source == NULL)
+		return answer_fault(s, cmd, &why);
+	return parcel_stream_start(s, cmd, s->backend->stores->stores[partition], source, is_still_kept);
+}
+
+/* For a submission that does not pass client_submit(), because it names its partition. */
+static struct submission *new_own_submission(struct session *s, submission_fn *answered)
+{
+	struct submission *sub = submission_new(&s->client);
+
+	sub->answered = answered;
+	sub->request = (struct member_request){
+		.intent = &sub->intent, .arena = &sub->arena, .done = submission_answer, .arg = sub
+	};
+	s->client.waiting++;
+	return sub;
+}
+
+static void kept_mailbox_fetched(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+	const struct kept_fetch *f = sub->state;
+
+	session_resume(s, f->has_failed ? answer_no(s->cmd, "UNAVAILABLE", f->why.what) : answer_ok(s->cmd, "copied"));
+}
+
+/* FETCH name partition server partition */
+static enum cmd_step fetch_kept_mailbox(struct session *s, struct command *cmd)
+{
+	struct kept_fetch f = { .backend = s->backend, .done = submission_answer };
+	struct submission *sub;
+
+	if (!find_kept_partition(s, cmd, &f.partition))
+		return CMD_DONE;
+	if (!server_addresses_find(s->backend->server_addresses, arena_str(&cmd->arena, cmd->c.words[ARG_THIRD]),
+	                           f.address))
+		return answer_no(cmd, "UNAVAILABLE", "that server has no master");
+	f.arg = sub = new_own_submission(s, kept_mailbox_fetched);
+	f.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
+	f.source_partition = arena_copy(&sub->arena, cmd->c.words[ARG_FOURTH]);
+	sub->state = arena_alloc(&sub->arena, sizeof(f));
+	*(struct kept_fetch *)sub->state = f;
+	kept_fetch_start(sub->state);
+	return CMD_WANT_COMMIT;
+}
+
+static void kept_mailbox_removed(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+
+	if (sub->request.answer.result == STORE_OK && sub->request.answer.is_partial)
+		session_resume(s, answer_no(s->cmd, "XAGAIN", "some of its messages are left"));
+	else
+		session_resume(s, answer_result(s, s->cmd, sub));
+}
+
+/* REMOVE name partition */
+static enum cmd_step remove_kept_mailbox(struct session *s, struct command *cmd)
+{
+	struct submission *sub;
+	size_t partition;
+
+	if (!find_kept_partition(s, cmd, &partition))
+		return CMD_DONE;
+	sub = new_own_submission(s, kept_mailbox_removed);
+	sub->intent = (struct intent){ .op = INTENT_DELETE,
+		                       .delete.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]) };
+	backend_submit_to(s->backend, partition, &sub->request);
+	return CMD_WANT_COMMIT;
+}
+
+static void write_expunged(void *arg, const struct message *m, int64_t expunged_s)
+{
+	buffer_addf(arg, "* XKEPT %u %u %" PRId64 " %" PRId64 "\r\n", m->uid, m->size, expunged_s, m->internaldate);
+}
+
+/* EXPUNGED name uid: the next page, from that UID on. */
+static enum cmd_step list_expunged_messages(struct session *s, struct command *cmd)
+{
+	struct buffer out = { 0 };
+	enum store_result result;
+	struct store_view *v;
+	uint64_t uid;
+
+	if (!bytes_to_u64(cmd->c.words[ARG_SECOND], UINT32_MAX, &uid))
+		return answer_bad(cmd, "EXPUNGED takes a mailbox and a UID");
+	if ((v = session_view(s, cmd)) == NULL)
+		return CMD_DONE;
+	result = undelete_list_view(view_numbered(v, store_view_partition(v, cmd->c.words[ARG_NAME])),
+	                            cmd->c.words[ARG_NAME], (uint32_t)uid, KEPT_PAGE, write_expunged, &out);
+	store_view_close(&v);
+	session_write(s, buffer_bytes(&out));
+	buffer_fini(&out);
+	return answer_store_result(s, cmd, result);
+}
+
+static void messages_undeleted(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+	const struct intent_answer *a = &sub->request.answer;
+
+	if (a->result == STORE_OK && a->message_count > 0) {
+		log_event(LOG_INFO, "driver.expunged.undeleted", LOG_BYTES("mailbox", sub->intent.undelete.name),
+		          LOG_U64("messages", a->message_count), LOG_U64("lsn", a->lsn));
+		session_write_str(s, arena_printf(&sub->arena, "* XKEPT %u %u\r\n", a->new_uids[0].first,
+		                                  a->new_uids[0].last));
+	}
+	session_resume(s, answer_result(s, s->cmd, sub));
+}
+
+/* UNDELETE name since uids */
+static enum cmd_step undelete_expunged(struct session *s, struct command *cmd)
+{
+	struct submission *sub = submission_new(&s->client);
+	struct intent_undelete *in = &sub->intent.undelete;
+	uint64_t since;
+
+	sub->intent.op = INTENT_UNDELETE;
+	in->name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
+	if (!bytes_to_u64(cmd->c.words[ARG_SECOND], INT64_MAX, &since) ||
+	    !undelete_parse_uids(cmd->c.words[ARG_THIRD], &sub->arena, in)) {
+		submission_free(sub);
+		return answer_bad(cmd, "UNDELETE takes a mailbox, a time and a set of UIDs");
+	}
+	in->since = (int64_t)since;
+	client_submit(&s->client, sub, messages_undeleted);
+	return CMD_WANT_COMMIT;
+}
+
+static const struct kept_subcommand {
+	const char *name;
+	size_t arguments;
+	enum cmd_step (*run)(struct session *s, struct command *cmd);
+} kept_subcommands[] = {
+	{ "LIST", 3, list_kept_mailboxes },        { "READ", 2, read_kept_mailbox },
+	{ "FETCH", 4, fetch_kept_mailbox },        { "REMOVE", 2, remove_kept_mailbox },
+	{ "EXPUNGED", 2, list_expunged_messages }, { "UNDELETE", 3, undelete_expunged },
+};
+
+enum cmd_step cmd_xkept(struct session *s, struct command *cmd)
+{
+	char address[SERVICE_ADDRESS_MAX + 1];
+
+	if (!s->identity.is_admin &&
+	    !(bytes_equal_nocase_str(cmd->c.words[0], "READ") &&
+	      server_addresses_find(s->backend->server_addresses, s->identity.authcid, address)))
+		return answer_no(cmd, "NOPERM", "only administrators may do that");
+	for (size_t i = 0; i < sizeof(kept_subcommands) / sizeof(kept_subcommands[0]); i++) {
+		const struct kept_subcommand *sub = &kept_subcommands[i];
+
+		if (!bytes_equal_nocase_str(cmd->c.words[0], sub->name) || cmd->c.word_count != 1 + sub->arguments)
+			continue;
+		if (cmd->c.words[ARG_NAME].n == 0 || cmd->c.words[ARG_NAME].n > MAILBOX_NAME_MAX ||
+		    bytes_find(cmd->c.words[ARG_NAME], '\0') < cmd->c.words[ARG_NAME].n)
+			return answer_no(cmd, "CANNOT", "no mailbox can have that name");
+		return sub->run(s, cmd);
+	}
+	return answer_bad(cmd, "an unknown subcommand, or the wrong number of arguments");
+}

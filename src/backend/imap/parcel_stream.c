@@ -1,0 +1,84 @@
+/* parcel_stream.c - each batch is read on a pool thread, once the previous one has been sent. */
+#include "parcel_stream.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "answer.h"
+
+/* A pool thread has it while IS_WORKING. */
+struct parcel_stream {
+	struct store *store;
+	struct parcel_source *source;
+	parcel_stream_check_fn *check;
+	struct buffer parcel;
+	enum parcel_next next;
+	struct fault why;
+	bool is_working;
+};
+
+static void free_stream(void *arg)
+{
+	struct parcel_stream *r = arg;
+
+	if (r->is_working)
+		return; /* send_batch() frees it */
+	parcel_source_free(&r->source);
+	buffer_fini(&r->parcel);
+	free(r);
+}
+
+static void read_batch(void *arg)
+{
+	struct parcel_stream *r = arg;
+	struct store_view *v = store_view_open(r->store, &r->why);
+
+	r->next = v == NULL ? PARCEL_FAILED : parcel_source_next(r->source, v, &r->parcel, &r->why);
+	store_view_close(&v);
+}
+
+static enum cmd_step continue_stream(struct session *s, struct command *cmd);
+
+static void send_batch(struct client *c, void *arg)
+{
+	struct parcel_stream *r = arg;
+	struct session *s = (struct session *)c;
+
+	r->is_working = false;
+	if (c == NULL || s->cmd == NULL) {
+		free_stream(r);
+	} else if (r->next == PARCEL_FAILED) {
+		session_resume(s, answer_fault(s, s->cmd, &r->why));
+	} else if (r->next == PARCEL_END) {
+		session_resume(s, answer_ok(s->cmd, "that is all now"));
+	} else {
+		session_write_str(s, arena_printf(&s->cmd->arena, "* XCARRY {%zu}\r\n", r->parcel.n));
+		conn_write_lent(c->conn, buffer_bytes(&r->parcel), free, r->parcel.p);
+		r->parcel = (struct buffer){ 0 };
+		session_write_str(s, "\r\n");
+		s->cmd->resume = continue_stream;
+		session_resume(s, CMD_WANT_OUTPUT);
+	}
+}
+
+static enum cmd_step continue_stream(struct session *s, struct command *cmd)
+{
+	struct parcel_stream *r = cmd->state;
+
+	if (!r->check(s, cmd))
+		return CMD_DONE;
+	r->is_working = true;
+	(void)client_read(&s->client, read_batch, send_batch, r);
+	return CMD_WANT_COMMIT;
+}
+
+enum cmd_step parcel_stream_start(struct session *s, struct command *cmd, struct store *store,
+                                  struct parcel_source *source, parcel_stream_check_fn *check)
+{
+	struct parcel_stream *r = must_alloc(sizeof(*r));
+
+	*r = (struct parcel_stream){ .store = store, .source = source, .check = check };
+	cmd->state = r;
+	arena_on_free(&cmd->arena, free_stream, r);
+	return continue_stream(s, cmd);
+}

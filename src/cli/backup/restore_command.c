@@ -1,0 +1,87 @@
+/* restore_command.c - the IMAP commands of a restore, as the administrator or in a user's name. */
+#include <stdlib.h>
+
+#include "imap_writer.h"
+#include "restore_private.h"
+
+void restore_select_name(struct restoring *r, struct bytes internal)
+{
+	buffer_clear(&r->extern_name);
+	names_to_external(&r->names, internal, &r->extern_name);
+}
+
+void restore_begin(struct restoring *r, const char *word)
+{
+	buffer_clear(&r->command);
+	buffer_addf(&r->command, "%s ", word);
+	imap_write_string(&r->command, buffer_bytes(&r->extern_name), true);
+}
+
+bool restore_send(struct restoring *r, imap_untagged_fn *untagged, void *arg, struct fault *why)
+{
+	return imap_client_run(r->to, buffer_bytes(&r->command), untagged, arg, why);
+}
+
+void restore_add_literal(struct buffer *to, struct bytes value)
+{
+	buffer_addf(to, "%s{%zu+}\r\n", bytes_find(value, '\0') < value.n ? "~" : "", value.n);
+	buffer_add(to, value);
+}
+
+bool restore_send_for(struct imap_client *to, const struct names *names, const char *word, struct bytes internal,
+                      struct bytes rest, struct fault *why)
+{
+	struct buffer command = { 0 }, name = { 0 };
+	bool ok;
+
+	names_to_external(names, internal, &name);
+	buffer_addf(&command, "%s ", word);
+	imap_write_string(&command, buffer_bytes(&name), true);
+	buffer_add(&command, rest);
+	ok = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
+	buffer_fini(&command);
+	buffer_fini(&name);
+	return ok;
+}
+
+static void read_namespace(void *arg, struct bytes line)
+{
+	struct names *names = arg;
+
+	if (bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ")))
+		names->alt = bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ((\"\" "));
+}
+
+struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why)
+{
+	struct restore_session *s = map_get(&r->sessions, user);
+	const char *name;
+
+	if (s != NULL)
+		return s;
+	name = arena_str(&r->id.arena, user);
+	s = arena_alloc(&r->id.arena, sizeof(*s));
+	*s = (struct restore_session){ imap_admin_new(r->names.config, r->at, why), r->names };
+	if (s->client == NULL)
+		return NULL;
+	s->names.is_admin = false;
+	s->names.user = bytes_of(name);
+	imap_client_act_as(s->client, name);
+	if (!imap_client_run(s->client, BYTES_LIT("NAMESPACE"), read_namespace, &s->names, why)) {
+		imap_client_free(&s->client);
+		return NULL;
+	}
+	(void)map_put(&r->sessions, user, s);
+	return s;
+}
+
+void restore_sessions_end(struct restoring *r)
+{
+	struct map_iter it = { 0 };
+	struct bytes user;
+	void *value;
+
+	while (map_next(&r->sessions, &it, &user, &value))
+		imap_client_free(&((struct restore_session *)value)->client);
+	map_fini(&r->sessions);
+}

@@ -1,0 +1,242 @@
+/* restore_folder.c - a new folder inherits its parent's rights, which may be wider than its own were. So it is prepared
+ * under a temporary name and renamed when it has the right ones; only then does it get messages. An INBOX, which starts
+ * with its owner's rights alone, is created directly. */
+#include <stdio.h>
+#include <string.h>
+
+#include <xxhash.h>
+
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "restore_private.h"
+
+struct identifiers {
+	struct bytes acl;     /* of the backup */
+	struct buffer others; /* that only the live mailbox has, each with NUL */
+	size_t equal;         /* how many have the same rights in both */
+};
+
+/* Whether LETTERS, from a response to GETACL, are the rights of WHO in ACL. */
+static bool has_same_rights(struct bytes acl, struct bytes who, struct bytes letters)
+{
+	struct buffer own = { 0 };
+	bool is_same;
+
+	acl_rights_write(&own, acl_get(acl, who), true);
+	is_same = bytes_equal(buffer_bytes(&own), letters);
+	buffer_fini(&own);
+	return is_same;
+}
+
+/* "* ACL name identifier rights identifier rights" */
+static void take_acl(void *arg, struct bytes line)
+{
+	struct identifiers *i = arg;
+	struct cursor c = cursor_of(line);
+	struct arena a = { 0 };
+	struct bytes word, rights;
+	struct fault why;
+
+	if (cursor_take_nocase(&c, BYTES_LIT("* ACL ")) && imap_take_astring(&c, &a, &word, &why)) {
+		while (cursor_take(&c, ' ') && imap_take_astring(&c, &a, &word, &why) && cursor_take(&c, ' ') &&
+		       imap_take_astring(&c, &a, &rights, &why)) {
+			i->equal += has_same_rights(i->acl, word, rights);
+			if (acl_get(i->acl, word) == 0) {
+				buffer_add(&i->others, word);
+				buffer_add_u8(&i->others, '\0');
+			}
+		}
+	}
+	arena_fini(&a);
+}
+
+/* Negative rights come first, so that nobody has more than in ACL at any moment. */
+static bool grant_rights(struct restoring *r, struct bytes acl, struct fault *why)
+{
+	bool ok = true;
+
+	for (int pass = 0; pass < 2; pass++) {
+		struct bytes rest = acl, who;
+		acl_rights_t rights;
+
+		while (ok && acl_next(&rest, &who, &rights)) {
+			if (bytes_starts(who, BYTES_LIT("-")) != (pass == 0))
+				continue;
+			restore_begin(r, "SETACL");
+			buffer_add_u8(&r->command, ' ');
+			imap_write_string(&r->command, who, true);
+			buffer_add_u8(&r->command, ' ');
+			acl_rights_write(&r->command, rights, false);
+			ok = restore_send(r, NULL, NULL, why);
+		}
+	}
+	return ok;
+}
+
+/* Print a line unless the mailbox has the rights that the backup has. */
+static bool report_other_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct identifiers i = { .acl = box->acl };
+	struct bytes rest = box->acl, who;
+	acl_rights_t rights;
+	size_t count = 0;
+	bool ok;
+
+	restore_begin(r, "GETACL");
+	ok = restore_send(r, take_acl, &i, why);
+	while (acl_next(&rest, &who, &rights))
+		count++;
+	if (ok && (i.others.n > 0 || i.equal != count))
+		(void)printf("%.*s: its rights differ from those in the backup and are left unchanged\n",
+		             BYTES_FMT(box->name));
+	buffer_fini(&i.others);
+	return ok;
+}
+
+static bool set_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct identifiers i = { .acl = box->acl };
+	struct bytes rest;
+	bool ok;
+
+	restore_begin(r, "GETACL");
+	ok = restore_send(r, take_acl, &i, why) && grant_rights(r, box->acl, why);
+	rest = buffer_bytes(&i.others);
+	while (ok && rest.n > 0) {
+		size_t end = bytes_find(rest, '\0');
+
+		restore_begin(r, "DELETEACL");
+		buffer_add_u8(&r->command, ' ');
+		imap_write_string(&r->command, bytes_sub(rest, 0, end), true);
+		ok = restore_send(r, NULL, NULL, why);
+		rest = bytes_from(rest, end + 1);
+	}
+	buffer_fini(&i.others);
+	return ok;
+}
+
+/* The shared entries, and what the owner has set the folder to be for. */
+static bool set_metadata(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct view_attributes it;
+	struct attribute of;
+	bool ok = true;
+
+	for (int pass = 0; ok && pass < 2; pass++) {
+		store_view_attributes(r->v, box->id, 0, pass == 0 ? BYTES_NONE : r->id.from_owner, &it);
+		while (ok && view_attributes_next(&it, &of)) {
+			if (pass == 0 ? !bytes_starts(of.name, BYTES_LIT("/shared/"))
+			              : !bytes_equal_str(of.name, "/private/specialuse"))
+				continue;
+			if (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/cyrus-httpd/"))) {
+				(void)printf("%.*s: left out: the DAV property %.*s\n", BYTES_FMT(box->name),
+				             BYTES_FMT(of.name));
+				continue;
+			}
+			restore_begin(r, "SETMETADATA");
+			buffer_add_str(&r->command, " (");
+			buffer_add(&r->command, of.name);
+			buffer_add_u8(&r->command, ' ');
+			restore_add_literal(&r->command, of.value);
+			buffer_add_u8(&r->command, ')');
+			/* Another folder may be for that now. A backup may hold entries of Cyrus's that cannot be set.
+			 */
+			ok = restore_send(r, NULL, NULL, why) || strstr(why->what, "[USEATTR]") != NULL ||
+			     (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/")) &&
+			      strstr(why->what, "[CANNOT]") != NULL);
+		}
+		view_attributes_end(&it);
+	}
+	return ok;
+}
+
+/* A name beside INTERNAL that is the same in every run. */
+static void add_temporary_name(struct bytes internal, struct buffer *to)
+{
+	size_t dot = bytes_rfind(internal, '.'), domain = bytes_find(internal, '!');
+	size_t start = domain < internal.n ? domain + 1 : 0;
+
+	buffer_add(to, bytes_sub(internal, 0, dot < internal.n && dot >= start ? dot + 1 : start));
+	buffer_addf(to, "restoring-%08x", (unsigned)(XXH3_64bits(internal.p, internal.n) & 0xffffffffu));
+}
+
+/* An interrupted run may have left the temporary folder. */
+static bool create_folder(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	struct bytes beside = box->name;
+	bool ok;
+
+	/* Nothing can be created below a calendar, but a folder can be renamed to there. */
+	do {
+		struct buffer temporary = { 0 };
+
+		add_temporary_name(beside, &temporary);
+		restore_select_name(r, buffer_bytes(&temporary));
+		buffer_fini(&temporary);
+		restore_begin(r, "CREATE");
+		ok = restore_send(r, NULL, NULL, why) || strstr(why->what, "[ALREADYEXISTS]") != NULL;
+		beside = names_above(beside);
+	} while (!ok && beside.n > 0 && strstr(why->what, "is not for mail") != NULL);
+	ok = ok && set_rights(r, box, why) && set_metadata(r, box, why);
+	restore_begin(r, "RENAME");
+	restore_select_name(r, box->name);
+	buffer_add_u8(&r->command, ' ');
+	imap_write_string(&r->command, buffer_bytes(&r->extern_name), true);
+	return ok && restore_send(r, NULL, NULL, why);
+}
+
+struct examined {
+	uint64_t uidvalidity, uidnext;
+};
+
+static void read_code(struct bytes line, struct bytes start, uint64_t *number_r)
+{
+	struct bytes rest = bytes_from(line, start.n);
+
+	if (bytes_starts(line, start))
+		(void)bytes_to_u64(bytes_sub(rest, 0, bytes_find(rest, ']')), UINT32_MAX, number_r);
+}
+
+static void read_examined(void *arg, struct bytes line)
+{
+	struct examined *e = arg;
+
+	read_code(line, BYTES_LIT("* OK [UIDVALIDITY "), &e->uidvalidity);
+	read_code(line, BYTES_LIT("* OK [UIDNEXT "), &e->uidnext);
+}
+
+/* An account whose INBOX is missing gets it on its own server. */
+static bool create_inbox(struct restoring *r, const struct mailbox *box, struct fault *why)
+{
+	bool is_home_up = false;
+
+	for (const struct cluster_node *m = r->cluster->members; m < r->cluster->members + r->cluster->member_count;
+	     m++)
+		is_home_up = is_home_up || (m->is_up && bytes_equal_nocase_str(r->id.home, m->server));
+	restore_begin(r, "CREATE");
+	if (r->is_frontend && is_home_up) {
+		buffer_add_u8(&r->command, ' ');
+		imap_write_string(&r->command, r->id.home, true);
+	}
+	return restore_send(r, NULL, NULL, why) && set_rights(r, box, why) && set_metadata(r, box, why);
+}
+
+bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new_r, struct fault *why)
+{
+	const bool is_inbox = names_is_user_root(box->name);
+	struct examined live = { 0 };
+
+	restore_begin(r, "EXAMINE");
+	*is_new_r = !restore_send(r, read_examined, &live, why);
+	if (*is_new_r)
+		return strstr(why->what, "[NONEXISTENT]") != NULL &&
+		       (is_inbox ? create_inbox(r, box, why) : create_folder(r, box, why));
+	if (!imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why))
+		return false;
+	if (live.uidvalidity == box->uidvalidity)
+		return true;
+	/* An INBOX that was created again and has never held a message may be that of an interrupted run. */
+	if (is_inbox && live.uidnext == 1)
+		return grant_rights(r, box->acl, why) && set_metadata(r, box, why);
+	return report_other_rights(r, box, why);
+}

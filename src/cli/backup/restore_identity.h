@@ -1,0 +1,37 @@
+/* restore_identity.h - relates the names in a backup to the accounts of the running cluster. In a cluster that keeps no
+ * accounts, every name means itself. Mailbox names are internal. Blocks. */
+#ifndef ROOST_CLI_RESTORE_IDENTITY_H
+#define ROOST_CLI_RESTORE_IDENTITY_H
+
+#include "map.h"
+#include "restore_mail.h"
+#include "store_view.h"
+
+/* All texts are in ARENA. */
+struct restore_identity {
+	struct bytes from, to;             /* the tree in the backup, and in the cluster */
+	struct bytes from_owner, to_owner; /* their users; empty for a shared tree */
+	struct bytes home;                 /* the server on which the account expects its INBOX; may be empty */
+
+	const struct config *config;
+	uint64_t time; /* of the backup's state */
+	bool has_accounts;
+	struct map users; /* the present name of each user that was looked up */
+	struct arena arena;
+};
+
+/* Find the tree that A means in the backup V, whose state is that of TIME, and its destination. The account of a
+ * deleted user is revived. False with WHY: the backup has no such tree, or it belongs to another person. The caller
+ * ends ID in either case. */
+bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,
+                           uint64_t time, struct fault *why);
+void restore_identity_fini(struct restore_identity *id);
+
+/* The present name of the backup's USER; empty if that user has been deleted. */
+bool restore_identity_user(struct restore_identity *id, struct bytes user, struct bytes *user_r, struct fault *why);
+/* The present name of any mailbox of the backup; empty if its owner has been deleted. */
+bool restore_identity_mailbox(struct restore_identity *id, struct bytes name, struct bytes *name_r, struct fault *why);
+/* ACL with the users' present names, and without deleted users. */
+bool restore_identity_acl(struct restore_identity *id, struct bytes acl, struct bytes *acl_r, struct fault *why);
+
+#endif

@@ -1,0 +1,203 @@
+/* restore_messages.c - a message is there already if one with its EMAILID is, as often as the backup has it. */
+#include <stdio.h>
+#include <string.h>
+
+#include <openssl/evp.h>
+
+#include "alloc.h"
+#include "base64.h"
+#include "body.h"
+#include "cyrus_ids.h"
+#include "imap_date.h"
+#include "imap_flags.h"
+#include "mime.h"
+#include "restore_private.h"
+
+#define EMAIL_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
+
+/* "* 1 FETCH (UID 1 EMAILID (S...))" */
+static void take_id(void *arg, struct bytes line)
+{
+	struct restoring *r = arg;
+	const struct bytes word = BYTES_LIT("EMAILID (");
+	size_t at = bytes_search(line, word);
+	struct bytes id;
+
+	if (at >= line.n)
+		return;
+	id = bytes_from(line, at + word.n);
+	id = bytes_sub(id, 0, bytes_find(id, ')'));
+	(void)map_put(&r->there, id, (void *)((uintptr_t)map_get(&r->there, id) + 1));
+}
+
+/* Whether message ID is there; each counts once. */
+static bool take_one(struct restoring *r, struct bytes id)
+{
+	uintptr_t count = (uintptr_t)map_take(&r->there, id);
+
+	if (count > 1)
+		(void)map_put(&r->there, id, (void *)(count - 1));
+	return count > 0;
+}
+
+static bool is_there_from_cyrus(struct restoring *r, struct bytes body)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	struct cyrus_ids ids = { 0 };
+	char id[CYRUS_ID_MAX];
+
+	if (r->there.n == 0 || EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) != 1)
+		return false;
+	memcpy(ids.email, hash, sizeof(ids.email));
+	cyrus_email_id_write(&ids, id);
+	return take_one(r, bytes_of(id));
+}
+
+static bool is_there(struct restoring *r, const struct body_handle *h, struct bytes body)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	struct buffer id = { 0 };
+	char text[32];
+	bool is;
+
+	buffer_add_u8(&id, 'S');
+	if (EVP_Digest(body.p, body.n, hash, NULL, EVP_sha256(), NULL) == 1)
+		base64_encode(&id, bytes_make(hash, EMAIL_ID_BYTES));
+	for (size_t i = 1; i < id.n; i++)
+		id.p[i] = id.p[i] == '+' ? '-' : id.p[i] == '/' ? '_' : id.p[i];
+	is = take_one(r, buffer_bytes(&id)) || is_there_from_cyrus(r, body);
+	buffer_fini(&id);
+	if (is)
+		return true;
+	(void)snprintf(text, sizeof(text), "E%016llx", (unsigned long long)h->hash); /* it came under an old version */
+	return take_one(r, bytes_of(text));
+}
+
+static void add_flags(struct restoring *r, const struct mailbox *box, const struct message *m)
+{
+	static const struct {
+		uint32_t flag;
+		const char *name;
+	} flags[] = { { IMAP_FLAG_ANSWERED, "\\Answered " },
+		      { IMAP_FLAG_FLAGGED, "\\Flagged " },
+		      { IMAP_FLAG_DELETED, "\\Deleted " },
+		      { IMAP_FLAG_SEEN, "\\Seen " },
+		      { IMAP_FLAG_DRAFT, "\\Draft " } };
+
+	buffer_add_str(&r->command, " (");
+	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
+		if ((m->flags & flags[i].flag) != 0)
+			buffer_add_str(&r->command, flags[i].name);
+	}
+	for (unsigned i = 0; i < box->keyword_count; i++) {
+		if ((m->keywords >> i & 1) != 0) {
+			buffer_add(&r->command, box->keywords[i]);
+			buffer_add_u8(&r->command, ' ');
+		}
+	}
+	if (r->command.p[r->command.n - 1] == ' ')
+		r->command.n--;
+	buffer_add_u8(&r->command, ')');
+}
+
+/* " ANNOTATION (/comment (value.shared ...))", if there are any. */
+static void add_annotations(struct restoring *r, mailbox_id_t mailbox, uint32_t uid)
+{
+	struct view_attributes it;
+	struct attribute of;
+	bool has = false;
+
+	store_view_attributes(r->v, mailbox, uid, BYTES_NONE, &it);
+	while (view_attributes_next(&it, &of)) {
+		buffer_add_str(&r->command, has ? " " : " ANNOTATION (");
+		buffer_add(&r->command, of.name);
+		buffer_add_str(&r->command, " (value.shared ");
+		restore_add_literal(&r->command, of.value);
+		buffer_add_u8(&r->command, ')');
+		has = true;
+	}
+	view_attributes_end(&it);
+	if (has)
+		buffer_add_u8(&r->command, ')');
+}
+
+/* IDS may be NULL. */
+static bool append_restored(struct restoring *r, const struct mailbox *box, const struct message *m, struct bytes body,
+                            const struct cyrus_ids *ids, struct fault *why)
+{
+	restore_begin(r, "APPEND");
+	add_flags(r, box, m);
+	buffer_add_u8(&r->command, ' ');
+	imap_datetime_write(&r->command, m->internaldate);
+	add_annotations(r, box->id, m->uid);
+	buffer_add_u8(&r->command, ' ');
+	if (ids != NULL)
+		cyrus_ids_write_append(&r->command, ids);
+	buffer_addf(&r->command, "~{%zu+}\r\n", body.n); /* the line ends of a literal8 are kept */
+	buffer_add(&r->command, body);
+	return restore_send(r, NULL, NULL, why);
+}
+
+static bool add_message(struct restoring *r, const struct mailbox *box, const struct message *m, bool *added_r,
+                        struct fault *why)
+{
+	struct buffer body = { 0 };
+	struct bytes structure;
+	struct cyrus_ids ids;
+	struct body_handle h;
+	bool ok = body_find(r->v, m->body, &h, why) == BODY_OK &&
+	          body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
+	const bool has_ids = ok && store_view_structure(r->v, m->body, &structure, why) == STORE_OK &&
+	                     mime_blob_cyrus_ids(structure, &ids);
+
+	*added_r = ok && !is_there(r, &h, buffer_bytes(&body));
+	if (*added_r)
+		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
+	/* Older daemons do not know XCYRUSIDS. */
+	if (!ok && has_ids && strstr(why->what, " says: BAD ") != NULL)
+		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
+	buffer_fini(&body);
+	return ok;
+}
+
+/* The last response is "OK [APPENDUID uidvalidity uid]". */
+static void note_added(struct restoring *r, const struct message *m)
+{
+	const struct bytes code = r->to->response.code;
+	uint64_t uid = 0;
+
+	(void)bytes_to_u64(bytes_from(code, bytes_rfind(code, ' ') + 1), UINT32_MAX, &uid);
+	if (r->added_count == r->added_cap) {
+		r->added_cap = r->added_cap * 2 + 256;
+		r->added = must_realloc(r->added, r->added_cap, sizeof(*r->added));
+	}
+	r->added[r->added_count++] = (struct restored_uid){ m->uid, (uint32_t)uid };
+	r->seen_added += (m->flags & IMAP_FLAG_SEEN) != 0;
+}
+
+static bool count_present(struct restoring *r, struct fault *why)
+{
+	restore_begin(r, "EXAMINE");
+	return restore_send(r, NULL, NULL, why) &&
+	       imap_client_run(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) &&
+	       imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
+}
+
+bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why)
+{
+	struct view_messages it;
+	struct message m;
+	bool is_added, ok;
+
+	map_fini(&r->there);
+	r->added_count = 0;
+	ok = is_new || count_present(r, why);
+	store_view_messages(r->v, box->id, 1, &it);
+	while (ok && view_messages_next(&it, &m)) {
+		ok = add_message(r, box, &m, &is_added, why);
+		if (ok && is_added)
+			note_added(r, &m);
+	}
+	view_messages_end(&it);
+	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read"));
+}

@@ -1,0 +1,82 @@
+/* restore_private.h - shared by the files that restore a user or a folder into a running cluster. */
+#ifndef ROOST_CLI_RESTORE_PRIVATE_H
+#define ROOST_CLI_RESTORE_PRIVATE_H
+
+#include "cluster.h"
+#include "imap_admin.h"
+#include "names.h"
+#include "restore_identity.h"
+
+/* A connection in the name of one user. */
+struct restore_session {
+	struct imap_client *client;
+	struct names names;
+};
+
+struct restoring {
+	const struct cluster *cluster;
+	const struct services *at; /* the daemon that is used */
+	bool is_frontend;
+	struct imap_client *to; /* the administrator's connection to it */
+	struct names names;     /* the administrator's */
+	struct map sessions;    /* struct restore_session by user */
+	struct store_view *v;   /* the backup */
+	struct restore_identity id;
+	struct map created; /* the present names of the mailboxes that this run has created */
+	struct buffer extern_name, command;
+	bool has_owner_seen; /* every daemon stores \Seen for the owner */
+	uint64_t seen_added;
+
+	/* Of the current mailbox. */
+	struct map there; /* how often a message is in it, by EMAILID */
+	struct restored_uid {
+		uint32_t in_backup, now;
+	} * added;
+	size_t added_count, added_cap;
+};
+
+/* ---- restore_command.c ---- */
+
+/* The following commands are about the mailbox INTERNAL. */
+void restore_select_name(struct restoring *r, struct bytes internal);
+/* Begin r->command with WORD and that mailbox. */
+void restore_begin(struct restoring *r, const char *word);
+/* Send r->command as the administrator. */
+bool restore_send(struct restoring *r, imap_untagged_fn *untagged, void *arg, struct fault *why);
+void restore_add_literal(struct buffer *to, struct bytes value);
+/* The session of USER, which belongs to R. NULL with WHY. */
+struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why);
+void restore_sessions_end(struct restoring *r);
+/* Send "WORD mailbox" and REST, with the mailbox named as NAMES's user sees it. */
+bool restore_send_for(struct imap_client *to, const struct names *names, const char *word, struct bytes internal,
+                      struct bytes rest, struct fault *why);
+
+/* In the following, BOX is a mailbox of the backup with its present name and ACL. */
+
+/* ---- restore_folder.c ---- */
+
+/* Create BOX with its rights and metadata unless it exists. *IS_NEW_R says which. */
+bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new_r, struct fault *why);
+
+/* ---- restore_messages.c ---- */
+
+/* Add the messages that are missing, and list them in r->added. */
+bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why);
+
+/* ---- restore_readers.c ---- */
+
+/* Restore what is private to the owner and to each user in OLD_ACL, the backup's: \Seen and annotations of the added
+ * messages, and the metadata of a new mailbox. A user for whom that fails is named on standard output. */
+bool restore_readers(struct restoring *r, const struct mailbox *box, struct bytes old_acl, bool is_new,
+                     struct fault *why);
+
+/* ---- restore_settings.c: each prints what it restores ---- */
+
+/* A script stays if its name is taken. */
+bool restore_scripts(struct restoring *r, struct fault *why);
+/* Existing quota roots are kept. Call this after restoring the mail, which may exceed a limit. */
+bool restore_quotas(struct restoring *r, struct fault *why);
+/* All of them if the user has none; otherwise those of the mailboxes that were created. */
+bool restore_subscriptions(struct restoring *r, struct fault *why);
+
+#endif

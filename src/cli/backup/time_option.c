@@ -1,0 +1,29 @@
+/* time_option.c - the forms of RFC 3339, also without seconds or a zone. */
+#include "time_option.h"
+
+#include <time.h>
+
+#include "bytes.h"
+
+bool time_option_parse(const char *text, uint64_t *seconds_r)
+{
+	static const char *const formats[] = { "%Y-%m-%d",          "%Y-%m-%dT%H:%M",      "%Y-%m-%dT%H:%M%z",
+		                               "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M:%S%z", "%Y-%m-%d %H:%M",
+		                               "%Y-%m-%d %H:%M:%S" };
+
+	if (bytes_to_u64(bytes_of(text), INT64_MAX, seconds_r))
+		return true;
+	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+		struct tm tm = { 0 };
+		const char *end = strptime(text, formats[i], &tm);
+		const long offset = tm.tm_gmtoff;
+		time_t seconds;
+
+		if (end == NULL || *end != '\0')
+			continue;
+		seconds = timegm(&tm) - offset;
+		*seconds_r = seconds < 0 ? 0 : (uint64_t)seconds;
+		return true;
+	}
+	return false;
+}

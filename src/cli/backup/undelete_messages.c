@@ -1,0 +1,207 @@
+/* undelete_messages.c - the running master does the work, at a request in a file (undelete.h) or by XKEPT. */
+#include "undelete_messages.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "chosen_partitions.h"
+#include "clock.h"
+#include "imap_lex.h"
+#include "location.h"
+#include "masters.h"
+#include "utc.h"
+
+#define WAIT_MS 30000
+
+static const struct table_column expunged_columns[] = {
+	{ .key = "uid" }, { .key = "bytes" }, { .key = "expunged" }, { .key = "received" }, { 0 },
+};
+
+static void print_expunged(void *arg, const struct message *m, int64_t expunged_s)
+{
+	struct printer *out = arg;
+	char expunged[UTC_TEXT], received[UTC_TEXT];
+
+	utc_text(expunged_s, UTC_READABLE, expunged);
+	utc_text(m->internaldate, UTC_READABLE, received);
+	PRINTER_ROW(out, cell_number(m->uid), cell_number(m->size), cell_str(expunged), cell_str(received));
+	printer_text(out, "uid %u size %u expunged %s received %s\n", m->uid, m->size, expunged, received);
+}
+
+/* FIRST and LAST are the new UIDs; both are 0 if no message was restored. */
+static void print_restored(const struct expunged_wish *w, uint64_t first, uint64_t last)
+{
+	const uint64_t count = first == 0 ? 0 : last - first + 1;
+
+	printer_field(w->out, "mailbox", cell_text(w->intent.name));
+	printer_field(w->out, "restored", cell_number(count));
+	printer_field(w->out, "first_uid", count > 0 ? cell_number(first) : cell_str(NULL));
+	printer_field(w->out, "last_uid", count > 0 ? cell_number(last) : cell_str(NULL));
+	printer_field(w->out, "may_have_more", cell_bool(count == UNDELETE_MOST));
+	if (count == 0)
+		printer_text(w->out, "no matching expunged message is available\n");
+	else
+		printer_text(w->out, "restored %" PRIu64 " message%s with the UIDs %" PRIu64 ":%" PRIu64 "%s\n", count,
+		             count == 1 ? "" : "s", first, last,
+		             count == UNDELETE_MOST ? "; there may be more: run the command again" : "");
+}
+
+static bool wait_answer(const char *dir, const char *name, struct buffer *text, struct fault *why)
+{
+	const struct timespec pause = { .tv_nsec = 20000000 };
+	uint64_t end = clock_mono_ms() + WAIT_MS;
+
+	while (!undelete_answered(dir, name, text)) {
+		if (clock_mono_ms() > end)
+			return undelete_give_up(dir, name)
+			               ? fault_set(
+						 why, FAULT_OPERATOR,
+						 "%s: the backend did not pick up the request; check that it is running",
+						 dir)
+			               : fault_set(
+						 why, FAULT_OPERATOR,
+						 "%s: the backend picked up the request but did not respond; see its log",
+						 dir);
+		(void)nanosleep(&pause, NULL);
+	}
+	return true;
+}
+
+/* The answer is "no TEXT", "ok TEXT", or "ok restored ... with the UIDs FIRST:LAST...". */
+static bool report_answer(const struct expunged_wish *w, struct bytes answer, struct fault *why)
+{
+	const struct bytes mark = BYTES_LIT(" UIDs ");
+	struct cursor c = cursor_of(bytes_from(answer, bytes_search(answer, mark)));
+	uint64_t first = 0, last = 0;
+
+	if (!bytes_starts(answer, BYTES_LIT("ok ")))
+		return fault_set(why, FAULT_OPERATOR, "%.*s", BYTES_FMT(bytes_from(answer, 3)));
+	if (cursor_take_nocase(&c, mark) && (!imap_take_number(&c, UINT32_MAX, &first, why) || !cursor_take(&c, ':') ||
+	                                     !imap_take_number(&c, UINT32_MAX, &last, why)))
+		return fault_set(why, FAULT_OPERATOR, "the backend's answer is malformed: %.*s", BYTES_FMT(answer));
+	print_restored(w, first, last);
+	return true;
+}
+
+static bool request_by_file(const struct expunged_wish *w, const char *dir, struct fault *why)
+{
+	struct buffer text = { 0 };
+	char *name = NULL;
+	const bool ok = undelete_ask(dir, &w->intent, &name, why) && wait_answer(dir, name, &text, why) &&
+	                report_answer(w, bytes_trim(buffer_bytes(&text)), why);
+
+	buffer_fini(&text);
+	free(name);
+	return ok;
+}
+
+bool undelete_messages_locally(const struct expunged_wish *w, struct fault *why)
+{
+	struct chosen_partitions p;
+	size_t i = 0;
+
+	if (!chosen_partitions_read(w->config, NULL, &p, why) ||
+	    (p.all.count > 1 && !store_readers_find(&p.all, w->intent.name, &i, why)))
+		return false;
+	if (!w->only_lists)
+		return request_by_file(w, p.all.at[i].dir, why);
+	printer_list(w->out, "messages", expunged_columns);
+	return undelete_list(&p.all.at[i], w->intent.name, print_expunged, w->out, why);
+}
+
+struct remote_undelete {
+	const struct expunged_wish *wish;
+	struct masters masters;
+	struct bytes server;
+	uint64_t first, last; /* of the restored messages; in a list, LAST is the highest UID so far */
+	size_t count;
+};
+
+/* "* XKEPT uid size expunged received" */
+static void read_expunged(void *arg, struct bytes line)
+{
+	struct remote_undelete *r = arg;
+	struct cursor c = cursor_of(line);
+	uint64_t size, expunged, received;
+	struct fault why;
+	bool is_negative;
+
+	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &r->last, &why) ||
+	    !cursor_take(&c, ' ') || !imap_take_number(&c, UINT32_MAX, &size, &why) || !cursor_take(&c, ' ') ||
+	    !imap_take_number(&c, INT64_MAX, &expunged, &why) || !cursor_take(&c, ' '))
+		return;
+	is_negative = cursor_take(&c, '-');
+	if (!imap_take_number(&c, INT64_MAX, &received, &why) || (int64_t)expunged < r->wish->intent.since)
+		return;
+	if (r->count++ == 0)
+		printer_list(r->wish->out, "messages", expunged_columns);
+	print_expunged(r->wish->out,
+	               &(struct message){ .uid = (uint32_t)r->last,
+	                                  .size = (uint32_t)size,
+	                                  .internaldate = is_negative ? -(int64_t)received : (int64_t)received },
+	               (int64_t)expunged);
+}
+
+static bool list_remotely(struct remote_undelete *r, struct fault *why)
+{
+	uint64_t before;
+
+	do {
+		const struct bytes words[] = { BYTES_LIT("EXPUNGED"), r->wish->intent.name,
+			                       bytes_of(arena_printf(&r->masters.arena, "%" PRIu64, r->last + 1)) };
+
+		before = r->last;
+		if (!masters_run(&r->masters, r->server, "XKEPT", words, 3, read_expunged, r, why))
+			return false;
+	} while (r->last > before);
+	return true;
+}
+
+/* "* XKEPT first last" */
+static void read_new_uids(void *arg, struct bytes line)
+{
+	struct remote_undelete *r = arg;
+	struct cursor c = cursor_of(line);
+	struct fault why;
+
+	if (cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) && imap_take_number(&c, UINT32_MAX, &r->first, &why) &&
+	    cursor_take(&c, ' ') && imap_take_number(&c, UINT32_MAX, &r->last, &why))
+		r->count = r->last - r->first + 1;
+}
+
+static bool restore_remotely(struct remote_undelete *r, struct fault *why)
+{
+	const struct expunged_wish *w = r->wish;
+	const struct bytes words[] = { BYTES_LIT("UNDELETE"), w->intent.name,
+		                       bytes_of(arena_printf(&r->masters.arena, "%" PRId64, w->intent.since)),
+		                       bytes_of(w->uids) };
+
+	if (!masters_run(&r->masters, r->server, "XKEPT", words, 4, read_new_uids, r, why))
+		return false;
+	if (r->count > 0)
+		print_restored(w, r->first, r->last);
+	return true;
+}
+
+bool undelete_messages_remotely(const struct expunged_wish *w, struct fault *why)
+{
+	struct remote_undelete r = { .wish = w };
+	struct bytes location;
+	bool ok = masters_open(&r.masters, w->config, why) &&
+	          masters_locate(&r.masters, w->intent.name, &location, why);
+
+	if (ok && location.n > 0) {
+		r.server = location_of(location).server;
+		ok = (w->only_lists ? list_remotely(&r, why) : restore_remotely(&r, why)) ||
+		     strstr(why->what, "[NONEXISTENT]") != NULL;
+		if (!ok && masters_is_too_old(why))
+			(void)fault_set(why, FAULT_CLIENT,
+			                "%.*s is of an earlier release: to restore expunged messages, run this on its "
+			                "master's host, with its configuration in -C",
+			                BYTES_FMT(r.server));
+	}
+	masters_close(&r.masters);
+	return ok && (r.count > 0 || fault_set(why, FAULT_CLIENT, "no matching expunged message is available"));
+}

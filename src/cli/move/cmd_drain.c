@@ -1,0 +1,198 @@
+/* cmd_drain.c - `roost server drain` empties a server and keeps it empty, until `roost server undrain`. */
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "command.h"
+#include "drained_servers.h"
+#include "user_gather.h"
+#include "http_get.h"
+#include "kept_mail.h"
+#include "survey.h"
+
+#define STATUS_MS 10000
+
+/* The server with the INBOX of the folders P, if it can receive them. */
+static struct survey_server *home_of(const struct survey *s, const struct survey_part *p)
+{
+	for (size_t i = 0; !p->has_root && i < s->part_count; i++) {
+		struct survey_server *server = survey_server(s, s->parts[i].server);
+
+		if (s->parts[i].has_root && strcmp(s->parts[i].root, p->root) == 0 && server != NULL && server->is_up &&
+		    !server->is_drained)
+			return server;
+	}
+	return NULL;
+}
+
+static bool wish_all_away(const struct survey *s, const char *name, struct move_wishes *w, struct fault *why)
+{
+	struct survey_server *source = survey_server(s, name), *target;
+
+	if (source == NULL)
+		return fault_set(why, FAULT_CLIENT, "there is no server %s", name);
+	for (size_t i = 0; i < s->part_count; i++) {
+		const struct survey_part *p = &s->parts[i];
+
+		if (strcasecmp(p->server, name) != 0)
+			continue;
+		if (!source->is_up)
+			return fault_set(why, FAULT_TRANSIENT, "%s is down: nothing can be moved from it", name);
+		target = home_of(s, p);
+		if (target == NULL)
+			target = survey_lightest(s, source);
+		if (target == NULL)
+			return fault_set(why, FAULT_CLIENT, "no other server is up and not drained");
+		survey_plan_move(w, source, target, p);
+	}
+	return true;
+}
+
+/* -1: it does not tell. */
+static json_int_t outbox_jobs_of(const struct cluster_node *member)
+{
+	const char *admin = member->at.at[SERVICE_ADMIN];
+	struct buffer body = { 0 };
+	json_t *status = NULL;
+	json_int_t jobs;
+
+	if (admin[0] != '\0' && http_get(admin, "/status.json", STATUS_MS, &body) == 200)
+		status = json_loadb((const char *)body.p, body.n, 0, NULL);
+	jobs = status == NULL ? -1 : json_integer_value(json_object_get(status, "outbox_jobs"));
+	json_decref(status);
+	buffer_fini(&body);
+	return jobs;
+}
+
+/* Jobs do not move with their users. */
+static bool check_outbox_is_empty(const struct config *config, const char *server, struct fault *why)
+{
+	json_int_t most = -1;
+	struct cluster c;
+
+	if (!cluster_read(config, &c, why))
+		return false;
+	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
+		const json_int_t jobs = m->is_up && strcasecmp(m->server, server) == 0 ? outbox_jobs_of(m) : -1;
+
+		most = jobs > most ? jobs : most;
+	}
+	cluster_fini(&c);
+	if (most < 0)
+		(void)fprintf(
+			stderr,
+			"cannot check whether jobs are waiting in the outbox of %s: admin_listen does not respond\n",
+			server);
+	return most <= 0 || fault_set(why, FAULT_TRANSIENT,
+	                              "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
+	                              (long long)most, server);
+}
+
+/* A drain that cannot begin leaves no mark. */
+static bool mark_drained(const struct config *config, const char *name, struct fault *why)
+{
+	struct move_wishes w = { 0 };
+	struct survey s;
+	bool is_old = false;
+	const bool ok = survey_make(&s, config, false, why) && wish_all_away(&s, name, &w, why) &&
+	                drained_servers_set(config, name, true, &is_old, why);
+
+	if (is_old)
+		(void)fprintf(stderr,
+		              "%s cannot be marked as drained until all daemons are upgraded: remove it from "
+		              "`serverlist`\n",
+		              name);
+	move_wishes_fini(&w);
+	survey_fini(&s);
+	return ok || is_old;
+}
+
+static bool drain(const struct config *config, const char *name, size_t at_once, struct fault *why)
+{
+	const struct gather_request spread = { .config = config, .server = name, .at_once = at_once };
+	bool ok = mark_drained(config, name, why);
+	size_t count = 1;
+
+	/* A tree leaves its server from one partition. If this fails, the tree's own move reports it. */
+	if (ok)
+		(void)user_gather(&spread, &(size_t){ 0 }, why);
+	for (size_t round = 0; ok && count > 0; round++) {
+		struct move_wishes w = { 0 };
+		struct survey s;
+
+		ok = survey_make(&s, config, round == 0, why) && wish_all_away(&s, name, &w, why) &&
+		     move_jobs_drain(config, name, round, &w, at_once, why);
+		count = w.count;
+		if (ok && count == 0) {
+			const struct survey_server *spare = survey_lightest(&s, survey_server(&s, name));
+
+			ok = kept_mail_evacuate(config, name, spare != NULL ? spare->name : NULL, why);
+		}
+		move_wishes_fini(&w);
+		survey_fini(&s);
+	}
+	return ok && check_outbox_is_empty(config, name, why);
+}
+
+static int run_server_drain(const struct args *a)
+{
+	struct fault why;
+
+	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), &why)
+	               ? 0
+	               : command_failed(&why);
+}
+
+static bool check_server_exists(const struct config *config, const char *name, struct fault *why)
+{
+	struct cluster c;
+	bool is_known = false;
+
+	if (!cluster_read(config, &c, why))
+		return false;
+	for (size_t i = 0; i < c.server_count; i++)
+		is_known = is_known || strcasecmp(c.servers[i].name, name) == 0;
+	cluster_fini(&c);
+	return is_known || fault_set(why, FAULT_CLIENT, "there is no server %s", name);
+}
+
+static int run_server_undrain(const struct args *a)
+{
+	const char *name = a->operands[0];
+	struct fault why;
+	bool is_old;
+
+	if (!check_server_exists(a->config, name, &why) || !drained_servers_set(a->config, name, false, &is_old, &why))
+		return command_failed(&why);
+	printer_field(a->out, "server", cell_str(name));
+	printer_field(a->out, "drained", cell_bool(false));
+	printer_text(a->out, "%s accepts new users again\n", name);
+	return 0;
+}
+
+/* clang-format off */
+const struct cli_command roost_server_drain = {
+	.name = "server drain",
+	.summary = "Move all mailboxes of a server to other servers",
+	.operands = "SERVER",
+	.description = "Marks SERVER as drained, so that it gets no new users or shared folders, and then moves its "
+	               "mailboxes and deleted folders away. If the command is interrupted, you can run it again.",
+	.example = "roost server drain backendb --at-once 5",
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_server_drain,
+};
+
+const struct cli_command roost_server_undrain = {
+	.name = "server undrain",
+	.summary = "Let a drained server have users again",
+	.operands = "SERVER",
+	.description = "Removes the mark that `roost server drain` has set. No user moves back until you run "
+	               "`roost rebalance` or `roost user move`.",
+	.example = "roost server undrain backendb",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_server_undrain,
+};
+/* clang-format on */

@@ -1,0 +1,247 @@
+/* kept_mail.c - the target fetches a copy (XKEPT), and the original is removed only after the copy has been compared
+ * with it. */
+#include "kept_mail.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "imap_lex.h"
+#include "imap_writer.h"
+#include "location.h"
+#include "names.h"
+
+#define FETCH_MS (3600 * 1000) /* for one mailbox */
+#define FETCH_ATTEMPTS 3       /* the cleanup after a move can drop a copy that is incomplete */
+
+struct kept_row {
+	struct bytes name, server, partition, account;
+	uint64_t uidvalidity, messages;
+};
+
+struct kept_rows {
+	struct arena *arena;
+	struct bytes server;
+	struct kept_row *at;
+	size_t count, cap;
+};
+
+/* "* XKEPT name partition uidvalidity messages account" */
+static void read_kept_row(void *arg, struct bytes line)
+{
+	struct kept_rows *rows = arg;
+	struct kept_row row = { .server = rows->server };
+	struct cursor c = cursor_of(arena_copy(rows->arena, line));
+	struct fault why;
+
+	if (cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) && imap_take_string(&c, rows->arena, &row.name, &why) &&
+	    cursor_take(&c, ' ') && imap_take_string(&c, rows->arena, &row.partition, &why) && cursor_take(&c, ' ') &&
+	    imap_take_number(&c, UINT32_MAX, &row.uidvalidity, &why) && cursor_take(&c, ' ') &&
+	    imap_take_number(&c, UINT32_MAX, &row.messages, &why) && cursor_take(&c, ' ') &&
+	    imap_take_string(&c, rows->arena, &row.account, &why)) {
+		rows->at = arena_grow(rows->arena, rows->at, rows->count, &rows->cap, sizeof(*rows->at));
+		rows->at[rows->count++] = row;
+	}
+}
+
+static bool list_kept_rows(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows_r,
+                           struct fault *why)
+{
+	struct bytes words[] = { BYTES_LIT("LIST"), prefix, BYTES_NONE, BYTES_NONE };
+
+	*rows_r = (struct kept_rows){ .arena = &m->arena, .server = server };
+	for (;;) {
+		const size_t before = rows_r->count;
+
+		if (!masters_run(m, server, "XKEPT", words, 4, read_kept_row, rows_r, why))
+			return false;
+		if (rows_r->count == before)
+			return true;
+		words[2] = rows_r->at[rows_r->count - 1].partition;
+		words[3] = rows_r->at[rows_r->count - 1].name;
+	}
+}
+
+static bool is_at(const struct kept_row *row, struct location where)
+{
+	return location_same_server(row->server, where.server) &&
+	       (where.partition.n == 0 || bytes_equal(row->partition, where.partition));
+}
+
+/* *COPY_R is NULL if TO has no mailbox with the name of ROW. */
+static bool find_copy(struct masters *m, const struct kept_row *row, struct location to, const struct kept_row **copy_r,
+                      struct fault *why)
+{
+	struct kept_rows rows;
+	const bool ok = list_kept_rows(m, to.server, row->name, &rows, why);
+
+	*copy_r = NULL;
+	for (size_t i = 0; i < rows.count; i++) {
+		if (bytes_equal(rows.at[i].name, row->name) && is_at(&rows.at[i], to))
+			*copy_r = &rows.at[i];
+	}
+	return ok;
+}
+
+static bool remove_kept(struct masters *m, const struct kept_row *row, struct fault *why)
+{
+	const struct bytes words[] = { BYTES_LIT("REMOVE"), row->name, row->partition };
+
+	while (!masters_run(m, row->server, "XKEPT", words, 3, NULL, NULL, why)) {
+		if (strstr(why->what, "[XAGAIN]") == NULL)
+			return strstr(why->what, "[NONEXISTENT]") != NULL;
+	}
+	return true;
+}
+
+/* On a connection of its own, because the server is silent until the copy is complete. */
+static bool fetch_kept(struct masters *m, const struct kept_row *row, struct location to, struct fault *why)
+{
+	const struct bytes words[] = { row->name, to.partition, row->server, row->partition };
+	struct buffer command = { 0 };
+	bool ok;
+
+	buffer_add_str(&command, "XKEPT \"FETCH\"");
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		buffer_add_u8(&command, ' ');
+		imap_write_string(&command, words[i], true);
+	}
+	buffer_add_u8(&command, '\0');
+	ok = imap_admin_run(m->config, masters_address(m, to.server), (const char *)command.p, FETCH_MS, NULL, NULL,
+	                    why);
+	buffer_fini(&command);
+	return ok;
+}
+
+static bool move_kept_row(struct masters *m, const struct kept_row *row, struct location to, struct fault *why)
+{
+	const struct kept_row *copy;
+	struct fault failure = { .what = "its copy is incomplete" };
+
+	for (int attempt = 0; find_copy(m, row, to, &copy, why); attempt++) {
+		if (copy != NULL && copy->uidvalidity != row->uidvalidity)
+			return fault_set(why, FAULT_CLIENT, "%.*s has another deleted mailbox called %.*s",
+			                 BYTES_FMT(to.server), BYTES_FMT(row->name));
+		/* An interrupted removal leaves the original with fewer messages. */
+		if (copy != NULL && copy->messages >= row->messages)
+			return remove_kept(m, row, why);
+		if (copy != NULL && !remove_kept(m, copy, why))
+			return false;
+		if (attempt == FETCH_ATTEMPTS)
+			return fault_set(why, FAULT_TRANSIENT, "cannot move %.*s to %.*s: %s", BYTES_FMT(row->name),
+			                 BYTES_FMT(to.server), failure.what);
+		(void)fetch_kept(m, row, to, &failure);
+	}
+	return false;
+}
+
+bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, struct bytes to, bool *has_moved_r,
+                    struct fault *why)
+{
+	struct kept_rows rows;
+	bool ok = list_kept_rows(m, server, name, &rows, why);
+
+	for (size_t i = 0; ok && i < rows.count; i++) {
+		if (bytes_equal(rows.at[i].name, name) && !is_at(&rows.at[i], location_of(to)))
+			ok = move_kept_row(m, &rows.at[i], location_of(to), why);
+	}
+	*has_moved_r = ok;
+	return ok || masters_is_too_old(why);
+}
+
+bool kept_mail_account(struct masters *m, struct bytes name, struct bytes server, const char **id_r, struct fault *why)
+{
+	struct kept_rows rows;
+	const bool ok = list_kept_rows(m, server, name, &rows, why);
+
+	*id_r = "";
+	for (size_t i = 0; i < rows.count; i++) {
+		if (bytes_equal(rows.at[i].name, name))
+			*id_r = arena_str(&m->arena, rows.at[i].account);
+	}
+	return ok;
+}
+
+/* The location of the mailbox that ROW would be restored into; empty if there is none on a Roost server that is up. */
+static bool find_parent(struct masters *m, const struct kept_row *row, struct bytes *location_r, struct fault *why)
+{
+	struct bytes was = row->name;
+
+	(void)names_is_deleted(row->name, &was, NULL);
+	if (!masters_locate(m, names_above(was).n > 0 ? names_above(was) : was, location_r, why))
+		return false;
+	if (masters_address(m, location_of(*location_r).server) == NULL)
+		*location_r = BYTES_NONE;
+	return true;
+}
+
+static bool follow_tree(struct masters *m, struct bytes server, const char *root, struct fault *why)
+{
+	struct kept_rows rows;
+	struct bytes to;
+	bool ok = list_kept_rows(m, server, bytes_of(arena_printf(&m->arena, "DELETED.%s.", root)), &rows, why);
+
+	for (size_t i = 0; ok && i < rows.count; i++) {
+		ok = find_parent(m, &rows.at[i], &to, why) && (to.n == 0 || is_at(&rows.at[i], location_of(to)) ||
+		                                               move_kept_row(m, &rows.at[i], location_of(to), why));
+	}
+	return ok || masters_is_too_old(why);
+}
+
+void kept_mail_follow(const struct config *config, const struct move_wishes *moved)
+{
+	struct masters m;
+	struct fault why;
+	bool ok = masters_open(&m, config, &why);
+
+	for (size_t i = 0; ok && i < m.cluster.server_count; i++) {
+		const struct bytes server = bytes_of(m.cluster.servers[i].name);
+
+		for (size_t k = 0; ok && masters_address(&m, server) != NULL && k < moved->count; k++)
+			ok = follow_tree(&m, server, moved->at[k].root, &why);
+	}
+	if (!ok)
+		(void)fprintf(stderr,
+		              "some deleted folders have not moved, but `roost undelete` still finds them: %s\n",
+		              why.what);
+	masters_close(&m);
+}
+
+static bool evacuate_row(struct masters *m, const struct kept_row *row, const char *from, const char *spare,
+                         struct fault *why)
+{
+	struct bytes to;
+
+	if (!find_parent(m, row, &to, why))
+		return false;
+	if (to.n == 0 || location_equal(to, bytes_of(from)))
+		to = bytes_of(spare);
+	if (masters_address(m, location_of(to).server) == NULL)
+		return fault_set(why, FAULT_CLIENT, "no Roost server is available for %.*s", BYTES_FMT(row->name));
+	return move_kept_row(m, row, location_of(to), why);
+}
+
+bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct fault *why)
+{
+	const struct location source = location_of(bytes_of(from));
+	struct kept_rows rows = { 0 };
+	struct masters m;
+	size_t count = 0;
+	bool ok = masters_open(&m, config, why);
+
+	if (ok && masters_address(&m, source.server) == NULL)
+		(void)fprintf(stderr, "%s is down, so its deleted folders stay there\n", from);
+	else if (ok)
+		ok = list_kept_rows(&m, source.server, BYTES_LIT("DELETED."), &rows, why);
+	for (size_t i = 0; ok && i < rows.count; i++) {
+		if (is_at(&rows.at[i], source) && (ok = evacuate_row(&m, &rows.at[i], from, spare, why)))
+			count++;
+	}
+	if (count > 0)
+		(void)printf("%s: %zu deleted folders were moved\n", from, count);
+	masters_close(&m);
+	if (ok || !masters_is_too_old(why))
+		return ok || fault_context(why, "%s still has deleted folders; run the command again", from);
+	(void)fprintf(stderr, "deleted folders stay on %s, because a server is of an earlier release\n", from);
+	return true;
+}

@@ -1,0 +1,22 @@
+/* kept_mail.h - moves deleted mailboxes, which are kept for `expunge_delay`, between servers and partitions. Names are
+ * internal, and locations are "server" or "server!partition". Each function blocks, and is safe to repeat. */
+#ifndef ROOST_CLI_KEPT_MAIL_H
+#define ROOST_CLI_KEPT_MAIL_H
+
+#include "masters.h"
+#include "move_jobs.h"
+
+/* Move the deleted mailbox NAME from SERVER to the location TO, unless it is there. If one of the two servers is of an
+ * earlier release, the mailbox stays and *HAS_MOVED_R is false. */
+bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, struct bytes to, bool *has_moved_r,
+                    struct fault *why);
+/* The id of the account that the deleted INBOX NAME on SERVER is stamped with, or "". It belongs to M. */
+bool kept_mail_account(struct masters *m, struct bytes name, struct bytes server, const char **id_r, struct fault *why);
+/* Move the deleted mailboxes of the trees that have moved to where their parents are now. A failure is only a warning,
+ * because `roost undelete` looks on every server. */
+void kept_mail_follow(const struct config *config, const struct move_wishes *moved);
+/* Move all deleted mailboxes off the location FROM: to their parents, or to SPARE if they have none. SPARE may be NULL.
+ * Prints their number. */
+bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct fault *why);
+
+#endif

@@ -1,0 +1,119 @@
+/* masters.c - the masters are those of the moment when the cluster was read. */
+#include "masters.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "imap_writer.h"
+#include "names.h"
+
+#define FIND_MS 10000
+
+bool masters_open(struct masters *m, const struct config *config, struct fault *why)
+{
+	*m = (struct masters){ .config = config };
+	if (!cluster_read(config, &m->cluster, why))
+		return false;
+	m->clients = must_calloc(m->cluster.server_count + 1, sizeof(struct imap_client *));
+	return true;
+}
+
+void masters_close(struct masters *m)
+{
+	for (size_t i = 0; m->clients != NULL && i < m->cluster.server_count; i++)
+		imap_client_free(&m->clients[i]);
+	free(m->clients);
+	cluster_fini(&m->cluster);
+	map_fini(&m->locations);
+	arena_fini(&m->arena);
+}
+
+static size_t server_index(const struct cluster *c, struct bytes server)
+{
+	size_t i = 0;
+
+	while (i < c->server_count && !bytes_equal_nocase_str(server, c->servers[i].name))
+		i++;
+	return i;
+}
+
+const struct services *masters_address(const struct masters *m, struct bytes server)
+{
+	const struct cluster *c = &m->cluster;
+	const size_t index = server_index(c, server);
+
+	for (size_t i = 0; index < c->server_count && i < c->member_count; i++) {
+		const struct cluster_node *n = &c->members[i];
+
+		if (n->is_up && strcmp(n->server, c->servers[index].name) == 0 &&
+		    strcmp(n->name, c->servers[index].master) == 0 && !services_empty(&n->at))
+			return &n->at;
+	}
+	return NULL;
+}
+
+struct imap_client *masters_client(struct masters *m, struct bytes server, struct fault *why)
+{
+	const struct services *at = masters_address(m, server);
+	struct imap_client **client = &m->clients[server_index(&m->cluster, server)];
+
+	if (at == NULL)
+		(void)fault_set(why, FAULT_TRANSIENT, "%.*s currently has no master, or is not a Roost server",
+		                BYTES_FMT(server));
+	else if (*client == NULL)
+		*client = imap_admin_new(m->config, at, why);
+	return *client;
+}
+
+bool masters_run(struct masters *m, struct bytes server, const char *command, const struct bytes *words, size_t count,
+                 imap_untagged_fn *untagged, void *arg, struct fault *why)
+{
+	struct imap_client *client = masters_client(m, server, why);
+	struct buffer line = { 0 };
+	bool ok;
+
+	buffer_add_str(&line, command);
+	for (size_t i = 0; i < count; i++) {
+		buffer_add_u8(&line, ' ');
+		imap_write_string(&line, words[i], true);
+	}
+	ok = client != NULL && imap_client_run(client, buffer_bytes(&line), untagged, arg, why);
+	buffer_fini(&line);
+	return ok;
+}
+
+bool masters_is_too_old(const struct fault *why)
+{
+	return strstr(why->what, " says: BAD ") != NULL;
+}
+
+void masters_note_location(struct masters *m, struct bytes name, struct bytes location)
+{
+	(void)map_put(&m->locations, name, arena_str(&m->arena, location));
+}
+
+void masters_forget_location(struct masters *m, struct bytes name)
+{
+	(void)map_take(&m->locations, name);
+}
+
+static void note_found(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)acl;
+	if (is_active)
+		masters_note_location(arg, name, location);
+}
+
+bool masters_locate(struct masters *m, struct bytes name, struct bytes *location_r, struct fault *why)
+{
+	for (*location_r = BYTES_NONE; location_r->n == 0 && name.n > 0; name = names_above(name)) {
+		if (map_get(&m->locations, name) == NULL &&
+		    !cluster_command(m->config, "FIND", &name, 1, FIND_MS, note_found, m, why))
+			return false;
+		if (map_get(&m->locations, name) == NULL)
+			masters_note_location(m, name, BYTES_NONE);
+		*location_r = bytes_of(map_get(&m->locations, name));
+	}
+	return true;
+}

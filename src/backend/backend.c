@@ -27,6 +27,7 @@
 #include "peer_link.h"
 #include "pop3_session.h"
 #include "receiver.h"
+#include "provisioner.h"
 #include "renewal.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -344,6 +345,7 @@ static bool begin(void *arg, struct fault *why)
 	b->server_addresses = server_addresses_new();
 	login_service_know_servers(b->login_service, is_known_server, b);
 	b->user_jobs = user_jobs_new(b);
+	b->provisioner = provisioner_new(b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
 		b->partitions[i].conversion = type_conversion_new(b, i);
@@ -418,6 +420,7 @@ static void stop(void *arg)
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
 	outbox_stop(b->outbox);
+	provisioner_stop(b->provisioner);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {
@@ -455,6 +458,7 @@ static bool close_disk(void *arg, struct fault *why)
 
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
+	provisioner_free(&b->provisioner);
 	server_addresses_free(&b->server_addresses);
 	script_watch_free(&b->script_watch);
 	event_queue_free(&b->event_queue);

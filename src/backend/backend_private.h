@@ -28,6 +28,7 @@ struct move_gate;
 struct move_source;
 struct salvage_forwards;
 struct outbox;
+struct provisioner;
 struct renewal;
 struct type_conversion;
 struct role;
@@ -92,6 +93,7 @@ struct backend {
 	struct lists *lists;
 	struct outbox *outbox;
 	struct salvage_forwards *salvage_forwards;
+	struct provisioner *provisioner;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;

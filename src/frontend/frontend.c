@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "account_placer.h"
 #include "alloc.h"
 #include "capabilities.h"
 #include "clock.h"
@@ -293,6 +294,7 @@ static bool begin(void *arg, struct fault *why)
 		return false;
 	capabilities_recall(fe->capabilities);
 	frontend_names_init(fe);
+	fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
 	return true;
 }
@@ -368,6 +370,7 @@ static void stop(void *arg)
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
 	probes_stop(fe);
+	account_placer_stop(fe->placer);
 	reach_stop(fe->reach);
 	if (fe->capabilities != NULL)
 		capabilities_stop(fe->capabilities);
@@ -381,6 +384,7 @@ static bool close_all(void *arg, struct fault *why)
 
 	(void)why;
 	capabilities_free(&fe->capabilities);
+	account_placer_free(&fe->placer);
 	locations_free(&fe->locations);
 	for (size_t i = 0; i < fe->loops.count; i++)
 		map_fini(&fe->shards[i].imap_sessions);

@@ -53,6 +53,7 @@ struct frontend {
 
 	struct fe_shard *shards;
 	struct locations *locations;
+	struct account_placer *placer;
 	struct names_source mailbox_names; /* the list's */
 	struct capabilities *capabilities;
 	struct reach *reach;

@@ -240,15 +240,11 @@ static bool is_unconverted_calendar(struct locations *p, struct bytes name)
 static enum mailbox_type foreign_type(struct locations *p, struct bytes name, struct bytes location)
 {
 	const enum mailbox_type type = names_type_at_cyrus(name);
-	const struct known_server *s;
 	bool is_ours;
 
 	if (type == MAILBOX_MAIL)
 		return type;
-	(void)pthread_mutex_lock(&p->lock);
-	s = locations_server_of(p, location_of(location).server, false);
-	is_ours = s != NULL && !locations_is_foreign(s);
-	(void)pthread_mutex_unlock(&p->lock);
+	is_ours = locations_is_roost_server(p, location_of(location).server);
 	return !is_ours || (type == MAILBOX_CALENDAR && is_unconverted_calendar(p, name)) ? type : MAILBOX_MAIL;
 }
 
@@ -323,6 +319,18 @@ void locations_each_from(struct locations *p, struct bytes prefix, struct bytes 
 	}
 	kv_cursor_end(&c);
 	kv_end(&t);
+}
+
+bool locations_is_roost_server(struct locations *p, struct bytes server)
+{
+	const struct known_server *s;
+	bool is_ours;
+
+	(void)pthread_mutex_lock(&p->lock);
+	s = locations_server_of(p, server, false);
+	is_ours = s != NULL && !locations_is_foreign(s);
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_ours;
 }
 
 /* Whether S has members, and none of them serves anywhere that the directory knows of: they are another mail server's,

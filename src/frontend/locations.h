@@ -108,6 +108,8 @@ const struct grants_scope *locations_scope_of(struct locations *p, const struct 
 void locations_each_within(struct locations *p, const struct grants_scope *scope, struct bytes prefix,
                            struct bytes from, locations_each_fn *fn, void *arg);
 
+/* Whether the directory knows SERVER as one of Roost's. Any thread. */
+bool locations_is_roost_server(struct locations *p, struct bytes server);
 /* Address of SERVER's present master for a service, and the epoch (0: the directory does not know the server). A server
  * without members that serve is a host of its name, as with Cyrus. False: it has none that is known. */
 bool locations_master(struct locations *p, const char *server, enum service service,

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'account_placer.c',
   'capabilities.c',
   'capabilities_merge.c',
   'frontend.c',

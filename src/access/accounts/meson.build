@@ -1,11 +1,12 @@
 layer_sources += files(
   'account.c',
   'account_history.c',
+  'account_login.c',
   'address.c',
   'alias_edit.c',
-  'account_login.c',
   'change.c',
   'domain.c',
   'drained.c',
   'missing.c',
+  'new_accounts.c',
 )

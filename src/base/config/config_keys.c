@@ -270,6 +270,8 @@ const struct config_key config_keys[] = {
 	  "Do the same when mail arrives for a user who is in users_file or autocreate_users" },
 	{ "autocreate_users", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users whose INBOX is created automatically; empty or anyone: all" },
+	{ "new_user_folders", "B", CONFIG_STRING, "Sent | Drafts | Trash | Junk | Archive", 0, 0, NULL,
+	  "Up to 50 folders that `roost user create` and the first login of an LDAP or SQL user create, separated by |; INBOX: no others. A folder gets the special use of its name, or that of an xlist- key" },
 	{ "autocreate_inbox_folders", "B", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Folders that are created with an INBOX, in UTF-8, separated by |" },
 	{ "autocreate_subscribe_folders", "B", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -1,29 +1,23 @@
-/* cmd_user_create.c - `roost user create NAME [SERVER]`: an account and an INBOX. What is there already stays, so the
- * command can be repeated after a failure. */
+/* cmd_user_create.c - `roost user create`. What exists already is kept, so the command can be repeated after a failure.
+ * Until the cluster keeps accounts, the login goes into users_file, and IMAP's CREATE makes the INBOX. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "cluster.h"
+#include "account_login.h"
+#include "cmd_user.h"
 #include "command.h"
 #include "imap_admin.h"
 #include "imap_writer.h"
 #include "names.h"
+#include "new_users.h"
+#include "password_hash.h"
+#include "password_prompt.h"
+#include "printer.h"
 #include "users.h"
-#include "cmd_user.h"
 
-static bool check_new_user(const struct args *a, const struct cluster *c, struct fault *why)
-{
-	const struct bytes user = bytes_of(a->operands[0]);
-	const struct names names = names_of(a->config, user, false);
-
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (bytes_equal_nocase_str(user, c->servers[i].name))
-			return fault_set(why, FAULT_CLIENT, "%s is a server's account; choose another name",
-			                 a->operands[0]);
-	}
-	return names_check_new_user(&names, user, why);
-}
+#define MAX_LISTED_FAILURES 20
 
 const char *account_name_warning(const struct config *config, const char *name)
 {
@@ -47,96 +41,313 @@ static struct imap_client *reach_a_frontend(const struct config *config, const s
 	return NULL;
 }
 
-static bool create_login(const struct args *a, const struct cluster *c, struct fault *why)
-{
-	const char *file = config_string(a->config, "users_file");
-	bool exists = false, ok;
-	char *name;
+/* The INBOX alone, through a frontend. */
 
-	if (file == NULL) {
-		(void)printf("login: none is kept here; run `roost user add` on the frontends, unless they use LDAP "
-		             "or another external source\n");
-		return true;
-	}
-	name = users_spell(file, a->config, bytes_of(a->operands[0]), why);
-	ok = name != NULL && users_exists(file, bytes_of(name), &exists, why) &&
-	     (exists || account_set_password(file, name, true, why));
-	if (ok && exists)
-		(void)printf("%s: has %s already; the password is unchanged\n", file, name);
-	else if (ok)
-		(void)printf("%s: added %s%s\n", file, name,
-		             c->front_count > 1 ? "; copy the file to frontends that have their own" : "");
-	free(name);
-	return ok;
-}
-
-static void write_create_inbox(const struct args *a, char separator, struct buffer *command)
+static void write_create_inbox(const struct config *config, const struct new_user *u, char separator,
+                               struct buffer *command)
 {
-	struct names names = names_of(a->config, BYTES_NONE, true);
+	struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer internal = { 0 }, external = { 0 };
 
-	names.virt = strchr(a->operands[0], '@') != NULL;
+	names.virt = strchr(u->name, '@') != NULL;
 	names.unix_sep = separator == '/';
-	names_inbox(&names, bytes_of(a->operands[0]), &internal);
+	names_inbox(&names, bytes_of(u->name), &internal);
 	names_to_external(&names, buffer_bytes(&internal), &external);
 	buffer_add_str(command, "CREATE ");
 	imap_write_astring(command, buffer_bytes(&external), true);
-	if (a->count > 1) {
+	if (u->where[0] != '\0') {
 		buffer_add_u8(command, ' ');
-		imap_write_astring(command, bytes_of(a->operands[1]), true);
+		imap_write_astring(command, bytes_of(u->where), true);
 	}
 	buffer_fini(&internal);
 	buffer_fini(&external);
 }
 
-static bool create_first_mailbox(const struct args *a, struct imap_client *to, char separator, struct fault *why)
+static void create_inbox(struct new_users *users, struct new_user *u, struct imap_client *frontend, char separator)
 {
-	const char *warning = account_name_warning(a->config, a->operands[0]);
 	struct buffer command = { 0 };
-	bool is_new;
+	struct fault why;
 
-	write_create_inbox(a, separator, &command);
-	is_new = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
+	write_create_inbox(users->config, u, separator, &command);
+	if (imap_client_run(frontend, buffer_bytes(&command), NULL, NULL, &why))
+		u->outcome = NEW_USER_CREATED;
+	else
+		u->outcome = strstr(why.what, "[ALREADYEXISTS]") != NULL ? NEW_USER_EXISTED : NEW_USER_FAILED;
+	if (u->outcome == NEW_USER_FAILED)
+		u->problem = arena_printf(&users->arena, "the INBOX was not created: %s", why.what);
 	buffer_fini(&command);
-	if (!is_new && strstr(why->what, "[ALREADYEXISTS]") == NULL)
-		return fault_context(why, "the INBOX was not created");
-	(void)printf("%s: %s\n", a->operands[0], is_new ? "INBOX created" : "has an INBOX already");
-	if (warning != NULL)
-		(void)printf("note: %s\n", warning);
+}
+
+static bool create_remaining_inboxes(struct new_users *users, struct fault *why)
+{
+	struct imap_client *frontend = NULL;
+	char separator = '/';
+
+	for (size_t i = 0; i < users->count; i++) {
+		if (users->at[i].outcome != NEW_USER_NEEDS_CREATE)
+			continue;
+		if (frontend == NULL &&
+		    (frontend = reach_a_frontend(users->config, users->cluster, &separator, why)) == NULL)
+			return false;
+		create_inbox(users, &users->at[i], frontend, separator);
+	}
+	imap_client_free(&frontend);
 	return true;
 }
 
-static bool create_user(const struct args *a, struct fault *why)
-{
-	struct imap_client *to = NULL;
-	struct cluster c;
-	char separator = '/';
-	bool ok = cluster_read(a->config, &c, why) && check_new_user(a, &c, why) &&
-	          (to = reach_a_frontend(a->config, &c, &separator, why)) != NULL && create_login(a, &c, why) &&
-	          create_first_mailbox(a, to, separator, why);
+/* Results. */
 
-	imap_client_free(&to);
-	cluster_fini(&c);
+static const char *const outcome_names[] = { [NEW_USER_PENDING] = "pending",
+	                                     [NEW_USER_CREATED] = "created",
+	                                     [NEW_USER_EXISTED] = "existed",
+	                                     [NEW_USER_FAILED] = "failed" };
+
+static void explain_failure(const struct new_user *u, struct fault *why)
+{
+	if (u->outcome == NEW_USER_FAILED)
+		(void)fault_set(why, FAULT_CLIENT, "%s: %s", u->name, u->problem);
+	else if (u->server[0] == '\0')
+		(void)fault_set(why, FAULT_TRANSIENT,
+		                "%s: the account exists, and gets its INBOX when a frontend is up; see `roost status`",
+		                u->name);
+	else
+		(void)fault_set(
+			why, FAULT_TRANSIENT,
+			"%s: the account exists, and gets its INBOX when %s can create it; mail is deferred until "
+			"then; see `roost status`",
+			u->name, u->server);
+}
+
+/* Returns the exit status. */
+static int print_results(const struct args *a, const struct new_users *users)
+{
+	static const struct table_column columns[] = { { .key = "name" },
+		                                       { .key = "result" },
+		                                       { .key = "id" },
+		                                       { .key = "server" },
+		                                       { .key = "problem" },
+		                                       { .key = "login_added" },
+		                                       { 0 } };
+	size_t counts[NEW_USER_FAILED + 1] = { 0 };
+	struct fault why;
+
+	printer_list(a->out, "users", columns);
+	for (const struct new_user *u = users->at; u < users->at + users->count; u++) {
+		const bool has_failed = u->outcome == NEW_USER_PENDING || u->outcome == NEW_USER_FAILED;
+
+		counts[u->outcome]++;
+		if (has_failed)
+			explain_failure(u, &why);
+		if (has_failed && counts[NEW_USER_PENDING] + counts[NEW_USER_FAILED] <= MAX_LISTED_FAILURES)
+			(void)command_failed(&why);
+		PRINTER_ROW(a->out, cell_str(u->name), cell_str(outcome_names[u->outcome]),
+		            cell_str(u->id[0] != '\0' ? u->id : NULL),
+		            cell_str(u->server[0] != '\0' ? u->server : NULL), cell_str(has_failed ? why.what : NULL),
+		            cell_bool(u->got_login));
+	}
+	if (args_has(a, "--csv"))
+		printer_text(a->out, "%zu created, %zu existed already, %zu waiting for their server, %zu failed\n",
+		             counts[NEW_USER_CREATED], counts[NEW_USER_EXISTED], counts[NEW_USER_PENDING],
+		             counts[NEW_USER_FAILED]);
+	return counts[NEW_USER_PENDING] + counts[NEW_USER_FAILED] > 0;
+}
+
+static void print_one(const struct args *a, const struct new_user *u)
+{
+	const char *warning = account_name_warning(a->config, u->name);
+
+	if (u->outcome != NEW_USER_CREATED && u->outcome != NEW_USER_EXISTED)
+		return;
+	printer_text(a->out, "%s: %s\n", u->name,
+	             u->outcome == NEW_USER_CREATED ? "INBOX created" : "has an INBOX already");
+	if (warning != NULL)
+		printer_text(a->out, "note: %s\n", warning);
+}
+
+/* One user's login. */
+
+/* *NAME_R, which the caller frees, is the user's spelling in users_file. It stays NULL if there is no such file. */
+static bool find_in_file(const struct config *config, const char *user, char **name_r, bool *exists_r,
+                         struct fault *why)
+{
+	const char *file = config_string(config, "users_file");
+
+	*exists_r = false;
+	*name_r = file != NULL ? users_spell(file, config, bytes_of(user), why) : NULL;
+	return file == NULL || (*name_r != NULL && users_exists(file, bytes_of(*name_r), exists_r, why));
+}
+
+static bool create_login_in_file(const struct args *a, const struct cluster *c, const char *name, struct fault *why)
+{
+	const char *file = config_string(a->config, "users_file");
+
+	if (file == NULL) {
+		printer_text(a->out,
+		             "login: none is kept here; run `roost user add` on the frontends, unless they use LDAP "
+		             "or another external source\n");
+		return true;
+	}
+	if (!account_set_password(file, name, true, why))
+		return false;
+	printer_text(a->out, "%s: added %s%s\n", file, name,
+	             c->front_count > 1 ? "; copy the file to frontends that have their own" : "");
+	return true;
+}
+
+struct login_search {
+	const struct config *config;
+	const char *name;
+	bool has_login;
+};
+
+static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct login_search *s = arg;
+	struct account a;
+
+	s->has_login = registry_remote_account(t, s->config, s->name, &a, NULL) &&
+	               (account_login_hash(t, &a)[0] != '\0' || registry_text(a.record, "source")[0] != '\0');
+	return true;
+}
+
+static bool read_hash(struct new_users *users, struct new_user *u, struct fault *why)
+{
+	char password[PASSWORD_LINE_MAX];
+	struct buffer hash = { 0 };
+	const bool ok = password_prompt_new(password, why) && password_hash_make(bytes_of(password), &hash, why);
+
+	explicit_bzero(password, sizeof(password));
+	u->hash = arena_str(&users->arena, buffer_bytes(&hash));
+	u->adds_login = true;
+	buffer_fini(&hash);
+	return ok;
+}
+
+/* Without users_file, earlier releases did not read standard input, so a script may use it for something else. */
+static bool prepare_cluster_login(const struct args *a, struct new_users *users, struct registry_remote *r,
+                                  struct fault *why)
+{
+	struct login_search search = { .config = a->config, .name = users->at->name };
+
+	if (!registry_remote_run(r, search_login, &search, why))
+		return false;
+	if (search.has_login)
+		printer_text(a->out, "%s: has a login already; the password is unchanged\n", search.name);
+	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file"))
+		return read_hash(users, users->at, why);
+	else
+		printer_text(a->out, "login: none is created without --password-stdin; `roost user passwd` sets one\n");
+	return true;
+}
+
+/* R is NULL while the cluster keeps no accounts. */
+static bool prepare_login(const struct args *a, struct new_users *users, struct registry_remote *r, struct fault *why)
+{
+	bool is_in_file, ok;
+	char *name;
+
+	if (args_has(a, "--no-password"))
+		return true;
+	ok = find_in_file(a->config, a->operands[0], &name, &is_in_file, why);
+	if (ok && is_in_file)
+		printer_text(a->out, "%s: has %s already; the password is unchanged\n",
+		             config_string(a->config, "users_file"), name);
+	else if (ok)
+		ok = r != NULL ? prepare_cluster_login(a, users, r, why)
+		               : create_login_in_file(a, users->cluster, name, why);
+	free(name);
+	return ok;
+}
+
+/* The command. */
+
+static bool read_operands(const struct args *a, struct new_users *users, struct fault *why)
+{
+	struct new_user *u = new_users_add(users, bytes_of(a->operands[0]), why);
+
+	if (u == NULL)
+		return false;
+	u->where = a->count > 1 ? a->operands[1] : "";
+	return new_user_set_display_name(users, u, bytes_of(args_text(a, "--display-name")), why) &&
+	       new_user_set_quota(u, bytes_of(args_text(a, "--quota")), why);
+}
+
+static bool has_frontend(const struct cluster *c, struct fault *why)
+{
+	for (size_t i = 0; i < c->front_count; i++) {
+		if (c->fronts[i].is_up)
+			return true;
+	}
+	return fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+}
+
+static bool create_users(const struct args *a, struct new_users *users, struct fault *why)
+{
+	const char *csv = args_text(a, "--csv");
+	struct registry_remote *r;
+	bool is_old, ok;
+
+	if (!(csv != NULL ? new_users_read_csv(users, csv, why) : read_operands(a, users, why)) ||
+	    !has_frontend(users->cluster, why))
+		return false;
+	r = registry_remote_open(a->config, &is_old, why);
+	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name")))
+		return false;
+	if (r == NULL)
+		users->at->outcome = NEW_USER_NEEDS_CREATE;
+	ok = (csv != NULL || prepare_login(a, users, r, why)) && (r == NULL || new_users_create(users, r, why)) &&
+	     create_remaining_inboxes(users, why);
+	registry_remote_close(&r);
+	if (ok && csv == NULL && users->at->hash[0] != '\0' && users->at->outcome != NEW_USER_FAILED)
+		printer_text(a->out, "%s: %s\n", users->at->name,
+		             users->at->got_login ? "login created" : "has a login already; the password is unchanged");
+	if (ok && csv == NULL)
+		print_one(a, users->at);
 	return ok;
 }
 
 static int run_user_create(const struct args *a)
 {
+	struct cluster c;
+	struct new_users users = { .config = a->config, .cluster = &c, .arena.is_secret = true };
 	struct fault why;
+	int status;
 
-	return create_user(a, &why) ? 0 : command_failed(&why);
+	if ((a->count > 0) == args_has(a, "--csv")) {
+		(void)fault_set(&why, FAULT_CLIENT, "give either a NAME or --csv");
+		return command_usage_error(a->command, &why);
+	}
+	status = cluster_read(a->config, &c, &why) && create_users(a, &users, &why) ? print_results(a, &users)
+	                                                                            : command_failed(&why);
+	cluster_fini(&c);
+	arena_fini(&users.arena);
+	return status;
 }
 
 /* clang-format off */
 const struct cli_command roost_user_create = {
 	.name = "user create",
-	.summary = "Create an account and an INBOX for a new user",
-	.operands = "NAME [SERVER]",
-	.description = "Reads the password from standard input, adds the account to `users_file`, and creates the "
-	               "INBOX, on SERVER if you name one. An existing account or INBOX is kept, so you can repeat "
-	               "the command after a failure.",
-	.example = "roost user create fred",
-	.options = OPTIONS(OPTION_CLUSTER),
+	.summary = "Create a user with a login, an INBOX and the default folders",
+	.operands = "[NAME] [SERVER]",
+	.usage = "[OPTION...] NAME [SERVER]\n"
+	         "[OPTION...] --csv FILE",
+	.description = "Reads the password from standard input, and creates the account and its mailboxes, on SERVER if "
+	               "you name one. An existing login or INBOX is kept, so you can repeat the command after a "
+	               "failure. If the server is down, the command fails, and the server creates the mailboxes when "
+	               "it returns.",
+	.example = "roost user create fred\n"
+	           "roost user create --csv users.csv",
+	.options = OPTIONS(
+		{ .name = "--csv", .value = "FILE",
+		  .help = "Create the users of this table. Its first row names the columns: name, and any of "
+		          "password, hash, display_name, quota and server." },
+		{ .name = "--display-name", .value = "TEXT", .excludes = "--csv", .help = "The user's full name." },
+		{ .name = "--quota", .value = "SIZE", .excludes = "--csv", .help = "Limit the user's mail, as in 2G." },
+		{ .name = "--password-stdin", .excludes = "--csv",
+		  .help = "Read the password from a pipe, even if the configuration has no `users_file`." },
+		{ .name = "--no-password", .excludes = "--password-stdin",
+		  .help = "Create no login, as for a user whom LDAP or OAuth authenticates." },
+		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_create,
 };

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_summary.h"
 #include "alloc.h"
 #include "arena.h"
 #include "cluster.h"
@@ -386,7 +387,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	printer_field(s->out, "sessions", cell_number(s->sessions));
 	printer_text(s->out, "sessions: %zu\n", s->sessions);
 	show_login(s);
-	return ok;
+	return ok && account_summary_print(s->config, s->user, s->out, why);
 }
 
 static int show_user(const struct args *a)
@@ -433,8 +434,8 @@ const struct cli_command roost_user_show = {
 	.name = "user show",
 	.summary = "Show a user's mailboxes, quota and sessions",
 	.operands = "NAME",
-	.description = "Prints the size of each mailbox, the server of the INBOX, the quota, the number of sessions "
-	               "and the last login.",
+	.description = "Prints the size of each mailbox, the server of the INBOX, the quota, the number of sessions, "
+	               "the last login, and the account's id, login and aliases.",
 	.example = "roost user show fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'account_summary.c',
   'cmd_alias.c',
   'cmd_alias_list.c',
   'cmd_user.c',
@@ -11,6 +12,8 @@ layer_sources += files(
   'cmd_user_passwd.c',
   'cmd_user_set.c',
   'last_logins.c',
+  'new_users.c',
+  'new_users_csv.c',
   'user_job.c',
   'user_logins.c',
 )

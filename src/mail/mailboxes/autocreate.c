@@ -57,11 +57,11 @@ static unsigned uses_of(const struct config *cfg, struct bytes folder, const cha
 	return all;
 }
 
-static bool check_folders(const struct config *cfg, const char *key, struct fault *why)
+/* MAX includes the INBOX; 0: there is no limit. */
+static bool check_folders(const struct config *cfg, const char *key, uint64_t max, struct fault *why)
 {
 	struct bytes rest = bytes_of(config_string(cfg, key)), folder;
 	struct names n = names_of_user(cfg, BYTES_LIT("user"));
-	const uint64_t max = config_number(cfg, "max_user_folders");
 	uint64_t count = 1; /* the INBOX */
 	bool ok = true;
 
@@ -74,7 +74,10 @@ static bool check_folders(const struct config *cfg, const char *key, struct faul
 			ok = config_fault(cfg, key, why, "\"%.*s\" cannot be the name of a user's folder",
 			                  BYTES_FMT(folder));
 		else if (max > 0 && ++count > max)
-			ok = config_fault(cfg, key, why, "names more folders than max_user_folders allows");
+			ok = config_fault(cfg, key, why, "names more than %llu folders%s", (unsigned long long)max - 1,
+			                  max == AUTOCREATE_MAX_NEW_FOLDERS + 1
+			                          ? ""
+			                          : ", which is all that max_user_folders allows");
 		buffer_fini(&internal);
 	}
 	return ok;
@@ -82,13 +85,15 @@ static bool check_folders(const struct config *cfg, const char *key, struct faul
 
 bool autocreate_check(const struct config *cfg, struct fault *why)
 {
+	const uint64_t max = config_number(cfg, "max_user_folders");
 	const char *bad;
 
 	(void)uses_of(cfg, BYTES_NONE, &bad);
 	if (bad != NULL)
 		return config_fault(cfg, "xlist-", why, "xlist-%s: there is no special use \\%s", bad, bad);
-	return check_folders(cfg, "autocreate_inbox_folders", why) &&
-	       check_folders(cfg, "autocreate_subscribe_folders", why);
+	return check_folders(cfg, "autocreate_inbox_folders", max, why) &&
+	       check_folders(cfg, "autocreate_subscribe_folders", max, why) &&
+	       check_folders(cfg, "new_user_folders", AUTOCREATE_MAX_NEW_FOLDERS + 1, why);
 }
 
 static bool is_listed(const struct config *cfg, struct bytes user)
@@ -152,25 +157,22 @@ static bool is_among(const struct config *cfg, const char *key, struct bytes fol
 }
 
 /* Add the user's folder, named as in the configuration. */
-static void add_folder(struct mailbox_op *op, struct arena *a, const struct names *n, struct bytes inbox,
-                       struct bytes acl, struct bytes folder)
+static void add_folder(struct mailbox_op *op, const struct names *n, struct bytes inbox, struct bytes acl,
+                       struct bytes folder, unsigned special_uses, bool is_subscribed)
 {
-	const struct config *cfg = op->server->cfg;
 	struct buffer internal = { 0 }, text = { 0 };
 	struct attribute_change use = {
 		.user = n->user, .name = BYTES_LIT(METADATA_SPECIAL_USE), .is_set = true, .words_unique_below = inbox
 	};
 	struct attribute_changes uses = { .at = &use };
 	struct fault why;
-	const char *bad;
 
 	/* Checked at the start; but with this user's name before it, it may be too long. */
 	if (names_to_internal(n, folder, &internal, &why)) {
-		special_use_write(&text, uses_of(cfg, folder, &bad));
-		use.value = arena_copy(a, buffer_bytes(&text));
+		special_use_write(&text, special_uses);
+		use.value = buffer_bytes(&text);
 		uses.count = use.value.n > 0;
-		mailbox_op_also_create(op, buffer_bytes(&internal), acl, &uses,
-		                       is_among(cfg, "autocreate_subscribe_folders", folder), n->user);
+		mailbox_op_also_create(op, buffer_bytes(&internal), acl, &uses, is_subscribed, n->user);
 	}
 	buffer_fini(&internal);
 	buffer_fini(&text);
@@ -205,16 +207,58 @@ void autocreate_start(struct client *c, struct bytes user, mail_done_fn *done)
 	struct bytes rest = bytes_of(config_string(c->shard->server->cfg, "autocreate_inbox_folders")), folder;
 	struct mailbox_op *op = mailbox_op_new(c, autocreation_ended, x);
 	struct buffer inbox = { 0 }, acl = { 0 };
-	struct arena a = { 0 };
+	const struct config *cfg = c->shard->server->cfg;
+	const char *bad;
 
 	x->client = c->id;
 	names_inbox(&n, user, &inbox);
 	acl_write_default(&acl, user);
 	mailbox_op_also_create(op, buffer_bytes(&inbox), buffer_bytes(&acl), NULL, true, user);
 	while (next_folder(&rest, &folder))
-		add_folder(op, &a, &n, buffer_bytes(&inbox), buffer_bytes(&acl), folder);
+		add_folder(op, &n, buffer_bytes(&inbox), buffer_bytes(&acl), folder, uses_of(cfg, folder, &bad),
+		           is_among(cfg, "autocreate_subscribe_folders", folder));
 	buffer_fini(&inbox);
 	buffer_fini(&acl);
-	arena_fini(&a);
 	mailbox_op_start(op);
+}
+
+/* The uses that xlist- keys give FOLDER, or else the one that has its name, unless another folder gets that. */
+static unsigned default_uses(const struct config *cfg, struct bytes folder)
+{
+	struct bytes rest = bytes_of(config_string(cfg, "new_user_folders")), other;
+	struct buffer word = { 0 };
+	const char *bad;
+	unsigned uses = uses_of(cfg, folder, &bad);
+
+	if (uses != 0)
+		return uses;
+	buffer_add_u8(&word, '\\');
+	buffer_add(&word, folder);
+	if (!special_use_parse(buffer_bytes(&word), &uses))
+		uses = 0;
+	buffer_fini(&word);
+	while (next_folder(&rest, &other))
+		uses &= ~uses_of(cfg, other, &bad);
+	return uses;
+}
+
+void autocreate_add_new_user(struct mailbox_op *op, struct bytes user, const struct attribute_changes *attributes)
+{
+	const struct config *cfg = op->server->cfg;
+	const struct names n = names_of_user(cfg, user);
+	const uint64_t limit = config_number(cfg, "max_user_folders");
+	const uint64_t max = limit > 0 && limit <= AUTOCREATE_MAX_NEW_FOLDERS ? limit - 1 : AUTOCREATE_MAX_NEW_FOLDERS;
+	struct bytes rest = bytes_of(config_string(cfg, "new_user_folders")), folder;
+	struct buffer inbox = { 0 }, acl = { 0 };
+
+	names_inbox(&n, user, &inbox);
+	acl_write_default(&acl, user);
+	mailbox_op_also_create(op, buffer_bytes(&inbox), buffer_bytes(&acl), attributes, true, user);
+	for (uint64_t count = 0; count < max && next_folder(&rest, &folder); count++) {
+		if (!bytes_equal_nocase_str(folder, "INBOX"))
+			add_folder(op, &n, buffer_bytes(&inbox), buffer_bytes(&acl), folder, default_uses(cfg, folder),
+			           true);
+	}
+	buffer_fini(&inbox);
+	buffer_fini(&acl);
 }

@@ -16,4 +16,10 @@ bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_m
 /* Create it for the client C, log the outcome, and call DONE as mail_user.h describes. */
 void autocreate_start(struct client *c, struct bytes user, mail_done_fn *done);
 
+#define AUTOCREATE_MAX_NEW_FOLDERS 50
+
+struct mailbox_op;
+/* Add to OP the INBOX of USER, with ATTRIBUTES, and the subscribed folders of `new_user_folders`. */
+void autocreate_add_new_user(struct mailbox_op *op, struct bytes user, const struct attribute_changes *attributes);
+
 #endif

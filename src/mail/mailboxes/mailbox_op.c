@@ -18,15 +18,22 @@
 
 static void advance_op(struct mailbox_op *op);
 
-struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg)
+struct mailbox_op *mailbox_op_for_server(struct shard *shard, mailbox_op_fn *ended, void *arg)
 {
 	struct mailbox_op *op = must_calloc(1, sizeof(*op));
 
-	op->server = c->shard->server;
-	op->shard = c->shard;
+	op->server = shard->server;
+	op->shard = shard;
 	op->ended = ended;
 	op->arg = arg;
 	op->partition = PARTITION_NONE;
+	return op;
+}
+
+struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg)
+{
+	struct mailbox_op *op = mailbox_op_for_server(c->shard, ended, arg);
+
 	op->operation = client_next_operation(c);
 	op->origin = client_origin(c, &op->arena);
 	return op;
@@ -66,7 +73,7 @@ static struct intent *set_intents(struct mailbox_op *op, size_t n, enum intent_o
 static const struct quota_limits *first_limits(struct mailbox_op *op, struct bytes name)
 {
 	const struct config *cfg = op->server->cfg;
-	uint64_t storage = config_number(cfg, "autocreate_quota"),
+	uint64_t storage = op->first_quota_kb > 0 ? op->first_quota_kb : config_number(cfg, "autocreate_quota"),
 		 messages = config_number(cfg, "autocreate_quota_messages");
 	struct quota_limits *l = NULL;
 

@@ -25,6 +25,8 @@ struct mailbox_op {
 	bool had_no_effect; /* with STORE_NOT_MASTER and STORE_FAILED */
 	size_t partition;   /* of the new names; may be set before they are given, else placement.h says */
 
+	uint64_t first_quota_kb; /* of a new INBOX; may be set before it is given, else `autocreate_quota` applies */
+
 	/* inside: */
 	struct arena arena;
 	struct mail_server *server;
@@ -52,6 +54,8 @@ struct mailbox_op {
 
 /* It has the origin and the next operation id of C. It does not check rights. */
 struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg);
+/* The same for a change that the server makes on its own. */
+struct mailbox_op *mailbox_op_for_server(struct shard *shard, mailbox_op_fn *ended, void *arg);
 /* One of these; all is copied. */
 void mailbox_op_create(struct mailbox_op *op, struct bytes name, struct bytes acl,
                        const struct attribute_changes *attributes);

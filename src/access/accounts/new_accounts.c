@@ -1,0 +1,153 @@
+/* new_accounts.c - every daemon sees every account change, so records are searched as text before they are parsed. */
+#include "new_accounts.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "map.h"
+#include "registry.h"
+#include "registry_batch.h"
+
+#define PAGE_BYTES (64u << 10)
+
+struct new_accounts {
+	const char *server;
+	void (*wake)(void *arg);
+	void *arg;
+	pthread_mutex_t lock; /* guards the rest */
+	struct map ids;
+	size_t slot; /* where the search for the next one begins */
+};
+
+bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, struct bytes id, struct account *account_r)
+{
+	return account_by_id(t, id, account_r) && account_r->state == ACCOUNT_NEW &&
+	       bytes_equal_nocase_str(bytes_of(account_r->server), n->server);
+}
+
+/* Returns whether the set was empty. */
+static bool add_id(struct new_accounts *n, struct bytes id)
+{
+	bool was_empty;
+
+	(void)pthread_mutex_lock(&n->lock);
+	was_empty = n->ids.n == 0;
+	(void)map_put(&n->ids, id, n);
+	(void)pthread_mutex_unlock(&n->lock);
+	return was_empty;
+}
+
+void new_accounts_put_back(struct new_accounts *n, struct bytes id)
+{
+	(void)add_id(n, id);
+}
+
+static void examine_lines(struct new_accounts *n, struct registry_txn *t, struct bytes batch)
+{
+	struct registry_line line;
+	struct account account;
+
+	while (registry_batch_next(&batch, &line)) {
+		const struct bytes id = bytes_from(line.key, sizeof(ACCOUNT_RECORDS) - 1);
+
+		if (id.n == ACCOUNT_ID_LENGTH && bytes_search(line.value, BYTES_LIT("\"new\"")) < line.value.n &&
+		    new_accounts_find(n, t, id, &account)) {
+			if (add_id(n, id))
+				n->wake(n->arg);
+			continue;
+		}
+		(void)pthread_mutex_lock(&n->lock);
+		(void)map_take(&n->ids, id);
+		(void)pthread_mutex_unlock(&n->lock);
+	}
+}
+
+static void on_account(void *arg, struct bytes id)
+{
+	struct buffer key = { 0 }, batch = { 0 };
+	bool has_more = id.n == 0;
+
+	if (id.n > 0) {
+		struct registry_txn *t = registry_read();
+
+		buffer_add_str(&key, ACCOUNT_RECORDS);
+		buffer_add(&key, id);
+		(void)registry_export_record(t, buffer_bytes(&key), &batch);
+		examine_lines(arg, t, buffer_bytes(&batch));
+		registry_end(&t);
+	}
+	while (has_more) {
+		struct registry_txn *t = registry_read();
+
+		buffer_clear(&batch);
+		has_more = registry_export(t, BYTES_LIT(ACCOUNT_RECORDS), buffer_bytes(&key), PAGE_BYTES, &batch, &key);
+		examine_lines(arg, t, buffer_bytes(&batch));
+		registry_end(&t);
+	}
+	buffer_fini(&key);
+	buffer_fini(&batch);
+}
+
+struct new_accounts *new_accounts_watch(const char *server, void (*wake)(void *arg), void *arg)
+{
+	struct new_accounts *n = must_calloc(1, sizeof(*n));
+
+	n->server = server;
+	n->wake = wake;
+	n->arg = arg;
+	(void)pthread_mutex_init(&n->lock, NULL);
+	registry_watch(ACCOUNT_RECORDS, on_account, n);
+	return n;
+}
+
+void new_accounts_free(struct new_accounts **n)
+{
+	if (*n == NULL)
+		return;
+	map_fini(&(*n)->ids);
+	(void)pthread_mutex_destroy(&(*n)->lock);
+	free(*n);
+	*n = NULL;
+}
+
+bool new_accounts_take(struct new_accounts *n, char id_r[ACCOUNT_ID_LENGTH + 1])
+{
+	struct map_iter it;
+	struct bytes id;
+	void *value;
+	bool found;
+
+	(void)pthread_mutex_lock(&n->lock);
+	it = (struct map_iter){ .slot = n->slot };
+	found = n->ids.n > 0 && map_next(&n->ids, &it, &id, &value);
+	if (!found && n->ids.n > 0) {
+		it = (struct map_iter){ 0 };
+		found = map_next(&n->ids, &it, &id, &value);
+	}
+	if (found) {
+		n->slot = it.slot - 1;
+		(void)snprintf(id_r, ACCOUNT_ID_LENGTH + 1, "%.*s", BYTES_FMT(id));
+		(void)map_take(&n->ids, bytes_of(id_r));
+	}
+	(void)pthread_mutex_unlock(&n->lock);
+	return found;
+}
+
+bool new_accounts_are_waiting(struct new_accounts *n)
+{
+	bool are_waiting;
+
+	(void)pthread_mutex_lock(&n->lock);
+	are_waiting = n->ids.n > 0;
+	(void)pthread_mutex_unlock(&n->lock);
+	return are_waiting;
+}
+
+void new_account_give_up(struct registry_txn *t, struct account *a, const char *problem)
+{
+	registry_set_text(account_edit(t, a), "problem", bytes_of(problem));
+	account_set_home(t, a, BYTES_NONE, BYTES_NONE);
+	account_set_state(t, a, ACCOUNT_EMPTY);
+}

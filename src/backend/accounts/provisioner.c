@@ -1,0 +1,334 @@
+/* provisioner.c - on the first shard's loop. Many accounts are in progress at a time, so that they share the syncs of
+ * the journal and of the directory. The finished ones are activated in batches. */
+#include "provisioner.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "account_stamp.h"
+#include "alloc.h"
+#include "autocreate.h"
+#include "domain.h"
+#include "log.h"
+#include "mailbox_op.h"
+#include "new_accounts.h"
+#include "placement.h"
+#include "registry.h"
+
+#define MAX_RUNNING 512
+#define MAX_BATCH 100
+#define RETRY_MS 200
+
+struct provisioner {
+	struct backend *backend;
+	struct shard *shard;
+	struct new_accounts *waiting;
+	struct timer *retry; /* NULL before its first use */
+	bool is_stopped;
+	struct map running;   /* struct creation by account id */
+	struct list finished; /* creations that the registry has yet to record */
+	struct list recording;
+	bool was_recorded;
+};
+
+struct creation {
+	struct list in_list;
+	struct provisioner *provisioner;
+	char id[ACCOUNT_ID_LENGTH + 1];
+	char *name;
+	struct buffer inbox;
+	const char *problem; /* why it can never succeed; NULL: the mailboxes exist */
+	bool is_obsolete;    /* the account was renamed or deleted meanwhile */
+};
+
+static void create_more(void *arg);
+
+static void retry_later(struct provisioner *p)
+{
+	if (p->is_stopped)
+		return;
+	if (p->retry == NULL)
+		p->retry = timer_new(p->shard->loop, create_more, p);
+	timer_start(p->retry, RETRY_MS, 0);
+}
+
+static void free_creation(struct creation *c)
+{
+	(void)map_take(&c->provisioner->running, bytes_of(c->id));
+	free(c->name);
+	buffer_fini(&c->inbox);
+	free(c);
+}
+
+static void postpone(struct creation *c)
+{
+	new_accounts_put_back(c->provisioner->waiting, bytes_of(c->id));
+	retry_later(c->provisioner);
+	free_creation(c);
+}
+
+enum inbox_state { INBOX_ABSENT, INBOX_OWN, INBOX_FOREIGN, INBOX_UNKNOWN };
+
+static enum inbox_state examine_inbox(const struct creation *c)
+{
+	struct fault why;
+	struct store_view *v = backend_view(c->provisioner->backend, &why);
+	struct account_stamp stamp;
+	struct mailbox m;
+	const enum store_result result = v != NULL ? store_view_mailbox(v, buffer_bytes(&c->inbox), &m, &why)
+	                                           : STORE_FAILED;
+	enum inbox_state state = result == STORE_NO_MAILBOX ? INBOX_ABSENT : INBOX_UNKNOWN;
+
+	if (result == STORE_OK)
+		state = account_stamp_read(v, m.id, &stamp) && strcmp(stamp.id, c->id) != 0 ? INBOX_FOREIGN : INBOX_OWN;
+	store_view_close(&v);
+	return state;
+}
+
+/* Removing what was created for a name that the account has lost. */
+
+static void on_removed(const struct mailbox_op *op, void *arg)
+{
+	(void)op;
+	postpone(arg);
+}
+
+static void remove_obsolete(struct creation *c)
+{
+	const struct bytes inbox = buffer_bytes(&c->inbox);
+	struct mailbox_op *op = mailbox_op_for_server(c->provisioner->shard, on_removed, c);
+	struct bytes names[AUTOCREATE_MAX_NEW_FOLDERS + 1], name;
+	struct fault why;
+	struct store_view *v = backend_view(c->provisioner->backend, &why);
+	struct view_names it;
+	mailbox_id_t id;
+	size_t count = 0;
+
+	if (v != NULL) {
+		store_view_names(v, inbox, &it);
+		while (count <= AUTOCREATE_MAX_NEW_FOLDERS && view_names_next(&it, &name, &id)) {
+			if (names_is_in_tree(name, inbox))
+				names[count++] = arena_copy(&op->arena, name);
+		}
+		view_names_end(&it);
+	}
+	store_view_close(&v);
+	mailbox_op_delete(op, names, count);
+	mailbox_op_start(op);
+}
+
+/* Recording the outcomes. */
+
+static bool record_outcomes(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct provisioner *p = arg;
+
+	(void)why;
+	LIST_EACH(m, &p->recording)
+	{
+		struct creation *c = LIST_OBJECT(m, struct creation, in_list);
+		struct account a;
+
+		if (!account_by_id(t, bytes_of(c->id), &a))
+			continue;
+		c->is_obsolete = a.state == ACCOUNT_DELETED || strcmp(a.name, c->name) != 0;
+		if (c->is_obsolete || !new_accounts_find(p->waiting, t, bytes_of(c->id), &a))
+			continue;
+		registry_set_number(account_edit(t, &a), "quota_kb", 0);
+		if (c->problem != NULL)
+			new_account_give_up(t, &a, c->problem);
+		else
+			account_set_state(t, &a, ACCOUNT_ACTIVE);
+	}
+	return true;
+}
+
+static void record_finished(struct provisioner *p);
+
+static void end_recording(void *arg)
+{
+	struct provisioner *p = arg;
+	struct list *m;
+
+	while ((m = list_shift(&p->recording)) != NULL) {
+		struct creation *c = LIST_OBJECT(m, struct creation, in_list);
+
+		if (p->was_recorded && !c->is_obsolete)
+			free_creation(c);
+		else if (p->was_recorded && c->problem == NULL && !p->is_stopped && examine_inbox(c) == INBOX_OWN)
+			remove_obsolete(c);
+		else
+			postpone(c);
+	}
+	record_finished(p);
+	if (p->was_recorded)
+		create_more(p);
+}
+
+static void on_recorded(void *arg, const struct fault *why)
+{
+	struct provisioner *p = arg;
+
+	p->was_recorded = why == NULL;
+	loop_post(p->shard->loop, end_recording, p);
+}
+
+static void record_finished(struct provisioner *p)
+{
+	struct list *m;
+
+	if (p->is_stopped || !list_is_empty(&p->recording) || list_is_empty(&p->finished))
+		return;
+	for (size_t i = 0; i < MAX_BATCH && (m = list_shift(&p->finished)) != NULL; i++)
+		list_push(&p->recording, m);
+	registry_update(record_outcomes, on_recorded, p);
+}
+
+static void finish_creation(struct creation *c, const char *problem)
+{
+	c->problem = problem;
+	list_push(&c->provisioner->finished, &c->in_list);
+	record_finished(c->provisioner);
+}
+
+/* Creating. */
+
+static void on_created(const struct mailbox_op *op, void *arg)
+{
+	struct creation *c = arg;
+	struct mail_error error;
+
+	if (mailbox_op_succeeded(op, &error)) {
+		log_event(LOG_DEBUG, "backend.account.created", LOG_STR("user", c->name), LOG_STR("account", c->id));
+		finish_creation(c, NULL);
+	} else if (error.code == MAIL_EXISTS) {
+		finish_creation(c, "another server has mailboxes of that name");
+	} else if (error.code == MAIL_LIMIT || error.code == MAIL_OVER_QUOTA) {
+		finish_creation(c, "the default folders exceed a limit of the server");
+	} else {
+		postpone(c);
+	}
+}
+
+static uint64_t first_quota_kb(const struct config *config, struct registry_txn *t, const struct account *a)
+{
+	const uint64_t own = registry_number(a->record, "quota_kb");
+
+	return own > 0 ? own
+	               : registry_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
+}
+
+static void start_op(struct creation *c, struct registry_txn *t, const struct account *a, size_t partition)
+{
+	struct mailbox_op *op = mailbox_op_for_server(c->provisioner->shard, on_created, c);
+	struct attribute_change stamp = account_stamp_change(a, &op->arena);
+	const struct attribute_changes attributes = { .at = &stamp, .count = 1 };
+
+	op->partition = partition;
+	op->first_quota_kb = first_quota_kb(c->provisioner->backend->cfg, t, a);
+	autocreate_add_new_user(op, bytes_of(a->name), &attributes);
+	mailbox_op_start(op);
+}
+
+/* A previous owner's INBOX is about to be renamed, deleted or quarantined. An own one is left by an earlier attempt. */
+static void begin_creation(struct provisioner *p, struct registry_txn *t, const struct account *a)
+{
+	const struct names names = names_of(p->backend->cfg, BYTES_NONE, true);
+	struct creation *c = must_calloc(1, sizeof(*c));
+	size_t partition = PARTITION_NONE;
+	enum inbox_state inbox;
+
+	c->provisioner = p;
+	memcpy(c->id, a->id, ACCOUNT_ID_LENGTH);
+	c->name = must_strdup(a->name);
+	names_inbox(&names, bytes_of(a->name), &c->inbox);
+	(void)map_put(&p->running, bytes_of(c->id), c);
+	inbox = examine_inbox(c);
+	if (a->partition[0] != '\0')
+		partition = placement_on_disk(&p->backend->mail, bytes_of(a->partition), buffer_bytes(&c->inbox));
+	if (inbox == INBOX_FOREIGN || inbox == INBOX_UNKNOWN)
+		postpone(c);
+	else if (a->partition[0] != '\0' && partition == PARTITION_NONE)
+		finish_creation(c, "the server has no such partition");
+	else
+		start_op(c, t, a, partition);
+}
+
+static void create_more(void *arg)
+{
+	struct provisioner *p = arg;
+	char ids[MAX_RUNNING][ACCOUNT_ID_LENGTH + 1];
+	struct registry_txn *t;
+	size_t count = 0;
+
+	if (p->is_stopped || !new_accounts_are_waiting(p->waiting))
+		return;
+	if (!backend_may_serve(p->backend) || !registry_is_current()) {
+		retry_later(p);
+		return;
+	}
+	/* Those that are postponed return to the set, and must not be taken again in this call. */
+	while (p->running.n + count < MAX_RUNNING && new_accounts_take(p->waiting, ids[count]))
+		count++;
+	t = registry_read();
+	for (size_t i = 0; i < count; i++) {
+		struct account a;
+
+		if (map_get(&p->running, bytes_of(ids[i])) == NULL &&
+		    new_accounts_find(p->waiting, t, bytes_of(ids[i]), &a))
+			begin_creation(p, t, &a);
+	}
+	registry_end(&t);
+	if (new_accounts_are_waiting(p->waiting))
+		retry_later(p);
+}
+
+/* Life. */
+
+static void wake_provisioner(void *arg)
+{
+	struct provisioner *p = arg;
+
+	loop_post(p->shard->loop, create_more, p);
+}
+
+struct provisioner *provisioner_new(struct backend *b)
+{
+	struct provisioner *p = must_calloc(1, sizeof(*p));
+
+	p->backend = b;
+	p->shard = &b->shards[0];
+	list_init(&p->finished);
+	list_init(&p->recording);
+	p->waiting = new_accounts_watch(b->server, wake_provisioner, p);
+	return p;
+}
+
+static void stop_provisioning(void *arg)
+{
+	struct provisioner *p = arg;
+
+	p->is_stopped = true;
+	timer_free(&p->retry);
+}
+
+void provisioner_stop(struct provisioner *p)
+{
+	if (p != NULL)
+		loop_post(p->shard->loop, stop_provisioning, p);
+}
+
+void provisioner_free(struct provisioner **pp)
+{
+	struct provisioner *p = *pp;
+	struct list *m;
+
+	if (p == NULL)
+		return;
+	*pp = NULL;
+	while ((m = list_shift(&p->finished)) != NULL)
+		free_creation(LIST_OBJECT(m, struct creation, in_list));
+	map_fini(&p->running);
+	new_accounts_free(&p->waiting);
+	free(p);
+}

@@ -1,0 +1,74 @@
+/* account_summary.c - an account's id, login and aliases. */
+#include "account_summary.h"
+
+#include <stdlib.h>
+
+#include "account_login.h"
+#include "address.h"
+#include "registry_remote.h"
+
+struct summary {
+	const struct config *config;
+	char *user;
+	struct printer *out;
+};
+
+static bool print_alias(void *arg, struct bytes alias)
+{
+	struct summary *s = arg;
+
+	PRINTER_ROW(s->out, cell_text(alias));
+	printer_text(s->out, "alias: %.*s\n", BYTES_FMT(alias));
+	return true;
+}
+
+static void print_login(struct summary *s, struct registry_txn *t, const struct account *a)
+{
+	const char *source = registry_text(a->record, "source");
+	const char *login = account_login_hash(t, a)[0] != '\0' ? "cluster" : source[0] != '\0' ? source : NULL;
+	const bool is_disabled = registry_flag(a->record, "disabled"), is_held = registry_flag(a->record, "held");
+
+	printer_field(s->out, "login", cell_str(login));
+	printer_field(s->out, "disabled", cell_bool(is_disabled));
+	printer_field(s->out, "held", cell_bool(is_held));
+	printer_text(s->out, "login: %s%s\n", login != NULL ? login : "not in the cluster",
+	             is_disabled ? ", disabled"
+	             : is_held   ? ", held after a restore"
+	                         : "");
+}
+
+static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
+{
+	static const struct table_column alias_columns[] = { { .key = "address" }, { 0 } };
+	struct summary *s = arg;
+	const char *display_name;
+	struct account a;
+
+	(void)why;
+	if (!registry_remote_account(t, s->config, s->user, &a, NULL))
+		return true;
+	display_name = registry_text(a.record, "display_name");
+	printer_field(s->out, "id", cell_str(a.id));
+	printer_field(s->out, "state", cell_str(account_state_name(a.state)));
+	printer_field(s->out, "generation", cell_number(a.generation));
+	printer_field(s->out, "display_name", cell_str(display_name[0] != '\0' ? display_name : NULL));
+	printer_text(s->out, "account: %s\n", a.id);
+	if (display_name[0] != '\0')
+		printer_text(s->out, "display name: %s\n", display_name);
+	print_login(s, t, &a);
+	printer_list(s->out, "aliases", alias_columns);
+	aliases_of_account(t, bytes_of(a.id), print_alias, s);
+	return true;
+}
+
+bool account_summary_print(const struct config *config, struct bytes user, struct printer *out, struct fault *why)
+{
+	bool is_old;
+	struct registry_remote *r = registry_remote_open(config, &is_old, why);
+	struct summary s = { .config = config, .user = bytes_to_str(user), .out = out };
+	const bool ok = r != NULL ? registry_remote_run(r, print_summary, &s, why) : is_old;
+
+	registry_remote_close(&r);
+	free(s.user);
+	return ok;
+}

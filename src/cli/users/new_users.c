@@ -1,0 +1,266 @@
+/* new_users.c - the users are divided into groups that fit into one update each. */
+#include "new_users.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "account_login.h"
+#include "arena_grow.h"
+#include "clock.h"
+#include "domain.h"
+#include "drained.h"
+#include "location.h"
+#include "names.h"
+#include "policy.h"
+#include "quantity.h"
+#include "user_name.h"
+#include "utf8.h"
+
+#define GROUP_SIZE 15       /* a user involves up to 8 records */
+#define PATIENCE_MS 15000   /* without any progress */
+#define SHORT_PAUSE_US 2000 /* between two looks at the accounts; it doubles */
+#define LONG_PAUSE_US 100000
+
+bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
+{
+	const struct names names = names_of(config, name, false);
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (bytes_equal_nocase_str(name, c->servers[i].name))
+			return fault_set(why, FAULT_CLIENT, "%.*s is a server's account; choose another name",
+			                 BYTES_FMT(name));
+	}
+	if (auth_is_admin(config, name) || auth_is_daemon(config, name) ||
+	    user_name_is_listed(config, "lmtp_admins", name) ||
+	    user_name_same(config, name, bytes_of(config_string(config, "mupdate_authname"))) ||
+	    user_name_same(config, name, bytes_of(config_string(config, "proxy_authname"))))
+		return fault_set(why, FAULT_CLIENT,
+		                 "%.*s is a privileged account; choose another name, and add an alias",
+		                 BYTES_FMT(name));
+	return names_check_new_user(&names, name, why);
+}
+
+struct new_user *new_users_add(struct new_users *users, struct bytes name, struct fault *why)
+{
+	struct buffer canonical = { 0 };
+	struct new_user *u;
+
+	if (!new_user_check_name(users->config, users->cluster, name, why))
+		return NULL;
+	if (users->count == NEW_USERS_MAX) {
+		(void)fault_set(why, FAULT_LIMIT, "one command can create at most %d users", NEW_USERS_MAX);
+		return NULL;
+	}
+	users->at = arena_grow(&users->arena, users->at, users->count, &users->capacity, sizeof(*users->at));
+	u = &users->at[users->count++];
+	user_name_canonical(users->config, user_name_short(users->config, name), &canonical);
+	*u = (struct new_user){ .name = arena_str(&users->arena, buffer_bytes(&canonical)),
+		                .hash = "",
+		                .display_name = "",
+		                .where = "",
+		                .problem = "",
+		                .server = "" };
+	buffer_fini(&canonical);
+	return u;
+}
+
+bool new_user_set_display_name(struct new_users *users, struct new_user *u, struct bytes text, struct fault *why)
+{
+	for (size_t i = 0, size; i < text.n; i += size) {
+		size = utf8_valid(bytes_from(text, i));
+		if (size == 0 || text.p[i] < ' ' || text.p[i] == 0x7f || text.n > DISPLAY_NAME_MAX)
+			return fault_set(why, FAULT_CLIENT,
+			                 "a display name must be UTF-8 without control characters, of at most %d bytes",
+			                 DISPLAY_NAME_MAX);
+	}
+	u->display_name = arena_str(&users->arena, text);
+	return true;
+}
+
+bool new_user_set_quota(struct new_user *u, struct bytes text, struct fault *why)
+{
+	uint64_t bytes = 0;
+
+	if (text.n > 0 && (ascii_is_digit(text.p[text.n - 1]) ||
+	                   !quantity_parse_cyrus(text, QUANTITY_BYTES, 1, &bytes) || bytes < 1024))
+		return fault_set(why, FAULT_CLIENT, "a quota is a size with a unit, such as 500M or 2G");
+	u->quota_kb = bytes / 1024;
+	return true;
+}
+
+/* Updates. */
+
+struct group {
+	struct new_users *users;
+	struct new_user *at;
+	size_t count;
+};
+
+static bool is_roost_server(const struct cluster *c, struct bytes server)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (location_same_server(bytes_of(c->members[i].server), server) && !services_empty(&c->members[i].at))
+			return true;
+	}
+	return false;
+}
+
+static void refuse_user(struct new_users *users, struct new_user *u, const char *problem)
+{
+	u->outcome = NEW_USER_FAILED;
+	u->problem = arena_str(&users->arena, bytes_of(problem));
+}
+
+static void order_mailboxes(struct new_users *users, struct new_user *u, struct registry_txn *t, struct account *a)
+{
+	const struct location where = location_of(bytes_of(u->where));
+
+	registry_set_text(account_edit(t, a), "problem", BYTES_NONE);
+	if (where.server.n > 0 && !is_roost_server(users->cluster, where.server)) {
+		u->outcome = NEW_USER_NEEDS_CREATE;
+		return;
+	}
+	registry_set_number(account_edit(t, a), "quota_kb", u->quota_kb);
+	account_set_home(t, a, where.server, where.partition);
+	account_set_state(t, a, ACCOUNT_NEW);
+}
+
+static void write_user(struct new_users *users, struct new_user *u, struct registry_txn *t)
+{
+	const struct bytes name = bytes_of(u->name);
+	struct account a;
+	struct fault why;
+	const bool exists = account_by_name(t, users->config, name, &a);
+
+	u->got_login = false;
+	u->outcome = exists && a.state == ACCOUNT_ACTIVE ? NEW_USER_EXISTED : NEW_USER_PENDING;
+	if ((!exists && !account_check_name_free(t, users->config, name, &why)) ||
+	    (u->outcome == NEW_USER_PENDING &&
+	     !server_check_not_drained(t, location_of(bytes_of(u->where)).server, &why))) {
+		refuse_user(users, u, why.what);
+		return;
+	}
+	if (!exists) {
+		account_create(t, name, &a);
+		domain_ensure(t, domain_of_user(users->config, name));
+	}
+	(void)snprintf(u->id, sizeof(u->id), "%s", a.id);
+	if (a.state == ACCOUNT_EMPTY) {
+		if (u->display_name[0] != '\0')
+			registry_set_text(account_edit(t, &a), "display_name", bytes_of(u->display_name));
+		order_mailboxes(users, u, t, &a);
+	}
+	/* An existing user may log in through a file or LDAP, which a login in the cluster would override. */
+	u->got_login = u->hash[0] != '\0' && (u->outcome != NEW_USER_EXISTED || u->adds_login) &&
+	               (!exists || account_login_hash(t, &a)[0] == '\0');
+	if (u->got_login && !exists)
+		(void)registry_create(t, LOGIN_RECORDS, bytes_of(a.id));
+	if (u->got_login)
+		account_set_login(t, &a, bytes_of(u->hash));
+	u->server = arena_str(&users->arena, bytes_of(a.server));
+}
+
+static bool write_group(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct group *g = arg;
+
+	(void)why;
+	for (size_t i = 0; i < g->count; i++)
+		write_user(g->users, &g->at[i], t);
+	return true;
+}
+
+/* A rehearsal finds no account, and so decides nothing. */
+static bool examine_group(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct group *g = arg;
+
+	(void)why;
+	for (size_t i = 0; i < g->count; i++) {
+		struct new_user *u = &g->at[i];
+		struct account a;
+
+		if (u->outcome != NEW_USER_PENDING || !account_by_id(t, bytes_of(u->id), &a))
+			continue;
+		if (strcmp(u->server, a.server) != 0)
+			u->server = arena_str(&g->users->arena, bytes_of(a.server));
+		if (a.state == ACCOUNT_ACTIVE)
+			u->outcome = NEW_USER_CREATED;
+		else if (a.state == ACCOUNT_DELETED)
+			refuse_user(g->users, u, "the user was deleted meanwhile");
+		else if (a.state == ACCOUNT_EMPTY && registry_text(a.record, "problem")[0] != '\0')
+			refuse_user(g->users, u, registry_text(a.record, "problem"));
+		else if (a.state == ACCOUNT_EMPTY)
+			u->outcome = NEW_USER_NEEDS_CREATE;
+	}
+	return true;
+}
+
+/* Run FN on the users from FIRST on, as many as one round trip takes. Sets *COUNT_R. */
+static bool run_groups(struct new_users *users, struct registry_remote *r, registry_update_fn *fn, size_t first,
+                       size_t *count_r, struct fault *why)
+{
+	struct group groups[REGISTRY_REMOTE_MAX_UPDATES];
+	void *args[REGISTRY_REMOTE_MAX_UPDATES];
+	size_t count = 0, at = first;
+
+	for (; count < REGISTRY_REMOTE_MAX_UPDATES && at < users->count; at += groups[count++].count) {
+		groups[count] = (struct group){ users, &users->at[at],
+			                        users->count - at < GROUP_SIZE ? users->count - at : GROUP_SIZE };
+		args[count] = &groups[count];
+	}
+	*count_r = at - first;
+	return registry_remote_run_all(r, fn, args, count, why);
+}
+
+static bool is_down(const struct cluster *c, const char *server)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (c->members[i].is_up && location_same_server(bytes_of(c->members[i].server), bytes_of(server)))
+			return false;
+	}
+	return server[0] != '\0';
+}
+
+/* Without the users whose server was down when the command began. */
+static size_t count_pending(const struct new_users *users)
+{
+	size_t pending = 0;
+
+	for (const struct new_user *u = users->at; u < users->at + users->count; u++)
+		pending += u->outcome == NEW_USER_PENDING && !is_down(users->cluster, u->server);
+	return pending;
+}
+
+/* Servers create the mailboxes in any order, so the patience runs out only if no user at all makes progress. */
+static bool wait_for_mailboxes(struct new_users *users, struct registry_remote *r, struct fault *why)
+{
+	size_t pending = count_pending(users), count;
+	uint64_t progress_ms = clock_mono_ms();
+	useconds_t pause = SHORT_PAUSE_US;
+
+	while (pending > 0 && clock_mono_ms() - progress_ms < PATIENCE_MS) {
+		const size_t before = pending;
+
+		(void)usleep(pause + (useconds_t)(pending < 10000 ? pending : 10000) * 50);
+		pause = pause < LONG_PAUSE_US ? 2 * pause : pause;
+		for (size_t first = 0; first < users->count; first += count) {
+			if (!run_groups(users, r, examine_group, first, &count, why))
+				return false;
+		}
+		pending = count_pending(users);
+		if (pending < before)
+			progress_ms = clock_mono_ms();
+	}
+	return true;
+}
+
+bool new_users_create(struct new_users *users, struct registry_remote *r, struct fault *why)
+{
+	for (size_t first = 0, count; first < users->count; first += count) {
+		if (!run_groups(users, r, write_group, first, &count, why))
+			return false;
+	}
+	return wait_for_mailboxes(users, r, why);
+}

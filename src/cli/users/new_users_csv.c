@@ -1,0 +1,82 @@
+/* new_users_csv.c - reads the list for `roost user create --csv`. All rows are checked before any user is created. */
+#include "file.h"
+#include "map.h"
+#include "new_users.h"
+#include "password_hash.h"
+#include "typed_table.h"
+
+#define MAX_FILE_BYTES (512u << 20)
+
+enum column { C_NAME, C_PASSWORD, C_HASH, C_DISPLAY_NAME, C_QUOTA, C_SERVER, C_COUNT };
+
+static const char *const titles[] = { [C_NAME] = "name user username",
+	                              [C_PASSWORD] = "password",
+	                              [C_HASH] = "hash passwordhash",
+	                              [C_DISPLAY_NAME] = "displayname fullname",
+	                              [C_QUOTA] = "quota",
+	                              [C_SERVER] = "server",
+	                              [C_COUNT] = NULL };
+
+static bool set_login(struct new_users *users, struct new_user *u, struct bytes password, struct bytes hash,
+                      struct fault *why)
+{
+	struct buffer stored = { 0 };
+	bool ok = true;
+
+	if (password.n > 0 && hash.n > 0)
+		ok = fault_set(why, FAULT_CLIENT, "a user can have a password or a hash, but not both");
+	else if (password.n > 0 && password_hash_check(password, NULL))
+		ok = fault_set(why, FAULT_CLIENT, "the password is a hash; name that column \"hash\" in the first row");
+	else if (password.n > 0)
+		ok = password_hash_make(password, &stored, why);
+	else if (hash.n > 0)
+		ok = password_hash_import(hash, &stored, why);
+	u->hash = arena_str(&users->arena, buffer_bytes(&stored));
+	buffer_fini(&stored);
+	return ok;
+}
+
+static bool read_row(struct new_users *users, const struct bytes *cells, struct map *seen, struct fault *why)
+{
+	struct new_user *u = new_users_add(users, typed_trim(cells[C_NAME]), why);
+
+	if (u == NULL)
+		return false;
+	if (map_put(seen, bytes_of(u->name), users) != NULL)
+		return fault_set(why, FAULT_CLIENT, "an earlier line has the same user");
+	u->where = arena_str(&users->arena, typed_trim(cells[C_SERVER]));
+	return new_user_set_display_name(users, u, typed_trim(cells[C_DISPLAY_NAME]), why) &&
+	       new_user_set_quota(u, typed_trim(cells[C_QUOTA]), why) &&
+	       set_login(users, u, cells[C_PASSWORD], typed_trim(cells[C_HASH]), why);
+}
+
+static bool read_rows(struct new_users *users, struct typed_text *text, struct fault *why)
+{
+	struct typed_table table;
+	struct map seen = { 0 };
+	struct bytes line, cells[TYPED_COLUMNS_MAX];
+	bool ok = typed_table_begin(&table, text, titles, why);
+
+	/* Without titles, a list of "name password" or of display names would give users the wrong passwords. */
+	if (ok && !table.has_header)
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s: the first row must name the columns: name, and at least one of password, hash, "
+		                 "display_name, quota and server",
+		                 text->path);
+	while (ok && typed_text_entry(text, &line))
+		ok = typed_table_row(&table, &users->arena, line, cells, why) && read_row(users, cells, &seen, why);
+	map_fini(&seen);
+	return ok || typed_text_fault(text, why);
+}
+
+bool new_users_read_csv(struct new_users *users, const char *path, struct fault *why)
+{
+	struct buffer content = { 0 };
+	struct typed_text text;
+	const bool ok = file_read_all(path, MAX_FILE_BYTES, &content, NULL, why) &&
+	                (typed_text_open(&text, buffer_bytes(&content), path, why) || fault_context(why, "%s", path)) &&
+	                read_rows(users, &text, why);
+
+	buffer_fini(&content);
+	return ok;
+}

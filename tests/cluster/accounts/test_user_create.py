@@ -1,0 +1,132 @@
+"""`roost user create`: one user and a table of them, on servers that are up, down or failing over."""
+import imaplib
+import json
+import re
+import subprocess
+import types
+
+import pytest
+
+from local import LocalMurder
+from roost import ROOST, wait_for
+
+SHA512 = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"  # of "Hello world!"
+FOLDERS = {"INBOX": "", "Sent": "\\Sent", "Drafts": "\\Drafts", "Trash": "\\Trash", "Junk": "\\Junk", "Archive": "\\Archive"}
+
+
+@pytest.fixture(scope="module")
+def site():
+    with LocalMurder(users=("mary",), restart=False) as m:
+        yield m
+
+
+def create(m, *args, text="secret\n", check=True):
+    return m.roost("user", "create", *args, "--murder", m.dir, text=text, check=check)
+
+
+def log_in(m, user, password="secret"):
+    host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
+    c = imaplib.IMAP4(host, int(port), timeout=60)
+    c.login(user, password)
+    return c
+
+
+def folders(c):
+    """Their special uses by name."""
+    rows = (re.fullmatch(r'\((.*)\) "/" "?(.*?)"?', line.decode()) for line in c.list()[1] if line)
+    return {row[2]: " ".join(set(row[1].split()) & set(FOLDERS.values())) for row in rows}
+
+
+def shown(m, user):
+    return types.SimpleNamespace(**json.loads(m.roost("user", "show", user, "--json", "--murder", m.dir).stdout))
+
+
+def members_in_status(m, server):
+    status = json.loads(m.roost("status", "--json", "--murder", m.dir, check=False).stdout)
+    return next(row for row in status["servers"] if row["name"] == server)["members"]
+
+
+def test_a_new_user_has_a_login_and_the_default_folders(site):
+    assert create(site, "Nora", "backendb", "--quota", "2M", "--display-name", "Nora Ölz").stdout == "nora: login created\nnora: INBOX created\n"
+    c = log_in(site, "nora")
+    assert folders(c) == FOLDERS
+    assert len(c.lsub()[1]) == len(FOLDERS)
+    assert b"STORAGE 0 2048" in c.getquotaroot("INBOX")[1][1][0]
+    assert site.lmtp().deliver("a@example.org", ["nora"], b"Subject: hello\r\n\r\n")[0][0] == 250
+    nora = shown(site, "nora")
+    assert (nora.server, nora.display_name, nora.login, nora.state) == ("backendb", "Nora Ölz", "cluster", "active")
+
+    again = create(site, "nora", text="other\n").stdout
+    assert "the password is unchanged" in again and "has an INBOX already" in again
+    log_in(site, "nora")
+
+
+def test_imap_creates_only_the_inbox(site):
+    assert site.imap("admin").create("user/otto")[0] == "OK"
+    assert create(site, "otto").stdout == "otto: login created\notto: has an INBOX already\n"
+    assert list(folders(log_in(site, "otto"))) == ["INBOX"]
+    assert list(folders(site.imap("mary"))) == ["INBOX"]
+
+
+@pytest.mark.parametrize("args, cause", [
+    (["admin"], "privileged"), (["backenda"], "a server's account"), (["anyone"], "rights"), (["a/b"], "'/'"),
+    (["ida", "--quota", "100"], "with a unit"), (["ida", "--display-name", "a\nb"], "control characters"),
+    (["ivy", "backenda!nowhere"], "no such partition"), ([], "either a NAME or --csv")])
+def test_bad_input_names_its_cause(site, args, cause):
+    r = create(site, *args, check=False)
+    assert r.returncode != 0 and cause in r.stderr and "INBOX created" not in r.stdout
+
+
+def test_two_operators_create_one_name(site):
+    argv = [ROOST, "user", "create", "twin", "--json", "--murder", site.dir]
+    rivals = [subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(2)]
+    for number, rival in enumerate(rivals):
+        rival.stdin.write(f"password{number}\n")
+        rival.stdin.close()
+    results = [json.load(rival.stdout)["users"][0] for rival in rivals]
+    assert [rival.wait() for rival in rivals] == [0, 0] and results[0]["id"] == results[1]["id"]
+    winner = [result["login_added"] for result in results].index(True)
+    assert not results[1 - winner]["login_added"]
+    assert folders(log_in(site, "twin", f"password{winner}")) == FOLDERS
+
+
+def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
+    table = tmp_path / "users.csv"
+    for rows, cause in [("tom,summer2020\n", "first row"), ("name,password\ntom,summer2020\nTom,x\n", "line 3: an earlier line"),
+                        (f"name,password\ntom,{SHA512}\n", "is a hash"), ("name,hash\ntom,summer2020\n", "line 2: "),
+                        ("name,password,colour\ntom,summer2020,red\n", "column 3")]:
+        table.write_text(rows)
+        r = create(site, "--csv", str(table), check=False)
+        assert r.returncode == 1 and cause in r.stderr and "summer2020" not in r.stderr
+    assert "tom" not in site.roost("user", "list", "--murder", site.dir).stdout
+
+
+def test_a_table_is_created_through_a_failover(site, tmp_path):
+    table = tmp_path / "users.csv"
+    rows = [f'u{i};{SHA512};;"Doe; U{i}";1G' for i in range(200)]
+    table.write_text("\r\n".join(["\ufeffName;Hash;Password;Display Name;Quota", *rows, "pia;;secret;;", "mary;;other;;"]))
+    master = site.wait_master("backenda")
+    command = subprocess.Popen([ROOST, "user", "create", "--csv", table, "--murder", site.dir], stdout=subprocess.PIPE, text=True)
+    wait_for(lambda: site.own_status(master)["registry"]["records"] > 300, "the master has accounts to create", pause=0.001)
+    site.kill(master)
+    assert command.communicate()[0] == "201 created, 1 existed already, 0 waiting for their server, 0 failed\n"
+    site.revive(master)
+    listed = json.loads(site.roost("user", "list", "--json", "--murder", site.dir).stdout)["users"]
+    created = [user for user in listed if re.fullmatch(r"u\d+", user["name"])]
+    assert len(created) == 200 and {user["mailboxes"] for user in created} == {len(FOLDERS)}
+    assert {user["server"] for user in created} == {"backenda", "backendb"}
+    assert folders(log_in(site, "u199", "Hello world!")) == folders(log_in(site, "pia")) == FOLDERS
+    site.imap("mary")
+
+
+def test_a_server_that_is_down_creates_the_mailboxes_when_it_returns(site):
+    site.wait_master("backendb")
+    members = site.member_names("backendb")
+    site.kill_together(*members)
+    wait_for(lambda: not any(member["up"] for member in members_in_status(site, "backendb")), "the directory has noticed")
+    r = create(site, "late", "backendb", check=False)
+    assert r.returncode == 1 and "gets its INBOX when backendb can create it" in r.stderr
+    assert site.lmtp().deliver("a@example.org", ["late"], b"Subject: early\r\n\r\n")[0][0] == 451
+    for name in members:
+        site.revive(name)
+    wait_for(lambda: folders(log_in(site, "late")) == FOLDERS, "the mailboxes exist")

@@ -92,6 +92,7 @@ bench: deps-test all
 	@bench/fairness
 	@bench/instructions
 	@bench/space
+	@bench/accounts
 
 clean:
 	rm -rf build build-*

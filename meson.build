@@ -44,6 +44,9 @@ dep_curl = dependency('libcurl', version: '>=7.85') # CURLOPT_PROTOCOLS_STR; and
 dep_sqlite = dependency('sqlite3')
 dep_pcre2 = dependency('libpcre2-32')
 dep_ldap = dependency('ldap', required: false) # for groups; without it the configuration may not ask for them
+dep_pq = dependency('libpq', required: false, include_type: 'system') # these two for accounts in SQL, likewise
+dep_mariadb = dependency('libmariadb', required: false, include_type: 'system')
+dep_dl = dependency('dl')
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 
 subdir('src')

@@ -18,6 +18,8 @@
 #include "fe_pop3.h"
 #include "frontend_private.h"
 #include "log.h"
+#include "source_driver.h"
+#include "sources_host.h"
 #include "names.h"
 #include "policy.h"
 #include "probe.h"
@@ -296,7 +298,7 @@ static bool begin(void *arg, struct fault *why)
 	frontend_names_init(fe);
 	fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
-	return true;
+	return frontend_open_sources(fe, why);
 }
 
 /* The directory has told who is master of each server, too. */
@@ -383,6 +385,7 @@ static bool close_all(void *arg, struct fault *why)
 	struct frontend *fe = arg;
 
 	(void)why;
+	sources_close();
 	capabilities_free(&fe->capabilities);
 	account_placer_free(&fe->placer);
 	locations_free(&fe->locations);
@@ -407,7 +410,8 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check, fe_mta_check_config, NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check, fe_mta_check_config, source_check_config,
+	                                            NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,

@@ -121,6 +121,8 @@ struct imap_login frontend_imap_login(const struct frontend *fe, const char *add
 /* The names that USER has for mailboxes, with those of the directory (names.h). */
 struct names frontend_names(const struct frontend *fe, struct bytes user, bool is_admin);
 void frontend_names_init(struct frontend *fe);
+/* After frontend_names_init(). False with WHY. */
+bool frontend_open_sources(struct frontend *fe, struct fault *why);
 /* Warn of users who have mailboxes under two names that differ in capitals only. Reads the list. */
 void frontend_names_check(struct frontend *fe);
 struct fe_shard *fe_shard_of(struct frontend *fe, const struct loop *loop);

@@ -5,6 +5,7 @@ layer_sources += files(
   'frontend.c',
   'frontend_moves.c',
   'frontend_names.c',
+  'frontend_sources.c',
   'frontend_status.c',
   'locations.c',
   'locations_choose.c',

@@ -1,12 +1,13 @@
 /* groups_ldap.c - groups, canonical names and lists in LDAP, by Cyrus's keys. The user's entry is searched below
  * `ldap_base`. Either it names the user's groups (`ldap_member_method: attribute`), or the groups name the user
  * (`filter`). */
+#include "groups_ldap.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "groups_private.h"
-#include "ldap_client.h"
 #include "ldap_pattern.h"
 #include "log.h"
 #include "user_name.h"
@@ -15,6 +16,7 @@
 struct user_lookup {
 	struct ldap_client *client;
 	const struct config *config;
+	const char *const *attributes; /* of the user's entry, as in struct ldap_query */
 	struct ldap_found found;
 	struct arena arena;
 	struct fault *why;
@@ -53,7 +55,7 @@ static bool search_for(struct user_lookup *u, struct ldap_query q, struct bytes 
 static bool lacks_only_own_base(struct user_lookup *u, const char *base)
 {
 	const struct ldap_query q = { ldap_pattern_fixed_suffix(base), LDAP_SCOPE_BASE, "(objectClass=*)",
-		                      LDAP_NO_ATTRS };
+		                      LDAP_NO_ATTRS, NULL };
 
 	if (!u->found.lacks_base || q.base == base ||
 	    (q.base[0] != '\0' && !ldap_client_search(u->client, &q, &u->found, u->why)))
@@ -66,7 +68,7 @@ static bool lacks_only_own_base(struct user_lookup *u, const char *base)
 static bool find_entry(struct user_lookup *u, const char *filter, struct bytes user, const char *attribute)
 {
 	const struct ldap_query q = { config_string(u->config, "ldap_base"), scope_of(u->config, "ldap_scope"), filter,
-		                      attribute };
+		                      attribute, u->attributes };
 	struct buffer other = { 0 };
 	bool ok = search_for(u, q, user, NULL);
 
@@ -105,12 +107,17 @@ static void add_first_value(struct buffer *names, struct bytes text)
 	free(copy);
 }
 
-static bool mark_partial(struct user_lookup *u, const char *key, struct buffer *names)
+static bool fail_partial(struct user_lookup *u, const char *key)
 {
-	buffer_add_str(names, GROUPS_PARTIAL);
 	return fault_set(u->why, FAULT_OPERATOR,
 	                 "%s: a part of the subtree is on another server: set ldap_referrals, or use a narrower base",
 	                 key);
+}
+
+static bool mark_partial(struct user_lookup *u, const char *key, struct buffer *names)
+{
+	buffer_add_str(names, GROUPS_PARTIAL);
+	return fail_partial(u, key);
 }
 
 static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struct buffer *names)
@@ -119,7 +126,7 @@ static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struc
 	const struct ldap_query q = { config_string(u->config, "ldap_member_base"),
 		                      scope_of(u->config, "ldap_member_scope"),
 		                      config_string(u->config, "ldap_member_filter"),
-		                      attribute == NULL ? "cn" : attribute };
+		                      attribute == NULL ? "cn" : attribute, NULL };
 	const char *dn = arena_str(&u->arena, bytes_of(u->found.dn));
 	struct buffer other = { 0 };
 	bool ok = search_for(u, q, user, dn);
@@ -165,7 +172,7 @@ static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *
 	return true;
 }
 
-static bool find_groups(void *client, struct bytes user, struct buffer *names, struct fault *why)
+bool groups_ldap_find_groups(void *client, struct bytes user, struct buffer *names, struct fault *why)
 {
 	struct user_lookup u = begin_lookup(client, why);
 	const bool ok = add_groups(&u, user, names);
@@ -180,7 +187,7 @@ static bool find_groups(void *client, struct bytes user, struct buffer *names, s
 static bool find_other_holder(struct user_lookup *u, struct bytes name, const char *dn, bool *is_taken)
 {
 	const struct ldap_query q = { config_string(u->config, "ldap_base"), scope_of(u->config, "ldap_scope"),
-		                      canonical_filter(u), LDAP_NO_ATTRS };
+		                      canonical_filter(u), LDAP_NO_ATTRS, NULL };
 	struct buffer other = { 0 };
 	const int forms = user_name_other_form(u->config, name, &other) ? 2 : 1;
 	bool ok = true;
@@ -248,13 +255,15 @@ static void close_client(void *client)
 
 static bool client_is_up(void *client)
 {
-	return ldap_client_is_up(client);
+	struct fault why;
+
+	return ldap_client_is_up(client, &why);
 }
 
 bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
                    struct buffer *values, struct fault *why)
 {
-	const struct ldap_query q = { what->base, LDAP_SCOPE_SUBTREE, what->filter, what->attribute };
+	const struct ldap_query q = { what->base, LDAP_SCOPE_SUBTREE, what->filter, what->attribute, NULL };
 	struct ldap_client client = { .config = config };
 	struct user_lookup u = begin_lookup(&client, why);
 	const bool ok = search_for(&u, q, user, NULL) || lacks_only_own_base(&u, what->base);
@@ -263,6 +272,22 @@ bool groups_search(const struct config *config, const struct groups_search *what
 		buffer_add(values, buffer_bytes(&u.found.values));
 	end_lookup(&u);
 	ldap_client_close(&client);
+	return ok;
+}
+
+bool groups_ldap_find_entry(struct ldap_client *client, const char *filter, struct bytes name,
+                            const char *const *attributes, struct ldap_found *found, struct fault *why)
+{
+	struct user_lookup u = begin_lookup(client, why);
+	bool ok;
+
+	u.attributes = attributes;
+	ok = find_entry(&u, filter, name, LDAP_NO_ATTRS) ||
+	     lacks_only_own_base(&u, config_string(u.config, "ldap_base"));
+	if (ok && u.found.dn == NULL && u.found.is_partial)
+		ok = fail_partial(&u, "ldap_base");
+	*found = u.found;
+	arena_fini(&u.arena);
 	return ok;
 }
 
@@ -308,7 +333,25 @@ static bool check_attribute(struct arena *a, const char *name, bool has_dn, stru
 	return ok || fault_set(why, FAULT_OPERATOR, "expected the name of one attribute");
 }
 
-static bool check_ldap_keys(const struct config *c, struct fault *why)
+bool groups_ldap_check_filter(const struct config *c, const char *key, struct fault *why)
+{
+	struct arena a = { 0 };
+	struct fault cause;
+	const bool ok = check_filter(&a, config_string(c, key), false, &cause);
+
+	arena_fini(&a);
+	return ok || config_fault(c, key, why, "%s", cause.what);
+}
+
+bool groups_ldap_check_attribute(const struct config *c, const char *key, struct fault *why)
+{
+	struct fault cause;
+
+	return check_attribute(NULL, config_string(c, key), false, &cause) ||
+	       config_fault(c, key, why, "%s", cause.what);
+}
+
+bool groups_ldap_check_keys(const struct config *c, struct fault *why)
 {
 	static const struct {
 		const char *key;
@@ -363,9 +406,9 @@ static const struct groups_source canonical_names = {
 const struct groups_source groups_ldap = {
 	.name = "LDAP",
 	.open = open_client,
-	.find = find_groups,
+	.find = groups_ldap_find_groups,
 	.close = close_client,
 	.is_up = client_is_up,
-	.check = check_ldap_keys,
+	.check = groups_ldap_check_keys,
 	.names = &canonical_names,
 };

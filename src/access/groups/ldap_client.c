@@ -21,7 +21,7 @@
 #define MAX_HOPS 5
 #define ANY_ENTRY "(objectClass=*)"
 
-static const struct ldap_query root_dse = { "", LDAP_SCOPE_BASE, ANY_ENTRY, LDAP_NO_ATTRS };
+static const struct ldap_query root_dse = { "", LDAP_SCOPE_BASE, ANY_ENTRY, LDAP_NO_ATTRS, NULL };
 
 /* New connections begin with the server that answered last, on whichever thread. */
 static atomic_size_t last_good_server;
@@ -145,7 +145,8 @@ static bool collect_ranges(struct ldap_search *s, struct ldap_link *l, LDAPMessa
 		const char *rest = arena_printf(&s->arena, "%s;range=%llu-*", attribute, (unsigned long long)next);
 		LDAPMessage *answer;
 
-		s->rc = ldap_link_search(l, dn, LDAP_SCOPE_BASE, ANY_ENTRY, rest, NULL, &answer);
+		s->rc = ldap_link_search(l, dn, LDAP_SCOPE_BASE, ANY_ENTRY, (const char *[]){ rest, NULL }, NULL,
+		                         &answer);
 		ok = s->rc == LDAP_SUCCESS ? collect_range(s, l, ldap_first_entry(l->ld, answer), attribute, &next)
 		                           : fail_request(s);
 		(void)ldap_msgfree(answer);
@@ -153,13 +154,18 @@ static bool collect_ranges(struct ldap_search *s, struct ldap_link *l, LDAPMessa
 	return ok;
 }
 
-static bool collect_entry(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const char *attribute)
+static bool collect_entry(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const struct ldap_query *q)
 {
+	const char *attribute = q->attribute;
 	char *dn = ldap_get_dn(l->ld, entry);
 	bool ok;
 
 	if (dn == NULL)
 		return fault_set(s->why, FAULT_OPERATOR, "the server sent a malformed entry");
+	for (size_t i = 0; s->found->dn == NULL && q->attributes != NULL && i < LDAP_MAX_ATTRIBUTES; i++) {
+		if (q->attributes[i] != NULL)
+			s->found->attributes[i] = ldap_get_values_len(l->ld, entry, q->attributes[i]);
+	}
 	if (s->found->dn == NULL)
 		s->found->dn = must_strdup(dn);
 	else if (strcmp(s->found->dn, dn) != 0)
@@ -290,7 +296,7 @@ static bool collect_page(struct ldap_search *s, struct ldap_link *l, const struc
 	ok = s->rc == LDAP_SUCCESS || fail_request(s);
 	for (LDAPMessage *m = ldap_first_message(l->ld, answer); ok && m != NULL; m = ldap_next_message(l->ld, m)) {
 		if (ldap_msgtype(m) == LDAP_RES_SEARCH_ENTRY)
-			ok = collect_entry(s, l, m, q->attribute);
+			ok = collect_entry(s, l, m, q);
 		else if (ldap_msgtype(m) == LDAP_RES_SEARCH_REFERENCE)
 			ok = follow_reference(s, l, m, *q);
 	}
@@ -304,19 +310,24 @@ static bool collect_page(struct ldap_search *s, struct ldap_link *l, const struc
 static bool search_page(struct ldap_search *s, struct ldap_link *l, const struct ldap_query *q, struct berval *cookie)
 {
 	const bool is_first = cookie->bv_len == 0;
+	const char *names[LDAP_MAX_ATTRIBUTES + 2] = { q->attribute };
 	LDAPControl *paging = NULL;
 	LDAPMessage *answer = NULL;
 	bool ok;
 
+	for (size_t i = 0, n = 1; q->attributes != NULL && i < LDAP_MAX_ATTRIBUTES; i++) {
+		if (q->attributes[i] != NULL)
+			names[n++] = q->attributes[i];
+	}
 	s->rc = ldap_create_page_control(l->ld, PAGE_ENTRIES, is_first ? NULL : cookie, 0, &paging);
 	ber_memfree(cookie->bv_val);
 	*cookie = (struct berval){ 0 };
 	if (s->rc == LDAP_SUCCESS)
-		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, q->attribute, paging, &answer);
+		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, names, paging, &answer);
 	/* That is how slapd answers if its limits forbid paging, or pages of this size. */
 	if (s->rc == LDAP_ADMINLIMIT_EXCEEDED && is_first) {
 		(void)ldap_msgfree(answer);
-		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, q->attribute, NULL, &answer);
+		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, names, NULL, &answer);
 	}
 	s->found->lacks_base = is_first && s->hops == 0 &&
 	                       (s->rc == LDAP_NO_SUCH_OBJECT || s->rc == LDAP_INVALID_DN_SYNTAX);
@@ -353,7 +364,7 @@ static bool search_server(struct ldap_search *s, struct ldap_client *c, const st
 		return true;
 	/* A search that was given up may have left a part of its answer on the connection. */
 	if (!s->found->lacks_base)
-		ldap_link_close(&c->link);
+		ldap_client_close(c);
 	return fault_context(s->why, "%s", url);
 }
 
@@ -381,11 +392,51 @@ bool ldap_client_search(struct ldap_client *c, const struct ldap_query *q, struc
 	return ok;
 }
 
-bool ldap_client_is_up(struct ldap_client *c)
+static int bind_as_user(struct ldap_client *c, const char *url, const char *dn, struct bytes password,
+                        struct fault *why)
+{
+	int rc;
+
+	if (c->binds.ld == NULL && ldap_link_open(&c->binds, c->config, url, why) != LDAP_SUCCESS)
+		return LDAP_SERVER_DOWN;
+	rc = ldap_link_bind(&c->binds, dn, password, why);
+	if (rc < 0)
+		ldap_link_close(&c->binds);
+	return rc;
+}
+
+bool ldap_client_check_password(struct ldap_client *c, const char *dn, struct bytes password, bool *is_right_r,
+                                struct fault *why)
+{
+	struct arena a = { 0 };
+	const char *url;
+	bool was_open;
+	int rc;
+
+	/* Servers accept these as an anonymous bind (RFC 4513 section 5.1.2). */
+	*is_right_r = false;
+	if (password.n == 0 || dn[0] == '\0' || bytes_find(password, '\0') < password.n)
+		return true;
+	url = configured_url(&a, c->config, "ldap_uri", c->server);
+	was_open = c->binds.ld != NULL;
+	rc = bind_as_user(c, url, dn, password, why);
+	if (rc < 0 && was_open)
+		rc = bind_as_user(c, url, dn, password, why);
+	if (rc != LDAP_SUCCESS)
+		(void)fault_context(why, "%s", url);
+	arena_fini(&a);
+	*is_right_r = rc == LDAP_SUCCESS;
+	if (rc > 0 && rc != LDAP_BUSY && rc != LDAP_UNAVAILABLE)
+		why->kind = FAULT_OPERATOR;
+	/* Servers report a locked account, or one without a password, with the last three. */
+	return rc == LDAP_SUCCESS || rc == LDAP_INVALID_CREDENTIALS || rc == LDAP_INAPPROPRIATE_AUTH ||
+	       rc == LDAP_UNWILLING_TO_PERFORM || rc == LDAP_CONSTRAINT_VIOLATION;
+}
+
+bool ldap_client_is_up(struct ldap_client *c, struct fault *why)
 {
 	struct ldap_found found = { 0 };
-	struct fault why;
-	const bool is_up = ldap_client_search(c, &root_dse, &found, &why) || why.kind != FAULT_TRANSIENT;
+	const bool is_up = ldap_client_search(c, &root_dse, &found, why) || why->kind != FAULT_TRANSIENT;
 
 	ldap_found_fini(&found);
 	return is_up;
@@ -394,10 +445,13 @@ bool ldap_client_is_up(struct ldap_client *c)
 void ldap_client_close(struct ldap_client *c)
 {
 	ldap_link_close(&c->link);
+	ldap_link_close(&c->binds);
 }
 
 void ldap_found_fini(struct ldap_found *found)
 {
+	for (size_t i = 0; i < LDAP_MAX_ATTRIBUTES; i++)
+		ldap_value_free_len(found->attributes[i]);
 	free(found->dn);
 	buffer_fini(&found->values);
 	*found = (struct ldap_found){ 0 };

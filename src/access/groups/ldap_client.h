@@ -9,13 +9,18 @@
 struct ldap_client {
 	const struct config *config;
 	struct ldap_link link;
-	size_t server; /* index in `ldap_uri` */
+	struct ldap_link binds; /* for users' passwords, so that LINK keeps its rights */
+	size_t server;          /* index in `ldap_uri` */
 };
+
+#define LDAP_MAX_ATTRIBUTES 8
 
 struct ldap_query {
 	const char *base;
 	int scope;
 	const char *filter, *attribute;
+	/* NULL, or LDAP_MAX_ATTRIBUTES further names, of which any may be NULL. They are read from the first entry. */
+	const char *const *attributes;
 };
 
 /* Starts as { 0 }. */
@@ -25,6 +30,8 @@ struct ldap_found {
 	bool is_partial;      /* a part of the subtree is on another server, and `ldap_referrals` is off */
 	bool lacks_base;      /* the search has failed because its base does not exist */
 	struct buffer values; /* each followed by a TAB; those that contain one are left out */
+	/* Owned; the values of the query's ATTRIBUTES, or NULL for none. */
+	struct berval **attributes[LDAP_MAX_ATTRIBUTES];
 };
 
 /* Replace FOUND with the result of QUERY. False with WHY, whose kind is
@@ -33,8 +40,11 @@ struct ldap_found {
  * FAULT_OPERATOR: it has no complete result, and will have none until something is changed. */
 bool ldap_client_search(struct ldap_client *c, const struct ldap_query *query, struct ldap_found *found,
                         struct fault *why);
-/* Whether any server answers. */
-bool ldap_client_is_up(struct ldap_client *c);
+/* Bind as DN, at the server that has answered the last search. An empty PASSWORD is wrong. False with WHY, as above. */
+bool ldap_client_check_password(struct ldap_client *c, const char *dn, struct bytes password, bool *is_right_r,
+                                struct fault *why);
+/* Whether any server answers. False with WHY. */
+bool ldap_client_is_up(struct ldap_client *c, struct fault *why);
 void ldap_client_close(struct ldap_client *c);
 void ldap_found_fini(struct ldap_found *found);
 

@@ -216,13 +216,11 @@ static bool set_link_options(struct ldap_link *l)
 	       ldap_set_option(l->ld, LDAP_OPT_CONNECT_CB, &l->on_connect) == LDAP_OPT_SUCCESS;
 }
 
-static int bind_link(struct ldap_link *l, const struct config *c)
+static int bind_link(struct ldap_link *l, const char *dn, struct bytes password)
 {
-	struct berval secret = { .bv_val = bytes_to_str(bytes_of(config_string(c, "ldap_password"))) };
-	int rc;
+	struct berval secret = { .bv_val = bytes_to_str(password), .bv_len = password.n };
+	const int rc = ldap_sasl_bind_s(l->ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 
-	secret.bv_len = strlen(secret.bv_val);
-	rc = ldap_sasl_bind_s(l->ld, config_string(c, "ldap_bind_dn"), LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 	explicit_bzero(secret.bv_val, secret.bv_len);
 	free(secret.bv_val);
 	return rc;
@@ -247,6 +245,7 @@ static int abandon_link(struct ldap_link *l, int rc, const char *step, struct fa
 int ldap_link_open(struct ldap_link *l, const struct config *c, const char *url, struct fault *why)
 {
 	const bool is_ldaps = ldap_is_ldaps_url(url), starts_tls = !is_ldaps && config_switch(c, "ldap_start_tls");
+	const char *dn = config_string(c, "ldap_bind_dn");
 	int rc;
 
 	*l = (struct ldap_link){ .timeout_ms = config_number(c, "ldap_timeout") * 1000, .deadline_ms = UINT64_MAX };
@@ -260,9 +259,20 @@ int ldap_link_open(struct ldap_link *l, const struct config *c, const char *url,
 		return abandon_link(l, LDAP_SERVER_DOWN, l->received > 0 ? "TLS handshake" : "connect", why);
 	if (starts_tls && (rc = ldap_start_tls_s(l->ld, NULL, NULL)) != LDAP_SUCCESS)
 		return abandon_link(l, rc, "STARTTLS", why);
-	if (config_string(c, "ldap_bind_dn") != NULL && (rc = bind_link(l, c)) != LDAP_SUCCESS)
+	if (dn != NULL && (rc = bind_link(l, dn, bytes_of(config_string(c, "ldap_password")))) != LDAP_SUCCESS)
 		return abandon_link(l, rc, "bind", why);
 	return LDAP_SUCCESS;
+}
+
+int ldap_link_bind(struct ldap_link *l, const char *dn, struct bytes password, struct fault *why)
+{
+	int rc;
+
+	(void)begin_operation(l);
+	rc = end_operation(l, bind_link(l, dn, password));
+	if (rc != LDAP_SUCCESS)
+		(void)fault_set(why, FAULT_TRANSIENT, "bind as the user: %s", ldap_err2string(rc));
+	return rc;
 }
 
 void ldap_link_close(struct ldap_link *l)
@@ -273,15 +283,14 @@ void ldap_link_close(struct ldap_link *l)
 	l->ld = NULL;
 }
 
-int ldap_link_search(struct ldap_link *l, const char *base, int scope, const char *filter, const char *attribute,
-                     LDAPControl *control, LDAPMessage **answer_r)
+int ldap_link_search(struct ldap_link *l, const char *base, int scope, const char *filter,
+                     const char *const *attributes, LDAPControl *control, LDAPMessage **answer_r)
 {
 	struct timeval timeout = begin_operation(l);
-	char *attributes[] = { (char *)(uintptr_t)attribute, NULL };
 	LDAPControl *controls[] = { control, NULL };
 
 	*answer_r = NULL;
-	return end_operation(l, ldap_search_ext_s(l->ld, base, scope, filter, attributes, 0,
+	return end_operation(l, ldap_search_ext_s(l->ld, base, scope, filter, (char **)(uintptr_t)attributes, 0,
 	                                          control == NULL ? NULL : controls, NULL, &timeout, LDAP_NO_LIMIT,
 	                                          answer_r));
 }

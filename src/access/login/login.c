@@ -19,6 +19,7 @@
 #include "login_canonical.h"
 #include "login_limits.h"
 #include "login_private.h"
+#include "login_source.h"
 #include "net_address.h"
 #include "policy.h"
 #include "words.h"
@@ -58,6 +59,7 @@ void login_end_attempt(struct login *l)
 {
 	login_check_drop(l);
 	login_canonical_free(l);
+	login_source_free(l);
 	timer_free(&l->timer);
 	sasl_server_free(&l->sasl);
 	login_wipe(&l->response);

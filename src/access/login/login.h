@@ -98,6 +98,7 @@ struct login {
 	uint64_t groups_until_ms;          /* while LOOKING_UP the user's groups, who is in otherwise */
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
 	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
+	struct login_source *external;     /* owned; NULL unless this attempt has asked `account_source` */
 	struct login_proof proof;
 	struct throttle_address address;
 	bool is_inside;    /* the gate counts us */

@@ -7,6 +7,7 @@
 #include "login_cluster.h"
 #include "login_limits.h"
 #include "login_private.h"
+#include "login_source.h"
 #include "names.h"
 #include "net_address.h"
 #include "policy.h"
@@ -200,10 +201,14 @@ enum login_result login_accept(struct login *l)
 	struct buffer by = { 0 }, as = { 0 };
 	struct fault why = { 0 };
 	enum login_result result = LOGIN_WAITS;
+	enum canonical_result names = login_canonical_after_proof(l, login_uses_token(l), &by, &as, &why);
 
-	switch (login_canonical_after_proof(l, login_uses_token(l), &by, &as, &why)) {
-	case CANONICAL_WAITS:
+	if (names == CANONICAL_WAITS)
 		login_wait(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
+	else if (names == CANONICAL_DONE)
+		names = login_source_after_proof(l, &by, &as, &why);
+	switch (names) {
+	case CANONICAL_WAITS:
 		break;
 	case CANONICAL_UNAVAILABLE:
 		result = login_unavailable(l, &why);

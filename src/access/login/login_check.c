@@ -10,6 +10,7 @@
 #include "login_cluster.h"
 #include "login_private.h"
 #include "login_saslauthd.h"
+#include "login_source.h"
 #include "net_address.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -273,6 +274,7 @@ static const struct password_source {
 } password_sources[] = {
 	{ LOGIN_SOURCE_CLUSTER, check_cluster },
 	{ LOGIN_SOURCE_FILE, check_file },
+	{ "account_source", login_source_check },
 	{ "saslauthd", check_saslauthd },
 };
 

@@ -11,6 +11,7 @@ layer_sources += files(
   'login_refuse.c',
   'login_saslauthd.c',
   'login_service.c',
+  'login_source.c',
   'login_stay.c',
   'login_throttle.c',
   'login_workers.c',

@@ -1,26 +1,379 @@
-/* sources.c - answers the questions. No kind of source exists yet. */
+/* sources.c - a question has three steps: the lookup, the account of the entry, and its INBOX. An asker that waits
+ * repeats its questions on a timer, so no other thread ever calls into a loop.
+ *
+ * A cached entry may be older than the registry. It is therefore looked up again before it changes an account, or is
+ * reported as a conflict. */
 #include "sources.h"
 
-bool sources_are_used(void)
+#include <openssl/crypto.h>
+#include <stdlib.h>
+
+#include "account_login.h"
+#include "alloc.h"
+#include "arena.h"
+#include "clock.h"
+#include "groups_problems.h"
+#include "loop.h"
+#include "map.h"
+#include "names.h"
+#include "policy.h"
+#include "registry.h"
+#include "source_account.h"
+#include "source_cache.h"
+#include "source_update.h"
+#include "sources_host.h"
+#include "user_name.h"
+
+#define SOURCE_MAX_PASSWORD 1024 /* bytes */
+#define SOURCE_PATIENCE_MS 10000 /* in addition to the source's timeout */
+#define OPTIONAL_UPDATE_MS 2000  /* how long a user who has an INBOX waits for the directory */
+#define SOURCE_MAX_POLL_MS 100
+
+static struct {
+	struct sources_host host;
+	const struct source_driver *driver;
+	struct source_cache *cache; /* NULL: no source is used */
+} the_source;
+
+struct source_state {
+	struct map progress; /* by source_cache_key() */
+	struct arena arena;
+	struct timer *timer;
+	uint64_t began_ns;
+};
+
+/* Of one query. */
+struct source_progress {
+	struct source_lookup *lookup;
+	struct source_update *update;
+	uint64_t update_ms;
+	bool awaits_inbox;
+};
+
+/* One call. */
+struct asking {
+	struct source_state *state;
+	struct source_progress *progress;
+	enum source_question question;
+	struct source_query query;
+	struct registry_txn *t;
+	const struct source_entry *entry;
+	const char *user; /* the result */
+	struct fault *why;
+};
+
+static enum source_result end_with(struct asking *k, enum source_result result, const char *why)
 {
-	return false;
+	(void)fault_set(k->why, result == SOURCE_REFUSED ? FAULT_CLIENT : FAULT_TRANSIENT, "%s", why);
+	return result;
+}
+
+static bool has_special_rights(struct bytes name)
+{
+	const struct config *c = the_source.host.config;
+
+	return auth_is_privileged(c, name) || user_name_is_listed(c, "submitservers", name) ||
+	       user_name_is_listed(c, "postuser", name);
+}
+
+/* Whether the file or the cluster has a password for NAME. ACCOUNT may be NULL. */
+static bool has_own_login(struct registry_txn *t, struct bytes name, const struct account *account)
+{
+	struct users_key key;
+	const bool is_in_file = users_lookup(the_source.host.users, name, &key);
+
+	OPENSSL_cleanse(&key, sizeof(key));
+	return is_in_file || (account != NULL && account_login_hash(t, account)[0] != '\0');
+}
+
+static void begin_query(struct asking *k, uint64_t since_ns)
+{
+	struct source_lookup *old = k->progress->lookup;
+
+	k->progress->lookup = source_cache_get(the_source.cache, &k->query, since_ns);
+	if (old != NULL)
+		source_cache_release(the_source.cache, old);
+}
+
+/* If the entry is from before the asker began, this looks it up again. */
+static bool renews_entry(struct asking *k)
+{
+	if (source_lookup_began_ns(k->progress->lookup) >= k->state->began_ns)
+		return false;
+	begin_query(k, k->state->began_ns);
+	(void)end_with(k, SOURCE_WAITS, "the source has not answered in time");
+	return true;
+}
+
+/* SOURCE_FOUND once the update has succeeded, or is not worth waiting for. */
+static enum source_result update_account(struct asking *k, bool needs_inbox)
+{
+	const struct sources_host *h = &the_source.host;
+	struct source_progress *p = k->progress;
+	const struct fault *failure;
+
+	if (p->update == NULL) {
+		struct buffer server = { 0 };
+
+		if (!registry_is_current())
+			return needs_inbox ? end_with(k, SOURCE_UNAVAILABLE,
+			                              "the account cannot be created while the directory is down")
+			                   : SOURCE_FOUND;
+		if (renews_entry(k))
+			return SOURCE_WAITS;
+		if (needs_inbox && !h->choose_server(h->arg, bytes_of(k->user), &server))
+			return end_with(k, SOURCE_UNAVAILABLE, "no server is known for the new account");
+		p->update = source_update_begin(h->config, the_source.driver->name, k->entry, buffer_bytes(&server));
+		p->update_ms = clock_mono_ms();
+		p->awaits_inbox = needs_inbox;
+		buffer_fini(&server);
+	}
+	if (!source_update_has_ended(p->update, &failure))
+		return needs_inbox || clock_mono_ms() < p->update_ms + OPTIONAL_UPDATE_MS
+		               ? end_with(k, SOURCE_WAITS, "the directory has not recorded the account in time")
+		               : SOURCE_FOUND;
+	if (failure == NULL || (!needs_inbox && failure->kind == FAULT_TRANSIENT))
+		return SOURCE_FOUND;
+	(void)end_with(k, SOURCE_UNAVAILABLE, failure->what);
+	if (failure->kind == FAULT_CLIENT)
+		groups_problem_set(the_source.driver->title, bytes_of(k->user), k->why, false);
+	return SOURCE_UNAVAILABLE;
+}
+
+/* ACCOUNT is NULL if the entry has none yet. */
+static enum source_result prepare_account(struct asking *k, enum source_binding binding, const struct account *account)
+{
+	const struct sources_host *h = &the_source.host;
+	struct source_progress *p = k->progress;
+	enum source_inbox inbox = SOURCE_INBOX_EXISTS;
+	enum source_result result = SOURCE_FOUND;
+	bool needs_inbox = false;
+
+	p->awaits_inbox = p->awaits_inbox || (account != NULL && account->state == ACCOUNT_NEW);
+	if (account == NULL || account->state == ACCOUNT_EMPTY) {
+		/* An INBOX may have no account: it is on a Cyrus backend, or has just been created by IMAP. */
+		inbox = h->find_inbox(h->arg, bytes_of(k->user));
+		needs_inbox = inbox == SOURCE_INBOX_MISSING;
+	}
+	if (inbox == SOURCE_INBOX_UNKNOWN)
+		return end_with(k, SOURCE_UNAVAILABLE, "it is not known now whether the user has an INBOX");
+	if (needs_inbox || binding != BINDING_MADE || !source_account_is_current(account, k->entry))
+		result = update_account(k, needs_inbox);
+	if (result == SOURCE_FOUND && p->awaits_inbox &&
+	    (account == NULL || account->state != ACCOUNT_ACTIVE ||
+	     h->find_inbox(h->arg, bytes_of(k->user)) != SOURCE_INBOX_EXISTS))
+		return end_with(k, SOURCE_WAITS, "the home server has not created the INBOX yet");
+	return result;
+}
+
+/* Set K->user from the entry, which is a user. */
+static enum source_result find_account_of_entry(struct asking *k)
+{
+	const struct config *c = the_source.host.config;
+	const bool is_login = k->question == SOURCE_LOGIN, is_kept = accounts_are_kept(k->t);
+	const struct names names = names_of(c, bytes_of(k->entry->name), false);
+	struct account found, *account = &found;
+	const enum source_binding binding = source_account_find(k->t, c, the_source.driver->name, k->entry, account,
+	                                                        k->why);
+
+	if (binding == BINDING_NO_ACCOUNT)
+		account = NULL;
+	k->user = arena_str(&k->state->arena, bytes_of(account == NULL ? k->entry->name : account->name));
+	if (has_special_rights(bytes_of(k->user)))
+		return end_with(k, SOURCE_REFUSED, "the entry has the name of a privileged account");
+	if (binding == BINDING_CONFLICT) {
+		if (renews_entry(k))
+			return SOURCE_WAITS;
+		groups_problem_set(the_source.driver->title, bytes_of(account->id), k->why, false);
+		return is_login ? SOURCE_REFUSED : SOURCE_UNAVAILABLE;
+	}
+	if (has_own_login(k->t, bytes_of(k->user), account))
+		return is_login ? end_with(k, SOURCE_REFUSED, "the entry has the name of a user with a local password")
+		                : SOURCE_FOUND;
+	if (account == NULL && !names_check_new_user(&names, bytes_of(k->user), k->why))
+		return SOURCE_REFUSED;
+	if (is_login && account != NULL && registry_flag(account->record, "disabled"))
+		return end_with(k, SOURCE_REFUSED, "the account is disabled");
+	return k->question == SOURCE_ADDRESS || !is_kept ? SOURCE_FOUND : prepare_account(k, binding, account);
+}
+
+static struct source_progress *progress_of(struct source_state *s, const struct source_query *q)
+{
+	struct buffer key = { 0 };
+	struct source_progress *p;
+
+	source_cache_key(the_source.cache, q, &key);
+	p = map_get(&s->progress, buffer_bytes(&key));
+	if (p == NULL) {
+		p = arena_zalloc(&s->arena, sizeof(*p));
+		(void)map_put(&s->progress, buffer_bytes(&key), p);
+	}
+	buffer_fini(&key);
+	return p;
+}
+
+static enum source_result look_up_entry(struct asking *k)
+{
+	k->progress = progress_of(k->state, &k->query);
+	if (k->progress->lookup == NULL)
+		begin_query(k, 0);
+	switch (source_lookup_result(k->progress->lookup, &k->entry, k->why)) {
+	case LOOKUP_PENDING:
+		return end_with(k, SOURCE_WAITS, "the source has not answered in time");
+	case LOOKUP_FAILED:
+		return SOURCE_UNAVAILABLE;
+	case LOOKUP_DONE:
+		break;
+	}
+	return source_entry_exists(k->entry) ? SOURCE_FOUND : SOURCE_NOT_FOUND;
+}
+
+static enum source_result answer_for_name(struct asking *k, bool checks_password)
+{
+	const struct config *c = the_source.host.config;
+	const bool is_login = k->question == SOURCE_LOGIN;
+	const struct bytes user = is_login ? user_name_short(c, k->query.name) : source_user_of(c, k->query.name);
+	struct account named;
+	const bool has_account = account_by_name(k->t, c, user, &named);
+	const bool is_bound = has_account && source_account_is_bound(&named);
+	enum source_result result;
+
+	if (user.n > 0 && (has_special_rights(user) || has_own_login(k->t, user, has_account ? &named : NULL)))
+		return SOURCE_NOT_FOUND;
+	if (!registry_is_complete())
+		return end_with(k, SOURCE_UNAVAILABLE, "the accounts are not known here yet");
+	if (checks_password && (k->query.password.n == 0 || k->query.password.n > SOURCE_MAX_PASSWORD))
+		return end_with(k, SOURCE_REFUSED, "the password is empty or too long");
+	result = look_up_entry(k);
+	if (result == SOURCE_NOT_FOUND && is_bound)
+		return end_with(k, SOURCE_REFUSED, "the source has no entry of this name any more");
+	/* The source has never had this user, who may log in with a token or through saslauthd. */
+	if (result == SOURCE_UNAVAILABLE && !checks_password && has_account && !is_bound &&
+	    named.state != ACCOUNT_EMPTY)
+		return SOURCE_NOT_FOUND;
+	if (result != SOURCE_FOUND || k->entry->name == NULL || k->entry->only_forwards)
+		return result;
+	if (checks_password && !k->entry->is_password_right)
+		return end_with(k, SOURCE_REFUSED, "wrong name or password");
+	if (is_login && k->entry->is_disabled)
+		return end_with(k, SOURCE_REFUSED, "the user is disabled in the source");
+	return find_account_of_entry(k);
+}
+
+static void wake_asker(void *arg)
+{
+	struct source_asker *asker = arg;
+
+	asker->wake(asker->arg);
+}
+
+/* K->why says what the asker is waiting for. */
+static enum source_result wait_or_give_up(struct source_asker *asker)
+{
+	struct source_state *s = asker->state;
+	const uint64_t waited_ms = (clock_mono_ns() - s->began_ns) / 1000000, pause_ms = 1 + waited_ms / 4;
+
+	if (waited_ms >=
+	    config_number(the_source.host.config, the_source.driver->timeout_key) * 1000 + SOURCE_PATIENCE_MS)
+		return SOURCE_UNAVAILABLE;
+	if (s->timer == NULL)
+		s->timer = timer_new(loop_current(), wake_asker, asker);
+	timer_start(s->timer, pause_ms < SOURCE_MAX_POLL_MS ? pause_ms : SOURCE_MAX_POLL_MS, 0);
+	return SOURCE_WAITS;
+}
+
+static enum source_result ask_the_source(struct source_asker *asker, enum source_question question, struct bytes name,
+                                         const struct bytes *password, struct source_answer *answer_r,
+                                         struct fault *why)
+{
+	struct asking k = { .question = question, .user = "", .why = why };
+	struct buffer canonical = { 0 };
+	enum source_result result;
+
+	if (!sources_are_used() || name.n > SOURCE_MAX_NAME)
+		return SOURCE_NOT_FOUND;
+	if (asker->state == NULL) {
+		asker->state = must_calloc(1, sizeof(*asker->state));
+		asker->state->began_ns = clock_mono_ns();
+	}
+	user_name_canonical(the_source.host.config, name, &canonical);
+	k.state = asker->state;
+	k.query = (struct source_query){ question == SOURCE_LOGIN    ? SUBJECT_USER
+		                         : question == SOURCE_DOMAIN ? SUBJECT_DOMAIN
+		                                                     : SUBJECT_ADDRESS,
+		                         buffer_bytes(&canonical), password == NULL ? BYTES_NONE : *password };
+	k.t = registry_read();
+	result = question == SOURCE_DOMAIN ? look_up_entry(&k) : answer_for_name(&k, password != NULL);
+	if (registry_has_failed(k.t, why))
+		result = SOURCE_UNAVAILABLE;
+	registry_end(&k.t);
+	buffer_fini(&canonical);
+	if (result == SOURCE_FOUND)
+		*answer_r = (struct source_answer){ k.user, (const char *const *)k.entry->targets.at,
+			                            k.entry->targets.count };
+	return result == SOURCE_WAITS ? wait_or_give_up(asker) : result;
 }
 
 enum source_result sources_ask(struct source_asker *asker, enum source_question question, struct bytes name,
                                struct source_answer *answer_r, struct fault *why)
 {
-	(void)asker, (void)question, (void)name, (void)answer_r, (void)why;
-	return SOURCE_NOT_FOUND;
+	return ask_the_source(asker, question, name, NULL, answer_r, why);
 }
 
 enum source_result sources_check_password(struct source_asker *asker, struct bytes name, struct bytes password,
                                           struct source_answer *answer_r, struct fault *why)
 {
-	(void)password;
-	return sources_ask(asker, SOURCE_LOGIN, name, answer_r, why);
+	return ask_the_source(asker, SOURCE_LOGIN, name, &password, answer_r, why);
 }
 
 void sources_end(struct source_asker *asker)
 {
-	(void)asker;
+	struct source_state *s = asker->state;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	if (s == NULL)
+		return;
+	asker->state = NULL;
+	while (map_next(&s->progress, &it, &key, &value)) {
+		struct source_progress *p = value;
+
+		source_cache_release(the_source.cache, p->lookup);
+		source_update_release(&p->update);
+	}
+	map_fini(&s->progress);
+	timer_free(&s->timer);
+	arena_fini(&s->arena);
+	free(s);
+}
+
+bool sources_are_used(void)
+{
+	return the_source.cache != NULL;
+}
+
+/* Each cure of a conflict changes the account. If the conflict remains, the next lookup reports it again. */
+static void forget_conflict(void *title, struct bytes id)
+{
+	if (id.n > 0)
+		groups_problem_clear(title, id);
+}
+
+bool sources_open(const struct sources_host *host, struct fault *why)
+{
+	the_source.host = *host;
+	the_source.driver = source_driver_of(host->config);
+	if (!source_check_config(host->config, why))
+		return false;
+	if (the_source.driver == NULL)
+		return true;
+	registry_watch(ACCOUNT_RECORDS, forget_conflict, (void *)(uintptr_t)the_source.driver->title);
+	the_source.cache = source_cache_open(host->config, why);
+	return the_source.cache != NULL;
+}
+
+void sources_close(void)
+{
+	source_cache_close(&the_source.cache);
 }

@@ -158,7 +158,8 @@ static bool judge_for_server(struct judging *j, struct config_line *l)
 /* A misspelt key must not pass for a server's. EDITS: from the nearest key; imap1_password is near to ldap_password. */
 static bool may_name_server(const char *name, size_t edits)
 {
-	return !begins_with_one_of(name, BYTES_LIT("admin_ etcd_ ldap_ mupdate_ oauth_ proxy_ sasl_ smtp_ tls_")) &&
+	return !begins_with_one_of(name,
+	                           BYTES_LIT("account_ admin_ etcd_ ldap_ mupdate_ oauth_ proxy_ sasl_ smtp_ tls_")) &&
 	       (edits > TYPO_EDITS_MAX || begins_with_one_of(name, BYTES_LIT("imap")));
 }
 

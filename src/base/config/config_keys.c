@@ -187,6 +187,44 @@ const struct config_key config_keys[] = {
 	{ "ldap_member_filter", "BF", CONFIG_STRING, "(member=%D)", 0, 0, NULL,
 	  "Filter for a user's groups; as in ldap_filter, and %D is the user's entry" },
 
+	/* Accounts in LDAP or SQL */
+	{ "account_source", "F", CONFIG_CHOICE, "none", 0, 0, "none ldap postgresql mariadb",
+	  "Where users and addresses are looked up that the cluster and users_file do not have" },
+	{ "account_cache_s", "F", CONFIG_NUMBER, "30", 0, 86400, NULL,
+	  "Seconds for which an answer of account_source is reused, and so an old password still works" },
+	{ "account_source_threads", "F", CONFIG_NUMBER, "4", 2, 256, NULL,
+	  "Threads that query account_source, each with its own connection" },
+	{ "ldap_name_attribute", "F", CONFIG_STRING, "uid", 0, 0, NULL,
+	  "With account_source: ldap, the attribute with the name of the user's account" },
+	{ "ldap_key_attribute", "F", CONFIG_STRING, "entryUUID", 0, 0, NULL,
+	  "Attribute that identifies an entry and never changes; objectGUID in Active Directory" },
+	{ "ldap_address_filter", "F", CONFIG_STRING, "(mail=%u)", 0, 0, NULL,
+	  "Filter for the entry that gets the mail for an address; as in ldap_filter" },
+	{ "ldap_address_attribute", "F", CONFIG_STRING, "mail", 0, 0, NULL, "Attribute with an entry's own addresses" },
+	{ "ldap_forward_attribute", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Attribute with the addresses that get an entry's mail instead" },
+	{ "ldap_display_name_attribute", "F", CONFIG_STRING, "cn", 0, 0, NULL, "Attribute with the user's full name" },
+	{ "ldap_quota_attribute", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Attribute with the user's quota, in bytes or as a size such as 2G" },
+	{ "account_sql_host", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Host of the database, or the path of its socket (for PostgreSQL, of the socket's directory); empty: the local one" },
+	{ "account_sql_port", "F", CONFIG_NUMBER, "0", 0, 65535, NULL, "Port of the database; 0: the standard one" },
+	{ "account_sql_database", "F", CONFIG_STRING, NULL, 0, 0, NULL, "Name of the database" },
+	{ "account_sql_user", "F", CONFIG_STRING, NULL, 0, 0, NULL, "Login at the database" },
+	{ "account_sql_password", "F", CONFIG_STRING, NULL, 0, 0, NULL, "Password of account_sql_user" },
+	{ "account_sql_ca_file", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "CA of the database's certificate; with it, TLS is required and the host name is verified" },
+	{ "account_sql_timeout", "F", CONFIG_NUMBER, "5", 1, 600, "s",
+	  "Seconds allowed for one query, or for connecting" },
+	{ "account_sql_user_query", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Query for the user %u, with the columns name and id, and optionally password, display_name, quota and disabled" },
+	{ "account_sql_alias_query", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Query for the targets of the address %u, in one column" },
+	{ "account_sql_domain_query", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Query that returns a row if the site accepts mail for the domain %d" },
+	{ "account_sql_password_scheme", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Scheme of the hashes that begin with neither {SCHEME} nor $, such as PLAIN-MD5" },
+
 	/* TLS */
 	{ "tls_server_cert", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "Certificate chain, PEM" },
 	{ "tls_server_key", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "Private key, PEM" },
@@ -560,6 +598,8 @@ const char config_keys_of_start[] =
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket expunge_mode "
 	"log_target log_facility log_socket "
+	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "
+	"account_sql_password account_sql_ca_file ldap_key_attribute "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "
 	"ldap_ca_dir ldap_client_cert ldap_client_key ldap_referrals ldap_referral_uri ldap_scope ldap_user_attribute ldap_member_scope "
 	"ldap_base ldap_filter ldap_member_method ldap_member_attribute ldap_member_base ldap_member_filter";

@@ -11,6 +11,7 @@ layer_sources += files(
   'cmd_user_missing.c',
   'cmd_user_passwd.c',
   'cmd_user_set.c',
+  'cmd_user_source.c',
   'last_logins.c',
   'new_users.c',
   'new_users_csv.c',

@@ -119,13 +119,17 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 {
 	const json_t *failed = json_object_get(d->page, "failed_lookups");
 	const bool refuses_logins = health_flag(failed, "refuses_logins");
+	const bool is_about_accounts = strstr(health_string(failed, "source"), "(accounts)") != NULL;
 
 	if (health_number(failed, "count") > 0)
 		health_blame(
 			h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
 			health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
 		                   health_string(failed, "source"), health_string(failed, "why")),
-			refuses_logins
+			is_about_accounts
+				? "The users concerned cannot log in, and their mail is deferred. `roost user lookup NAME` "
+				  "on that host shows what the source answers."
+			: refuses_logins
 				? "Users who are not cached cannot log in. Check ldap_base and the servers in ldap_uri."
 				: "Some users may lack their groups' rights or Sieve lists, or be unable to log in. The daemon's log "
 				  "has the details, in events that begin with \"groups.\".");

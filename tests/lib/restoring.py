@@ -11,9 +11,9 @@ from tools import write_admin_config
 class World:
     """A pair and a server of one member, each with a user; and an administrator's configuration."""
 
-    def __init__(self, sieve=False, **limits):
-        self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
-                        sieve=sieve)
+    def __init__(self, sieve=False, users=("fred", "bob"), partitions=(), **limits):
+        self.m = Murder(users=users, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
+                        sieve=sieve, partitions=partitions)
         self.m.mupdate.start()
         for name in "backenda1", "backendb1", "backenda2":  # the first of a server is its master
             self.m.members[name].start()

@@ -41,7 +41,7 @@ def dump(member):
 def roost(*words, status=0, env=None):
     words = [x for word in words for x in (("-C", word.config) if isinstance(word, Daemon) else (str(word),))]
     r = subprocess.run([ROOST, *words], capture_output=True, text=True, timeout=120, check=False, env=env)
-    assert r.returncode == status, r.stdout + r.stderr
+    assert status in (None, r.returncode), r.stdout + r.stderr
     return r.stdout + r.stderr
 
 

@@ -175,6 +175,9 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 	const bool is_alive = is_known && a.state != ACCOUNT_DELETED;
 	struct bytes inbox = is_alive ? inbox_of_user(id, bytes_of(a.name)) : s->asked_inbox;
 
+	if (s->as.n == 0 && history_holder(s->t, id->config, s->asked_inbox, &holder) &&
+	    strcmp(holder.id, s->account) != 0)
+		return refuse_other_person(s, &holder, why);
 	if (s->as.n > 0)
 		inbox = inbox_of_user(id, owner_of_tree(id, s->as));
 	id->to = s->as.n > 0 ? s->as : replace_top(id, id->from, s->inbox, inbox);
@@ -182,7 +185,7 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 		return true;
 	if (history_holder(s->t, id->config, inbox, &holder)) {
 		note_home(s, &holder);
-		return is_alive || s->as.n > 0 || refuse_other_person(s, &holder, why);
+		return true;
 	}
 	if (!has_inbox_in_backup(s) || !bytes_equal(id->to, inbox))
 		return !is_known || s->as.n > 0 ||

@@ -86,9 +86,10 @@ def test_deleted_user_comes_back(world):
     assert "user.bob.Box is back, with 2 messages\nuser.bob.Box.Sub is back, with 1 messages\n" in w.undelete("user.bob.Box")
     bob = wait_for(lambda: w.at("bob"), "he logs in")
     assert count_of(bob, "Box") == "2"
-    # He is there: another INBOX becomes a folder of his.
+    # The user exists, so another person's INBOX becomes a folder, and only if the operator asks for that.
     other = re.search(r"as (DELETED\.user\.bob\.[0-9A-F]{8})$", w.undelete("user.bob", "--list"), re.M)[1]
-    assert re.match(r"user\.bob is back as user\.bob\.INBOX-deleted-\d{8}T\d{6}Z, with 0 messages\n", w.undelete(other))
+    assert "earlier user called bob" in w.undelete(other, rc=1)
+    assert re.match(r"user\.bob is back as user\.bob\.INBOX-deleted-\d{8}T\d{6}Z, with 0 messages\n", w.undelete(other, "--as", "user.bob"))
 
 
 def test_new_replica_has_what_is_deleted(world):

@@ -247,19 +247,27 @@ static void messages_undeleted(struct client *c, struct submission *sub)
 /* UNDELETE name since uids */
 static enum cmd_step undelete_expunged(struct session *s, struct command *cmd)
 {
-	struct submission *sub = submission_new(&s->client);
-	struct intent_undelete *in = &sub->intent.undelete;
+	struct intent_undelete in = { 0 };
+	struct submission *sub;
+	struct store_view *v;
+	size_t partition;
 	uint64_t since;
 
-	sub->intent.op = INTENT_UNDELETE;
-	in->name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
 	if (!bytes_to_u64(cmd->c.words[ARG_SECOND], INT64_MAX, &since) ||
-	    !undelete_parse_uids(cmd->c.words[ARG_THIRD], &sub->arena, in)) {
-		submission_free(sub);
+	    !undelete_parse_uids(cmd->c.words[ARG_THIRD], &cmd->arena, &in))
 		return answer_bad(cmd, "UNDELETE takes a mailbox, a time and a set of UIDs");
-	}
-	in->since = (int64_t)since;
-	client_submit(&s->client, sub, messages_undeleted);
+	if ((v = session_view(s, cmd)) == NULL)
+		return CMD_DONE;
+	partition = store_view_partition(v, cmd->c.words[ARG_NAME]);
+	store_view_close(&v);
+	if (partition == PARTITION_NONE)
+		return answer_store_result(s, cmd, STORE_NO_MAILBOX);
+	sub = new_own_submission(s, messages_undeleted);
+	in.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
+	in.since = (int64_t)since;
+	(void)undelete_parse_uids(cmd->c.words[ARG_THIRD], &sub->arena, &in); /* the intent may outlive the command */
+	sub->intent = (struct intent){ .op = INTENT_UNDELETE, .undelete = in };
+	backend_submit_to(s->backend, partition, &sub->request);
 	return CMD_WANT_COMMIT;
 }
 

@@ -1,0 +1,105 @@
+"""Deleted folders follow their user, scattered folders are gathered, and a drained server stays empty."""
+import json
+import re
+
+import pytest
+
+import registry
+from imap_commands import must
+from restoring import World, count_of, fill
+from roost import wait_for
+from tools import roost
+
+
+@pytest.fixture(scope="module", name="w")
+def world():
+    w = World(partitions=("two", "three"))
+    w.registry = registry.connect(w.m)
+    wait_for(lambda: w.registry.account("fred") and w.registry.account("bob"), "the users have accounts")
+    yield w
+    w.registry.close()
+    w.m.stop()
+
+
+def tool(w, *words, status=0):
+    return roost(*words, "-C", w.config, status=status)
+
+
+def kept(w, server):
+    """The partition of each deleted mailbox on SERVER, by its former name."""
+    master = next(d for name, d in w.m.members.items() if name.startswith(server) and w.m.is_master(name))
+    c = w.m.raw(master.imap).login("admin")
+    rows = must(c, 'XKEPT "LIST" "DELETED." "" ""')
+    c.close()
+    return dict(re.match(r'\* XKEPT "DELETED\.(.*)\.[0-9A-F]{8}" "(\w+)"', row).groups() for row in rows)
+
+
+def place(w, name):
+    return re.findall(r'"([^"]*)"', w.registry.ok("FIND", name)[0])[1]
+
+
+def test_gather(w):
+    scattered = {"A": "backendb!two", "A/B": "backendb!three", "C": "backenda!two", "D": "backenda!three"}
+    for name, location in scattered.items():
+        must(w.admin, f"CREATE user/fred/{name} {location}")
+        must(w.admin, f"APPEND user/fred/{name} {{14+}}\r\nSubject: a\r\n\r\n")
+    moves = json.loads(tool(w, "user", "gather", "fred", "--json"))["moves"]
+    assert [(m["mailbox"], m["error"]) for m in moves] == [(f"user.fred.{name}", None) for name in ("D", "C", "A.B", "A")]
+    fred = w.at("fred")
+    for name in scattered:
+        assert (place(w, "user.fred." + name.replace("/", ".")), count_of(fred, name)) == (place(w, "user.fred"), "1")
+    assert w.registry.account("fred")["server"] == "backenda"
+    assert tool(w, "user", "gather", "--all") == "all folders are with their INBOX\n"
+    assert "no mailbox user.nobody" in tool(w, "user", "gather", "nobody", status=1)
+
+
+def test_deleted_folders_and_expunged_messages_follow_a_move(w):
+    fred = w.at("fred")
+    fill(fred, "Work", 3)
+    fill(fred, "Old", 2)
+    large = "Subject: large\r\n\r\n" + ("x" * 98 + "\r\n") * 4000
+    for _ in range(6):
+        must(fred, f"APPEND Old {{{len(large)}+}}\r\n{large}")
+    must(fred, "SETACL Old bob lr")
+    identity = must(fred, "STATUS Old (UIDVALIDITY MAILBOXID UIDNEXT SIZE)")
+    for command in "DELETE Old", "SELECT Work", r"STORE 1:2 +FLAGS (\Deleted)", "CLOSE":
+        must(fred, command)
+    tool(w, "user", "move", "fred", "--partition", "two")
+    assert kept(w, "backenda") == {"user.fred.Old": "two"}
+    tool(w, "user", "move", "fred", "backendb!three")
+    assert (kept(w, "backenda"), kept(w, "backendb")) == ({}, {"user.fred.Old": "three"})
+    # XFER leaves the folder behind, and undelete fetches it.
+    must(w.admin, "XFER user/fred backenda!default")
+    assert json.loads(w.undelete("user.fred.Old", "--json")) == {
+        "mailboxes": [{"name": "user.fred.Old", "restored_as": "user.fred.Old", "messages": 8}]}
+    assert (place(w, "user.fred.Old"), kept(w, "backendb")) == ("backenda!default", {})
+    assert count_of(fred, "Old") == "8" and must(fred, "STATUS Old (UIDVALIDITY MAILBOXID UIDNEXT SIZE)") == identity
+    assert "bob lr" in "".join(must(fred, "GETACL Old"))
+    assert [m["uid"] for m in json.loads(w.undelete("user.fred.Work", "--list", "--json"))["messages"]] == [1, 2]
+    assert json.loads(w.undelete("user.fred.Work", "--uid", "2", "--json")) == {
+        "mailbox": "user.fred.Work", "restored": 1, "first_uid": 4, "last_uid": 4, "may_have_more": False}
+    assert "no deleted mailbox" in w.undelete("user.fred.Work", "--folders", rc=1)
+    assert w.undelete("user.fred.Work") == "restored 1 message with the UIDs 5:5\n"
+    assert "no matching expunged message" in w.undelete("user.fred.Work", "--messages", rc=1)
+
+
+def test_drained_server_keeps_nothing_and_gets_nothing(w):
+    must(w.admin, "CREATE user/bob/Spread backendb!two")
+    must(w.admin, "CREATE user/gone backendb")
+    gone = wait_for(lambda: w.registry.account("gone"), "the account exists")
+    tool(w, "user", "delete", "gone")
+    assert "backendb: 1 deleted folders were moved" in tool(w, "server", "drain", "backendb")
+    assert kept(w, "backendb") == {} and place(w, "user.bob.Spread") == place(w, "user.bob")
+    assert "backendb is drained" in tool(w, "status") and "backendb is drained, and is skipped" in tool(w, "rebalance")
+    assert "roost server undrain backendb" in tool(w, "user", "move", "fred", "backendb", status=1)
+    assert "no other server" in tool(w, "server", "drain", "backenda", status=1)
+    for name in "user/new", "shared":
+        assert "is drained" in w.admin.cmd(f"CREATE {name} backendb")[1]
+    for i in range(8):
+        must(w.admin, f"CREATE news{i}")
+        assert place(w, f"news{i}").startswith("backenda!")
+    assert w.undelete("user.gone") == "user.gone is back, with 0 messages\n"
+    assert place(w, "user.gone").startswith("backenda!") and w.registry.account("gone")["id"] == gone["id"]
+    tool(w, "server", "undrain", "backendb")
+    assert [s["drained"] for s in json.loads(tool(w, "status", "--json"))["servers"]] == [False, False]
+    must(w.admin, "CREATE shared backendb")

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base64.h"
+#include "registry.h"
 #include "user_name.h"
 #include "utf8.h"
 
@@ -13,6 +14,16 @@
 const char *account_login_hash(struct registry_txn *t, const struct account *a)
 {
 	return registry_text(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "hash");
+}
+
+bool account_name_has_login(const struct config *config, struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool has = account_by_name(t, config, name, &a) && account_login_hash(t, &a)[0] != '\0';
+
+	registry_end(&t);
+	return has;
 }
 
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash)

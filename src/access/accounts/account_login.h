@@ -13,6 +13,8 @@
 
 /* The password hash, which belongs to T; empty if the cluster has no password for A. */
 const char *account_login_hash(struct registry_txn *t, const struct account *a);
+/* Whether this daemon's copy of the registry has a password for the user NAME. */
+bool account_name_has_login(const struct config *config, struct bytes name);
 /* HASH is a result of password_hash_make() or password_hash_import(). It also clears `held`. */
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "acl.h"
+#include "account_login.h"
 #include "fe_lmtp.h"
 #include "missing.h"
 #include "names.h"
@@ -24,7 +25,8 @@ static bool may_have_inbox(struct frontend *fe, struct bytes user)
 	       !(locations_master(fe->locations, server, SERVICE_LMTP, address, &epoch) && epoch > 0) &&
 	       !auth_is_any_admin(cfg, user) && user_name_check_unreserved(cfg, user, NULL) &&
 	       !auth_is_proxy(cfg, user) &&
-	       (user_name_is_listed(cfg, "autocreate_users", user) || users_lookup(fe->users, user, &ignored));
+	       (user_name_is_listed(cfg, "autocreate_users", user) || users_lookup(fe->users, user, &ignored) ||
+	        account_name_has_login(cfg, user));
 }
 
 /* The scripts are on the server of USER's INBOX. If that is not PLACE, the place of the folder NAME, it takes its

@@ -1,6 +1,7 @@
 /* autocreate.c - which mailboxes, and with which special uses and subscriptions; mailbox_op.c makes them. */
 #include "autocreate.h"
 
+#include "account_login.h"
 #include "acl.h"
 #include "log.h"
 #include "mail_call.h"
@@ -110,7 +111,7 @@ static bool is_somebody(const struct mail_server *s, struct bytes user)
 {
 	struct users_key ignored;
 
-	return user_name_is_listed(s->cfg, "autocreate_users", user) ||
+	return user_name_is_listed(s->cfg, "autocreate_users", user) || account_name_has_login(s->cfg, user) ||
 	       (s->users != NULL && users_lookup(s->users, user, &ignored));
 }
 

@@ -3,5 +3,6 @@ unit_tests = {
   'grants': ['store', 'index'],
   'groups_cache': ['imap', 'groups'],
   'login': ['login'],
+  'password_hash': ['login'],
   'token': ['auth'],
 }

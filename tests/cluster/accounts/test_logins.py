@@ -1,0 +1,237 @@
+"""Logins in the cluster, at two frontends that have their own copies of users_file."""
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from login import Client
+from roost import PASSWORD, ROOST, Daemon, Murder, free_port, processor_time, wait_for
+from saslauthd import Fake
+from tools import write_admin_config
+
+FILE_USERS = ["fred", "gina", "ruth", "dora", "abby", "otto", "olga"]
+BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"  # of "U*U"
+ARGON2 = "{ARGON2I}$argon2i$v=19$m=256,t=2,p=2$c29tZXNhbHQ$T/XOJ2mh1/TIpJHfCdQan76Q5esCFVoT5MAeIM1Oq2E"  # of "password"
+SLOW = "$argon2id$v=19$m=65536,t=2,p=1$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8ArZWb2GRPPc"  # of "password"
+PROTOCOLS = "imap", "pop3", "sieve"
+
+
+def start_cluster():
+    m = Murder(users=FILE_USERS, sieve=True, limits={"autocreate_post": "yes"}).start()
+    m.saslauthd = Fake(m.dir + "/mux")
+    m.cli = m.dir + "/admin.conf"
+    write_admin_config(m.cli, m.mupdate_port)
+    common = {"log_level": "info", "autocreate_post": "yes"}
+    m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users1")})
+    m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users2"), "sasl_pwcheck_method": "saslauthd",
+                    "sasl_saslauthd_path": m.saslauthd.path})
+    for name in FILE_USERS:
+        m.create_user(name)
+    for name in FILE_USERS:
+        wait_for(lambda: user(m, "app-password", "list", name, status=None).returncode == 0, "the user has an account")
+    return m
+
+
+def user(m, *words, text="", at=None, status=0):
+    """`roost user WORDS` with the configuration of the daemon AT, or with one that has no users_file."""
+    done = subprocess.run([ROOST, "user", *words, "-C", at.config if at else m.cli], input=text + "\n", capture_output=True, text=True,
+                          timeout=90, check=False)
+    assert status in (None, done.returncode), done.stdout + done.stderr
+    return done
+
+
+def connect(m, at, protocol="imap"):
+    return contextlib.closing(Client(m, protocol, port=getattr(at, protocol)))
+
+
+def log_in(m, at, name, password=PASSWORD, protocol="imap"):
+    with connect(m, at, protocol) as c:
+        return c.login(name, password)
+
+
+def scram(m, at, name, password):
+    with connect(m, at) as c:
+        return c.scram(name, password)[0]
+
+
+def results(m, name, password=PASSWORD):
+    return {log_in(m, f, name, password) for f in m.frontends}
+
+
+def expect(m, name, password, result):
+    wait_for(lambda: results(m, name, password) == {result}, f"{name} gets {result} at all frontends")
+
+
+def import_lines(m, lines, *options, status=0):
+    path = pathlib.Path(m.dir, "import")
+    path.write_text("".join(line.rstrip("\n") + "\n" for line in lines))
+    return json.loads(user(m, "import-logins", str(path), "--json", *options, at=m.frontends[0], status=status).stdout)
+
+
+def file_lines(m, *names):
+    return [line for line in pathlib.Path(m.users).read_text().splitlines() if line.split(":")[0] in names]
+
+
+def rcpt(m, name):
+    with connect(m, m.frontends[0], "lmtp") as c:
+        c.raw.send(f"MAIL FROM:<a@example.org>\r\nRCPT TO:<{name}>\r\n")
+        c.line()
+        return c.line()[:3]
+
+
+def test_a_password_in_the_file_changes_at_one_frontend_only(m):
+    one, two = m.frontends
+    said = user(m, "passwd", "fred", text="new", at=one).stderr
+    assert "keep the old password" in said and "import-logins" in said
+    wait_for(lambda: log_in(m, one, "fred", "new") == "ok", "the file is read again")
+    assert log_in(m, two, "fred") == "ok"
+
+
+def test_a_password_in_the_cluster_holds_everywhere(m):
+    counts = import_lines(m, file_lines(m, "gina", "admin", "frontend", "backenda"))
+    assert counts == {"problems": [], "imported": 1, "kept": 0, "privileged": 3, "failed": 0}
+    assert results(m, "gina") == {"ok"}
+    assert "in the cluster" in user(m, "passwd", "GINA", text="new", at=m.frontends[0]).stderr
+    expect(m, "gina", PASSWORD, "no")
+    assert import_lines(m, file_lines(m, "gina"))["kept"] == 1
+    assert "overrides" in user(m, "del", "gina", at=m.frontends[1]).stderr
+    for at in *m.frontends, m.first:
+        assert scram(m, at, "gina", "new") == "ok" and scram(m, at, "gina", PASSWORD) == "no"
+        for protocol in PROTOCOLS:
+            assert [log_in(m, at, "gina", p, protocol) for p in ("new", PASSWORD, "right")] == ["ok", "no", "no"]
+    with contextlib.closing(Client(m, "mupdate")) as c:
+        assert c.login("gina", "new") == "no"
+
+
+def test_an_open_scram_exchange_does_not_outlive_the_password(m):
+    user(m, "passwd", "otto", text="old")
+    expect(m, "otto", "old", "ok")
+    with connect(m, m.frontends[0]) as c:
+        send = c.send
+
+        def change_and_send(data):
+            c.send = send
+            user(m, "passwd", "otto", text="new")
+            expect(m, "otto", "new", "ok")
+            send(data)
+        c.send = change_and_send
+        assert c.scram("otto", "old")[0] == "no"
+
+
+def test_a_passwd_file_of_dovecot(m):
+    report = import_lines(m, ["# a comment", f"bea:{BCRYPT}:1000:1000::/home/bea::userdb_quota_rule=*:storage=1G", f"ari:{ARGON2}", "pat:{PLAIN}hunter2",
+                              "bad:$6$hunter2", f"off:{BCRYPT}::::::nologin", f"twin:{BCRYPT}", f"Twin:{BCRYPT}", f"anyone:{BCRYPT}", "hunter2"], status=1)
+    assert report["imported"] == 3 and [p["line"] for p in report["problems"]] == [5, 6, 7, 8, 9, 10]
+    assert "hunter2" not in str(report)
+    for name, password in ("bea", "U*U"), ("ari", "password"), ("pat", "hunter2"):
+        expect(m, name, password, "ok")
+        assert results(m, name, "wrong") == {"no"}
+        assert scram(m, m.frontends[0], name, password) == ("ok" if name == "pat" else "no")
+    assert results(m, "off", "U*U") == results(m, "twin", "U*U") == {"no"}
+    assert not any(b"hunter2" in f.read_bytes() for f in pathlib.Path(m.dir, "mupdate").glob("registry*/data.mdb"))
+    assert (rcpt(m, "bea"), rcpt(m, "bad")) == ("250", "550")
+
+
+def test_a_slow_hash_is_computed_once(m):
+    def cost(password, result):
+        before = processor_time(m.frontends[0])
+        assert log_in(m, m.frontends[0], "sal", password) == result
+        return processor_time(m.frontends[0]) - before
+    import_lines(m, ["sal:" + SLOW])
+    expect(m, "sal", "password", "ok")
+    assert min(cost("password", "ok") for _ in range(3)) * 3 < cost("wrong", "no")
+    assert "too expensive" in user(m, "passwd", "sal", "--hash", text=BCRYPT.replace("$05$", "$31$"), status=1).stderr
+    user(m, "passwd", "sal", "--hash", text=BCRYPT)
+    expect(m, "sal", "U*U", "ok")
+    assert results(m, "sal", "password") == {"no"}
+
+
+def test_the_cluster_cannot_open_or_lock_a_privileged_name(m):
+    pathlib.Path(m.dir, "special").write_text(f"frontend:{BCRYPT}\n")
+    assert user(m, "import-logins", m.dir + "/special").stdout.startswith("1 imported"), "admin.conf does not list that name"
+    user(m, "disable", "frontend")
+    assert results(m, "frontend", "U*U") == {"no"} and results(m, "frontend") == {"ok"}
+    assert "special rights" in user(m, "disable", "admin", status=1).stderr
+
+
+def test_a_login_follows_a_rename_and_ends_with_its_account(m):
+    import_lines(m, file_lines(m, "ruth"))
+    phone = user(m, "app-password", "add", "ruth", "phone").stdout.strip()
+    user(m, "rename", "ruth", "rita")
+    for password in PASSWORD, phone:
+        expect(m, "rita", password, "ok")
+        assert results(m, "ruth", password) == {"no"}
+    user(m, "delete", "rita")
+    expect(m, "rita", PASSWORD, "no")
+    for name in "ruth", "rita":
+        m.create_user(name)
+        wait_for(lambda: user(m, "app-password", "list", name, status=None).returncode == 0, "the name has a new account")
+    assert import_lines(m, file_lines(m, "ruth"))["imported"] == 0
+    for name in "ruth", "rita":
+        assert results(m, name) == results(m, name, phone) == {"no"}
+        assert scram(m, m.frontends[0], name, PASSWORD) == "no"
+
+
+@pytest.mark.parametrize("name, password", [("dora", PASSWORD), ("sam", "right")], ids=["file", "saslauthd"])
+def test_a_disabled_user_receives_mail_and_cannot_log_in(m, name, password):
+    def act_as(admin):
+        with connect(m, at) as c:
+            return c.auth("PLAIN", f"{name}\0{admin}\0{PASSWORD}".encode())[0]
+    at = m.frontends[1]
+    if name not in FILE_USERS:
+        m.create_user(name)
+    with connect(m, at) as c:
+        assert c.login(name, password) == "ok"
+        assert [s["user"] for s in json.loads(user(m, "disable", name, "--json").stdout)["sessions"]] == [name]
+        assert c.line().startswith("* BYE")
+    wait_for(lambda: log_in(m, at, name, password) == "no", "the account is disabled")
+    assert {log_in(m, at, name, password, p) for p in PROTOCOLS} == {scram(m, at, name, password)} == {"no"}
+    assert (act_as("admin"), act_as("frontend"), rcpt(m, name)) == ("ok", "no", "250")
+    user(m, "enable", name)
+    wait_for(lambda: log_in(m, at, name, password) == "ok", "the account is enabled")
+
+
+def test_application_passwords(m):
+    at = m.frontends[0]
+    phone = user(m, "app-password", "add", "abby", "my phone", "--protocols", "pop3,IMAP").stdout.strip()
+    expect(m, "abby", phone, "ok")
+    assert [log_in(m, at, "abby", phone, p) for p in PROTOCOLS] == ["ok", "ok", "no"]
+    assert results(m, "abby") == {"ok"} and results(m, "fred", phone) == {"no"}
+    listed = json.loads(user(m, "app-password", "list", "abby", "--json").stdout)["app_passwords"]
+    assert [(p["name"], p["protocols"]) for p in listed] == [("my phone", "imap pop3")]
+    wait_for(lambda: re.search(r'accepted .*protocol=pop .*address=127.0.0.1 user=abby mechanism=PLAIN source=cluster app_password="my phone"', at.text()),
+             "the login is logged")
+    assert phone not in at.text() and not re.search(r"attempt.accepted .*user=abby", m.first.text())
+    for words, status in ((("add", "abby", "my phone"), 1), (("add", "abby", "a\x1bb"), 1), (("add", "nobody", "x"), 1), (("revoke", "abby", "other"), 1),
+                          (("add", "abby", "x", "--protocols", "imap,ftp"), 2), (("add", "abby", "x", "--json"), 2), (("add", "abby"), 2)):
+        assert user(m, "app-password", *words, status=status).stdout == ""
+    user(m, "app-password", "revoke", "abby", "my phone")
+    expect(m, "abby", phone, "no")
+
+
+def test_while_the_directory_is_down(m):
+    one = m.frontends[0]
+    user(m, "passwd", "olga", text="cluster")
+    expect(m, "olga", "cluster", "ok")
+    m.mupdate.stop()
+    one.stop()
+    one.start()
+    new = Daemon(m.dir, "frontend", "frontend3", {key: value for key, value in one.values.items() if not key.endswith("_listen")})
+    new.imap = free_port()
+    new.values.update(member="frontend3", configdirectory=m.dir + "/frontend3", imap_listen=f"127.0.0.1:{new.imap}")
+    m.frontends.append(new.start())
+    try:
+        wait_for(lambda: log_in(m, one, "olga", "cluster") == "ok", "the restarted frontend uses its copy")
+        wait_for(lambda: log_in(m, new, "unknown") == "busy", "a frontend without a copy cannot tell")
+        assert scram(m, new, "unknown", PASSWORD) == "busy" and log_in(m, one, "unknown") == "no"
+        assert "nothing was changed" in user(m, "passwd", "olga", text="lost", at=one, status=1).stderr
+        assert "did not answer" in user(m, "passwd", "fred", text="offline", at=one).stderr
+        wait_for(lambda: log_in(m, one, "fred", "offline") == "ok", "the file is read again")
+    finally:
+        m.mupdate.start()
+    expect(m, "olga", "cluster", "ok")
+    assert m.frontends.pop().stop() == 0

@@ -1,0 +1,229 @@
+/* test_password_hash.c - password hashes against published vectors and against Dovecot's output, and their limits. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "app_password.h"
+#include "login_cache.h"
+#include "password_hash.h"
+
+#define RESULT_43 "5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5"
+#define RESULT_53 "CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
+#define ARGON2_END "$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8ArZWb2GRPPc"
+
+static void expect_password(const char *hash, const char *password)
+{
+	struct fault why = { 0 };
+
+	if (password_hash_verify(bytes_of(hash), bytes_of(password), &why) != PASSWORD_RIGHT)
+		fail_msg("%s: %s", hash, why.what);
+	assert_int_equal(password_hash_verify(bytes_of(hash), BYTES_LIT("wrong"), &why), PASSWORD_WRONG);
+	assert_int_equal(password_hash_verify(bytes_of(hash), BYTES_NONE, &why), PASSWORD_WRONG);
+}
+
+static void published_vectors_match(void **state)
+{
+	/* Ulrich Drepper's specification of SHA-crypt */
+	expect_password("$5$saltstring$5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5", "Hello world!");
+	expect_password(
+		"$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1",
+		"Hello world!");
+	expect_password("$5$rounds=10000$saltstringsaltst$3xv.VbSHBb41AL9AvLeujZkZRBAwqFMz2.opqey6IcA", "Hello world!");
+	/* glibc's tests */
+	expect_password("$1$saltstri$YMyguxXMBpd2TEZ.vS/3q1", "Hello world!");
+	/* Openwall's crypt_blowfish and yescrypt */
+	expect_password("$2a$05$" RESULT_53, "U*U");
+	expect_password("$y$j9T$LdJMENpBABJJ3hIHjB1Bi.$iofk68xbXBoXKsxTyMBCh2qkQuzQZ2Zik521F9TsTq6", "pleaseletmein");
+	/* The reference implementation of Argon2 */
+	expect_password("$argon2id$v=19$m=256,t=2,p=1$c29tZXNhbHQ$nf65EOgLrQMR/uIPnA4rEsF5h7TKyQwu9U1bMCHGi/4",
+	                "password");
+	expect_password("$argon2i$v=19$m=256,t=2,p=2$c29tZXNhbHQ$T/XOJ2mh1/TIpJHfCdQan76Q5esCFVoT5MAeIM1Oq2E",
+	                "password");
+	expect_password("$argon2i$m=256,t=2,p=1$c29tZXNhbHQ$/U3YPXYsSb3q9XxHvc0MLxur+GP960kN9j7emXX8zwY", "password");
+	/* RFC 7677, RFC 6070, RFC 1321 and FIPS 180 */
+	expect_password(
+		"SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=",
+		"pencil");
+	expect_password("{PBKDF2}$1$salt$4096$4b007901b765489abead49d926f721d065a429c1", "password");
+	expect_password("{MD5}900150983cd24fb0d6963f7d28e17f72", "abc");
+	expect_password("{sha}a9993e364706816aba3e25717850c26c9cd0d89d", "abc");
+}
+
+static void hashes_of_dovecot_match(void **state)
+{
+	/* From `doveadm pw -s SCHEME` of Dovecot 2.3.19. */
+	/* clang-format off */
+	static const char *const hashes[] = {
+		"{CRYPT}$2y$05$8oC8Whr8A1S3uP6pTvktGedsOwcOK7NmQTA996l2O5l9vCDLPsvGe",
+		"{DES-CRYPT}VUEdxhbVm7tOk",
+		"{MD5-CRYPT}$1$k8lKYezr$lq.sEr33S2kUNr2NddmGZ.",
+		"{MD5}$1$0aN0kud0$bui/i5q6.4bydIuqk.eRf0",
+		"{SHA256-CRYPT}$5$T38ZYC/vpLtnYLNT$NUOZTFWkfGWnXxsnvqf2Cbg6HdC2JRm.RVJ8o0DFeI9",
+		"{SHA512-CRYPT}$6$9qJpivoICKJvMSjR$fs9meWxyXcwP0o.JzYuOzCKUzUF9DTFw36mUcGHOw6rYsKX/V3LA.OBVEg146Ahm527nsP4iLIpx4.eB7lCO10",
+		"{BLF-CRYPT}$2y$05$ZPqjYzcVeRRlCGPIcuArseKazJX3RmsXkIvz9UfEMLyajToJ.O4H.",
+		"{ARGON2I}$argon2i$v=19$m=32768,t=4,p=1$HaS9Mg0sAVDL73azan5Yag$DjXIJNi+6EezvqckMA0NCW07nTuwnswCKJkU9B3mWGQ",
+		"{ARGON2ID}$argon2id$v=19$m=65536,t=3,p=1$VWoSByxXfj/GV/vX5TRHFQ$sf+LshulI98cIXZ9dQBQ79HjPXbKd968VSjr6jrh37c",
+		"{SCRAM-SHA-256}4096,ObEwfrT1j5Ih70GC/EiSYA==,j9Cy6Cji+JyDQ4VAMV6L5MFXavhNin1kjLZZBwUGq7I=,B0Ccvm1XWNcfFnL7JYcKhNdIrjaQKewUwMRUtMnRHnU=",
+		"{PBKDF2}$1$nZtw.tVCyS0y4mAF$5000$22f445b250a236ce83fdc8a3e5977d612ad629dc",
+		"{PLAIN-MD5}33e1b232a4e6fa0028a6670753749a17",
+		"{LDAP-MD5}M+GyMqTm+gAopmcHU3SaFw==",
+		"{SMD5}BJco6e37TPY6rgMUL2cCnNFN8Go=",
+		"{SHA}/vNB+F2HQ559kaLUZbmHHvZrXpg=",
+		"{SHA1}/vNB+F2HQ559kaLUZbmHHvZrXpg=",
+		"{SHA256}HsHCa1DV08WNlYMYGvgHZlX+AHVr9yhZQLo2cPmfy6A=",
+		"{SHA512}lcia3d5QY1fsXv0O5BrCQe/W+xAJp2gMFQHqgXA0K4y/Dy2Ti1YpVJDxnx/F+ijQmxWE6qCcmmsvd3YjKZzVIQ==",
+		"{SSHA}+g1EIFt7Px248kh8dC/UyP35YZ0slp21",
+		"{SSHA256}J0T+3NSyPgOkIvKMZjtyKHB/no+KtjiRyICEx/BnFYper5ys",
+		"{SSHA512}CuzZQnS1nZQRBS36i1OIb4AnbAJys699w8nRaDRr6+3iIMgeSC47V4u/H/xFV47+DRrVQtM6Ovkl1vLPaYvO0FdxW0k=",
+		"{SSHA.HEX}05217aab19159adeb1102cf73f39511960bac765fc7869a8",
+		"{SHA256.HEX}1ec1c26b50d5d3c58d9583181af8076655fe00756bf7285940ba3670f99fcba0",
+		"{PLAIN-MD5.B64}M+GyMqTm+gAopmcHU3SaFw==",
+		"{BLF-CRYPT.B64}JDJ5JDA1JGF5eU9acDZuelVzNVJzdThSZUczS3V0M3dhZnJFdi8xL3Rvc3hwaTlxcmJST1FSclVPLzRT",
+		"{PLAIN}s3cret",
+		"{PLAIN.B64}czNjcmV0",
+		"{CLEARTEXT}s3cret",
+	};
+	/* clang-format on */
+
+	for (size_t i = 0; i < sizeof(hashes) / sizeof(hashes[0]); i++)
+		expect_password(hashes[i], "s3cret");
+}
+
+static void expect_refusal(const char *hash, enum fault_kind kind)
+{
+	struct buffer stored = { 0 };
+	struct fault why = { 0 };
+
+	if (password_hash_import(bytes_of(hash), &stored, &why) || why.kind != kind)
+		fail_msg("%s: %s", hash, why.what);
+	assert_int_equal(stored.n, 0);
+	assert_null(strstr(why.what, "hunter2"));
+	assert_int_equal(password_hash_verify(bytes_of(hash), BYTES_LIT("hunter2"), &why), PASSWORD_UNCHECKED);
+}
+
+static void malformed_hashes_are_refused(void **state)
+{
+	static const char *const hashes[] = {
+		"",
+		"hunter2",
+		"hunter2hunter",
+		"{hunter2}",
+		"{PLAIN}",
+		"{PLAIN",
+		"{PLAIN.ROT13}hunter2",
+		"{PLAIN.HEX}6100",
+		"{CRYPT}",
+		"{CRYPT}*",
+		"{CRYPT}!$1$saltstri$YMyguxXMBpd2TEZ.vS/3q1",
+		"$",
+		"$6$",
+		"$6$salt$",
+		"$5$rounds=10$salt$" RESULT_43,
+		"$5$a:b$" RESULT_43,
+		"$2a$03$" RESULT_53,
+		"$2a$05$" RESULT_43,
+		"$7$CU..../....salt$" RESULT_43,
+		"$y$j9T/.$salt$" RESULT_43,
+		"$argon2d$v=19$m=256,t=2,p=1" ARGON2_END,
+		"$argon2id$v=19$m=256,t=0,p=1" ARGON2_END,
+		"$argon2id$v=19$m=256,t=2,p=1$c29tZXNhbHQ$",
+		"{ARGON2I}$5$salt$" RESULT_43,
+		"{SHA256}aHVudGVyMg==",
+		"{SSHA}qZk+NkcGgWq6PiVxeFDCbJzQ2J0=",
+		"{PBKDF2}$1$salt$4096$4b00",
+		"{SCRAM-SHA-256}4096,c2FsdA==,,",
+		"{CRAM-MD5}00",
+	};
+
+	for (size_t i = 0; i < sizeof(hashes) / sizeof(hashes[0]); i++)
+		expect_refusal(hashes[i], FAULT_CLIENT);
+}
+
+static void expensive_hashes_are_refused(void **state)
+{
+	char huge[PASSWORD_HASH_MAX + 2] = "{PLAIN}";
+
+	expect_refusal("$5$rounds=1000001$salt$" RESULT_43, FAULT_LIMIT);
+	expect_refusal("$2b$15$" RESULT_53, FAULT_LIMIT);
+	expect_refusal("$y$jET$salt$" RESULT_43, FAULT_LIMIT);
+	expect_refusal("$argon2id$v=19$m=262145,t=1,p=1" ARGON2_END, FAULT_LIMIT);
+	expect_refusal("{CRYPT}$argon2id$v=19$m=65536,t=17,p=1" ARGON2_END, FAULT_LIMIT);
+	expect_refusal("$argon2id$v=19$m=65536,t=1,p=17" ARGON2_END, FAULT_LIMIT);
+	expect_refusal("{PBKDF2}$1$salt$1000001$4b007901b765489abead49d926f721d065a429c1", FAULT_LIMIT);
+	memset(huge + 7, 'x', sizeof(huge) - 8);
+	expect_refusal(huge, FAULT_LIMIT);
+	assert_true(password_hash_check(BYTES_LIT("$2b$14$" RESULT_53), NULL));
+	assert_true(password_hash_check(BYTES_LIT("$y$jDT$salt$" RESULT_43), NULL));
+	assert_true(password_hash_check(BYTES_LIT("$argon2id$v=19$m=262144,t=4,p=16" ARGON2_END), NULL));
+}
+
+static void only_plain_text_is_converted(void **state)
+{
+	struct buffer stored = { 0 };
+	struct users_key key;
+
+	assert_true(password_hash_import(BYTES_LIT("$2a$05$" RESULT_53), &stored, NULL));
+	assert_true(bytes_equal_str(buffer_bytes(&stored), "$2a$05$" RESULT_53));
+	assert_false(password_hash_scram_key(buffer_bytes(&stored), &key));
+	buffer_clear(&stored);
+	assert_true(password_hash_import(BYTES_LIT("{PLAIN}hunter2"), &stored, NULL));
+	assert_true(password_hash_scram_key(buffer_bytes(&stored), &key));
+	assert_int_equal(key.iterations, USERS_ITERATIONS);
+	buffer_add_u8(&stored, '\0');
+	expect_password((const char *)stored.p, "hunter2");
+	buffer_fini(&stored);
+}
+
+static void a_nul_does_not_end_a_password(void **state)
+{
+	assert_int_equal(password_hash_verify(BYTES_LIT("$2a$05$" RESULT_53), BYTES_LIT("U*U\0x"), NULL),
+	                 PASSWORD_WRONG);
+}
+
+static void application_passwords_are_random(void **state)
+{
+	char one[APP_PASSWORD_LENGTH + 1], two[APP_PASSWORD_LENGTH + 1];
+	struct buffer hash = { 0 };
+
+	app_password_make(one);
+	app_password_make(two);
+	assert_string_not_equal(one, two);
+	assert_false(app_password_hash(BYTES_LIT("hunter2"), &hash));
+	assert_true(app_password_hash(bytes_of(one), &hash));
+	buffer_add_u8(&hash, '\0');
+	expect_password((const char *)hash.p, one);
+	buffer_fini(&hash);
+}
+
+static void the_cache_binds_a_password_to_its_hash(void **state)
+{
+	struct login_cache *cache = login_cache_new();
+
+	assert_false(login_cache_has(cache, BYTES_LIT("hash"), BYTES_LIT("password")));
+	login_cache_add(cache, BYTES_LIT("hash"), BYTES_LIT("password"));
+	assert_true(login_cache_has(cache, BYTES_LIT("hash"), BYTES_LIT("password")));
+	assert_false(login_cache_has(cache, BYTES_LIT("new hash"), BYTES_LIT("password")));
+	assert_false(login_cache_has(cache, BYTES_LIT("hash"), BYTES_LIT("other")));
+	assert_false(login_cache_has(cache, BYTES_LIT("hashp"), BYTES_LIT("assword")));
+	login_cache_free(&cache);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(published_vectors_match),
+		cmocka_unit_test(hashes_of_dovecot_match),
+		cmocka_unit_test(malformed_hashes_are_refused),
+		cmocka_unit_test(expensive_hashes_are_refused),
+		cmocka_unit_test(only_plain_text_is_converted),
+		cmocka_unit_test(a_nul_does_not_end_a_password),
+		cmocka_unit_test(application_passwords_are_random),
+		cmocka_unit_test(the_cache_binds_a_password_to_its_hash),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -96,6 +96,12 @@ bool auth_is_privileged(const struct config *c, struct bytes name)
 	return auth_is_any_admin(c, name) || auth_is_daemon(c, name) || user_name_is_listed(c, "lmtp_admins", name);
 }
 
+bool auth_only_administers_domain(const struct config *c, struct bytes name)
+{
+	return auth_is_any_admin(c, name) && !auth_is_admin(c, name) && !auth_is_daemon(c, name) &&
+	       !user_name_is_listed(c, "lmtp_admins", name) && !user_name_is_listed(c, "submitservers", name);
+}
+
 /* The lists that give an account special rights. */
 static const char *const account_lists[] = { "admins", "lmtp_admins", "proxyservers", "servers", "submitservers" };
 #define ACCOUNT_LISTS (sizeof(account_lists) / sizeof(account_lists[0]))

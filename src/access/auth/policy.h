@@ -37,6 +37,8 @@ bool auth_is_proxy(const struct config *c, struct bytes name);
 bool auth_is_daemon(const struct config *c, struct bytes name);
 /* Whether NAME is a daemon's, an administrator's or an MTA's, for whom no issuer's word is taken. */
 bool auth_is_privileged(const struct config *c, struct bytes name);
+/* Whether NAME is one of `admins` for its own domain, and has no other special right. */
+bool auth_only_administers_domain(const struct config *c, struct bytes name);
 /* Whether a list of accounts gives special rights to NAME's user, but only under the other form of the name: with the
  * default domain if NAME has none, or the reverse. */
 bool auth_is_listed_in_other_form(const struct config *c, struct bytes name);

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "log.h"
 #include "login_cache.h"
 #include "login_cluster.h"
 #include "login_private.h"
@@ -285,6 +286,12 @@ static enum check_result check_unknown_user(struct login *l, const struct sasl_q
 
 	if (login_cluster_applies(l, q->name) && !login_cluster_check_complete(why))
 		return CHECK_UNAVAILABLE;
+	if (l->service->is_for_people && !login_cluster_applies(l, q->name) &&
+	    login_cluster_has_password(l->service, q->name))
+		log_event(
+			LOG_WARNING, "login.cluster.ignored", LOG_BYTES("user", q->name),
+			LOG_STR("why",
+		                "this name has special rights, so it needs a line in users_file: run `roost user add`"));
 	login_cluster_decoy(l, q->name, &decoy);
 	result = ask_hasher(l, verify_decoy, q, buffer_bytes(&decoy), why);
 	login_wipe(&decoy);

@@ -19,7 +19,9 @@ _Static_assert(LOGIN_APP_NAME_MAX == APP_PASSWORD_NAME_MAX, "a proof holds the n
 
 bool login_cluster_applies(const struct login *l, struct bytes name)
 {
-	return l->service->is_for_people && !login_is_special(l->service, name);
+	const struct login_service *s = l->service;
+
+	return s->is_for_people && (!login_is_special(s, name) || auth_only_administers_domain(s->config, name));
 }
 
 bool login_cluster_check_complete(struct fault *why)

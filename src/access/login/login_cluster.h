@@ -1,5 +1,5 @@
-/* login_cluster.h - what the registry says about a login. It never applies to names with special rights, so that no
- * record can open or lock them. All on the login's loop. */
+/* login_cluster.h - what the registry says about a login. It never applies to names with rights beyond one domain, so
+ * that no record can open or lock them. All on the login's loop. */
 #ifndef ROOST_LOGIN_LOGIN_CLUSTER_H
 #define ROOST_LOGIN_LOGIN_CLUSTER_H
 

@@ -95,7 +95,7 @@ const struct cli_command roost_user = {
 	               "change only the account in `users_file`.",
 	.example = "roost user create fred\n"
 	           "roost user move fred backendb",
-	.manual = "users.md migration.md reference/cyrus.md",
+	.manual = "users.md authentication.md migration.md reference/cyrus.md",
 };
 
 const struct cli_command roost_user_add = {

@@ -228,7 +228,6 @@ const struct cli_command roost_user_disable = {
 	.description = "Refuses the user's logins with any password, token or certificate, and ends and lists their "
 	               "sessions. Administrators can still act as the user.",
 	.example = "roost user disable fred",
-	.manual = "authentication.md",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_disable,
@@ -240,7 +239,6 @@ const struct cli_command roost_user_enable = {
 	.operands = "NAME",
 	.description = "Undoes `roost user disable`. It also confirms a login that was restored from a backup.",
 	.example = "roost user enable fred",
-	.manual = "authentication.md",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_enable,
@@ -250,14 +248,13 @@ const struct cli_command roost_user_app_password = {
 	.name = "user app-password",
 	.summary = "Add, list or revoke a user's application passwords",
 	.operands = "ACTION USER [NAME]",
-	.usage = "add USER NAME [--protocols LIST]\n"
-	         "list USER [--json]\n"
-	         "revoke USER NAME [--json]",
+	.usage = "add USER NAME [--protocols LIST] [-C FILE | --murder DIR]\n"
+	         "list USER [--json] [-C FILE | --murder DIR]\n"
+	         "revoke USER NAME [--json] [-C FILE | --murder DIR]",
 	.description = "An application password is an additional password for one device or program. `add` generates "
 	               "one and prints it once. NAME identifies it in the list and in the log.",
 	.example = "roost user app-password add fred phone --protocols imap,smtp\n"
 	           "roost user app-password revoke fred phone",
-	.manual = "authentication.md",
 	.options = OPTIONS(
 		{ .name = "--protocols", .value = "LIST", .flags = OPTION_ONCE,
 		  .help = "Accept the password only for these of `imap`, `pop3`, `sieve` and `smtp`, separated by "

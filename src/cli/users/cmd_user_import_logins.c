@@ -250,7 +250,6 @@ const struct cli_command roost_user_import_logins = {
 	               "If some lines cannot be imported, the others still are, and the exit status is 1.",
 	.example = "roost user import-logins\n"
 	           "roost user import-logins /etc/dovecot/users",
-	.manual = "authentication.md reference/logins.md",
 	.options = OPTIONS(
 		{ .name = "--scheme", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Assume this scheme for passwords that name none. The default is `CRYPT`." },

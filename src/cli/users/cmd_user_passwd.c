@@ -184,7 +184,6 @@ const struct cli_command roost_user_passwd = {
 	               "Open sessions continue until `roost session end`, and application passwords stay valid.",
 	.example = "roost user passwd fred\n"
 	           "openssl passwd -6 | roost user passwd fred --hash",
-	.manual = "authentication.md reference/logins.md",
 	.options = OPTIONS(
 		{ .name = "--hash", .help = "Read a password hash instead, and store it in the cluster." },
 		OPTION_CLUSTER),

@@ -22,6 +22,8 @@ static bool is_named_by(const struct config *config, const char *key, struct byt
 /* An administrator's configuration lists no accounts, so the names that `roost setup` gives them are assumed. */
 bool login_name_is_special(const struct config *config, struct bytes name)
 {
+	if (auth_only_administers_domain(config, name))
+		return false;
 	return auth_is_privileged(config, name) || user_name_is_listed(config, "submitservers", name) ||
 	       is_named_by(config, "mupdate_authname", name) || is_named_by(config, "proxy_authname", name) ||
 	       (!config_is_set(config, "admins") && bytes_has_word(BYTES_LIT("admin proxy mta"), name));

@@ -5,7 +5,7 @@
 #include "account.h"
 #include "users.h"
 
-/* Whether NAME has special rights, as far as CONFIG shows. Such a login stays in users_file. */
+/* Whether NAME has rights beyond one domain, as far as CONFIG shows. Such a login stays in users_file. */
 bool login_name_is_special(const struct config *config, struct bytes name);
 /* False with WHY if it has. */
 bool login_name_check_ordinary(const struct config *config, struct bytes name, struct fault *why);

@@ -17,15 +17,16 @@ FILE_USERS = ["fred", "gina", "ruth", "dora", "abby", "otto", "olga"]
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"  # of "U*U"
 ARGON2 = "{ARGON2I}$argon2i$v=19$m=256,t=2,p=2$c29tZXNhbHQ$T/XOJ2mh1/TIpJHfCdQan76Q5esCFVoT5MAeIM1Oq2E"  # of "password"
 SLOW = "$argon2id$v=19$m=65536,t=2,p=1$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8ArZWb2GRPPc"  # of "password"
+SITE = {"autocreate_post": "yes", "virtdomains": "userid"}
 PROTOCOLS = "imap", "pop3", "sieve"
 
 
 def start_cluster():
-    m = Murder(users=FILE_USERS, sieve=True, limits={"autocreate_post": "yes"}).start()
+    m = Murder(users=FILE_USERS, sieve=True, limits=SITE).start()
     m.saslauthd = Fake(m.dir + "/mux")
     m.cli = m.dir + "/admin.conf"
     write_admin_config(m.cli, m.mupdate_port)
-    common = {"log_level": "info", "autocreate_post": "yes"}
+    common = {**SITE, "log_level": "info"}
     m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users1")})
     m.add_frontend({**common, "users_file": shutil.copy(m.users, m.dir + "/users2"), "sasl_pwcheck_method": "saslauthd",
                     "sasl_saslauthd_path": m.saslauthd.path})
@@ -158,6 +159,17 @@ def test_the_cluster_cannot_open_or_lock_a_privileged_name(m):
     assert "special rights" in user(m, "disable", "admin", status=1).stderr
 
 
+def test_only_the_administrator_of_a_domain_may_have_a_login_in_the_cluster(m):
+    import_lines(m, [f"boss:{BCRYPT}", f"boss@example.org:{BCRYPT}"])
+    at = m.add_frontend({**SITE, "admins": "admin boss boss@example.org"})
+    try:
+        wait_for(lambda: log_in(m, at, "boss@example.org", "U*U") == "ok", "the frontend has the logins")
+        assert log_in(m, at, "boss", "U*U") == "no"
+        wait_for(lambda: "login.cluster.ignored" in at.text(), "the reason is logged")
+    finally:
+        assert m.frontends.pop().stop() == 0
+
+
 def test_a_login_follows_a_rename_and_ends_with_its_account(m):
     import_lines(m, file_lines(m, "ruth"))
     phone = user(m, "app-password", "add", "ruth", "phone").stdout.strip()
@@ -220,9 +232,9 @@ def test_while_the_directory_is_down(m):
     m.mupdate.stop()
     one.stop()
     one.start()
-    new = Daemon(m.dir, "frontend", "frontend3", {key: value for key, value in one.values.items() if not key.endswith("_listen")})
+    new = Daemon(m.dir, "frontend", "newcomer", {key: value for key, value in one.values.items() if not key.endswith("_listen")})
     new.imap = free_port()
-    new.values.update(member="frontend3", configdirectory=m.dir + "/frontend3", imap_listen=f"127.0.0.1:{new.imap}")
+    new.values.update(member="newcomer", configdirectory=m.dir + "/newcomer", imap_listen=f"127.0.0.1:{new.imap}")
     m.frontends.append(new.start())
     try:
         wait_for(lambda: log_in(m, one, "olga", "cluster") == "ok", "the restarted frontend uses its copy")

@@ -6,6 +6,7 @@
 
 #include "account_login.h"
 #include "alloc.h"
+#include "domain.h"
 #include "names.h"
 #include "policy.h"
 #include "registry_offline.h"
@@ -64,8 +65,11 @@ bool login_account_make(struct registry_txn *t, const struct config *config, str
 	user_name_canonical(config, user_name_short(config, name), &canonical);
 	name = buffer_bytes(&canonical);
 	ok = names_check_new_user(&names, name, why) && account_check_name_free(t, config, name, why);
-	if (ok)
+	if (ok) {
 		account_create(t, name, account_r);
+		(void)registry_create(t, LOGIN_RECORDS, bytes_of(account_r->id)); /* saves a round trip */
+		domain_ensure(t, domain_of_user(config, name));
+	}
 	buffer_fini(&canonical);
 	return ok;
 }

@@ -17,6 +17,7 @@
  * taking it out of the configuration, or by an administrator's XTOLD. */
 #include <string.h>
 
+#include "dir_accounts.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_session.h"
@@ -94,6 +95,7 @@ static void await_all(struct directory *d, const char *why)
 	struct bytes word;
 
 	log_event(LOG_WARNING, "directory.servers.awaited", LOG_STR("why", why));
+	dir_accounts_forget_reports(d);
 	for (size_t i = 0; config_word(d->config, "servers", i, &word); i++)
 		await(d, word);
 	for (size_t i = 0; config_family(d->config, "members-", i, &name, &value); i++)

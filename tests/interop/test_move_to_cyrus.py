@@ -8,6 +8,7 @@ import pytest
 from cyrus_murder import available, records
 from mixed_cluster import SCRIPT, add_script, append, ended, mixed  # noqa: F401
 from receiving import mailbox
+from registry import connect
 from roost import ROOST, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
@@ -216,3 +217,26 @@ def test_the_master_ends_before_or_after_the_commit(m, user, way, word, end):
         master.start()
     ended(move)
     m.assert_moved(user, before)
+
+
+def test_an_account_follows_its_user_on_both_kinds_of_server(m):
+    r = connect(m)
+
+    def account(name, server):
+        return wait_for(lambda: (a := r.account(name)) and a["server"] == server and a["id"], f"the account of {name} is on {server}")
+    m.say("admin", "CREATE user/alpha")
+    first = account("alpha", "backenda")
+    m.say("admin", "RENAME user/alpha user/beta")
+    assert account("beta", "backenda") == first
+    m.move("beta", "backendb")
+    assert account("beta", "backendb") == first
+    m.say("cyrus", "RENAME user/beta user/gamma", at_cyrus=True)
+    assert account("gamma", "backendb") == first
+    m.say("cyrus", "SETACL user/gamma cyrus x", "DELETE user/gamma", at_cyrus=True)
+    wait_for(lambda: r.get(f"account/{first}")["state"] == "deleted", "the account is deleted")
+
+    m.say("admin", "CREATE user/delta")
+    second = account("delta", "backenda")
+    m.say("admin", "DELETE user/delta", "CREATE user/delta")
+    wait_for(lambda: account("delta", "backenda") != second, "the name has a new account")
+    assert not {f"missing/{first}", f"missing/{second}"} & set(r.all("missing/"))

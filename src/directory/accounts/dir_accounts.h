@@ -14,7 +14,7 @@ void dir_accounts_free(struct directory *d);
 void dir_accounts_noted(struct directory *d, struct change *c);
 /* A daemon has connected or left, or a server's record has changed. */
 void dir_accounts_daemons_changed(struct directory *d);
-/* The shared store may have been restored, so the servers' earlier reports prove nothing. */
+/* The records may be old, so the servers' earlier reports prove nothing. */
 void dir_accounts_forget_reports(struct directory *d);
 
 enum admission {

@@ -73,8 +73,9 @@ void inboxes_check_owner(struct dir_accounts *a, struct bytes mailbox);
 void inboxes_follow(struct dir_accounts *a, struct bytes from, struct bytes to);
 /* C is a decided CHANGE_RECORD. */
 void inboxes_noted(struct dir_accounts *a, const struct change *c);
-/* Whether the account of USER is about to be deleted or renamed. The check is then made due. */
-bool inboxes_hasten(struct dir_accounts *a, struct bytes user);
+/* A new INBOX must not inherit an account that is about to be deleted or renamed. ADMISSION_HELD makes that check due;
+ * ADMISSION_REFUSED means that it cannot be done now. */
+enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user);
 void inboxes_work(struct dir_accounts *a);
 void inboxes_fini(struct dir_accounts *a);
 

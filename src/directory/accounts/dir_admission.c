@@ -109,7 +109,7 @@ static enum admission admit_inbox(struct dir_accounts *a, struct dir_session *s,
 {
 	const bool is_creation = bytes_equal_str(line->word, "RESERVE") && !s->is_telling;
 	struct buffer user = { 0 };
-	enum admission result = ADMISSION_GRANTED;
+	enum admission result;
 	struct registry_txn *t;
 
 	/* An administrator may activate any record, and the state table decides about existing ones. */
@@ -117,9 +117,11 @@ static enum admission admit_inbox(struct dir_accounts *a, struct dir_session *s,
 	    dir_move_has(a->dir, line->args[0]))
 		return ADMISSION_GRANTED;
 	(void)inbox_owner(line->args[0], &user);
-	if (accounts_are_ready(a) && inboxes_hasten(a, buffer_bytes(&user))) {
+	result = inboxes_admit_name(a, buffer_bytes(&user));
+	if (result == ADMISSION_HELD) {
 		accounts_hold(a, s);
-		result = ADMISSION_HELD;
+	} else if (result == ADMISSION_REFUSED) {
+		*refusal_r = "[INUSE] the previous account of this name has not been removed yet";
 	} else {
 		t = registry_read();
 		*refusal_r = claim_refusal(s, t, buffer_bytes(&user), location_of(line->args[1]).server, is_creation);

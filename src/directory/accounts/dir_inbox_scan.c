@@ -1,6 +1,7 @@
 /* dir_inbox_scan.c - after a server's report, all INBOXes and all accounts are checked in the background. */
 #include "dir_accounts_private.h"
 #include "json.h"
+#include "location.h"
 #include "missing.h"
 #include "record_store.h"
 
@@ -17,7 +18,7 @@ void scan_note_report(struct dir_accounts *a, const struct change *c)
 		return;
 	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
 	if (map_put(&a->reports, c->server, c->member.n > 0 ? &reported : &given_up) != &reported || c->member.n == 0 ||
-	    a->dir->etcd != NULL || dir_is_awaited(a->dir, registry_server(&a->dir->registry, c->server, true)))
+	    a->dir->etcd != NULL)
 		a->scan.is_wanted = true;
 	accounts_wake(a, 0);
 }
@@ -59,7 +60,8 @@ static bool scan_mailboxes(struct dir_accounts *a)
 	record_cursor_open(t, buffer_bytes(&a->scan.at), false, &c);
 	while ((has_more = record_cursor_get(&c, &name, &record)) && records++ < STEP_RECORDS &&
 	       inboxes < ACCOUNTS_ROUND) {
-		if (record.state == RECORD_ACTIVE && job_is_inbox(name)) {
+		if (record.state == RECORD_ACTIVE && job_is_inbox(name) &&
+		    scan_server_facts(a, location_of(record.location).server).is_reported) {
 			inboxes_check_owner(a, name);
 			inboxes++;
 		}
@@ -74,8 +76,20 @@ static bool scan_mailboxes(struct dir_accounts *a)
 
 struct account_step {
 	struct dir_accounts *accounts;
+	struct kv_txn *records;
+	struct buffer inbox;
 	size_t count;
 };
+
+/* The accounts for which this is true were checked with the mailboxes. */
+static bool has_inbox(struct account_step *step, const char *user)
+{
+	struct record record;
+
+	buffer_clear(&step->inbox);
+	inbox_name(bytes_of(user), true, &step->inbox);
+	return record_get(step->records, buffer_bytes(&step->inbox), &record) == KV_OK && record.state != RECORD_NONE;
+}
 
 static bool check_account(void *arg, struct bytes id, const json_t *record)
 {
@@ -83,7 +97,7 @@ static bool check_account(void *arg, struct bytes id, const json_t *record)
 	struct account account;
 
 	account_from_record("", record, &account);
-	if (account.state == ACCOUNT_ACTIVE)
+	if (account.state == ACCOUNT_ACTIVE && !has_inbox(step, account.name))
 		inboxes_check(step->accounts, bytes_of(account.name), 0);
 	remember_position(step->accounts, id);
 	return ++step->count < ACCOUNTS_ROUND;
@@ -92,12 +106,18 @@ static bool check_account(void *arg, struct bytes id, const json_t *record)
 /* Returns whether more may follow. */
 static bool scan_accounts(struct dir_accounts *a)
 {
-	struct account_step step = { a, 0 };
-	struct registry_txn *t = registry_read();
+	struct fault why;
+	struct account_step step = { .accounts = a, .records = kv_read(a->dir->kv, &why) };
+	struct registry_txn *t;
 
+	if (step.records == NULL)
+		return true;
+	t = registry_read();
 	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, bytes_of(registry_copy(t, buffer_bytes(&a->scan.at))),
 	              check_account, &step);
 	registry_end(&t);
+	kv_end(&step.records);
+	buffer_fini(&step.inbox);
 	return step.count == ACCOUNTS_ROUND;
 }
 

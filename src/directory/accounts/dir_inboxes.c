@@ -24,6 +24,7 @@ struct inbox_check {
 	struct inbox_events events;
 	uint64_t due_ms;  /* 0: it is in the queue */
 	uint64_t session; /* that deleted the INBOX, and may yet reserve a new name */
+	bool has_failed;
 	struct inbox_plan plan;
 };
 
@@ -199,21 +200,25 @@ static void end_deletion(struct dir_accounts *a, const struct change *c)
 	}
 }
 
-bool inboxes_hasten(struct dir_accounts *a, struct bytes user)
+enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user)
 {
 	struct inbox_check *k = map_get(&a->checks, user);
 
 	if (k == NULL || !k->events.is_deleted)
-		return map_get(&a->ending, user) != NULL;
+		return map_get(&a->ending, user) != NULL ? ADMISSION_HELD : ADMISSION_GRANTED;
+	if (k->has_failed || !accounts_are_ready(a))
+		return ADMISSION_REFUSED;
 	k->session = 0;
 	schedule(a, k, 0);
-	return true;
+	return ADMISSION_HELD;
 }
 
 /* Cyrus may log in as an administrator, and also activates the mailboxes that it has transferred. */
 static bool is_activation(struct dir_accounts *a, const struct change *c)
 {
 	if (c->command != RECORD_ACTIVATE || c->after.state != RECORD_ACTIVE)
+		return false;
+	if (c->before.state == RECORD_ACTIVE && location_equal(c->before.location, c->location))
 		return false;
 	if (c->server.n > 0)
 		return c->before.state != RECORD_ACTIVE;
@@ -302,6 +307,7 @@ static void retry(struct dir_accounts *a, const struct inbox_check *failed)
 	k->events.is_activated = k->events.is_activated || failed->events.is_activated;
 	if (!failed->events.is_deleted)
 		return;
+	k->has_failed = true;
 	k->events = failed->events;
 	k->new_user = arena_copy(&k->arena, failed->new_user);
 	k->deleted_at = arena_copy(&k->arena, failed->deleted_at);

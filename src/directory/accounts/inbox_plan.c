@@ -46,13 +46,15 @@ static bool has_had_job(struct registry_txn *t, struct bytes user)
 	return registry_version(t, BUSY_RECORDS, user) != 0;
 }
 
-/* A restored server that repeats an old job deletes the record too, which must not end the name's next account. */
-static enum inbox_action without_inbox(struct registry_txn *t, const struct inbox_facts *f, bool is_missing)
+/* A Roost server also deletes the record when it repeats an old job after a restore, and when an XFER is undone.
+ * Neither ends the account. */
+static enum inbox_action without_inbox(struct registry_txn *t, const struct inbox_facts *f, const struct account *a,
+                                       bool is_missing)
 {
 	struct account other;
 
 	if (f->events.is_deleted && !is_missing &&
-	    (f->events.is_announced || f->home.is_foreign || !has_had_job(t, f->user)))
+	    (f->events.is_announced || f->home.is_foreign || (a->generation == 1 && !has_had_job(t, f->user))))
 		return f->new_user.n > 0 && !inbox_account(t, f->new_user, &other) ? INBOX_RENAME : INBOX_DELETE;
 	return f->home.is_complete && !is_missing ? INBOX_MARK_MISSING : INBOX_KEEP;
 }
@@ -84,7 +86,7 @@ static enum inbox_action choose(struct registry_txn *t, const struct inbox_facts
 	if (a->state == ACCOUNT_NEW)
 		return is_missing ? INBOX_UNMARK : INBOX_KEEP;
 	if (f->record.state == RECORD_NONE)
-		return without_inbox(t, f, is_missing);
+		return without_inbox(t, f, a, is_missing);
 	return exists ? with_inbox(t, f, a, is_missing) : INBOX_KEEP;
 }
 

@@ -1,6 +1,7 @@
 """Accounts follow their INBOXes and jobs, also when the directory or a server returns with old data."""
 import json
 import shutil
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -11,7 +12,7 @@ from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
 from mupdate import Mupdate, state
 from registry import connect
-from roost import ROOST, Murder, Raw, free_port, wait_for, wait_for_level
+from roost import ROOST, Murder, Raw, free_port, send_signal, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
 SERVERS = {"backenda": ["backenda1"], "backendb": ["backendb1"]}
@@ -172,6 +173,26 @@ def test_an_old_directory_revives_and_moves_nobody(site):
     wait_for(lambda: site.missing() == [], "nobody is missing")
     assert site.account("mover", server="backendb", generation=2)["id"] == mover["id"]
     assert connect(site).account("gone") is None
+
+
+def test_a_finished_move_is_not_repeated(site):
+    walker = site.create("walker")
+    send_signal(site.b.process.pid, signal.SIGSTOP)
+    try:
+        Mupdate(site, "admin").ok("XUSER", "user.walker", "user.walker", "move=backendb")
+        shutil.rmtree(site.dir + "/old", ignore_errors=True)
+        shutil.copytree(site.dir + "/mupdate", site.dir + "/old")
+        assert "is being moved to backendb" in site.run("user", "rename", "walker", "runner", status=1)
+    finally:
+        send_signal(site.b.process.pid, signal.SIGCONT)
+    wait_for(lambda: not site.jobs(), "the move is done")
+    site.run("user", "move", "walker", "backenda")
+    log = len(site.mupdate.text())
+    site.replace_directory(is_old=True)
+    assert "directory.job.dropped" in site.mupdate.text()[log:] and site.jobs() == []
+    assert site.account("walker", server="backenda", generation=3)["id"] == walker["id"]
+    assert [c["server"] for c in site.changes(walker)] == ["backendb", "backenda"]
+    wait_for(lambda: site.deliver("walker") == 250, "the user gets mail")
 
 
 def test_the_home_wins_after_the_directory_is_lost(site):

@@ -175,15 +175,23 @@ static bool find_parent(struct masters *m, const struct kept_row *row, struct by
 	return true;
 }
 
-static bool follow_tree(struct masters *m, struct bytes server, const char *root, struct fault *why)
+/* A server that cannot be asked keeps what it has. */
+static bool follow_from_server(struct masters *m, struct bytes server, const struct move_wishes *moved,
+                               struct fault *why)
 {
-	struct kept_rows rows;
-	struct bytes to;
-	bool ok = list_kept_rows(m, server, bytes_of(arena_printf(&m->arena, "DELETED.%s.", root)), &rows, why);
+	bool ok = true;
 
-	for (size_t i = 0; ok && i < rows.count; i++) {
-		ok = find_parent(m, &rows.at[i], &to, why) && (to.n == 0 || is_at(&rows.at[i], location_of(to)) ||
-		                                               move_kept_row(m, &rows.at[i], location_of(to), why));
+	for (size_t tree = 0; ok && tree < moved->count; tree++) {
+		const char *prefix = arena_printf(&m->arena, "DELETED.%s.", moved->at[tree].root);
+		struct kept_rows rows;
+		struct bytes to;
+
+		if (!list_kept_rows(m, server, bytes_of(prefix), &rows, why))
+			break;
+		for (size_t i = 0; ok && i < rows.count; i++)
+			ok = find_parent(m, &rows.at[i], &to, why) &&
+			     (to.n == 0 || is_at(&rows.at[i], location_of(to)) ||
+			      move_kept_row(m, &rows.at[i], location_of(to), why));
 	}
 	return ok || masters_is_too_old(why);
 }
@@ -194,12 +202,8 @@ void kept_mail_follow(const struct config *config, const struct move_wishes *mov
 	struct fault why;
 	bool ok = masters_open(&m, config, &why);
 
-	for (size_t i = 0; ok && i < m.cluster.server_count; i++) {
-		const struct bytes server = bytes_of(m.cluster.servers[i].name);
-
-		for (size_t k = 0; ok && masters_address(&m, server) != NULL && k < moved->count; k++)
-			ok = follow_tree(&m, server, moved->at[k].root, &why);
-	}
+	for (size_t i = 0; ok && i < m.cluster.server_count; i++)
+		ok = follow_from_server(&m, bytes_of(m.cluster.servers[i].name), moved, &why);
 	if (!ok)
 		(void)fprintf(stderr,
 		              "some deleted folders have not moved, but `roost undelete` still finds them: %s\n",
@@ -229,10 +233,9 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 	size_t count = 0;
 	bool ok = masters_open(&m, config, why);
 
-	if (ok && masters_address(&m, source.server) == NULL)
-		(void)fprintf(stderr, "%s is down, so its deleted folders stay there\n", from);
-	else if (ok)
-		ok = list_kept_rows(&m, source.server, BYTES_LIT("DELETED."), &rows, why);
+	if (ok && !list_kept_rows(&m, source.server, BYTES_LIT("DELETED."), &rows, why))
+		(void)fprintf(stderr, "cannot check whether %s keeps deleted folders: %s\n", from,
+		              masters_is_too_old(why) ? "it is of an earlier release" : why->what);
 	for (size_t i = 0; ok && i < rows.count; i++) {
 		if (is_at(&rows.at[i], source) && (ok = evacuate_row(&m, &rows.at[i], from, spare, why)))
 			count++;
@@ -242,6 +245,6 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 	masters_close(&m);
 	if (ok || !masters_is_too_old(why))
 		return ok || fault_context(why, "%s still has deleted folders; run the command again", from);
-	(void)fprintf(stderr, "deleted folders stay on %s, because a server is of an earlier release\n", from);
+	(void)fprintf(stderr, "deleted folders stay on %s, because the other server is of an earlier release\n", from);
 	return true;
 }

@@ -16,7 +16,7 @@ bool kept_mail_account(struct masters *m, struct bytes name, struct bytes server
  * because `roost undelete` looks on every server. */
 void kept_mail_follow(const struct config *config, const struct move_wishes *moved);
 /* Move all deleted mailboxes off the location FROM: to their parents, or to SPARE if they have none. SPARE may be NULL.
- * Prints their number. */
+ * Prints their number, or a warning if FROM cannot be asked for them. */
 bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct fault *why);
 
 #endif

@@ -42,22 +42,23 @@ bool history_owner(struct registry_txn *t, const struct config *config, struct b
 
 void history_inbox(const struct config *config, const struct account *a, struct buffer *to)
 {
-	struct names names = names_of(config, BYTES_NONE, true);
+	const struct names names = names_of(config, BYTES_NONE, true);
 
-	/* An administrator's configuration need not set `virtdomains`. */
-	names.virt = names.virt || bytes_find(bytes_of(a->name), '@') < bytes_of(a->name).n;
 	names_inbox(&names, bytes_of(a->name), to);
 }
 
 bool history_revive(struct registry_txn *t, const struct config *config, struct account *a, struct bytes inbox,
                     struct bytes server, struct fault *why)
 {
-	const struct names names = names_of(config, BYTES_NONE, true);
+	struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer user = { 0 };
 	bool is_free;
 
+	names.virt = bytes_find(inbox, '!') < inbox.n; /* an administrator's configuration need not set `virtdomains` */
 	(void)names_owner(&names, inbox, &user);
-	is_free = account_check_name_free(t, config, buffer_bytes(&user), why);
+	is_free = (bytes_equal_str(buffer_bytes(&user), a->name) ||
+	           names_check_new_user(&names, buffer_bytes(&user), why)) &&
+	          account_check_name_free(t, config, buffer_bytes(&user), why);
 	if (is_free) {
 		account_set_name(t, a, buffer_bytes(&user));
 		account_set_home(t, a, server, BYTES_NONE);

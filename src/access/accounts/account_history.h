@@ -16,7 +16,8 @@ bool history_owner(struct registry_txn *t, const struct config *config, struct b
 void history_inbox(const struct config *config, const struct account *a, struct buffer *to);
 
 /* Bring the deleted account A back as the owner of INBOX, with its aliases, groups and login. With a SERVER it is
- * active there; otherwise it is empty until an INBOX is created. False with WHY: the name is taken. Only in an update.
+ * active there; otherwise it is empty until an INBOX is created. False with WHY: the name is taken or invalid. Only in
+ * an update.
  */
 bool history_revive(struct registry_txn *t, const struct config *config, struct account *a, struct bytes inbox,
                     struct bytes server, struct fault *why);

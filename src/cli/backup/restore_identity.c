@@ -49,6 +49,13 @@ static struct bytes replace_top(struct restore_identity *id, struct bytes name, 
 	return bytes_of(arena_printf(&id->arena, "%.*s%.*s", BYTES_FMT(new_top), BYTES_FMT(bytes_from(name, top.n))));
 }
 
+static struct bytes top_of_tree(struct bytes name)
+{
+	while (names_above(name).n > 0)
+		name = names_above(name);
+	return name;
+}
+
 struct identity_search {
 	struct restore_identity *id;
 	struct store_view *view;
@@ -173,15 +180,16 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 	struct account a, holder;
 	const bool is_known = s->account[0] != '\0' && account_by_id(s->t, bytes_of(s->account), &a);
 	const bool is_alive = is_known && a.state != ACCOUNT_DELETED;
-	struct bytes inbox = is_alive ? inbox_of_user(id, bytes_of(a.name)) : s->asked_inbox;
+	const bool is_renamed = is_alive && !bytes_equal_str(owner_of_tree(id, s->asked_inbox), a.name);
+	struct bytes inbox = is_renamed ? inbox_of_user(id, bytes_of(a.name)) : s->asked_inbox;
 
 	if (s->as.n == 0 && history_holder(s->t, id->config, s->asked_inbox, &holder) &&
 	    strcmp(holder.id, s->account) != 0)
 		return refuse_other_person(s, &holder, why);
 	if (s->as.n > 0)
-		inbox = inbox_of_user(id, owner_of_tree(id, s->as));
+		inbox = top_of_tree(s->as);
 	id->to = s->as.n > 0 ? s->as : replace_top(id, id->from, s->inbox, inbox);
-	if (!names_is_in_tree(id->to, inbox)) /* --as names a shared folder */
+	if (!names_is_user_root(inbox)) /* --as names a shared folder */
 		return true;
 	if (history_holder(s->t, id->config, inbox, &holder)) {
 		note_home(s, &holder);
@@ -220,8 +228,7 @@ bool restore_identity_find(struct restore_identity *id, const struct restore_sel
 	*id = (struct restore_identity){ .config = a->config, .time = time, .has_accounts = r != NULL };
 	s.asked = a->user != NULL ? inbox_of_user(id, bytes_of(a->user)) : bytes_of(a->mailbox);
 	s.as = a->user != NULL && a->as != NULL ? inbox_of_user(id, bytes_of(a->as)) : bytes_of(a->as);
-	for (s.asked_inbox = s.asked; names_above(s.asked_inbox).n > 0;)
-		s.asked_inbox = names_above(s.asked_inbox);
+	s.asked_inbox = top_of_tree(s.asked);
 	id->from = s.asked;
 	id->to = s.as.n > 0 ? s.as : s.asked;
 	ok = is_old ||

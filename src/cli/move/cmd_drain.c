@@ -49,44 +49,62 @@ static bool wish_all_away(const struct survey *s, const char *name, struct move_
 	return true;
 }
 
-/* -1: it does not tell. */
-static json_int_t outbox_jobs_of(const struct cluster_node *member)
+/* What waits on a server and does not move with its users. */
+struct waiting_work {
+	bool is_known;
+	json_int_t outbox_jobs, salvaged_items;
+};
+
+static json_int_t salvaged_items_in(const json_t *page)
 {
-	const char *admin = member->at.at[SERVICE_ADMIN];
+	return json_integer_value(json_object_get(page, "salvage_kept")) +
+	       json_integer_value(json_object_get(page, "salvage_pending"));
+}
+
+static void add_waiting_work(const struct cluster_node *member, struct waiting_work *w)
+{
+	const char *admin = member->at.at[SERVICE_ADMIN], *name;
 	struct buffer body = { 0 };
-	json_t *status = NULL;
+	json_t *status = NULL, *partitions, *page;
 	json_int_t jobs;
 
 	if (admin[0] != '\0' && http_get(admin, "/status.json", STATUS_MS, &body) == 200)
 		status = json_loadb((const char *)body.p, body.n, 0, NULL);
-	jobs = status == NULL ? -1 : json_integer_value(json_object_get(status, "outbox_jobs"));
+	w->is_known = w->is_known || status != NULL;
+	jobs = json_integer_value(json_object_get(status, "outbox_jobs"));
+	w->outbox_jobs = jobs > w->outbox_jobs ? jobs : w->outbox_jobs;
+	partitions = json_object_get(status, "partitions");
+	if (partitions == NULL)
+		w->salvaged_items += salvaged_items_in(status);
+	json_object_foreach(partitions, name, page) w->salvaged_items += salvaged_items_in(page);
 	json_decref(status);
 	buffer_fini(&body);
-	return jobs;
 }
 
-/* Jobs do not move with their users. */
-static bool check_outbox_is_empty(const struct config *config, const char *server, struct fault *why)
+static bool check_nothing_waits(const struct config *config, const char *server, struct fault *why)
 {
-	json_int_t most = -1;
+	struct waiting_work w = { 0 };
 	struct cluster c;
 
 	if (!cluster_read(config, &c, why))
 		return false;
 	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
-		const json_int_t jobs = m->is_up && strcasecmp(m->server, server) == 0 ? outbox_jobs_of(m) : -1;
-
-		most = jobs > most ? jobs : most;
+		if (m->is_up && strcasecmp(m->server, server) == 0)
+			add_waiting_work(m, &w);
 	}
 	cluster_fini(&c);
-	if (most < 0)
+	if (!w.is_known)
 		(void)fprintf(
 			stderr,
 			"cannot check whether jobs are waiting in the outbox of %s: admin_listen does not respond\n",
 			server);
-	return most <= 0 || fault_set(why, FAULT_TRANSIENT,
-	                              "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
-	                              (long long)most, server);
+	if (w.outbox_jobs > 0)
+		return fault_set(why, FAULT_TRANSIENT,
+		                 "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
+		                 (long long)w.outbox_jobs, server);
+	return w.salvaged_items == 0 ||
+	       fault_set(why, FAULT_OPERATOR, "%lld salvaged items wait on %s: see `roost salvage list` on its members",
+	                 (long long)w.salvaged_items, server);
 }
 
 /* A drain that cannot begin leaves no mark. */
@@ -132,7 +150,7 @@ static bool drain(const struct config *config, const char *name, size_t at_once,
 		move_wishes_fini(&w);
 		survey_fini(&s);
 	}
-	return ok && check_outbox_is_empty(config, name, why);
+	return ok && check_nothing_waits(config, name, why);
 }
 
 static int run_server_drain(const struct args *a)

@@ -100,6 +100,11 @@ def test_what_can_be_undeleted(site):
     assert pick(result(site, "undelete", "user.ann", "--list", config=site.first.config)["messages"], "uid", "bytes") == [(1, len(mail("x")))]
 
 
+def test_placement(site):
+    assert result(site, "user", "gather", "--all") == {"moves": []}
+    assert result(site, "server", "undrain", "backenda") == {"server": "backenda", "drained": False}
+
+
 def test_differences(site, tmp_path):
     assert run(site, "user", "compare", "ann", f"imap://127.0.0.1:{site.first.imap}", "--no-tls", "--no-sieve", "--master", "admin",
                "--password-file", site.secret, "--save", tmp_path / "ann").returncode == 0

@@ -102,7 +102,8 @@ def test_what_can_be_undeleted(site):
 
 def test_placement(site):
     assert result(site, "user", "gather", "--all") == {"moves": []}
-    assert result(site, "server", "undrain", "backenda") == {"server": "backenda", "drained": False}
+    server = site.first.values["servername"]
+    assert result(site, "server", "undrain", server) == {"server": server, "drained": False}
 
 
 def test_differences(site, tmp_path):

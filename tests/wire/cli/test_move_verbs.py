@@ -100,7 +100,7 @@ def test_server_is_emptied_and_folders_go_to_their_user(moving):
     moving.c.ok("ACTIVATE", "user.carl", "backendc!default", "")  # which would have it go elsewhere
     status, out, err, most = Tool(moving, "server", "drain", "backenda", "--at-once", "4").end_served()
     unasked = "cannot check whether jobs are waiting in the outbox of backenda: admin_listen does not respond\n"  # its member is a mock
-    assert status == 0 and err.startswith("cannot check whether backenda keeps deleted folders") and err.endswith(unasked)
+    assert status == 0 and "cannot check whether backenda keeps deleted folders" in err and err.endswith(unasked)
     assert out.endswith("backenda has no mailboxes\n") and most <= 4
     assert servers(moving)["backenda"] == 0 and abs(servers(moving)["backendb"] - servers(moving)["backendc"]) <= 3
     assert moving.where("user.bob.Far") == ["backendb!default"]

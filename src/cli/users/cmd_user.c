@@ -50,8 +50,14 @@ enum installed_need account_choose_config(const struct args *a)
 	return need;
 }
 
+/* With an administrator's configuration, the name of a user from `roost user create` is taken. A daemon's file may
+ * still get the line, because scripts add it at each frontend. */
 static bool add_account(const struct config *config, const char *file, const char *name, struct fault *why)
 {
+	if (!config_is_set(config, "configdirectory") && login_overrides_file(config, name))
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s has a login in the cluster already; `roost user passwd` changes the password",
+		                 name);
 	return user_name_check_unreserved(config, bytes_of(name), why) && account_set_password(file, name, true, why);
 }
 
@@ -68,7 +74,7 @@ static int change_account(const struct args *a, account_change_fn *change)
 	char *name = account_file_name(a->config, a->operands[0], &why);
 	const bool ok = name != NULL && change(a->config, config_string(a->config, "users_file"), name, &why);
 
-	if (name != NULL && login_overrides_file(a->config, name))
+	if ((ok || change == remove_account) && name != NULL && login_overrides_file(a->config, name))
 		(void)fprintf(
 			stderr,
 			"%s has a login in the cluster, which overrides users_file and is unchanged. Use `roost user passwd` or `roost user disable`.\n",

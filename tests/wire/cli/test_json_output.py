@@ -73,6 +73,17 @@ def test_sessions(site):
     assert result(site, "session", "end", "nobody") == {"sessions": []}
 
 
+def test_logins(site):
+    logins = pathlib.Path(site.dir, "logins")
+    logins.write_text("lena:{PLAIN}secret\n")
+    assert result(site, "user", "import-logins", logins) == {"problems": [], "imported": 1, "kept": 0, "privileged": 0, "failed": 0}
+    assert result(site, "user", "disable", "lena") == {"user": "lena", "disabled": True, "sessions": []}
+    assert result(site, "user", "enable", "lena") == {"user": "lena", "disabled": False}
+    assert run(site, "user", "app-password", "add", "lena", "phone").returncode == 0
+    assert result(site, "user", "app-password", "revoke", "lena", "phone") == {"user": "lena", "revoked": "phone"}
+    assert result(site, "user", "app-password", "list", "lena") == {"app_passwords": []}
+
+
 def test_servers(site):
     assert pick(result(site, "status")["servers"], "name", "master") == [("roost", "roost1")]
     assert result(site, "partition", "list") == {"partitions": [{"location": "roost!default", "users": 1, "mailboxes": 1}]}

@@ -9,10 +9,12 @@
 
 #include "alloc.h"
 #include "backend_private.h"
+#include "catch_up.h"
 #include "config_advice.h"
 #include "crash.h"
 #include "ending.h"
 #include "event_queue.h"
+#include "holds.h"
 #include "imap_session.h"
 #include "indexer.h"
 #include "json.h"
@@ -45,6 +47,7 @@ static void on_serving(void *arg, bool may_serve)
 {
 	struct backend *b = arg;
 
+	catch_up_set_serving(b->catch_up, may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
 	if (may_serve)
@@ -59,6 +62,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
+	catch_up_note_commit(b->catch_up, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
@@ -69,6 +73,7 @@ static void on_replaced(void *arg, size_t partition)
 {
 	struct backend *b = arg;
 
+	catch_up_note_commit(b->catch_up, partition, NULL);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_replaced(b->mail.indexers[partition]);
 }
@@ -109,6 +114,16 @@ static bool divert_salvage(void *arg, size_t partition, const struct salvage_ite
 	return salvage_forward(b->salvage_forwards, partition, item, is_forced, outcome_r);
 }
 
+static bool may_report(void *arg)
+{
+	return catch_up_may_report(((struct backend *)arg)->catch_up);
+}
+
+static bool is_held(void *arg, struct bytes name)
+{
+	return holds_mailbox(((struct backend *)arg)->holds, name);
+}
+
 static const struct member_events member_events = {
 	.on_serving = on_serving,
 	.on_changes = on_changes,
@@ -118,6 +133,8 @@ static const struct member_events member_events = {
 	.on_server = on_server,
 	.on_node = on_node,
 	.divert_salvage = divert_salvage,
+	.may_report = may_report,
+	.is_held = is_held,
 };
 
 /* admin_source: any thread. */
@@ -209,6 +226,7 @@ static void status_json(void *arg, struct buffer *to)
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
 		receiver_status_json(b, to);
+		catch_up_status_json(b->catch_up, to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count(b->script_watch));
 		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
@@ -345,6 +363,8 @@ static bool begin(void *arg, struct fault *why)
 	b->server_addresses = server_addresses_new();
 	login_service_know_servers(b->login_service, is_known_server, b);
 	b->user_jobs = user_jobs_new(b);
+	b->holds = holds_new();
+	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
@@ -429,6 +449,8 @@ static void stop(void *arg)
 	}
 	if (b->user_jobs != NULL)
 		user_jobs_stop(b->user_jobs);
+	if (b->catch_up != NULL)
+		catch_up_stop(b->catch_up);
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_notice(&b->shards[i], NOTICE_STOPPING);
 }
@@ -458,6 +480,8 @@ static bool close_disk(void *arg, struct fault *why)
 
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
+	catch_up_free(&b->catch_up);
+	holds_free(&b->holds);
 	provisioner_free(&b->provisioner);
 	server_addresses_free(&b->server_addresses);
 	script_watch_free(&b->script_watch);

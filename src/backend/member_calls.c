@@ -1,5 +1,6 @@
 /* member_calls.c - what sessions ask of the store and the member, which may be stopped meanwhile. */
 #include "backend_private.h"
+#include "holds.h"
 #include "learner.h"
 #include "login_canonical.h"
 #include "move_gate.h"
@@ -19,7 +20,7 @@ bool backend_may_serve(struct backend *b)
 
 	(void)pthread_rwlock_rdlock(&b->member_lock);
 	d = atomic_load(&b->local_member);
-	may = d != NULL && member_may_serve(d);
+	may = d != NULL && member_may_serve(d) && !holds_everything(b->holds);
 	(void)pthread_rwlock_unlock(&b->member_lock);
 	return may;
 }
@@ -90,6 +91,17 @@ void backend_call_directory(struct backend *b, struct member_directory_request *
 		r->outcome = MUPDATE_OUTCOME_LOST;
 		loop_post(loop_current(), r->done, r->arg);
 	}
+	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+void backend_compare_list(struct backend *b)
+{
+	struct local_member *d;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	if (d != NULL)
+		member_compare(d);
 	(void)pthread_rwlock_unlock(&b->member_lock);
 }
 

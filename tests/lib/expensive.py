@@ -130,6 +130,7 @@ def imap_commands(run, url):
         read(f"XSCRIPTS user/{READER}", user="admin"),
         read(f"XADDSCRIPT user/{WRITER} added{run} {literal(SCRIPT)}", user="admin"),
         read('XSESSIONS "LIST"', user="admin"),
+        read('XQUARANTINE "LIST"', user="admin", expect="OK|BAD"),
         read(f"XFER Many {'s' * 200}", expect="NO"),
         # Only daemons may use the rest.
         *(read(f"{internal} " + many('"{}"', 5), expect="BAD|NO")

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "autocreate.h"
 #include "domain.h"
+#include "holds.h"
 #include "log.h"
 #include "mailbox_op.h"
 #include "new_accounts.h"
@@ -246,7 +247,8 @@ static void begin_creation(struct provisioner *p, struct registry_txn *t, const 
 	inbox = examine_inbox(c);
 	if (a->partition[0] != '\0')
 		partition = placement_on_disk(&p->backend->mail, bytes_of(a->partition), buffer_bytes(&c->inbox));
-	if (inbox == INBOX_FOREIGN || inbox == INBOX_UNKNOWN)
+	if (inbox == INBOX_FOREIGN || inbox == INBOX_UNKNOWN ||
+	    holds_mailbox(p->backend->holds, buffer_bytes(&c->inbox)))
 		postpone(c);
 	else if (a->partition[0] != '\0' && partition == PARTITION_NONE)
 		finish_creation(c, "the server has no such partition");

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "catch_up.h"
+#include "change.h"
 #include "clock.h"
 #include "move_leftovers.h"
 #include "move_out.h"
@@ -19,6 +21,7 @@
 
 #define TICK_MS 250
 #define WAIT_MS 60000 /* as long as a command waits */
+#define MAX_FINISHED 1000
 #define FIRST_PAUSE_MS 500
 #define LAST_PAUSE_MS 30000
 #define LAST_MOVE_PAUSE_MS 2000 /* people wait, and clients may */
@@ -26,8 +29,9 @@
 struct user_jobs {
 	struct backend *backend;
 	struct loop *loop;
-	char *server;   /* lower-cased */
-	struct map all; /* struct open_job by id */
+	char *server;        /* lower-cased */
+	struct map all;      /* struct open_job by id */
+	struct map finished; /* a set of the ids of recent moves that were reversed */
 	struct list waiters;
 	unsigned round; /* of the directory's lists: what is not in one is done */
 	struct timer *ticker;
@@ -39,6 +43,7 @@ struct user_jobs {
 struct open_job {
 	enum user_job_kind kind;
 	char *id, *from, *to, *missing, *down;
+	uint64_t change; /* its number in the log of changes; 0: it has none */
 	bool purges, is_running;
 	char *source, *target, *note, *options; /* of a move */
 	bool is_moved;
@@ -204,6 +209,11 @@ static void part_over(void *arg, enum user_part_result result)
 	backend_call_directory(r->jobs->backend, &r->request);
 }
 
+static void report_applied(void *running)
+{
+	part_over(running, USER_PART_DONE);
+}
+
 static void moved_out(void *arg, enum user_part_result result)
 {
 	struct running *r = arg;
@@ -246,7 +256,8 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 	struct bytes key;
 	void *value;
 
-	if (move == NULL)
+	if (move == NULL ||
+	    !catch_up_may_move(j->backend->catch_up, bytes_of(move->from), catch_up_cursor(j->backend->catch_up)))
 		return false;
 	while (map_next(&j->all, &it, &key, &value)) {
 		const struct open_job *o = value;
@@ -280,6 +291,19 @@ static bool acts_for_target(const struct open_job *o)
 	return option_words_find(bytes_of(o->options), "foreign").n > 0 && waits_for(o, o->target);
 }
 
+static bool is_applied(const struct user_jobs *j, const struct open_job *o)
+{
+	return o->change != 0 && o->change <= catch_up_cursor(j->backend->catch_up);
+}
+
+/* A move to Cyrus has no Roost target that would check this. */
+static bool may_give_away(const struct user_jobs *j, const struct open_job *o)
+{
+	const struct catch_up *c = j->backend->catch_up;
+
+	return o->is_moved || catch_up_may_move(c, bytes_of(o->from), catch_up_cursor(c));
+}
+
 /* A server that gives mailboxes away has nothing to do for it but to answer, until the other serves them. */
 static bool has_part(const struct user_jobs *j, const struct open_job *o)
 {
@@ -287,10 +311,13 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 
 	if (!waits_for(o, j->server))
 		return false;
+	if (is_applied(j, o))
+		return true;
 	if (o->kind != USER_JOB_MOVE)
-		return level >= STORE_LEVEL_USER && !has_closing_move(j);
+		return o->change == 0 && level >= STORE_LEVEL_USER && !has_closing_move(j);
 	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && !j->is_sweeping
-	                                         : acts_for_target(o) || (o->is_moved && !waits_for(o, o->target));
+	       : acts_for_target(o)              ? may_give_away(j, o)
+	                                         : o->is_moved && !waits_for(o, o->target);
 }
 
 static bool is_due(const struct user_jobs *j, const struct open_job *o)
@@ -307,9 +334,12 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .target = bytes_of(o->target),
 		                            .options = bytes_of(o->options),
 		                            .is_moved = o->is_moved };
+	const struct user_order order = { .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges };
 
-	if (o->kind != USER_JOB_MOVE)
-		user_part_start(j->backend, bytes_of(o->from), bytes_of(o->to), o->purges, &r->omissions, part_over, r);
+	if (is_applied(j, o))
+		loop_post(j->loop, report_applied, r);
+	else if (o->kind != USER_JOB_MOVE)
+		user_part_start(j->backend, &order, &r->omissions, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, part_over, r);
 	else if (acts_for_target(o))
@@ -336,6 +366,11 @@ static bool is_arriving(void *arg, struct bytes root)
 	return false;
 }
 
+bool user_jobs_is_moving(struct user_jobs *j, struct bytes root)
+{
+	return is_arriving(j, root);
+}
+
 static void look(struct user_jobs *j);
 
 static void swept(void *arg)
@@ -352,7 +387,9 @@ static void sweep_if_due(struct user_jobs *j)
 	struct bytes key;
 	void *value;
 
-	if (!j->wants_sweep || j->is_sweeping || !backend_may_serve(j->backend))
+	/* A change may show that what has arrived is complete. */
+	if (!j->wants_sweep || j->is_sweeping || !backend_may_serve(j->backend) ||
+	    !catch_up_is_idle(j->backend->catch_up))
 		return;
 	while (map_next(&j->all, &it, &key, &value)) {
 		if (((struct open_job *)value)->is_running)
@@ -398,6 +435,61 @@ static void tick(void *arg)
 	look(arg);
 }
 
+/* ---- jobs and changes ---- */
+
+static struct open_job *job_of_change(const struct user_jobs *j, uint64_t number)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&j->all, &it, &key, &value)) {
+		if (((struct open_job *)value)->change == number)
+			return value;
+	}
+	return NULL;
+}
+
+bool user_jobs_are_known(const struct user_jobs *j)
+{
+	return j->round > 0;
+}
+
+enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change *change)
+{
+	const struct open_job *o = job_of_change(j, change->number);
+
+	if (o == NULL)
+		o = map_get(&j->all, bytes_of(change->job));
+	if (!user_jobs_are_known(j))
+		return JOB_BLOCKS;
+	if (change->kind == CHANGE_MOVE && o != NULL && waits_for(o, j->server))
+		return JOB_BLOCKS;
+	if (change->kind == CHANGE_MOVE)
+		return map_get(&j->finished, bytes_of(change->job)) != NULL ? JOB_FINISHED : JOB_NONE;
+	if (store_set_level(j->backend->stores) < STORE_LEVEL_USER || has_closing_move(j))
+		return JOB_BLOCKS;
+	return o != NULL && waits_for(o, j->server) ? JOB_OPEN : JOB_NONE;
+}
+
+void user_jobs_add_omissions(struct user_jobs *j, uint64_t change, size_t omissions)
+{
+	struct open_job *o = job_of_change(j, change);
+
+	if (o != NULL && omissions > 0) {
+		o->omissions += omissions;
+		look_at_waiters(j);
+	}
+}
+
+/* A move to Cyrus that was reversed ends with the mailboxes still here. */
+static void note_finished(struct user_jobs *j, const struct open_job *o)
+{
+	if (j->finished.n >= MAX_FINISHED)
+		map_fini(&j->finished);
+	(void)map_put(&j->finished, bytes_of(o->id), j);
+}
+
 /* ---- what the directory tells ---- */
 
 struct told {
@@ -441,6 +533,8 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	if (news->kind == USER_JOB_MOVE &&
 	    (!news->is_moved || option_words_find(bytes_of(news->options), "back").n > 0))
 		answer_failure(j, news);
+	if (news->kind == USER_JOB_MOVE && option_words_find(bytes_of(news->options), "back").n > 0)
+		note_finished(j, news);
 	drop_job(j, news->id);
 }
 
@@ -474,6 +568,7 @@ static void told_here(void *arg)
 		timer_start(j->ticker, TICK_MS, TICK_MS);
 	}
 	look(j);
+	catch_up_note_jobs(j->backend->catch_up);
 }
 
 static void tell(struct user_jobs *j, struct open_job *job)
@@ -507,6 +602,7 @@ void user_jobs_told(struct user_jobs *j, const struct user_job_line *line)
 		                .missing = bytes_to_str(line->missing),
 		                .down = bytes_to_str(line->down),
 		                .purges = bytes_equal_str(option_words_find(line->options, "purge"), "1") };
+	(void)bytes_to_u64(option_words_find(line->options, "change"), UINT64_MAX, &o->change);
 	tell(j, o);
 }
 
@@ -568,6 +664,7 @@ void user_jobs_free(struct user_jobs **jp)
 	while (map_next(&j->all, &it, &key, &value))
 		free_job(value);
 	map_fini(&j->all);
+	map_fini(&j->finished);
 	free(j->server);
 	free(j);
 }

@@ -8,6 +8,7 @@
 
 #include "backend_private.h"
 
+struct change;
 struct user_jobs;
 
 /* Once B has its shards. */
@@ -20,7 +21,7 @@ void user_jobs_free(struct user_jobs **j);
 /* What the directory tells (mupdate_client.h). Any thread. */
 void user_jobs_told(struct user_jobs *j, const struct user_job_line *line);
 void user_jobs_all_told(struct user_jobs *j);
-/* This member serves from now on. Any thread. */
+/* This member serves from now on, or has applied more changes (catch_up.h). Any thread. */
 void user_jobs_serve(struct user_jobs *j);
 
 /* Whether the move ID, which comes here, may freeze its source: not while one of the two servers has yet to rename or
@@ -31,6 +32,20 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id);
 /* Whether the owner of MAILBOX is being renamed or deleted, under the old or the new name. On the first shard's loop.
  */
 bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox);
+
+/* For catch_up.h, on the first shard's loop. A job that has a change is done when that change is applied. */
+enum job_state {
+	JOB_NONE,     /* no job waits for this server */
+	JOB_OPEN,     /* a rename or deletion does */
+	JOB_BLOCKS,   /* the change must wait: for a move, for the list of jobs, or for the format level */
+	JOB_FINISHED, /* the move has been reversed */
+};
+enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change *change);
+/* Whether the directory has sent its list of jobs. */
+bool user_jobs_are_known(const struct user_jobs *j);
+/* Whether a move of ROOT to this server is open. */
+bool user_jobs_is_moving(struct user_jobs *j, struct bytes root);
+void user_jobs_add_omissions(struct user_jobs *j, uint64_t change, size_t omissions);
 
 /* MISSING: servers that have yet to do their part; "": it is over. ARE_DOWN: none of them is connected. FAILURE: why it
  * was given up, of a move; NULL: it was not. Lent during the call. OMISSIONS: what this server could not carry over

@@ -32,7 +32,13 @@ struct user_part {
 	void *arg;
 	size_t *omissions;
 
-	size_t partition; /* that is worked on; the last comes first */
+	bool is_silent;
+	uint64_t cause;          /* of a quarantine */
+	struct quarantined copy; /* of this partition */
+	bool is_described;       /* the partition has COPY's record */
+
+	uint32_t partitions; /* that are left */
+	size_t partition;    /* that is worked on; the last comes first */
 	struct user_plan plan;
 	struct fault why;
 	bool is_planned, is_final; /* FINAL: the plan is what the directory is told at the end */
@@ -44,18 +50,20 @@ struct user_part {
 
 static void begin_steps(struct user_part *p);
 static void plan(struct user_part *p);
+static void begin_partition(struct user_part *p);
 
 static void finish(struct user_part *p, enum user_part_result result)
 {
 	user_part_fn *done = p->done;
 	void *arg = p->arg;
 
-	if (result == USER_PART_DONE)
+	if (result == USER_PART_DONE && !p->change.is_only_copy)
 		log_event(LOG_INFO, "backend.user.changed", LOG_BYTES("user", p->change.from),
 		          LOG_BYTES("to", p->change.to), LOG_U64("mailboxes", p->mailboxes),
 		          LOG_U64("rights", p->rights));
 	/* Also who came while it was done. */
-	backend_end_user(p->backend, p->change.from);
+	if (!p->change.is_only_copy)
+		backend_end_user(p->backend, p->change.from);
 	arena_fini(&p->arena);
 	free(p);
 	done(arg, result);
@@ -73,8 +81,10 @@ static void plan_done(struct user_part *p)
 	user_plan_fini(&p->plan);
 	if (p->is_deposed || p->has_failed)
 		finish(p, p->is_deposed ? USER_PART_NOT_MASTER : USER_PART_LEFT);
-	else if (is_last && p->partition-- == 0)
+	else if (is_last && p->partitions == 0)
 		finish(p, USER_PART_DONE);
+	else if (is_last)
+		begin_partition(p);
 	else
 		plan(p);
 }
@@ -111,7 +121,7 @@ static void tell(struct part_step *s)
 {
 	bool is_new = s->activate.n > 0;
 
-	if (!is_new && s->remove.n == 0) {
+	if (s->part->is_silent || (!is_new && s->remove.n == 0)) {
 		step_done(s->part);
 		return;
 	}
@@ -163,7 +173,10 @@ static void begin_steps(struct user_part *p)
 		s->request = (struct member_request){
 			.intent = &s->intent, .arena = &s->arena, .done = committed, .arg = s
 		};
-		backend_submit_to(p->backend, p->partition, &s->request);
+		if (p->change.is_only_copy)
+			backend_submit_moved(p->backend, p->partition, &s->request);
+		else
+			backend_submit_to(p->backend, p->partition, &s->request);
 	}
 	if (p->open == 0)
 		plan_done(p);
@@ -239,12 +252,27 @@ static void add_steps(struct user_part *p)
 			                                                      user_plan_joins_names(&p->change) };
 }
 
+/* The only step of a plan: no mailbox may be hidden before its copy has a record. */
+static void add_description(struct user_part *p)
+{
+	struct attribute_change *record = arena_alloc(&p->plan.arena, sizeof(*record));
+
+	*record = quarantine_record(&p->copy, true, &p->plan.arena);
+	p->count = p->next = 0;
+	p->steps = must_calloc(1, sizeof(*p->steps));
+	add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = (struct attribute_changes){ .at = record,
+		                                                                              .count = 1 };
+	p->is_described = true;
+	log_event(LOG_WARNING, "backend.quarantine.added", LOG_STR("id", p->copy.id), LOG_BYTES("mbox", p->copy.root),
+	          LOG_STR("partition", p->backend->stores->names[p->partition]), LOG_BYTES("why", p->copy.reason));
+}
+
 /* What has the new name; the directory has it, and the old one not, unless a master died in between. */
 static void add_last_words(struct user_part *p)
 {
 	p->count = p->next = 0;
 	p->steps = must_calloc(p->plan.mailbox_count + 1, sizeof(*p->steps));
-	for (size_t i = 0; i < p->plan.mailbox_count; i++) {
+	for (size_t i = 0; !p->is_silent && i < p->plan.mailbox_count; i++) {
 		const struct user_mailbox *m = &p->plan.mailboxes[i];
 
 		p->steps[p->count++] =
@@ -283,6 +311,8 @@ static void planned(void *arg)
 	*p->omissions += p->plan.omission_count;
 	if (p->is_final)
 		add_last_words(p);
+	else if (p->change.copy != NULL && p->plan.mailbox_count > 0 && !p->is_described)
+		add_description(p);
 	else
 		add_steps(p);
 	begin_steps(p);
@@ -293,28 +323,55 @@ static void plan(struct user_part *p)
 	loop_work(loop_current(), make_plan, planned, p);
 }
 
-void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, size_t *omissions,
-                     user_part_fn *done, void *arg)
+static void begin_partition(struct user_part *p)
 {
+	p->partition = 31 - (size_t)__builtin_clz(p->partitions);
+	p->partitions &= ~(1u << p->partition);
+	p->is_described = false;
+	if (p->change.copy != NULL)
+		quarantine_choose_id(&p->copy, p->backend, p->partition, p->cause);
+	plan(p);
+}
+
+static struct bytes owner_of(struct user_part *p, struct bytes root)
+{
+	const struct names names = names_of(p->backend->cfg, BYTES_NONE, true);
+	struct buffer owner = { 0 };
+	struct bytes copy;
+
+	if (names_is_user_root(root))
+		(void)names_owner(&names, root, &owner);
+	copy = arena_copy(&p->arena, buffer_bytes(&owner));
+	buffer_fini(&owner);
+	return copy;
+}
+
+void user_part_start(struct backend *b, const struct user_order *order, size_t *omissions, user_part_fn *done,
+                     void *arg)
+{
+	const struct quarantine_order *q = &order->quarantine;
 	struct user_part *p = must_calloc(1, sizeof(*p));
-	const struct names names = names_of(b->cfg, BYTES_NONE, true);
-	struct buffer from = { 0 }, to = { 0 };
 
 	p->backend = b;
-	p->partition = b->stores->count - 1;
+	p->partitions = order->partitions != 0 ? order->partitions : UINT32_MAX >> (32 - b->stores->count);
+	p->is_silent = order->is_silent || q->reason != NULL;
+	p->cause = q->cause;
 	p->done = done;
 	p->arg = arg;
 	p->omissions = omissions;
-	(void)names_owner(&names, from_root, &from);
-	(void)names_owner(&names, to_root, &to);
-	p->change = (struct user_change){ .from_root = arena_copy(&p->arena, from_root),
-		                          .to_root = arena_copy(&p->arena, to_root),
-		                          .from = arena_copy(&p->arena, buffer_bytes(&from)),
-		                          .to = arena_copy(&p->arena, buffer_bytes(&to)),
+	p->change = (struct user_change){ .from_root = arena_copy(&p->arena, order->from_root),
+		                          .to_root = arena_copy(&p->arena, order->to_root),
+		                          .from = owner_of(p, order->from_root),
+		                          .to = owner_of(p, order->to_root),
 		                          .config = b->cfg,
-		                          .purges = purges };
-	buffer_fini(&from);
-	buffer_fini(&to);
-	backend_end_user(b, p->change.from);
-	plan(p);
+		                          .purges = order->purges,
+		                          .copy = q->reason != NULL ? &p->copy : NULL,
+		                          .is_only_copy = order->is_only_copy };
+	p->copy = (struct quarantined){ .root = p->change.from_root,
+		                        .account = arena_copy(&p->arena, bytes_of(q->account)),
+		                        .reason = arena_copy(&p->arena, bytes_of(q->reason)),
+		                        .time = (uint64_t)clock_wall_s() };
+	if (p->change.from.n > 0)
+		backend_end_user(b, p->change.from);
+	begin_partition(p);
 }

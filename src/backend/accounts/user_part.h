@@ -15,11 +15,22 @@ enum user_part_result {
 /* On the loop that started it, exactly once, never from within. */
 typedef void user_part_fn(void *arg, enum user_part_result result);
 
-/* Begin. FROM_ROOT and TO_ROOT are internal names of INBOXes, copied; TO_ROOT is empty: he is deleted, and with PURGES
- * nothing is kept that could be had back. The directory is told of each mailbox. Who is logged in under the name is
- * told BYE. What cannot be carried over to the new name is logged, and counted in *OMISSIONS, which lives until
- * DONE. On a shard's loop. */
-void user_part_start(struct backend *b, struct bytes from_root, struct bytes to_root, bool purges, size_t *omissions,
-                     user_part_fn *done, void *arg);
+struct user_order {
+	struct bytes from_root, to_root; /* internal names of INBOXes; TO_ROOT is empty: the user is deleted */
+	bool purges;                     /* a deletion keeps nothing that could be restored */
+	uint32_t partitions;             /* a bit for each to work on; 0: all */
+	bool is_silent;                  /* the directory is not told of the mailboxes */
+	/* With a REASON, the mailboxes are quarantined and not deleted. See struct quarantined. */
+	struct quarantine_order {
+		const char *reason, *account;
+		uint64_t cause;
+	} quarantine;
+	bool is_only_copy; /* the user remains elsewhere, and FROM_ROOT may be any tree (struct user_change) */
+};
+
+/* Begin. ORDER is copied. Sessions under the name are ended. What cannot be carried over to the new name is logged, and
+ * counted in *OMISSIONS, which lives until DONE. On a shard's loop. */
+void user_part_start(struct backend *b, const struct user_order *order, size_t *omissions, user_part_fn *done,
+                     void *arg);
 
 #endif

@@ -137,6 +137,7 @@ bool user_plan_new_acl(const struct user_change *c, struct bytes acl, struct buf
 
 struct his {
 	struct bytes *names, *acls;
+	mailbox_id_t *ids;
 	size_t count;
 };
 
@@ -147,7 +148,7 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
-	size_t names_cap = h->count, acls_cap = h->count;
+	size_t names_cap = h->count, acls_cap = h->count, ids_cap = h->count;
 
 	store_view_names(v, prefix == NULL ? c->from_root : bytes_of(prefix), &it);
 	it.with_moving = prefix != NULL && names_is_standby(bytes_of(prefix));
@@ -160,6 +161,8 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 			continue;
 		h->names = arena_grow(&p->arena, h->names, h->count, &names_cap, sizeof(*h->names));
 		h->acls = arena_grow(&p->arena, h->acls, h->count, &acls_cap, sizeof(*h->acls));
+		h->ids = arena_grow(&p->arena, h->ids, h->count, &ids_cap, sizeof(*h->ids));
+		h->ids[h->count] = id;
 		h->names[h->count] = arena_copy(&p->arena, name);
 		h->acls[h->count] = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK ? arena_copy(&p->arena, m.acl)
 		                                                                          : BYTES_NONE;
@@ -187,6 +190,8 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 
 		if (c->to_root.n > 0)
 			choose_new_name(v, c, p, h.names[from], &taken, &to);
+		else if (c->copy != NULL)
+			quarantine_hide_name(c->copy, h.names[from], h.ids[from], &to);
 		p->mailboxes[p->mailbox_count] = (struct user_mailbox){
 			{ h.names[from], arena_copy(&p->arena, buffer_bytes(&to)) }, h.acls[from]
 		};
@@ -280,7 +285,7 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 
 	while (p->subscription_count < ITEMS_MAX && view_everyone_subscription(&it, &user, &name)) {
 		struct buffer to = { 0 };
-		bool is_from_him = bytes_equal(user, c->from), is_to_him = is_his(c, name);
+		bool is_from_him = bytes_equal(user, c->from), is_to_him = !c->is_only_copy && is_his(c, name);
 		const struct bytes subscriber = is_from_him ? c->to : user;
 
 		if (is_from_him || is_to_him) {
@@ -378,6 +383,28 @@ bool user_plan_joins_names(const struct user_change *c)
 	return c->config != NULL && c->to.n > 0 && c->to.n < c->from.n && user_name_same(c->config, c->from, c->to);
 }
 
+static void plan_private_data(struct store_view *v, const struct user_change *c, struct user_plan *p)
+{
+	if (user_plan_joins_names(c) && store_view_is_reader(v, c->to))
+		return;
+	plan_places(v, c, p);
+	p->is_reader = store_view_is_reader(v, c->from);
+}
+
+/* Everything that a partition stores under a user's name. Renames, deletions and the quarantine all follow this list.
+ * The outbox is not on it, because its jobs find their user by the MAILBOXID of the INBOX. */
+static const struct {
+	void (*plan)(struct store_view *v, const struct user_change *c, struct user_plan *p);
+	bool moves; /* a move carries it to the user's new home */
+} user_data[] = {
+	/* With the INBOX go the quota, the stamp, Sieve scripts, and the records of vacation replies and duplicates. */
+	{ plan_mailboxes, true },
+	{ plan_acls, false },
+	{ plan_subscriptions, true },
+	/* Seen state, private metadata and annotations, URLAUTH keys, the last login, and notes of imports. */
+	{ plan_private_data, false },
+};
+
 bool user_plan_make(struct store *store, const struct user_change *change, struct user_plan *p, struct fault *why)
 {
 	struct store_view *v = store_view_open(store, why);
@@ -385,12 +412,9 @@ bool user_plan_make(struct store *store, const struct user_change *change, struc
 	*p = (struct user_plan){ .mailbox_count = 0 };
 	if (v == NULL)
 		return false;
-	plan_mailboxes(v, change, p);
-	plan_acls(v, change, p);
-	plan_subscriptions(v, change, p);
-	if (!user_plan_joins_names(change) || !store_view_is_reader(v, change->to)) {
-		plan_places(v, change, p);
-		p->is_reader = store_view_is_reader(v, change->from);
+	for (size_t i = 0; i < sizeof(user_data) / sizeof(user_data[0]); i++) {
+		if (user_data[i].moves || !change->is_only_copy)
+			user_data[i].plan(v, change, p);
 	}
 	store_view_close(&v);
 	return true;

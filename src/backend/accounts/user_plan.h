@@ -5,6 +5,7 @@
 
 #include "config.h"
 #include "intent.h"
+#include "quarantine.h"
 #include "store_view.h"
 
 /* Who becomes whom. All lent. */
@@ -13,6 +14,8 @@ struct user_change {
 	struct bytes from, to;           /* the user names, as in lists of rights; TO is empty with TO_ROOT */
 	const struct config *config;     /* says whether capitals matter in these (user_name.h) */
 	bool purges;                     /* nothing is kept that could be had back */
+	const struct quarantined *copy;  /* not NULL: the mailboxes are quarantined as this copy, not deleted */
+	bool is_only_copy;               /* the user remains, and only the data that a move carries is an old copy */
 };
 
 /* Whether FROM is TO with the default domain. TO is in use then, and its seen state must not be replaced. */

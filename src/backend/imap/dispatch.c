@@ -59,6 +59,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_URLFETCH] = cmd_urlfetch,
 	[IMAP_XADDSCRIPT] = cmd_xaddscript,
 	[IMAP_XFERCHECK] = cmd_xfercheck,
+	[IMAP_XQUARANTINE] = cmd_xquarantine,
 	[IMAP_XSCRIPTS] = cmd_xscripts,
 	[IMAP_XCARRY] = cmd_xcarry,
 	[IMAP_XFILE] = cmd_xfile,

@@ -228,7 +228,7 @@ void selected_free(struct selected **boxp)
 
 bool selected_was_deleted_since(const struct selected *selected, const struct mailbox *m)
 {
-	return !selected->was_deleted && names_is_deleted(m->name, NULL, NULL);
+	return (!selected->was_deleted && names_is_deleted(m->name, NULL, NULL)) || names_is_moving(m->name);
 }
 
 enum store_result selected_mailbox(const struct selected *selected, struct store_view *v, struct mailbox *m_r,

@@ -6,10 +6,12 @@
 
 #include "alloc.h"
 #include "answer.h"
+#include "inbox_audit.h"
 #include "location.h"
 #include "move_target.h"
 #include "option_words.h"
 #include "placement.h"
+#include "registry.h"
 #include "store.h"
 #include "user_jobs.h"
 #include "user_part.h"
@@ -165,6 +167,25 @@ static bool user_command_may_move(struct session *s, struct command *cmd, struct
 	return false;
 }
 
+/* False: answered. What this server has under the name can only be an old copy, or folders. */
+static bool check_is_home(struct session *s, struct command *cmd, struct bytes inbox)
+{
+	struct registry_txn *t = registry_read();
+	struct account owner;
+	const bool is_elsewhere = account_of_inbox(t, s->backend, inbox, &owner) && owner.server[0] != '\0' &&
+	                          !bytes_equal_nocase_str(bytes_of(owner.server), s->backend->server);
+
+	if (is_elsewhere)
+		(void)answer_no(
+			cmd, "CANNOT",
+			arena_printf(
+				&cmd->arena,
+				"the user's home is %s; see roost user delete, or roost quarantine for an old copy",
+				owner.server));
+	registry_end(&t);
+	return !is_elsewhere;
+}
+
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
                            cmd_fn *only_mailboxes)
 {
@@ -173,7 +194,7 @@ enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes 
 	    (to.n > 0 && names_is_inbox(&s->user.names, from, bytes_of(s->identity.user))) ||
 	    store_set_level(s->backend->stores) < STORE_LEVEL_USER)
 		return only_mailboxes(s, cmd);
-	if (to.n > 0 && !user_command_may_move(s, cmd, from))
+	if (to.n > 0 ? !user_command_may_move(s, cmd, from) : !check_is_home(s, cmd, from))
 		return CMD_DONE;
 	return ask(s, MEMBER_USER, from, to, only_mailboxes);
 }

@@ -2,6 +2,7 @@
 #include "lmtp_recipient.h"
 
 #include "filter.h"
+#include "holds.h"
 #include "lmtp_quota.h"
 #include "lmtp_route.h"
 #include "log.h"
@@ -55,7 +56,7 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	struct backend *b = backend_of(c->shard);
 	struct fault why;
 	/* The gate may open between the look at the view and the next one at the gate. */
-	const bool was_moving = lmtp_route_has_moved(b, address);
+	const bool has_holds = !holds_are_empty(b->holds), was_moving = lmtp_route_has_moved(b, address);
 	struct store_view *v = backend_view(b, &why);
 	enum store_result result = STORE_FAILED;
 	bool is_over = false;
@@ -68,7 +69,8 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 		is_over = !r->ignores_quota && !r->may_be_again && lmtp_quota_is_over(b, v, r->mailbox, size);
 	store_view_close(&v);
 	*is_unknown_r = false;
-	if (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address)))
+	if ((was_moving && has_holds) ||
+	    (result == STORE_NO_MAILBOX && (was_moving || lmtp_route_has_moved(b, address))))
 		return "450 4.3.2 [XNOTMASTER] the mailbox is at another server now";
 	if (result == STORE_NO_MAILBOX && is_inbox_expected(b, address))
 		return "451 4.3.0 the mailbox is not ready, try again later";

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "holds.h"
 #include "intent_subject.h"
 #include "store.h"
 
@@ -356,7 +357,7 @@ bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds)
 
 bool move_gate_is_idle(const struct move_gate *g)
 {
-	return atomic_load(&g->count) == 0;
+	return atomic_load(&g->count) == 0 && holds_are_empty(g->backend->holds);
 }
 
 bool move_gate_has_moved(struct backend *b, struct bytes internal)
@@ -365,6 +366,8 @@ bool move_gate_has_moved(struct backend *b, struct bytes internal)
 
 	if (move_gate_is_idle(b->move_gate))
 		return false;
+	if (holds_mailbox(b->holds, internal))
+		return true;
 	(void)pthread_rwlock_rdlock(&b->member_lock);
 	LIST_EACH(at, &b->move_gate->trees)
 	{

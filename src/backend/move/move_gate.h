@@ -30,7 +30,7 @@ void move_gate_refuse_waiting(struct move_gate *g);
 
 /* Nothing is set, as nearly always. */
 bool move_gate_is_idle(const struct move_gate *g);
-/* Whether the mailbox INTERNAL is another server's now, or not here yet, whatever is found here. */
+/* Whether the mailbox INTERNAL is another server's now, not here yet, or held (holds.h), whatever is found here. */
 bool move_gate_has_moved(struct backend *b, struct bytes internal);
 
 #endif

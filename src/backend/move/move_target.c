@@ -18,6 +18,7 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "catch_up.h"
 #include "clock.h"
 #include "imap_peer.h"
 #include "move_gate.h"
@@ -61,13 +62,17 @@ static void say(struct arriving *a, const char *what, const struct bytes *more, 
 
 static void freeze(struct arriving *a)
 {
+	struct buffer cursor = { 0 };
+
 	if (!user_jobs_begin_freeze(a->backend->user_jobs, a->id)) {
 		arriving_fail(a, "a user is being renamed or deleted, or the move was given up");
 		return;
 	}
 	a->phase = ARRIVING_FREEZES;
 	a->frozen_ms = clock_mono_ms();
-	say(a, "FREEZE", NULL, 0);
+	buffer_add_u64(&cursor, catch_up_cursor(a->backend->catch_up));
+	say(a, "FREEZE", (const struct bytes[]){ buffer_bytes(&cursor) }, 1);
+	buffer_fini(&cursor);
 }
 
 /* The next piece of the position; behind the last the parcels are asked for. */

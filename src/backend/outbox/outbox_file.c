@@ -2,6 +2,7 @@
 #include "outbox_file.h"
 
 #include "clock.h"
+#include "holds.h"
 #include "imap_flags.h"
 #include "imap_lex.h"
 #include "move_gate.h"
@@ -106,6 +107,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 		return outbox_file_result(STORE_BAD, why);
 	t->internaldate = (int64_t)date;
 	t->mailbox = mailbox_to_file_in(b, words, a);
+	if (holds_mailbox(b->holds, t->mailbox) || holds_user(b, words[XFILE_USER]))
+		return outbox_file_result(STORE_NOT_MASTER, why);
 	if ((v = backend_view(b, why)) == NULL)
 		return ATTEMPT_LATER;
 	found = store_view_mailbox(v, t->mailbox, &m, why);

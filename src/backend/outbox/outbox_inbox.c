@@ -140,7 +140,7 @@ enum attempt outbox_inbox_find(struct outbox *o, size_t partition, const struct 
 
 	if (v == NULL)
 		return ATTEMPT_LATER;
-	if (store_view_mailbox_by_id(v, job->inbox, &m, why) == STORE_OK &&
+	if (store_view_mailbox_by_id(v, job->inbox, &m, why) == STORE_OK && !names_is_moving(m.name) &&
 	    (m.uidvalidity == job->uidvalidity || bytes_equal(m.name, name)))
 		here = arena_copy(a, m.name);
 	store_view_close(&v);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "account_records.h"
 #include "chosen_partitions.h"
 #include "command.h"
 #include "file.h"
@@ -33,7 +34,7 @@ static bool check_nothing_is_lost(struct chosen_partitions *p, const struct list
 {
 	struct mailboxes_left left = { 0 };
 	struct store_identity id;
-	uint64_t jobs, standbys;
+	uint64_t jobs, standbys, quarantined;
 
 	if (!chosen_partitions_narrow(p, row->name, why) || !store_identity_read(p->all.at[p->first].dir, &id, why))
 		return false;
@@ -42,8 +43,12 @@ static bool check_nothing_is_lost(struct chosen_partitions *p, const struct list
 		                 p->all.at[p->first].dir);
 	if (!store_each_mailbox(&p->all.at[p->first], count_left, &left, why) ||
 	    !store_count_jobs(&p->all.at[p->first], &jobs, why) ||
-	    !store_count_standbys(&p->all.at[p->first], &standbys, why))
+	    !store_count_hidden(&p->all.at[p->first], NAMES_STANDBY, &standbys, why) ||
+	    !store_count_hidden(&p->all.at[p->first], QUARANTINE_PREFIX, &quarantined, why))
 		return false;
+	if (quarantined > 0)
+		return fault_set(why, FAULT_CLIENT, "it has %llu mailboxes in quarantine: see `roost quarantine list`",
+		                 (unsigned long long)quarantined);
 	if (standbys > 0)
 		return fault_set(why, FAULT_CLIENT, "it has standby copies of %llu mailboxes: see `roost standby list`",
 		                 (unsigned long long)standbys);

@@ -2,6 +2,7 @@ layer_sources += files(
   'account_summary.c',
   'cmd_alias.c',
   'cmd_alias_list.c',
+  'cmd_quarantine.c',
   'cmd_user.c',
   'cmd_user_access.c',
   'cmd_user_change.c',

@@ -17,6 +17,7 @@ struct survey {
 	struct arena arena;
 	struct buffer awaited, released; /* JSON strings, separated by commas */
 	size_t following;
+	bool has_members;
 	bool has_history; /* a member knows a term from before it joined */
 };
 
@@ -91,6 +92,7 @@ static void survey_server(struct survey *v, struct server *server)
 		const struct member *m = LIST_OBJECT(at, struct member, in_server);
 
 		survey_daemon(v, server->name, bytes_of(m->node.name), &m->node);
+		v->has_members = true;
 		v->has_history = v->has_history || m->claim_epoch > 0;
 		known++;
 	}
@@ -118,12 +120,14 @@ static void survey_begin(struct directory *d, struct survey *v)
 		if (!server->is_foreign && dir_is_configured(d, server->name))
 			survey_server(v, server);
 	}
-	/* A directory that was lost knows nothing about the members of these. */
-	for (struct map_iter it = { 0 }; v->has_history && map_next(&d->registry.servers, &it, &name, &value);) {
+	/* A directory that was lost knows nothing about the members of these. Their journals may have the site, which
+	 * their masters offer before they report. */
+	for (struct map_iter it = { 0 };
+	     (v->has_history || !v->has_members) && map_next(&d->registry.servers, &it, &name, &value);) {
 		const struct server *server = value;
 
-		if (!server->is_foreign && dir_is_awaited(d, server) && server->epoch == 0 &&
-		    list_is_empty(&server->members))
+		if (!server->is_foreign && dir_is_awaited(d, server) &&
+		    (server->is_awaited || (server->epoch == 0 && list_is_empty(&server->members))))
 			add_name(&v->awaited, name);
 	}
 }

@@ -250,6 +250,29 @@ static void judge_member(struct health *h, struct health_daemon *m)
 	json_object_foreach(partitions, name, page) judge_partition(h, m, page, health_say(h, "!%s", name));
 }
 
+static void judge_recovery(struct health *h, struct health_server *s, const json_t *page)
+{
+	long long copies = health_number(page, "quarantined"), held = health_number(page, "held_accounts");
+	int64_t stuck_s = health_number(page, "changes_stuck_s");
+
+	if (copies > 0)
+		health_blame_server(
+			h, s, HEALTH_WARNING, "quarantined",
+			health_say(h, "%s has old copies of mailboxes in quarantine: %lld", s->name, copies),
+			"roost quarantine list shows them. They are kept until you release or delete them.");
+	if (held > 0)
+		health_blame_server(
+			h, s, HEALTH_WARNING, "logins_held",
+			health_say(h, "%s has users whose logins came from a backup and are held: %lld, such as %s",
+		                   s->name, held, health_string(page, "held_account")),
+			"Set a new password with roost user passwd, or accept the old one with roost user enable.");
+	if (stuck_s >= 60)
+		health_blame_server(h, s, HEALTH_WARNING, "changes_stuck",
+		                    health_say(h, "%s has been unable to apply a rename, deletion or move for %s",
+		                               s->name, health_duration(h, stuck_s)),
+		                    "The master's log says why. Later renames and deletions wait for it.");
+}
+
 static void judge_master(struct health *h, struct health_server *s)
 {
 	const json_t *page = s->serving->page;
@@ -259,6 +282,7 @@ static void judge_master(struct health *h, struct health_server *s)
 	long long failing = health_number(page, "sieve_failing_scripts");
 	long long xfers = health_number(page, "unfinished_xfers");
 
+	judge_recovery(h, s, page);
 	if (contested > 0)
 		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
 		                    health_say(h, "%s has %lld mailboxes that another server has, too", s->name,

@@ -464,6 +464,7 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_XFILE:
 	case IMAP_XKEPT:
 	case IMAP_XPEER:
+	case IMAP_XQUARANTINE:
 	case IMAP_XRESUME:
 	case IMAP_XSESSIONS:
 		return parse_strings(p);

@@ -67,6 +67,7 @@ enum imap_verb {
 	IMAP_URLFETCH,    /* RFC 4467 */
 	IMAP_XADDSCRIPT,  /* an administrator's: restore a Sieve script */
 	IMAP_XFERCHECK,   /* an administrator's: what a move to Cyrus would leave out */
+	IMAP_XQUARANTINE, /* an administrator's: list, release or delete quarantined mailboxes */
 	IMAP_XSCRIPTS,    /* an administrator's: the Sieve scripts of an INBOX */
 	IMAP_XKEPT,       /* an administrator's: deleted mailboxes and expunged messages (cmd_xkept.c) */
 	IMAP_XFILE,       /* another server's master: file a message for a script (cmd_xfile.c) */

@@ -2,10 +2,12 @@
  *
  *  - XCARRY "HAVE" "id" "offset" "base64": a piece of what it has (parcel_position());
  *  - XCARRY "READ" "id" "level" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
- *  - XCARRY "FREEZE" "id" with "OK [XFROZEN attempt epoch]": changes wait. It says so again while it is at work;
+ *  - XCARRY "FREEZE" "id" "cursor" with "OK [XFROZEN attempt epoch]": changes wait, if both servers have applied the
+ *    same renames and deletions. It says so again while it is at work;
  *  - XCARRY "THAW" "id": it could not commit. */
 #include "answer.h"
 #include "base64.h"
+#include "catch_up.h"
 #include "clock.h"
 #include "dispatch.h"
 #include "move_partition.h"
@@ -216,6 +218,7 @@ static void first_barrier_passed(struct client *c, struct submission *sub)
 static enum cmd_step freeze(struct session *s, struct command *cmd)
 {
 	struct leaving *l = find_job(s, cmd);
+	uint64_t cursor = catch_up_cursor(s->backend->catch_up);
 	bool is_again;
 
 	if (l == NULL)
@@ -226,6 +229,12 @@ static enum cmd_step freeze(struct session *s, struct command *cmd)
 		l->client = 0;
 		release_job(l);
 		return answer_no(cmd, "INUSE", "an earlier attempt is not over yet");
+	}
+	if (cmd->c.word_count > 2)
+		(void)bytes_to_u64(cmd->c.words[2], UINT64_MAX, &cursor);
+	if (!is_again && !catch_up_may_move(s->backend->catch_up, bytes_of(l->root), cursor)) {
+		release_job(l);
+		return answer_no(cmd, "INUSE", "one of the servers has yet to rename or delete a user");
 	}
 	l->client = s->client.id;
 	leaving_set(l, LEAVING_FROZEN);

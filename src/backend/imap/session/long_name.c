@@ -64,7 +64,9 @@ bool long_name_transfer(struct session *s)
 
 		*t = (struct transfer){ .shard = s->client.shard, .client = s->client.id };
 		s->client.waiting++;
-		user_part_start(b, buffer_bytes(&from), buffer_bytes(&to), false, &t->omissions, transferred, t);
+		user_part_start(b,
+		                &(struct user_order){ .from_root = buffer_bytes(&from), .to_root = buffer_bytes(&to) },
+		                &t->omissions, transferred, t);
 	}
 	buffer_fini(&long_name);
 	buffer_fini(&from);

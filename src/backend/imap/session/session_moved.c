@@ -1,5 +1,6 @@
 /* session_moved.c - commands that name a mailbox which has moved to another server. They are answered as by a former
  * master, so that a frontend whose list is behind sends them there and does not pass on an incomplete result. */
+#include "holds.h"
 #include "imap_url.h"
 #include "move_gate.h"
 #include "policy.h"
@@ -55,7 +56,7 @@ static bool has_url_moved(struct session *s, const struct command *cmd, struct b
 			names_allow_domain_admin(&names);
 		}
 		names.is_utf8 = true;
-		has = has_name_moved(s, &names, u.mailbox);
+		has = has_name_moved(s, &names, u.mailbox) || holds_user(b, names.user);
 	}
 	buffer_fini(&owner);
 	arena_fini(&a);
@@ -78,6 +79,8 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 
 	if (move_gate_is_idle(s->backend->move_gate))
 		return false;
+	if (c->verb != IMAP_LOGOUT && holds_user(s->backend, s->user.names.user))
+		return true;
 	switch (c->verb) {
 	case IMAP_SUBSCRIBE:
 	case IMAP_UNSUBSCRIBE:

@@ -32,7 +32,7 @@ bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *f
 	return ok;
 }
 
-bool store_count_standbys(const struct store_options *options, uint64_t *count_r, struct fault *why)
+bool store_count_hidden(const struct store_options *options, const char *prefix, uint64_t *count_r, struct fault *why)
 {
 	struct store *s = store_open_reader(options, NULL, why);
 	struct store_view *v = s == NULL ? NULL : store_view_open(s, why);
@@ -43,7 +43,7 @@ bool store_count_standbys(const struct store_options *options, uint64_t *count_r
 
 	*count_r = 0;
 	if (ok) {
-		store_view_names(v, BYTES_LIT(NAMES_STANDBY), &it);
+		store_view_names(v, bytes_of(prefix), &it);
 		it.with_moving = true;
 		while (view_names_next(&it, &name, &id))
 			++*count_r;

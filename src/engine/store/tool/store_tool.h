@@ -16,8 +16,8 @@ bool store_dump_open(struct store *s, FILE *out, struct fault *why);
  * set. */
 typedef void store_mailbox_fn(void *arg, struct bytes name, struct bytes partition, struct bytes acl);
 bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *fn, void *arg, struct fault *why);
-/* How many standby copies it has, which FN is not called with; in the same way. */
-bool store_count_standbys(const struct store_options *options, uint64_t *count_r, struct fault *why);
+/* How many mailboxes with hidden names that begin with PREFIX it has, which FN is not called with. */
+bool store_count_hidden(const struct store_options *options, const char *prefix, uint64_t *count_r, struct fault *why);
 /* How many jobs wait in its outbox; in the same way. */
 bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, struct fault *why);
 

@@ -1,0 +1,154 @@
+/* inbox_audit.c - one pass over the names of all partitions. */
+#include "inbox_audit.h"
+
+#include <string.h>
+
+#include "account_stamp.h"
+#include "change_survey.h"
+#include "registry.h"
+#include "view_others.h"
+
+#define INBOXES_PER_TXN 1000 /* a transaction keeps every record that it has returned */
+
+/* The copies of one INBOX. */
+struct inbox_copies {
+	struct bytes root;
+	uint32_t partitions;
+	mailbox_id_t ids[PARTITIONS_MAX];
+	struct account_stamp stamps[PARTITIONS_MAX];
+};
+
+bool account_of_inbox(struct registry_txn *t, const struct backend *b, struct bytes inbox, struct account *account_r)
+{
+	const struct names names = names_of(b->cfg, BYTES_NONE, true);
+	struct buffer user = { 0 };
+	const bool found = names_owner(&names, inbox, &user) &&
+	                   account_by_name(t, b->cfg, buffer_bytes(&user), account_r);
+
+	buffer_fini(&user);
+	return found;
+}
+
+static void add_copy(struct inbox_audit *a, const struct inbox_copies *c, size_t partition, const char *account,
+                     const char *reason)
+{
+	struct old_copy *copy = arena_alloc(&a->arena, sizeof(*copy));
+
+	if (c->stamps[partition].id[0] != '\0')
+		account = c->stamps[partition].id;
+	*copy = (struct old_copy){ a->copies,
+		                   partition,
+		                   c->ids[partition],
+		                   arena_copy(&a->arena, c->root),
+		                   arena_str(&a->arena, bytes_of(account)),
+		                   reason };
+	a->copies = copy;
+}
+
+/* The account's home partition, or else the only one with the highest generation. */
+static size_t newest_partition(const struct backend *b, const struct inbox_copies *c, const struct account *owner)
+{
+	size_t best = store_set_find(b->stores, bytes_of(owner->partition));
+	uint64_t highest = 0;
+
+	if (best != PARTITION_NONE && (c->partitions >> best & 1) != 0)
+		return best;
+	best = PARTITION_NONE;
+	for (size_t i = 0; i < b->stores->count; i++) {
+		if ((c->partitions >> i & 1) == 0 || strcmp(c->stamps[i].id, owner->id) != 0 ||
+		    c->stamps[i].generation < highest)
+			continue;
+		best = c->stamps[i].generation > highest ? i : PARTITION_NONE;
+		highest = c->stamps[i].generation;
+	}
+	return best;
+}
+
+static bool has_moved_since(const struct backend *b, struct registry_txn *t, const struct account_stamp *stamp)
+{
+	struct account account;
+
+	return stamp->id[0] != '\0' && account_by_id(t, bytes_of(stamp->id), &account) &&
+	       account.state == ACCOUNT_ACTIVE && account.generation > stamp->generation &&
+	       !is_this_server(b, account.server);
+}
+
+static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct inbox_copies *c)
+{
+	const struct backend *b = a->backend;
+	struct account owner;
+	size_t newest;
+
+	for (size_t i = 0; i < b->stores->count; i++) {
+		if (((c->partitions & a->restored) >> i & 1) != 0 && has_moved_since(b, t, &c->stamps[i])) {
+			add_copy(a, c, i, "", "moved");
+			c->partitions &= ~(1u << i);
+		}
+	}
+	if (__builtin_popcount(c->partitions) < 2 || !account_of_inbox(t, b, c->root, &owner) ||
+	    !is_this_server(b, owner.server) || (newest = newest_partition(b, c, &owner)) == PARTITION_NONE)
+		return;
+	for (size_t i = 0; i < b->stores->count; i++) {
+		if ((c->partitions >> i & 1) != 0 && i != newest)
+			add_copy(a, c, i, owner.id, "duplicate");
+	}
+}
+
+/* V is a view of all partitions. FIRST is the first that has ROOT. */
+static void audit_inbox(struct inbox_audit *a, struct registry_txn *t, struct store_view *v, struct bytes root,
+                        size_t first)
+{
+	struct inbox_copies c = { .root = root };
+	struct mailbox m;
+	struct fault why;
+
+	if ((a->restored >> first & 1) == 0 && store_view_partition_after(v, first, root) == PARTITION_NONE)
+		return;
+	for (size_t i = first; i != PARTITION_NONE; i = store_view_partition_after(v, i, root)) {
+		if (store_view_mailbox(view_numbered(v, i), root, &m, &why) != STORE_OK)
+			return;
+		c.partitions |= 1u << i;
+		c.ids[i] = untagged(m.id);
+		(void)account_stamp_read(v, m.id, &c.stamps[i]);
+	}
+	audit_copies(a, t, &c);
+}
+
+void inbox_audit_run(struct inbox_audit *a)
+{
+	struct fault why;
+	struct store_view *v = backend_view(a->backend, &why);
+	struct registry_txn *t = NULL;
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+
+	a->is_ok = v != NULL;
+	if (v == NULL)
+		return;
+	store_view_names(v, BYTES_NONE, &it);
+	for (size_t count = 0; view_names_next(&it, &name, &id);) {
+		if (!names_is_user_root(name) || names_is_deleted(name, NULL, NULL))
+			continue;
+		if (count++ % INBOXES_PER_TXN == 0) {
+			registry_end(&t);
+			t = registry_read();
+		}
+		audit_inbox(a, t, v, name, partition_of(id));
+		a->is_ok = a->is_ok && !registry_has_failed(t, NULL);
+	}
+	view_names_end(&it);
+	registry_end(&t);
+	a->is_ok = a->is_ok && it.result == STORE_OK && !store_view_has_failed(v);
+	store_view_close(&v);
+}
+
+void inbox_audit_hold_suspects(struct backend *b, struct held_trees *holds)
+{
+	struct inbox_audit audit = { .backend = b, .restored = UINT32_MAX };
+
+	inbox_audit_run(&audit);
+	for (const struct old_copy *copy = audit.copies; copy != NULL; copy = copy->next)
+		held_trees_add(holds, copy->root, UINT64_MAX);
+	arena_fini(&audit.arena);
+}

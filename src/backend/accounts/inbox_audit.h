@@ -1,0 +1,34 @@
+/* inbox_audit.h - finds the old copies of INBOXes that no change explains: a second copy on another partition, and on a
+ * restored partition a copy of an earlier generation than its account. It reads all names, so use a pool thread. */
+#ifndef ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
+#define ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
+
+#include "account.h"
+#include "holds.h"
+
+struct old_copy {
+	struct old_copy *next;
+	size_t partition;
+	mailbox_id_t inbox;
+	struct bytes root;
+	const char *account, *reason;
+};
+
+struct inbox_audit {
+	struct backend *backend; /* set by the caller, as is the next */
+	uint32_t restored;       /* a bit for each partition that is recovering */
+
+	bool is_ok;
+	struct old_copy *copies; /* in ARENA, which the caller ends */
+	struct arena arena;
+};
+
+/* All changes have been applied. */
+void inbox_audit_run(struct inbox_audit *a);
+/* Add the trees that an audit may find, before the changes are applied. */
+void inbox_audit_hold_suspects(struct backend *b, struct held_trees *holds);
+
+/* The account that now has the name of the owner of INBOX. Any thread. */
+bool account_of_inbox(struct registry_txn *t, const struct backend *b, struct bytes inbox, struct account *account_r);
+
+#endif

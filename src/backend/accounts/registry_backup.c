@@ -1,0 +1,238 @@
+/* registry_backup.c - each record is an attribute of the server. They are spread over buckets, which are the users of
+ * the attributes, so that they can be read in steps. An account and its login share a bucket. */
+#include "registry_backup.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "account.h"
+#include "account_records.h"
+#include "alloc.h"
+#include "log.h"
+#include "registry.h"
+#include "view_others.h"
+
+#define BUCKETS 1024
+#define BUCKET_USER_SIZE (sizeof(REGISTRY_USER) + 4)
+#define MAX_PLAIN_KEY 300 /* bytes; a longer key ends in its hash */
+#define RECORDS_PER_STEP 5000
+
+static struct bytes name_in(struct bytes key)
+{
+	return bytes_from(key, bytes_find(key, '/') + 1);
+}
+
+static struct bytes bucket_user(unsigned bucket, char user[BUCKET_USER_SIZE])
+{
+	(void)snprintf(user, BUCKET_USER_SIZE, REGISTRY_USER ":%03x", bucket % BUCKETS);
+	return bytes_of(user);
+}
+
+static struct attribute attribute_of(struct bytes key, struct arena *a)
+{
+	struct attribute of = { .user = bucket_user((unsigned)entry_hash(name_in(key)),
+		                                    arena_alloc(a, BUCKET_USER_SIZE)) };
+
+	of.name = key.n <= MAX_PLAIN_KEY ? arena_copy(a, key)
+	                                 : bytes_of(arena_printf(a, "%.*s %016" PRIx64, MAX_PLAIN_KEY,
+	                                                         (const char *)key.p, entry_hash(key)));
+	return of;
+}
+
+bool registry_backup_find(struct store_view *v, struct bytes key, struct registry_line *line_r)
+{
+	struct arena a = { 0 };
+	const struct attribute of = attribute_of(key, &a);
+	struct bytes value;
+	struct fault why;
+	const bool found = store_view_attribute(v, 0, &of, &value, &why) == STORE_OK &&
+	                   registry_batch_next(&value, line_r);
+
+	arena_fini(&a);
+	return found;
+}
+
+bool registry_backup_has_site(struct store_view *v)
+{
+	struct registry_line line;
+
+	return registry_backup_find(v, BYTES_LIT(SITE_RECORDS "id"), &line) && line.value.n > 0;
+}
+
+struct attribute_change registry_backup_change(const struct registry_line *line, bool is_set, struct arena *a)
+{
+	const struct attribute of = attribute_of(line->key, a);
+	struct attribute_change change = { .user = of.user, .name = of.name, .is_set = is_set };
+	struct buffer text = { 0 };
+
+	if (is_set)
+		registry_batch_add(&text, line);
+	change.value = arena_copy(a, buffer_bytes(&text));
+	buffer_fini(&text);
+	return change;
+}
+
+/* ---- offering ---- */
+
+struct offering {
+	struct backend *backend;
+	struct loop *loop;
+	bool is_restored;
+	registry_backup_fn *done;
+	void *arg;
+
+	unsigned bucket;     /* the next to read */
+	struct buffer lines; /* of this step */
+	size_t sent;         /* bytes of LINES */
+	uint64_t records, held;
+	bool is_ok;
+};
+
+/* Unlike registry_version(), this does not parse the record. */
+static bool is_newer(struct registry_txn *t, const struct registry_line *line)
+{
+	struct registry_line known = { .version = 0 };
+	struct buffer text = { 0 };
+	struct bytes lines;
+
+	(void)registry_export_record(t, line->key, &text);
+	lines = buffer_bytes(&text);
+	(void)registry_batch_next(&lines, &known);
+	buffer_fini(&text);
+	return line->version > known.version;
+}
+
+/* Add the account that has the newer of STORED's and the registry's record, with `held`. Its version rises only by
+ * one, so that a copy which has survived elsewhere still wins. */
+static void add_held_account(struct offering *o, struct registry_txn *t, const struct registry_line *stored)
+{
+	const bool is_stored = is_newer(t, stored);
+	struct registry_line line = *stored;
+	json_t *record = is_stored ? json_loadb((const char *)line.value.p, line.value.n, 0, NULL)
+	                           : json_deep_copy(registry_peek(t, "", line.key));
+	char *text;
+
+	if (record == NULL)
+		return;
+	registry_set_flag(record, "held", true);
+	text = json_dumps(record, JSON_COMPACT);
+	line.version = (is_stored ? line.version : registry_version(t, "", line.key)) + 1;
+	line.value = bytes_of(text);
+	registry_batch_add(&o->lines, &line);
+	o->held++;
+	free(text);
+	json_decref(record);
+}
+
+/* Whether LINE is an account whose login only the backup has. */
+static bool has_restored_login(struct store_view *v, struct registry_txn *t, const struct registry_line *line)
+{
+	char key[sizeof(LOGIN_RECORDS) + ACCOUNT_ID_LENGTH];
+	struct registry_line login;
+
+	if (!bytes_starts(line->key, BYTES_LIT(ACCOUNT_RECORDS)) || line->value.n == 0)
+		return false;
+	(void)snprintf(key, sizeof(key), LOGIN_RECORDS "%.*s", BYTES_FMT(name_in(line->key)));
+	return registry_backup_find(v, bytes_of(key), &login) && login.value.n > 0 && is_newer(t, &login);
+}
+
+/* Accounts precede logins in a bucket, so an account is held before its login is known. Returns the records read. */
+static size_t read_bucket(struct offering *o, struct store_view *v, struct registry_txn *t)
+{
+	char user[BUCKET_USER_SIZE];
+	struct view_attributes it;
+	struct registry_line line;
+	struct attribute of;
+	size_t count = 0;
+
+	store_view_attributes(v, 0, 0, bucket_user(o->bucket++, user), &it);
+	for (; view_attributes_next(&it, &of); count++) {
+		bool is_new;
+
+		if (!registry_batch_next(&of.value, &line))
+			continue;
+		is_new = is_newer(t, &line);
+		o->records += is_new;
+		if (o->is_restored && has_restored_login(v, t, &line))
+			add_held_account(o, t, &line);
+		else if (is_new)
+			registry_batch_add(&o->lines, &line);
+	}
+	view_attributes_end(&it);
+	return count;
+}
+
+/* On a pool thread. */
+static void read_buckets(void *arg)
+{
+	struct offering *o = arg;
+	struct registry_txn *t = registry_read();
+	struct fault why;
+	struct store_view *v = store_view_open(o->backend->stores->stores[0], &why);
+
+	buffer_clear(&o->lines);
+	o->sent = 0;
+	for (size_t count = 0; v != NULL && o->bucket < BUCKETS && count < RECORDS_PER_STEP;)
+		count += read_bucket(o, v, t);
+	o->is_ok = v != NULL && !store_view_has_failed(v) && !registry_has_failed(t, NULL);
+	store_view_close(&v);
+	registry_end(&t);
+}
+
+static void continue_offering(void *arg);
+
+/* On the registry's thread. */
+static void offer_adopted(void *arg, const struct fault *why)
+{
+	struct offering *o = arg;
+
+	o->is_ok = why == NULL;
+	loop_post(o->loop, continue_offering, o);
+}
+
+static void offer_lines(struct offering *o)
+{
+	struct bytes lines = bytes_sub(buffer_bytes(&o->lines), o->sent, REGISTRY_MAX_BATCH);
+
+	lines.n = bytes_rfind(lines, '\n') + 1;
+	o->sent += lines.n;
+	registry_offer(lines, offer_adopted, o);
+}
+
+static void finish_offering(struct offering *o)
+{
+	if (o->is_ok && o->records > 0)
+		log_event(LOG_WARNING, "backend.registry.restored", LOG_U64("records", o->records),
+		          LOG_U64("held", o->held));
+	loop_release(o->loop);
+	o->done(o->arg, o->is_ok);
+	buffer_fini(&o->lines);
+	free(o);
+}
+
+static void continue_offering(void *arg)
+{
+	struct offering *o = arg;
+
+	if (o->is_ok && o->sent < o->lines.n)
+		offer_lines(o);
+	else if (o->is_ok && o->bucket < BUCKETS)
+		loop_work(o->loop, read_buckets, continue_offering, o);
+	else
+		finish_offering(o);
+}
+
+void registry_backup_offer(struct backend *b, bool is_restored, registry_backup_fn *done, void *arg)
+{
+	struct offering *o = must_alloc(sizeof(*o));
+
+	*o = (struct offering){ .backend = b,
+		                .loop = loop_current(),
+		                .is_restored = is_restored,
+		                .done = done,
+		                .arg = arg,
+		                .is_ok = true };
+	loop_hold(o->loop);
+	continue_offering(o);
+}

@@ -1,0 +1,193 @@
+"""A server that was down or restored applies the renames, deletions and moves that it has missed."""
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from imap_commands import append, must, refused, rights
+from recovering import Site
+from roost import ROOST, status, wait_for
+from tools import dump
+
+USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim".split()
+HASH = "$6$salt$yiQ5VIcmVHifXXsl70WM0K2ObzzZldGUjk2a2F5CwbgpfKKkCMI00TPWZNYNSjMTm3VggroUdh0L6F2tp5pk50"  # of "in-the-cluster"
+
+
+@pytest.fixture(scope="module")
+def site():
+    s = Site(USERS)
+    try:
+        yield s.start()
+    finally:
+        s.m.stop()
+
+
+def share(site, owner, folder, reader):
+    c = site.at(owner)
+    must(c, f"CREATE {folder}")
+    append(c, folder, folder)
+    must(c, f"SETACL {folder} {reader} lrs")
+
+
+@pytest.fixture(scope="module")
+def restored(site):
+    """After backenda's backup, ann becomes anna, cleo and finn are deleted and dan moves. Others get the names ann and cleo."""
+    ids = {user: site.create(user, "backenda", f"old-{user}") for user in ("ann", "bob", "cleo", "dan", "finn")}
+    share(site, "bob", "ForAnn", "ann")
+    share(site, "bob", "ForCleo", "cleo")
+    share(site, "cleo", "Private", "bob")
+    must(site.at("admin"), "SETQUOTA user/finn (MESSAGE 9)")
+    backup = site.back_up(site.a, *(f"{i} 1" for i in ids.values()))
+    site.roost("user", "rename", "ann", "anna")
+    site.roost("user", "delete", "cleo", "--purge")
+    site.roost("user", "delete", "finn")
+    site.roost("user", "move", "dan", "backendb")
+    append(site.at("dan"), "INBOX", "new-dan")
+    site.create("ann", "backendb", "new-ann")
+    site.create("cleo", "backendb", "new-cleo")
+    assert not site.copies(), "a move in its normal course leaves nothing"
+    site.restore(site.a, backup)
+    site.a.start()
+    site.wait_until_caught_up(site.a)
+    return ids
+
+
+def test_a_restored_server_renames_and_gives_new_owners_nothing(site, restored):
+    site.wait_for_subjects("anna", "old-ann", "ForAnn")
+    site.wait_for_subjects("bob", "old-bob", "ForAnn", "ForCleo")
+    assert site.subjects("ann") == ["new-ann"]
+    assert site.subjects("cleo") == ["new-cleo"]
+    assert site.subjects("dan") == ["new-dan", "old-dan"]
+    assert rights(site.at("bob"), "ForCleo").keys() == {"bob"}
+    assert must(site.at("admin", site.a), 'LIST "" user/cleo*') == []
+
+
+def test_old_copies_are_quarantined_and_reported(site, restored):
+    copies = site.copies()
+    assert copies["user.dan"]["id"] in site.roost("quarantine", "list")
+    assert {name: (c["reason"], c["server"], c["mailboxes"], c["messages"], c["account"]) for name, c in copies.items()} == {
+        "user.cleo": ("deleted", "backenda", 2, 2, restored["cleo"]),
+        "user.dan": ("moved", "backenda", 1, 1, restored["dan"]),
+        "user.finn": ("deleted", "backenda", 1, 1, restored["finn"])}
+    assert "roost quarantine list" in site.roost("status", "--check", status=1)
+    assert "NOPERM" in refused(site.at("bob", site.a), 'XQUARANTINE "LIST"')
+    assert "backendb" in refused(site.at("admin", site.a), "DELETE user/dan")
+    assert site.account("dan")["state"] == "active"
+
+
+def test_a_copy_is_released_or_deleted(site, restored):
+    ids = {name: c["id"] for name, c in site.copies().items()}
+    assert "has an INBOX" in site.roost("quarantine", "release", ids["user.dan"], status=1)
+    assert "name is taken" in site.roost("quarantine", "release", ids["user.cleo"], status=1)
+    assert "no such copy" in site.roost("quarantine", "delete", "0" * 12, status=1)
+    site.roost("quarantine", "release", ids["user.cleo"], "--user", "ann")
+    site.wait_for_subjects("ann", "new-ann", "old-cleo", "Private")
+    assert rights(site.at("ann"), f"Recovered-{ids['user.cleo']}/Private").keys() == {"ann"}
+    site.roost("quarantine", "release", ids["user.finn"])
+    site.wait_for_subjects("finn", "old-finn")
+    assert site.account("finn")["id"] == restored["finn"]
+    assert "MESSAGE 1 9" in "".join(must(site.at("finn"), "GETQUOTAROOT INBOX"))
+    site.roost("quarantine", "delete", ids["user.dan"])
+    assert site.subjects("dan") == ["new-dan", "old-dan"]
+    assert "MOVING" not in dump(site.a)
+    site.a.stop()
+    site.a.start()
+    site.wait_until_caught_up(site.a)
+    assert not site.copies()
+    site.wait_for_subjects("finn", "old-finn")
+
+
+def test_the_copy_on_the_home_partition_is_served(site):
+    eve = site.create("eve", "backenda!default", "before")
+    backup = site.back_up(site.a, f"{eve} 1")
+    site.roost("user", "move", "eve", "--partition", "slow")
+    append(site.at("eve"), "INBOX", "after")
+    site.a.kill()
+    slow = site.a.values["partition-slow"]
+    shutil.move(slow, site.m.dir + "/kept")
+    site.restore(site.a, backup, "default")
+    shutil.move(site.m.dir + "/kept", slow)
+    site.a.start()
+    site.wait_until_caught_up(site.a)
+    site.wait_for_subjects("eve", "before", "after")
+    assert site.copies()["user.eve"]["partition"] == "default"
+
+
+def add_change(site, kind, **fields):
+    """A change without a job. Returns its number."""
+    r, number = site.registry(), int(time.time() * 1e6)
+    r.put(f"change/{number:020}", {"kind": kind, **fields})
+    r.put("site/changes", {"last": number})
+    return number
+
+
+def wait_until_applied(site, number):
+    wait_for(lambda: all(status(d).get("applied_change", 0) >= number for d in (site.a, site.b)), "the change is applied")
+
+
+def test_a_change_spares_a_newer_account_and_never_merges_two(site):
+    gus, hal = site.create("gus", "backenda", "gus"), site.create("hal", "backenda", "hal")
+    site.create("ida", "backenda", "ida")
+    site.back_up(site.a, f"{gus} 1", f"{hal} 1")
+    add_change(site, "delete", account="0" * 32, mailbox="user.gus", options="purge=1")
+    wait_until_applied(site, add_change(site, "rename", account=hal, mailbox="user.hal", new_mailbox="user.ida"))
+    assert site.subjects("gus") == ["gus"]
+    assert "a newer account has the name" in site.a.text()
+    assert site.subjects("ida") == ["ida"]
+    assert site.copies()["user.hal"]["reason"] == "displaced"
+
+
+def test_names_are_held_until_a_returning_server_has_applied_their_change(site):
+    """The server waits a moment for the change's job, and must serve the name neither before nor after."""
+    jon = site.create("jon", "backendb", "jon")
+    site.create("kim", "backendb", "kim")
+    share(site, "kim", "ForJon", "jon")
+    site.b.stop()
+    site.registry().put(f"account/{jon}", {**site.record(f"account/{jon}"), "state": "deleted"})
+    number = add_change(site, "delete", account=jon, mailbox="user.jon", options="purge=1")
+    site.b.start()
+    wait_for(lambda: site.m.is_master("b"), "it serves")
+    assert site.rcpt("jon", site.b) >= 400
+    assert site.rcpt("kim", site.b) == 250
+    assert not site.at("jon", site.b).cmd('EXAMINE "Other Users/kim/ForJon"')[1].startswith("OK")
+    wait_until_applied(site, number)
+    assert "user.jon" not in dump(site.b) and "user.jon" not in site.copies(), "a server that was only down purges as ordered"
+    assert rights(site.at("kim"), "ForJon").keys() == {"kim"}
+
+
+def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
+    s = Site(["lea", "max"])
+    try:
+        s.start()
+        ids = s.create("lea", "backenda", "lea"), s.create("max", "backendb", "max")
+        r = s.registry()
+        subprocess.run([ROOST, "user", "passwd", "lea", "--hash", "-C", s.config], input=HASH, text=True, check=True, timeout=60)
+        r.put("domain/example.org", {"quota_kb": 5})
+        r.put("alias/info@example.org", {"accounts": [ids[1]]})
+        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "alias/")}
+        secret = before["login/"][f"login/{ids[0]}"]["hash"]
+        backups = s.back_up(s.a, secret, "info@example.org"), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
+        assert secret not in dump(s.a)
+        assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
+        for d in s.front, s.m.mupdate:
+            d.kill()
+            shutil.rmtree(d.values["configdirectory"])
+        os.mkdir(s.m.mupdate.values["configdirectory"])
+        for d, backup in zip((s.a, s.b), backups):
+            s.restore(d, backup)
+        for d in s.m.mupdate, s.front, s.a, s.b:
+            d.start()
+        s.wait_for_frontend()
+        s.wait_for_subjects("max", "max")
+        wait_for(lambda: {kind: s.registry().all(kind) for kind in before} == before, "the records are back")
+        assert s.account("lea")["held"] and "held" not in s.account("max")
+        assert not s.may_log_in("lea", "in-the-cluster")
+        wait_for(lambda: status(s.a)["held_accounts"] == 1, "the master counts it")
+        assert "such as lea" in s.roost("status", "--check", status=1)
+        s.roost("user", "enable", "lea")
+        assert s.may_log_in("lea", "in-the-cluster")
+        wait_for(lambda: status(s.a)["held_accounts"] == 0, "the warning is gone")
+    finally:
+        s.m.stop()

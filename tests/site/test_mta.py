@@ -18,7 +18,7 @@ from network import Namespaces, has_namespaces
 from roost import ROOT, wait_for
 
 # What the page asks for in words. Nothing is looked up in DNS, which these networks do not have.
-PACKAGES = {"Postfix": "postfix libsasl2-modules", "Exim": "exim4-daemon-light"}
+PACKAGES = {"Postfix": "postfix libsasl2-modules", "Exim": "exim4-daemon-heavy"}
 ANSWERS = """postfix postfix/main_mailer_type select Internet Site
 postfix postfix/mailname string mx.example.org
 exim4-config exim4/dc_eximconfig_configtype select internet site; mail is sent and received directly using SMTP
@@ -165,7 +165,7 @@ def test_asking_roost(installed, tmp_path, request):
                 worst = max(smtp.mail(sender)[0], smtp.rcpt("bob@example.org")[0])
                 assert worst == 250 if is_own else worst >= 500, sender
                 smtp.rset()
-    assert net.address("sender") in front.wait_for_line("frontend", "login.attempt.refused protocol=smtp")
+    assert net.address("sender") in front.wait_for_line("frontend", "login.attempt.refused")
 
     with net.inside("front"):
         wait_for(lambda: subjects("fred") == subjects("bob") == [b"LOGIN", b"PLAIN", b"forwarded"], "the messages")

@@ -116,7 +116,7 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 	if (address_split(bytes_of(word)).detail.n > 0 && is_local)
 		return fault_set(why, FAULT_CLIENT, "the target %s cannot have a detail; that of each message is kept",
 		                 word);
-	if (account_by_name(t, config, bytes_of(word), &user) ||
+	if ((strchr(word, '+') == NULL && account_by_name(t, config, bytes_of(word), &user)) ||
 	    (is_local && address_account(t, config, bytes_of(word), &user)))
 		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
 	else if (alias.n > 0 && (is_local || alias.n == strlen(key)))

@@ -158,12 +158,13 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 {
 	const struct bytes key = address_key(l->fe->config, address, &l->arena);
 
-	if (place == LOCATIONS_FOUND || place == LOCATIONS_FAILED ||
-	    (account != NULL && account->state != ACCOUNT_EMPTY)) {
+	if (place == LOCATIONS_FOUND || (account != NULL && account->state != ACCOUNT_EMPTY)) {
 		l->is_direct = depth == 1;
 		add_mailbox_of(l, address);
 		return FE_ADDRESS_FOUND;
 	}
+	if (place == LOCATIONS_FAILED)
+		return fe_address_defer(l, "the mailbox is not ready, try again later");
 	if (place == LOCATIONS_UNKNOWN)
 		return fe_address_defer(l, "that mailbox is not known now, try again later");
 	if (account != NULL)
@@ -194,13 +195,14 @@ static enum fe_address_result resolve_address(struct fe_lookup *l, struct regist
 		return FE_ADDRESS_FOUND;
 	if (depth > ADDRESS_MAX_DEPTH || l->visited.n + l->targets.count > ADDRESS_MAX_TARGETS)
 		return fe_address_defer(l, "the alias has too many targets or levels");
-	if (place == LOCATIONS_NONE || place == LOCATIONS_UNKNOWN) {
+	if (place != LOCATIONS_FOUND) {
 		const struct bytes alias = alias_find(t, key);
 
 		has_account = address_account(t, l->fe->config, address, &account);
 		if (!has_account && unknown_if_certain(l, t) == FE_ADDRESS_DEFERRED)
 			return FE_ADDRESS_DEFERRED;
-		if (!has_account && alias.n > 0 && (result = expand_alias(l, t, alias)) != FE_ADDRESS_UNKNOWN)
+		if (!has_account && place != LOCATIONS_FAILED && alias.n > 0 &&
+		    (result = expand_alias(l, t, alias)) != FE_ADDRESS_UNKNOWN)
 			return result;
 	}
 	if (address_split(key).local.n > 0 &&

@@ -2,7 +2,6 @@
 #include "fe_address.h"
 
 #include "log.h"
-#include "registry.h"
 #include "trace.h"
 
 /* The address under which a backend finds TARGET. FROM is the one that the sender has used. */
@@ -44,23 +43,12 @@ static bool reaches_user(struct fe_lookup *l, struct bytes address, const char *
 	return reaches;
 }
 
-static bool expects_inbox(struct fe_lookup *l, const char *user)
-{
-	struct registry_txn *t = registry_read();
-	struct account account;
-	const bool expects = account_by_name(t, l->fe->config, bytes_of(user), &account) &&
-	                     account.state != ACCOUNT_EMPTY;
-
-	registry_end(&t);
-	return expects;
-}
-
 /* The caller ends *R with fe_recipient_fini() in any case. */
 static enum fe_address_result route_target(struct fe_lookup *l, const struct address_target *target, struct bytes from,
                                            struct fe_recipient *r)
 {
 	const struct bytes address = l->is_direct ? from : address_of_target(l, target, from);
-	enum locations_result place = LOCATIONS_NONE;
+	enum locations_result place;
 
 	*r = (struct fe_recipient){ .address = bytes_to_str(address),
 		                    .alias = l->is_direct ? NULL : bytes_to_str(from) };
@@ -69,13 +57,14 @@ static enum fe_address_result route_target(struct fe_lookup *l, const struct add
 		               ? FE_ADDRESS_UNKNOWN
 		               : fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it "
 		                                     "up in the socketmap \"aliases\"");
-	if (l->is_direct || target->kind == TARGET_FOLDER || reaches_user(l, address, target->user))
-		place = fe_lmtp_route(l->fe, address, r);
+	if (!l->is_direct && target->kind == TARGET_ACCOUNT && !reaches_user(l, address, target->user))
+		return fe_address_defer(l, "a target of this alias has a name that cannot receive mail");
+	place = fe_lmtp_route(l->fe, address, r);
 	if (place == LOCATIONS_FOUND)
 		return FE_ADDRESS_FOUND;
 	if (place == LOCATIONS_UNKNOWN)
 		return fe_address_defer(l, "that mailbox is not known now, try again later");
-	if (place == LOCATIONS_FAILED || (target->kind == TARGET_ACCOUNT && expects_inbox(l, target->user)))
+	if (place == LOCATIONS_FAILED)
 		return fe_address_defer(l, "the mailbox is not ready, try again later");
 	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(from)),
 	          LOG_BYTES("target", trace_censor(address)));

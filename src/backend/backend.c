@@ -36,6 +36,7 @@
 #include "script_watch.h"
 #include "scripts.h"
 #include "server_addresses.h"
+#include "site_migration.h"
 #include "store.h"
 #include "trace.h"
 #include "type_conversion.h"
@@ -415,6 +416,7 @@ static void started(void *arg)
 
 	b->watch = loop_watch_new(b->role->home, &b->loops, config_number(b->cfg, "lease_ms") * HANG_LEASES,
 	                          &watch_events, b);
+	site_migration_start(b);
 	config_advise(b->cfg, ADVICE_BACKEND);
 	log_event(LOG_INFO, "backend.role.started", LOG_STR("server", b->server), LOG_STR("member", b->member),
 	          LOG_STR("imap", role_address(b->role, key)), LOG_STR("lmtp", role_address(b->role, "lmtp_listen")),
@@ -439,6 +441,7 @@ static void stop(void *arg)
 
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
+	site_migration_stop();
 	outbox_stop(b->outbox);
 	provisioner_stop(b->provisioner);
 	if (b->watch != NULL)

@@ -7,6 +7,10 @@ layer_sources += files(
   'change.c',
   'domain.c',
   'drained.c',
+  'group.c',
   'missing.c',
   'new_accounts.c',
+  'naming.c',
+  'private_entries.c',
+  'site_table.c',
 )

@@ -1,18 +1,20 @@
-/* groups.c - chooses where groups come from, and answers from the file or the cache. */
+/* groups.c - chooses where groups come from, and answers from the file or the cache, and from the registry. */
 #include "groups.h"
 
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "group.h"
 #include "groups_cache.h"
 #include "log.h"
+#include "registry.h"
 #include "user_name.h"
 
 struct groups {
 	const struct config *config;
 	struct acl_groups for_rights;
-	struct groups_file *file;   /* either this, */
-	struct groups_cache *cache; /* or this: group names, each followed by a TAB */
+	struct groups_file *file;   /* at most one of this, */
+	struct groups_cache *cache; /* and this: group names, each followed by a TAB */
 	struct groups_cache *names; /* NULL without `ldap_user_attribute` */
 };
 
@@ -24,7 +26,7 @@ struct membership {
 
 bool groups_are_known(struct groups *g, struct bytes user)
 {
-	return g == NULL || g->file != NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) != CACHE_PENDING;
+	return g == NULL || g->cache == NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) != CACHE_PENDING;
 }
 
 /* Unlike groups_are_known(), this stays false while the source does not answer. */
@@ -32,7 +34,8 @@ static bool are_cached(void *arg, struct bytes user)
 {
 	struct groups *g = arg;
 
-	return g->file != NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) == CACHE_KNOWN;
+	return (g->cache == NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) == CACHE_KNOWN) &&
+	       registry_is_complete();
 }
 
 static void find_membership(void *arg, struct bytes names)
@@ -57,10 +60,11 @@ static bool is_member_or(struct groups *g, struct bytes group, struct bytes user
 {
 	struct membership m = { g->config, group, if_unknown };
 
-	if (g->file != NULL)
-		return groups_file_has(g->file, group, user);
-	(void)groups_cache_get(g->cache, user, find_membership, &m, NULL);
-	return m.is_member;
+	if (g->cache != NULL)
+		(void)groups_cache_get(g->cache, user, find_membership, &m, NULL);
+	else
+		m.is_member = g->file != NULL && groups_file_has(g->file, group, user);
+	return m.is_member || group_has_member(g->config, group, user, if_unknown);
 }
 
 static bool has(void *arg, struct bytes group, struct bytes user)
@@ -158,19 +162,16 @@ static bool open_caches(struct groups *g, const struct groups_source *source, st
 	return g->names != NULL;
 }
 
-struct groups *groups_open(const struct config *c, bool *none_r, struct fault *why)
+struct groups *groups_open(const struct config *c, struct fault *why)
 {
 	const char *path = config_string(c, "groups_file");
 	const struct groups_source *source = source_of(c);
-	struct groups *g;
+	struct groups *g = must_calloc(1, sizeof(*g));
 
-	*none_r = path == NULL && source == NULL;
-	if (*none_r)
-		return NULL;
-	g = must_calloc(1, sizeof(*g));
 	g->config = c;
 	g->for_rights = (struct acl_groups){ .has = has, .may_have = may_have, .are_known = are_cached, .arg = g };
-	if (path != NULL ? (g->file = groups_file_open(c, path, why)) == NULL : !open_caches(g, source, why))
+	if (path != NULL ? (g->file = groups_file_open(c, path, why)) == NULL
+	                 : source != NULL && !open_caches(g, source, why))
 		groups_close(&g);
 	return g;
 }

@@ -1,5 +1,5 @@
 /* groups.h - who is in which group, for "group:" entries in lists of rights: from `groups_file`, from the system
- * (`auth_mech: unix`), or from LDAP (`auth_mech: pts`).
+ * (`auth_mech: unix`), or from LDAP (`auth_mech: pts`). The registry's groups (group.h) count in addition.
  *
  * The file is in memory. The others may take long to answer, so a thread of their own asks them, one user after the
  * other, and the answers are remembered: whoever asks here is answered at once, by what is known. What is older than
@@ -22,8 +22,8 @@ bool groups_check(const struct config *config, struct fault *why);
 /* Whether the keys of the source are well formed and its files are readable. Makes no connection. A daemon starts
  * nevertheless, with a warning: most mail does not depend on them. */
 bool groups_check_source(const struct config *config, struct fault *why);
-/* NULL with WHY: the file cannot be read, no thread can be started. *NONE_R: NULL since the configuration has none. */
-struct groups *groups_open(const struct config *config, bool *none_r, struct fault *why);
+/* NULL with WHY: the file cannot be read, no thread can be started. */
+struct groups *groups_open(const struct config *config, struct fault *why);
 /* Sets *G to NULL; NULL is allowed. Does not wait for who does not answer. */
 void groups_close(struct groups **g);
 

@@ -47,14 +47,12 @@ static bool open_checks(struct login_service *s, struct fault *why)
 {
 	const struct config *c = s->config;
 
-	bool has_none;
-
 	s->cache = login_cache_new();
 	s->slow_hashers = workers_start(SLOW_HASHERS, WAITING_MAX, why);
 	if (s->slow_hashers == NULL)
 		return false;
-	s->groups = groups_open(c, &has_none, why);
-	if (s->groups == NULL && !has_none)
+	s->groups = groups_open(c, why);
+	if (s->groups == NULL)
 		return false;
 	if (oauth_is_wanted(c) && (s->oauth = oauth_open(c, why)) == NULL)
 		return false;

@@ -14,6 +14,7 @@ layer_sources += files(
   'registry_backup.c',
   'registry_journal.c',
   'server_addresses.c',
+  'site_migration.c',
   'user_jobs.c',
   'user_part.c',
   'user_plan.c',

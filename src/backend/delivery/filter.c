@@ -9,6 +9,7 @@
 #include "lists.h"
 #include "outbox_file.h"
 #include "scripts.h"
+#include "server_entries.h"
 #include "sieve_records.h"
 #include "version.h"
 
@@ -49,6 +50,24 @@ static bool host_has_mailbox(void *arg, const struct sieve_mailbox *wanted)
 	return true;
 }
 
+/* A value is copied once, however often the script tests it. */
+static bool site_metadata_value(struct filter *f, struct bytes name, struct bytes *value_r)
+{
+	struct bytes *known = map_get(&f->site_values, name);
+	struct buffer scratch = { 0 };
+
+	if (known == NULL) {
+		const struct bytes value = server_entries_value(f->site, name, &scratch);
+
+		known = arena_zalloc(&f->scratch, sizeof(*known));
+		*known = value.n > 0 ? arena_copy(&f->scratch, value) : value;
+		(void)map_put(&f->site_values, name, known);
+		buffer_fini(&scratch);
+	}
+	*value_r = *known;
+	return known->p != NULL;
+}
+
 static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, struct bytes *value_r)
 {
 	struct filter *f = arg;
@@ -64,6 +83,10 @@ static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, st
 		of.user = f->user;
 	else if (!bytes_starts(of.name, BYTES_LIT("/shared/")))
 		return false;
+	if (mailbox.n == 0 && f->site == NULL)
+		f->site = server_entries_open(f->backend->cfg, f->user, &f->scratch);
+	if (mailbox.n == 0 && f->site != NULL)
+		return site_metadata_value(f, of.name, value_r);
 	if (mailbox.n > 0 &&
 	    (!filter_find_named(f, mailbox, &m) || m.id == 0 || !access_grants(MAY_LIST_AND_READ, m.rights)))
 		return false;
@@ -309,6 +332,8 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->view = backend_view(f->backend, &f->why);
 	is_decided = f->view != NULL && run_scripts(f);
 	store_view_close(&f->view);
+	f->site = NULL;
+	map_fini(&f->site_values);
 	arena_fini(&f->scratch);
 	if (!filter_may_search(f)) {
 		f->wants_pool = !may_block;

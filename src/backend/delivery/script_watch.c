@@ -10,8 +10,10 @@
 #include "event_script.h"
 #include "filter.h"
 #include "imap_event.h"
+#include "registry.h"
 #include "scripts.h"
 #include "sieve_check.h"
+#include "site_table.h"
 #include "thread.h"
 #include "view_scripts.h"
 
@@ -79,7 +81,7 @@ static const struct sieve_script *compile_stored_script(void *arg, struct bytes 
 	enum store_result result = s->has_no_personal ? STORE_NO_MAILBOX : STORE_OK;
 
 	if (is_global || (!s->has_no_personal && !s->is_for_any_user))
-		result = scripts_record(s->view, is_global ? 0 : s->inbox, name, &record, why);
+		result = scripts_record(s->backend, s->view, is_global ? 0 : s->inbox, name, &s->arena, &record, why);
 	if (result == STORE_NO_MAILBOX)
 		why->kind = FAULT_NONE;
 	if (result != STORE_OK)
@@ -121,8 +123,8 @@ static bool check_event_script(struct script_source *s, const struct mailbox *m,
 		s->inbox = inbox.id;
 	}
 	s->is_for_any_user = m == NULL;
-	return (!script.is_global &&
-	        scripts_record(s->view, s->inbox, script.name, &record, why) == STORE_NO_MAILBOX) ||
+	return (!script.is_global && scripts_record(s->backend, s->view, s->inbox, script.name, &s->arena, &record,
+	                                            why) == STORE_NO_MAILBOX) ||
 	       sieve_check_for_events(script.name, script.is_global, compile_stored_script, s, why);
 }
 
@@ -229,9 +231,11 @@ static void examine_changed_mailboxes(struct script_watch *w)
 
 static uint64_t hash_of_global_scripts(struct store_view *v)
 {
+	struct registry_txn *t = registry_read();
+	uint64_t hash = registry_version(t, SITE_RECORDS, bytes_of(site_scripts.head)); /* each change writes it */
 	struct view_scripts it;
-	uint64_t hash = 0;
 
+	registry_end(&t);
 	for (store_view_scripts(v, 0, &it); view_scripts_next(&it);)
 		hash = (hash * 31 + map_hash(it.name)) * 31 + map_hash(it.text);
 	(void)view_scripts_end(&it);

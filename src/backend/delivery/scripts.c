@@ -7,9 +7,11 @@
 #include "alloc.h"
 #include "file.h"
 #include "log.h"
+#include "registry.h"
 #include "reload_state.h"
 #include "script_cache.h"
 #include "sieve_records.h"
+#include "site_table.h"
 
 /* Replaced as one on SIGHUP. */
 struct script_settings {
@@ -127,14 +129,39 @@ enum store_result scripts_active(struct store_view *v, mailbox_id_t inbox, struc
 	return store_view_attribute(v, inbox, &of, name_r, why);
 }
 
-enum store_result scripts_record(struct store_view *v, mailbox_id_t inbox, struct bytes name, struct bytes *record_r,
-                                 struct fault *why)
+/* False: the store decides, because this server's scripts are not migrated and the registry has never had NAME. */
+static bool read_site_script(const struct backend *b, struct bytes name, struct arena *a, struct bytes *record_r,
+                             enum store_result *result_r)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer record = { 0 };
+	const enum site_lookup found = site_table_get(t, &site_scripts, name, &record);
+	const bool is_decided = found != SITE_MISSING || registry_version(t, site_scripts.kind, name) != 0 ||
+	                        site_scripts_are_migrated(t, b->server);
+
+	*result_r = found == SITE_MISSING                                   ? STORE_NO_MAILBOX
+	            : found == SITE_FOUND && record.n >= SCRIPT_DIGEST_SIZE ? STORE_OK
+	                                                                    : STORE_FAILED;
+	*record_r = arena_copy(a, buffer_bytes(&record));
+	buffer_fini(&record);
+	registry_end(&t);
+	return is_decided;
+}
+
+enum store_result scripts_record(const struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
+                                 struct arena *a, struct bytes *record_r, struct fault *why)
 {
 	uint8_t key[1 + SCRIPT_NAME_MAX] = { SCRIPT_MARK };
 	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = { key, 1 + name.n } };
+	enum store_result result;
 
 	if (name.n == 0 || name.n > SCRIPT_NAME_MAX)
 		return STORE_NO_MAILBOX;
+	if (inbox == 0 && read_site_script(b, name, a, record_r, &result)) {
+		if (result == STORE_FAILED)
+			(void)fault_set(why, FAULT_TRANSIENT, "it cannot be read from the registry");
+		return result;
+	}
 	memcpy(key + 1, name.p, name.n);
 	return store_view_attribute(v, inbox, &of, record_r, why);
 }
@@ -150,7 +177,7 @@ const struct sieve_script *scripts_find_or_defer(struct backend *b, struct store
 {
 	const struct sieve_script *script = NULL;
 	struct bytes record;
-	enum store_result result = scripts_record(v, inbox, name, &record, why);
+	enum store_result result = scripts_record(b, v, inbox, name, a, &record, why);
 
 	if (result == STORE_OK)
 		script = script_cache_get(&b->scripts->cache, record, scripts_config(b)->extensions, deferred, a, why);

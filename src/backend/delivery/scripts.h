@@ -27,10 +27,10 @@ const struct sieve_script *scripts_of_operator(const struct backend *b, enum del
 const struct sieve_options *scripts_options(const struct backend *b);
 const struct sieve_config *scripts_config(const struct backend *b);
 
-/* The name of the active script; the record of one (sieve_records.h). Lent by V. NO_MAILBOX: there is none. */
+/* The name of the active script; the record of one (sieve_records.h). Lent by V, or in A. NO_MAILBOX: there is none. */
 enum store_result scripts_active(struct store_view *v, mailbox_id_t inbox, struct bytes *name_r, struct fault *why);
-enum store_result scripts_record(struct store_view *v, mailbox_id_t inbox, struct bytes name, struct bytes *record_r,
-                                 struct fault *why);
+enum store_result scripts_record(const struct backend *b, struct store_view *v, mailbox_id_t inbox, struct bytes name,
+                                 struct arena *a, struct bytes *record_r, struct fault *why);
 void scripts_metrics(struct backend *b, struct buffer *to);
 
 /* ---- on the main thread; these read the operator's files ---- */

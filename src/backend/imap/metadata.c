@@ -9,12 +9,14 @@
 #include "list_pattern.h"
 #include "map.h"
 #include "metadata_cyrus.h"
+#include "server_entries.h"
 
 #define RESPONSE_BYTES (16u << 10)
 
 struct stored_names {
-	struct bytes *at; /* sorted; lent by the view */
-	size_t count;
+	struct bytes *at; /* sorted; in ARENA */
+	size_t count, cap;
+	struct arena *arena;
 };
 
 struct collecting {
@@ -64,24 +66,34 @@ static int compare_names(const void *a, const void *b)
 	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
+static void add_stored_name(void *arg, struct bytes name, uint64_t hash)
+{
+	struct stored_names *names = arg;
+
+	(void)hash;
+	names->at = arena_grow(names->arena, names->at, names->count, &names->cap, sizeof(*names->at));
+	names->at[names->count++] = arena_copy(names->arena, name);
+}
+
 /* The names of USER's entries are read once, however many entries the command asks for. */
 static const struct stored_names *stored_names_of(struct collecting *c, struct bytes user)
 {
 	struct stored_names *names = map_get(&c->stored, user);
 	struct view_attributes it;
 	struct attribute of;
-	size_t cap = 0;
 
 	if (names != NULL)
 		return names;
 	names = arena_zalloc(c->a, sizeof(*names));
 	(void)map_put(&c->stored, user, names);
-	store_view_attributes(c->v, c->rows->mailbox, 0, user, &it);
-	while (view_attributes_next(&it, &of)) {
-		names->at = arena_grow(c->a, names->at, names->count, &cap, sizeof(*names->at));
-		names->at[names->count++] = of.name;
+	names->arena = c->a;
+	if (c->rows->site != NULL) {
+		server_entries_each(c->rows->site, user.n > 0, add_stored_name, names);
+	} else {
+		for (store_view_attributes(c->v, c->rows->mailbox, 0, user, &it); view_attributes_next(&it, &of);)
+			add_stored_name(names, of.name, 0);
+		view_attributes_end(&it);
 	}
-	view_attributes_end(&it);
 	if (names->count > 0)
 		qsort(names->at, names->count, sizeof(*names->at), compare_names);
 	return names;
@@ -181,6 +193,8 @@ void metadata_collect(struct session *s, struct store_view *v, struct arena *a, 
 		                          .attributes = args->attributes,
 		                          .has_maxsize = args->has_maxsize,
 		                          .maxsize = args->maxsize };
+	if (mailbox == 0)
+		rows_r->site = server_entries_open(s->backend->cfg, s->user.names.user, a);
 	for (size_t i = 0; i < args->count; i++) {
 		struct bytes name = args->entries[i].name;
 
@@ -205,7 +219,7 @@ static void write_attributes(struct session *s, struct store_view *v, const stru
 	const bool is_own = mail_metadata_is_private(row->of.name);
 	const char *scope = is_own ? "priv" : "shared";
 	struct buffer room = { 0 };
-	const struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, &row->of, &room);
+	const struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, rows->site, &row->of, &room);
 
 	if (value.p != NULL || row->is_named) {
 		if ((rows->attributes & (is_own ? ANNOTATION_VALUE_PRIV : ANNOTATION_VALUE_SHARED)) != 0) {
@@ -251,7 +265,7 @@ bool metadata_write(struct session *s, struct store_view *v, struct metadata_row
 	}
 	while (rows->next < rows->count && to->n - start < (rows->is_one_by_one ? 1 : RESPONSE_BYTES)) {
 		const struct metadata_row *row = &rows->at[rows->next++];
-		struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, &row->of, &room);
+		struct bytes value = mail_metadata_value(&s->user, v, rows->mailbox, rows->site, &row->of, &room);
 
 		if (rows->has_maxsize && value.n > rows->maxsize) {
 			rows->longest = value.n > rows->longest ? value.n : rows->longest;

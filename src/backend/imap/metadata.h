@@ -6,7 +6,8 @@
 #include "mail_metadata.h"
 
 struct metadata_rows {
-	mailbox_id_t mailbox; /* 0: the server */
+	mailbox_id_t mailbox;        /* 0: the server */
+	struct server_entries *site; /* NULL: the entries are in the store */
 	struct bytes external;
 	bool is_one_by_one;  /* one entry in each response: cyradm misreads more if one is a literal */
 	unsigned attributes; /* not 0: the responses are those of GETANNOTATION, with these (enum annotation_attribute)

@@ -10,6 +10,7 @@
 #include "move_gate.h"
 #include "notify_private.h"
 #include "status.h"
+#include "server_entries.h"
 
 #define TELL_TURN 200   /* mailboxes told of in one turn */
 #define CHILDREN_MAX 50 /* names below one that are looked at for one that the user may list */
@@ -84,19 +85,33 @@ void notify_entries_fini(struct notify_entries *e)
 	*e = (struct notify_entries){ 0 };
 }
 
+static void add_entry(void *entries, struct bytes name, uint64_t hash)
+{
+	struct notify_entries *e = entries;
+
+	e->at = must_realloc(e->at, e->count + 1, sizeof(*e->at));
+	e->at[e->count++] = (struct notify_entry){ bytes_to_str(name), hash };
+}
+
 static void read_of(struct session *s, struct store_view *v, mailbox_id_t mailbox, struct bytes user,
                     struct notify_entries *e)
 {
 	struct view_attributes it;
 	struct attribute of;
+	struct arena a = { 0 };
+	struct server_entries *site = mailbox == 0 ? server_entries_open(s->backend->cfg, user, &a) : NULL;
 
+	if (site != NULL) {
+		server_entries_each(site, user.n > 0, add_entry, e);
+		arena_fini(&a);
+		return;
+	}
 	store_view_attributes(v, mailbox, 0, user, &it);
 	while (view_attributes_next(&it, &of)) {
 		if ((bytes_equal_str(of.name, METADATA_ADMIN) && !s->identity.is_admin) ||
 		    bytes_starts(of.name, BYTES_LIT(ATTRIBUTE_SECRET)))
 			continue;
-		e->at = must_realloc(e->at, e->count + 1, sizeof(*e->at));
-		e->at[e->count++] = (struct notify_entry){ bytes_to_str(of.name), map_hash(of.value) };
+		add_entry(e, of.name, map_hash(of.value));
 	}
 	view_attributes_end(&it);
 }

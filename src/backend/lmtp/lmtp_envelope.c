@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "ip_address.h"
 #include "lmtp_quota.h"
+#include "naming.h"
 #include "policy.h"
 
 /* Whether the client may hand in mail: this machine's own MTA, or one that has proved who it is. */
@@ -130,6 +131,8 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	} else if (s->recipient_count >= config_number(b->cfg, "lmtp_max_recipients")) {
 		atomic_fetch_add(&b->counters.limits_hit, 1);
 		lmtp_say(s, "452 4.5.3 too many recipients (limit: lmtp_max_recipients)");
+	} else if (naming_misreads(b->cfg, cmd->address)) {
+		lmtp_verdict(s, NULL, cmd->address, NAMING_DEFERRAL);
 	} else {
 		take_recipient(s, cmd->address,
 		               line->identity.is_proxy && cmd->folder.n <= NAMES_MAX ? cmd->folder : BYTES_NONE,

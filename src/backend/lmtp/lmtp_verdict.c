@@ -7,6 +7,7 @@
 
 #include "clock.h"
 #include "deferrals.h"
+#include "naming.h"
 #include "trace_header.h"
 
 void lmtp_name_delivery(struct lmtp_session *s, const struct lmtp_command *mail)
@@ -46,6 +47,7 @@ void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct 
 {
 	struct arena a = { 0 };
 
+	text = naming_guard_reply(s->backend->cfg, text);
 	if (o == NULL)
 		o = lmtp_origin(s, &a);
 	if (text[0] != '2')

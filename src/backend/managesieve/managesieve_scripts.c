@@ -1,16 +1,15 @@
-/* managesieve_scripts.c - the commands about scripts. Changes are decided by the writer (ops_script.c). */
+/* managesieve_scripts.c - the commands about scripts. Changes are decided by the writer (ops_script.c), or for
+ * global scripts in the registry (managesieve_global.c). */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "log.h"
-#include "managesieve_session.h"
+#include "managesieve_global.h"
 #include "quota.h"
 #include "script_cache.h"
 #include "scripts.h"
 #include "sieve_records.h"
 #include "view_scripts.h"
-
-#define GLOBAL_SCRIPTS_MAX 1000 /* also in the text of its refusal */
 
 _Static_assert(MANAGESIEVE_NAME_MAX == SCRIPT_NAME_MAX && SCRIPT_NAME_MAX < ATTRIBUTE_NAME_MAX, "names must fit");
 
@@ -60,6 +59,19 @@ static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
 	return false;
 }
 
+struct script_count {
+	struct bytes wanted;
+	size_t others;
+};
+
+static void count_other_script(void *arg, struct bytes name, bool is_active)
+{
+	struct script_count *c = arg;
+
+	(void)is_active;
+	c->others += !bytes_equal(name, c->wanted);
+}
+
 static enum store_result room_for_script(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
                                          struct bytes wanted, uint64_t size)
 {
@@ -69,7 +81,10 @@ static enum store_result room_for_script(struct managesieve_session *s, struct s
 	struct fault why;
 	size_t count = 0;
 	bool is_new = true;
+	struct script_count global = { .wanted = wanted };
 
+	if (inbox == 0 && global_scripts_each(s->backend, count_other_script, &global))
+		return global.others < GLOBAL_SCRIPTS_MAX ? STORE_OK : STORE_LIMIT;
 	for (store_view_scripts(v, inbox, &it); view_scripts_next(&it); count++) {
 		if (bytes_equal(it.name, wanted)) {
 			is_new = false;
@@ -86,51 +101,74 @@ static enum store_result room_for_script(struct managesieve_session *s, struct s
 	return STORE_OK;
 }
 
+static void write_script_name(void *out, struct bytes name, bool is_active)
+{
+	managesieve_write_string(out, name);
+	buffer_add_str(out, is_active ? " ACTIVE\r\n" : "\r\n");
+}
+
 static enum store_result send_script_names(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox)
 {
+	enum store_result result = STORE_OK;
 	struct buffer out = { 0 };
 	struct view_scripts it;
 
-	store_view_scripts(v, inbox, &it);
-	while (view_scripts_next(&it)) {
-		managesieve_write_string(&out, it.name);
-		buffer_add_str(&out, it.is_active ? " ACTIVE\r\n" : "\r\n");
+	if (inbox != 0 || !global_scripts_each(s->backend, write_script_name, &out)) {
+		for (store_view_scripts(v, inbox, &it); view_scripts_next(&it);)
+			write_script_name(&out, it.name, it.is_active);
+		result = view_scripts_end(&it);
 	}
 	conn_write(s->client.conn, buffer_bytes(&out));
 	buffer_fini(&out);
-	return view_scripts_end(&it);
+	return result;
 }
 
 static enum store_result send_script(struct managesieve_session *s, struct store_view *v, mailbox_id_t inbox,
                                      struct bytes name)
 {
 	struct buffer out = { 0 };
+	struct arena a = { 0 };
 	struct bytes record;
 	struct fault why;
-	enum store_result result = scripts_record(v, inbox, name, &record, &why);
+	const enum store_result result = scripts_record(s->backend, v, inbox, name, &a, &record, &why);
 
-	if (result != STORE_OK)
-		return result == STORE_NO_MAILBOX ? STORE_GONE : result;
-	managesieve_write_literal(&out, bytes_from(record, SCRIPT_DIGEST_SIZE));
-	buffer_add_str(&out, "\r\n");
-	conn_write(s->client.conn, buffer_bytes(&out));
+	if (result == STORE_OK) {
+		managesieve_write_literal(&out, bytes_from(record, SCRIPT_DIGEST_SIZE));
+		buffer_add_str(&out, "\r\n");
+		conn_write(s->client.conn, buffer_bytes(&out));
+	}
 	buffer_fini(&out);
-	return STORE_OK;
+	arena_fini(&a);
+	return result == STORE_NO_MAILBOX ? STORE_GONE : result;
 }
 
-static void script_changed(struct client *c, struct submission *sub)
+static void answer_change(struct managesieve_session *s, const struct intent_script *in, enum store_result result)
 {
 	static const char *const words[] = { [SCRIPT_PUT] = "put",
 		                             [SCRIPT_ACTIVATE] = "activate",
 		                             [SCRIPT_DELETE] = "delete",
 		                             [SCRIPT_RENAME] = "rename" };
+
+	if (result == STORE_OK)
+		log_event(LOG_INFO, "backend.managesieve.changed", LOG_U64("conn", s->client.id),
+		          LOG_STR("user", s->front.line.identity.user), LOG_STR("how", words[in->how]),
+		          LOG_BYTES("script", in->name));
+	managesieve_answer_result(s, result);
+}
+
+static void script_changed(struct client *c, struct submission *sub)
+{
+	answer_change((struct managesieve_session *)c, &sub->intent.script, sub->request.answer.result);
+}
+
+static void global_script_changed(struct client *c, const struct mail_result *r)
+{
 	struct managesieve_session *s = (struct managesieve_session *)c;
 
-	if (sub->request.answer.result == STORE_OK)
-		log_event(LOG_INFO, "backend.managesieve.changed", LOG_U64("conn", c->id),
-		          LOG_STR("user", s->front.line.identity.user), LOG_STR("how", words[sub->intent.script.how]),
-		          LOG_BYTES("script", sub->intent.script.name));
-	managesieve_answer_result(s, sub->request.answer.result);
+	if (r->error.code == MAIL_OK)
+		answer_change(s, &r->intent->script, r->answer->result);
+	else
+		managesieve_answer(&s->front, "NO (TRYLATER)", r->error.why.what);
 }
 
 static void change_script(struct managesieve_session *s, enum script_change how, const struct managesieve_command *cmd)
@@ -146,7 +184,12 @@ static void change_script(struct managesieve_session *s, enum script_change how,
 		.record = how == SCRIPT_PUT ? script_record(cmd->args[1], &sub->arena) : BYTES_NONE,
 		.most = most_scripts(s),
 	};
-	client_submit(&s->client, sub, script_changed);
+	if (s->inbox.n == 0 && global_scripts_are_the_sites()) {
+		global_scripts_change(s, &sub->intent.script, global_script_changed);
+		submission_free(sub);
+	} else {
+		client_submit(&s->client, sub, script_changed);
+	}
 }
 
 /* Compiling can take long, so it is done on the pool. */

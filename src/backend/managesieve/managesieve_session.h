@@ -1,5 +1,5 @@
 /* managesieve_session.h - ManageSieve (RFC 5804) at a backend: a user's scripts, or for an administrator the global
- * ones of this server. */
+ * ones. */
 #ifndef ROOST_BACKEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
 #define ROOST_BACKEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
 

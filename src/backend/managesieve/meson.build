@@ -1,4 +1,5 @@
 layer_sources += files(
+  'managesieve_global.c',
   'managesieve_scripts.c',
   'managesieve_session.c',
 )

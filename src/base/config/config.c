@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "config_inherit.h"
 #include "config_private.h"
 #include "file.h"
 #include "words.h"
@@ -23,6 +24,7 @@ struct setting {
 	const char *value;
 	const char *path;
 	unsigned line;
+	bool is_inherited; /* config_inherit.h */
 };
 
 /* What a file said at one time. It never changes, and stays until the configuration is freed. */
@@ -81,6 +83,7 @@ static void add(struct settings *to, const struct setting *from)
 	s->value = arena_str(&to->arena, bytes_of(from->value));
 	s->path = arena_str(&to->arena, bytes_of(from->path));
 	s->line = from->line;
+	s->is_inherited = from->is_inherited;
 	*to->last = s;
 	to->last = &s->next;
 }
@@ -226,7 +229,7 @@ static void copy(struct settings *to, const struct settings *from, const struct 
 		if (is_fixed(s->key, also_fixed) != fixed_ones)
 			continue;
 		add(to, s);
-		if (o == NULL || strcmp(o->value, s->value) != 0)
+		if (o == NULL ? !s->is_inherited : strcmp(o->value, s->value) != 0)
 			note(changed, s->name);
 	}
 }
@@ -267,6 +270,25 @@ void config_replace(const struct config *running, struct config **with)
 	atomic_store_explicit(&running->current->settings, all, memory_order_release);
 	atomic_store(&(*with)->current->settings, NULL);
 	config_free(with);
+}
+
+void config_inherit(const struct config *c, const struct config *from)
+{
+	struct settings *all = settings_new();
+
+	all->older = atomic_load(&c->current->settings);
+	for (const struct setting *s = all->older->first; s != NULL; s = s->next) {
+		if (!s->is_inherited)
+			add(all, s);
+	}
+	for (const struct setting *s = atomic_load(&from->current->settings)->first; s != NULL; s = s->next) {
+		struct setting inherited = *s;
+
+		inherited.is_inherited = true;
+		if (find_in(all, s->name) == NULL)
+			add(all, &inherited);
+	}
+	atomic_store_explicit(&c->current->settings, all, memory_order_release);
 }
 
 const char *config_path(const struct config *c)

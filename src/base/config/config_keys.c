@@ -289,7 +289,7 @@ const struct config_key config_keys[] = {
 
 	/* Metadata */
 	{ "metadata_server", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
-	  "Server that keeps the metadata entries of the cluster; empty: the one whose name comes first; the same on all daemons" },
+	  "Server that keeps the cluster's metadata entries until accounts are kept; empty: the one whose name comes first; the same on all daemons" },
 	{ "metadata_admin", "B", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "URI of the administrators, such as mailto:..., shown as the entry /shared/admin; the same on all backends" },
 

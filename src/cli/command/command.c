@@ -10,6 +10,7 @@
 #include "commands.h"
 #include "help.h"
 #include "log.h"
+#include "site_naming.h"
 #include "suggestion.h"
 #include "version.h"
 
@@ -126,6 +127,8 @@ static bool load_config(struct args *a, struct fault *why)
 	                     : installed_for_command(need, why);
 	a->config = path != NULL ? config_read(path, why) : NULL;
 	free(path);
+	if (a->config != NULL && need != INSTALLED_DEFAULTS)
+		site_naming_load(a->config, c->name);
 	return a->config != NULL;
 }
 

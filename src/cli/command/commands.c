@@ -47,6 +47,16 @@ static const struct cli_command *const address_commands[] = {
 };
 
 extern const struct cli_command
+	roost_folder, roost_folder_create, roost_folder_delete, roost_folder_rename, roost_folder_list, roost_acl,
+	roost_acl_show, roost_acl_set, roost_acl_remove, roost_group, roost_group_create, roost_group_delete,
+	roost_group_add, roost_group_remove, roost_group_list, roost_group_show;
+static const struct cli_command *const sharing_commands[] = {
+	&roost_folder, &roost_folder_create, &roost_folder_delete, &roost_folder_rename, &roost_folder_list, &roost_acl,
+	&roost_acl_show, &roost_acl_set, &roost_acl_remove, &roost_group, &roost_group_create, &roost_group_delete,
+	&roost_group_add, &roost_group_remove, &roost_group_list, &roost_group_show, NULL
+};
+
+extern const struct cli_command
 	roost_backup, roost_restore, roost_undelete,
 	roost_quarantine, roost_quarantine_list, roost_quarantine_release, roost_quarantine_delete;
 static const struct cli_command *const backup_commands[] = {
@@ -95,6 +105,7 @@ static const struct {
 } command_groups[] = {
 	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
 	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
+	{ "Share folders", sharing_commands },
 	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
 	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
 	{ "Run the daemons", daemon_commands },

@@ -5,5 +5,6 @@ layer_sources += files(
   'masters.c',
   'mupdate_visit.c',
   'registry_remote.c',
+  'site_naming.c',
   'tree_home.c',
 )

@@ -165,16 +165,25 @@ static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struc
 	                 "upgraded first; see `roost status`");
 }
 
-struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why)
+static struct registry_remote *connect_remote(const struct config *config, struct fault *why)
 {
 	struct registry_remote *r = must_calloc(1, sizeof(*r));
-	bool is_old = false;
 
 	(void)sem_init(&r->is_answered, 0, 0);
 	r->config = config;
 	r->tls = mupdate_visit_prepare(config, why);
 	r->loop = r->tls != NULL ? loop_start("registry", why) : NULL;
-	if (r->loop == NULL || !call(r, NULL, NULL, 0, why) || !check_accounts_kept(r, &is_old, why))
+	if (r->loop == NULL || !call(r, NULL, NULL, 0, why))
+		registry_remote_close(&r);
+	return r;
+}
+
+struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why)
+{
+	struct registry_remote *r = connect_remote(config, why);
+	bool is_old = false;
+
+	if (r != NULL && !check_accounts_kept(r, &is_old, why))
 		registry_remote_close(&r);
 	if (is_old_r != NULL)
 		*is_old_r = is_old;
@@ -361,6 +370,16 @@ bool registry_remote_once(const struct config *config, registry_update_fn *fn, v
 
 	registry_remote_close(&r);
 	return ok;
+}
+
+void registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg)
+{
+	struct fault ignored;
+	struct registry_remote *r = connect_remote(config, &ignored);
+
+	if (r != NULL && mupdate_client_level(r->client) >= REGISTRY_LEVEL)
+		(void)registry_remote_run(r, fn, arg, &ignored);
+	registry_remote_close(&r);
 }
 
 /* Cache what the updates read if nothing exists yet, and then what they read after finding that. */

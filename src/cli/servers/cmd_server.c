@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "cluster.h"
 #include "command.h"
+#include "site_naming.h"
 #include "location.h"
 
 #define LIST_MS 600000
@@ -83,6 +84,7 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	/* What it has yet to tell is not waited for. */
 	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why))
 		return false;
+	site_naming_forget_server(a->config, m->server);
 	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
 	if (m->count > 0)
 		(void)fputs("Mail for their users is deferred; see `roost user missing`.\n", stderr);

@@ -12,8 +12,10 @@
 #include "json.h"
 #include "map.h"
 #include "net_address.h"
+#include "roster_query.h"
 
 #define UNNAMED_KEPT_MS 30000
+#define SETTLED_MS 2000 /* after connecting, the mupdate server has named everyone */
 
 struct roster_daemon {
 	enum roster_kind kind;
@@ -254,6 +256,32 @@ bool roster_has_frontend_on(struct roster *r, struct bytes host)
 static bool is_kept(const struct roster *r, bool is_named)
 {
 	return is_named || clock_mono_ms() - r->connected_ms < UNNAMED_KEPT_MS;
+}
+
+bool roster_may_have(struct roster *r, struct bytes daemon)
+{
+	const struct roster_daemon *d;
+	bool may;
+
+	(void)pthread_mutex_lock(&r->lock);
+	d = map_get(&r->daemons, daemon);
+	may = !r->directory->is_up || r->awaited.n > 0 || clock_mono_ms() - r->connected_ms < SETTLED_MS ||
+	      (d != NULL && is_kept(r, d->is_named));
+	(void)pthread_mutex_unlock(&r->lock);
+	return may;
+}
+
+bool roster_is_first_server(struct roster *r, struct bytes server)
+{
+	struct bytes name;
+	void *term;
+	bool is_first = true;
+
+	(void)pthread_mutex_lock(&r->lock);
+	for (struct map_iter it = { 0 }; is_first && map_next(&r->terms, &it, &name, &term);)
+		is_first = bytes_compare(name, server) >= 0;
+	(void)pthread_mutex_unlock(&r->lock);
+	return is_first;
 }
 
 /* A Cyrus member never connects, and has told no address. */

@@ -7,6 +7,7 @@ layer_sources += files(
   'role_config.c',
   'role_facts.c',
   'role_host.c',
+  'role_naming.c',
   'stop.c',
   'successor.c',
   'supervisor.c',

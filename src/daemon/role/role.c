@@ -18,6 +18,7 @@
 #include "login_limits.h"
 #include "registry.h"
 #include "reload.h"
+#include "role_naming.h"
 #include "trace.h"
 #include "trace_port.h"
 
@@ -179,6 +180,7 @@ void role_begin_serving(struct role *r)
 			listener_resume(r->listeners[i]);
 	}
 	r->class->started(r->arg);
+	role_naming_start(r);
 	if (r->class->has_successors)
 		successor_await(r);
 	supervisor_tell("READY=1");
@@ -200,6 +202,7 @@ void role_stop_serving(struct role *r)
 	timer_free(&r->sampler);
 	close_listeners(r);
 	registry_stop();
+	role_naming_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
 	if (!r->class->has_loops)

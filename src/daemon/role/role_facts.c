@@ -12,6 +12,7 @@
 #include "peer_link.h"
 #include "registry.h"
 #include "reload_state.h"
+#include "role_naming.h"
 #include "role_private.h"
 #include "version.h"
 
@@ -123,6 +124,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
 	login_service_lookups_json(to);
 	deferrals_json(to);
+	role_naming_json(r, to);
 	traffic_json(&r->traffic, to);
 }
 

@@ -47,11 +47,11 @@ static bool can_use_tls(const struct config *c, struct fault *why)
 static bool can_read_groups(const struct config *c, struct fault *why)
 {
 	struct groups *groups;
-	bool has_none, ok;
+	bool ok;
 
 	if (!config_is_set(c, "groups_file"))
 		return groups_check_source(c, why);
-	groups = groups_open(c, &has_none, why);
+	groups = groups_open(c, why);
 	ok = groups != NULL;
 	groups_close(&groups);
 	return ok;

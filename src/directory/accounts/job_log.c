@@ -10,6 +10,7 @@
 #include "missing.h"
 #include "option_words.h"
 #include "words.h"
+#include "private_entries.h"
 
 /* The owner of MAILBOX, which belongs to T; empty if it is shared. */
 static struct bytes owner_of(struct registry_txn *t, struct bytes mailbox)
@@ -130,6 +131,8 @@ static void delete_account(struct registry_txn *t, struct account *a, bool purge
 	account_unmark_missing(t, a);
 	if (purges && registry_get(t, LOGIN_RECORDS, bytes_of(a->id)) != NULL)
 		registry_remove(t, LOGIN_RECORDS, bytes_of(a->id));
+	if (purges && registry_get(t, PRIVATE_RECORDS, bytes_of(a->id)) != NULL)
+		registry_remove(t, PRIVATE_RECORDS, bytes_of(a->id));
 }
 
 /* Adds the change's number to the options of *JOB. */

@@ -11,6 +11,8 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "log.h"
+#include "locations_site.h"
+#include "site_table.h"
 
 bool fe_moved_locate(struct fe_imap *s, struct bytes internal, char server_r[LOCATIONS_SERVER_MAX])
 {
@@ -57,6 +59,15 @@ static bool move_selected(struct fe_imap *s, const char *server)
 	return true;
 }
 
+static bool is_for_site_entries(const struct fe_imap *s)
+{
+	const enum imap_verb verb = s->cmd.c.verb;
+
+	return (verb == IMAP_GETMETADATA || verb == IMAP_SETMETADATA || verb == IMAP_GETANNOTATION ||
+	        verb == IMAP_SETANNOTATION) &&
+	       s->cmd.c.mailbox.n == 0 && s->cmd.operation == NULL && site_metadata_is_migrated();
+}
+
 void fe_moved_follow(struct fe_imap *s)
 {
 	char server[LOCATIONS_SERVER_MAX];
@@ -68,6 +79,8 @@ void fe_moved_follow(struct fe_imap *s)
 		return;
 	if (s->cmd.is_for_selected && fe_has_selected(s))
 		(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", s->selected.server);
+	else if (is_for_site_entries(s))
+		(void)locations_site_server(fe_imap_locations(s), SERVICE_IMAP, s->cmd.server);
 	else if (is_elsewhere(s, s->cmd.place, s->cmd.server, server))
 		(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", server);
 }

@@ -8,8 +8,11 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
+#include "group.h"
 #include "imap_writer.h"
+#include "locations_site.h"
 #include "metadata_pattern.h"
+#include "site_table.h"
 
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl)
 {
@@ -35,7 +38,17 @@ struct found {
 
 bool fe_imap_has_unknown_groups(const struct fe_imap *s, struct bytes acl)
 {
-	return s->names.source->groups == NULL && bytes_search(acl, BYTES_LIT("group:")) < acl.n;
+	const struct config *config = s->names.config;
+	acl_rights_t rights;
+	struct bytes who;
+
+	if (bytes_search(acl, BYTES_LIT("group:")) == acl.n || group_source_is_configured(config))
+		return false;
+	while (acl_next(&acl, &who, &rights)) {
+		if (acl_is_group(who) && !group_exists(config, bytes_from(who, bytes_find(who, ':') + 1)))
+			return true;
+	}
+	return false;
 }
 
 /* Whether the command must be answered as if the mailbox were missing. */
@@ -130,7 +143,7 @@ enum fe_step fe_to_inbox(struct fe_imap *s)
 	return fe_imap_missing(s, "[CANNOT] a user without INBOX has no subscriptions: act as the user");
 }
 
-/* The server that keeps the entries of the murder as a whole, or that of the mailbox. */
+/* The server of the mailbox. Every server has the site's entries once they are migrated; until then one keeps them. */
 enum fe_step fe_to_metadata(struct fe_imap *s)
 {
 	const char *home = config_string(fe_imap_frontend(s)->config, "metadata_server");
@@ -140,11 +153,13 @@ enum fe_step fe_to_metadata(struct fe_imap *s)
 		return fe_imap_refresh_then(s, fe_cmd_metadata_pattern);
 	if (s->cmd.c.mailbox.n > 0)
 		return fe_to_mailbox(s);
+	if (site_metadata_is_migrated() && locations_site_server(fe_imap_locations(s), SERVICE_IMAP, server))
+		return fe_imap_choose(s, server);
 	if (home == NULL && locations_first_server(fe_imap_locations(s), server))
 		home = server;
 	if (home == NULL)
 		return fe_imap_reply(s, "NO", "[UNAVAILABLE] no server is known");
-	if (metadata_is_change(&s->cmd.c) && metadata_event_script(&s->cmd.c) != NULL)
+	if (!site_metadata_is_migrated() && metadata_is_change(&s->cmd.c) && metadata_event_script(&s->cmd.c) != NULL)
 		return fe_event_script_begin(s, home);
 	return fe_imap_choose(s, home);
 }
@@ -161,6 +176,8 @@ static void rewrite_with_partition(struct fe_imap *s, struct bytes partition)
 		buffer_add_u8(&out, ' ');
 		imap_write_astring(&out, s->cmd.c.target, true);
 	}
+	if (s->cmd.c.verb == IMAP_CREATE && s->cmd.c.is_private)
+		buffer_add_str(&out, " (XPRIVATE)");
 	if (partition.n > 0) {
 		buffer_add_u8(&out, ' ');
 		imap_write_astring(&out, partition, true);

@@ -11,6 +11,7 @@
 #include "fe_lmtp.h"
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
+#include "naming.h"
 #include "net_address.h"
 #include "policy.h"
 #include "role.h"
@@ -350,7 +351,7 @@ static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_q
 	if (result == FE_ADDRESS_FOUND) {
 		accept_rcpt(s, first, ignores_quota);
 	} else if (result == FE_ADDRESS_UNKNOWN) {
-		give_verdict(s, address, "", "550 5.1.1 no such mailbox");
+		give_verdict(s, address, "", naming_guard_reply(fe_of(s)->config, "550 5.1.1 no such mailbox"));
 	} else {
 		(void)snprintf(text, sizeof(text), "451 4.3.0 %s", s->lookup.why.what);
 		give_verdict(s, address, "", text);
@@ -376,6 +377,8 @@ static void cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 		reply(s, "503 5.5.1 MAIL first");
 	} else if (s->rcpt_count >= config_number(fe_of(s)->config, "lmtp_max_recipients")) {
 		reply(s, TOO_MANY_RECIPIENTS);
+	} else if (naming_misreads(fe_of(s)->config, cmd->address)) {
+		give_verdict(s, cmd->address, "", NAMING_DEFERRAL);
 	} else if (!look_up_rcpt(s, cmd->address, cmd->ignores_quota)) {
 		buffer_clear(&s->waiting);
 		buffer_add(&s->waiting, cmd->address);

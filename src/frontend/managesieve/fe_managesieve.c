@@ -1,14 +1,16 @@
 /* fe_managesieve.c - a backend keeps nothing of a session but its user. So each command looks for the master of the
  * INBOX again, and is sent until one answers or FRONTEND_PATIENCE_MS are over; a change has an id, and is done once.
  *
- * An administrator's scripts are the global ones, of which each server has its own copy: his changes go to all servers
- * in turn, his questions to the first that answers. */
+ * An administrator's scripts are the global ones. Once accounts are kept, any Roost server answers for all, and only
+ * Cyrus servers have copies of their own. Until then every server has one. A change goes to each copy in turn, and a
+ * question to the first that answers. */
 #include "fe_managesieve.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "locations_site.h"
 #include "log.h"
 #include "peer_link.h"
 #include "sieve_link.h"
@@ -28,6 +30,7 @@ struct fe_sieve {
 		bool has_synced, has_asked_for_inbox;
 		/* Of a command that goes round the servers: */
 		bool is_done_somewhere, is_unknown_somewhere;
+		bool uses_registry, is_past_registry;
 		struct buffer missed;  /* the names of those that have not done it */
 		struct buffer refusal; /* of one of them */
 	} task;
@@ -102,12 +105,22 @@ static void round_finish(struct fe_sieve *s)
 	buffer_fini(&text);
 }
 
+static bool round_advance(struct fe_sieve *s)
+{
+	const char *after = s->task.is_past_registry ? s->server : "";
+
+	if (!s->task.uses_registry)
+		return locations_next_server(task_locations(s), s->server, s->server);
+	s->task.is_past_registry = true;
+	return locations_next_with_own_scripts(task_locations(s), after, s->server);
+}
+
 static void round_next(struct fe_sieve *s, bool is_missed)
 {
 	if (is_missed)
 		buffer_addf(&s->task.missed, " %s", s->server);
 	sieve_link_drop(&s->link);
-	if (locations_next_server(task_locations(s), s->server, s->server))
+	if (round_advance(s))
 		task_start(s);
 	else
 		round_finish(s);
@@ -249,6 +262,8 @@ static void task_route(void *arg)
 
 	timer_free(&s->retry);
 	if (s->inbox.n == 0) {
+		if (s->task.uses_registry && !s->task.is_past_registry)
+			(void)locations_site_server(task_locations(s), SERVICE_SIEVE, s->server);
 		task_send(s);
 		return;
 	}
@@ -301,7 +316,8 @@ static void fe_sieve_command(struct managesieve_front *f, const struct managesie
 	s->request.number++;
 	s->request.changes = (cmd->traits & MANAGESIEVE_T_CHANGES) != 0;
 	buffer_add(&s->request.line, line);
-	if (s->inbox.n == 0 && !locations_first_server(task_locations(s), s->server))
+	s->task.uses_registry = s->inbox.n == 0 && locations_site_server(task_locations(s), SERVICE_SIEVE, s->server);
+	if (s->inbox.n == 0 && !s->task.uses_registry && !locations_first_server(task_locations(s), s->server))
 		task_fail(s, "NO (TRYLATER)", "no server is known");
 	else
 		task_start(s);

@@ -7,6 +7,7 @@
 #include "fe_address.h"
 #include "fe_mta.h"
 #include "line_session.h"
+#include "naming.h"
 #include "registry.h"
 #include "socketmap.h"
 
@@ -151,6 +152,9 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 	                    : look_up_domain(&s->lookup, request->key, &value);
 	if (result == FE_ADDRESS_DEFERRED)
 		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->lookup.why.what));
+	else if (result == FE_ADDRESS_UNKNOWN && (fn == look_up_recipient || fn == look_up_sender) &&
+	         naming_disagrees(s->lookup.fe->config, NULL))
+		send_map_reply(s, SOCKETMAP_TEMP, BYTES_LIT("this frontend's naming rules are not the site's"));
 	else if (result == FE_ADDRESS_FOUND && value.n > 0)
 		send_map_reply(s, SOCKETMAP_OK, buffer_bytes(&value));
 	else if (result != FE_ADDRESS_WAITS)

@@ -3,6 +3,9 @@
 
 #include "mail_call.h"
 #include "metadata_cyrus.h"
+#include "registry.h"
+#include "server_entries.h"
+#include "site_table.h"
 
 bool mail_metadata_is_private(struct bytes entry)
 {
@@ -34,7 +37,7 @@ struct bytes mail_metadata_user(const struct mail_user *u, struct bytes name, st
 }
 
 struct bytes mail_metadata_value(const struct mail_user *u, struct store_view *v, mailbox_id_t mailbox,
-                                 const struct attribute *of, struct buffer *scratch)
+                                 struct server_entries *site, const struct attribute *of, struct buffer *scratch)
 {
 	const struct attribute login = { .user = of->user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	const bool is_login = bytes_equal_str(of->name, METADATA_LAST_LOGIN);
@@ -46,6 +49,8 @@ struct bytes mail_metadata_value(const struct mail_user *u, struct store_view *v
 		return buffer_bytes(scratch);
 	if (mailbox == 0 && bytes_equal_str(of->name, METADATA_ADMIN))
 		return bytes_of(config_string(u->server->cfg, "metadata_admin"));
+	if (site != NULL && !is_login)
+		return server_entries_value(site, of->name, scratch);
 	if (store_view_attribute(v, is_login ? 0 : mailbox, is_login ? &login : of, &value, &why) != STORE_OK)
 		return BYTES_NONE;
 	return value.n == 0 ? BYTES_LIT("") : value;
@@ -56,7 +61,9 @@ bool mail_metadata_is_stored_here(const struct mail_user *u, const struct mail_e
 {
 	const char *home = config_string(u->server->cfg, "metadata_server");
 
-	return home == NULL || bytes_equal_nocase_str(bytes_of(home), u->server->name) ||
+	if (!registry_is_complete())
+		return mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the site's entries yet");
+	return home == NULL || site_metadata_is_migrated() || bytes_equal_nocase_str(bytes_of(home), u->server->name) ||
 	       (count == 1 && bytes_equal_str(entries[0].name, METADATA_EVENT_SCRIPT)) ||
 	       mail_fail(e, MAIL_CANNOT, "the entries of the server are kept by another one: ask a frontend");
 }
@@ -186,6 +193,11 @@ void mail_metadata_set(const struct mail_user *u, struct bytes name, const struc
 	if (!ok) {
 		submission_free(sub);
 		mail_refuse(u, &e, done);
+		return;
+	}
+	if (name.n == 0 && server_entries_are_the_sites(entries, count)) {
+		submission_free(sub);
+		server_entries_set(u, entries, count, done);
 		return;
 	}
 	sub->intent.op = INTENT_ATTRIBUTE;

@@ -15,6 +15,8 @@
 /* The attribute of the server under which that is stored for each user. */
 #define LAST_LOGIN_ATTRIBUTE ATTRIBUTE_SECRET "lastlogin"
 
+struct server_entries;
+
 struct mail_entry {
 	struct bytes name;
 	struct bytes value; /* p is NULL: the entry is removed */
@@ -25,11 +27,12 @@ struct mail_entry {
 bool mail_metadata_is_private(struct bytes entry);
 /* The user under whose name U finds ENTRY of the mailbox NAME; empty for a shared entry. Borrowed from U, or in A. */
 struct bytes mail_metadata_user(const struct mail_user *u, struct bytes name, struct bytes entry, struct arena *a);
-/* The stored or computed value of the entry OF; p is NULL: there is none. It is lent by V, or is in SCRATCH. */
+/* The stored or computed value of the entry OF; p is NULL: there is none. It is lent by V, or is in SCRATCH.
+ * SITE is NULL for a mailbox, and the result of server_entries_open() for the server. */
 struct bytes mail_metadata_value(const struct mail_user *u, struct store_view *v, mailbox_id_t mailbox,
-                                 const struct attribute *of, struct buffer *scratch);
-/* The server's entries are stored by one server of the cluster (`metadata_server`), except METADATA_EVENT_SCRIPT.
- * Whether this server stores these. Error: CANNOT. */
+                                 struct server_entries *site, const struct attribute *of, struct buffer *scratch);
+/* Until they are in the registry, the server's entries are stored by one server of the cluster (`metadata_server`),
+ * except METADATA_EVENT_SCRIPT. Whether this server has these. Errors: CANNOT, UNAVAILABLE. */
 bool mail_metadata_is_stored_here(const struct mail_user *u, const struct mail_entry *entries, size_t count,
                                   struct mail_error *e);
 /* Add the special uses that the user of NAMES has given to their own mailboxes. */

@@ -1,6 +1,7 @@
 /* mailbox_create.c - the parent of a new name is searched level by level, first in the store and then at the directory.
  */
 #include "drained.h"
+#include "acl_words.h"
 #include "mail_metadata.h"
 #include "mailbox_call.h"
 #include "placement.h"
@@ -11,23 +12,8 @@ struct creation {
 	struct mailbox_call c;
 	struct bytes special_use;
 	size_t partition;
+	bool is_private;
 };
-
-/* The letters for one of cyradm's words, else TEXT. Read as letters, "read" would include the right to delete. */
-static struct bytes letters_of_rights(struct bytes text)
-{
-	static const char *const words[][2] = {
-		{ "none", "" },          { "read", "lrs" },         { "post", "lrsp" },
-		{ "append", "lrsip" },   { "write", "lrswipkxte" }, { "delete", "lrxte" },
-		{ "all", "lrswipkxtea" }
-	};
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (bytes_equal_str(text, words[i][0]))
-			return bytes_of(words[i][1]);
-	}
-	return text;
-}
 
 /* `defaultacl` as an ACL, which the caller frees in any case. False: the value is wrong. */
 static bool default_acl(const struct config *c, struct buffer *acl_r)
@@ -42,7 +28,7 @@ static bool default_acl(const struct config *c, struct buffer *acl_r)
 		/* "none", alone or as rights, is how Cyrus sites commonly say that there are none. */
 		if (!words_next(&rest, &letters))
 			return bytes_equal_str(identifier, "none");
-		if (!acl_rights_parse(letters_of_rights(letters), &rights))
+		if (!acl_rights_parse(acl_letters_of_word(letters), &rights))
 			return false;
 		acl_set(&more, buffer_bytes(acl_r), identifier, rights);
 		buffer_fini(acl_r);
@@ -67,14 +53,14 @@ static struct bytes new_levels(const struct mailbox_call *c, bool has_parent)
 }
 
 /* The ACL of an INBOX, or of the top of a shared tree. */
-static struct bytes first_acl(struct mailbox_call *c)
+static struct bytes first_acl(struct mailbox_call *c, bool is_private)
 {
 	struct buffer acl = { 0 }, owner = { 0 };
 	struct bytes kept;
 
 	if (names_owner(&c->user->names, c->target.name, &owner))
 		acl_write_default(&acl, buffer_bytes(&owner));
-	else
+	else if (!is_private)
 		(void)default_acl(c->user->server->cfg, &acl); /* it was checked at the start */
 	kept = arena_copy(&c->call.arena, buffer_bytes(&acl));
 	buffer_fini(&acl);
@@ -104,7 +90,7 @@ static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
 		return mail_fail(c->error, MAIL_CANNOT, "the mailbox above it is not for mail");
 	if (acl == NULL && !names_check_new_owner(names, c->target.name, &why))
 		return mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
-	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c);
+	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c, false);
 	return c->target.allowed(c);
 }
 
@@ -191,11 +177,14 @@ static bool commit_creation(struct mailbox_call *c)
 		return mail_fail(c->error, MAIL_DENIED, "only administrators choose a partition");
 	if (!check_server_accepts(c))
 		return false;
+	if (x->is_private && !names_administers(&c->user->names, c->name))
+		return mail_fail(c->error, MAIL_DENIED,
+		                 "only administrators create a mailbox without inherited rights");
 	if (uses.count > 0 && !mail_metadata_change(c->user, c->name, &entry, &c->call.arena, &use, c->error))
 		return false;
 	op = mailbox_call_op(c);
 	op->partition = x->partition;
-	mailbox_op_create(op, c->name, c->target.acl, &uses);
+	mailbox_op_create(op, c->name, x->is_private ? first_acl(c, true) : c->target.acl, &uses);
 	mailbox_op_start(op);
 	return true;
 }
@@ -232,5 +221,6 @@ void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, ma
 
 	x->special_use = arena_copy(&x->c.call.arena, m->special_use);
 	x->partition = m->partition;
+	x->is_private = m->is_private;
 	mailbox_call_run(&x->c, begin_creation);
 }

@@ -11,4 +11,5 @@ layer_sources += files(
   'mailbox_subscribe.c',
   'metadata_cyrus.c',
   'placement.c',
+  'server_entries.c',
 )

@@ -95,8 +95,12 @@ static bool parse_create(struct imap_parser *p)
 		return imap_take_astring(&p->c, p->a, &p->cmd->partition, p->why);
 	/* RFC 6154 section 3: (USE (\Sent ...)) */
 	p->c.p++;
-	if (!imap_take_atom(&p->c, &word, p->why) || !bytes_equal_nocase_str(word, "USE") || !space(p) ||
-	    !cursor_take(&p->c, '('))
+	if (!imap_take_atom(&p->c, &word, p->why))
+		return imap_expected(&p->c, "USE and a list", p->why);
+	p->cmd->is_private = bytes_equal_nocase_str(word, "XPRIVATE") && cursor_take(&p->c, ')');
+	if (p->cmd->is_private)
+		return !cursor_take(&p->c, ' ') || imap_take_astring(&p->c, p->a, &p->cmd->partition, p->why);
+	if (!bytes_equal_nocase_str(word, "USE") || !space(p) || !cursor_take(&p->c, '('))
 		return imap_expected(&p->c, "USE and a list", p->why);
 	start = p->c.p;
 	while (!cursor_at_end(&p->c) && cursor_peek(&p->c) != ')')

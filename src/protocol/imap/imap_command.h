@@ -360,6 +360,7 @@ struct imap_command {
 	struct bytes target;  /* COPY, MOVE; RENAME's new name */
 	struct bytes partition;      /* CREATE: Cyrus's second argument, "partition", "server" or "server!partition" */
 	struct bytes special_use;    /* CREATE (USE (...)): the attributes */
+	bool is_private;             /* CREATE (XPRIVATE), which PARTITION may follow */
 	struct bytes user, password; /* LOGIN */
 	struct bytes mechanism, initial; /* AUTHENTICATE; COMPRESS: the first; initial.p NULL: none; "=" is empty and
 	                                    means an empty response */

@@ -1,5 +1,6 @@
 layer_sources += files(
   'acl.c',
+  'acl_words.c',
   'list_pattern.c',
   'mailbox_access.c',
   'names.c',

@@ -50,8 +50,8 @@ def test_what_is_set_survives():
             ok(c.cmd(command))
         m.revive(old)
         dump = re.sub(r"\nmailbox DELETED\..*?(?=\nmailbox )", "", m.dumps_equal("backenda"), flags=re.S)  # "Gone" is kept
-        assert "name=/private/specialuse value=\\Sent\n" in dump and "value=everybody\n" in dump and "removed" not in dump
-        assert dump.count("\nattribute ") - dump.count(" name=secret:lastlogin ") == 9, dump
+        assert "name=/private/specialuse value=\\Sent\n" in dump and "value=ours\n" in dump and "removed" not in dump
+        assert len(re.findall(r"\nattribute .* name=/", dump)) == 7, dump
         # One that has nothing takes a copy.
         lost = m.replica("backenda")
         m.kill(lost)

@@ -60,15 +60,17 @@ def test_restore_adds_the_scripts_that_are_missing(world):
     assert session(world, "eve").names() == ['"a" ACTIVE', '"b"']
 
 
-def test_global_scripts_reach_all_servers_or_the_answer_says_so(world):
+def test_global_scripts_reach_all_servers(world):
     c = ManageSieve(world.front.sieve, "admin")
     a, b = (ManageSieve(wait_for(lambda s=s: world.m.in_sync_master(s), "in sync").sieve, "admin") for s in world.m.servers)
     c.put("site", "keep;")
+    wait_for(lambda: a.names() == b.names() == ['"site"'], "both servers have it")
     assert a.get("site") == b.get("site") == c.get("site") == "keep;"
     assert "line 1" in c.cmd('PUTSCRIPT "site" "nonsense;"')[1]
     b.ok('SETACTIVE "site"')
-    assert c.cmd('DELETESCRIPT "site"')[1] == 'NO (TRYLATER) "these servers have not confirmed it: backendb"'
-    b.ok('SETACTIVE ""')
+    wait_for(lambda: c.names() == ['"site" ACTIVE'], "it is active everywhere")
+    assert c.status('DELETESCRIPT "site"') == "NO (ACTIVE)"
+    c.ok('SETACTIVE ""')
     c.ok('DELETESCRIPT "site"')
     assert c.status('DELETESCRIPT "site"') == "NO (NONEXISTENT)"
 

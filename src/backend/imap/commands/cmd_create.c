@@ -38,7 +38,7 @@ static void mailbox_created(struct client *c, const struct mail_result *r)
 
 enum cmd_step cmd_create(struct session *s, struct command *cmd)
 {
-	struct mail_new_mailbox m = { .special_use = cmd->c.special_use };
+	struct mail_new_mailbox m = { .special_use = cmd->c.special_use, .is_private = cmd->c.is_private };
 
 	if (!placement_is_here(s->user.server, cmd->c.partition, &m.partition))
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");

@@ -1,0 +1,111 @@
+/* naming.c - a record has one field for each key, with its value as a file would have it. Equivalent values have one
+ * spelling, and `defaultdomain` counts only with `virtdomains`. */
+#include "naming.h"
+
+#include <string.h>
+
+#include "config_inherit.h"
+#include "registry.h"
+#include "user_name.h"
+
+#define SITE_NAMING BYTES_LIT("naming")
+
+static const char *const naming_keys[] = { "virtdomains",      "defaultdomain", "username_tolower",
+	                                   "unixhierarchysep", "altnamespace",  NULL };
+
+static struct bytes rule_of(const struct config *config, const char *key)
+{
+	const bool has_domains = user_names_have_domains(config);
+
+	if (strcmp(key, "virtdomains") == 0)
+		return bytes_of(has_domains ? "userid" : "off");
+	if (strcmp(key, "defaultdomain") == 0)
+		return has_domains ? bytes_of(config_string(config, key)) : BYTES_NONE;
+	return bytes_of(config_switch(config, key) ? "yes" : "no");
+}
+
+const json_t *naming_of_site(struct registry_txn *t)
+{
+	return registry_get(t, SITE_RECORDS, SITE_NAMING);
+}
+
+void naming_write(json_t *record, const struct config *config)
+{
+	for (const char *const *key = naming_keys; *key != NULL; key++)
+		registry_set_text(record, *key, rule_of(config, *key));
+}
+
+void naming_adopt(struct registry_txn *t, const struct config *config)
+{
+	naming_write(registry_edit(t, SITE_RECORDS, SITE_NAMING), config);
+}
+
+bool naming_differs(const json_t *record, const struct config *config, struct buffer *rules)
+{
+	bool differs = false;
+
+	for (const char *const *key = naming_keys; *key != NULL; key++) {
+		const char *value = registry_text(record, *key);
+
+		if (bytes_equal_nocase_str(rule_of(config, *key), value))
+			continue;
+		if (rules != NULL)
+			buffer_addf(rules, "%s%s: %s", differs ? ", " : "", *key, value[0] != '\0' ? value : "(none)");
+		differs = true;
+	}
+	return differs;
+}
+
+void naming_inherit(const struct config *config, const json_t *record)
+{
+	struct buffer text = { 0 };
+	struct config *rules;
+	struct fault why;
+
+	for (const char *const *key = naming_keys; *key != NULL; key++) {
+		if (registry_text(record, *key)[0] != '\0')
+			buffer_addf(&text, "%s: %s\n", *key, registry_text(record, *key));
+	}
+	rules = config_parse(buffer_bytes(&text), "the site's naming rules", &why);
+	if (rules != NULL)
+		config_inherit(config, rules);
+	config_free(&rules);
+	buffer_fini(&text);
+}
+
+bool naming_disagrees(const struct config *config, struct buffer *rules)
+{
+	struct registry_txn *t = registry_read();
+	const json_t *site = naming_of_site(t);
+	const bool disagrees = site != NULL && accounts_are_kept(t) && naming_differs(site, config, rules);
+
+	registry_end(&t);
+	return disagrees;
+}
+
+static bool is_other_domain(struct bytes domain, struct bytes virtdomains, struct bytes defaultdomain)
+{
+	return !bytes_equal_str(virtdomains, "off") && domain.n > 0 && !bytes_equal_nocase(domain, defaultdomain);
+}
+
+bool naming_misreads(const struct config *config, struct bytes address)
+{
+	const struct bytes domain = bytes_from(address, bytes_rfind(address, '@') + 1);
+	struct registry_txn *t = registry_read();
+	const json_t *site = naming_of_site(t);
+	const bool misreads = site != NULL &&
+	                      is_other_domain(domain, bytes_of(registry_text(site, "virtdomains")),
+	                                      bytes_of(registry_text(site, "defaultdomain"))) !=
+	                              is_other_domain(domain, rule_of(config, "virtdomains"),
+	                                              rule_of(config, "defaultdomain")) &&
+	                      accounts_are_kept(t);
+
+	registry_end(&t);
+	return misreads;
+}
+
+const char *naming_guard_reply(const struct config *config, const char *reply)
+{
+	return bytes_starts(bytes_of(reply), BYTES_LIT("550 5.1.")) && naming_disagrees(config, NULL) ? NAMING_DEFERRAL
+	                                                                                              : reply;
+}

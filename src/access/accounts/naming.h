@@ -1,0 +1,34 @@
+/* naming.h - the site's naming rules: the configuration keys that decide which mailbox a name means. Each backend and
+ * frontend publishes those of its file, and the site adopts them when all agree. Any thread. */
+#ifndef ROOST_ACCOUNTS_NAMING_H
+#define ROOST_ACCOUNTS_NAMING_H
+
+#include "account.h"
+
+#define NAMING_RECORDS \
+	"naming/" /* by "SERVER/MEMBER", or "/MEMBER" for a frontend: the rules of that daemon's file \
+	           */
+
+/* The record of the site's rules; NULL until the first backend has published its own. */
+const json_t *naming_of_site(struct registry_txn *t);
+/* Write the rules of CONFIG into RECORD. Only in an update. */
+void naming_write(json_t *record, const struct config *config);
+void naming_adopt(struct registry_txn *t, const struct config *config);
+
+/* Whether RECORD has other rules than CONFIG. If so, append its differing ones to RULES, which may be NULL, as in
+ * "virtdomains: userid, defaultdomain: example.org". */
+bool naming_differs(const json_t *record, const struct config *config, struct buffer *rules);
+/* Give CONFIG the rules of RECORD that its file does not set (config_inherit.h). */
+void naming_inherit(const struct config *config, const json_t *record);
+
+/* For a daemon: whether accounts are kept and CONFIG differs from the site's rules. RULES is as above. */
+bool naming_disagrees(const struct config *config, struct buffer *rules);
+
+/* The LMTP reply of a daemon that cannot be sure which user an address means. */
+#define NAMING_DEFERRAL "451 4.3.5 this daemon's naming rules are not the site's; see roost status"
+/* Whether ADDRESS belongs to another domain by the site's rules than by those of CONFIG. */
+bool naming_misreads(const struct config *config, struct bytes address);
+/* REPLY, or NAMING_DEFERRAL if it calls a recipient unknown and the daemon disagrees with the site. */
+const char *naming_guard_reply(const struct config *config, const char *reply);
+
+#endif

@@ -1,0 +1,290 @@
+/* site_migration.c - a barrier lets earlier changes reach the store, a pool thread reads it, and a series of updates
+ * writes what the registry has never had. The last one marks the migration as done. After a failure it starts again.
+ */
+#include "site_migration.h"
+
+#include "arena_grow.h"
+#include "log.h"
+#include "private_entries.h"
+#include "registry.h"
+#include "registry_batch.h"
+#include "role.h"
+#include "roster_query.h"
+#include "script_watch.h"
+#include "sieve_records.h"
+#include "site_table.h"
+#include "user_name.h"
+
+#define MIGRATION_POLL_MS 200
+#define BATCH_MAX_STEPS 20 /* a step is one value, or the private entries of one user */
+#define BATCH_MAX_BYTES (128u << 10)
+
+struct stored_item {
+	struct attribute of;
+	char id[ACCOUNT_ID_LENGTH + 1]; /* for site_table_put() */
+};
+
+/* A process has one backend and one registry. */
+static struct {
+	struct backend *backend;
+	struct timer *timer; /* NULL: stopped */
+	bool is_running;
+
+	struct intent barrier;
+	struct member_request request;
+	struct arena arena;
+	bool wants_scripts, wants_metadata, has_failed;
+	struct stored_item *items; /* ordered by user */
+	size_t count, cap;
+	size_t next, reached; /* the first item of the current update, and of the one after it */
+	size_t skipped, skipping;
+	bool is_last;
+} migration;
+
+/* ---- reading the store ---- */
+
+static bool is_wanted(const struct attribute *of)
+{
+	if (bytes_equal_str(of->user, SCRIPTS_USER))
+		return migration.wants_scripts &&
+		       (of->name.p[0] == SCRIPT_MARK || bytes_equal_str(of->name, SCRIPT_ACTIVE));
+	return migration.wants_metadata && !user_name_is_acl_keyword(of->user) &&
+	       bytes_starts(of->name, bytes_of(of->user.n > 0 ? "/private/" : "/shared/"));
+}
+
+static void add_item(const struct attribute *of)
+{
+	struct arena *a = &migration.arena;
+	struct stored_item *item;
+
+	migration.items = arena_grow(a, migration.items, migration.count, &migration.cap, sizeof(*item));
+	item = &migration.items[migration.count++];
+	item->of = (struct attribute){ .user = arena_copy(a, of->user),
+		                       .name = arena_copy(a, of->name),
+		                       .value = of->value.n > 0 ? arena_copy(a, of->value) : BYTES_LIT("") };
+	account_new_id(item->id);
+}
+
+/* On a pool thread. The first partition has the server's attributes, and they precede those of mailboxes. */
+static void read_store(void *arg)
+{
+	struct fault why;
+	struct store_view *v = store_view_open(migration.backend->stores->stores[0], &why);
+	struct view_everyone it = { .view = v };
+	struct attribute of;
+	mailbox_id_t mailbox;
+
+	(void)arg;
+	migration.has_failed = v == NULL;
+	if (v == NULL)
+		return;
+	while (view_everyone_attribute(&it, &mailbox, &of) && mailbox == 0) {
+		if (is_wanted(&of))
+			add_item(&of);
+	}
+	view_everyone_end(&it);
+	migration.has_failed = it.result != STORE_OK;
+	store_view_close(&v);
+}
+
+/* ---- writing the registry, on its thread ---- */
+
+/* A name that the registry has had, if only as a removed record, is left alone. False: call again. */
+static bool import_value(struct registry_txn *t, const struct site_table *table, struct bytes name,
+                         const struct stored_item *item)
+{
+	if (!registry_key_is_valid(name)) {
+		migration.skipping++;
+		return true;
+	}
+	return site_table_has(t, table, name) || registry_version(t, table->kind, name) != 0 ||
+	       site_table_put(t, table, name, item->of.value, item->id);
+}
+
+static void import_active(struct registry_txn *t, struct bytes name)
+{
+	json_t *head = site_table_edit_head(t, &site_scripts);
+
+	if (registry_text(head, "operation")[0] == '\0' && registry_text(head, "active")[0] == '\0')
+		registry_set_text(head, "active", name);
+}
+
+/* Import the entries of the user of the item FIRST. Returns the next item. */
+static size_t import_private(struct registry_txn *t, size_t first, size_t *bytes)
+{
+	const struct bytes user = migration.items[first].of.user;
+	const struct bytes name = private_entries_claim(t, migration.backend->cfg, user, NULL);
+	json_t *entries = name.n > 0 ? private_entries_edit(t, name) : NULL;
+	size_t i = first, size = 0;
+
+	for (; i < migration.count && bytes_equal(migration.items[i].of.user, user); i++) {
+		const struct attribute *of = &migration.items[i].of;
+		const size_t more = private_entry_size(of->name.n, of->value.n);
+
+		if (entries == NULL || size + more > PRIVATE_ENTRIES_MAX_STORED) {
+			migration.skipping++;
+			continue;
+		}
+		private_entries_set(entries, of->name, of->value);
+		size += more;
+	}
+	*bytes += size;
+	return i;
+}
+
+/* Returns the next item, which is I while a large value is incomplete. */
+static size_t import_step(struct registry_txn *t, size_t i, size_t *bytes)
+{
+	const struct stored_item *item = &migration.items[i];
+
+	if (item->of.user.n > 0 && !bytes_equal_str(item->of.user, SCRIPTS_USER))
+		return import_private(t, i, bytes);
+	*bytes += item->of.value.n;
+	if (item->of.user.n == 0)
+		return i + import_value(t, &site_metadata, item->of.name, item);
+	if (item->of.name.p[0] == SCRIPT_MARK)
+		return i + import_value(t, &site_scripts, bytes_from(item->of.name, 1), item);
+	import_active(t, item->of.value);
+	return i + 1;
+}
+
+static bool import_batch(void *arg, struct registry_txn *t, struct fault *why)
+{
+	size_t i = migration.next, bytes = 0;
+
+	(void)arg;
+	/* Clients may already have changed what another member has migrated. */
+	if (migration.wants_metadata && registry_flag(site_table_head(t, &site_metadata), "migrated"))
+		return fault_set(why, FAULT_TRANSIENT, "the metadata has been migrated already");
+	migration.skipping = 0;
+	for (size_t steps = 0; i < migration.count && steps < BATCH_MAX_STEPS && bytes < BATCH_MAX_BYTES; steps++)
+		i = import_step(t, i, &bytes);
+	migration.reached = i;
+	migration.is_last = i == migration.count;
+	if (migration.is_last && migration.wants_scripts)
+		site_scripts_set_migrated(t, migration.backend->server);
+	if (migration.is_last && migration.wants_metadata)
+		registry_set_flag(site_table_edit_head(t, &site_metadata), "migrated", true);
+	return true;
+}
+
+/* ---- the steps, on the main thread ---- */
+
+static void end_attempt(void)
+{
+	arena_fini(&migration.arena);
+	migration.items = NULL;
+	migration.count = migration.cap = migration.next = migration.skipped = 0;
+	migration.is_running = migration.is_last = false;
+	loop_release(migration.backend->role->home);
+}
+
+static void write_next_batch(void *arg);
+
+static void batch_ended(void *arg, const struct fault *why)
+{
+	if (why != NULL && why->kind != FAULT_TRANSIENT)
+		log_event(LOG_WARNING, "backend.site_migration.failed", LOG_FAULT(why));
+	migration.has_failed = why != NULL;
+	migration.next = migration.reached;
+	migration.skipped += migration.skipping;
+	loop_post(migration.backend->role->home, write_next_batch, arg);
+}
+
+static void write_next_batch(void *arg)
+{
+	if (!migration.has_failed && migration.is_last && migration.count > 0)
+		log_event(migration.skipped > 0 ? LOG_WARNING : LOG_INFO, "backend.site_migration.done",
+		          LOG_U64("items", migration.count), LOG_U64("skipped", migration.skipped));
+	if (migration.has_failed || migration.is_last || migration.timer == NULL)
+		end_attempt();
+	else
+		registry_update(import_batch, batch_ended, arg);
+}
+
+static void barrier_passed(void *arg)
+{
+	if (migration.request.answer.result == STORE_OK && migration.timer != NULL)
+		loop_work(migration.backend->role->home, read_store, write_next_batch, arg);
+	else
+		end_attempt();
+}
+
+/* The server that frontends have sent the metadata commands to. */
+static bool has_kept_metadata(struct backend *b)
+{
+	const char *home = config_string(b->cfg, "metadata_server");
+	struct buffer name = { 0 };
+	bool has;
+
+	user_name_lower(bytes_of(b->server), &name);
+	has = home != NULL ? bytes_equal_nocase_str(bytes_of(home), b->server)
+	                   : roster_is_first_server(b->role->roster, buffer_bytes(&name));
+	buffer_fini(&name);
+	return has;
+}
+
+static void migrate_if_due(void *arg)
+{
+	struct backend *b = migration.backend;
+	struct registry_txn *t;
+	bool are_kept;
+
+	if (migration.timer == NULL || migration.is_running)
+		return;
+	t = registry_read();
+	are_kept = accounts_are_kept(t);
+	migration.wants_scripts = !site_scripts_are_migrated(t, b->server);
+	registry_end(&t);
+	if (!migration.wants_scripts && site_metadata_is_migrated())
+		timer_stop(migration.timer);
+	migration.wants_metadata = !site_metadata_is_migrated() && has_kept_metadata(b);
+	if (!are_kept || !(migration.wants_scripts || migration.wants_metadata) || !registry_is_current() ||
+	    !backend_may_serve(b))
+		return;
+	migration.is_running = true;
+	loop_hold(b->role->home);
+	migration.barrier = (struct intent){ .op = INTENT_BARRIER };
+	migration.request = (struct member_request){
+		.intent = &migration.barrier, .arena = &migration.arena, .done = barrier_passed, .arg = arg
+	};
+	backend_submit_to(b, 0, &migration.request);
+}
+
+/* ---- changes in the registry, on its thread ---- */
+
+static void report_change(struct backend *b, uint32_t what)
+{
+	struct store_change change = { STORE_CHANGE_OF_SERVER, what };
+	const struct store_changes changes = { .of = &change, .n = 1 };
+
+	for (size_t i = 0; i < b->shard_count; i++)
+		shard_changed(&b->shards[i], 0, &changes);
+	script_watch_changed(b->script_watch, 0, &changes);
+}
+
+static void record_changed(void *arg, struct bytes key)
+{
+	struct backend *b = arg;
+
+	if (key.n == 0 || bytes_starts(key, BYTES_LIT(SITE_RECORDS)))
+		loop_post(b->role->home, migrate_if_due, NULL);
+	if (bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)))
+		report_change(b, STORE_CHANGE_ATTRIBUTES);
+	else if (key.n == 0 || bytes_equal_str(key, SITE_RECORDS "scripts") ||
+	         bytes_starts(key, bytes_of(site_metadata.kind)))
+		report_change(b, STORE_CHANGE_ATTRIBUTES | STORE_CHANGE_SCRIPTS);
+}
+
+void site_migration_start(struct backend *b)
+{
+	migration.backend = b;
+	migration.timer = timer_new(b->role->home, migrate_if_due, NULL);
+	timer_start(migration.timer, MIGRATION_POLL_MS, MIGRATION_POLL_MS);
+	registry_watch("", record_changed, b);
+}
+
+void site_migration_stop(void)
+{
+	timer_free(&migration.timer);
+}

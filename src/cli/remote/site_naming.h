@@ -1,0 +1,13 @@
+/* site_naming.h - commands use the site's naming rules where their configuration file sets none. */
+#ifndef ROOST_CLI_SITE_NAMING_H
+#define ROOST_CLI_SITE_NAMING_H
+
+#include "config.h"
+
+/* Add the site's rules to CONFIG for the command NAME. Nothing happens if the command takes no names of users or
+ * mailboxes, CONFIG is a backend's or a frontend's, or the directory accepts no connection. Blocks. */
+void site_naming_load(const struct config *config, const char *name);
+/* The files of SERVER's members no longer keep the site from adopting new rules. */
+void site_naming_forget_server(const struct config *config, struct bytes server);
+
+#endif

@@ -1,0 +1,333 @@
+/* cmd_acl.c - `roost acl show|set|remove`: who may do what in a folder. */
+#include <stdio.h>
+#include <string.h>
+
+#include "acl_words.h"
+#include "folder_admin.h"
+#include "group.h"
+#include "imap_value.h"
+#include "registry_remote.h"
+
+#define GROUP_PREFIX "group:"
+
+/* ---- show ---- */
+
+static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
+{
+	struct buffer letters = { 0 };
+	const char *kept;
+
+	acl_rights_write(&letters, rights, false);
+	kept = arena_str(&f->arena, buffer_bytes(&letters));
+	buffer_fini(&letters);
+	return kept;
+}
+
+/* Append the entries of an untagged ACL response in the form of acl.h. */
+static void read_acl_response(struct folder_admin *f, struct bytes response, struct buffer *acl)
+{
+	const struct imap_value *word, *v;
+	uint64_t number;
+
+	if (!imap_value_parse(response, &f->arena, &word, &number) || !imap_value_is(word, "ACL"))
+		return;
+	for (v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next)
+		buffer_addf(acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
+}
+
+struct acl_command {
+	struct folder_admin f; /* first */
+	struct buffer acl;     /* of the last GETACL */
+	struct registry_remote *registry;
+	const char *who; /* as it is stored, without the minus of a denial */
+	bool is_known;
+};
+
+static void keep_acl(void *arg, struct bytes response)
+{
+	struct acl_command *c = arg;
+
+	read_acl_response(&c->f, response, &c->acl);
+}
+
+static bool get_acl(struct acl_command *c, struct bytes name, struct fault *why)
+{
+	buffer_clear(&c->acl);
+	return folder_run(&c->f, "GETACL", name, NULL, keep_acl, why);
+}
+
+static int finish_acl_command(struct acl_command *c, bool ok, const struct fault *why)
+{
+	buffer_fini(&c->acl);
+	registry_remote_close(&c->registry);
+	return folder_admin_finish(&c->f, ok, why);
+}
+
+static bool show_acl(struct acl_command *c, struct fault *why)
+{
+	static const struct table_column columns[] = { { "identifier", "WHO", -24, false },
+		                                       { "rights", "RIGHTS", -12, true },
+		                                       { "name", "NAME", 0, true },
+		                                       { 0 } };
+	struct printer *out = c->f.args->out;
+	struct bytes name, who;
+	acl_rights_t rights;
+
+	if (!folder_parse(&c->f, c->f.args->operands[0], &name, why) || !get_acl(c, name, why))
+		return false;
+	printer_field(out, "folder", cell_str(folder_display(&c->f, name)));
+	printer_list(out, "acl", columns);
+	for (struct bytes rest = buffer_bytes(&c->acl); acl_next(&rest, &who, &rights);)
+		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(&c->f, rights)),
+		            cell_str(acl_word_of_rights(rights)));
+	if (c->acl.n == 0)
+		printer_text(out, "nobody has rights in %s\n", folder_display(&c->f, name));
+	return true;
+}
+
+static int run_acl_show(const struct args *a)
+{
+	struct acl_command c = { .f.args = a };
+	struct fault why;
+
+	return finish_acl_command(&c, show_acl(&c, &why), &why);
+}
+
+/* ---- set and remove ---- */
+
+/* Many words, such as "edit" and "list", consist of valid letters, and would grant the right to delete. */
+static bool looks_like_letters(struct bytes text)
+{
+	const char *order = "lrswipkxtecdan";
+	bool is_ordered = true;
+
+	for (size_t i = 0; i < text.n; i++) {
+		if (bytes_find(text, text.p[i]) < i)
+			return false;
+		is_ordered = is_ordered && (order = strchr(order, text.p[i])) != NULL;
+	}
+	return is_ordered || (bytes_find(text, 'l') < text.n && bytes_find(text, 'r') < text.n);
+}
+
+static bool parse_rights(const char *typed, acl_rights_t *rights_r)
+{
+	const struct bytes letters = acl_letters_of_word(bytes_of(typed));
+
+	return typed[0] != '\0' && looks_like_letters(letters) && acl_rights_parse(letters, rights_r);
+}
+
+static bool check_acl_set(const struct args *a, struct fault *why)
+{
+	acl_rights_t rights;
+
+	return parse_rights(a->operands[2], &rights) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "RIGHTS must be none, read, post, append, write, delete or all, or letters of lrswipkxtean in "
+	                 "this order");
+}
+
+static bool is_group(const char *who)
+{
+	return bytes_starts(bytes_of(who), BYTES_LIT(GROUP_PREFIX));
+}
+
+static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct acl_command *c = arg;
+	const struct config *config = c->f.args->config;
+	struct account account;
+
+	(void)why;
+	if (is_group(c->who)) {
+		const struct bytes name = group_name(t, config, bytes_of(c->who + strlen(GROUP_PREFIX)));
+
+		c->is_known = registry_get(t, GROUP_RECORDS, name) != NULL;
+	} else if (account_by_name(t, config, bytes_of(c->who), &account)) {
+		c->who = arena_str(&c->f.arena, bytes_of(account.name));
+		c->is_known = true;
+	} else {
+		c->is_known = registry_remote_has_inbox(c->registry, config, bytes_of(c->who));
+	}
+	return true;
+}
+
+/* A group may come from another source, which only the backend knows. Without accounts nothing can be checked. */
+static bool check_identifier(struct acl_command *c, struct fault *why)
+{
+	const struct args *a = c->f.args;
+	bool is_old;
+
+	if (strcmp(c->who, "anyone") == 0) {
+		c->is_known = true;
+		return true;
+	}
+	c->registry = registry_remote_open(a->config, &is_old, why);
+	if (c->registry == NULL)
+		return is_old;
+	return registry_remote_run(c->registry, look_up_identifier, c, why) &&
+	       (c->is_known || is_group(c->who) || args_has(a, "--force") ||
+	        fault_set(why, FAULT_CLIENT,
+	                  "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who));
+}
+
+/* Sets c->who, and returns the prefix of the entry. */
+static const char *parse_identifier(struct acl_command *c)
+{
+	const char *typed = c->f.args->operands[1];
+
+	c->who = typed + (typed[0] == '-');
+	return typed[0] == '-' || args_has(c->f.args, "--deny") ? "-" : "";
+}
+
+static bool find_targets(struct acl_command *c, struct folder_list *list_r, struct fault *why)
+{
+	struct folder *only = arena_zalloc(&c->f.arena, sizeof(*only));
+
+	*list_r = (struct folder_list){ .at = only, .count = 1 };
+	return folder_parse(&c->f, c->f.args->operands[0], &only->name, why) &&
+	       (!args_has(c->f.args, "--recursive") || folder_find_tree(&c->f, only->name, list_r, why));
+}
+
+static const struct table_column change_columns[] = {
+	{ .key = "folder" }, { .key = "identifier" }, { .key = "rights" }, { 0 }
+};
+
+static bool change_entry(struct acl_command *c, struct bytes name, const char *identifier, acl_rights_t rights,
+                         struct fault *why)
+{
+	struct folder_admin *f = &c->f;
+	const char *who = folder_quote(f, bytes_of(identifier)), *letters = letters_of(f, rights);
+
+	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, NULL, why)
+	                : !folder_run(f, "SETACL", name, arena_printf(&f->arena, "%s %s", who, letters), NULL, why))
+		return false;
+	PRINTER_ROW(f->args->out, cell_str(folder_display(f, name)), cell_str(identifier), cell_str(letters));
+	if (rights == 0)
+		printer_text(f->args->out, "%s: removed the entry of %s\n", folder_display(f, name), identifier);
+	else
+		printer_text(f->args->out, "%s: %s %s %s\n", folder_display(f, name), c->who,
+		             identifier[0] == '-' ? "is denied" : "has", letters);
+	return true;
+}
+
+static bool set_acl(struct acl_command *c, struct fault *why)
+{
+	const char *sign = parse_identifier(c);
+	struct folder_list targets;
+	acl_rights_t rights = 0;
+
+	(void)parse_rights(c->f.args->operands[2], &rights);
+	if (!find_targets(c, &targets, why) || (rights != 0 && !check_identifier(c, why)))
+		return false;
+	printer_list(c->f.args->out, "changed", change_columns);
+	for (size_t i = 0; i < targets.count; i++) {
+		if (!change_entry(c, targets.at[i].name, arena_printf(&c->f.arena, "%s%s", sign, c->who), rights, why))
+			return false;
+	}
+	if (!c->is_known && c->registry != NULL && is_group(c->who))
+		(void)fprintf(stderr,
+		              "warning: `roost group` does not know %s; it must come from groups_file, the "
+		              "system or LDAP\n",
+		              c->who);
+	return true;
+}
+
+static int run_acl_set(const struct args *a)
+{
+	struct acl_command c = { .f.args = a };
+	struct fault why;
+
+	return finish_acl_command(&c, set_acl(&c, &why), &why);
+}
+
+static bool remove_acl(struct acl_command *c, struct fault *why)
+{
+	const char *sign = parse_identifier(c);
+	const char *identifier = arena_printf(&c->f.arena, "%s%s", sign, c->who);
+	struct folder_list targets;
+	bool was_found = false;
+
+	if (!find_targets(c, &targets, why))
+		return false;
+	printer_list(c->f.args->out, "changed", change_columns);
+	for (size_t i = 0; i < targets.count; i++) {
+		if (!get_acl(c, targets.at[i].name, why))
+			return false;
+		if (acl_get_for(buffer_bytes(&c->acl), c->f.args->config, bytes_of(identifier)) == 0)
+			continue;
+		was_found = true;
+		if (!change_entry(c, targets.at[i].name, identifier, 0, why))
+			return false;
+	}
+	return was_found || fault_set(why, FAULT_CLIENT, "%s has no entry for %s; see `roost acl show`",
+	                              c->f.args->operands[0], identifier);
+}
+
+static int run_acl_remove(const struct args *a)
+{
+	struct acl_command c = { .f.args = a };
+	struct fault why;
+
+	return finish_acl_command(&c, remove_acl(&c, &why), &why);
+}
+
+/* clang-format off */
+#define OPTION_RECURSIVE { .name = "--recursive", .help = "Also change the folders below FOLDER." }
+
+const struct cli_command roost_acl = {
+	.name = "acl",
+	.summary = "Show and change the rights in a folder",
+	.description = "Rights are granted to a user, to `group:NAME`, or to `anyone`.",
+	.example = "roost acl set Projects group:staff write\n"
+	           "roost acl show Projects",
+	.manual = "sharing.md",
+};
+
+const struct cli_command roost_acl_show = {
+	.name = "acl show",
+	.summary = "Show who has which rights in a folder",
+	.operands = "FOLDER",
+	.description = "Lists the entries of FOLDER. An entry that begins with a minus sign denies its rights.",
+	.example = "roost acl show --user fred INBOX",
+	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_acl_show,
+};
+
+const struct cli_command roost_acl_set = {
+	.name = "acl set",
+	.summary = "Grant or deny rights in a folder",
+	.operands = "FOLDER WHO RIGHTS",
+	.description = "Replaces the rights of WHO, which is a user, `group:NAME` or `anyone`. RIGHTS are letters of "
+	               "RFC 4314, or one of these names:\n\n"
+	               "- `read`: List and read the folder (`lrs`).\n"
+	               "- `post`: Also send mail to it (`lrsp`).\n"
+	               "- `append`: Also add messages (`lrsip`).\n"
+	               "- `write`: Also change flags, delete messages, and create and delete folders (`lrswipkxte`).\n"
+	               "- `all`: Also change its rights (`lrswipkxtea`).\n"
+	               "- `delete`: Read, and delete messages and the folder (`lrxte`).\n"
+	               "- `none`: Remove the entry.",
+	.example = "roost acl set Projects group:staff write\n"
+	           "roost acl set --user fred INBOX vera read",
+	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_RECURSIVE,
+		{ .name = "--deny", .help = "Deny the rights, even if another entry grants them." },
+		{ .name = "--force", .help = "Accept a user who does not exist." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_acl_set,
+	.run = run_acl_set,
+};
+
+const struct cli_command roost_acl_remove = {
+	.name = "acl remove",
+	.summary = "Remove an entry from a folder's rights",
+	.operands = "FOLDER WHO",
+	.description = "Removes the entry of WHO. They keep the rights that other entries grant them.",
+	.example = "roost acl remove Projects vera",
+	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_RECURSIVE,
+		{ .name = "--deny", .help = "Remove the entry that denies rights." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_acl_remove,
+};
+/* clang-format on */

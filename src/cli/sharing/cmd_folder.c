@@ -1,0 +1,214 @@
+/* cmd_folder.c - `roost folder create|delete|rename|list`, for shared folders and those of users. */
+#include "cluster.h"
+#include "folder_admin.h"
+
+#define FOLDER_FIND_MS 10000
+
+static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
+{
+	return folder_parse(f, typed, name_r, why) &&
+	       (!names_is_user_root(*name_r) ||
+	        fault_set(why, FAULT_CLIENT, "%s is an INBOX; use `roost user` to create, rename or delete users",
+	                  folder_display(f, *name_r)));
+}
+
+static struct bytes inbox_above(struct bytes name)
+{
+	size_t offset;
+	const struct bytes owner = names_owner_level(name, &offset);
+
+	return bytes_sub(name, 0, offset + owner.n);
+}
+
+static void note_found(void *found, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)name, (void)location, (void)acl;
+	*(bool *)found = is_active;
+}
+
+/* A server lets administrators create folders for a user who does not exist. */
+static bool check_owner(struct folder_admin *f, struct bytes name, struct fault *why)
+{
+	const struct bytes inbox = inbox_above(name);
+	bool exists = false;
+
+	return inbox.n == 0 ||
+	       (cluster_command(f->args->config, "FIND", &inbox, 1, FOLDER_FIND_MS, note_found, &exists, why) &&
+	        (exists || fault_set(why, FAULT_CLIENT, "%s does not exist; create the user with `roost user create`",
+	                             folder_display(f, inbox))));
+}
+
+static bool create_folder(struct folder_admin *f, struct fault *why)
+{
+	const struct args *a = f->args;
+	const char *rest = a->count > 1 ? folder_quote(f, bytes_of(a->operands[1])) : NULL;
+	struct bytes name;
+	bool is_private;
+
+	if (!parse_folder(f, a->operands[0], &name, why) || !check_owner(f, name, why))
+		return false;
+	is_private = inbox_above(name).n == 0 && !args_has(a, "--inherit");
+	if (is_private)
+		rest = rest != NULL ? arena_printf(&f->arena, "(XPRIVATE) %s", rest) : "(XPRIVATE)";
+	if (!folder_run(f, "CREATE", name, rest, NULL, why))
+		return false;
+	printer_field(a->out, "created", cell_str(folder_display(f, name)));
+	printer_text(a->out, "created %s%s\n", folder_display(f, name),
+	             is_private ? "; it is private until you grant rights with `roost acl set`" : "");
+	return true;
+}
+
+static int run_folder_create(const struct args *a)
+{
+	struct folder_admin f = { .args = a };
+	struct fault why;
+
+	return folder_admin_finish(&f, create_folder(&f, &why), &why);
+}
+
+static bool delete_folders(struct folder_admin *f, struct fault *why)
+{
+	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
+	const struct args *a = f->args;
+	struct folder_list tree;
+	struct bytes root;
+
+	if (!parse_folder(f, a->operands[0], &root, why) || !folder_find_tree(f, root, &tree, why))
+		return false;
+	if (!args_has(a, "--recursive") && (tree.count > 1 || !bytes_equal(tree.at[0].name, root)))
+		return fault_set(why, FAULT_CLIENT, "%s has folders below it; add --recursive to delete them too",
+		                 folder_display(f, root));
+	printer_list(a->out, "deleted", columns);
+	for (size_t i = tree.count; i-- > 0;) {
+		if (!folder_run(f, "DELETE", tree.at[i].name, NULL, NULL, why))
+			return false;
+		PRINTER_ROW(a->out, cell_str(folder_display(f, tree.at[i].name)));
+		printer_text(a->out, "deleted %s\n", folder_display(f, tree.at[i].name));
+	}
+	return true;
+}
+
+static int run_folder_delete(const struct args *a)
+{
+	struct folder_admin f = { .args = a };
+	struct fault why;
+
+	return folder_admin_finish(&f, delete_folders(&f, &why), &why);
+}
+
+static bool rename_folder(struct folder_admin *f, struct fault *why)
+{
+	const struct args *a = f->args;
+	struct bytes from, to;
+
+	if (!parse_folder(f, a->operands[0], &from, why) || !parse_folder(f, a->operands[1], &to, why) ||
+	    !check_owner(f, to, why) || !folder_run(f, "RENAME", from, folder_argument(f, to), NULL, why))
+		return false;
+	printer_field(a->out, "from", cell_str(folder_display(f, from)));
+	printer_field(a->out, "to", cell_str(folder_display(f, to)));
+	printer_text(a->out, "renamed %s to %s\n", folder_display(f, from), folder_display(f, to));
+	return true;
+}
+
+static int run_folder_rename(const struct args *a)
+{
+	struct folder_admin f = { .args = a };
+	struct fault why;
+
+	return folder_admin_finish(&f, rename_folder(&f, &why), &why);
+}
+
+static bool is_shared(void *arg, struct bytes name, struct bytes acl)
+{
+	(void)arg, (void)acl;
+	return inbox_above(name).n == 0;
+}
+
+static bool list_folders(struct folder_admin *f, struct fault *why)
+{
+	static const struct table_column columns[] = { { "server", "SERVER", -12, false },
+		                                       { "name", "FOLDER", 0, true },
+		                                       { 0 } };
+	const struct args *a = f->args;
+	const char *typed = a->count > 0 ? a->operands[0] : args_has(a, "--user") ? "INBOX" : NULL;
+	struct folder_list list;
+	struct bytes root;
+
+	if (typed == NULL ? !folder_find(f, is_shared, NULL, &list, why)
+	                  : !folder_parse(f, typed, &root, why) || !folder_find_tree(f, root, &list, why))
+		return false;
+	printer_list(a->out, "folders", columns);
+	for (size_t i = 0; i < list.count; i++)
+		PRINTER_ROW(a->out, cell_text(list.at[i].server), cell_str(folder_display(f, list.at[i].name)));
+	return true;
+}
+
+static int run_folder_list(const struct args *a)
+{
+	struct folder_admin f = { .args = a };
+	struct fault why;
+
+	return folder_admin_finish(&f, list_folders(&f, &why), &why);
+}
+
+/* clang-format off */
+const struct cli_command roost_folder = {
+	.name = "folder",
+	.summary = "Create, rename, delete and list folders",
+	.description = "Works on shared folders, and with `--user` on the folders of a user.",
+	.example = "roost folder create Projects\n"
+	           "roost folder list --user fred",
+	.manual = "sharing.md",
+};
+
+const struct cli_command roost_folder_create = {
+	.name = "folder create",
+	.summary = "Create a shared folder, or one of a user",
+	.operands = "FOLDER [SERVER]",
+	.description = "Creates FOLDER, on SERVER if you name one. Nobody has rights in a new shared folder until you "
+	               "grant them with `roost acl set`. A user's folder gets the rights of the folder above it.",
+	.example = "roost folder create Projects\n"
+	           "roost folder create --user fred Invoices",
+	.options = OPTIONS(OPTION_FOLDER_OWNER,
+		{ .name = "--inherit",
+		  .help = "Give a shared folder the rights of the folder above it, or `defaultacl` if there is none." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_folder_create,
+};
+
+const struct cli_command roost_folder_delete = {
+	.name = "folder delete",
+	.summary = "Delete a folder with its messages",
+	.operands = "FOLDER",
+	.description = "Deletes FOLDER. `roost undelete` can restore it until `expunge_delay` is over.",
+	.example = "roost folder delete Projects/2019",
+	.options = OPTIONS(OPTION_FOLDER_OWNER,
+		{ .name = "--recursive", .help = "Also delete the folders below it." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_folder_delete,
+};
+
+const struct cli_command roost_folder_rename = {
+	.name = "folder rename",
+	.summary = "Rename a folder and those below it",
+	.operands = "FOLDER NEW",
+	.description = "Renames FOLDER to NEW. Its messages and rights stay as they are.",
+	.example = "roost folder rename Projects Customers",
+	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_folder_rename,
+};
+
+const struct cli_command roost_folder_list = {
+	.name = "folder list",
+	.summary = "List shared folders, or those of a user",
+	.operands = "[FOLDER]",
+	.description = "Lists all shared folders, or FOLDER and those below it.",
+	.example = "roost folder list --user fred",
+	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_folder_list,
+};
+/* clang-format on */

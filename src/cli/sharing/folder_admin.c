@@ -1,0 +1,159 @@
+/* folder_admin.c - lists come from the directory, so they are complete while a server is down. */
+#include "folder_admin.h"
+
+#include <stdlib.h>
+
+#include "arena_grow.h"
+#include "cluster.h"
+#include "imap_admin.h"
+#include "imap_writer.h"
+#include "location.h"
+
+#define FOLDER_LIST_MS 120000
+
+int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why)
+{
+	imap_client_free(&f->imap);
+	arena_fini(&f->arena);
+	return ok ? 0 : command_failed(why);
+}
+
+bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
+{
+	const char *owner = args_text(f->args, "--user");
+	struct buffer user = { 0 }, name = { 0 };
+	struct names names;
+	bool ok;
+
+	if (owner != NULL)
+		cluster_spell_user(f->args->config, bytes_of(owner), &user);
+	names = names_of(f->args->config, buffer_bytes(&user), owner == NULL);
+	names.alt = owner != NULL;
+	names.is_utf8 = true;
+	ok = (owner == NULL || names_check_user(&names, names.user, why)) &&
+	     (names_to_internal(&names, bytes_of(typed), &name, why) || fault_context(why, "%s", typed));
+	*name_r = arena_copy(&f->arena, buffer_bytes(&name));
+	buffer_fini(&user);
+	buffer_fini(&name);
+	return ok;
+}
+
+static const char *external_name(struct folder_admin *f, struct bytes name, bool is_utf8)
+{
+	struct names names = names_of(f->args->config, BYTES_NONE, true);
+	struct buffer external = { 0 };
+	const char *kept;
+
+	names.is_utf8 = is_utf8;
+	names_to_external(&names, name, &external);
+	kept = arena_str(&f->arena, buffer_bytes(&external));
+	buffer_fini(&external);
+	return kept;
+}
+
+const char *folder_display(struct folder_admin *f, struct bytes name)
+{
+	return external_name(f, name, true);
+}
+
+const char *folder_quote(struct folder_admin *f, struct bytes text)
+{
+	struct buffer quoted = { 0 };
+	const char *kept;
+
+	imap_write_astring(&quoted, text, true);
+	kept = arena_str(&f->arena, buffer_bytes(&quoted));
+	buffer_fini(&quoted);
+	return kept;
+}
+
+const char *folder_argument(struct folder_admin *f, struct bytes name)
+{
+	return folder_quote(f, bytes_of(external_name(f, name, false)));
+}
+
+struct folder_search {
+	struct arena *arena;
+	folder_filter_fn *filter;
+	void *arg;
+	struct folder_list *list;
+};
+
+static void note_folder(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct folder_search *s = arg;
+	struct folder_list *l = s->list;
+
+	if (!is_active || !mailbox_is_mail(acl) || !s->filter(s->arg, name, acl))
+		return;
+	l->at = arena_grow(s->arena, l->at, l->count, &l->cap, sizeof(*l->at));
+	l->at[l->count++] = (struct folder){ arena_copy(s->arena, name),
+		                             arena_copy(s->arena, location_of(location).server),
+		                             arena_copy(s->arena, acl) };
+}
+
+static int compare_folders(const void *a, const void *b)
+{
+	return bytes_compare(((const struct folder *)a)->name, ((const struct folder *)b)->name);
+}
+
+bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
+                 struct fault *why)
+{
+	struct folder_search s = { &f->arena, filter, arg, list_r };
+
+	*list_r = (struct folder_list){ 0 };
+	if (!cluster_command(f->args->config, "LIST", NULL, 0, FOLDER_LIST_MS, note_folder, &s, why))
+		return false;
+	if (list_r->count > 1)
+		qsort(list_r->at, list_r->count, sizeof(*list_r->at), compare_folders);
+	return true;
+}
+
+static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
+{
+	(void)acl;
+	return names_is_in_tree(name, *(struct bytes *)root);
+}
+
+bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why)
+{
+	return folder_find(f, is_in_tree, &root, list_r, why) &&
+	       (list_r->count > 0 || fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root)));
+}
+
+static void free_cluster(void *cluster)
+{
+	cluster_fini(cluster);
+}
+
+static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
+{
+	struct cluster *c = arena_zalloc(&f->arena, sizeof(*c));
+
+	arena_on_free(&f->arena, free_cluster, c);
+	if (!cluster_read(f->args->config, c, why))
+		return false;
+	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	for (size_t i = 0; f->imap == NULL && i < c->front_count; i++) {
+		f->imap = c->fronts[i].is_up ? imap_admin_new(f->args->config, &c->fronts[i].at, why) : NULL;
+		if (f->imap != NULL && !imap_client_run(f->imap, BYTES_LIT("NOOP"), NULL, NULL, why))
+			imap_client_free(&f->imap);
+	}
+	return f->imap != NULL;
+}
+
+bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest,
+                imap_untagged_fn *untagged, struct fault *why)
+{
+	const char *command = arena_printf(&f->arena, "%s %s%s%s", verb, folder_argument(f, name),
+	                                   rest != NULL ? " " : "", rest != NULL ? rest : "");
+
+	if (f->imap == NULL && !connect_to_frontend(f, why))
+		return false;
+	if (imap_client_run(f->imap, bytes_of(command), untagged, f, why))
+		return true;
+	if (imap_client_is_done(f->imap))
+		(void)fault_set(why, FAULT_CLIENT, "%.*s", BYTES_FMT(f->imap->response.text));
+	return fault_context(why, "%s", folder_display(f, name));
+}

@@ -1,0 +1,56 @@
+/* folder_admin.h - what the commands on folders and rights share: folder names, the directory's list, and an
+ * administrator's IMAP connection to a frontend. Blocks. */
+#ifndef ROOST_CLI_FOLDER_ADMIN_H
+#define ROOST_CLI_FOLDER_ADMIN_H
+
+#include "command.h"
+#include "imap_client.h"
+#include "names.h"
+
+/* clang-format off */
+#define OPTION_FOLDER_OWNER \
+	{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, \
+	  .help = "The folders are this user's, such as `INBOX` or `Work/Plans`. By default they are shared folders, or " \
+	          "have complete names such as `user/fred/Work`." }
+/* clang-format on */
+
+/* Set ARGS, and leave the rest zero. All results are in ARENA. */
+struct folder_admin {
+	const struct args *args;
+	struct arena arena;
+	struct imap_client *imap; /* NULL until the first command */
+};
+
+struct folder {
+	struct bytes name; /* internal */
+	struct bytes server, acl;
+};
+
+struct folder_list {
+	struct folder *at; /* sorted by name */
+	size_t count, cap;
+};
+
+/* Free F, and return the command's exit status. */
+int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why);
+
+/* The internal name of the folder that the operator calls TYPED. The command has OPTION_FOLDER_OWNER. */
+bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why);
+/* The complete name of the folder NAME, in UTF-8. */
+const char *folder_display(struct folder_admin *f, struct bytes name);
+
+/* The folders for which FILTER returns true. */
+typedef bool folder_filter_fn(void *arg, struct bytes name, struct bytes acl);
+bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
+                 struct fault *why);
+/* ROOT and the folders below it. False with WHY also if there are none. */
+bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why);
+
+/* The folder NAME as an argument of an IMAP command, and any other TEXT. */
+const char *folder_argument(struct folder_admin *f, struct bytes name);
+const char *folder_quote(struct folder_admin *f, struct bytes text);
+/* Run "VERB NAME REST" at a frontend. REST may be NULL. A refusal names the folder. */
+bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest,
+                imap_untagged_fn *untagged, struct fault *why);
+
+#endif

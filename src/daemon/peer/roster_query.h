@@ -1,0 +1,12 @@
+/* roster_query.h - questions about who belongs to the cluster. Any thread. */
+#ifndef ROOST_PEER_ROSTER_QUERY_H
+#define ROOST_PEER_ROSTER_QUERY_H
+
+#include "roster.h"
+
+/* False only if the daemon "SERVER/MEMBER", or "/MEMBER" for a frontend, is certainly not part of the cluster. */
+bool roster_may_have(struct roster *r, struct bytes daemon);
+/* Whether no known server's name sorts before SERVER. */
+bool roster_is_first_server(struct roster *r, struct bytes server);
+
+#endif

@@ -1,0 +1,140 @@
+/* role_naming.c - a daemon that disagrees with the site keeps checking whether all others now agree with it, because
+ * the removal of a daemon changes no record. */
+#include "role_naming.h"
+
+#include "json.h"
+#include "log.h"
+#include "naming.h"
+#include "registry.h"
+#include "roster_query.h"
+#include "user_name.h"
+
+#define NAMING_CHECK_MS 1000
+
+/* A process has one role and one registry. */
+static struct {
+	struct role *role;
+	struct timer *timer; /* NULL: stopped */
+	struct buffer name;  /* of this daemon's record */
+	atomic_bool is_updating, is_published;
+	json_t *inherited; /* the record whose rules the mupdate server uses */
+	bool has_reported;
+} naming;
+
+static bool find_dissenter(void *found, struct bytes name, const json_t *record)
+{
+	*(bool *)found = !bytes_equal(name, buffer_bytes(&naming.name)) &&
+	                 naming_differs(record, naming.role->config, NULL) &&
+	                 roster_may_have(naming.role->roster, name);
+	return !*(bool *)found;
+}
+
+/* The first rules are a backend's, because its mailboxes are stored under them. */
+static bool should_adopt(struct registry_txn *t)
+{
+	const json_t *site = naming_of_site(t);
+	bool has_dissenter = false;
+
+	if (site == NULL)
+		return naming.role->class->kind == ROSTER_MEMBER;
+	if (!naming_differs(site, naming.role->config, NULL))
+		return false;
+	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_dissenter, &has_dissenter);
+	return !has_dissenter;
+}
+
+static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
+{
+	(void)arg;
+	naming_write(registry_edit(t, NAMING_RECORDS, buffer_bytes(&naming.name)), naming.role->config);
+	if (should_adopt(t))
+		naming_adopt(t, naming.role->config);
+	return !registry_has_failed(t, why);
+}
+
+static void rules_published(void *arg, const struct fault *why)
+{
+	(void)arg;
+	if (why == NULL)
+		naming.is_published = true;
+	naming.is_updating = false;
+}
+
+static void report_disagreement(void)
+{
+	struct buffer rules = { 0 };
+	const bool disagrees = naming_disagrees(naming.role->config, &rules);
+
+	if (disagrees && !naming.has_reported)
+		log_event(LOG_ERROR, "role.naming.differs", LOG_BYTES("site", buffer_bytes(&rules)));
+	else if (!disagrees && naming.has_reported)
+		log_event(LOG_INFO, "role.naming.agrees");
+	naming.has_reported = disagrees;
+	buffer_fini(&rules);
+}
+
+static void inherit_rules(const json_t *site)
+{
+	if (site == NULL || json_equal(site, naming.inherited))
+		return;
+	naming_inherit(naming.role->config, site);
+	json_decref(naming.inherited);
+	naming.inherited = json_deep_copy(site);
+}
+
+static void check_naming(void *arg)
+{
+	struct registry_txn *t;
+	bool needs_update = false;
+
+	(void)arg;
+	if (naming.timer == NULL || naming.is_updating)
+		return;
+	t = registry_read();
+	if (naming.role->class->kind == ROSTER_MUPDATE)
+		inherit_rules(naming_of_site(t));
+	else
+		needs_update = !naming.is_published || should_adopt(t);
+	registry_end(&t);
+	if (needs_update && registry_is_current() && !role_is_draining(naming.role)) {
+		naming.is_updating = true;
+		registry_update(publish_rules, rules_published, NULL);
+	} else if (naming.role->class->kind != ROSTER_MUPDATE) {
+		report_disagreement();
+	}
+}
+
+static void site_record_changed(void *home, struct bytes name)
+{
+	(void)name;
+	loop_post(home, check_naming, NULL);
+}
+
+void role_naming_start(struct role *r)
+{
+	naming.role = r;
+	if (r->class->kind == ROSTER_MEMBER)
+		user_name_lower(bytes_of(config_string(r->config, "servername")), &naming.name);
+	buffer_add_u8(&naming.name, '/');
+	buffer_add(&naming.name, bytes_of(config_string(r->config, "member")));
+	naming.timer = timer_new(r->home, check_naming, NULL);
+	timer_start(naming.timer, 0, NAMING_CHECK_MS);
+	registry_watch(SITE_RECORDS, site_record_changed, r->home);
+}
+
+void role_naming_stop(void)
+{
+	timer_free(&naming.timer);
+	buffer_fini(&naming.name);
+	json_decref(naming.inherited);
+	naming.inherited = NULL;
+}
+
+void role_naming_json(const struct role *r, struct buffer *to)
+{
+	struct buffer rules = { 0 };
+
+	if (naming_disagrees(r->config, &rules))
+		json_key_string(to, "site_naming", buffer_bytes(&rules));
+	buffer_fini(&rules);
+}

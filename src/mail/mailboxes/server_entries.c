@@ -1,0 +1,224 @@
+/* server_entries.c - shared entries are a table of the site, and private ones a record of their user's account. */
+#include "server_entries.h"
+
+#include "clock.h"
+#include "map.h"
+#include "private_entries.h"
+#include "registry.h"
+#include "site_call.h"
+#include "site_table.h"
+
+/* Every daemon stores each change, so a user makes at most 50 a second. */
+#define PRIVATE_CHANGE_INTERVAL_US 20000
+
+struct server_entries {
+	const struct config *config;
+	struct bytes user;
+	json_t *own; /* the private entries, read once; NULL: not yet */
+};
+
+static void free_own_entries(void *arg)
+{
+	json_decref(((struct server_entries *)arg)->own);
+}
+
+struct server_entries *server_entries_open(const struct config *config, struct bytes user, struct arena *a)
+{
+	struct server_entries *e;
+
+	if (!site_metadata_is_migrated())
+		return NULL;
+	e = arena_zalloc(a, sizeof(*e));
+	*e = (struct server_entries){ .config = config, .user = arena_copy(a, user) };
+	arena_on_free(a, free_own_entries, e);
+	return e;
+}
+
+static json_t *own_entries(struct server_entries *e)
+{
+	if (e->own == NULL) {
+		struct registry_txn *t = registry_read();
+		const json_t *stored = private_entries_get(t, private_entries_name(t, e->config, e->user));
+
+		e->own = stored != NULL ? json_deep_copy(stored) : json_object();
+		registry_end(&t);
+	}
+	return e->own;
+}
+
+struct bytes server_entries_value(struct server_entries *e, struct bytes name, struct buffer *scratch)
+{
+	bool is_found;
+
+	buffer_clear(scratch);
+	if (mail_metadata_is_private(name)) {
+		is_found = private_entries_value(own_entries(e), name, scratch);
+	} else {
+		struct registry_txn *t = registry_read();
+
+		is_found = name.n <= ATTRIBUTE_NAME_MAX &&
+		           site_table_get(t, &site_metadata, name, scratch) == SITE_FOUND;
+		registry_end(&t);
+	}
+	return !is_found ? BYTES_NONE : scratch->n == 0 ? BYTES_LIT("") : buffer_bytes(scratch);
+}
+
+struct entry_walk {
+	struct registry_txn *t;
+	server_entry_fn *fn;
+	void *arg;
+};
+
+static bool report_shared_entry(void *arg, struct bytes name, const json_t *record)
+{
+	const struct entry_walk *w = arg;
+
+	(void)record;
+	w->fn(w->arg, name, registry_version(w->t, site_metadata.kind, name));
+	return true;
+}
+
+void server_entries_each(struct server_entries *e, bool is_private, server_entry_fn *fn, void *arg)
+{
+	struct entry_walk w = { .fn = fn, .arg = arg };
+	const char *name;
+	json_t *text;
+
+	if (is_private) {
+		json_object_foreach(own_entries(e), name, text)
+		{
+			fn(arg, bytes_of(name), map_hash(bytes_of(json_string_value(text))));
+		}
+		return;
+	}
+	w.t = registry_read();
+	registry_list(w.t, site_metadata.kind, BYTES_NONE, BYTES_NONE, report_shared_entry, &w);
+	registry_end(&w.t);
+}
+
+/* ---- changing ---- */
+
+struct entries_change {
+	struct site_call site;
+	struct intent intent; /* only describes the change to the caller */
+	bool has_private;
+};
+
+/* Where a Cyrus server keeps the entries they are never migrated, and each server stores the script's name itself. */
+bool server_entries_are_the_sites(const struct mail_entry *entries, size_t count)
+{
+	struct registry_txn *t = registry_read();
+	const bool are_kept = accounts_are_kept(t);
+
+	registry_end(&t);
+	return site_metadata_is_migrated() ||
+	       (are_kept && (count != 1 || !bytes_equal_str(entries[0].name, METADATA_EVENT_SCRIPT)));
+}
+
+/* What is already over a limit may shrink. */
+static bool is_count_allowed(struct entries_change *x, uint64_t before, uint64_t after)
+{
+	return after <= before || mail_is_within(x->site.call.user.server->cfg, "metadata_max_entries", after,
+	                                         "too many metadata entries", &x->site.error);
+}
+
+static bool change_shared(struct entries_change *x, struct registry_txn *t)
+{
+	const struct attribute_changes *changes = &x->intent.attribute.changes;
+	const uint64_t before = registry_number(site_table_head(t, &site_metadata), "count");
+
+	for (const struct attribute_change *c = changes->at; c < changes->at + changes->count; c++) {
+		if (c->user.n > 0)
+			continue;
+		if (!c->is_set) {
+			site_table_remove(t, &site_metadata, c->name);
+			continue;
+		}
+		if (c->value.n > SITE_PART_SIZE &&
+		    !is_count_allowed(x, before, before + !site_table_has(t, &site_metadata, c->name)))
+			return false;
+		x->site.has_more = !site_table_put(t, &site_metadata, c->name, c->value, x->site.id);
+	}
+	return is_count_allowed(x, before, registry_number(site_table_head(t, &site_metadata), "count"));
+}
+
+static bool change_private(struct entries_change *x, struct registry_txn *t)
+{
+	const struct limit_hit limit = { "your entries of the server are too large", NULL, PRIVATE_ENTRIES_MAX_BYTES };
+	const struct attribute_changes *changes = &x->intent.attribute.changes;
+	const struct mail_user *u = &x->site.call.user;
+	struct fault why;
+	const struct bytes name = private_entries_claim(t, u->server->cfg, u->names.user, &why);
+	size_t count, size;
+	json_t *entries;
+
+	if (name.n == 0)
+		return mail_fail(&x->site.error, MAIL_CANNOT, "%s", why.what);
+	if ((uint64_t)clock_wall_us() - registry_version(t, PRIVATE_RECORDS, name) < PRIVATE_CHANGE_INTERVAL_US)
+		return mail_fail(&x->site.error, MAIL_UNAVAILABLE, "too many changes: try again later");
+	entries = private_entries_edit(t, name);
+	count = json_object_size(entries);
+	size = private_entries_size(entries);
+	for (const struct attribute_change *c = changes->at; c < changes->at + changes->count; c++) {
+		if (c->user.n > 0)
+			private_entries_set(entries, c->name, c->is_set ? c->value : BYTES_NONE);
+	}
+	if (private_entries_size(entries) > size && private_entries_size(entries) > PRIVATE_ENTRIES_MAX_BYTES)
+		return mail_fail_limit(&x->site.error, &limit);
+	return is_count_allowed(x, count, json_object_size(entries));
+}
+
+static bool decide_entries(struct site_call *c, struct registry_txn *t)
+{
+	struct entries_change *x = (struct entries_change *)c;
+
+	if (!registry_flag(site_table_head(t, &site_metadata), "migrated"))
+		return mail_fail(&c->error, MAIL_UNAVAILABLE,
+		                 "the server's entries are being migrated: try again later");
+	return change_shared(x, t) && (!x->has_private || change_private(x, t));
+}
+
+/* All changes of a command are one update of the registry, whose size is limited. */
+static bool fits_one_update(const struct mail_entry *entries, size_t count, struct mail_error *e)
+{
+	const struct limit_hit many = { "too many shared entries in one command", NULL, SERVER_ENTRIES_MAX_CHANGES },
+			       large = { "too many bytes of shared entries in one command", NULL,
+		                         SERVER_ENTRIES_MAX_BYTES };
+	size_t shared = 0, bytes = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!mail_metadata_is_private(entries[i].name)) {
+			shared++;
+			bytes += entries[i].value.n;
+		}
+	}
+	if (shared > SERVER_ENTRIES_MAX_CHANGES)
+		return mail_fail_limit(e, &many);
+	return count == 1 || bytes <= SERVER_ENTRIES_MAX_BYTES || mail_fail_limit(e, &large);
+}
+
+void server_entries_set(const struct mail_user *u, const struct mail_entry *entries, size_t count, mail_done_fn *done)
+{
+	struct entries_change *x;
+	struct attribute_change *changes;
+	struct arena *a;
+	struct mail_error e;
+
+	if (!fits_one_update(entries, count, &e)) {
+		mail_refuse(u, &e, done);
+		return;
+	}
+	x = mail_call_new(sizeof(*x), u, done);
+	a = &x->site.call.arena;
+	changes = arena_array(a, count, sizeof(*changes));
+	for (size_t i = 0; i < count; i++) {
+		(void)mail_metadata_change(u, BYTES_NONE, &entries[i], a, &changes[i], &e);
+		if (changes[i].is_set && changes[i].value.n == 0)
+			changes[i].value = BYTES_LIT("");
+		x->has_private = x->has_private || changes[i].user.n > 0;
+	}
+	x->intent.op = INTENT_ATTRIBUTE;
+	x->intent.attribute.changes = (struct attribute_changes){ .at = changes, .count = count };
+	x->site.call.result.intent = &x->intent;
+	site_call_run(&x->site, decide_entries);
+}

@@ -1,0 +1,69 @@
+"""The naming rules are the site's: commands inherit them, and a daemon that disagrees bounces nothing."""
+import pytest
+
+from lmtp_commands import deliver, say
+from roost import Raw, http, wait_for
+from site_cluster import Site
+from tools import run_on
+
+RULES = {"virtdomains": "userid", "defaultdomain": "example.org"}
+
+
+@pytest.fixture(scope="module")
+def site():
+    m = Site((), RULES)
+    m.expect_event("role.naming.differs")
+    m.start()
+    m.add_frontend({**RULES, "virtdomains": "yes"})
+    m.place("uma@example.com", "backenda")
+    m.place("uma", "backenda")
+    wait_for(lambda: m.record("site/id") and m.record("site/naming"), "the site has rules")
+    yield m
+    m.stop()
+
+
+def reply(daemon, address):
+    c = Raw(daemon.lmtp)
+    c.reply()
+    say(c, "LHLO test")
+    return deliver(c, [address], b"Subject: x\r\n\r\nx\r\n")[0][0]
+
+
+def disagrees(daemon):
+    status, page = http(f"127.0.0.1:{daemon.admin}", "/status.json")
+    return "site_naming" in page if status == 200 else None
+
+
+def restart(daemon, **values):
+    daemon.stop()
+    daemon.values.update(values)
+    daemon.start()
+    wait_for(daemon.has_started, "it has started")
+
+
+def test_commands_inherit_the_rules(site):
+    site.run("folder", "create", "--user", "uma@example.com", "Work")
+    assert "example.com!user.uma.Work" in site.run("mailbox", "list")
+
+
+def test_a_frontend_that_disagrees_defers(site):
+    other = site.add_frontend()
+    wait_for(lambda: disagrees(other) and "role.naming.differs" in other.text(), "the frontend reports it")
+    assert [reply(other, to) for to in ("uma@example.com", "nobody@example.org", "uma@example.org")] == [451, 451, 250]
+    assert [reply(site.frontends[0], to) for to in ("uma@example.com", "nobody@example.org")] == [250, 550]
+    assert "naming rules of frontend2" in " ".join(run_on(site.frontends[0], "status", status=None).split())
+    other.stop()
+
+
+def test_the_site_adopts_rules_when_all_agree(site):
+    retired = site.frontends[1] if len(site.frontends) > 1 else site.add_frontend()
+    wait_for(lambda: site.record("naming//frontend2"), "the frontend has published its rules")
+    retired.stop()
+    daemons = [*site.members.values(), site.frontends[0]]
+    for daemon in daemons:
+        restart(daemon, defaultdomain="example.net")
+    wait_for(lambda: all("role.naming.differs" in d.text() for d in daemons), "the stopped frontend still counts")
+    assert site.record("site/naming")["defaultdomain"] == "example.org"
+    site.run("frontend", "forget", "frontend2")
+    wait_for(lambda: site.record("site/naming")["defaultdomain"] == "example.net", "the site adopts the rules")
+    wait_for(lambda: all(disagrees(d) is False for d in daemons), "all agree")

@@ -1,0 +1,37 @@
+"""Two servers and a frontend, for tests of the data that belongs to the site."""
+import json
+
+import registry
+from imap_commands import must
+from roost import Murder, wait_for
+from tools import roost, write_admin_config
+
+
+class Site(Murder):
+    def __init__(self, users, limits=None):
+        super().__init__(users, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits, loops=1, sieve=True)
+        self.admin_conf = self.dir + "/admin.conf"
+        write_admin_config(self.admin_conf, self.mupdate_port)
+
+    def login(self, user):
+        return self.raw(self.frontends[0].imap).login(user)
+
+    def place(self, user, server):
+        must(self.login("admin"), f"CREATE user/{user} {server}")
+
+    def run(self, *words, status=0):
+        return roost(*words, "-C", self.admin_conf, status=status)
+
+    def json(self, *words):
+        return json.loads(self.run(*words, "--json"))
+
+    def record(self, key):
+        r = registry.Registry(self)
+        try:
+            return r.get(key)
+        finally:
+            r.close()
+
+    def wait_until_migrated(self):
+        wait_for(lambda: (self.record("site/metadata") or {}).get("migrated"), "the metadata is in the registry")
+        wait_for(lambda: len((self.record("site/scripts") or {}).get("migrated", ())) == 2, "the scripts are in the registry")

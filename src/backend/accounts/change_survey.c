@@ -13,8 +13,6 @@
 #include "store.h"
 #include "view_others.h"
 
-#define MARK_NAME "changes"
-
 bool is_this_server(const struct backend *b, const char *server)
 {
 	return bytes_equal_nocase_str(bytes_of(server), b->server);
@@ -29,7 +27,7 @@ static uint64_t number_in(struct bytes words, const char *name)
 
 static struct partition_mark read_mark(struct store_view *v)
 {
-	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(MARK_NAME) };
+	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_MARK) };
 	struct bytes words;
 	struct fault why;
 
@@ -53,7 +51,7 @@ void change_position_record(const struct change_position *p, const struct backen
 		if (m->applied != 0 || m->restored_at != 0)
 			intent_batch_add_attribute(batch, i, 0,
 			                           (struct attribute_change){ .user = BYTES_LIT(ACCOUNT_USER),
-			                                                      .name = BYTES_LIT(MARK_NAME),
+			                                                      .name = BYTES_LIT(ACCOUNT_MARK),
 			                                                      .value = bytes_of(words),
 			                                                      .is_set = true });
 	}

@@ -10,6 +10,7 @@
 #include "change.h"
 #include "drained.h"
 #include "names.h"
+#include "option_words.h"
 #include "registry_remote.h"
 #include "store_set.h"
 #include "user_name.h"
@@ -80,7 +81,7 @@ static const char *account_in_backup(struct identity_search *s, struct bytes inb
 		return NULL;
 	if (has_inbox && store_view_attribute(s->view, m.id, &stamp, &value, &why) == STORE_OK)
 		return arena_str(&s->id->arena, bytes_sub(value, 0, ACCOUNT_ID_LENGTH));
-	if (history_owner(s->t, s->id->config, inbox, s->id->time * US_PER_S, &a) &&
+	if (history_owner(s->t, s->id->config, inbox, s->id->since, &a) &&
 	    a.created_us / US_PER_S <= s->id->time + ADOPTION_S)
 		return a.id;
 	return "";
@@ -218,6 +219,19 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 	return choose_destination(s, why);
 }
 
+/* TIME has only whole seconds, and the partition's own mark may lag behind. */
+static uint64_t last_change_in(struct store_view *v, uint64_t time)
+{
+	const struct attribute mark = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_MARK) };
+	uint64_t applied = 0;
+	struct bytes words;
+	struct fault why;
+
+	if (store_view_attribute(v, 0, &mark, &words, &why) == STORE_OK)
+		(void)bytes_to_u64(option_words_find(words, "applied"), UINT64_MAX, &applied);
+	return applied > time * US_PER_S ? applied : time * US_PER_S;
+}
+
 bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,
                            uint64_t time, struct fault *why)
 {
@@ -225,7 +239,9 @@ bool restore_identity_find(struct restore_identity *id, const struct restore_sel
 	bool is_old = false, ok;
 	struct registry_remote *r = registry_remote_open(a->config, &is_old, why);
 
-	*id = (struct restore_identity){ .config = a->config, .time = time, .has_accounts = r != NULL };
+	*id = (struct restore_identity){
+		.config = a->config, .time = time, .since = last_change_in(v, time), .has_accounts = r != NULL
+	};
 	s.asked = a->user != NULL ? inbox_of_user(id, bytes_of(a->user)) : bytes_of(a->mailbox);
 	s.as = a->user != NULL && a->as != NULL ? inbox_of_user(id, bytes_of(a->as)) : bytes_of(a->as);
 	s.asked_inbox = top_of_tree(s.asked);
@@ -258,7 +274,7 @@ static bool look_up_user(void *arg, struct registry_txn *t, struct fault *why)
 	struct account a;
 
 	(void)why;
-	if (history_owner(t, l->id->config, inbox_of_user(l->id, l->user), l->id->time * US_PER_S, &a))
+	if (history_owner(t, l->id->config, inbox_of_user(l->id, l->user), l->id->since, &a))
 		now = a.state == ACCOUNT_DELETED ? BYTES_NONE : bytes_of(a.name);
 	if (user_name_same(l->id->config, now, user_name_short(l->id->config, l->user)))
 		now = l->user;

@@ -14,7 +14,8 @@ struct restore_identity {
 	struct bytes home;                 /* the server on which the account expects its INBOX; may be empty */
 
 	const struct config *config;
-	uint64_t time; /* of the backup's state */
+	uint64_t time;  /* of the backup's state */
+	uint64_t since; /* later changes (change.h) are not in that state */
 	bool has_accounts;
 	struct map users; /* the present name of each user that was looked up */
 	struct arena arena;

@@ -121,9 +121,10 @@ def test_an_interrupted_user_restore_shares_nothing_and_is_finished_by_the_next(
     assert "user.bob.Diary was created: 2 of 2" in roost(*restore)
     assert list(rights(bob, "Diary")) == ["bob"] and count_of(bob, "Diary") == count_of(bob, "Diary/Old") == "2"
     assert "restoring" not in "".join(must(bob, 'LIST "" *'))
-    # As a run leaves it that ends right after it has created the INBOX.
+    # As a run leaves it that ends right after it has created the INBOX, but with a new account.
     must(w.admin, "DELETE user/bob")
     must(w.admin, "CREATE user/bob backendb")
+    restore += "--as", "bob"
     roost(*restore)
     assert rights(w.admin, "user/bob")["fred"] == "lr" and "fred" not in rights(w.admin, "user/bob/Diary")
     must(w.admin, "DELETEACL user/bob fred")

@@ -30,6 +30,7 @@
 #include "pop3_session.h"
 #include "receiver.h"
 #include "provisioner.h"
+#include "quota_setter.h"
 #include "renewal.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -367,6 +368,7 @@ static bool begin(void *arg, struct fault *why)
 	b->holds = holds_new();
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
+	b->quota_setter = quota_setter_new(b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
 		b->partitions[i].conversion = type_conversion_new(b, i);
@@ -444,6 +446,7 @@ static void stop(void *arg)
 	site_migration_stop();
 	outbox_stop(b->outbox);
 	provisioner_stop(b->provisioner);
+	quota_setter_stop(b->quota_setter);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {
@@ -486,6 +489,7 @@ static bool close_disk(void *arg, struct fault *why)
 	catch_up_free(&b->catch_up);
 	holds_free(&b->holds);
 	provisioner_free(&b->provisioner);
+	quota_setter_free(&b->quota_setter);
 	server_addresses_free(&b->server_addresses);
 	script_watch_free(&b->script_watch);
 	event_queue_free(&b->event_queue);

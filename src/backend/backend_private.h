@@ -94,6 +94,7 @@ struct backend {
 	struct outbox *outbox;
 	struct salvage_forwards *salvage_forwards;
 	struct provisioner *provisioner;
+	struct quota_setter *quota_setter;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct server_addresses *server_addresses;

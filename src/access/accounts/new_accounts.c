@@ -14,6 +14,7 @@
 
 struct new_accounts {
 	const char *server;
+	bool is_for_quotas;
 	void (*wake)(void *arg);
 	void *arg;
 	pthread_mutex_t lock; /* guards the rest */
@@ -23,7 +24,9 @@ struct new_accounts {
 
 bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, struct bytes id, struct account *account_r)
 {
-	return account_by_id(t, id, account_r) && account_r->state == ACCOUNT_NEW &&
+	return account_by_id(t, id, account_r) &&
+	       (n->is_for_quotas ? account_r->state == ACCOUNT_ACTIVE && registry_flag(account_r->record, "quota_due")
+	                         : account_r->state == ACCOUNT_NEW) &&
 	       bytes_equal_nocase_str(bytes_of(account_r->server), n->server);
 }
 
@@ -46,13 +49,14 @@ void new_accounts_put_back(struct new_accounts *n, struct bytes id)
 
 static void examine_lines(struct new_accounts *n, struct registry_txn *t, struct bytes batch)
 {
+	const struct bytes mark = n->is_for_quotas ? BYTES_LIT("\"quota_due\"") : BYTES_LIT("\"new\"");
 	struct registry_line line;
 	struct account account;
 
 	while (registry_batch_next(&batch, &line)) {
 		const struct bytes id = bytes_from(line.key, sizeof(ACCOUNT_RECORDS) - 1);
 
-		if (id.n == ACCOUNT_ID_LENGTH && bytes_search(line.value, BYTES_LIT("\"new\"")) < line.value.n &&
+		if (id.n == ACCOUNT_ID_LENGTH && bytes_search(line.value, mark) < line.value.n &&
 		    new_accounts_find(n, t, id, &account)) {
 			if (add_id(n, id))
 				n->wake(n->arg);
@@ -90,16 +94,27 @@ static void on_account(void *arg, struct bytes id)
 	buffer_fini(&batch);
 }
 
-struct new_accounts *new_accounts_watch(const char *server, void (*wake)(void *arg), void *arg)
+static struct new_accounts *watch_accounts(const char *server, bool is_for_quotas, void (*wake)(void *arg), void *arg)
 {
 	struct new_accounts *n = must_calloc(1, sizeof(*n));
 
 	n->server = server;
+	n->is_for_quotas = is_for_quotas;
 	n->wake = wake;
 	n->arg = arg;
 	(void)pthread_mutex_init(&n->lock, NULL);
 	registry_watch(ACCOUNT_RECORDS, on_account, n);
 	return n;
+}
+
+struct new_accounts *new_accounts_watch(const char *server, void (*wake)(void *arg), void *arg)
+{
+	return watch_accounts(server, false, wake, arg);
+}
+
+struct new_accounts *new_accounts_watch_quotas(const char *server, void (*wake)(void *arg), void *arg)
+{
+	return watch_accounts(server, true, wake, arg);
 }
 
 void new_accounts_free(struct new_accounts **n)

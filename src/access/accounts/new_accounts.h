@@ -9,6 +9,8 @@ struct new_accounts;
 /* Collect those whose home is SERVER, which is borrowed; "" stands for those without a home. WAKE is called on the
  * registry's thread when one is added to the empty set. */
 struct new_accounts *new_accounts_watch(const char *server, void (*wake)(void *arg), void *arg);
+/* The same for the active accounts of SERVER that have the flag `quota_due`. */
+struct new_accounts *new_accounts_watch_quotas(const char *server, void (*wake)(void *arg), void *arg);
 /* After registry_stop(). Sets *N to NULL; NULL is allowed. */
 void new_accounts_free(struct new_accounts **n);
 

@@ -11,6 +11,7 @@ layer_sources += files(
   'provisioner.c',
   'quarantine.c',
   'quarantine_end.c',
+  'quota_setter.c',
   'registry_backup.c',
   'registry_journal.c',
   'server_addresses.c',

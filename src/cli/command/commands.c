@@ -22,6 +22,7 @@ static const struct cli_command *const monitor_commands[] = {
 
 extern const struct cli_command
 	roost_user, roost_user_create, roost_user_add, roost_user_passwd, roost_user_del, roost_user_list,
+	roost_user_lookup, roost_user_rebind,
 	roost_user_missing, roost_user_recreate,
 	roost_user_disable, roost_user_enable, roost_user_app_password, roost_user_import_logins,
 	roost_user_show, roost_user_rename, roost_user_delete, roost_user_move, roost_user_jobs, roost_user_adopt,
@@ -35,6 +36,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_set,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
+	&roost_user_lookup, &roost_user_rebind,
 	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end, &roost_sieve,
 	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_failing, &roost_sieve_audit, NULL
 };

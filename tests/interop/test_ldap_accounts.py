@@ -1,0 +1,265 @@
+"""Users, addresses and quotas in a real slapd (docs/ldap-and-sql.md)."""
+import contextlib
+import json
+import re
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from account_sources import SourceSite, manual_keys, ssha
+from managesieve import ManageSieve
+from pop3 import Pop3
+from roost import PASSWORD, Daemon, send_signal, wait_for
+from slapd import Slapd, entry, person
+from tools import run_on
+
+pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+
+REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
+
+
+def user(uid, **attributes):
+    return person(uid, **{"userPassword": ssha(PASSWORD), "mail": f"{uid}@example.org", **attributes})
+
+
+class Site(SourceSite):
+    """The attribute employeeType has the quota, and description the forwarding targets."""
+
+    def __init__(self):
+        self.slapd = Slapd("dbnosync\nallow bind_anon_dn", [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
+        keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
+        super().__init__({**keys, "ldap_uri": self.slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD,
+                          "ldap_base": "dc=example", "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"})
+
+    def change(self, ldif):
+        subprocess.run(["ldapmodify", "-xa", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
+                       stdout=subprocess.DEVNULL, check=True)
+
+    def replace(self, uid, attribute, value=None):
+        self.change(f"dn: uid={uid},dc=example\nchangetype: modify\nreplace: {attribute}\n" + (f"{attribute}: {value}\n" if value else ""))
+
+    def delete(self, uid):
+        self.change(f"dn: uid={uid},dc=example\nchangetype: delete\n")
+
+    def add(self, uid, **attributes):
+        """A user with one message."""
+        self.change(user(uid, **attributes))
+        assert self.deliver(f"{uid}@example.org") == 250
+
+
+@pytest.fixture(scope="module")
+def site():
+    s = Site()
+    yield s
+    s.slapd.stop()
+    s.m.stop()
+
+
+def test_the_first_login_creates_the_account(site):
+    site.change(user("ann", cn="Ann Ångström", employeeType="2M"))
+    assert site.login("ann", "wrong") == REFUSED and site.account("ann") is None
+    assert set(re.findall(r"\\(Sent|Drafts|Trash|Junk|Archive)", site.imap("ann", 'LIST "" *'))) == {"Sent", "Drafts", "Trash", "Junk", "Archive"}
+    account = site.account("ann")
+    assert (account["state"], account["source"], account["display_name"]) == ("active", "ldap", "Ann Ångström")
+    assert re.fullmatch(r"[0-9a-f-]{36}", account["source_key"]) and site.quota("ann") == 2048
+
+
+def test_so_do_pop3_and_managesieve(site):
+    site.change(user("pop") + "\n" + user("sieve"))
+    with contextlib.closing(Pop3(site.front.pop3, "pop")) as c:
+        assert "0 0" in str(c.ok("STAT"))
+    with contextlib.closing(ManageSieve(site.front.sieve, "sieve")) as c:
+        c.put("main", "keep;")
+    assert site.account("pop")["state"] == site.account("sieve")["state"] == "active"
+
+
+def test_addresses(site):
+    site.add("bea", mail=["bea@example.org", "b.smith@other.example"])
+    site.add("carl", description=["carl@example.org", "bea@example.org"])
+    site.change(entry("cn=team,dc=example", "inetOrgPerson", sn="team", mail="team@example.org", description="bea@example.org, local@example.org"))
+    before = site.messages("local")
+    assert [site.deliver(a) for a in ("B.Smith+x@other.example", "team@example.org", "nobody@example.org")] == [250, 250, 550]
+    assert (site.messages("b.smith@other.example"), site.messages("carl"), site.messages("local")) == (4, 1, before + 1)
+
+
+@pytest.mark.parametrize("name", ["*", "d*", "dora)(uid=*", "dora\\", "dor\\61"])
+def test_a_name_is_no_filter(site, name):
+    if site.account("dora") is None:
+        site.add("dora")
+    assert site.login(name) == REFUSED
+    assert site.rcpt('"' + name.replace("\\", "\\\\") + '"@example.org') // 100 == 5
+    assert site.problem() == ""
+
+
+def test_passwords(site):
+    site.add("o'neil")
+    assert [site.login("o'neil", p) for p in (PASSWORD, "", PASSWORD + "x", "x" * 2000)] == ["OK", REFUSED, REFUSED, REFUSED]
+    site.replace("o'neil", "userPassword", ssha("pässword"))
+    assert [site.login("o'neil", p) for p in (PASSWORD, "pässword")] == [REFUSED, "OK"]
+
+
+def test_entries_cannot_take_local_or_privileged_names(site):
+    other = ssha("from ldap")
+    site.change("\n".join(user(n, userPassword=other, mail=f"{n}.ldap@example.org") for n in ("admin", "frontend", "local")))
+    for name in ("admin", "frontend", "local"):
+        assert site.login(name, "from ldap") == site.login(f"{name}.ldap@example.org", "from ldap") == REFUSED
+    assert site.login("local") == "OK" and site.rcpt("admin.ldap@example.org") == 550
+    assert "source" not in site.account("local")
+
+
+def test_an_existing_account_is_bound_at_first_sight(site):
+    site.m.create_user("old")
+    before = wait_for(lambda: site.account("old"), "the INBOX has an account")
+    wait_for(lambda: site.deliver("old@example.org") == 250, "the frontend knows it")
+    site.change(user("old"))
+    assert site.messages("old") == 1
+    assert wait_for(lambda: site.account("old").get("source"), "it is bound") == "ldap" and site.account("old")["id"] == before["id"]
+
+
+def test_a_new_quota_is_applied(site):
+    site.add("quinn", employeeType="1048576")
+    site.imap("admin", "SETQUOTA user/quinn (STORAGE 7 MESSAGE 99)")
+    assert site.quota("quinn") == 7
+    site.replace("quinn", "employeeType", "3G")
+    wait_for(lambda: site.quota("quinn") == 3 << 20, "the mailbox has the quota")
+    site.replace("quinn", "employeeType", "plenty")
+    assert site.quota("quinn") == 3 << 20 and "source.quota.ignored" in site.front.text()
+    site.replace("quinn", "employeeType")
+    wait_for(lambda: site.quota("quinn") is None, "it has none")
+    assert "MESSAGE 1 99" in site.imap("quinn", "GETQUOTAROOT INBOX")
+
+
+def test_a_deleted_entry_ends_logins_and_mail(site):
+    site.add("gone")
+    application = json.loads(site.user("app-password", "add", "gone", "phone", "--json"))["password"]
+    assert site.login("gone", application) == site.login("gone") == "OK"
+    site.delete("gone")
+    assert site.login("gone") == site.login("gone", application) == REFUSED and site.rcpt("gone@example.org") == 550
+
+
+def test_a_disabled_account_has_no_login_under_any_name(site):
+    site.add("dis", mail=["dis@example.org", "dis.abled@example.org"])
+    site.user("disable", "dis")
+    assert site.login("dis") == site.login("dis.abled@example.org") == REFUSED and site.deliver("dis@example.org") == 250
+
+
+@pytest.mark.parametrize("cure, messages", [(("rebind", "same"), 2), (("delete", "other"), 1), (("rename", "third", "former"), 1)])
+def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
+    name = cure[1]
+    site.add(name)
+    site.delete(name)
+    site.change(user(name))
+    assert site.login(name) == REFUSED and site.rcpt(f"{name}@example.org") // 100 == 4
+    wait_for(lambda: f"`roost user rebind {name}`" in site.problem(), "the status names the command")
+    assert json.loads(site.lookup(name, "--json"))["binding"] == "conflict"
+    site.user(*cure)
+    wait_for(lambda: site.problem() == "", "the status is clear")
+    wait_for(lambda: site.deliver(f"{name}@example.org") == 250, "the mail is accepted")
+    assert site.messages(name) == messages
+
+
+def test_a_renamed_entry_keeps_its_account(site):
+    site.add("miller")
+    site.change("dn: uid=miller,dc=example\nchangetype: modrdn\nnewrdn: uid=baker\ndeleteoldrdn: 1\n")
+    site.replace("baker", "mail", "baker@example.org")
+    assert site.deliver("baker@example.org") == 250 and site.messages("baker") == 2
+    assert site.login("miller") == REFUSED and site.account("baker") is None
+    wait_for(lambda: re.search(r"source\.entry\.renamed .*user=miller entry=baker", site.front.text()), "the log has it")
+    site.change(user("miller"))
+    assert site.login("miller") == REFUSED
+    wait_for(lambda: "`roost user rename miller baker`" in site.problem(), "the status names the command")
+    site.user("rename", "miller", "baker")
+    wait_for(lambda: site.login("miller") == "OK", "the name is free")
+    assert (site.messages("miller"), site.messages("baker")) == (0, 2)
+
+
+def test_an_ambiguous_address_is_deferred(site):
+    site.change(user("twin1", mail="twin@example.org") + "\n" + user("twin2", mail="twin@example.org"))
+    assert site.rcpt("twin@example.org") // 100 == 4
+    wait_for(lambda: "twin@example.org: ldap_address_filter finds more than one" in site.problem(), "the status has it")
+    site.delete("twin2")
+    assert site.rcpt("twin@example.org") == 250
+    wait_for(lambda: site.problem() == "", "the status is clear")
+
+
+def test_lookup(site):
+    site.change(user("shown", cn="Shown User", employeeType="1G", description="far@example.net"))
+    config = Daemon(site.m.dir, "frontend", "groups", {**site.front.values, "auth_mech": "pts", "ldap_member_method": "filter",
+                                                       "ldap_member_base": "dc=example"})
+    config.write()
+    text = run_on(config, "user", "lookup", "shown@example.org")
+    assert re.sub(r"key: .*\n", "", text) == """\
+name:         shown
+display name: Shown User
+login:        yes
+quota:        1048576 KiB
+addresses:    shown@example.org
+groups:       staff
+account:      none until the first login or message
+forwards to:  far@example.net
+"""
+    assert site.account("shown") is None and "has no user or address" in site.lookup("nobody", status=1)
+
+
+@pytest.mark.parametrize("keys, message", [
+    ({"ldap_base": None}, "ldap_base: is missing"), ({"ldap_address_filter": "(mail=%x)"}, "unknown placeholder"),
+    ({"ldap_key_attribute": "a b"}, "the name of one attribute"), ({"auth_mech": "pts", "ldap_user_attribute": "mail"}, "ldap_name_attribute")])
+def test_config_check(site, keys, message):
+    config = Daemon(site.m.dir, "frontend", "wrong", {k: v for k, v in {**site.front.values, **keys}.items() if v is not None})
+    config.write()
+    assert message in run_on(config, "config", "check", status=1)
+
+
+def test_an_outage(site):
+    site.add("olga")
+    site.slapd.stop()
+    try:
+        assert site.login("olga") == site.login("stranger") == UNAVAILABLE
+        assert site.rcpt("olga@example.org") // 100 == site.rcpt("stranger@example.org") // 100 == 4
+        assert site.login("local") == site.login("admin") == "OK" and site.deliver("local@example.org") == 250
+        wait_for(lambda: site.slapd.url in site.problem(), "the status has the outage")
+    finally:
+        site.slapd.start()
+    wait_for(lambda: site.problem() == "", "the status clears without any traffic")
+    assert site.messages("olga") == 1
+
+
+def test_the_cache_and_a_server_that_hangs(site):
+    site.add("cate")
+    site.add("hank")
+    front = site.m.add_frontend({**site.keys, "account_cache_s": 3600, "ldap_timeout": 1})
+    wait_for(lambda: site.login("cate", front=front) == "OK", "the second frontend has the user")
+    send_signal(site.slapd.process.pid, signal.SIGSTOP)
+    try:
+        assert [site.login("hank", front=front), site.login("cate", front=front), site.login("cate", "x", front)] == [UNAVAILABLE, "OK", UNAVAILABLE]
+    finally:
+        send_signal(site.slapd.process.pid, signal.SIGCONT)
+    wait_for(lambda: site.login("hank", front=front) == "OK", "the server is used again")
+    # An entry from the cache must not take the account back from its successor.
+    site.delete("cate")
+    site.change(user("cate", userPassword=ssha("second")))
+    site.user("rebind", "cate")
+    wait_for(lambda: site.login("cate", front=front) == REFUSED, "the entry is looked up again")
+    assert site.login("cate", "second") == "OK" and front.stop() == 0
+
+
+def test_rebind_all(site):
+    site.add("alla")
+    assert json.loads(site.user("rebind", "--all", "--json"))["accounts"] >= 1 and "source" not in site.account("alla")
+    assert site.messages("alla") == 1
+    wait_for(lambda: site.account("alla").get("source"), "it is bound again")
+
+
+def test_known_users_work_without_the_directory(site):
+    site.add("kim")
+    site.change(user("newcomer"))
+    site.m.mupdate.kill()
+    try:
+        site.replace("kim", "cn", "Another Name")
+        assert site.deliver("kim@example.org") == 250 and site.messages("kim") == 2
+        assert site.login("newcomer") == UNAVAILABLE and site.rcpt("newcomer@example.org") // 100 == 4
+    finally:
+        site.m.mupdate.start()
+    wait_for(lambda: site.login("newcomer") == "OK", "the account is created")

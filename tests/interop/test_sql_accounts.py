@@ -1,0 +1,173 @@
+"""PostfixAdmin's tables in PostgreSQL and MariaDB, with the queries of docs/ldap-and-sql.md."""
+import hashlib
+import json
+import socket
+
+import pytest
+
+from account_sources import SourceSite, manual_keys, ssha
+from databases import MariaDB, PostgreSQL, quoted
+from roost import PASSWORD, Daemon, wait_for
+from tools import run_on
+
+REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
+# openssl passwd -1 and -6, of "secret"
+MD5_CRYPT = "$1$abcdefgh$cHJi5PXp/ki/ktXzqlk6I1"
+SHA_CRYPT = "$6$abcdefgh$ltjgWl6579NluT/Vi1nwEvcil.G5Nbc4NiXZaNGStk8PSwGfQv72N2CKPPrVACtLtip/cZ/1GM/O6IND4WQhG."
+
+
+class Site(SourceSite):
+    def __init__(self, db):
+        self.db = db
+        db.run("INSERT INTO domain (domain) VALUES ('example.org'), ('b.example'), ('c.example'), ('alias.example')")
+        keys = {k: v for k, v in {**manual_keys("postgresql"), **manual_keys(db.kind)}.items() if k != "account_sql_ca_file"}
+        super().__init__({**keys, "account_sql_host": "127.0.0.1", "account_sql_port": db.port, "account_sql_database": "mail",
+                          "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"})
+
+    def add(self, address, goto=None, **columns):
+        """As PostfixAdmin does it."""
+        self.db.insert("mailbox", **{"username": address, "password": ssha(PASSWORD), **columns})
+        self.db.insert("alias", address=address, goto=goto or address)
+
+    def update(self, address, assignment):
+        self.db.run(f"UPDATE mailbox SET {assignment} WHERE username = {quoted(address)}")
+
+    def run_with(self, keys, *words, status):
+        config = Daemon(self.m.dir, "frontend", "other", {k: v for k, v in {**self.front.values, **keys}.items() if v is not None})
+        config.write()
+        return run_on(config, *words, status=status)
+
+
+@pytest.fixture(scope="module", params=[PostgreSQL, MariaDB], ids=lambda kind: kind.kind)
+def site(request):
+    if not request.param.is_installed:
+        pytest.skip(f"{request.param.kind} is not installed")
+    db = request.param()
+    try:
+        s = Site(db)
+        yield s
+    finally:
+        db.remove()
+    s.m.stop()
+
+
+def test_the_first_login_or_message_creates_the_account(site):
+    site.add("ann@b.example", name="Ann Ångström", quota=1024000)
+    site.add("bea@example.org")
+    assert "\\Junk" in site.imap("Ann@B.example", 'LIST "" *') and site.quota("ann@b.example") == 1000
+    assert site.account("ann@b.example")["display_name"] == "Ann Ångström"
+    assert site.deliver("bea@example.org") == 250 and site.messages("bea") == site.messages("bea@example.org") == 1
+    site.update("ann@b.example", "quota = 5368709120")
+    wait_for(lambda: site.quota("ann@b.example") == 5 << 20, "the mailbox has the new quota")
+
+
+def test_hashes(site):
+    site.add("hash@b.example")
+    for value in (MD5_CRYPT, SHA_CRYPT, "{SHA512-CRYPT}" + SHA_CRYPT, hashlib.md5(b"secret").hexdigest()):
+        site.update("hash@b.example", f"password = '{value}'")
+        assert [site.login("hash@b.example", p) for p in ("secret", "secreT", "", value)] == ["OK", REFUSED, REFUSED, REFUSED]
+    for value in ("NULL", "''", "'!'", "'*'"):
+        site.update("hash@b.example", f"password = {value}")
+        assert {site.login("hash@b.example", p) for p in ("secret", "", "!", "*")} == {REFUSED}
+    site.update("hash@b.example", "password = '{NO-SUCH}abc'")
+    assert site.login("hash@b.example", "abc") == UNAVAILABLE
+    wait_for(lambda: "hash@b.example: the column password" in site.problem(), "the status has it")
+    site.update("hash@b.example", f"password = '{MD5_CRYPT}'")
+    assert site.login("hash@b.example", "secret") == "OK"
+
+
+def test_names_are_parameters(site):
+    site.add("o'neil@b.example")
+    assert site.deliver("o'neil@b.example") == 250 and site.messages("o'neil@b.example") == 1
+    for local in ("%", "o_neil", "x' OR '1'='1", "o'neil@b.example'-- ", "x\\", "$1", "?", "名前"):
+        assert site.login(local) == site.login(local + "@b.example") == REFUSED
+        assert site.rcpt('"' + local.replace("\\", "\\\\") + '"@b.example') // 100 == 5
+    wait_for(lambda: site.problem() == "", "no query has failed")
+
+
+def test_aliases(site):
+    many = [f"a.rather.long.name.of.nobody{i}@b.example" for i in range(20)]
+    site.add("one@b.example")
+    site.add("two@b.example", goto="two@b.example,one@b.example")
+    site.add("away@b.example", goto="one@b.example")
+    site.add("own@c.example")
+    for address, goto in {"list@b.example": ",".join([*many, "two@b.example"]), "@c.example": "one@b.example",
+                          "ping@b.example": "pong@b.example", "pong@b.example": "ping@b.example,one@b.example"}.items():
+        site.db.insert("alias", address=address, goto=goto)
+    site.db.insert("alias_domain", alias_domain="alias.example", target_domain="b.example")
+    for address in ("list@b.example", "away@b.example", "any@c.example", "own@c.example", "ping@b.example", "one@alias.example"):
+        assert site.deliver(address) == 250, address
+    assert site.rcpt("any@b.example") == 550
+    assert [site.messages(u) for u in ("one@b.example", "two@b.example", "away@b.example", "own@c.example")] == [5, 1, 0, 1]
+    assert [t["name"] for t in json.loads(site.lookup("list@b.example", "--json"))["targets"]] == [*many, "two@b.example"]
+
+
+def test_a_row_that_is_created_again_inherits_nothing(site):
+    site.add("again@b.example")
+    assert site.deliver("again@b.example") == 250
+    site.update("again@b.example", "active = false")
+    assert site.login("again@b.example") == REFUSED and site.rcpt("again@b.example") == 550
+    site.update("again@b.example", "active = true, created = '2024-05-06 07:08:09'")
+    assert site.login("again@b.example") == REFUSED and site.rcpt("again@b.example") // 100 == 4
+    wait_for(lambda: "roost user rebind again@b.example" in site.problem(), "the status names the command")
+    site.user("rebind", "again@b.example")
+    assert site.messages("again@b.example") == 1
+
+
+def test_another_schema(site):
+    """The key stays when the name changes."""
+    site.db.run("CREATE TABLE people (number int, login varchar(50), locked boolean); INSERT INTO people VALUES (7, 'miller', false);"
+                + "GRANT SELECT ON people TO roost;" * (site.db.kind == "postgresql"))
+    front = site.m.add_frontend({**site.keys, "account_sql_user_query":
+                                 f"SELECT login AS name, number AS id, '{ssha(PASSWORD)}' AS password, locked AS disabled FROM people WHERE login = %U"})
+    wait_for(lambda: site.login("miller", front=front) == "OK", "the second frontend has the user")
+    site.db.run("UPDATE people SET login = 'baker'")
+    assert (site.login("baker", front=front), site.login("miller", front=front)) == ("OK", REFUSED)
+    assert site.account("baker") is None and site.account("miller")["source_key"] == "7"
+    site.db.run("UPDATE people SET locked = true")
+    assert site.login("baker", front=front) == REFUSED and front.stop() == 0
+
+
+@pytest.mark.parametrize("query, message", [
+    ("SELECT username AS name FROM mailbox WHERE username <> %u", "the columns name and id are required"),
+    ("SELECT %u AS name, 1 AS id, 1 AS disable", "the column disable is not one of"),
+    ("SELECT domain AS name, domain AS id FROM domain WHERE domain <> %u", "more than one row"),
+    ("SELECT name FROM no_such_table WHERE name = %u", "no_such_table")])
+def test_lookup_explains_a_wrong_query(site, query, message):
+    site.db.insert("mailbox", username=hashlib.md5(query.encode()).hexdigest())
+    assert message in site.run_with({"account_sql_user_query": query}, "user", "lookup", "x@b.example", status=1)
+
+
+def test_config_check(site):
+    for keys, message in (({"account_sql_user_query": None}, "account_sql_user_query: is missing"),
+                          ({"account_sql_alias_query": "SELECT goto FROM alias WHERE address = '%u'"}, "without quotes"),
+                          ({"account_sql_domain_query": "SELECT 1 FROM domain WHERE domain = %s"}, "unknown placeholder %s")):
+        assert message in site.run_with(keys, "config", "check", status=1)
+
+
+def test_tls_is_required_with_a_ca(site):
+    assert "SSL" in site.run_with({"account_sql_ca_file": site.m.users}, "user", "lookup", "x@b.example", status=1)
+
+
+def test_a_server_that_hangs(site):
+    sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
+    slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
+    assert "name:" not in site.run_with(slow, "user", "lookup", "x@b.example", status=1)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        site.run_with({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}, "user", "lookup", "x@b.example", status=1)
+
+
+def test_an_outage(site):
+    site.add("olga@b.example")
+    assert site.deliver("olga@b.example") == 250
+    site.db.stop()
+    try:
+        assert site.login("olga@b.example") == UNAVAILABLE
+        assert site.rcpt("olga@b.example") // 100 == site.rcpt("stranger@b.example") // 100 == 4
+        assert site.login("local") == "OK" and site.deliver("local@example.org") == 250
+        wait_for(lambda: "SQL" in site.problem(), "the status has the outage")
+    finally:
+        site.db.start()
+    wait_for(lambda: site.problem() == "", "the status clears without any traffic")
+    # The other threads still have their connections from before.
+    assert [site.messages("olga@b.example") for _ in range(5)] == [1] * 5

@@ -13,7 +13,7 @@ from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, Daemon, send_signal, wait_for
 from slapd import Slapd, entry, person
-from tools import run_on
+from tools import roost, run_on
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 
@@ -27,8 +27,8 @@ def user(uid, **attributes):
 class Site(SourceSite):
     """The attribute employeeType has the quota, and description the forwarding targets."""
 
-    def __init__(self):
-        self.slapd = Slapd("dbnosync\nallow bind_anon_dn", [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
+    def __init__(self, slapd):
+        self.slapd = slapd
         keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
         super().__init__({**keys, "ldap_uri": self.slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD,
                           "ldap_base": "dc=example", "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"})
@@ -51,9 +51,12 @@ class Site(SourceSite):
 
 @pytest.fixture(scope="module")
 def site():
-    s = Site()
-    yield s
-    s.slapd.stop()
+    slapd = Slapd("dbnosync\ndatabase frontend\nallow bind_anon_dn", [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
+    try:
+        s = Site(slapd)
+        yield s
+    finally:
+        slapd.stop()
     s.m.stop()
 
 
@@ -133,7 +136,7 @@ def test_a_new_quota_is_applied(site):
 
 def test_a_deleted_entry_ends_logins_and_mail(site):
     site.add("gone")
-    application = json.loads(site.user("app-password", "add", "gone", "phone", "--json"))["password"]
+    application = site.user("app-password", "add", "gone", "phone").split()[0]
     assert site.login("gone", application) == site.login("gone") == "OK"
     site.delete("gone")
     assert site.login("gone") == site.login("gone", application) == REFUSED and site.rcpt("gone@example.org") == 550
@@ -209,7 +212,7 @@ forwards to:  far@example.net
 def test_config_check(site, keys, message):
     config = Daemon(site.m.dir, "frontend", "wrong", {k: v for k, v in {**site.front.values, **keys}.items() if v is not None})
     config.write()
-    assert message in run_on(config, "config", "check", status=1)
+    assert message in roost("config", "check", config.config, status=1)
 
 
 def test_an_outage(site):

@@ -8,7 +8,7 @@ import pytest
 from account_sources import SourceSite, manual_keys, ssha
 from databases import MariaDB, PostgreSQL, quoted
 from roost import PASSWORD, Daemon, wait_for
-from tools import run_on
+from tools import roost, run_on
 
 REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
 # openssl passwd -1 and -6, of "secret"
@@ -32,10 +32,13 @@ class Site(SourceSite):
     def update(self, address, assignment):
         self.db.run(f"UPDATE mailbox SET {assignment} WHERE username = {quoted(address)}")
 
-    def run_with(self, keys, *words, status):
+    def config_with(self, keys):
         config = Daemon(self.m.dir, "frontend", "other", {k: v for k, v in {**self.front.values, **keys}.items() if v is not None})
         config.write()
-        return run_on(config, *words, status=status)
+        return config
+
+    def failing_lookup(self, keys):
+        return run_on(self.config_with(keys), "user", "lookup", "x@b.example", status=1)
 
 
 @pytest.fixture(scope="module", params=[PostgreSQL, MariaDB], ids=lambda kind: kind.kind)
@@ -135,26 +138,26 @@ def test_another_schema(site):
     ("SELECT name FROM no_such_table WHERE name = %u", "no_such_table")])
 def test_lookup_explains_a_wrong_query(site, query, message):
     site.db.insert("mailbox", username=hashlib.md5(query.encode()).hexdigest())
-    assert message in site.run_with({"account_sql_user_query": query}, "user", "lookup", "x@b.example", status=1)
+    assert message in site.failing_lookup({"account_sql_user_query": query})
 
 
 def test_config_check(site):
     for keys, message in (({"account_sql_user_query": None}, "account_sql_user_query: is missing"),
                           ({"account_sql_alias_query": "SELECT goto FROM alias WHERE address = '%u'"}, "without quotes"),
                           ({"account_sql_domain_query": "SELECT 1 FROM domain WHERE domain = %s"}, "unknown placeholder %s")):
-        assert message in site.run_with(keys, "config", "check", status=1)
+        assert message in roost("config", "check", site.config_with(keys).config, status=1)
 
 
 def test_tls_is_required_with_a_ca(site):
-    assert "SSL" in site.run_with({"account_sql_ca_file": site.m.users}, "user", "lookup", "x@b.example", status=1)
+    assert "SSL" in site.failing_lookup({"account_sql_ca_file": site.m.users})
 
 
 def test_a_server_that_hangs(site):
     sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
     slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
-    assert "name:" not in site.run_with(slow, "user", "lookup", "x@b.example", status=1)
+    assert "name:" not in site.failing_lookup(slow)
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        site.run_with({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}, "user", "lookup", "x@b.example", status=1)
+        site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]})
 
 
 def test_an_outage(site):

@@ -13,6 +13,7 @@
 #include "arena.h"
 #include "clock.h"
 #include "groups_problems.h"
+#include "log.h"
 #include "loop.h"
 #include "map.h"
 #include "names.h"
@@ -73,7 +74,7 @@ static bool has_special_rights(struct bytes name)
 	const struct config *c = the_source.host.config;
 
 	return auth_is_privileged(c, name) || user_name_is_listed(c, "submitservers", name) ||
-	       user_name_is_listed(c, "postuser", name);
+	       user_name_same(c, bytes_of(config_string(c, "postuser")), name);
 }
 
 /* Whether the file or the cluster has a password for NAME. ACCOUNT may be NULL. */
@@ -84,6 +85,20 @@ static bool has_own_login(struct registry_txn *t, struct bytes name, const struc
 
 	OPENSSL_cleanse(&key, sizeof(key));
 	return is_in_file || (account != NULL && account_login_hash(t, account)[0] != '\0');
+}
+
+/* Report that an entry cannot have the account NAME. WHY is NULL when that has ended. */
+static void set_conflict(struct bytes name, const struct fault *why)
+{
+	char *subject = must_printf("\taccount %.*s", BYTES_FMT(name));
+
+	if (why == NULL) {
+		groups_problem_clear(the_source.driver->title, bytes_of(subject));
+	} else {
+		log_event(LOG_WARNING, "source.account.conflict", LOG_BYTES("user", name), LOG_FAULT(why));
+		groups_problem_set(the_source.driver->title, bytes_of(subject), why, false);
+	}
+	free(subject);
 }
 
 static void begin_query(struct asking *k, uint64_t since_ns)
@@ -136,7 +151,7 @@ static enum source_result update_account(struct asking *k, bool needs_inbox)
 		return SOURCE_FOUND;
 	(void)end_with(k, SOURCE_UNAVAILABLE, failure->what);
 	if (failure->kind == FAULT_CLIENT)
-		groups_problem_set(the_source.driver->title, bytes_of(k->user), k->why, false);
+		set_conflict(bytes_of(k->user), k->why);
 	return SOURCE_UNAVAILABLE;
 }
 
@@ -184,7 +199,7 @@ static enum source_result find_account_of_entry(struct asking *k)
 	if (binding == BINDING_CONFLICT) {
 		if (renews_entry(k))
 			return SOURCE_WAITS;
-		groups_problem_set(the_source.driver->title, bytes_of(account->id), k->why, false);
+		set_conflict(bytes_of(k->user), k->why);
 		return is_login ? SOURCE_REFUSED : SOURCE_UNAVAILABLE;
 	}
 	if (has_own_login(k->t, bytes_of(k->user), account))
@@ -353,11 +368,23 @@ bool sources_are_used(void)
 	return the_source.cache != NULL;
 }
 
-/* Each cure of a conflict changes the account. If the conflict remains, the next lookup reports it again. */
-static void forget_conflict(void *title, struct bytes id)
+/* A rename or a deletion releases the name. */
+static void on_name_changed(void *arg, struct bytes name)
 {
-	if (id.n > 0)
-		groups_problem_clear(title, id);
+	(void)arg;
+	set_conflict(name, NULL);
+}
+
+/* `roost user rebind` removes the binding. */
+static void on_account_changed(void *arg, struct bytes id)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+
+	(void)arg;
+	if (id.n > 0 && account_by_id(t, id, &a) && !source_account_is_bound(&a))
+		set_conflict(bytes_of(a.name), NULL);
+	registry_end(&t);
 }
 
 bool sources_open(const struct sources_host *host, struct fault *why)
@@ -368,7 +395,8 @@ bool sources_open(const struct sources_host *host, struct fault *why)
 		return false;
 	if (the_source.driver == NULL)
 		return true;
-	registry_watch(ACCOUNT_RECORDS, forget_conflict, (void *)(uintptr_t)the_source.driver->title);
+	registry_watch(NAME_RECORDS, on_name_changed, NULL);
+	registry_watch(ACCOUNT_RECORDS, on_account_changed, NULL);
 	the_source.cache = source_cache_open(host->config, why);
 	return the_source.cache != NULL;
 }

@@ -1,6 +1,7 @@
 """PostfixAdmin's tables in PostgreSQL and MariaDB, with the queries of docs/ldap-and-sql.md."""
 import hashlib
 import json
+import re
 import socket
 
 import pytest
@@ -155,9 +156,9 @@ def test_tls_is_required_with_a_ca(site):
 def test_a_server_that_hangs(site):
     sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
     slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
-    assert "name:" not in site.failing_lookup(slow)
+    assert re.search("no answer within|Lost connection", site.failing_lookup(slow))
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]})
+        assert re.search("timeout|Lost connection", site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}))
 
 
 def test_an_outage(site):

@@ -41,6 +41,7 @@ struct source_state {
 	struct arena arena;
 	struct timer *timer;
 	uint64_t began_ns;
+	uint64_t step_ms; /* when its latest lookup began */
 };
 
 /* Of one query. */
@@ -106,6 +107,7 @@ static void begin_query(struct asking *k, uint64_t since_ns)
 	struct source_lookup *old = k->progress->lookup;
 
 	k->progress->lookup = source_cache_get(the_source.cache, &k->query, since_ns);
+	k->state->step_ms = clock_mono_ms();
 	if (old != NULL)
 		source_cache_release(the_source.cache, old);
 }
@@ -282,11 +284,11 @@ static void wake_asker(void *arg)
 	asker->wake(asker->arg);
 }
 
-/* K->why says what the asker is waiting for. */
 static enum source_result wait_or_give_up(struct source_asker *asker)
 {
 	struct source_state *s = asker->state;
-	const uint64_t waited_ms = (clock_mono_ns() - s->began_ns) / 1000000, pause_ms = 1 + waited_ms / 4;
+	const uint64_t waited_ms = (clock_mono_ns() - s->began_ns) / 1000000;
+	const uint64_t pause_ms = 1 + (clock_mono_ms() - s->step_ms) / 4;
 
 	if (waited_ms >=
 	    config_number(the_source.host.config, the_source.driver->timeout_key) * 1000 + SOURCE_PATIENCE_MS)

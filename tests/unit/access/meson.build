@@ -4,5 +4,6 @@ unit_tests = {
   'groups_cache': ['imap', 'groups'],
   'login': ['login'],
   'password_hash': ['login'],
+  'sources': ['sources'],
   'token': ['auth'],
 }

@@ -81,6 +81,16 @@ bool registry_is_current(void)
 	return registry.kv == NULL || atomic_load(&registry.state) == REGISTRY_CURRENT;
 }
 
+bool registry_is_stuck(void)
+{
+	bool has_problem;
+
+	(void)pthread_mutex_lock(&registry.lock);
+	has_problem = registry.problem.kind != FAULT_NONE;
+	(void)pthread_mutex_unlock(&registry.lock);
+	return has_problem && registry_is_complete() && !registry_is_current();
+}
+
 bool registry_is_loading(void)
 {
 	return !registry_is_complete() && atomic_load(&registry.state) == REGISTRY_LOADING;

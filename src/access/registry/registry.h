@@ -18,6 +18,8 @@ void registry_end(struct registry_txn **t);
 bool registry_is_complete(void);
 /* Whether the copy is synchronized and receives changes now, or the directory is of a release without a registry. */
 bool registry_is_current(void);
+/* Whether the copy is complete, but has fallen behind because it cannot be written, as on a full disk. */
+bool registry_is_stuck(void);
 
 /* WHY is NULL after a success. A FAULT_TRANSIENT may leave the outcome open. */
 typedef void registry_done_fn(void *arg, const struct fault *why);

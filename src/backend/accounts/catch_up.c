@@ -18,6 +18,7 @@
 #include "user_jobs.h"
 
 #define FIRST_PAUSE_MS 250
+#define CHECK_MS 1000
 #define LAST_PAUSE_MS 30000
 #define REGISTRY_WAIT_MS 5000 /* then a master that has not been restored serves by its own copy */
 #define LATE_US 10000000      /* a change that arrives so long after it was made is late */
@@ -26,7 +27,7 @@
 struct catch_up {
 	struct backend *backend;
 	struct loop *loop;
-	struct timer *timer;
+	struct timer *timer, *ticker;
 	struct registry_journal *journal;
 	bool is_busy, wants_survey, is_stopping;
 	uint64_t pause_ms;
@@ -245,6 +246,8 @@ static void surveyed(void *arg)
 		step_ended(c, false);
 		return;
 	}
+	if (s->follows_jobs && !s->has_next)
+		s->has_next = user_jobs_next_change(c->backend->user_jobs, s->cursor, &s->arena, &s->next);
 	c->term.position = s->position;
 	c->term.is_surveyed = c->term.serves;
 	publish_survey(c, s);
@@ -269,6 +272,7 @@ static void begin_term(struct catch_up *c, unsigned flips)
 static void prepare_survey(struct catch_up *c)
 {
 	const unsigned flips = atomic_load(&c->flips);
+	struct change job;
 
 	if (flips != c->seen_flips)
 		begin_term(c, flips);
@@ -278,6 +282,8 @@ static void prepare_survey(struct catch_up *c)
 		                            .finds_holds = atomic_exchange(&c->wants_holds, false) ||
 		                                           !c->term.is_surveyed,
 		                            .position = c->term.position };
+	if (user_jobs_next_change(c->backend->user_jobs, catch_up_cursor(c), &c->survey.arena, &job))
+		c->survey.first_job = job.number;
 	for (size_t i = 0; i < c->backend->stores->count; i++)
 		c->survey.followed[i] = atomic_load(&c->followed[i]);
 }
@@ -292,12 +298,28 @@ static void survey(struct catch_up *c)
 	c->wants_survey = c->is_busy;
 	if (c->is_busy || c->is_stopping)
 		return;
-	if (c->timer == NULL)
-		c->timer = timer_new(c->loop, survey_later, c);
 	timer_stop(c->timer);
 	c->is_busy = true;
 	prepare_survey(c);
 	loop_work(c->loop, run_survey, surveyed, c);
+}
+
+/* No event reports that the registry has become stuck. */
+static void check_registry(void *arg)
+{
+	struct catch_up *c = arg;
+
+	if (c->term.serves && registry_is_stuck() && atomic_load(&c->stuck_since_ms) == 0)
+		survey(c);
+}
+
+static void start_here(void *arg)
+{
+	struct catch_up *c = arg;
+
+	c->timer = timer_new(c->loop, survey_later, c);
+	c->ticker = timer_new(c->loop, check_registry, c);
+	timer_start(c->ticker, CHECK_MS, CHECK_MS);
 }
 
 static void survey_posted(void *arg)
@@ -376,7 +398,8 @@ bool catch_up_may_report(struct catch_up *c)
 	bool may;
 
 	atomic_store(&c->was_report_refused, true);
-	may = atomic_load(&c->may_report) && registry_is_current() && !atomic_load(&c->wants_holds);
+	may = atomic_load(&c->may_report) && (registry_is_current() || registry_is_stuck()) &&
+	      !atomic_load(&c->wants_holds);
 	if (may)
 		atomic_store(&c->was_report_refused, false);
 	return may;
@@ -418,7 +441,8 @@ bool catch_up_may_move(const struct catch_up *c, struct bytes root, uint64_t oth
 	const uint64_t cursor = catch_up_cursor(c);
 	struct registry_txn *t = registry_read();
 	const bool may = atomic_load(&c->is_recovered) && !holds_mailbox(c->backend->holds, root) &&
-	                 other <= change_last(t) && is_quiet_after(t, other < cursor ? other : cursor, NULL);
+	                 (other <= change_last(t) || registry_is_stuck()) &&
+	                 is_quiet_after(t, other < cursor ? other : cursor, NULL);
 
 	registry_end(&t);
 	return may;
@@ -448,6 +472,7 @@ struct catch_up *catch_up_new(struct backend *b)
 	prepare_survey(c);
 	change_survey_run(&c->survey);
 	publish_survey(c, &c->survey);
+	loop_post(c->loop, start_here, c);
 	registry_watch(CHANGE_RECORDS, change_arrived, c);
 	return c;
 }
@@ -458,6 +483,7 @@ static void stop_here(void *arg)
 
 	c->is_stopping = true;
 	timer_free(&c->timer);
+	timer_free(&c->ticker);
 	registry_journal_stop(c->journal);
 }
 

@@ -143,6 +143,8 @@ static void find_next(struct change_survey *s, struct registry_txn *t)
 	struct change c;
 
 	while (s->is_current && !s->has_next && change_after(t, s->cursor, &c)) {
+		if (s->follows_jobs && s->first_job != 0 && c.number > s->first_job)
+			break;
 		if (change_concerns_server(&c, s->backend)) {
 			keep_next(s, &c);
 		} else {
@@ -181,6 +183,8 @@ void change_survey_run(struct change_survey *s)
 	s->cursor = UINT64_MAX;
 	for (size_t i = 0; i < s->backend->stores->count; i++)
 		survey_partition(s, i);
+	s->follows_jobs = !s->is_current && !s->is_recovering && registry_is_stuck();
+	s->is_current = s->is_current || s->follows_jobs;
 	if (s->is_ok)
 		find_next(s, t);
 	if (s->is_ok && s->finds_holds)

@@ -30,10 +30,14 @@ struct change_survey {
 	bool finds_holds;                /* fill HOLDS */
 	struct change_position position; /* it is advanced past changes that do not concern this server */
 	lsn_t followed[PARTITIONS_MAX];  /* restores up to these LSNs are ignored */
+	uint64_t first_job;              /* the lowest change of an open job that is yet to be applied; 0: none */
 
 	bool is_ok;      /* the stores and the registry could be read */
-	bool is_current; /* registry_is_current() */
-	bool are_kept;   /* the registry or the journal shows that the cluster keeps accounts */
+	bool is_current; /* registry_is_current(), or the next */
+	/* The registry cannot be written, so the directory's jobs stand in for the changes that it lacks. Otherwise a
+	 * full disk could not be relieved by deleting or moving users. */
+	bool follows_jobs;
+	bool are_kept; /* the registry or the journal shows that the cluster keeps accounts */
 	bool is_recovering;
 	uint64_t last;   /* of the log */
 	uint64_t cursor; /* all partitions have applied the changes up to here */

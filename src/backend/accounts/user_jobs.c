@@ -450,6 +450,31 @@ static struct open_job *job_of_change(const struct user_jobs *j, uint64_t number
 	return NULL;
 }
 
+bool user_jobs_next_change(const struct user_jobs *j, uint64_t number, struct arena *a, struct change *change_r)
+{
+	const struct open_job *first = NULL;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&j->all, &it, &key, &value)) {
+		const struct open_job *o = value;
+
+		if (o->kind != USER_JOB_MOVE && o->change > number && waits_for(o, j->server) &&
+		    (first == NULL || o->change < first->change))
+			first = o;
+	}
+	if (first != NULL)
+		*change_r = (struct change){ .number = first->change,
+			                     .kind = first->to[0] != '\0' ? CHANGE_RENAME : CHANGE_DELETE,
+			                     .account = "",
+			                     .mailbox = arena_str(a, bytes_of(first->from)),
+			                     .new_mailbox = arena_str(a, bytes_of(first->to)),
+			                     .job = arena_str(a, bytes_of(first->id)),
+			                     .options = arena_str(a, bytes_of(first->options)) };
+	return first != NULL;
+}
+
 bool user_jobs_are_known(const struct user_jobs *j)
 {
 	return j->round > 0;

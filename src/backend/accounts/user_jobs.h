@@ -41,6 +41,9 @@ enum job_state {
 	JOB_FINISHED, /* the move has been reversed */
 };
 enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change *change);
+/* The first rename or deletion after the change NUMBER whose job waits for this server, without its account. Its texts
+ * are allocated in A. */
+bool user_jobs_next_change(const struct user_jobs *j, uint64_t number, struct arena *a, struct change *change_r);
 /* Whether the directory has sent its list of jobs. */
 bool user_jobs_are_known(const struct user_jobs *j);
 /* Whether a move of ROOT to this server is open. */

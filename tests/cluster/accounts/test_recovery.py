@@ -1,4 +1,5 @@
 """A server that was down or restored applies the renames, deletions and moves that it has missed."""
+import contextlib
 import os
 import shutil
 import subprocess
@@ -11,7 +12,7 @@ from recovering import Site
 from roost import ROOST, status, wait_for
 from tools import dump
 
-USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim".split()
+USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned".split()
 HASH = "$6$salt$yiQ5VIcmVHifXXsl70WM0K2ObzzZldGUjk2a2F5CwbgpfKKkCMI00TPWZNYNSjMTm3VggroUdh0L6F2tp5pk50"  # of "in-the-cluster"
 
 
@@ -100,10 +101,13 @@ def test_a_copy_is_released_or_deleted(site, restored):
 
 
 def test_the_copy_on_the_home_partition_is_served(site):
-    eve = site.create("eve", "backenda!default", "before")
-    backup = site.back_up(site.a, f"{eve} 1")
-    site.roost("user", "move", "eve", "--partition", "slow")
-    append(site.at("eve"), "INBOX", "after")
+    """The log has eve's move, but not that of lea."""
+    ids = [site.create(user, "backenda!default", "before") for user in ("eve", "lea")]
+    backup = site.back_up(site.a, *(f"{i} 1" for i in ids))
+    for user in "eve", "lea":
+        site.roost("user", "move", user, "--partition", "slow")
+        append(site.at(user), "INBOX", "after")
+    site.registry().put(next(key for key, change in site.registry().all("change/").items() if change["mailbox"] == "user.lea"), None)
     site.a.kill()
     slow = site.a.values["partition-slow"]
     shutil.move(slow, site.m.dir + "/kept")
@@ -111,8 +115,31 @@ def test_the_copy_on_the_home_partition_is_served(site):
     shutil.move(site.m.dir + "/kept", slow)
     site.a.start()
     site.wait_until_caught_up(site.a)
-    site.wait_for_subjects("eve", "before", "after")
-    assert site.copies()["user.eve"]["partition"] == "default"
+    copies = site.copies()
+    for user, reason in ("eve", "moved"), ("lea", "duplicate"):
+        site.wait_for_subjects(user, "before", "after")
+        assert (copies[f"user.{user}"]["partition"], copies[f"user.{user}"]["reason"]) == ("default", reason)
+
+
+def test_a_restore_spares_what_has_come_back(site):
+    """max is deleted and undeleted, ned moves away and back, and only the shared folder stays away."""
+    ids = [site.create(user, "backenda", user) for user in ("max", "ned")]
+    must(site.at("admin"), "CREATE board backenda")
+    must(site.at("admin"), "DELETEACL board anyone")
+    backup = site.back_up(site.a, *(f"{i} 1" for i in ids))
+    site.roost("user", "delete", "max")
+    site.roost("undelete", "user.max")
+    for server in "backendb", "backenda":
+        site.roost("user", "move", "ned", server)
+    must(site.at("admin"), "XFER board backendb")
+    site.restore(site.a, backup)
+    site.a.start()
+    site.wait_until_caught_up(site.a)
+    site.wait_for_subjects("max", "max")
+    site.wait_for_subjects("ned", "ned")
+    copies = site.copies()
+    assert not copies.keys() & {"user.max", "user.ned"}
+    assert "in use on another server" in site.roost("quarantine", "release", copies["board"]["id"], status=1)
 
 
 def add_change(site, kind, **fields):
@@ -155,6 +182,33 @@ def test_names_are_held_until_a_returning_server_has_applied_their_change(site):
     wait_until_applied(site, number)
     assert "user.jon" not in dump(site.b) and "user.jon" not in site.copies(), "a server that was only down purges as ordered"
     assert rights(site.at("kim"), "ForJon").keys() == {"kim"}
+
+
+def test_users_are_deleted_and_moved_while_the_registry_cannot_be_written(small_disk):
+    s = Site(["ann", "bob", "cleo"])
+    disk = small_disk("4M")
+    s.a.values["configdirectory"] = disk.path
+    s.m.expect_event("registry.copy.failed")
+    try:
+        s.start()
+        for user in "ann", "bob", "cleo":
+            s.create(user, "backenda", user)
+        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(4096))
+        s.registry().put("alias/large@example.org", {"note": "x" * 150000})
+        wait_for(lambda: "problem" in status(s.a)["registry"], "the copy cannot be written")
+        s.roost("user", "delete", "ann", "--purge")
+        assert "user.ann" not in dump(s.a)
+        s.roost("user", "move", "bob", "backendb")
+        s.roost("user", "rename", "cleo", "ann")
+        os.unlink(f"{disk.path}/filler")
+        wait_for(lambda: status(s.a)["registry"]["current"], "the copy is current again")
+        s.wait_until_caught_up(s.a)
+        s.wait_for_subjects("ann", "cleo")
+        assert s.subjects("bob") == ["bob"] and not s.copies()
+    finally:
+        s.m.stop()
 
 
 def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():

@@ -69,14 +69,19 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why);
 bool kv_is_tight(const struct kv_txn *t);
 bool kv_give_up_reserve(struct kv *kv);
 
-/* Bytes of pages that are in use; and how many more there is room for: on the disk, in the map, and in the file's free
- * pages. Any thread. */
+/* Bytes of pages that are in use; and how many more there is room for: on the disk, in the map, and in the free pages
+ * that no reader needs. Any thread. */
 void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r);
 
 /* Of a store that is not durable, on the writer's thread. Have OCTETS of the disk for what the file will grow by,
  * before anybody else takes them: what a commit cannot write is lost. False with WHY: there is no room. Where the file
  * system cannot do that it is true. */
 bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why);
+/* Whether a reader is behind the last commit, so that the pages which commits replace are not reused. */
+bool kv_has_lagging_reader(struct kv *kv);
+/* Whether there is such a reader, and neither the file nor the disk has BYTES for the next commit. On the writer's
+ * thread. */
+bool kv_must_wait_for_reader(struct kv *kv, size_t bytes);
 /* Whether the pages in use come to at most OCTETS. */
 bool kv_is_within(struct kv *kv, uint64_t bytes);
 /* Whether a change in T found the map or the disk full. */

@@ -3,11 +3,12 @@
  * on the disk and is given up for changes that make room, and the last of the map is theirs, too. What grows waits
  * until the reserve is there again, or as much is free in the store itself.
  *
- * BUGS: a reader that stays (an export that nobody reads on) keeps pages from being used again. */
+ * Pages that were freed after a reader began cannot be reused until it ends, so they are not room. */
 #include "kv_private.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -38,20 +39,49 @@ void kv_take_reserve(struct kv *kv)
 	free(path);
 }
 
-/* Bytes that are free in the store's own file; those that the last transactions freed can be used a little later. */
-static size_t free_bytes(struct kv *kv)
+/* LINE has the process, the thread and the transaction of a reader. The heading and idle slots do not match. */
+static int note_reader(const char *line, void *arg)
+{
+	size_t *oldest = arg, id;
+
+	if (sscanf(line, "%*d %*x %zu", &id) == 1 && id < *oldest)
+		*oldest = id;
+	return 0;
+}
+
+/* The transaction that the oldest reader sees, if there has been a commit since. Otherwise SIZE_MAX. */
+static size_t lagging_reader(struct kv *kv)
+{
+	size_t oldest = SIZE_MAX;
+	MDB_envinfo info;
+
+	(void)mdb_reader_list(kv->env, note_reader, &oldest);
+	return mdb_env_info(kv->env, &info) == 0 && oldest < info.me_last_txnid ? oldest : SIZE_MAX;
+}
+
+bool kv_has_lagging_reader(struct kv *kv)
+{
+	return lagging_reader(kv) != SIZE_MAX;
+}
+
+/* Bytes of the file that transactions before BEFORE have freed. Those of the last one can be used a little later. */
+static size_t free_bytes(struct kv *kv, size_t before)
 {
 	MDB_cursor *cursor;
 	MDB_val k, v;
 	MDB_txn *txn;
-	size_t pages = 0, count;
+	size_t pages = 0, count, id;
 	int rc = mdb_txn_begin(kv->env, NULL, MDB_RDONLY, &txn);
 
 	if (rc != 0)
 		return 0;
 	rc = mdb_cursor_open(txn, 0, &cursor);
 	if (rc == 0) {
-		while ((rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0 && v.mv_size >= sizeof(count)) {
+		while ((rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0 && k.mv_size == sizeof(id) &&
+		       v.mv_size >= sizeof(count)) {
+			memcpy(&id, k.mv_data, sizeof(id));
+			if (id >= before)
+				break;
 			memcpy(&count, v.mv_data, sizeof(count));
 			pages += count;
 		}
@@ -74,7 +104,7 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 	       (info.me_last_pgno + 1) * kv->page_size + bytes + KV_RESERVE <= info.me_mapsize;
 	if (kv->has_reserve && fits)
 		return true;
-	KV_CALL(kv, is_free, free_bytes(kv));
+	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX));
 	if (is_free >= bytes + KV_RESERVE)
 		return true;
 	return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: %s; what is left is kept for changes that make room",
@@ -85,19 +115,21 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 
 void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
 {
-	uint64_t size, room, is_free;
+	const size_t reader = lagging_reader(kv);
+	uint64_t size, room, is_free, reusable;
 	MDB_envinfo info;
 	struct statvfs v;
 	uint64_t held_to = atomic_load(&kv->held_to), held;
 
-	KV_CALL(kv, is_free, free_bytes(kv));
+	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX));
+	KV_CALL(kv, reusable, reader == SIZE_MAX ? is_free : free_bytes(kv, reader));
 	size = mdb_env_info(kv->env, &info) == 0 ? (info.me_last_pgno + 1) * kv->page_size : 0;
 	room = size < kv->map_size ? kv->map_size - size : 0;
 	held = held_to > size ? held_to - size : 0;
 	if (statvfs(kv->dir, &v) == 0 && (uint64_t)v.f_bavail * v.f_frsize + held < room)
 		room = (uint64_t)v.f_bavail * v.f_frsize + held;
 	*used_r = is_free < size ? size - is_free : 0;
-	*room_r = room + is_free;
+	*room_r = room + reusable;
 }
 
 bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why)
@@ -119,6 +151,23 @@ bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why)
 		}
 	}
 	return fault_errno(why, FAULT_OPERATOR, errno, "%s/data.mdb: no room to grow by %zu bytes", kv->dir, bytes);
+}
+
+bool kv_must_wait_for_reader(struct kv *kv, size_t bytes)
+{
+	size_t reader, reusable;
+	MDB_envinfo info;
+	int dead;
+
+	if (mdb_env_info(kv->env, &info) != 0 || kv->held_to >= (info.me_last_pgno + 1) * kv->page_size + bytes ||
+	    (reader = lagging_reader(kv)) == SIZE_MAX)
+		return false;
+	KV_CALL(kv, reusable, free_bytes(kv, reader));
+	if (reusable >= bytes || kv_hold_room(kv, bytes, NULL))
+		return false;
+	/* A tool that was killed leaves its slot behind. */
+	(void)mdb_reader_check(kv->env, &dead);
+	return kv_has_lagging_reader(kv);
 }
 
 bool kv_is_within(struct kv *kv, uint64_t bytes)

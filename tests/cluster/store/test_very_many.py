@@ -3,6 +3,7 @@ disk is fuller than the master's. What makes room is always done."""
 import os
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from imap_commands import ok
 from roost import ROOST, Murder, Raw, status, wait_for
@@ -94,6 +95,34 @@ def test_a_nearly_full_disk(small_disk):
     c.close()
     m.stop()
     subprocess.run([ROOST, "verify", "-C", m.first.config], check=True, timeout=60)
+
+
+def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
+    """A dump whose output nobody reads keeps its view open, as a slow checkpoint does."""
+    small = small_disk("100m")
+    m = Murder(users=["fred"], limits=LIMITS)
+    m.first.values["partition-default"] = f"{small}/mail"
+    m.expect_event("driver.turn.delayed")
+    m.expect_event("driver.turn.refused")
+    m.start()
+    m.create_user("fred")
+    c = connect(m)
+    ok(c.cmd("CREATE Other"))
+    fill(c, "Other", 1 << 14)
+    ok(c.cmd("UNSELECT"))
+    process = m.first.process
+    with ThreadPoolExecutor() as pool, subprocess.Popen([ROOST, "dump", "-C", m.first.config], stdout=subprocess.PIPE) as dump:
+        assert dump.stdout.read(1)
+        leave(small, 256 << 10)
+        deletion = pool.submit(c.cmd, "DELETE Other")
+        wait_for(lambda: deletion.done() or "driver.turn.delayed" in m.first.text(), "the deletion waits", 60)
+        assert not deletion.done(), deletion.result()
+        assert connect(m).cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(TEXT), TEXT))[1].startswith("NO ")
+        dump.kill()
+        ok(deletion.result())
+    assert process.poll() is None
+    leave(small, None)
+    m.stop()
 
 
 def test_a_replica_whose_disk_is_fuller(small_disk):

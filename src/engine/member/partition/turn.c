@@ -16,6 +16,7 @@
 #include "format_level.h"
 #include "intent_subject.h"
 #include "log.h"
+#include "store_room.h"
 #include "store_term.h"
 #include "turn_trace.h"
 #include "writer.h"
@@ -42,6 +43,7 @@ struct turn {
 
 	struct ahead ahead;   /* asynchronous mode */
 	struct fault no_room; /* why the newest one that brought mail or the like was refused; no kind: it was not */
+	bool waits_for_reader;
 	struct turn_counts counts;
 };
 
@@ -363,6 +365,32 @@ static bool has_work(const struct member_partition *p, const struct extras *with
 	return !store_is_failed(p->store);
 }
 
+/* A commit that does not fit ends the process. While a reader keeps the index from reusing its pages on a full disk,
+ * new mail is refused, and other requests wait. Each tick checks again. */
+static bool waits_for_reader(struct member_partition *p)
+{
+	struct turn *t = p->turn;
+	const bool has_waited = t->waits_for_reader;
+	struct fault why;
+
+	t->waits_for_reader = index_must_wait(p->store, &why);
+	if (!t->waits_for_reader)
+		return false;
+	if (!has_waited)
+		log_event(LOG_WARNING, "driver.turn.delayed", LOG_FAULT(&why));
+	LIST_EACH(at, &t->waiting)
+	{
+		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+
+		if (intent_need(r->intent) == INTENT_GROWS) {
+			t->no_room = why;
+			list_remove(&r->waiting);
+			refuse_request(r, STORE_NO_SPACE, true);
+		}
+	}
+	return true;
+}
+
 static void put_off_extras(struct member_partition *p)
 {
 	put_off_digest(p);
@@ -439,7 +467,7 @@ void turn_run(struct member_partition *p)
 		return;
 	with.digest = digest_is_due(p);
 	with.level = format_level_is_due(w);
-	if (!has_work(p, &with))
+	if (!has_work(p, &with) || (!with.epoch && waits_for_reader(p)))
 		return;
 	/* What was followed until now, and is not on the disk yet, becomes part of the turn, which reads it from there.
 	 */

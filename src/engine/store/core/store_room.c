@@ -22,12 +22,14 @@
 /* Pages in which one message has records. */
 #define PAGES_BYTES (6 * 4096)
 
-/* A page is copied once in a turn, however often it is changed. */
-static bool has_room(struct store *s, uint64_t count, uint64_t bytes, struct fault *why)
+/* A page is copied once in a turn, however often it is changed. LEAVES_COPY: leave room for a checkpoint. */
+static bool has_room(struct store *s, uint64_t count, uint64_t bytes, bool leaves_copy, struct fault *why)
 {
 	uint64_t used, room, pages = (s->room.changed + count) * PAGES_BYTES, need;
 
 	kv_measure(s->kv, &used, &room);
+	if (leaves_copy)
+		room -= room < used ? room : used;
 	need = s->room.records + count * bytes + (pages < used ? pages : used);
 	return need <= room ||
 	       fault_set(
@@ -62,6 +64,16 @@ bool store_keeps_room(struct store *s, struct fault *why)
 	       kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
 }
 
+bool index_must_wait(struct store *s, struct fault *why)
+{
+	if (!kv_must_wait_for_reader(s->kv, HOLD_MIN))
+		return false;
+	(void)fault_set(why, FAULT_OPERATOR,
+	                "%s/index: the disk is full, and a checkpoint, backup or dump still reads the freed pages",
+	                s->dir);
+	return true;
+}
+
 bool store_is_disk_full(struct store *s)
 {
 	return s->is_full && kv_is_within(s->kv, limit_of(s));
@@ -71,7 +83,7 @@ enum store_result index_check_room(struct store *s, uint64_t count)
 {
 	struct fault why;
 
-	if (count < VERY_MANY || has_room(s, count, ENTRY_RECORD_BYTES, &why))
+	if (count < VERY_MANY || has_room(s, count, ENTRY_RECORD_BYTES, false, &why))
 		return STORE_OK;
 	log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
 	return STORE_NO_SPACE;
@@ -79,9 +91,10 @@ enum store_result index_check_room(struct store *s, uint64_t count)
 
 size_t index_most_at_once(struct store *s, size_t count)
 {
-	struct fault ignored;
+	/* The reader may be writing a checkpoint, which can take the free space before the commit does. */
+	const bool leaves_copy = count >= VERY_MANY && kv_has_lagging_reader(s->kv);
 
-	while (count >= VERY_MANY && !has_room(s, count, ENTRY_RECORD_BYTES, &ignored))
+	while (count >= VERY_MANY && !has_room(s, count, ENTRY_RECORD_BYTES, leaves_copy, NULL))
 		count /= 2;
 	return count;
 }
@@ -108,7 +121,7 @@ bool index_has_room_for(struct store *s, struct kv_txn *t, const struct entry *e
 		return false;
 	if (count < VERY_MANY || row->index_bytes == 0)
 		return true;
-	if (!has_room(s, count, row->index_bytes, why))
+	if (!has_room(s, count, row->index_bytes, false, why))
 		return false;
 	s->room.records += count * row->index_bytes;
 	s->room.changed += count;

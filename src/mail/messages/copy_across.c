@@ -261,6 +261,15 @@ static bool fill_batch(struct copying *x, struct store_view *v, acl_rights_t rig
 	return true;
 }
 
+static bool stays_in_root(const struct copying *x, struct store_view *v, struct bytes root)
+{
+	struct mailbox from;
+	struct quota quota;
+
+	return x->is_move && store_view_mailbox_by_id(v, x->source, &from, NULL) == STORE_OK &&
+	       store_view_quota_of(v, from.name, &quota, NULL) == STORE_OK && bytes_equal(quota.root, root);
+}
+
 /* Before the first batch: whether all can be expected to be copied. False: the call's error is set. */
 static bool may_cross(struct copying *x, struct store_view *v)
 {
@@ -279,7 +288,8 @@ static bool may_cross(struct copying *x, struct store_view *v)
 		return mail_fail_expunged(x->error);
 	if (more[QUOTA_MESSAGE] / ACROSS_MESSAGES + more[QUOTA_STORAGE] / x->batch_bytes >= ACROSS_BATCHES)
 		return mail_fail(x->error, MAIL_LIMIT, "too much mail in one copy to another partition");
-	if (store_view_quota_of(v, x->target, &quota, &why) == STORE_OK && quota_is_exceeded_by(&quota, more))
+	if (store_view_quota_of(v, x->target, &quota, &why) == STORE_OK && quota_is_exceeded_by(&quota, more) &&
+	    !stays_in_root(x, v, quota.root))
 		return mail_store_succeeded(STORE_OVER_QUOTA, x->error);
 	return true;
 }

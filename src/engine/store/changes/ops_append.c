@@ -4,7 +4,6 @@
 #include "imap_flags.h"
 #include "index.h"
 #include "index_delivery.h"
-#include "index_quota.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
@@ -13,6 +12,7 @@
 #include "ops_memory.h"
 #include "ops_message.h"
 #include "ops_seen.h"
+#include "ops_quota.h"
 #include "quota.h"
 #include "store_level.h"
 
@@ -50,24 +50,32 @@ static struct root_sum *sum_of(struct appending *p, struct bytes root)
 	return sum;
 }
 
-/* Whether one more message of OCTETS fits in the root of MAILBOX; it counts there from now on. */
+/* Whether one more message of OCTETS fits the quotas of MAILBOX; it counts there from now on. */
 static enum store_result take_quota(struct store_turn *turn, struct bytes mailbox, enum quota_check check,
                                     uint64_t bytes, struct appending *p)
 {
 	const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = bytes, [QUOTA_MESSAGE] = 1 };
-	struct quota q;
-	struct root_sum *sum;
-	enum kv_result r = index_quota_in_use(turn->txn, mailbox, &q);
+	struct quota quotas[QUOTA_SCOPES];
+	struct root_sum *sums[QUOTA_SCOPES];
+	size_t count = 0;
 
-	if (r != KV_OK)
-		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
-	sum = sum_of(p, q.root);
-	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
-		q.used[i] += sum->more[i];
-	if ((check == QUOTA_CHECK && quota_is_exceeded_by(&q, one)) || (check == QUOTA_CHECK_OVER && quota_is_over(&q)))
-		return STORE_OVER_QUOTA;
-	for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
-		sum->more[i] += one[i];
+	if (find_quotas(turn, mailbox, quotas) != STORE_OK)
+		return STORE_FAILED;
+	for (struct quota *q = quotas; q < quotas + QUOTA_SCOPES; q++) {
+		if (q->root.n == 0)
+			continue;
+		sums[count] = sum_of(p, q->root);
+		for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
+			q->used[i] += sums[count]->more[i];
+		if ((check == QUOTA_CHECK && quota_is_exceeded_by(q, one)) ||
+		    (check == QUOTA_CHECK_OVER && quota_is_over(q)))
+			return STORE_OVER_QUOTA;
+		count++;
+	}
+	while (count-- > 0) {
+		for (unsigned i = 0; i < QUOTA_RESOURCES; i++)
+			sums[count]->more[i] += one[i];
+	}
 	return STORE_OK;
 }
 
@@ -187,12 +195,11 @@ static bool repeats_jobs(const struct appending *p, const struct attribute_chang
 /* Mail that returns from the outbox is stored regardless of quota, so no more is queued while INBOX is over it. */
 static enum store_result check_room_for_return(struct store_turn *turn, struct bytes inbox)
 {
-	struct quota q;
-	const enum kv_result r = index_quota_in_use(turn->txn, inbox, &q);
+	struct quota q[QUOTA_SCOPES];
 
-	if (r != KV_OK)
-		return r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
-	return quota_is_over(&q) ? STORE_OVER_QUOTA : STORE_OK;
+	if (find_quotas(turn, inbox, q) != STORE_OK)
+		return STORE_FAILED;
+	return quota_is_over(&q[QUOTA_OF_ROOT]) || quota_is_over(&q[QUOTA_OF_DOMAIN]) ? STORE_OVER_QUOTA : STORE_OK;
 }
 
 static enum store_result prepare_decision(struct store_turn *turn, const struct intent_append *in,

@@ -4,7 +4,6 @@
 #include "clock.h"
 #include "imap_flags.h"
 #include "index.h"
-#include "index_quota.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
@@ -12,7 +11,7 @@
 #include "ops_mailbox.h"
 #include "ops_message.h"
 #include "ops_seen.h"
-#include "quota.h"
+#include "ops_quota.h"
 #include "store_room.h"
 
 /* Of one message beside its bytes and its structure: both entries' headers, padding, its row. */
@@ -39,23 +38,15 @@ static uint64_t place_cost(const struct intent_place *in)
 static enum store_result check_room(struct store_turn *turn, const struct intent_place *in, const struct mailbox *from,
                                     const struct message *old)
 {
-	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_MESSAGE] = in->count };
-	struct quota there, here;
-	enum kv_result r = index_quota_in_use(turn->txn, in->target, &there), r2 = KV_NOT_FOUND;
+	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_MESSAGE] = in->count }, more_within[QUOTA_RESOURCES] = { 0 };
 
-	if (r == KV_OK && in->source != 0)
-		r2 = index_quota_of(turn->txn, from->name, &here);
-	if (r == KV_FAILED || r2 == KV_FAILED)
-		return STORE_FAILED;
-	if (r == KV_NOT_FOUND)
-		return STORE_OK;
 	for (size_t i = 0; i < in->count; i++)
 		more[QUOTA_STORAGE] += in->messages[i].body.n;
-	if (r2 == KV_OK && bytes_equal(there.root, here.root)) {
-		more[QUOTA_MESSAGE]--;
-		more[QUOTA_STORAGE] -= old->size < more[QUOTA_STORAGE] ? old->size : more[QUOTA_STORAGE];
-	}
-	return quota_is_exceeded_by(&there, more) ? STORE_OVER_QUOTA : STORE_OK;
+	if (in->source == 0)
+		return check_quotas_between(turn, in->moved_from, in->target, more, more_within);
+	more_within[QUOTA_MESSAGE] = in->count - 1;
+	more_within[QUOTA_STORAGE] = more[QUOTA_STORAGE] > old->size ? more[QUOTA_STORAGE] - old->size : 0;
+	return check_quotas_between(turn, from->name, in->target, more, more_within);
 }
 
 /* Whether all can be done: nothing may fail once the first entry is made. */

@@ -7,6 +7,8 @@
 #include "names.h"
 #include "ops_mailbox.h"
 #include "quota.h"
+#include "store_core.h"
+#include "store_quotas.h"
 
 static enum store_result run_set_quota(struct store_turn *turn, struct intent *intent, struct arena *a,
                                        struct intent_answer *out)
@@ -48,42 +50,92 @@ static void subjects_of_set_quota(struct intent *in, const struct subject_sink *
 const struct intent_row intent_set_quota = { INTENT_GROWS,          cost_of_quota, run_set_quota, ROUTE_BY_SUBJECTS,
 	                                     subjects_of_set_quota, NULL,          NULL };
 
-enum store_result check_quota(struct store_turn *turn, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
+void store_use_quotas(struct store *s, const struct store_quotas *quotas)
 {
-	struct quota q;
-	enum kv_result r = index_quota_in_use(turn->txn, name, &q);
-
-	if (r == KV_NOT_FOUND)
-		return STORE_OK;
-	if (r != KV_OK)
-		return STORE_FAILED;
-	return quota_is_exceeded_by(&q, more) ? STORE_OVER_QUOTA : STORE_OK;
+	s->turn->quotas = quotas;
 }
 
-/* The length of the name of its root; 0: it has none. */
+/* Other partitions are read as they are committed. One that is being reopened is left out. */
+static enum kv_result root_on_server(struct store_turn *turn, struct bytes name, struct quota *q)
+{
+	struct kv_txn *txns[STORE_QUOTAS_MAX_PARTITIONS];
+	struct store *others[STORE_QUOTAS_MAX_PARTITIONS];
+	struct journal_pin pins[STORE_QUOTAS_MAX_PARTITIONS];
+	struct index_set set = { txns, 1 };
+	enum kv_result r;
+
+	txns[0] = turn->txn;
+	for (size_t i = 0; i < turn->quotas->count; i++) {
+		struct store *s = turn->quotas->partitions[i];
+		const size_t n = set.count;
+
+		if (s == turn->store || !store_enter_reader(s, &pins[n], NULL))
+			continue;
+		others[n] = s;
+		if ((txns[n] = kv_read(s->kv, NULL)) != NULL)
+			set.count++;
+		else
+			store_leave_reader(s, &pins[n]);
+	}
+	r = index_quota_in_use(&set, name, q);
+	for (size_t n = 1; n < set.count; n++) {
+		kv_end(&txns[n]);
+		store_leave_reader(others[n], &pins[n]);
+	}
+	return r;
+}
+
 static enum store_result root_of(struct store_turn *turn, struct bytes name, struct quota *q)
 {
-	enum kv_result r = index_quota_in_use(turn->txn, name, q);
+	const enum kv_result r = turn->quotas != NULL
+	                                 ? root_on_server(turn, name, q)
+	                                 : index_quota_in_use(&(struct index_set){ &turn->txn, 1 }, name, q);
 
 	if (r == KV_NOT_FOUND)
 		*q = (struct quota){ 0 };
 	return r == KV_OK || r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
 }
 
+enum store_result find_quotas(struct store_turn *turn, struct bytes name, struct quota quotas_r[QUOTA_SCOPES])
+{
+	const struct store_quotas *q = turn->quotas;
+
+	if (q == NULL || !q->domain(q->arg, name, &quotas_r[QUOTA_OF_DOMAIN]))
+		quotas_r[QUOTA_OF_DOMAIN] = (struct quota){ 0 };
+	return root_of(turn, name, &quotas_r[QUOTA_OF_ROOT]);
+}
+
+enum store_result check_quota(struct store_turn *turn, struct bytes name, const uint64_t more[QUOTA_RESOURCES])
+{
+	struct quota q;
+	const enum store_result result = root_of(turn, name, &q);
+
+	return result == STORE_OK && quota_is_exceeded_by(&q, more) ? STORE_OVER_QUOTA : result;
+}
+
+enum store_result check_quotas_between(struct store_turn *turn, struct bytes from, struct bytes to,
+                                       const uint64_t more[QUOTA_RESOURCES],
+                                       const uint64_t more_within[QUOTA_RESOURCES])
+{
+	struct quota old[QUOTA_SCOPES] = { 0 }, new[QUOTA_SCOPES];
+	enum store_result result = from.n == 0 ? STORE_OK : find_quotas(turn, from, old);
+
+	if (result == STORE_OK)
+		result = find_quotas(turn, to, new);
+	for (size_t i = 0; result == STORE_OK && i < QUOTA_SCOPES; i++) {
+		if (quota_is_exceeded_by(&new[i], bytes_equal(old[i].root, new[i].root) ? more_within : more))
+			result = STORE_OVER_QUOTA;
+	}
+	return result;
+}
+
 enum store_result check_quota_of_move(struct store_turn *turn, struct bytes from, struct bytes to, uint64_t bytes,
                                       uint64_t count, bool with_mailbox)
 {
-	uint64_t more[QUOTA_RESOURCES] = { bytes, count, with_mailbox };
-	struct quota old = { 0 }, new;
-	enum store_result result = from.n == 0 ? STORE_OK : root_of(turn, from, &old);
+	const uint64_t more[QUOTA_RESOURCES] = { bytes, count, with_mailbox };
+	const uint64_t more_within[QUOTA_RESOURCES] = { [QUOTA_MAILBOX] = with_mailbox };
 
-	if (result == STORE_OK)
-		result = root_of(turn, to, &new);
-	if (result != STORE_OK)
-		return result;
-	if (bytes_equal(old.root, new.root))
-		more[QUOTA_STORAGE] = more[QUOTA_MESSAGE] = 0;
-	return quota_is_exceeded_by(&new, more) ? STORE_OVER_QUOTA : STORE_OK;
+	return check_quotas_between(turn, from, to, more, more_within);
 }
 
 /* Whether a root of that name goes with one of the mailboxes. */
@@ -120,7 +172,7 @@ enum store_result check_quota_of_rename(struct store_turn *turn, const struct in
 	bool last_goes = false;
 	size_t count = 0;
 
-	if (!index_has_quotas(turn->txn))
+	if ((turn->quotas == NULL || turn->quotas->count == 1) && !index_has_quotas(turn->txn))
 		return STORE_OK;
 	list = arena_array(a, in->count, sizeof(*list));
 	for (size_t i = 0; i < in->count; i++) {

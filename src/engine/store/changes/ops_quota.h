@@ -6,6 +6,16 @@
 
 struct store_turn;
 
+/* The quotas that apply to a mailbox. One that does not exist has an empty root and no limits. */
+enum { QUOTA_OF_ROOT, QUOTA_OF_DOMAIN, QUOTA_SCOPES };
+/* Those of the mailbox NAME, which they borrow. OK or FAILED. */
+enum store_result find_quotas(struct store_turn *turn, struct bytes name, struct quota quotas_r[QUOTA_SCOPES]);
+/* Whether MORE fits the quotas of the mailbox TO. A quota that also applies to FROM, which may be empty, is checked
+ * against MORE_WITHIN instead. */
+enum store_result check_quotas_between(struct store_turn *turn, struct bytes from, struct bytes to,
+                                       const uint64_t more[QUOTA_RESOURCES],
+                                       const uint64_t more_within[QUOTA_RESOURCES]);
+
 /* Whether MORE messages' bytes, messages and mailboxes fit in the root of mailbox NAME. */
 enum store_result check_quota(struct store_turn *turn, struct bytes name, const uint64_t more[QUOTA_RESOURCES]);
 /* Whether COUNT messages, which come to BYTES, may go from mailbox FROM (empty: from nowhere) to TO, and where

@@ -9,6 +9,7 @@ struct store_turn {
 	struct store *store;
 	unsigned keywords_max; /* this and the next: as in struct store_options */
 	uint64_t expunge_delay;
+	const struct store_quotas *quotas; /* NULL: there is only this partition */
 
 	bool is_open;
 	struct kv_txn *txn;

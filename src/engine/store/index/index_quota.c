@@ -2,7 +2,9 @@
  *
  * What a root's counters are at any LSN is the sum over the mailboxes whose nearest root it is. They are kept up as the
  * mailboxes' records change (index_put_mailbox()), so that neither asking for them nor checking a limit walks anything.
- * Only where a root is made, and where one moves with its mailbox, the names below it are walked, once. */
+ * Only where a root is made, and where one moves with its mailbox, the names below it are walked, once.
+ *
+ * A root's counters cover its own partition. The few mailboxes that it has on others are added up on each request. */
 #include "index_quota.h"
 
 #include <string.h>
@@ -39,16 +41,6 @@ enum kv_result index_quota_of(struct kv_txn *t, struct bytes mailbox, struct quo
 		r = index_quota(t, mailbox, q_r);
 	} while (r == KV_NOT_FOUND && quota_above(&mailbox));
 	return r;
-}
-
-enum kv_result index_quota_in_use(struct kv_txn *t, struct bytes mailbox, struct quota *q_r)
-{
-	enum kv_result r = index_quota_of(t, mailbox, q_r);
-	mailbox_id_t inbox;
-
-	if (r == KV_OK && index_name(t, q_r->root, &inbox) == KV_OK)
-		q_r->used[QUOTA_STORAGE] += index_script_usage(t, inbox).bytes;
-	return kv_has_failed(t) ? KV_FAILED : r;
 }
 
 static enum kv_result put_root(struct kv_txn *t, const struct quota *q)
@@ -112,13 +104,36 @@ enum kv_result index_recount(struct kv_txn *t, mailbox_id_t id, const struct mai
 	return charge(t, m->name, by);
 }
 
-/* Add what mailbox NAME comes to, unless it has a root nearer than at ROOT_LENGTH. */
-static enum kv_result add_mailbox(struct kv_txn *t, struct bytes name, mailbox_id_t id, size_t root_length,
-                                  uint64_t sum[QUOTA_RESOURCES])
+/* The nearest root of MAILBOX in any partition, with the counters of *HOLDER_R alone. If several partitions have that
+ * root, the one with the mailbox of its name is chosen, because SETQUOTA changes that one. */
+static enum kv_result nearest_root(const struct index_set *set, struct bytes mailbox, struct quota *q_r,
+                                   struct kv_txn **holder_r)
+{
+	*holder_r = NULL;
+	for (size_t i = 0; i < set->count; i++) {
+		struct quota q;
+		mailbox_id_t id;
+		const enum kv_result r = index_quota_of(set->at[i], mailbox, &q);
+
+		if (r == KV_FAILED)
+			return r;
+		if (r == KV_OK && (*holder_r == NULL || q.root.n > q_r->root.n ||
+		                   (q.root.n == q_r->root.n && index_name(set->at[i], q.root, &id) == KV_OK))) {
+			*q_r = q;
+			*holder_r = set->at[i];
+		}
+	}
+	return *holder_r == NULL ? KV_NOT_FOUND : KV_OK;
+}
+
+/* Add the mailbox NAME of T, unless SET has a root for it that is longer than ROOT_LENGTH. */
+static enum kv_result add_mailbox(const struct index_set *set, struct kv_txn *t, struct bytes name, mailbox_id_t id,
+                                  size_t root_length, uint64_t sum[QUOTA_RESOURCES])
 {
 	struct mailbox m;
 	struct quota near;
-	enum kv_result r = index_quota_of(t, name, &near);
+	struct kv_txn *holder;
+	enum kv_result r = nearest_root(set, name, &near, &holder);
 
 	if (r == KV_FAILED || (r == KV_OK && near.root.n > root_length))
 		return r;
@@ -164,7 +179,8 @@ static void below_end(struct below *w)
 	buffer_fini(&w->prefix);
 }
 
-static enum kv_result sum_below(struct kv_txn *t, struct bytes root, uint64_t sum[QUOTA_RESOURCES])
+static enum kv_result sum_below(const struct index_set *set, struct kv_txn *t, struct bytes root,
+                                uint64_t sum[QUOTA_RESOURCES])
 {
 	struct below w = { 0 };
 	struct bytes name, value;
@@ -172,17 +188,60 @@ static enum kv_result sum_below(struct kv_txn *t, struct bytes root, uint64_t su
 	enum kv_result r = index_name(t, root, &id);
 
 	if (r == KV_OK)
-		r = add_mailbox(t, root, id, root.n, sum);
+		r = add_mailbox(set, t, root, id, root.n, sum);
 	if (r == KV_FAILED)
 		return r;
 	r = KV_OK;
 	while (r == KV_OK && below_next(t, &w, root, &name, &value)) {
 		struct cursor c = cursor_of(value);
 
-		r = cursor_u64le(&c, &id) ? add_mailbox(t, name, id, root.n, sum) : KV_FAILED;
+		r = cursor_u64le(&c, &id) ? add_mailbox(set, t, name, id, root.n, sum) : KV_FAILED;
 	}
 	below_end(&w);
 	return r == KV_OK && kv_has_failed(t) ? KV_FAILED : r;
+}
+
+/* Whether a partition other than HOLDER has a root below ROOT. HOLDER's counters do not allow for it. */
+static bool has_root_elsewhere(const struct index_set *set, const struct kv_txn *holder, struct bytes root)
+{
+	struct buffer prefix = { 0 };
+	bool has = false;
+
+	buffer_add(&prefix, root);
+	buffer_add_u8(&prefix, '.');
+	for (size_t i = 0; !has && i < set->count; i++) {
+		struct bytes key, value;
+		struct kv_cursor *c = set->at[i] == holder
+		                              ? NULL
+		                              : kv_seek(set->at[i], T_QUOTA, buffer_bytes(&prefix), &key, &value);
+
+		has = c != NULL && bytes_starts(key, buffer_bytes(&prefix));
+		kv_cursor_end(&c);
+	}
+	buffer_fini(&prefix);
+	return has;
+}
+
+enum kv_result index_quota_in_use(const struct index_set *set, struct bytes mailbox, struct quota *q_r)
+{
+	struct kv_txn *holder;
+	enum kv_result r = nearest_root(set, mailbox, q_r, &holder);
+	const bool recounts = r == KV_OK && set->count > 1 && has_root_elsewhere(set, holder, q_r->root);
+
+	if (recounts)
+		memset(q_r->used, 0, sizeof(q_r->used));
+	for (size_t i = 0; r == KV_OK && i < set->count; i++) {
+		struct kv_txn *t = set->at[i];
+		mailbox_id_t inbox;
+
+		if (t != holder || recounts)
+			r = sum_below(set, t, q_r->root, q_r->used);
+		if (index_name(t, q_r->root, &inbox) == KV_OK)
+			q_r->used[QUOTA_STORAGE] += index_script_usage(t, inbox).bytes;
+		if (kv_has_failed(t))
+			r = KV_FAILED;
+	}
+	return r;
 }
 
 enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct quota_limits *limits)
@@ -192,7 +251,7 @@ enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct
 
 	if (r == KV_NOT_FOUND) {
 		q = (struct quota){ .root = root };
-		r = sum_below(t, root, q.used);
+		r = sum_below(&(struct index_set){ &t, 1 }, t, root, q.used);
 		if (r == KV_OK)
 			r = index_quota_of(t, root, &above);
 		if (r == KV_OK) {

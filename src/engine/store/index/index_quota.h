@@ -8,9 +8,14 @@
  * MAILBOX are borrowed by q_r. */
 enum kv_result index_quota(struct kv_txn *t, struct bytes root, struct quota *q_r);
 enum kv_result index_quota_of(struct kv_txn *t, struct bytes mailbox, struct quota *q_r);
-/* The same as users see it and limits judge it: a root that is an INBOX has its scripts, too. The stored counters do
- * not, since attributes come and go in many ways. */
-enum kv_result index_quota_in_use(struct kv_txn *t, struct bytes mailbox, struct quota *q_r);
+/* A transaction for each partition of a server; lent. */
+struct index_set {
+	struct kv_txn *const *at;
+	size_t count;
+};
+/* The nearest root as users see it and limits judge it: it covers all partitions of SET, and a root that is an INBOX
+ * includes its scripts. The stored counters do not, since attributes change in many ways. */
+enum kv_result index_quota_in_use(const struct index_set *set, struct bytes mailbox, struct quota *q_r);
 /* Give ROOT these limits, and make it where it does not exist. */
 enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct quota_limits *limits);
 /* The mailbox FROM is TO now: a root of its name goes with it, unless there is one already. */

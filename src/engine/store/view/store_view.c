@@ -184,19 +184,19 @@ enum store_result store_view_operation(struct store_view *v, const struct operat
 
 enum store_result store_view_quota(struct store_view *v, struct bytes root, struct quota *q_r, struct fault *why)
 {
-	enum kv_result r;
+	const enum store_result r = store_view_quota_of(v, root, q_r, why);
 
-	if (v->next != NULL)
-		v = view_numbered(v, store_view_partition_near(v, root));
-	r = index_quota(v->txn, root, q_r);
-	return result(v, r == KV_OK ? index_quota_in_use(v->txn, root, q_r) : r, why);
+	return r == STORE_OK && q_r->root.n != root.n ? STORE_NO_MAILBOX : r;
 }
 
 enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox, struct quota *q_r, struct fault *why)
 {
-	if (v->next != NULL)
-		v = view_numbered(v, store_view_partition_near(v, mailbox));
-	return result(v, index_quota_in_use(v->txn, mailbox, q_r), why);
+	struct kv_txn *txns[PARTITIONS_MAX];
+	struct index_set set = { txns, 0 };
+
+	for (const struct store_view *part = v; part != NULL; part = part->next)
+		txns[set.count++] = part->txn;
+	return result(v, index_quota_in_use(&set, mailbox, q_r), why);
 }
 
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r)

@@ -12,6 +12,7 @@
 #include "catch_up.h"
 #include "config_advice.h"
 #include "crash.h"
+#include "domains.h"
 #include "ending.h"
 #include "event_queue.h"
 #include "holds.h"
@@ -65,6 +66,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
 	catch_up_note_commit(b->catch_up, partition, changes);
+	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
@@ -76,6 +78,7 @@ static void on_replaced(void *arg, size_t partition)
 	struct backend *b = arg;
 
 	catch_up_note_commit(b->catch_up, partition, NULL);
+	domains_replaced(b->domains);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_replaced(b->mail.indexers[partition]);
 }
@@ -374,6 +377,9 @@ static bool begin(void *arg, struct fault *why)
 		b->partitions[i].conversion = type_conversion_new(b, i);
 	}
 	b->witness = witness_start(b->cfg);
+	b->domains = domains_new(b, why);
+	if (b->domains == NULL)
+		return false;
 	b->outbox = outbox_new(b, why);
 	b->event_queue = event_queue_new(b);
 	return b->outbox != NULL && (b->script_watch = script_watch_new(b, why)) != NULL && start_member(b, why);
@@ -476,6 +482,7 @@ static void end(void *arg)
 	script_watch_join(b->script_watch);
 	event_queue_join(b->event_queue);
 	outbox_join(b->outbox);
+	domains_join(b->domains);
 }
 
 /* False with WHY: a store has failed. */
@@ -495,6 +502,7 @@ static bool close_disk(void *arg, struct fault *why)
 	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);
 	lists_free(&b->lists);
+	domains_free(&b->domains);
 	move_source_free(&b->move_source);
 	salvage_forwards_free(&b->salvage_forwards);
 	move_gate_free(&b->move_gate);

@@ -21,6 +21,7 @@
 
 struct backend;
 struct catch_up;
+struct domains;
 struct event_queue;
 struct holds;
 struct lists;
@@ -91,6 +92,7 @@ struct backend {
 	struct catch_up *catch_up;
 	struct holds *holds;
 	struct lists *lists;
+	struct domains *domains;
 	struct outbox *outbox;
 	struct salvage_forwards *salvage_forwards;
 	struct provisioner *provisioner;

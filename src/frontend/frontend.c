@@ -11,6 +11,7 @@
 #include "capabilities.h"
 #include "clock.h"
 #include "config_advice.h"
+#include "domain.h"
 #include "fe_imap.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
@@ -166,6 +167,19 @@ static void end_user(void *arg)
 	free(e);
 }
 
+/* Any thread, until the loops stop. */
+static void end_sessions_of(void *arg, struct bytes user)
+{
+	struct frontend *fe = arg;
+
+	for (size_t i = 0; i < fe->loops.count; i++) {
+		struct user_end *e = must_alloc(sizeof(*e));
+
+		*e = (struct user_end){ &fe->shards[i], bytes_to_str(user) };
+		loop_post(fe->loops.at[i], end_user, e);
+	}
+}
+
 /* Who is logged in under a name that is nobody's any more would go on with nothing. */
 static void on_user_leaves(void *arg, struct bytes root)
 {
@@ -174,12 +188,8 @@ static void on_user_leaves(void *arg, struct bytes root)
 	struct buffer user = { 0 };
 
 	(void)names_owner(&names, root, &user);
-	for (size_t i = 0; i < fe->loops.count && !fe->is_stopping; i++) {
-		struct user_end *e = must_alloc(sizeof(*e));
-
-		*e = (struct user_end){ &fe->shards[i], bytes_to_str(buffer_bytes(&user)) };
-		loop_post(fe->loops.at[i], end_user, e);
-	}
+	if (!fe->is_stopping)
+		end_sessions_of(fe, buffer_bytes(&user));
 	buffer_fini(&user);
 }
 
@@ -295,6 +305,7 @@ static bool begin(void *arg, struct fault *why)
 	if (fe->locations == NULL)
 		return false;
 	capabilities_recall(fe->capabilities);
+	fe->domain_watch = domain_watch_admins(end_sessions_of, fe);
 	frontend_names_init(fe);
 	fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
@@ -388,6 +399,7 @@ static bool close_all(void *arg, struct fault *why)
 	sources_close();
 	capabilities_free(&fe->capabilities);
 	account_placer_free(&fe->placer);
+	domain_watch_free(&fe->domain_watch);
 	locations_free(&fe->locations);
 	for (size_t i = 0; i < fe->loops.count; i++)
 		map_fini(&fe->shards[i].imap_sessions);

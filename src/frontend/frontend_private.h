@@ -57,6 +57,7 @@ struct frontend {
 	struct names_source mailbox_names; /* the list's */
 	struct capabilities *capabilities;
 	struct reach *reach;
+	struct domain_watch *domain_watch;
 	struct list probes; /* probe.c */
 	bool is_stopping;
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */

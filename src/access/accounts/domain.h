@@ -32,8 +32,9 @@ bool domain_has_admin(struct registry_txn *t, const struct config *config, struc
 bool domain_is_admin(const struct config *config, struct bytes user);
 /* names_allow_domain_admin(), which also accepts the administrators in the registry. */
 void domain_allow_admin(struct names *n);
-/* Whether AUTHCID is such an administrator, and AUTHZID is a user of the same domain without special rights. */
-bool domain_admin_may_act_as(const struct config *config, struct bytes authcid, struct bytes authzid);
+/* Whether ROOT, a quota root that N's user has sent, is "@DOMAIN". It is so only for administrators, of any domain. If
+ * so, append the normalized domain. */
+bool domain_of_quota_root(const struct names *n, struct bytes root, struct buffer *domain_r);
 
 /* Calls FN on the registry's thread with each user who becomes an administrator or ceases to be one. Free the result
  * after registry_stop(); NULL is allowed. */

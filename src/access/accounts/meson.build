@@ -6,6 +6,8 @@ layer_sources += files(
   'alias_edit.c',
   'change.c',
   'domain.c',
+  'domain_admin.c',
+  'domain_usage.c',
   'drained.c',
   'group.c',
   'missing.c',

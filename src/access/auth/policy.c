@@ -146,15 +146,14 @@ bool auth_only_delivers(const struct config *c, struct bytes name)
 	return user_name_is_listed(c, "lmtp_admins", name) && !auth_is_any_admin(c, name) && !auth_is_daemon(c, name);
 }
 
+bool auth_is_plain_user_of_domain(const struct config *c, struct bytes admin, struct bytes user)
+{
+	return !has_special_rights(c, user) && bytes_equal_nocase(user_name_domain(c, admin), user_name_domain(c, user));
+}
+
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid)
 {
 	if (user_name_same(c, authcid, authzid) || auth_is_proxy(c, authcid) || auth_is_admin(c, authcid))
 		return true;
-	return auth_is_any_admin(c, authcid) && !has_special_rights(c, authzid) &&
-	       bytes_equal_nocase(user_name_domain(c, authcid), user_name_domain(c, authzid));
-}
-
-bool auth_is_himself(const struct config *c, struct bytes authcid, struct bytes authzid)
-{
-	return user_name_same(c, authcid, authzid) || !auth_is_any_admin(c, authcid);
+	return auth_is_any_admin(c, authcid) && auth_is_plain_user_of_domain(c, authcid, authzid);
 }

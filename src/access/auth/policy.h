@@ -46,11 +46,11 @@ bool auth_is_listed_in_other_form(const struct config *c, struct bytes name);
 bool auth_may_deliver(const struct config *c, struct bytes name);
 /* Whether NAME may do nothing else: one of `lmtp_admins`, and neither an administrator nor a daemon. */
 bool auth_only_delivers(const struct config *c, struct bytes name);
+/* Whether USER is in the domain of ADMIN, and in no list of accounts with special rights. */
+bool auth_is_plain_user_of_domain(const struct config *c, struct bytes admin, struct bytes user);
 /* Whether AUTHCID, having authenticated, may act as AUTHZID (RFC 4422 section 3.4.1): as itself; as anybody if it is
  * one of `proxyservers` or administers the cluster; as a user of its domain without special rights if it administers
  * that domain. */
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid);
-/* Whether it is AUTHZID himself then, or a proxy that brings him, and not an administrator who acts for him. */
-bool auth_is_himself(const struct config *c, struct bytes authcid, struct bytes authzid);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "clock.h"
 #include "log.h"
+#include "login_admins.h"
 #include "login_canonical.h"
 #include "login_cluster.h"
 #include "login_limits.h"
@@ -47,12 +48,11 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 
 	if (l->class->takes_any_authzid)
 		return true;
-	if (!auth_may_act_as(cfg, authcid, authzid))
+	if (!login_may_act_as(cfg, authcid, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as %.*s", BYTES_FMT(authzid));
 	/* A backend has to believe its frontends, which have looked at the administrator's own password. Who speaks for
 	 * users elsewhere, such as webmail, is no administrator. */
-	if (l->class->daemons == LOGIN_NO_DAEMONS && auth_is_any_admin(cfg, authzid) && !auth_is_admin(cfg, authcid) &&
-	    !user_name_same(cfg, authcid, authzid))
+	if (l->class->daemons == LOGIN_NO_DAEMONS && !user_name_same(cfg, authcid, authzid) && !auth_is_admin(cfg, authcid) && login_is_any_admin(cfg, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as the administrator %.*s", BYTES_FMT(authzid));
 	if (!l->class->has_mailboxes)
 		return true;

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "login_admins.h"
 #include "login_cluster.h"
 #include "login_private.h"
 #include "names.h"
@@ -189,7 +190,7 @@ static enum canonical_result replace_names(struct login *l, struct buffer *authc
 	    (l->class->daemons != LOGIN_NO_DAEMONS && auth_is_daemon(c, buffer_bytes(authcid))))
 		return CANONICAL_DONE;
 	result = resolve_name(l, buffer_bytes(authzid),
-	                      auth_is_any_admin(c, buffer_bytes(authcid)) ? NAME_OF_ANYBODY : NAME_PROVEN, &name, why);
+	                      login_is_any_admin(c, buffer_bytes(authcid)) ? NAME_OF_ANYBODY : NAME_PROVEN, &name, why);
 	replace_name(l, authzid, &name);
 	buffer_fini(&name);
 	return result;

@@ -1,6 +1,7 @@
 layer_sources += files(
   'login.c',
   'login_accept.c',
+  'login_admins.c',
   'login_cache.c',
   'login_canonical.c',
   'login_check.c',

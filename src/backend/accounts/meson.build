@@ -4,6 +4,8 @@ layer_sources += files(
   'change_step.c',
   'change_survey.c',
   'change_verdict.c',
+  'domain_count.c',
+  'domains.c',
   'holds.c',
   'inbox_audit.c',
   'intent_batch.c',

@@ -1,6 +1,7 @@
 /* quota_answer.c - a root's figures as the QUOTA response, and as a warning. */
 #include "quota_answer.h"
 
+#include "domains.h"
 #include "imap_writer.h"
 #include "mail_quota.h"
 #include "quota.h"
@@ -33,6 +34,10 @@ void quota_answer_warn(struct session *s, struct store_view *v, const struct mai
 	struct fault why;
 	double percent;
 
+	if (domains_quota_of(s->backend->domains, m->name, &q) && quota_is_over(&q)) {
+		buffer_add_str(to, "* NO [OVERQUOTA] Domain is over quota\r\n");
+		return;
+	}
 	if (store_view_quota_of(v, m->name, &q, &why) != STORE_OK)
 		return;
 	if (quota_is_over(&q)) {

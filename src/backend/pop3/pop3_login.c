@@ -3,6 +3,7 @@
 #include "acl.h"
 #include "last_login.h"
 #include "log.h"
+#include "login_admins.h"
 #include "move_gate.h"
 #include "names.h"
 #include "policy.h"
@@ -115,7 +116,7 @@ void pop3_logged_in(struct line_session *line)
 	log_event(LOG_DEBUG, "pop3.login.accepted", LOG_U64("conn", s->client.id), LOG_STR("user", line->identity.user),
 	          LOG_STR("authcid", line->identity.authcid), LOG_STR("peer", conn_peer(line->conn)));
 	if (!line->identity.is_proxy &&
-	    auth_is_himself(b->cfg, bytes_of(line->identity.authcid), bytes_of(line->identity.user)))
+	    login_is_own(b->cfg, bytes_of(line->identity.authcid), bytes_of(line->identity.user)))
 		last_login_note(b, bytes_of(line->identity.user));
 	pop3_enter(s, POP3_TRANSACTION);
 	conn_set_timeout(line->conn, config_number(b->cfg, "pop3_timeout_s") * 1000);

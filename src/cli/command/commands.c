@@ -45,6 +45,14 @@ extern const struct cli_command
 	roost_alias, roost_alias_add, roost_alias_remove, roost_alias_delete, roost_alias_list, roost_alias_show;
 static const struct cli_command *const address_commands[] = {
 	&roost_alias, &roost_alias_add, &roost_alias_remove, &roost_alias_delete, &roost_alias_list, &roost_alias_show,
+};
+
+extern const struct cli_command
+	roost_domain, roost_domain_create, roost_domain_set, roost_domain_delete, roost_domain_list, roost_domain_show,
+	roost_quota, roost_quota_show, roost_quota_set, roost_quota_remove, roost_quota_list;
+static const struct cli_command *const domain_commands[] = {
+	&roost_domain, &roost_domain_create, &roost_domain_set, &roost_domain_delete, &roost_domain_list,
+	&roost_domain_show, &roost_quota, &roost_quota_show, &roost_quota_set, &roost_quota_remove, &roost_quota_list,
 	NULL
 };
 
@@ -110,6 +118,14 @@ static const struct {
 	{ "Share folders", sharing_commands },
 	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
 	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
+	{ "Get started", start_commands },
+	{ "Monitor the cluster", monitor_commands },
+	{ "Manage users", user_commands },
+	{ "Manage domains and quotas", domain_commands },
+	{ "Back up and restore", backup_commands },
+	{ "Migrate from and to other mail servers", migration_commands },
+	{ "Manage servers", server_commands },
+	{ "Check and repair a member", repair_commands },
 	{ "Run the daemons", daemon_commands },
 };
 

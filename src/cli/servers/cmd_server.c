@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "cluster.h"
 #include "command.h"
+#include "domain_edit.h"
 #include "site_naming.h"
 #include "location.h"
 
@@ -82,7 +83,8 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
 		return false;
 	/* What it has yet to tell is not waited for. */
-	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why))
+	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why) ||
+	    !domains_forget_server(a->config, m->server, why))
 		return false;
 	site_naming_forget_server(a->config, m->server);
 	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);

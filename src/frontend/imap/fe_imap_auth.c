@@ -1,11 +1,13 @@
 /* fe_imap_auth.c - who the client is, and what it is offered: CAPABILITY, logins, UNAUTHENTICATE. */
 #include <stdlib.h>
 
+#include "domain.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
 #include "log.h"
+#include "login_admins.h"
 #include "policy.h"
 #include "managesieve_front.h"
 #include "words.h"
@@ -70,14 +72,14 @@ void fe_auth_fini(struct fe_imap *s)
 static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 {
 	struct frontend *fe = fe_imap_frontend(s);
-	bool is_himself = auth_is_himself(fe->config, bytes_of(s->auth.identity.authcid), user);
+	bool is_himself = login_is_own(fe->config, bytes_of(s->auth.identity.authcid), user);
 	struct buffer out = { 0 };
 
 	s->user = bytes_to_str(user);
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);
-	names_allow_domain_admin(&s->names);
+	domain_allow_admin(&s->names);
 	s->auth.own_until_ms = is_himself ? loop_now_ms(s->base.shard->loop) + OWN_LOGIN_MS : 0;
 	(void)atomic_fetch_add(&fe->logins, 1);
 	conn_set_timeout(s->conn, config_number(fe->config, "imap_idle_timeout_s") * 1000);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "domain.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
@@ -312,6 +313,20 @@ static bool find_below(struct fe_imap *s, struct bytes internal, char server_r[L
 	return server_r[0] != '\0';
 }
 
+/* Every server knows a domain's quota. One with users of the domain can also create its record. */
+static bool find_domain_server(struct fe_imap *s, char server_r[LOCATIONS_SERVER_MAX])
+{
+	struct buffer name = { 0 };
+	bool is_found = domain_of_quota_root(&s->names, s->cmd.c.mailbox, &name);
+
+	buffer_add_str(&name, "!user");
+	is_found = is_found && ((find_below(s, buffer_bytes(&name), server_r) &&
+	                         locations_is_worth_trying(fe_imap_locations(s), server_r)) ||
+	                        locations_any_server(fe_imap_locations(s), buffer_bytes(&name), server_r));
+	buffer_fini(&name);
+	return is_found;
+}
+
 /* A root is with the mailbox of its name, or with what is below; each server counts what it has itself. GETQUOTAROOT of
  * a mailbox that is not there is of one that would be made: what the user may not know of is as good as missing. */
 enum fe_step fe_to_quota_root(struct fe_imap *s)
@@ -323,6 +338,8 @@ enum fe_step fe_to_quota_root(struct fe_imap *s)
 	struct bytes above;
 	struct found f;
 
+	if (!is_mailbox && find_domain_server(s, server))
+		return fe_imap_choose(s, server);
 	if (!find(s, s->cmd.c.mailbox, &f, &step))
 		return step;
 	is_admin = names_administers(&s->names, f.internal);

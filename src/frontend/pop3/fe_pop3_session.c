@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "fe_pop3.h"
 #include "log.h"
+#include "login_admins.h"
 #include "peer_link.h"
 #include "names.h"
 #include "policy.h"
@@ -231,7 +232,7 @@ static void logged_in(struct line_session *line)
 	struct frontend *fe = fe_pop3_frontend(s);
 
 	(void)atomic_fetch_add(&fe->logins, 1);
-	s->is_own_login = auth_is_himself(fe->config, bytes_of(line->identity.authcid), bytes_of(line->identity.user));
+	s->is_own_login = login_is_own(fe->config, bytes_of(line->identity.authcid), bytes_of(line->identity.user));
 	s->user = line->identity.user;
 	line->identity.user = NULL;
 	if (!locations_is_ready(fe->locations)) {

@@ -4,6 +4,7 @@
 #include "autocreate.h"
 #include "dispatch.h"
 #include "last_login.h"
+#include "login_admins.h"
 #include "long_name.h"
 #include "policy.h"
 
@@ -16,7 +17,7 @@ static void note_login(const struct session *s)
 	struct backend *b = s->backend;
 
 	if (id->is_proxy ? (s->features & IMAP_F_LOGIN) != 0
-	                 : auth_is_himself(b->cfg, bytes_of(id->authcid), bytes_of(id->user)))
+	                 : login_is_own(b->cfg, bytes_of(id->authcid), bytes_of(id->user)))
 		last_login_note(b, bytes_of(id->user));
 }
 

@@ -1,9 +1,13 @@
 /* GETQUOTA, GETQUOTAROOT, SETQUOTA (RFC 9208). */
 #include "answer.h"
 #include "dispatch.h"
+#include "domain.h"
+#include "domains.h"
 #include "imap_writer.h"
 #include "log.h"
+#include "mail_domain_quota.h"
 #include "mail_quota.h"
+#include "quota.h"
 #include "quota_answer.h"
 
 /* Send the QUOTA response of ROOT, and set the tagged answer. */
@@ -25,10 +29,43 @@ static enum cmd_step send_quota(struct session *s, struct command *cmd, struct b
 	return answer_error(s, cmd, &e);
 }
 
+/* The domain that the command's root stands for, in its arena. Empty if it is an ordinary root. */
+static struct bytes domain_of_command(struct session *s, struct command *cmd)
+{
+	struct buffer domain = { 0 };
+	struct bytes copy = BYTES_NONE;
+
+	if (domain_of_quota_root(&s->user.names, cmd->c.mailbox, &domain))
+		copy = arena_copy(&cmd->arena, buffer_bytes(&domain));
+	buffer_fini(&domain);
+	return copy;
+}
+
+static enum cmd_step send_domain_quota(struct session *s, struct command *cmd, struct bytes domain)
+{
+	struct buffer line = { 0 };
+	struct mail_error e;
+	struct quota q;
+
+	if (!mail_domain_quota_may_get(&s->user, domain, &e))
+		return answer_error(s, cmd, &e);
+	buffer_addf(&line, "* QUOTA @%.*s (", BYTES_FMT(domain));
+	if (domains_quota(s->backend->domains, domain, &q))
+		buffer_addf(&line, "STORAGE %llu %llu", (unsigned long long)quota_used(&q, QUOTA_STORAGE),
+		            (unsigned long long)q.limits.limit[QUOTA_STORAGE]);
+	buffer_add_str(&line, ")\r\n");
+	session_write(s, buffer_bytes(&line));
+	buffer_fini(&line);
+	return answer_ok(cmd, "done");
+}
+
 enum cmd_step cmd_getquota(struct session *s, struct command *cmd)
 {
+	const struct bytes domain = domain_of_command(s, cmd);
 	struct bytes root;
 
+	if (domain.n > 0)
+		return send_domain_quota(s, cmd, domain);
 	return session_name(s, cmd, cmd->c.mailbox, &root) ? send_quota(s, cmd, root) : CMD_DONE;
 }
 
@@ -113,12 +150,42 @@ static bool take_settings(const struct imap_command *c, struct quota_limits *l)
 	return true;
 }
 
+static void domain_quota_was_set(struct client *c, const struct mail_result *r)
+{
+	struct session *s = (struct session *)c;
+	struct quota_limits limits = { 0 };
+
+	if (r->error.code != MAIL_OK) {
+		answer_change(c, r);
+		return;
+	}
+	(void)take_settings(&s->cmd->c, &limits);
+	log_event(LOG_INFO, "imap.quota.set", LOG_U64("conn", c->id), LOG_STR("user", s->identity.user),
+	          LOG_BYTES("root", s->cmd->c.mailbox), limit_field("max_kb", &limits, QUOTA_STORAGE));
+	session_resume(s, s->state == SESSION_ENDING ? CMD_DONE
+	                                             : send_domain_quota(s, s->cmd, domain_of_command(s, s->cmd)));
+}
+
+static enum cmd_step set_domain_quota(struct session *s, struct command *cmd, struct bytes domain)
+{
+	struct quota_limits l = { 0 };
+
+	if (!take_settings(&cmd->c, &l) || l.is_limited[QUOTA_MESSAGE] || l.is_limited[QUOTA_MAILBOX])
+		return answer_no(cmd, "CANNOT", "only STORAGE can be limited for a domain");
+	mail_domain_quota_set(&s->user, domain, l.is_limited[QUOTA_STORAGE] ? &l.limit[QUOTA_STORAGE] : NULL,
+	                      domain_quota_was_set);
+	return CMD_WANT_COMMIT;
+}
+
 enum cmd_step cmd_setquota(struct session *s, struct command *cmd)
 {
+	const struct bytes domain = domain_of_command(s, cmd);
 	struct quota_limits limits = { 0 };
 	struct bytes root;
 	struct mail_error e;
 
+	if (domain.n > 0)
+		return set_domain_quota(s, cmd, domain);
 	if (!session_name(s, cmd, cmd->c.mailbox, &root))
 		return CMD_DONE;
 	if (!mail_quota_may_set(&s->user, root, &e))

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "answer.h"
+#include "domain.h"
 #include "selected.h"
 #include "clock.h"
 #include "dispatch.h"
@@ -341,7 +342,7 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 		reader = (struct url_reader){ .user = mail_user_of(s->user.server, NULL, name_of_user(b, cmd, u.user),
 			                                           auth_is_admin(b->cfg, u.user)),
 			                      .budget = (size_t)b->limits->max_message };
-		names_allow_domain_admin(&reader.user.names);
+		domain_allow_admin(&reader.user.names);
 		reader.user.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
 			return false;

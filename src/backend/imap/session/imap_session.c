@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "domain.h"
 #include "log.h"
 #include "managesieve_front.h"
 #include "notify.h"
@@ -174,7 +175,7 @@ void session_logged_in(struct session *s)
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->user = mail_user_of(&b->mail, &s->client, bytes_of(s->identity.user), s->identity.is_admin);
 	s->user.is_operator = is_by_operator(b->cfg, &s->identity);
-	names_allow_domain_admin(&s->user.names);
+	domain_allow_admin(&s->user.names);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);

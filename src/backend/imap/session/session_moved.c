@@ -1,6 +1,7 @@
 /* session_moved.c - commands that name a mailbox which has moved to another server. They are answered as by a former
  * master, so that a frontend whose list is behind sends them there and does not pass on an incomplete result. */
 #include "holds.h"
+#include "domain.h"
 #include "imap_url.h"
 #include "move_gate.h"
 #include "policy.h"
@@ -53,7 +54,7 @@ static bool has_url_moved(struct session *s, const struct command *cmd, struct b
 		if (cmd->c.verb == IMAP_URLFETCH && u.access != URL_ACCESS_NONE && u.user.p != NULL) {
 			names_stored_user(&s->user.names, u.user, &owner);
 			names = mail_names(&b->mail, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
-			names_allow_domain_admin(&names);
+			domain_allow_admin(&names);
 		}
 		names.is_utf8 = true;
 		has = has_name_moved(s, &names, u.mailbox) || holds_user(b, names.user);

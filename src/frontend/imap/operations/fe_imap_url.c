@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "domain.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
@@ -87,7 +88,7 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 
 	names_stored_user(&n, user, &name);
 	n.user = arena_copy(&s->cmd.arena, buffer_bytes(&name));
-	names_allow_domain_admin(&n);
+	domain_allow_admin(&n);
 	buffer_fini(&name);
 	return n;
 }

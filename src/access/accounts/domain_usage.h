@@ -1,0 +1,30 @@
+/* domain_usage.h - a domain's quota, and the usage that the servers publish for it. DOMAIN is a normalized name. */
+#ifndef ROOST_ACCOUNTS_DOMAIN_USAGE_H
+#define ROOST_ACCOUNTS_DOMAIN_USAGE_H
+
+#include "domain.h"
+
+#define USAGE_RECORDS "usage/" /* by DOMAIN/SERVER, in lower case: { "bytes": number } */
+
+struct domain_usage {
+	bool is_limited;
+	uint64_t limit_kb;
+	uint64_t here, elsewhere; /* bytes on the given server, and on all others */
+	size_t servers;           /* that have published a figure */
+};
+
+/* With an empty SERVER all usage is ELSEWHERE. */
+struct domain_usage domain_usage_read(struct registry_txn *t, struct bytes domain, struct bytes server);
+/* The domain in the NAME of a usage record. */
+struct bytes domain_usage_domain(struct bytes name);
+
+/* These are for updates. */
+
+/* LIMIT_KB is NULL for no limit. The domain exists. */
+void domain_set_quota(struct registry_txn *t, struct bytes domain, const uint64_t *limit_kb);
+/* 0 removes the record. */
+void domain_usage_write(struct registry_txn *t, struct bytes domain, struct bytes server, uint64_t bytes);
+/* Remove as many of SERVER's records as one update can. Returns whether there may be more. */
+bool domain_usage_forget(struct registry_txn *t, struct bytes server);
+
+#endif

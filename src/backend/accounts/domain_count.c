@@ -1,0 +1,252 @@
+/* domain_count.c - remembers what each mailbox has contributed, so that a change adds only the difference. */
+#include "domain_count.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "domain.h"
+#include "map.h"
+#include "names.h"
+#include "sieve_records.h"
+#include "store_view.h"
+
+#define SCAN_STEP 1000
+/* Mailbox ids are mostly consecutive, so blocks need far less memory than a key for each. */
+#define BLOCK_SIZE 64
+#define COUNTED_CHANGES (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME)
+
+struct domain_total {
+	uint64_t bytes, inboxes;
+};
+
+struct counted_mailbox {
+	struct domain_total *domain; /* NULL: it does not count */
+	uint64_t bytes : 62, is_inbox : 1, is_known : 1;
+};
+
+struct domain_count {
+	const struct config *config;
+	struct store_set *stores;
+	atomic_bool has_begun;
+
+	pthread_mutex_t lock;
+	struct map blocks;      /* of struct counted_mailbox, by tagged id / BLOCK_SIZE */
+	struct map totals;      /* struct domain_total, by domain */
+	struct map new_domains; /* some of TOTALS */
+	uint64_t resets;
+	bool is_complete;
+
+	/* The scan's. */
+	uint64_t scan_resets;
+	struct buffer scan_from;
+};
+
+struct domain_count *domain_count_new(const struct config *config, struct store_set *stores)
+{
+	struct domain_count *c = must_calloc(1, sizeof(*c));
+
+	c->config = config;
+	c->stores = stores;
+	(void)pthread_mutex_init(&c->lock, NULL);
+	return c;
+}
+
+static void free_values(struct map *m)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(m, &it, &key, &value))
+		free(value);
+	map_fini(m);
+}
+
+void domain_count_reset(struct domain_count *c)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	free_values(&c->blocks);
+	free_values(&c->totals);
+	map_fini(&c->new_domains);
+	c->resets++;
+	c->is_complete = false;
+	(void)pthread_mutex_unlock(&c->lock);
+}
+
+void domain_count_free(struct domain_count **c)
+{
+	if (*c == NULL)
+		return;
+	domain_count_reset(*c);
+	buffer_fini(&(*c)->scan_from);
+	(void)pthread_mutex_destroy(&(*c)->lock);
+	free(*c);
+	*c = NULL;
+}
+
+bool domain_of_mailbox(const struct config *config, struct bytes name, struct buffer *to)
+{
+	const size_t end = bytes_find(name, '!');
+
+	if (names_is_deleted(name, NULL, NULL) || names_is_moving(name))
+		return false;
+	return domain_normalize(end < name.n ? bytes_sub(name, 0, end) : domain_of_user(config, BYTES_NONE), to, NULL);
+}
+
+static struct counted_mailbox *mailbox_slot(struct domain_count *c, mailbox_id_t id)
+{
+	struct counted_mailbox *block = map_get_u64(&c->blocks, id / BLOCK_SIZE);
+
+	if (block == NULL) {
+		block = must_calloc(BLOCK_SIZE, sizeof(*block));
+		(void)map_put_u64(&c->blocks, id / BLOCK_SIZE, block);
+	}
+	return &block[id % BLOCK_SIZE];
+}
+
+/* DOMAIN is empty if M does not count. */
+static void replace_share(struct domain_count *c, struct counted_mailbox *slot, struct bytes domain,
+                          const struct mailbox *m)
+{
+	const struct counted_mailbox old = *slot;
+
+	if (old.domain != NULL) {
+		old.domain->bytes -= old.bytes;
+		old.domain->inboxes -= old.is_inbox;
+	}
+	*slot = (struct counted_mailbox){ .is_known = true };
+	if (domain.n == 0)
+		return;
+	slot->domain = map_get(&c->totals, domain);
+	if (slot->domain == NULL) {
+		slot->domain = must_calloc(1, sizeof(*slot->domain));
+		(void)map_put(&c->totals, domain, slot->domain);
+	}
+	slot->bytes = m->bytes & (UINT64_MAX >> 2);
+	slot->is_inbox = names_is_user_root(m->name);
+	slot->domain->bytes += slot->bytes;
+	slot->domain->inboxes += slot->is_inbox;
+	if (slot->is_inbox && (!old.is_inbox || old.domain != slot->domain))
+		(void)map_put(&c->new_domains, domain, slot->domain);
+}
+
+/* The scan's view may be older than a commit or a reset, so it never overrides them. */
+static void count_mailbox(struct domain_count *c, struct store_view *v, mailbox_id_t id, bool is_scan)
+{
+	struct buffer domain = { 0 };
+	struct counted_mailbox *slot;
+	struct mailbox m;
+
+	if (store_view_mailbox_by_id(v, is_scan ? id : untagged(id), &m, NULL) == STORE_OK &&
+	    !bytes_equal_str(m.name, OUTBOX_NAME))
+		(void)domain_of_mailbox(c->config, m.name, &domain);
+	(void)pthread_mutex_lock(&c->lock);
+	slot = mailbox_slot(c, id);
+	if (!is_scan || (!slot->is_known && c->scan_resets == c->resets))
+		replace_share(c, slot, buffer_bytes(&domain), &m);
+	(void)pthread_mutex_unlock(&c->lock);
+	buffer_fini(&domain);
+}
+
+void domain_count_changed(struct domain_count *c, size_t partition, const struct store_changes *changes)
+{
+	struct store_view *v;
+
+	if (changes->n == 0 || !atomic_load(&c->has_begun))
+		return;
+	v = store_view_open(c->stores->stores[partition], NULL);
+	if (v == NULL) {
+		domain_count_reset(c);
+		return;
+	}
+	for (size_t i = 0; i < changes->n; i++) {
+		if ((changes->of[i].what & COUNTED_CHANGES) != 0)
+			count_mailbox(c, v, tagged(partition, changes->of[i].mailbox), false);
+	}
+	store_view_close(&v);
+}
+
+/* False: the scan is complete. */
+static bool begin_step(struct domain_count *c)
+{
+	bool is_complete;
+
+	atomic_store(&c->has_begun, true);
+	(void)pthread_mutex_lock(&c->lock);
+	if (c->scan_resets != c->resets)
+		buffer_clear(&c->scan_from);
+	c->scan_resets = c->resets;
+	is_complete = c->is_complete;
+	(void)pthread_mutex_unlock(&c->lock);
+	return !is_complete;
+}
+
+bool domain_count_scan(struct domain_count *c)
+{
+	struct store_view *v = begin_step(c) ? store_set_view(c->stores, NULL) : NULL;
+	struct bytes name = BYTES_NONE;
+	struct view_names it;
+	size_t count = 0;
+	mailbox_id_t id;
+
+	if (v == NULL)
+		return false;
+	store_view_names_from(v, BYTES_NONE, buffer_bytes(&c->scan_from), &it);
+	for (; count < SCAN_STEP && view_names_next(&it, &name, &id); count++)
+		count_mailbox(c, v, id, true);
+	view_names_end(&it);
+	if (count == SCAN_STEP) {
+		buffer_clear(&c->scan_from);
+		buffer_add(&c->scan_from, name);
+	} else if (it.result == STORE_OK) {
+		(void)pthread_mutex_lock(&c->lock);
+		c->is_complete = c->scan_resets == c->resets;
+		(void)pthread_mutex_unlock(&c->lock);
+	}
+	store_view_close(&v);
+	return count == SCAN_STEP;
+}
+
+bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *bytes_r)
+{
+	const struct domain_total *total;
+	bool is_complete;
+
+	(void)pthread_mutex_lock(&c->lock);
+	is_complete = c->is_complete;
+	total = map_get(&c->totals, domain);
+	if (is_complete)
+		*bytes_r = total == NULL ? 0 : total->bytes;
+	(void)pthread_mutex_unlock(&c->lock);
+	return is_complete;
+}
+
+bool domain_count_take_new(struct domain_count *c, struct buffer *to)
+{
+	struct map_iter it = { 0 };
+	struct bytes domain;
+	bool is_found = false;
+	void *total;
+
+	(void)pthread_mutex_lock(&c->lock);
+	while (!is_found && map_next(&c->new_domains, &it, &domain, &total)) {
+		is_found = ((struct domain_total *)total)->inboxes > 0;
+		if (is_found)
+			buffer_add(to, domain);
+		(void)map_take(&c->new_domains, domain);
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	return is_found;
+}
+
+void domain_count_put_back(struct domain_count *c, struct bytes domain)
+{
+	struct domain_total *total;
+
+	(void)pthread_mutex_lock(&c->lock);
+	total = map_get(&c->totals, domain);
+	if (total != NULL)
+		(void)map_put(&c->new_domains, domain, total);
+	(void)pthread_mutex_unlock(&c->lock);
+}

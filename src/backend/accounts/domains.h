@@ -1,0 +1,24 @@
+/* domains.h - a backend's part in domains. It enforces their quotas with its own count and the figures that the other
+ * servers have published. A master publishes its figures, and creates the records of its users' domains. Any thread. */
+#ifndef ROOST_BACKEND_ACCOUNTS_DOMAINS_H
+#define ROOST_BACKEND_ACCOUNTS_DOMAINS_H
+
+#include "backend_private.h"
+
+/* Call this before the member starts. NULL with WHY. */
+struct domains *domains_new(struct backend *b, struct fault *why);
+/* Call these after registry_stop() and the member's end. NULL is allowed. */
+void domains_join(struct domains *d);
+void domains_free(struct domains **d);
+
+/* The member's events of these names. */
+void domains_changed(struct domains *d, size_t partition, const struct store_changes *changes);
+void domains_replaced(struct domains *d);
+
+/* The quota of DOMAIN, which is normalized, with the usage of all servers. Its root is "@DOMAIN", and lives as long as
+ * D. False: there is no limit. */
+bool domains_quota(struct domains *d, struct bytes domain, struct quota *q_r);
+/* The same for the domain of MAILBOX. */
+bool domains_quota_of(struct domains *d, struct bytes mailbox, struct quota *q_r);
+
+#endif

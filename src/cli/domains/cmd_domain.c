@@ -1,0 +1,409 @@
+/* cmd_domain.c - `roost domain create`, `set`, `delete`, `list` and `show`. */
+#include <string.h>
+
+#include "cluster.h"
+#include "command.h"
+#include "domain_edit.h"
+#include "quota_size.h"
+#include "registry_remote.h"
+#include "user_name.h"
+
+struct domain_command {
+	const struct args *args;
+	const struct config *config;
+	struct arena arena;
+	struct bytes domain;
+	struct buffer server; /* --server, in lower case; empty for none */
+	struct registry_txn *txn;
+};
+
+/* ---- create and set ---- */
+
+static bool is_in_domain(struct bytes name, struct bytes domain)
+{
+	struct buffer own = { 0 };
+	const bool is_in = domain_normalize(name, &own, NULL) && bytes_equal(buffer_bytes(&own), domain);
+
+	buffer_fini(&own);
+	return is_in;
+}
+
+static bool is_default_domain(const struct domain_command *c)
+{
+	return is_in_domain(domain_of_user(c->config, BYTES_NONE), c->domain);
+}
+
+/* A NAME without a domain is a user of this one. */
+static bool find_admin(struct domain_command *c, struct registry_txn *t, const char *name, struct account *account_r,
+                       struct fault *why)
+{
+	const char *at = strrchr(name, '@');
+	const int length = (int)(at != NULL ? (size_t)(at - name) : strlen(name));
+
+	if (!domain_check_virtual(c->config, "a domain's administrator", why))
+		return false;
+	if (is_default_domain(c))
+		return fault_set(why, FAULT_CLIENT, "the default domain is administered by the accounts in `admins`");
+	if (at != NULL && !is_in_domain(bytes_of(at + 1), c->domain))
+		return fault_set(why, FAULT_CLIENT, "an administrator must be a user of %.*s", BYTES_FMT(c->domain));
+	name = arena_printf(&c->arena, "%.*s@%.*s", length, name, BYTES_FMT(c->domain));
+	return registry_remote_account(t, c->config, name, account_r, why);
+}
+
+/* Returns whether ID was in ADMINS. */
+static bool remove_id(json_t *admins, const char *id)
+{
+	for (size_t i = 0; i < json_array_size(admins); i++) {
+		const char *listed = json_string_value(json_array_get(admins, i));
+
+		if (listed != NULL && strcmp(listed, id) == 0)
+			return json_array_remove(admins, i) == 0;
+	}
+	return false;
+}
+
+static bool edit_admins(struct domain_command *c, struct registry_txn *t, struct fault *why)
+{
+	json_t *record = registry_edit(t, DOMAIN_RECORDS, c->domain), *admins;
+	struct account account;
+	const char *name;
+
+	if (!json_is_array(json_object_get(record, "admins")))
+		(void)json_object_set_new(record, "admins", json_array());
+	admins = json_object_get(record, "admins");
+	for (size_t at = 0; (name = args_next(c->args, "--remove-admin", &at)) != NULL;) {
+		if (!find_admin(c, t, name, &account, why))
+			return false;
+		if (!remove_id(admins, account.id))
+			return fault_set(why, FAULT_CLIENT, "%s is not an administrator in the domain's record",
+			                 account.name);
+	}
+	for (size_t at = 0; (name = args_next(c->args, "--add-admin", &at)) != NULL;) {
+		if (!find_admin(c, t, name, &account, why))
+			return false;
+		(void)remove_id(admins, account.id);
+		(void)json_array_append_new(admins, json_string(account.id));
+	}
+	return json_array_size(admins) <= DOMAIN_MAX_ADMINS ||
+	       fault_set(why, FAULT_CLIENT, "a domain can have at most %d administrators", DOMAIN_MAX_ADMINS);
+}
+
+static bool edit_settings(struct domain_command *c, struct registry_txn *t, struct fault *why)
+{
+	const struct args *a = c->args;
+	const uint64_t user_kb = args_number(a, "--user-quota", QUOTA_NONE);
+	json_t *record = registry_edit(t, DOMAIN_RECORDS, c->domain);
+
+	if ((user_kb != QUOTA_NONE || c->server.n > 0) &&
+	    !domain_check_virtual(c->config, "a default for new users", why))
+		return false;
+	if (args_has(a, "--user-quota"))
+		registry_set_number(record, "user_quota_kb", user_kb == QUOTA_NONE ? 0 : user_kb);
+	if (args_has(a, "--server"))
+		registry_set_text(record, "server", buffer_bytes(&c->server));
+	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
+}
+
+static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+
+	if (registry_get(t, DOMAIN_RECORDS, c->domain) != NULL)
+		return fault_set(why, FAULT_CLIENT, "the domain %.*s already exists", BYTES_FMT(c->domain));
+	domain_ensure(t, c->domain);
+	return edit_settings(c, t, why);
+}
+
+static bool set_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+
+	return domain_check_exists(t, c->domain, why) && edit_settings(c, t, why) && edit_admins(c, t, why);
+}
+
+static bool choose_server(struct domain_command *c, struct fault *why)
+{
+	const struct given_option *given = args_find(c->args, "--server");
+	struct cluster cluster;
+
+	if (given == NULL || strcmp(given->text, "none") == 0)
+		return true;
+	if (!cluster_read(c->config, &cluster, why))
+		return false;
+	for (size_t i = 0; c->server.n == 0 && i < cluster.server_count; i++) {
+		if (bytes_equal_nocase_str(bytes_of(given->text), cluster.servers[i].name))
+			user_name_lower(bytes_of(given->text), &c->server);
+	}
+	cluster_fini(&cluster);
+	return c->server.n > 0 || fault_set(why, FAULT_CLIENT, "the cluster has no server %s", given->text);
+}
+
+/* ---- delete ---- */
+
+struct name_search {
+	struct domain_command *command;
+	const char *found;
+};
+
+static bool match_name(void *arg, struct bytes name, const json_t *record)
+{
+	struct name_search *s = arg;
+	const size_t at = bytes_rfind(name, '@');
+
+	if (at < name.n && is_in_domain(bytes_from(name, at + 1), s->command->domain))
+		s->found = arena_printf(&s->command->arena, "%.*s", BYTES_FMT(name));
+	return s->found == NULL;
+}
+
+static bool check_unused(struct domain_command *c, struct registry_txn *t, const char *kind, const char *what,
+                         struct fault *why)
+{
+	struct name_search s = { c, NULL };
+
+	registry_list(t, kind, BYTES_NONE, BYTES_NONE, match_name, &s);
+	return s.found == NULL ||
+	       fault_set(why, FAULT_CLIENT, "%.*s still has %s, such as %s", BYTES_FMT(c->domain), what, s.found);
+}
+
+static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+
+	if (is_default_domain(c))
+		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
+	if (!domain_check_exists(t, c->domain, why) || !check_unused(c, t, NAME_RECORDS, "users", why) ||
+	    !check_unused(c, t, ALIAS_RECORDS, "aliases", why))
+		return false;
+	registry_remove(t, DOMAIN_RECORDS, c->domain);
+	return true;
+}
+
+/* ---- list and show ---- */
+
+static const struct table_column domain_columns[] = {
+	{ "domain", "DOMAIN", -30, false },  { NULL, "USED", 8, false },      { NULL, "QUOTA", 8, false },
+	{ NULL, "USER-QUOTA", 10, false },   { "used_kb", NULL, 0, false },   { "quota_kb", NULL, 0, false },
+	{ "user_quota_kb", NULL, 0, false }, { "server", "SERVER", 0, true }, { 0 },
+};
+
+struct domain_facts {
+	uint64_t used_kb, quota_kb, user_quota_kb;
+	const char *server; /* NULL: any */
+};
+
+static struct domain_facts read_facts(struct registry_txn *t, struct bytes domain, const json_t *record)
+{
+	struct domain_facts f = { QUOTA_NONE, QUOTA_NONE, QUOTA_NONE, NULL };
+
+	if (json_object_get(record, "quota_kb") != NULL)
+		domain_quota_figures(t, domain, &f.used_kb, &f.quota_kb);
+	if (registry_number(record, "user_quota_kb") > 0)
+		f.user_quota_kb = registry_number(record, "user_quota_kb");
+	if (registry_text(record, "server")[0] != '\0')
+		f.server = registry_text(record, "server");
+	return f;
+}
+
+static bool print_domain_row(void *arg, struct bytes domain, const json_t *record)
+{
+	struct domain_command *c = arg;
+	const struct domain_facts f = read_facts(c->txn, domain, record);
+
+	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(&c->arena, f.used_kb),
+	            quota_size_cell(&c->arena, f.quota_kb), quota_size_cell(&c->arena, f.user_quota_kb),
+	            quota_number_cell(f.used_kb), quota_number_cell(f.quota_kb), quota_number_cell(f.user_quota_kb),
+	            cell_str(f.server));
+	return true;
+}
+
+static bool list_domains(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+
+	c->txn = t;
+	printer_list(c->args->out, "domains", domain_columns);
+	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, print_domain_row, c);
+	return true;
+}
+
+static void print_size(struct domain_command *c, const char *key, const char *label, uint64_t kb)
+{
+	printer_field(c->args->out, key, quota_number_cell(kb));
+	if (kb != QUOTA_NONE)
+		printer_text(c->args->out, "%s: %.*s\n", label, BYTES_FMT(quota_size_cell(&c->arena, kb).text));
+}
+
+static void print_admins(struct domain_command *c, struct registry_txn *t, const json_t *admins)
+{
+	static const struct table_column columns[] = { { "name", NULL, 0, false },
+		                                       { "account", NULL, 0, false },
+		                                       { 0 } };
+
+	printer_list(c->args->out, "admins", columns);
+	for (size_t i = 0; i < json_array_size(admins); i++) {
+		const char *id = json_string_value(json_array_get(admins, i));
+		const json_t *record = id == NULL ? NULL : registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
+		struct account account;
+
+		if (record == NULL)
+			continue;
+		account_from_record(id, record, &account);
+		if (account.state == ACCOUNT_DELETED ||
+		    !is_in_domain(domain_of_user(c->config, bytes_of(account.name)), c->domain))
+			continue;
+		PRINTER_ROW(c->args->out, cell_str(account.name), cell_str(id));
+		printer_text(c->args->out, "administrator: %s\n", account.name);
+	}
+}
+
+static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+	const json_t *record = domain_find(t, c->domain);
+	const struct domain_facts f = read_facts(t, c->domain, record);
+
+	if (record == NULL)
+		return fault_set(why, FAULT_CLIENT, "there is no domain %.*s", BYTES_FMT(c->domain));
+	printer_field(c->args->out, "domain", cell_text(c->domain));
+	printer_text(c->args->out, "domain: %.*s\n", BYTES_FMT(c->domain));
+	print_size(c, "quota_kb", "quota", f.quota_kb);
+	print_size(c, "used_kb", "used", f.used_kb);
+	print_size(c, "user_quota_kb", "quota of new users", f.user_quota_kb);
+	printer_field(c->args->out, "server", cell_str(f.server));
+	if (f.server != NULL)
+		printer_text(c->args->out, "server of new users: %s\n", f.server);
+	print_admins(c, t, json_object_get(record, "admins"));
+	return true;
+}
+
+/* ---- the commands ---- */
+
+/* OUTCOME is printed after a change; NULL for a command that only reads. */
+static int run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome)
+{
+	struct domain_command c = { .args = a, .config = a->config };
+	struct fault why;
+	const bool ok = (a->count == 0 || domain_operand(a->operands[0], &c.arena, &c.domain, &why)) &&
+	                choose_server(&c, &why) && registry_remote_once(a->config, fn, &c, &why);
+
+	if (ok && outcome != NULL) {
+		printer_field(a->out, "domain", cell_text(c.domain));
+		printer_field(a->out, "result", cell_str(outcome));
+		printer_text(a->out, "%.*s: %s\n", BYTES_FMT(c.domain), outcome);
+	}
+	buffer_fini(&c.server);
+	arena_fini(&c.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+static int run_domain_create(const struct args *a)
+{
+	return run_on_domain(a, create_domain, "created");
+}
+
+static int run_domain_set(const struct args *a)
+{
+	return run_on_domain(a, set_domain, "changed");
+}
+
+static int run_domain_delete(const struct args *a)
+{
+	return run_on_domain(a, delete_domain, "deleted");
+}
+
+static int run_domain_list(const struct args *a)
+{
+	return run_on_domain(a, list_domains, NULL);
+}
+
+static int run_domain_show(const struct args *a)
+{
+	return run_on_domain(a, show_domain, NULL);
+}
+
+static bool check_domain_set(const struct args *a, struct fault *why)
+{
+	return args_has(a, "--quota") || args_has(a, "--user-quota") || args_has(a, "--server") ||
+	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") ||
+	       fault_set(why, FAULT_CLIENT, "give at least one setting");
+}
+
+/* clang-format off */
+#define DOMAIN_SETTINGS \
+	{ .name = "--quota", .value = "SIZE", .parse = quota_parse_kb, .expects = QUOTA_SIZE_FORMS, \
+	  .help = "Limit the mail of the entire domain, such as to `50G`. `none` removes the limit." }, \
+	{ .name = "--user-quota", .value = "SIZE", .parse = quota_parse_kb, .expects = QUOTA_SIZE_FORMS, \
+	  .help = "The quota that `roost user create` gives the domain's new users, or `none`." }, \
+	{ .name = "--server", .value = "SERVER", .flags = OPTION_NOT_EMPTY, \
+	  .help = "The server on which `roost user create` places them, or `none`." }
+
+const struct cli_command roost_domain = {
+	.name = "domain",
+	.summary = "Manage mail domains",
+	.description = "A domain has administrators, a quota, and defaults for its new users. "
+	               "Domains that have users are added automatically.",
+	.example = "roost domain create example.com --quota 50G",
+	.manual = "domains.md",
+};
+
+const struct cli_command roost_domain_create = {
+	.name = "domain create",
+	.summary = "Add a domain",
+	.operands = "DOMAIN",
+	.description = "Adds DOMAIN to the cluster. An internationalized name is stored in its ASCII form.",
+	.example = "roost domain create example.com --quota 50G --user-quota 2G",
+	.options = OPTIONS(DOMAIN_SETTINGS, OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_domain_create,
+};
+
+const struct cli_command roost_domain_set = {
+	.name = "domain set",
+	.summary = "Change a domain's quota, defaults or administrators",
+	.operands = "DOMAIN",
+	.description = "Changes the given settings of DOMAIN, and keeps the others. "
+	               "A user who becomes an administrator, or ceases to be one, is disconnected.",
+	.example = "roost domain set example.com --add-admin boss@example.com",
+	.options = OPTIONS(DOMAIN_SETTINGS,
+		{ .name = "--add-admin", .value = "USER", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
+		  .help = "Make this user of the domain one of its administrators." },
+		{ .name = "--remove-admin", .value = "USER", .flags = OPTION_REPEATS | OPTION_NOT_EMPTY,
+		  .help = "Make this administrator an ordinary user again." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_domain_set,
+	.run = run_domain_set,
+};
+
+const struct cli_command roost_domain_delete = {
+	.name = "domain delete",
+	.summary = "Remove an unused domain",
+	.operands = "DOMAIN",
+	.description = "Removes DOMAIN and its settings. This is refused while the domain has users or aliases.",
+	.example = "roost domain delete example.com",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_domain_delete,
+};
+
+const struct cli_command roost_domain_list = {
+	.name = "domain list",
+	.summary = "List the domains",
+	.description = "Lists all domains with their quotas and defaults. Usage is known for domains that have a quota.",
+	.example = "roost domain list",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_domain_list,
+};
+
+const struct cli_command roost_domain_show = {
+	.name = "domain show",
+	.summary = "Show a domain's settings",
+	.operands = "DOMAIN",
+	.description = "Shows the quota, defaults and administrators of DOMAIN.",
+	.example = "roost domain show example.com",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_domain_show,
+};
+/* clang-format on */

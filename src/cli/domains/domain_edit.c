@@ -1,0 +1,72 @@
+/* domain_edit.c - checks and changes that several commands make. */
+#include "domain_edit.h"
+
+#include "quota_size.h"
+#include "registry_remote.h"
+#include "user_name.h"
+
+bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, struct fault *why)
+{
+	struct buffer name = { 0 };
+	const bool ok = domain_normalize(bytes_of(word + (word[0] == '@')), &name, why);
+
+	*domain_r = arena_copy(a, buffer_bytes(&name));
+	buffer_fini(&name);
+	return ok;
+}
+
+bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why)
+{
+	return registry_get(t, DOMAIN_RECORDS, domain) != NULL ||
+	       fault_set(why, FAULT_CLIENT, "there is no domain %.*s", BYTES_FMT(domain));
+}
+
+bool domain_check_virtual(const struct config *config, const char *what, struct fault *why)
+{
+	return user_names_have_domains(config) ||
+	       fault_set(why, FAULT_CLIENT, "%s needs \"virtdomains: userid\"; without it, users have no domain", what);
+}
+
+bool domain_edit_quota(struct registry_txn *t, const struct config *config, struct bytes domain, uint64_t kb,
+                       struct fault *why)
+{
+	if (kb != QUOTA_NONE && !domain_check_virtual(config, "a domain's quota", why))
+		return false;
+	domain_set_quota(t, domain, kb == QUOTA_NONE ? NULL : &kb);
+	return true;
+}
+
+void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t *used_kb_r, uint64_t *limit_kb_r)
+{
+	const struct domain_usage usage = domain_usage_read(t, domain, BYTES_NONE);
+
+	*used_kb_r = usage.is_limited ? usage.elsewhere / 1024 : QUOTA_NONE;
+	*limit_kb_r = usage.is_limited ? usage.limit_kb : QUOTA_NONE;
+}
+
+struct lost_server {
+	struct bytes name;
+	bool has_more;
+};
+
+static bool forget_some(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct lost_server *s = arg;
+
+	s->has_more = domain_usage_forget(t, s->name);
+	return true;
+}
+
+bool domains_forget_server(const struct config *config, struct bytes server, struct fault *why)
+{
+	struct lost_server s = { server, true };
+	bool is_old = false, ok = true;
+	struct registry_remote *r = registry_remote_open(config, &is_old, why);
+
+	if (r == NULL)
+		return is_old;
+	while (ok && s.has_more)
+		ok = registry_remote_run(r, forget_some, &s, why);
+	registry_remote_close(&r);
+	return ok;
+}

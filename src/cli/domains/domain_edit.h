@@ -1,0 +1,22 @@
+/* domain_edit.h - what the commands share about domains. T is a transaction of registry_remote_run(). */
+#ifndef ROOST_CLI_DOMAINS_DOMAIN_EDIT_H
+#define ROOST_CLI_DOMAINS_DOMAIN_EDIT_H
+
+#include "arena.h"
+#include "domain_usage.h"
+
+/* The normalized form of WORD, in A. WORD may begin with '@'. False with WHY. */
+bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, struct fault *why);
+/* False with WHY: there is no such domain. An update depends on the record. */
+bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why);
+/* False with WHY: users do not belong to domains, so WHAT would have no effect. */
+bool domain_check_virtual(const struct config *config, const char *what, struct fault *why);
+/* KB may be QUOTA_NONE. False with WHY. */
+bool domain_edit_quota(struct registry_txn *t, const struct config *config, struct bytes domain, uint64_t kb,
+                       struct fault *why);
+/* Both are QUOTA_NONE if the domain has no quota. */
+void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t *used_kb_r, uint64_t *limit_kb_r);
+/* Stop counting the mail of SERVER, which is lost. It opens its own connection. False with WHY. */
+bool domains_forget_server(const struct config *config, struct bytes server, struct fault *why);
+
+#endif

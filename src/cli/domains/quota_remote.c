@@ -1,0 +1,156 @@
+/* quota_remote.c - one connection to each master that is needed. */
+#include "quota_remote.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "imap_admin.h"
+#include "imap_writer.h"
+#include "location.h"
+#include "names.h"
+#include "quota_size.h"
+
+static const char *const resource_names[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
+
+struct quota_master {
+	struct imap_client *client; /* NULL: it has failed, with FAILURE */
+	struct fault failure;
+	struct names names;
+};
+
+void quota_figures_clear(struct quota_figures *f)
+{
+	for (size_t i = 0; i < QUOTA_RESOURCES; i++)
+		f->used[i] = f->limit[i] = QUOTA_NONE;
+}
+
+bool quota_remote_open(struct quota_remote *r, const struct config *config, struct fault *why)
+{
+	*r = (struct quota_remote){ .config = config };
+	return cluster_read(config, &r->cluster, why);
+}
+
+void quota_remote_close(struct quota_remote *r)
+{
+	struct map_iter it = { 0 };
+	struct bytes server;
+	void *m;
+
+	while (map_next(&r->masters, &it, &server, &m)) {
+		imap_client_free(&((struct quota_master *)m)->client);
+		free(m);
+	}
+	map_fini(&r->masters);
+	cluster_fini(&r->cluster);
+}
+
+static const struct services *master_services(const struct cluster *c, struct bytes server)
+{
+	const char *master = "";
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (location_same_server(server, bytes_of(c->servers[i].name)))
+			master = c->servers[i].master;
+	}
+	for (const struct cluster_node *n = c->members; n < c->members + c->member_count; n++) {
+		if (n->is_up && strcmp(n->name, master) == 0 && location_same_server(server, bytes_of(n->server)))
+			return &n->at;
+	}
+	return NULL;
+}
+
+static struct quota_master *connect_master(struct quota_remote *r, struct bytes server)
+{
+	const struct services *at = master_services(&r->cluster, server);
+	struct quota_master *m = must_calloc(1, sizeof(*m));
+
+	m->names = names_of(r->config, BYTES_NONE, true);
+	if (at == NULL)
+		(void)fault_set(&m->failure, FAULT_TRANSIENT, "%.*s is down, or is not a Roost server",
+		                BYTES_FMT(server));
+	else
+		m->client = imap_admin_new(r->config, at, &m->failure);
+	if (m->client != NULL && !imap_client_separator(m->client, &m->names.sep, &m->failure))
+		imap_client_free(&m->client);
+	m->names.unix_sep = m->names.sep == '/';
+	(void)map_put(&r->masters, server, m);
+	return m;
+}
+
+/* * QUOTA root (STORAGE 12 1048576 MESSAGE 3 100000) */
+static void read_figures(void *arg, struct bytes line)
+{
+	struct quota_figures *f = arg;
+	char *list, *state, *word;
+
+	if (!bytes_starts(line, BYTES_LIT("* QUOTA ")))
+		return;
+	list = bytes_to_str(bytes_from(line, bytes_rfind(line, '(')));
+	for (word = strtok_r(list, "( )", &state); word != NULL; word = strtok_r(NULL, "( )", &state)) {
+		const char *used = strtok_r(NULL, "( )", &state), *limit = strtok_r(NULL, "( )", &state);
+
+		for (size_t i = 0; limit != NULL && i < QUOTA_RESOURCES; i++) {
+			if (strcmp(word, resource_names[i]) == 0) {
+				f->used[i] = strtoull(used, NULL, 10);
+				f->limit[i] = strtoull(limit, NULL, 10);
+			}
+		}
+	}
+	free(list);
+}
+
+/* LIMITS is NULL for GETQUOTA. */
+static bool run_quota_command(struct quota_remote *r, struct bytes server, struct bytes root,
+                              const struct bytes *limits, struct quota_figures *f_r, struct fault *why)
+{
+	struct quota_master *m = map_get(&r->masters, server);
+	struct buffer command = { 0 }, name = { 0 };
+	bool ok;
+
+	m = m != NULL ? m : connect_master(r, server);
+	if (m->client == NULL) {
+		*why = m->failure;
+		return false;
+	}
+	names_to_external(&m->names, root, &name);
+	buffer_add_str(&command, limits != NULL ? "SETQUOTA " : "GETQUOTA ");
+	imap_write_string(&command, buffer_bytes(&name), true);
+	if (limits != NULL)
+		buffer_addf(&command, " (%.*s)", BYTES_FMT(*limits));
+	quota_figures_clear(f_r);
+	ok = imap_client_run(m->client, buffer_bytes(&command), read_figures, f_r, why);
+	if (!ok && !imap_client_is_done(m->client)) {
+		m->failure = *why;
+		imap_client_free(&m->client);
+	} else if (!ok && limits == NULL) {
+		ok = bytes_equal_str(m->client->response.code, "NONEXISTENT");
+	}
+	buffer_fini(&command);
+	buffer_fini(&name);
+	return ok;
+}
+
+bool quota_remote_get(struct quota_remote *r, struct bytes server, struct bytes root, struct quota_figures *f_r,
+                      struct fault *why)
+{
+	return run_quota_command(r, server, root, NULL, f_r, why);
+}
+
+bool quota_remote_set(struct quota_remote *r, struct bytes server, struct bytes root, struct quota_figures *f,
+                      struct fault *why)
+{
+	struct buffer list = { 0 };
+	struct bytes limits;
+	bool ok;
+
+	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+		if (f->limit[i] != QUOTA_NONE)
+			buffer_addf(&list, "%s%s %llu", list.n > 0 ? " " : "", resource_names[i],
+			            (unsigned long long)f->limit[i]);
+	}
+	limits = buffer_bytes(&list);
+	ok = run_quota_command(r, server, root, &limits, f, why);
+	buffer_fini(&list);
+	return ok;
+}

@@ -1,0 +1,208 @@
+"""Domains, their administrators and their quotas, and `roost quota`, in a cluster of two servers."""
+import base64
+import glob
+import json
+import re
+
+import pytest
+
+from local import LocalMurder, connect, take_over
+from operation import literal
+from partitions import fill, mail, said
+from roost import Raw, wait_for
+
+
+class DomainCluster(LocalMurder):
+    def configure(self, argv, env):
+        super().configure(argv, env)
+        for path in glob.glob(self.dir + "/*end*.conf"):
+            with open(path, "a") as f:
+                f.write("virtdomains: userid\ndefaultdomain: example.org\n")
+
+    def run(self, *words, **more):
+        return self.roost(*words, "--murder", self.dir, **more)
+
+    def json(self, *words):
+        return json.loads(self.run(*words, "--json").stdout)
+
+    def refusal(self, *words):
+        done = self.run(*words, check=False)
+        assert done.returncode != 0 and done.stdout == "", done
+        return done.stderr
+
+    def add(self, user, server="backenda"):
+        self.run("user", "create", user, server, "--password-stdin", text=f"pw-{user}\n")
+        return connect(self, user)
+
+    def deliver(self, user, size=0):
+        lmtp = self.lmtp()
+        (code, _), = lmtp.deliver("a@example.net", [user], mail(0, size).encode())
+        lmtp.close()
+        return code
+
+    def used(self, domain):
+        return self.json("domain", "show", domain)["used_kb"]
+
+
+@pytest.fixture(scope="module")
+def m():
+    with DomainCluster(users=(), restart=False) as m:
+        wait_for(lambda: m.run("domain", "create", "first.example", "--quota", "1G", check=False).returncode == 0, "the site has its naming rules")
+        yield m
+
+
+def refused(c, command, code):
+    return c.cmd(command)[1].startswith(f"NO [{code}]")
+
+
+def is_closed(c):
+    try:
+        c.cmd("NOOP")
+    except (EOFError, ConnectionError):
+        return True
+    return False
+
+
+def may_act_as(m, admin, user):
+    c = Raw(int(m.info["frontends"][0]["imap"].rsplit(":", 1)[1]), timeout=60)
+    c.line()
+    end = c.cmd(b"AUTHENTICATE PLAIN " + base64.b64encode(f"{user}\0{admin}\0pw-{admin}".encode()))[1]
+    c.close()
+    return end.startswith("OK")
+
+
+def test_create_set_and_delete(m):
+    assert m.run("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
+    assert "already exists" in m.refusal("domain", "create", "XN--BCHER-KVA.example")
+    m.run("domain", "set", "bücher.example", "--server", "BackendB", "--user-quota", "none")
+    settings = {"domain": "xn--bcher-kva.example", "quota_kb": 1536 << 10, "used_kb": 0, "user_quota_kb": None, "server": "backendb"}
+    assert m.json("domain", "show", "bücher.example") == {**settings, "admins": []}
+    assert settings in m.json("domain", "list")["domains"]
+    m.run("domain", "delete", "bücher.example")
+    assert "there is no domain" in m.refusal("domain", "show", "bücher.example")
+
+
+@pytest.mark.parametrize("words, reason", [
+    *((("domain", "create", name), "not a valid domain") for name in ("a..b", "a/b", "a b", "x@y", "a." * 127 + "a")),
+    *((("domain", "create", "new.example", "--quota", size), "a size with a unit") for size in ("100", "0M", "1X", "1e9G", "99999999P")),
+    (("domain", "create", "new.example", "--server", "nowhere"), "no server nowhere"),
+    (("domain", "set", "new.example"), "at least one"),
+    (("domain", "set", "new.example", "--quota", "1G"), "there is no domain"),
+    (("domain", "delete", "example.org"), "default domain"),
+    (("quota", "set", "nobody", "1G"), "there is no user nobody"),
+    (("quota", "set", "nobody"), "give SIZE"),
+    (("quota", "set", "@new.example", "--messages", "5"), "only the size"),
+])
+def test_bad_input(m, words, reason):
+    assert reason in m.refusal(*words)
+
+
+def test_the_domain_of_an_inbox_appears_and_cannot_be_deleted(m):
+    admin = connect(m, "admin")
+    said(admin, "CREATE user/ann@found.example")
+    wait_for(lambda: "found.example" in m.run("domain", "list").stdout and "ann@found.example" in m.run("user", "list").stdout, "the domain appears")
+    m.run("domain", "set", "found.example", "--add-admin", "ann")
+    assert "still has users, such as ann@found.example" in m.refusal("domain", "delete", "found.example")
+    m.run("user", "delete", "ann@found.example")
+    m.run("alias", "add", "info@found.example", "ann@elsewhere.example")
+    assert "still has aliases" in m.refusal("domain", "delete", "found.example")
+
+
+def test_an_administrator_of_a_domain(m):
+    before = m.add("boss@one.example")
+    for user in "otto@one.example", "vice@one.example", "pia@two.example":
+        m.add(user, "backendb")
+    assert "must be a user of one.example" in m.refusal("domain", "set", "one.example", "--add-admin", "pia@two.example")
+    assert not may_act_as(m, "boss@one.example", "otto@one.example")
+    m.run("domain", "set", "one.example", "--add-admin", "boss", "--add-admin", "Vice@One.Example", "--quota", "1G")
+    wait_for(lambda: is_closed(before), "the session with the old mailbox names ends")
+    boss = connect(m, "boss@one.example")
+    for command in "SELECT user/otto", "SETQUOTA user/otto (STORAGE 100)", "CREATE user/new", "GETQUOTA @one.example":
+        said(boss, command)
+    assert "pia" not in said(boss, 'LIST "" *')
+    for command in "SELECT user/pia@two.example", "DELETE user/pia@two.example", "GETQUOTA @two.example", "SETQUOTA @one.example ()":
+        assert boss.cmd(command)[1].startswith("NO"), command
+    assert [may_act_as(m, "boss@one.example", user) for user in ("otto@one.example", "vice@one.example", "pia@two.example")] == [True, False, False]
+    m.run("domain", "set", "one.example", "--remove-admin", "boss")
+    wait_for(lambda: is_closed(boss), "the session with the rights ends")
+    assert connect(m, "boss@one.example").cmd("SELECT user/otto")[1].startswith("NO")
+
+    m.run("user", "rename", "vice@one.example", "deputy@one.example")
+    assert "user/otto" not in said(m.add("vice@one.example"), 'LIST "" *')
+    assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["deputy@one.example"]
+
+
+def test_defaults_for_new_users(m):
+    m.run("domain", "create", "small.example", "--user-quota", "5M", "--server", "backendb")
+    m.run("user", "create", "tom@small.example", "--no-password")
+    assert m.json("quota", "show", "tom@small.example")["quotas"][0]["quota_kb"] == 5 << 10
+    assert re.search("tom@small.example +backendb", m.run("user", "list").stdout)
+
+
+def test_quotas_of_users_and_folders(m):
+    fred, admin = m.add("fred"), connect(m, "admin")
+    fill(fred, "INBOX", 2, 10_300)
+    said(admin, "CREATE sales")
+    said(admin, "CREATE user/fred/Far backendb")
+    said(admin, "CREATE user/fred/Near")
+    m.run("quota", "set", "Fred", "1G")
+    m.run("quota", "set", "fred", "--messages", "50")
+    m.run("quota", "set", "--folder", "sales", "10M")
+    m.run("quota", "set", "--folder", "user/fred/Near", "--folders", "5")
+    assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(fred, "GETQUOTAROOT INBOX")
+    row = {"name": "fred", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
+    assert m.json("quota", "show", "fred") == {"quotas": [row], "folders_elsewhere": 1}
+    assert "roost user gather" in m.run("quota", "show", "fred").stdout
+
+    def listed(*more):
+        return {q["name"] for q in m.json("quota", "list", *more)["quotas"] if "@" not in q["name"]}
+    assert listed() == {"fred", "sales"} and listed("--all") == {"fred", "sales", "user/fred/Near"}
+    m.run("quota", "remove", "fred")
+    assert listed() == {"sales"}
+
+
+def test_a_quota_binds_across_servers(m):
+    ann, bob, admin = m.add("ann@full.example"), m.add("bob@full.example", "backendb"), connect(m, "admin")
+    m.add("eve@free.example", "backendb")
+    fill(bob, "INBOX", 1, 10_300)
+    assert refused(admin, "SETQUOTA @full.example (MESSAGE 5)", "CANNOT") and refused(admin, "SETQUOTA @typo.example (STORAGE 5)", "NONEXISTENT")
+    said(admin, "SETQUOTA @Full.Example (STORAGE 100)")
+    assert m.deliver("ann@full.example", 103_000) == 250
+    wait_for(lambda: m.used("full.example") >= 110 and "OVERQUOTA" in said(bob, "SELECT INBOX"), "the other server has the figure")
+    assert "* QUOTA @full.example (STORAGE" in said(admin, "GETQUOTA @full.example")
+    assert [m.deliver(user) for user in ("ann@full.example", "bob@full.example", "eve@free.example")] == [452, 452, 250]
+    assert refused(bob, f"APPEND INBOX {literal(mail(1))}", "OVERQUOTA") and refused(bob, "COPY 1 Trash", "OVERQUOTA")
+    said(bob, "MOVE 1 Trash")
+
+    said(ann, "SELECT INBOX")
+    said(ann, r"STORE 1 +FLAGS (\Deleted)")
+    said(ann, "EXPUNGE")
+    wait_for(lambda: bob.cmd(f"APPEND INBOX {literal(mail(1, 10_300))}")[1].startswith("OK"), "deleting has made room")
+    m.run("user", "move", "bob@full.example", "backenda")
+    wait_for(lambda: m.used("full.example") == 20, "a moved user counts once")
+    m.run("user", "delete", "bob@full.example")
+    wait_for(lambda: m.used("full.example") == 0, "a deleted user does not count")
+
+
+def test_a_quota_survives_failures(m):
+    """This is the last test, because it loses a server."""
+    for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):
+        fill(m.add(user, server), "INBOX", 1, 41_000)
+    m.run("quota", "set", "@hard.example", "100K")
+    wait_for(lambda: m.used("hard.example") == 80, "both servers have published")
+    m.revive(take_over(m))
+    assert m.deliver("ann@hard.example", 41_000) == 250
+    wait_for(lambda: m.used("hard.example") == 120, "the new master has published")
+    bob = connect(m, "bob@hard.example")
+    wait_for(lambda: "OVERQUOTA" in said(bob, "SELECT INBOX"), "the other server has the figure")
+    m.wait_in_sync("backenda")
+
+    m.kill("mupdate")
+    assert [m.deliver(user) for user in ("ann@hard.example", "bob@hard.example")] == [452, 452]
+    assert refused(connect(m, "admin"), "SETQUOTA @hard.example ()", "UNAVAILABLE")
+    m.revive("mupdate")
+
+    m.kill_together(*m.member_names("backendb"))
+    wait_for(lambda: m.run("server", "forget", "backendb", "--yes", check=False).returncode == 0, "the server is forgotten", 60)
+    assert m.used("hard.example") == 80
+    wait_for(lambda: m.deliver("ann@hard.example") == 250, "its mail no longer counts")

@@ -44,7 +44,7 @@ void restore_begin(struct restoring *r, const char *word);
 /* Send r->command as the administrator. */
 bool restore_send(struct restoring *r, imap_untagged_fn *untagged, void *arg, struct fault *why);
 void restore_add_literal(struct buffer *to, struct bytes value);
-/* The session of USER, which belongs to R. NULL with WHY. */
+/* A connection as USER. It belongs to R. NULL with WHY. */
 struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why);
 void restore_sessions_end(struct restoring *r);
 /* Send "WORD mailbox" and REST, with the mailbox named as NAMES's user sees it. */

@@ -140,24 +140,24 @@ def test_defaults_for_new_users(m):
 
 
 def test_quotas_of_users_and_folders(m):
-    fred, admin = m.add("fred"), connect(m, "admin")
-    fill(fred, "INBOX", 2, 10_300)
+    carl, admin = m.add("carl"), connect(m, "admin")
+    fill(carl, "INBOX", 2, 10_300)
     said(admin, "CREATE sales")
-    said(admin, "CREATE user/fred/Far backendb")
-    said(admin, "CREATE user/fred/Near")
-    m.run("quota", "set", "Fred", "1G")
-    m.run("quota", "set", "fred", "--messages", "50")
+    said(admin, "CREATE user/carl/Far backendb")
+    said(admin, "CREATE user/carl/Near")
+    m.run("quota", "set", "Carl", "1G")
+    m.run("quota", "set", "carl", "--messages", "50")
     m.run("quota", "set", "--folder", "sales", "10M")
-    m.run("quota", "set", "--folder", "user/fred/Near", "--folders", "5")
-    assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(fred, "GETQUOTAROOT INBOX")
-    row = {"name": "fred", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
-    assert m.json("quota", "show", "fred") == {"quotas": [row], "folders_elsewhere": 1}
-    assert "roost user gather" in m.run("quota", "show", "fred").stdout
+    m.run("quota", "set", "--folder", "user/carl/Near", "--folders", "5")
+    assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(carl, "GETQUOTAROOT INBOX")
+    row = {"name": "carl", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
+    assert m.json("quota", "show", "carl") == {"quotas": [row], "folders_elsewhere": 1}
+    assert "roost user gather" in m.run("quota", "show", "carl").stdout
 
     def listed(*more):
         return {q["name"] for q in m.json("quota", "list", *more)["quotas"] if "@" not in q["name"]}
-    assert listed() == {"fred", "sales"} and listed("--all") == {"fred", "sales", "user/fred/Near"}
-    m.run("quota", "remove", "fred")
+    assert listed() == {"carl", "sales"} and listed("--all") == {"carl", "sales", "user/carl/Near"}
+    m.run("quota", "remove", "carl")
     assert listed() == {"sales"}
 
 

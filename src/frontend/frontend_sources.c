@@ -27,9 +27,9 @@ static enum source_inbox find_source_inbox(void *arg, struct bytes user)
 
 	arena_fini(&a);
 	buffer_fini(&inbox);
-	return result == LOCATIONS_FOUND && place.is_active ? SOURCE_INBOX_EXISTS
-	       : result == LOCATIONS_NONE                   ? SOURCE_INBOX_MISSING
-	                                                    : SOURCE_INBOX_UNKNOWN;
+	if (result == LOCATIONS_FOUND)
+		return place.is_active ? SOURCE_INBOX_EXISTS : SOURCE_INBOX_RESERVED;
+	return result == LOCATIONS_NONE ? SOURCE_INBOX_MISSING : SOURCE_INBOX_UNKNOWN;
 }
 
 static bool choose_source_server(void *arg, struct bytes user, struct buffer *to)

@@ -1,4 +1,6 @@
 """Users, addresses and quotas in a real slapd (docs/ldap-and-sql.md)."""
+import base64
+import concurrent.futures
 import contextlib
 import json
 import re
@@ -9,6 +11,7 @@ import subprocess
 import pytest
 
 from account_sources import SourceSite, manual_keys, ssha
+from imap_commands import ok
 from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, Daemon, send_signal, wait_for
@@ -76,6 +79,29 @@ def test_so_do_pop3_and_managesieve(site):
     with contextlib.closing(ManageSieve(site.front.sieve, "sieve")) as c:
         c.put("main", "keep;")
     assert site.account("pop")["state"] == site.account("sieve")["state"] == "active"
+
+
+def test_concurrent_first_uses_create_one_account(site):
+    names = [f"rush{i}" for i in range(10)]
+    site.change("\n".join(map(user, names)))
+    front = site.m.add_frontend(site.keys)
+    wait_for(lambda: site.login("rush0", front=front) == "OK", "the second frontend has the registry")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        uses = [pool.submit(*use) for n in names for use in ((site.deliver, f"{n}@example.org"), (site.login, n), (site.login, n, PASSWORD, front))]
+        assert [use.result() for use in uses] == [250, "OK", "OK"] * len(names)
+    assert [site.messages(n) for n in names] == [1] * len(names) and front.stop() == 0
+
+
+def test_webmail_opens_the_account_of_an_entry(site):
+    def log_in_for(name):
+        with contextlib.closing(site.m.raw(site.front.imap)) as c:
+            done = c.cmd("AUTHENTICATE PLAIN " + base64.b64encode(f"{name}\0frontend\0{PASSWORD}".encode()).decode())[1]
+            return done.startswith("OK") and bool(ok(c.cmd("SELECT Sent")))
+
+    site.change(user("wendy", mail="w.web@example.org"))
+    assert log_in_for("w.web@example.org") and site.account("wendy")["source"] == "ldap"
+    site.delete("wendy")
+    assert not log_in_for("wendy")
 
 
 def test_addresses(site):

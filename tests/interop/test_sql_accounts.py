@@ -7,8 +7,9 @@ import socket
 import pytest
 
 from account_sources import SourceSite, manual_keys, ssha
+from addresses import AuthClient, exchange, netstring
 from databases import MariaDB, PostgreSQL, quoted
-from roost import PASSWORD, Daemon, wait_for
+from roost import PASSWORD, Daemon, free_port, wait_for
 from tools import roost, run_on
 
 REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
@@ -19,11 +20,12 @@ SHA_CRYPT = "$6$abcdefgh$ltjgWl6579NluT/Vi1nwEvcil.G5Nbc4NiXZaNGStk8PSwGfQv72N2C
 
 class Site(SourceSite):
     def __init__(self, db):
-        self.db = db
+        self.db, self.socketmap, self.auth = db, free_port(), free_port()
         db.run("INSERT INTO domain (domain) VALUES ('example.org'), ('b.example'), ('c.example'), ('alias.example')")
         keys = {k: v for k, v in {**manual_keys("postgresql"), **manual_keys(db.kind)}.items() if k != "account_sql_ca_file"}
         super().__init__({**keys, "account_sql_host": "127.0.0.1", "account_sql_port": db.port, "account_sql_database": "mail",
-                          "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"})
+                          "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"},
+                         socketmap_listen=f"127.0.0.1:{self.socketmap}", dovecot_auth_listen=f"127.0.0.1:{self.auth}")
 
     def add(self, address, goto=None, **columns):
         """As PostfixAdmin does it."""
@@ -106,6 +108,22 @@ def test_aliases(site):
     assert [t["name"] for t in json.loads(site.lookup("list@b.example", "--json"))["targets"]] == [*many, "two@b.example"]
 
 
+def test_the_mta_gets_answers_from_the_source(site):
+    def ask(table, key):
+        with socket.create_connection(("127.0.0.1", site.socketmap), timeout=60) as s:
+            return exchange(s, netstring(f"{table} {key}"))[0].strip()
+
+    site.add("mia@b.example")
+    site.db.insert("alias", address="sales@b.example", goto="mia@b.example")
+    site.db.insert("alias", address="out@b.example", goto="far@outside.example")
+    assert (ask("domains", "b.example"), ask("domains", "outside.example")) == ("OK b.example", "NOTFOUND")
+    assert (ask("recipients", "mia@b.example"), ask("recipients", "mio@b.example")) == ("OK mia@b.example", "NOTFOUND")
+    assert "mia@b.example" in ask("senders", "sales@b.example") and ask("aliases", "out@b.example") == "OK far@outside.example"
+    assert site.account("mia@b.example") is None
+    with AuthClient(site.auth) as c:
+        assert c.plain("Mia@b.example") == ["OK", "1", "user=mia@b.example"] and c.plain("mia@b.example", "wrong")[0] == "FAIL"
+
+
 def test_a_row_that_is_created_again_inherits_nothing(site):
     site.add("again@b.example")
     assert site.deliver("again@b.example") == 250
@@ -156,7 +174,7 @@ def test_tls_is_required_with_a_ca(site):
 def test_a_server_that_hangs(site):
     sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
     slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
-    assert re.search("no answer within|Lost connection", site.failing_lookup(slow))
+    assert re.search("account_sql_timeout|timeout expired|Lost connection", site.failing_lookup(slow))
     with socket.create_server(("127.0.0.1", 0)) as silent:
         assert re.search("timeout|Lost connection", site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}))
 

@@ -27,12 +27,13 @@ def ssha(password):
 class SourceSite:
     """The default domain is example.org, and "local" is a user of users_file. Answers are not cached."""
 
-    def __init__(self, keys):
+    def __init__(self, keys, **listeners):
+        """KEYS are for all frontends, and LISTENERS only for the first."""
         naming = {"virtdomains": "userid", "defaultdomain": "example.org"}
         self.m = Murder(users=["local"], limits=naming, loops=1, sieve=True).start()
         self.m.expect_event("source.server.down")
         self.keys = {**naming, "account_cache_s": 0, "login_delay_ms": 0, "login_trusted_networks": "127.0.0.1", "loops": 1, **keys}
-        self.front = self.m.add_frontend(self.keys)
+        self.front = self.m.add_frontend({**self.keys, **listeners})
         self.m.create_user("local")
         wait_for(lambda: self.account("local"), "the cluster keeps accounts")
         wait_for(lambda: self.rcpt("local@example.org") == 250, "the frontend knows the INBOX")

@@ -172,6 +172,9 @@ static enum source_result prepare_account(struct asking *k, enum source_binding 
 		inbox = h->find_inbox(h->arg, bytes_of(k->user));
 		needs_inbox = inbox == SOURCE_INBOX_MISSING;
 	}
+	/* The home server may learn of a new account before this copy of the registry does. */
+	if (inbox == SOURCE_INBOX_RESERVED || (inbox == SOURCE_INBOX_UNKNOWN && p->awaits_inbox))
+		return end_with(k, SOURCE_WAITS, "the home server has not created the INBOX yet");
 	if (inbox == SOURCE_INBOX_UNKNOWN)
 		return end_with(k, SOURCE_UNAVAILABLE, "it is not known now whether the user has an INBOX");
 	if (needs_inbox || binding != BINDING_MADE || !source_account_is_current(account, k->entry))

@@ -5,7 +5,7 @@
 #include "config.h"
 #include "users.h"
 
-enum source_inbox { SOURCE_INBOX_EXISTS, SOURCE_INBOX_MISSING, SOURCE_INBOX_UNKNOWN };
+enum source_inbox { SOURCE_INBOX_EXISTS, SOURCE_INBOX_MISSING, SOURCE_INBOX_RESERVED, SOURCE_INBOX_UNKNOWN };
 
 /* Everything is borrowed until sources_close(). The functions are called on the loops' threads. */
 struct sources_host {

@@ -49,7 +49,7 @@ void dir_awaited_write(const struct directory *d, struct buffer *to)
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		if (!dir_is_awaited(d, value))
 			continue;
 		buffer_add_str(&names, names.n > 0 ? " " : "");
@@ -83,7 +83,7 @@ static void submit(struct directory *d, enum change_kind kind, const struct serv
 /* At once for who connects now; on record when the writer has come to it. */
 static void await(struct directory *d, struct bytes name)
 {
-	struct server *s = registry_server(&d->registry, name, true);
+	struct server *s = node_table_server(&d->nodes, name, true);
 
 	s->is_awaited = true;
 	submit(d, CHANGE_AWAIT, s, "");
@@ -110,7 +110,7 @@ static bool is_new_murder(const struct directory *d)
 	bool has_members = false;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *s = value;
 
 		LIST_EACH(at, &s->members)
@@ -133,7 +133,7 @@ static void settled(void *arg)
 	void *value;
 	bool is_new = d->began_empty && is_new_murder(d), has_changed = false;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		struct server *s = value;
 
 		has_changed = has_changed || s->is_unheard;
@@ -163,7 +163,7 @@ void dir_awaited_begin(struct directory *d)
 	void *value;
 	bool is_known = false, has_servers = false; /* any server; one whose members have joined */
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		struct server *s = value;
 
 		is_known = is_known || s->epoch > 0 || s->is_awaited;
@@ -209,7 +209,7 @@ void dir_awaited_again(struct directory *d, const char *why)
 
 void dir_awaited_done(struct directory *d, const struct change *c)
 {
-	struct server *s = registry_server(&d->registry, c->server, true);
+	struct server *s = node_table_server(&d->nodes, c->server, true);
 
 	if (!c->is_ok)
 		return;
@@ -230,7 +230,7 @@ void dir_awaited_listing(struct dir_session *s, const struct mupdate_line *line)
 
 void dir_awaited_listed(struct dir_session *s)
 {
-	struct server *server = s->is_telling ? registry_server(&s->dir->registry, bytes_of(s->server), false) : NULL;
+	struct server *server = s->is_telling ? node_table_server(&s->dir->nodes, bytes_of(s->server), false) : NULL;
 
 	if (s->pulse != NULL)
 		return; /* it knows XTOLD, and its NOOP may only say that it lives */
@@ -241,7 +241,7 @@ void dir_awaited_listed(struct dir_session *s)
 
 void dir_told(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct server *server = registry_server(&s->dir->registry, line->args[0], false);
+	struct server *server = node_table_server(&s->dir->nodes, line->args[0], false);
 	struct change *c;
 
 	if (server == NULL ||

@@ -36,7 +36,7 @@ static void try_all(void *arg)
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value))
+	while (map_next(&d->nodes.servers, &it, &name, &value))
 		dir_try_first(d, value);
 }
 
@@ -113,7 +113,7 @@ static const char *force_refusal(const struct dir_session *s, struct server *ser
 
 void dir_force(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct server *server = registry_server(&s->dir->registry, line->args[0], false);
+	struct server *server = node_table_server(&s->dir->nodes, line->args[0], false);
 	const char *refusal = force_refusal(s, server, line->args[1]);
 	struct term_claim claims[SERVER_MEMBERS_MAX];
 	struct term now, next;

@@ -47,7 +47,7 @@ static void resume(struct directory *d, bool is_due)
 		c->next = NULL;
 		if (s == NULL) {
 			change_free(&c);
-		} else if (!must_wait(d, registry_server(&d->registry, c->server, true))) {
+		} else if (!must_wait(d, node_table_server(&d->nodes, c->server, true))) {
 			dir_writer_submit(d->writer, c);
 		} else if (is_due) {
 			dir_answer(s, c->tag, "NO", MUPDATE_HELD "the server waits for all its members");
@@ -68,7 +68,7 @@ static void refusals_due(void *arg)
 
 void dir_hold_submit(struct directory *d, struct change *c)
 {
-	if (d->is_stopping || !must_wait(d, registry_server(&d->registry, c->server, true))) {
+	if (d->is_stopping || !must_wait(d, node_table_server(&d->nodes, c->server, true))) {
 		dir_writer_submit(d->writer, c);
 		return;
 	}
@@ -124,7 +124,7 @@ void dir_hold_joined(struct directory *d, const struct node *n)
 	struct term shown = { 0 };
 
 	while (known_epochs_next(&known, &name, &shown.epoch)) {
-		struct server *s = registry_server(&d->registry, name, false);
+		struct server *s = node_table_server(&d->nodes, name, false);
 
 		if (s != NULL && compare(d, s, &shown))
 			s->unconfirmed_until_ms = 0;
@@ -136,7 +136,7 @@ void dir_hold_joined(struct directory *d, const struct node *n)
 		shown = (struct term){ .epoch = m->claim_epoch,
 			               .master = bytes_of(m->claim_master),
 			               .in_sync = bytes_of(m->claim_in_sync) };
-		(void)compare(d, registry_server(&d->registry, bytes_of(n->server), true), &shown);
+		(void)compare(d, node_table_server(&d->nodes, bytes_of(n->server), true), &shown);
 	}
 	resume(d, false);
 }
@@ -144,7 +144,7 @@ void dir_hold_joined(struct directory *d, const struct node *n)
 void dir_hold_done(struct directory *d, const struct change *c)
 {
 	const struct term unknown = { 0 };
-	struct server *behind = registry_server(&d->registry, c->server, true);
+	struct server *behind = node_table_server(&d->nodes, c->server, true);
 	struct map_iter it = { 0 };
 	struct bytes name;
 	void *value;
@@ -153,7 +153,7 @@ void dir_hold_done(struct directory *d, const struct change *c)
 		dir_term_done(d, c);
 	if (!c->is_ok || !c->is_old)
 		return;
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *s = value;
 
 		if (s != behind && s->epoch > 0 && !s->is_foreign)

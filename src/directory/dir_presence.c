@@ -98,11 +98,11 @@ static bool read_node(struct cursor *c, struct node *n, struct member *m)
 	    !node_set_addresses(&at, m != NULL, addresses, pop3))
 		return false;
 	n->at = at;
-	registry_set(&n->options, options);
+	node_table_set(&n->options, options);
 	if (m != NULL) {
 		m->claim_epoch = epoch;
-		registry_set(&m->claim_master, master);
-		registry_set(&m->claim_in_sync, in_sync);
+		node_table_set(&m->claim_master, master);
+		node_table_set(&m->claim_in_sync, in_sync);
 	}
 	return true;
 }
@@ -136,7 +136,7 @@ static bool heard_node(struct directory *d, struct bytes name, struct node *n, s
 static void heard_member(struct directory *d, struct bytes name, struct cursor *c)
 {
 	size_t mark = bytes_find(name, '/');
-	struct server *server = registry_server(&d->registry, bytes_sub(name, 0, mark), true);
+	struct server *server = node_table_server(&d->nodes, bytes_sub(name, 0, mark), true);
 	struct member *m = server_member(server, bytes_from(name, mark + 1), true);
 
 	/* NULL: too many; the mupdate server that it joined is as full. */
@@ -152,7 +152,7 @@ static void heard_member(struct directory *d, struct bytes name, struct cursor *
 
 static void heard_front(struct directory *d, struct bytes name, struct cursor *c)
 {
-	struct node *f = registry_front(&d->registry, name, c != NULL);
+	struct node *f = node_table_front(&d->nodes, name, c != NULL);
 
 	if (f == NULL || !heard_node(d, name, f, NULL, c))
 		return;
@@ -171,8 +171,8 @@ static struct node *find_node(struct directory *d, struct bytes key)
 	struct member *m;
 
 	if (!bytes_starts(key, BYTES_LIT("member/")))
-		return registry_front(&d->registry, name, false);
-	server = registry_server(&d->registry, bytes_sub(name, 0, mark), false);
+		return node_table_front(&d->nodes, name, false);
+	server = node_table_server(&d->nodes, bytes_sub(name, 0, mark), false);
 	m = server == NULL ? NULL : server_member(server, bytes_from(name, mark + 1), false);
 	return m == NULL ? NULL : &m->node;
 }
@@ -219,7 +219,7 @@ static void heard_ask(struct directory *d, struct bytes key)
 
 static void heard_promote(struct directory *d, struct bytes name, struct cursor *c)
 {
-	struct server *server = registry_server(&d->registry, name, false);
+	struct server *server = node_table_server(&d->nodes, name, false);
 	struct member *master = server == NULL ? NULL : server_member(server, bytes_of(server->master), false);
 	struct dir_session *to = master == NULL ? NULL : dir_session_find(d, master->node.session);
 	struct bytes member;
@@ -254,7 +254,7 @@ void dir_presence_heard(void *arg, struct presence *p)
 	bool is_gone = p->kind == PRESENCE_GONE;
 
 	if (p->kind == PRESENCE_RESET || p->kind == PRESENCE_LISTED) {
-		registry_each(&d->registry, p->kind == PRESENCE_LISTED ? drop_stale : doubt, d);
+		node_table_each(&d->nodes, p->kind == PRESENCE_LISTED ? drop_stale : doubt, d);
 	} else if (bytes_starts(p->key, BYTES_LIT("promote/"))) {
 		/* Also one's own: the master may have come here meanwhile. */
 		if (!is_gone && cursor_bytes32(&c, UINT16_MAX, &owner))
@@ -289,5 +289,5 @@ void dir_presence_forgotten(void *arg)
 {
 	struct directory *d = arg;
 
-	registry_each(&d->registry, tell_again, d);
+	node_table_each(&d->nodes, tell_again, d);
 }

@@ -1,5 +1,5 @@
 /* dir_status.c - what the admin's thread may tell of servers and frontends: written down whenever they change, since
- * the registry itself is the loop's alone. */
+ * the node table itself is the loop's alone. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,7 +163,7 @@ static void status_problems(struct directory *d, struct buffer *b)
 
 	json_key(b, "problems");
 	buffer_add_u8(b, '[');
-	while (map_next(&d->registry.servers, &it, &name, &value))
+	while (map_next(&d->nodes.servers, &it, &name, &value))
 		problems_of_server(d, b, value);
 	buffer_add_u8(b, ']');
 }
@@ -216,7 +216,7 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
 		LIST_EACH(at, &server->members)
@@ -228,7 +228,7 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 		}
 	}
 	it = (struct map_iter){ 0 };
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
 		buffer_add_str(b, "roost_directory_server_awaited{");
@@ -243,7 +243,7 @@ static void status_servers(struct directory *d, struct buffer *status, struct bu
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
 		status_server(status, server);
@@ -280,8 +280,8 @@ static void update_roster(struct directory *d)
 	struct bytes name;
 	void *value;
 
-	registry_each(&d->registry, list_in_roster, roster);
-	for (struct map_iter it = { 0 }; map_next(&d->registry.servers, &it, &name, &value);) {
+	node_table_each(&d->nodes, list_in_roster, roster);
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
 		const struct server *s = value;
 
 		if (server_is_known(s))
@@ -311,11 +311,11 @@ void dir_status_changed(struct directory *d)
 	buffer_add_str(&status, "\"servers\":{");
 	status_servers(d, &status, &metrics, &roles);
 	buffer_add_str(&status, "},\"frontends\":{");
-	while (map_next(&d->registry.fronts, &it, &name, &value))
+	while (map_next(&d->nodes.fronts, &it, &name, &value))
 		status_front(&status, value);
 	buffer_add_str(&status, "},\"awaited\":[");
 	it = (struct map_iter){ 0 };
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		if (!dir_is_awaited(d, value))
 			continue;
 		json_sep(&status);

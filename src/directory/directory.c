@@ -322,7 +322,7 @@ static bool close_store(void *arg, struct fault *why)
 	kv_close(&d->kv);
 	dir_accounts_free(d);
 	dir_jobs_fini(d);
-	registry_fini(&d->registry);
+	node_table_fini(&d->nodes);
 	map_fini(&d->sessions);
 	buffer_fini(&d->line);
 	dir_status_fini(d);

@@ -25,7 +25,7 @@ void scan_note_report(struct dir_accounts *a, const struct change *c)
 
 struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes server)
 {
-	const struct server *s = registry_server(&a->dir->registry, server, false);
+	const struct server *s = node_table_server(&a->dir->nodes, server, false);
 	const char *report = s != NULL ? map_get(&a->reports, bytes_of(s->name)) : NULL;
 	const bool is_awaited = s != NULL && dir_is_awaited(a->dir, s);
 	/* Cyrus reports only when it starts. */

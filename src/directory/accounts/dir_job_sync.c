@@ -173,7 +173,7 @@ static void begin_job(struct dir_accounts *a, struct change *c)
 /* Whether the writer is going to remove the server of C from JOB. */
 static bool ends_part(struct directory *d, const struct change *c, const struct job *job)
 {
-	const struct server *server = registry_server(&d->registry, c->server, true);
+	const struct server *server = node_table_server(&d->nodes, c->server, true);
 
 	return bytes_equal(job->id, c->job.id) && (!job_is_move(job) || job->move.is_moved) &&
 	       (c->member.n == 0 || (bytes_equal_str(c->member, server->master) && !job_awaits_target(job, c->server)));

@@ -112,9 +112,9 @@ static void survey_begin(struct directory *d, struct survey *v)
 	void *value;
 
 	*v = (struct survey){ .dir = d, .t = registry_read() };
-	for (struct map_iter it = { 0 }; map_next(&d->registry.fronts, &it, &name, &value);)
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.fronts, &it, &name, &value);)
 		survey_daemon(v, "", name, value);
-	for (struct map_iter it = { 0 }; map_next(&d->registry.servers, &it, &name, &value);) {
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
 		struct server *server = value;
 
 		if (!server->is_foreign && dir_is_configured(d, server->name))
@@ -123,7 +123,7 @@ static void survey_begin(struct directory *d, struct survey *v)
 	/* A directory that was lost knows nothing about the members of these. Their journals may have the site, which
 	 * their masters offer before they report. */
 	for (struct map_iter it = { 0 };
-	     (v->has_history || !v->has_members) && map_next(&d->registry.servers, &it, &name, &value);) {
+	     (v->has_history || !v->has_members) && map_next(&d->nodes.servers, &it, &name, &value);) {
 		const struct server *server = value;
 
 		if (!server->is_foreign && dir_is_awaited(d, server) &&
@@ -220,7 +220,7 @@ void site_work(struct dir_accounts *a)
 	survey_begin(a->dir, &v);
 	if (!a->are_kept && v.awaited.n == 0 && v.following > 0 && !registry_has_failed(v.t, NULL))
 		submit_note(a, NULL, false);
-	registry_each(&a->dir->registry, remember_daemon, &v);
+	node_table_each(&a->dir->nodes, remember_daemon, &v);
 	a->have_daemons_changed = a->site_updates > 0;
 	survey_end(&v);
 }

@@ -110,7 +110,7 @@ static const char *participants(struct directory *d, bool has_mailboxes, struct 
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.servers, &it, &name, &value)) {
+	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *s = value;
 
 		if (!takes_part(d, s) || (s->is_foreign && !has_mailboxes))
@@ -144,7 +144,7 @@ bool dir_has_mailboxes(struct directory *d, struct bytes root, struct bytes serv
 			continue;
 		has = true;
 		if (elsewhere_r != NULL) {
-			struct server *s = registry_server(&d->registry, at, false);
+			struct server *s = node_table_server(&d->nodes, at, false);
 
 			*elsewhere_r = *elsewhere_r || s == NULL || !bytes_has_word(words, bytes_of(s->name));
 		}
@@ -223,7 +223,7 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 	}
 	if (!s->is_admin && !s->has_joined)
 		no = "only an administrator or a member may ask for that";
-	else if (!is_root(job.from) || (job.to.n > 0 && !is_root(job.to)) || job.options.n > REGISTRY_TEXT_MAX)
+	else if (!is_root(job.from) || (job.to.n > 0 && !is_root(job.to)) || job.options.n > NODE_TABLE_TEXT_MAX)
 		no = "these are not the INBOXes of two users";
 	else if (request.n > 0 && bytes_has_word(buffer_bytes(&s->dir->jobs.done), request))
 		no = "[XDONE] it was done";
@@ -256,7 +256,7 @@ static bool speaks_for_target(const struct dir_session *s, const struct open_job
 
 void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct server *server = registry_server(&s->dir->registry, line->args[2], false);
+	struct server *server = node_table_server(&s->dir->nodes, line->args[2], false);
 	const struct open_job *move = dir_move_open(s->dir, line->args[0]);
 	const bool is_deputy = s->is_admin || speaks_for_target(s, move, line->args[2]);
 	struct change *c;
@@ -316,7 +316,7 @@ static void add_down(struct directory *d, struct buffer *to, struct bytes missin
 	struct bytes word;
 
 	while (words_next(&missing, &word)) {
-		const struct server *s = registry_server(&d->registry, word, false);
+		const struct server *s = node_table_server(&d->nodes, word, false);
 
 		if (s != NULL && dir_server_is_up(s))
 			continue;

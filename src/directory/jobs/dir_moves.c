@@ -78,7 +78,7 @@ static bool find_source(struct directory *d, struct bytes root, struct arena *a,
 /* Why SERVER cannot take part; NULL: it can. */
 static const char *server_refusal(struct dir_session *s, struct bytes name, const struct server **server_r)
 {
-	const struct server *server = registry_server(&s->dir->registry, name, false);
+	const struct server *server = node_table_server(&s->dir->nodes, name, false);
 
 	*server_r = server;
 	if (server == NULL || !dir_is_configured(s->dir, server->name))
@@ -187,7 +187,7 @@ static const char *prepare(struct dir_session *s, struct job *job)
 static const char *prepare_made(struct dir_session *s, struct job *job)
 {
 	struct bytes name = option_words_find(job->options, "source");
-	const struct server *source = registry_server(&s->dir->registry, name, true);
+	const struct server *source = node_table_server(&s->dir->nodes, name, true);
 	bool is_ok = true;
 
 	if (!s->has_joined || !location_same_server(bytes_of(s->server), option_words_find(job->options, "move")) ||
@@ -224,7 +224,7 @@ void dir_move_begin(struct dir_session *s, const struct mupdate_line *line)
 
 	if (!s->is_admin && !s->has_joined)
 		no = "only an administrator or a member may ask for that";
-	else if (!is_tree(job.from) || job.options.n > REGISTRY_TEXT_MAX)
+	else if (!is_tree(job.from) || job.options.n > NODE_TABLE_TEXT_MAX)
 		no = "that is no mailbox that could move";
 	else if (request.n > 0 && bytes_has_word(buffer_bytes(&s->dir->jobs.done), request))
 		no = "[XDONE] it was done";
@@ -287,7 +287,7 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 
 	if (c == NULL || !number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total))
 		return;
-	c->said.note = arena_copy(&c->arena, bytes_sub(line->args[4], 0, REGISTRY_TEXT_MAX));
+	c->said.note = arena_copy(&c->arena, bytes_sub(line->args[4], 0, NODE_TABLE_TEXT_MAX));
 	dir_job_submit(s, line, c);
 }
 
@@ -341,9 +341,9 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 
 	if (c == NULL || !number(s, line, 2, &c, &c->said.attempt) || !number(s, line, 3, &c, &c->asked_epoch))
 		return;
-	if (location.n > REGISTRY_TEXT_MAX || !(location_same_server(location_of(location).server, c->server) ||
-	                                        (o != NULL && job_is_foreign(&o->job) &&
-	                                         bytes_equal(location_of(location).server, o->job.move.target)))) {
+	if (location.n > NODE_TABLE_TEXT_MAX || !(location_same_server(location_of(location).server, c->server) ||
+	                                          (o != NULL && job_is_foreign(&o->job) &&
+	                                           bytes_equal(location_of(location).server, o->job.move.target)))) {
 		change_free(&c);
 		dir_answer(s, line->tag, "NO", "the location is another server's");
 		return;

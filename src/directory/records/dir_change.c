@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "frontend_list.h"
 #include "location.h"
-#include "term_registry.h"
+#include "node_table.h"
 
 struct change *change_new(enum change_kind kind)
 {
@@ -275,7 +275,8 @@ static enum kv_result decide_frontend(const struct dir_view *v, void *at, struct
 
 	if (result != KV_OK)
 		return result;
-	frontend_list_edit(&next, now, c->name, c->command == RECORD_DELETE ? NULL : &c->location, REGISTRY_FRONTS_MAX);
+	frontend_list_edit(&next, now, c->name, c->command == RECORD_DELETE ? NULL : &c->location,
+	                   NODE_TABLE_FRONTS_MAX);
 	c->is_ok = true;
 	c->text = "done";
 	c->is_changed = !bytes_equal(now, buffer_bytes(&next));

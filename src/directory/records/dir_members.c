@@ -8,7 +8,7 @@
 #include "alloc.h"
 #include "net_address.h"
 #include "policy.h"
-#include "term_registry.h"
+#include "node_table.h"
 #include "user_name.h"
 
 #define ADDRESS_TEXT_MAX 64
@@ -108,7 +108,7 @@ static const char *word_complaint(const struct config *c, struct bytes text)
 
 	if (!read_word(text, &word))
 		return "is not MEMBER=AUTHNAME, MEMBER=ADDRESS or MEMBER=AUTHNAME@ADDRESS";
-	if (word.member.n > REGISTRY_TEXT_MAX)
+	if (word.member.n > NODE_TABLE_TEXT_MAX)
 		return "has too long a member's name";
 	if (word.account.n > 0 && auth_is_admin(c, word.account))
 		return "names one of admins, who is nobody's member: give the members an account of their own";

@@ -7,10 +7,10 @@ layer_sources += files(
   'dir_mirror.c',
   'dir_writer.c',
   'frontend_list.c',
+  'node_table.c',
   'partition_claim.c',
   'record.c',
   'record_codec.c',
   'record_store.c',
   'term.c',
-  'term_registry.c',
 )

@@ -55,7 +55,7 @@ bool dir_claim_addresses(struct dir_session *s, const struct mupdate_line *line,
 	struct bytes key;
 	void *value;
 
-	while (map_next(&s->dir->registry.servers, &it, &key, &value)) {
+	while (map_next(&s->dir->nodes.servers, &it, &key, &value)) {
 		const struct server *other = value;
 
 		LIST_EACH(at, &other->members)
@@ -128,13 +128,13 @@ static void refuse(struct dir_session *s, const struct change *c)
 
 void dir_partition_noted(struct directory *d, const struct change *c)
 {
-	if (c->is_changed && c->term.epoch > registry_server(&d->registry, c->server, true)->epoch)
+	if (c->is_changed && c->term.epoch > node_table_server(&d->nodes, c->server, true)->epoch)
 		dir_term_done(d, c);
 }
 
 static void note_refusal(struct directory *d, const struct change *c)
 {
-	struct server *server = registry_server(&d->registry, c->server, false);
+	struct server *server = node_table_server(&d->nodes, c->server, false);
 	struct member *m = server == NULL ? NULL : server_member(server, c->claim.member, false);
 	const bool is_refused = c->verdict != CLAIM_GRANTED && c->verdict != CLAIM_RENEWS;
 

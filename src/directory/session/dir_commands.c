@@ -106,7 +106,7 @@ static struct bytes lower_copy(struct arena *a, struct bytes b)
  * deactivate the records of a server that is not Roost. */
 static bool may_deactivate_at(const struct dir_session *s, struct bytes location)
 {
-	const struct server *owner = registry_server(&s->dir->registry, location_of(location).server, false);
+	const struct server *owner = node_table_server(&s->dir->nodes, location_of(location).server, false);
 
 	return s->has_joined && s->member != NULL && location.n > 0 &&
 	       (owner == NULL || owner->is_foreign || (owner->epoch == 0 && list_is_empty(&owner->members)));
@@ -154,7 +154,7 @@ static bool has_old_frontend(const struct directory *d)
 	struct bytes name;
 	void *value;
 
-	while (map_next(&d->registry.fronts, &it, &name, &value)) {
+	while (map_next(&d->nodes.fronts, &it, &name, &value)) {
 		const struct node *n = value;
 
 		if (n->session != 0 && (n->options == NULL || n->options[0] == '\0'))

@@ -1,4 +1,4 @@
-/* dir_frontends.c - changes go to the store, and the registry follows the store. A removal therefore takes the same
+/* dir_frontends.c - changes go to the store, and the node table follows the store. A removal therefore takes the same
  * path whichever mupdate server has received it. */
 #include "dir_frontends.h"
 
@@ -28,10 +28,10 @@ static void restore_frontend(struct directory *d, struct bytes name, struct byte
 	struct services at;
 	struct node *f;
 
-	if (registry_front(&d->registry, name, false) != NULL || d->registry.fronts.n >= REGISTRY_FRONTS_MAX ||
+	if (node_table_front(&d->nodes, name, false) != NULL || d->nodes.fronts.n >= NODE_TABLE_FRONTS_MAX ||
 	    !services_parse(addresses, &at))
 		return;
-	f = registry_front(&d->registry, name, true);
+	f = node_table_front(&d->nodes, name, true);
 	f->at = at;
 	dir_tell_node(d, f);
 }
@@ -47,7 +47,7 @@ static void drop_frontend(struct directory *d, struct bytes name)
 	dir_tell_watchers_from(d, DIR_LEVEL_MOVES, buffer_bytes(&line));
 	buffer_fini(&line);
 	roster_forget_frontend(d->role->roster, name);
-	registry_remove_front(&d->registry, name);
+	node_table_remove_front(&d->nodes, name);
 	dir_status_changed(d);
 }
 
@@ -62,7 +62,7 @@ static void apply_frontend_list(struct directory *d, struct bytes list)
 		(void)map_put(&stored, name, d);
 		restore_frontend(d, name, addresses);
 	}
-	for (struct map_iter it = { 0 }; map_next(&d->registry.fronts, &it, &name, &value);) {
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.fronts, &it, &name, &value);) {
 		if (((const struct node *)value)->session == 0 && map_get(&stored, name) == NULL)
 			drop_frontend(d, name);
 	}
@@ -84,7 +84,7 @@ void dir_frontends_load(struct directory *d)
 
 void dir_frontends_forget(struct dir_session *s, const struct mupdate_line *line)
 {
-	const struct node *f = registry_front(&s->dir->registry, line->args[0], false);
+	const struct node *f = node_table_front(&s->dir->nodes, line->args[0], false);
 	struct change *c;
 
 	if (f == NULL || f->session != 0) {

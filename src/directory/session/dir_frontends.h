@@ -7,8 +7,8 @@
 
 /* Store the name and addresses of F, which has connected. */
 void dir_frontends_remember(struct directory *d, const struct node *f);
-/* Make the registry's disconnected frontends equal to the stored ones, and notify the watchers: at the start, and after
- * each CHANGE_FRONTEND. */
+/* Make the node table's disconnected frontends equal to the stored ones, and notify the watchers: at the start, and
+ * after each CHANGE_FRONTEND. */
 void dir_frontends_load(struct directory *d);
 /* XFORGET name */
 void dir_frontends_forget(struct dir_session *s, const struct mupdate_line *line);

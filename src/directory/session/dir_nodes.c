@@ -46,8 +46,8 @@ void dir_tell_node(struct directory *d, const struct node *n)
 {
 	struct buffer old = { 0 }, new = { 0 };
 
-	registry_write_node(&old, n, 1);
-	registry_write_node(&new, n, DIR_LEVEL);
+	node_table_write_node(&old, n, 1);
+	node_table_write_node(&new, n, DIR_LEVEL);
 	LIST_EACH(m, &d->watchers)
 	{
 		struct dir_session *s = LIST_OBJECT(m, struct dir_session, watcher);
@@ -95,7 +95,7 @@ static void begin_watching(struct dir_session *s)
 	struct buffer out = { 0 };
 
 	write_own_services(s, &out);
-	registry_write_all(&out, &s->dir->registry, s->level);
+	node_table_write_all(&out, &s->dir->nodes, s->level);
 	dir_awaited_write(s->dir, &out);
 	if (s->level >= DIR_LEVEL_JOBS)
 		dir_jobs_write(s->dir, &out, s->level);
@@ -123,7 +123,7 @@ void dir_watch(struct dir_session *s, const struct mupdate_line *line)
  * name. */
 static bool read_claim(const struct mupdate_line *line, struct node_line *claim_r)
 {
-	const size_t max = REGISTRY_TEXT_MAX;
+	const size_t max = NODE_TABLE_TEXT_MAX;
 
 	return node_line_read(line, claim_r) && claim_r->server.n <= max && claim_r->name.n <= max &&
 	       claim_r->epoch.n <= max && claim_r->master.n <= max && claim_r->in_sync.n <= max * SERVER_MEMBERS_MAX &&
@@ -165,7 +165,7 @@ static void set_node(struct node *n, struct dir_session *s, const struct node_li
 {
 	n->session = s->id;
 	n->at = claim->at;
-	registry_set(&n->options, claim->options);
+	node_table_set(&n->options, claim->options);
 	dir_session_watch(s, claim->options);
 }
 
@@ -184,10 +184,10 @@ static void join(struct dir_session *s, const struct mupdate_line *line, const s
 		conn_abort(old->conn);
 	}
 	m->claim_epoch = epoch;
-	registry_set(&m->claim_master, claim->master);
-	registry_set(&m->claim_in_sync, claim->in_sync);
-	registry_set(&s->server, bytes_of(server->name));
-	registry_set(&s->member, claim->name);
+	node_table_set(&m->claim_master, claim->master);
+	node_table_set(&m->claim_in_sync, claim->in_sync);
+	node_table_set(&s->server, bytes_of(server->name));
+	node_table_set(&s->member, claim->name);
 	s->has_joined = true;
 	set_node(&m->node, s, claim);
 	log_event(LOG_INFO, "directory.member.joined", LOG_STR("server", server->name), LOG_STR("member", m->node.name),
@@ -230,7 +230,7 @@ void dir_join(struct dir_session *s, const struct mupdate_line *line)
 		dir_answer(s, line->tag, "NO", "this account may not join as that member");
 		return;
 	}
-	server = registry_server(&d->registry, claim.server, true);
+	server = node_table_server(&d->nodes, claim.server, true);
 	m = server_member(server, claim.name, true);
 	if (m == NULL) {
 		dir_answer(s, line->tag, "NO", "the server has too many members");
@@ -255,14 +255,14 @@ void dir_front(struct dir_session *s, const struct mupdate_line *line)
 		dir_answer(s, line->tag, "BAD", "this session is a frontend's");
 		return;
 	}
-	f = read_claim(line, &claim) ? registry_front(&s->dir->registry, claim.name, true) : NULL;
+	f = read_claim(line, &claim) ? node_table_front(&s->dir->nodes, claim.name, true) : NULL;
 	if (f == NULL) {
 		dir_answer(s, line->tag, "NO", "a name or address is too long, or there are too many frontends");
 		return;
 	}
 	if (has_rival(s, line, &claim, f, dir_front))
 		return;
-	registry_set(&s->front, claim.name);
+	node_table_set(&s->front, claim.name);
 	s->lacks_types = option_words_find(claim.options, "types").n == 0;
 	set_node(f, s, &claim);
 	dir_tell_node(s->dir, f);
@@ -301,14 +301,14 @@ static void node_left(const struct dir_session *s, struct node *n)
 
 void dir_nodes_left(struct dir_session *s)
 {
-	struct registry *r = &s->dir->registry;
+	struct node_table *table = &s->dir->nodes;
 
 	if (s->has_joined) {
-		struct member *m = server_member(registry_server(r, bytes_of(s->server), true), bytes_of(s->member),
-		                                 false);
+		struct member *m = server_member(node_table_server(table, bytes_of(s->server), true),
+		                                 bytes_of(s->member), false);
 
 		node_left(s, m == NULL ? NULL : &m->node);
 	}
 	if (s->front != NULL)
-		node_left(s, registry_front(r, bytes_of(s->front), false));
+		node_left(s, node_table_front(table, bytes_of(s->front), false));
 }

@@ -38,7 +38,7 @@ void dir_rival_heard_elsewhere(struct directory *d, struct bytes key, bool is_al
 void dir_rival_ask_for_others(struct directory *d, struct dir_session *older, struct bytes key, const char *options);
 /* Something came from S, which may have been asked. */
 void dir_rival_heard(struct dir_session *s);
-/* S is gone, and the registry knows it. */
+/* S is gone, and the node table knows it. */
 void dir_rival_left(struct dir_session *s);
 
 #endif

@@ -18,7 +18,7 @@
 #include "login.h"
 #include "map.h"
 #include "mupdate_line.h"
-#include "term_registry.h"
+#include "node_table.h"
 
 #define DIR_FILTERS_MAX MUPDATE_ARGS_MAX
 /* Writes of one session on their way at once. */
@@ -59,7 +59,7 @@ struct directory {
 	struct list watchers;      /* sessions after XWATCH, or of members */
 	struct list promotions;
 	struct list questions; /* dir_rival.c */
-	struct registry registry;
+	struct node_table nodes;
 	struct {
 		struct map open;       /* struct open_job by the old name */
 		struct buffer done;    /* words: ids of commands whose jobs were done lately */

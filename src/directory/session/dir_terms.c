@@ -28,7 +28,7 @@ static void tell_server(struct directory *d, const struct server *server)
 {
 	struct buffer out = { 0 };
 
-	registry_write_server(&out, server);
+	node_table_write_server(&out, server);
 	dir_tell_watchers(d, buffer_bytes(&out));
 	buffer_fini(&out);
 	dir_status_changed(d);
@@ -54,13 +54,13 @@ static void load_one(void *arg, struct bytes name, const struct term *term)
 {
 	struct directory *d = arg;
 
-	server_set_term(registry_server(&d->registry, name, true), term);
+	server_set_term(node_table_server(&d->nodes, name, true), term);
 }
 
 /* The members of a server with a row, and the first of them as master if it has none yet. */
 static void load_foreign(struct directory *d, const char *name, const char *value)
 {
-	struct server *s = registry_server(&d->registry, bytes_of(name), true);
+	struct server *s = node_table_server(&d->nodes, bytes_of(name), true);
 	struct bytes row = bytes_of(value), member, first = BYTES_NONE;
 	struct change *c;
 
@@ -167,7 +167,7 @@ void dir_refused(struct dir_session *s)
 		return; /* one that knows XTOLD tells its mailboxes when it is on record */
 	s->was_refused = true;
 	/* It may be on record by now: a batch of changes is told configurations first. */
-	have_told_again(s, registry_server(&s->dir->registry, bytes_of(s->server), true));
+	have_told_again(s, node_table_server(&s->dir->nodes, bytes_of(s->server), true));
 }
 
 static void term_changed(struct directory *d, struct server *server, const struct term *term)
@@ -193,7 +193,7 @@ static void term_changed(struct directory *d, struct server *server, const struc
 
 void dir_term_done(struct directory *d, const struct change *c)
 {
-	struct server *server = registry_server(&d->registry, c->server, true);
+	struct server *server = node_table_server(&d->nodes, c->server, true);
 
 	if (c->is_changed) {
 		term_changed(d, server, &c->term);
@@ -201,7 +201,7 @@ void dir_term_done(struct directory *d, const struct change *c)
 		struct dir_session *s = dir_session_find(d, c->session);
 		struct buffer out = { 0 };
 
-		registry_write_server(&out, server);
+		node_table_write_server(&out, server);
 		if (s != NULL)
 			conn_write(s->conn, buffer_bytes(&out));
 		buffer_fini(&out);
@@ -289,7 +289,7 @@ void dir_ask_master(struct dir_session *to, const struct server *server, struct 
 void dir_promote(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct directory *d = s->dir;
-	struct server *server = registry_server(&d->registry, line->args[0], false);
+	struct server *server = node_table_server(&d->nodes, line->args[0], false);
 	struct bytes member = line->args[1];
 	const char *refusal = promote_refusal(s, server, member);
 	struct dir_promotion *p;

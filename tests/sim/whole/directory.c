@@ -1,5 +1,5 @@
 /* directory.c - the mupdate client in place of src/daemon/peer, and the mupdate server at its other end: the real
- * registry of members and the real rules of terms, in the server's order of things. It has no mailboxes: what members
+ * table of members and the real rules of terms, in the server's order of things. It has no mailboxes: what members
  * tell of those is answered OK. */
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "alloc.h"
 #include "cursor.h"
 #include "mupdate_client.h"
-#include "term_registry.h"
+#include "node_table.h"
 #include "whole.h"
 
 #define SERVER "backenda"
@@ -223,20 +223,20 @@ void directory_client_take(struct whole_member *m, struct packet *p)
 
 /* The server. */
 
-static struct registry registry;
+static struct node_table nodes;
 static struct server *server;
 static uint64_t joined[MEMBERS_MAX];
 
 void directory_init(void)
 {
-	server = registry_server(&registry, BYTES_LIT(SERVER), true);
+	server = node_table_server(&nodes, BYTES_LIT(SERVER), true);
 	memset(joined, 0, sizeof(joined));
 }
 
 void directory_fini(void)
 {
-	registry_fini(&registry);
-	registry = (struct registry){ 0 };
+	node_table_fini(&nodes);
+	nodes = (struct node_table){ 0 };
 }
 
 static void tell_server(int to)
@@ -292,8 +292,8 @@ static void take_join(const struct packet *p, const struct bytes *s)
 	joined[p->from] = p->conn;
 	m->node.session = p->conn;
 	(void)bytes_to_u64(s[7], UINT64_MAX, &m->claim_epoch);
-	registry_set(&m->claim_master, s[8]);
-	registry_set(&m->claim_in_sync, s[9]);
+	node_table_set(&m->claim_master, s[8]);
+	node_table_set(&m->claim_in_sync, s[9]);
 	tell_server(p->from);
 	answer(p, MUPDATE_OUTCOME_OK, "joined");
 	if (server->epoch == 0 && term_first(&none, claims, server_claims(server, claims), &first))

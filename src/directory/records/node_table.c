@@ -1,5 +1,5 @@
-/* term_registry.c - maps of servers, their members, and frontends by name; and how each is told to others. */
-#include "term_registry.h"
+/* node_table.c - maps of servers, their members, and frontends by name; and how each is told to others. */
+#include "node_table.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "node_line.h"
 #include "option_words.h"
 
-void registry_set(char **to, struct bytes value)
+void node_table_set(char **to, struct bytes value)
 {
 	free(*to);
 	*to = bytes_to_str(value);
@@ -42,29 +42,29 @@ static void server_free(struct server *s)
 	free(s);
 }
 
-void registry_fini(struct registry *r)
+void node_table_fini(struct node_table *table)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
-	while (map_next(&r->servers, &it, &key, &value))
+	while (map_next(&table->servers, &it, &key, &value))
 		server_free(value);
-	map_fini(&r->servers);
+	map_fini(&table->servers);
 	it = (struct map_iter){ 0 };
-	while (map_next(&r->fronts, &it, &key, &value))
+	while (map_next(&table->fronts, &it, &key, &value))
 		front_free(value);
-	map_fini(&r->fronts);
+	map_fini(&table->fronts);
 }
 
-struct server *registry_server(struct registry *r, struct bytes name, bool create)
+struct server *node_table_server(struct node_table *table, struct bytes name, bool create)
 {
 	char *lower = bytes_to_str(name);
 	struct server *s;
 
 	for (char *p = lower; *p != '\0'; p++)
 		*p = (char)ascii_lower((uint8_t)*p);
-	s = map_get(&r->servers, bytes_of(lower));
+	s = map_get(&table->servers, bytes_of(lower));
 	if (s != NULL || !create) {
 		free(lower);
 		return s;
@@ -74,15 +74,15 @@ struct server *registry_server(struct registry *r, struct bytes name, bool creat
 	s->master = must_strdup("");
 	s->in_sync = must_strdup("");
 	list_init(&s->members);
-	(void)map_put(&r->servers, bytes_of(lower), s);
+	(void)map_put(&table->servers, bytes_of(lower), s);
 	return s;
 }
 
 void server_set_term(struct server *s, const struct term *term)
 {
 	s->epoch = term->epoch;
-	registry_set(&s->master, term->master);
-	registry_set(&s->in_sync, term->in_sync);
+	node_table_set(&s->master, term->master);
+	node_table_set(&s->in_sync, term->in_sync);
 	s->is_awaited = term->is_awaited;
 	s->held_epoch = term->held_epoch;
 }
@@ -118,55 +118,55 @@ struct member *server_member(struct server *s, struct bytes name, bool create)
 	return m;
 }
 
-void registry_remove_front(struct registry *r, struct bytes name)
+void node_table_remove_front(struct node_table *table, struct bytes name)
 {
-	front_free(map_take(&r->fronts, name));
+	front_free(map_take(&table->fronts, name));
 }
 
-static bool forget_front(struct registry *r)
+static bool forget_front(struct node_table *table)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
-	while (map_next(&r->fronts, &it, &key, &value)) {
+	while (map_next(&table->fronts, &it, &key, &value)) {
 		struct node *f = value;
 
 		if (f->session == 0) {
-			registry_remove_front(r, key);
+			node_table_remove_front(table, key);
 			return true;
 		}
 	}
 	return false;
 }
 
-struct node *registry_front(struct registry *r, struct bytes name, bool create)
+struct node *node_table_front(struct node_table *table, struct bytes name, bool create)
 {
-	struct node *f = map_get(&r->fronts, name);
+	struct node *f = map_get(&table->fronts, name);
 
 	if (f != NULL || !create)
 		return f;
-	if (r->fronts.n >= REGISTRY_FRONTS_MAX && !forget_front(r))
+	if (table->fronts.n >= NODE_TABLE_FRONTS_MAX && !forget_front(table))
 		return NULL;
 	f = must_calloc(1, sizeof(*f));
 	f->server = "";
 	f->name = bytes_to_str(name);
-	(void)map_put(&r->fronts, name, f);
+	(void)map_put(&table->fronts, name, f);
 	return f;
 }
 
-void registry_each(const struct registry *r, registry_fn *fn, void *arg)
+void node_table_each(const struct node_table *table, node_table_fn *fn, void *arg)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
-	while (map_next(&r->servers, &it, &key, &value)) {
+	while (map_next(&table->servers, &it, &key, &value)) {
 		LIST_EACH(at, &((struct server *)value)->members)
 		fn(arg, &LIST_OBJECT(at, struct member, in_server)->node);
 	}
 	it = (struct map_iter){ 0 };
-	while (map_next(&r->fronts, &it, &key, &value))
+	while (map_next(&table->fronts, &it, &key, &value))
 		fn(arg, value);
 }
 
@@ -234,7 +234,7 @@ static void add_u64(struct buffer *to, uint64_t v)
 	buffer_fini(&text);
 }
 
-void registry_write_server(struct buffer *to, const struct server *s)
+void node_table_write_server(struct buffer *to, const struct server *s)
 {
 	buffer_add_str(to, "* XSERVER");
 	mupdate_add_string(to, bytes_of(s->name));
@@ -254,7 +254,7 @@ const struct member *member_of(const struct node *n)
 	return (const struct member *)(const void *)((const char *)n - offsetof(struct member, node));
 }
 
-void registry_write_node(struct buffer *to, const struct node *n, unsigned level)
+void node_table_write_node(struct buffer *to, const struct node *n, unsigned level)
 {
 	const struct node_line line = {
 		.server = bytes_of(n->server), .name = bytes_of(n->name), .at = n->at, .is_up = n->session != 0
@@ -263,13 +263,13 @@ void registry_write_node(struct buffer *to, const struct node *n, unsigned level
 	node_line_write(to, &line, level);
 }
 
-void registry_write_all(struct buffer *to, const struct registry *r, unsigned level)
+void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
-	while (map_next(&r->servers, &it, &key, &value)) {
+	while (map_next(&table->servers, &it, &key, &value)) {
 		struct server *s = value;
 
 		/* Members first: whoever hears of a master knows its addresses already. */
@@ -279,12 +279,12 @@ void registry_write_all(struct buffer *to, const struct registry *r, unsigned le
 
 			/* A member that never got to join has no address, and would be taken for one of Cyrus. */
 			if (s->is_foreign || n->options != NULL || !services_empty(&n->at))
-				registry_write_node(to, n, level);
+				node_table_write_node(to, n, level);
 		}
 		if (server_is_known(s))
-			registry_write_server(to, s);
+			node_table_write_server(to, s);
 	}
 	it = (struct map_iter){ 0 };
-	while (map_next(&r->fronts, &it, &key, &value))
-		registry_write_node(to, value, level);
+	while (map_next(&table->fronts, &it, &key, &value))
+		node_table_write_node(to, value, level);
 }

@@ -1,7 +1,7 @@
-/* term_registry.h - the servers with their configurations and the members and frontends that are (or were) connected,
+/* node_table.h - the servers with their configurations and the members and frontends that are (or were) connected,
  * as the session loop knows them. Not durable, but for the configurations, which it mirrors. Loop's thread only. */
-#ifndef ROOST_DIRECTORY_TERM_REGISTRY_H
-#define ROOST_DIRECTORY_TERM_REGISTRY_H
+#ifndef ROOST_DIRECTORY_NODE_TABLE_H
+#define ROOST_DIRECTORY_NODE_TABLE_H
 
 #include "buffer.h"
 #include "list.h"
@@ -10,10 +10,10 @@
 #include "term.h"
 
 /* Longest name or address, bytes. */
-#define REGISTRY_TEXT_MAX 255
+#define NODE_TABLE_TEXT_MAX 255
 /* Most members that one server may have had since the start; most frontends remembered. */
 #define SERVER_MEMBERS_MAX 16
-#define REGISTRY_FRONTS_MAX 1024
+#define NODE_TABLE_FRONTS_MAX 1024
 
 /* Stands for a session at another mupdate server with the same store; no connection has that number. */
 #define DIR_ELSEWHERE UINT64_MAX
@@ -50,28 +50,28 @@ struct server {
 	bool is_awaited, is_unheard;
 };
 
-struct registry {
+struct node_table {
 	struct map servers; /* struct server by lower-cased name */
 	struct map fronts;  /* struct node by name */
 };
 
-void registry_fini(struct registry *r);
+void node_table_fini(struct node_table *table);
 /* The server of that name, whatever its case; made if CREATE, else NULL where unknown. */
-struct server *registry_server(struct registry *r, struct bytes name, bool create);
+struct server *node_table_server(struct node_table *table, struct bytes name, bool create);
 void server_set_term(struct server *s, const struct term *term);
 /* The member of that name; made if CREATE, else NULL where unknown. NULL also where there are SERVER_MEMBERS_MAX
  * others. */
 struct member *server_member(struct server *s, struct bytes name, bool create);
-/* The same for frontends. Beyond REGISTRY_FRONTS_MAX one that is down is forgotten for the new one; NULL: all are up.
+/* The same for frontends. Beyond NODE_TABLE_FRONTS_MAX one that is down is forgotten for the new one; NULL: all are up.
  */
-struct node *registry_front(struct registry *r, struct bytes name, bool create);
+struct node *node_table_front(struct node_table *table, struct bytes name, bool create);
 /* NAME is that of a known frontend. */
-void registry_remove_front(struct registry *r, struct bytes name);
+void node_table_remove_front(struct node_table *table, struct bytes name);
 /* Call FN for each member, server by server, and each frontend. */
-typedef void registry_fn(void *arg, struct node *n);
-void registry_each(const struct registry *r, registry_fn *fn, void *arg);
+typedef void node_table_fn(void *arg, struct node *n);
+void node_table_each(const struct node_table *table, node_table_fn *fn, void *arg);
 /* Replace the string at *TO with a copy of VALUE. */
-void registry_set(char **to, struct bytes value);
+void node_table_set(char **to, struct bytes value);
 /* The configuration on record; lent until it changes. */
 struct term server_term(const struct server *s);
 /* What the connected members of S reported when they joined; returns how many. Lent until the members change. */
@@ -93,8 +93,8 @@ const struct member *member_of(const struct node *n);
 
 /* Append the untagged lines of the extension, for a client of LEVEL (node_line.h): "* XSERVER ...", and those that tell
  * of a member or frontend. */
-void registry_write_server(struct buffer *to, const struct server *s);
-void registry_write_node(struct buffer *to, const struct node *n, unsigned level);
-void registry_write_all(struct buffer *to, const struct registry *r, unsigned level);
+void node_table_write_server(struct buffer *to, const struct server *s);
+void node_table_write_node(struct buffer *to, const struct node *n, unsigned level);
+void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level);
 
 #endif

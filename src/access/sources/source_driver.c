@@ -101,11 +101,11 @@ bool source_fetch(const struct config *c, void *connection, const struct source_
 	if (!source_is_name(q->name))
 		return true;
 	switch (q->subject) {
-	case SUBJECT_USER:
+	case SOURCE_ABOUT_USER:
 		return driver->find_user(connection, user_name_short(c, q->name), q->password, e, why);
-	case SUBJECT_ADDRESS:
+	case SOURCE_ABOUT_ADDRESS:
 		return fetch_address(c, connection, q->name, e, why);
-	case SUBJECT_DOMAIN:
+	case SOURCE_ABOUT_DOMAIN:
 		break;
 	}
 	return driver->find_domain == NULL || driver->find_domain(connection, q->name, e, why);

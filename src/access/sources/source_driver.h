@@ -33,7 +33,7 @@ const struct source_driver *source_driver_of(const struct config *config);
 /* Whether the source's keys are complete and well formed, and its library is installed. Makes no connection. */
 bool source_check_config(const struct config *config, struct fault *why);
 
-enum source_subject { SUBJECT_USER, SUBJECT_ADDRESS, SUBJECT_DOMAIN };
+enum source_subject { SOURCE_ABOUT_USER, SOURCE_ABOUT_ADDRESS, SOURCE_ABOUT_DOMAIN };
 
 struct source_query {
 	enum source_subject subject;

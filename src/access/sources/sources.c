@@ -318,9 +318,9 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 	}
 	user_name_canonical(the_source.host.config, name, &canonical);
 	k.state = asker->state;
-	k.query = (struct source_query){ question == SOURCE_LOGIN    ? SUBJECT_USER
-		                         : question == SOURCE_DOMAIN ? SUBJECT_DOMAIN
-		                                                     : SUBJECT_ADDRESS,
+	k.query = (struct source_query){ question == SOURCE_LOGIN    ? SOURCE_ABOUT_USER
+		                         : question == SOURCE_DOMAIN ? SOURCE_ABOUT_DOMAIN
+		                                                     : SOURCE_ABOUT_ADDRESS,
 		                         buffer_bytes(&canonical), password == NULL ? BYTES_NONE : *password };
 	k.t = registry_read();
 	result = question == SOURCE_DOMAIN ? look_up_entry(&k) : answer_for_name(&k, password != NULL);

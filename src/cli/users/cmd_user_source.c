@@ -23,10 +23,11 @@ struct entry_lookup {
 static bool fetch_user_and_address(struct entry_lookup *l, struct bytes name, struct fault *why)
 {
 	void *connection = l->driver->open(l->config);
-	bool ok = source_fetch(l->config, connection, &(struct source_query){ .subject = SUBJECT_USER, .name = name },
-	                       &l->login, why) &&
+	bool ok = source_fetch(l->config, connection,
+	                       &(struct source_query){ .subject = SOURCE_ABOUT_USER, .name = name }, &l->login, why) &&
 	          source_fetch(l->config, connection,
-	                       &(struct source_query){ .subject = SUBJECT_ADDRESS, .name = name }, &l->address, why);
+	                       &(struct source_query){ .subject = SOURCE_ABOUT_ADDRESS, .name = name }, &l->address,
+	                       why);
 
 	l->entry = l->login.name != NULL ? &l->login : &l->address;
 	if (ok && l->entry->name != NULL && l->driver->find_groups != NULL)

@@ -104,8 +104,10 @@ static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_tx
 	enum fe_address_result result = result_of_source(l, found);
 
 	*is_refused_r = found == SOURCE_REFUSED;
-	if (result == FE_ADDRESS_FOUND && answer.user[0] != '\0')
+	if (result == FE_ADDRESS_FOUND && answer.user[0] != '\0') {
+		l->has_owner = l->has_owner || depth == 1;
 		add_user(l, answer.user);
+	}
 	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < answer.target_count; i++)
 		result = follow_source_target(l, t, key, answer.targets[i], depth);
 	return result;
@@ -216,7 +218,7 @@ static void forget_results(struct fe_lookup *l)
 	map_fini(&l->visited);
 	arena_fini(&l->arena);
 	l->targets = (struct address_targets){ .arena = &l->arena };
-	l->is_catch_all = l->is_local_only = l->is_direct = false;
+	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = false;
 }
 
 /* ADDRESS without FE_ADDRESS_LOCAL_ONLY. */

@@ -27,6 +27,7 @@ struct fe_lookup {
 	struct bytes address;           /* without FE_ADDRESS_LOCAL_ONLY */
 	struct address_targets targets; /* an account's `value` may be its name */
 	bool is_catch_all, is_local_only;
+	bool has_owner; /* the address is that of the first target, a user who also forwards to the others */
 	bool is_direct; /* the address is that of the only target */
 	struct fault why;
 

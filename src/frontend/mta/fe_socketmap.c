@@ -89,7 +89,7 @@ static enum fe_address_result look_up_sender(struct fe_lookup *l, struct bytes k
 
 	if (result != FE_ADDRESS_FOUND || l->is_catch_all || l->is_local_only)
 		return result;
-	for (size_t i = 0; i < l->targets.count; i++) {
+	for (size_t i = 0; i < (l->has_owner ? 1 : l->targets.count); i++) {
 		const struct address_target *target = &l->targets.at[i];
 
 		if (target->kind == TARGET_ACCOUNT && strpbrk(target->user, " ,") == NULL)

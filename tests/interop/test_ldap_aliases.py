@@ -1,0 +1,55 @@
+"""Addresses in LDAP beside the registry's aliases, at LMTP and in the socketmap."""
+import socket
+
+import pytest
+
+from addresses import AliasSite, AuthClient, exchange, netstring
+from slapd import Slapd, person
+
+
+@pytest.fixture(scope="module")
+def ldap():
+    server = Slapd(entries=[person("cleo", mail="cleo@example.org", userPassword="hers"), person("dora", mail="dora@example.org"),
+                            person("eve", mail="eve@example.org", description=["eve@example.org", "team@example.org", "fred@outside.test"])])
+    yield server
+    server.stop()
+
+
+@pytest.fixture(scope="module")
+def site(ldap):
+    m = AliasSite().open({"fred": "backenda"}, account_source="ldap", ldap_uri=ldap.url, ldap_base="dc=example", ldap_filter="(uid=%u)",
+                         ldap_forward_attribute="description", defaultdomain="example.org", sasl_mech_list="PLAIN LOGIN")
+    m.alias("add", "team@example.org", "fred")
+    m.alias("add", "@example.org", "fred")
+    yield m
+    m.stop()
+
+
+def test_pipelined_lookups_wait_for_ldap(site):
+    with socket.create_connection(("127.0.0.1", site.socketmap), timeout=60) as s:
+        replies = exchange(s, b"".join(map(netstring, ["senders cleo@example.org", "aliases eve@example.org", "aliases cleo@example.org"])))
+    assert replies == ["OK cleo", "OK fred@outside.test,eve=roost-local@example.org", "NOTFOUND "]
+
+
+def test_forwarding_gives_no_right_to_send(site):
+    assert site.ask("senders", "eve@example.org") == "OK eve"
+
+
+def test_delivery_and_login(site):
+    message, replies = site.send("eve@example.org", "eve=roost-local@example.org", "cleo+x@example.org")
+    assert [code for code, _ in replies] == [451, 250, 250]
+    assert [site.copies(message, f"user/{name}") for name in ("eve", "fred", "cleo")] == [1, 1, 1]
+    with AuthClient(site.auth) as c:
+        assert c.plain("cleo", "hers") == ["OK", "1", "user=cleo"]
+
+
+def test_the_catch_all_waits_while_ldap_is_down(site, ldap):
+    assert site.codes("nobody@example.org") == [250]
+    ldap.stop()
+    try:
+        assert site.codes("dora@example.org", "team@example.org", "fred@example.org") == [451, 250, 250]
+        assert site.ask("recipients", "dora@example.org").startswith("TEMP")
+        with AuthClient(site.auth) as c:
+            assert c.plain("dora")[:3] == ["FAIL", "1", "temp"]
+    finally:
+        ldap.start()

@@ -96,7 +96,12 @@ bool account_check_name_free(struct registry_txn *t, const struct config *config
 
 	if (account_by_name(t, config, name, &owner))
 		return fault_set(why, FAULT_CLIENT, "the user %s exists already", owner.name);
-	is_taken = is_alias(t, name) || (!user_names_have_domains(config) && alias_has_local_part(t, name)) ||
+	if (!user_names_have_domains(config) && alias_has_local_part(t, name))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"this user would get the mail of an alias %.*s@DOMAIN; remove it with `roost alias delete`, or choose another name",
+			BYTES_FMT(name));
+	is_taken = is_alias(t, name) ||
 	           (user_name_other_form(config, name, &other) && is_alias(t, buffer_bytes(&other)));
 	buffer_fini(&other);
 	return !is_taken || fault_set(why, FAULT_CLIENT,

@@ -7,10 +7,10 @@
 static const struct table_column alias_columns[] = {
 	{ "alias", "ALIAS", -32, false },
 	{ "kind", "KIND", -7, true },
-	{ "target", "TARGET", 0, true },
+	{ "target", NULL, 0, false },
 	{ "deleted", NULL, 0, false },
 	{ "account", NULL, 0, false },
-	{ NULL, "", 0, false },
+	{ NULL, "TARGET", 0, true },
 	{ 0 },
 };
 
@@ -29,6 +29,7 @@ static void print_alias_target(struct alias_listing *l, struct bytes alias, enum
 	struct account account = { .name = "", .state = ACCOUNT_DELETED };
 	struct buffer target = { 0 };
 	bool is_deleted = kind == TARGET_ALIAS && registry_peek(l->t, ALIAS_RECORDS, value) == NULL;
+	size_t length;
 
 	names.is_utf8 = true;
 	if (kind == TARGET_ACCOUNT) {
@@ -42,9 +43,11 @@ static void print_alias_target(struct alias_listing *l, struct bytes alias, enum
 		names_to_external(&names, value, &target);
 	else
 		buffer_add(&target, account.name[0] != '\0' ? bytes_of(account.name) : value);
-	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(kinds[kind]), cell_text(buffer_bytes(&target)),
+	length = target.n;
+	buffer_add_str(&target, is_deleted ? " (deleted)" : "");
+	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(kinds[kind]), cell_text(bytes_make(target.p, length)),
 	            cell_bool(is_deleted), kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL),
-	            cell_str(is_deleted ? "(deleted)" : ""));
+	            cell_text(buffer_bytes(&target)));
 	buffer_fini(&target);
 }
 

@@ -60,6 +60,7 @@ def test_local_parts_of_other_sites_do_not_match(m):
         assert (m.ask(table, key + "@example.org")[:2], m.ask(table, key + "@outside.test")) == ("OK", "NOTFOUND")
     assert m.copies(m.send("sales@example.org")[0], "user/fred") == 1
     assert "address of the user" in m.alias("add", "fred@example.org", "info", status=1)
+    assert "alias sales@DOMAIN" in m.roost("user", "create", "sales", "--no-password", status=1)
 
 
 def test_other_hosts_need_mta_networks():

@@ -45,6 +45,7 @@ def test_delivery_and_login(site):
 
 def test_the_catch_all_waits_while_ldap_is_down(site, ldap):
     assert site.codes("nobody@example.org") == [250]
+    site.expect_event("source.server.down")
     ldap.stop()
     try:
         assert site.codes("dora@example.org", "team@example.org", "fred@example.org") == [451, 250, 250]

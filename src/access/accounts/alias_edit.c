@@ -149,13 +149,19 @@ static void add_target(struct registry_txn *t, struct bytes name, json_t *record
 		set_indexed(t, target->value, name, true);
 }
 
+void alias_begin_addition(struct registry_txn *t)
+{
+	json_t *serial = registry_edit(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL));
+
+	registry_set_number(serial, "number", registry_number(serial, "number") + 1);
+}
+
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
                const struct address_target *targets, size_t count, struct fault *why)
 {
-	json_t *serial = registry_edit(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL)), *record;
 	struct account user;
+	json_t *record;
 
-	registry_set_number(serial, "number", registry_number(serial, "number") + 1);
 	if (address_account(t, config, name, &user))
 		return fault_set(why, FAULT_CLIENT, "%.*s is the address of the user %s, so it cannot be an alias",
 		                 BYTES_FMT(name), user.name);

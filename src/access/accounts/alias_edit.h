@@ -12,6 +12,9 @@ bool alias_check_name(struct bytes text, struct fault *why);
 /* False with WHY: TEXT is not a complete outside address. */
 bool alias_check_forward(struct bytes text, struct fault *why);
 
+/* Call this before T reads any alias, because T keeps what it has read. The update is then repeated if another one
+ * adds to an alias meanwhile. */
+void alias_begin_addition(struct registry_txn *t);
 /* Add TARGETS, whose `user` is ignored, to the alias, and create it if necessary. The caller has found the targets in
  * T. False with WHY: NAME is a user's, mail would loop, or a limit would be exceeded. */
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,

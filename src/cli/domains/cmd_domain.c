@@ -1,6 +1,8 @@
 /* cmd_domain.c - `roost domain create`, `set`, `delete`, `list` and `show`. */
+#include <stdio.h>
 #include <string.h>
 
+#include "address.h"
 #include "cluster.h"
 #include "command.h"
 #include "domain_edit.h"
@@ -15,6 +17,7 @@ struct domain_command {
 	struct bytes domain;
 	struct buffer server; /* --server, in lower case; empty for none */
 	struct registry_txn *txn;
+	bool has_postmaster;
 };
 
 /* ---- create and set ---- */
@@ -278,6 +281,23 @@ static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
 
 /* ---- the commands ---- */
 
+static bool find_postmaster(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct domain_command *c = arg;
+
+	(void)why;
+	c->has_postmaster = address_has_postmaster(t, c->config, c->domain);
+	return true;
+}
+
+static void warn_without_postmaster(struct domain_command *c)
+{
+	struct fault ignored;
+
+	if (registry_remote_once(c->config, find_postmaster, c, &ignored) && !c->has_postmaster)
+		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(&c->arena, c->domain));
+}
+
 /* OUTCOME is printed after a change; NULL for a command that only reads. */
 static int run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome)
 {
@@ -291,6 +311,8 @@ static int run_on_domain(const struct args *a, registry_update_fn *fn, const cha
 		printer_field(a->out, "result", cell_str(outcome));
 		printer_text(a->out, "%.*s: %s\n", BYTES_FMT(c.domain), outcome);
 	}
+	if (ok && (fn == create_domain || fn == show_domain))
+		warn_without_postmaster(&c);
 	buffer_fini(&c.server);
 	arena_fini(&c.arena);
 	return ok ? 0 : command_failed(&why);

@@ -136,6 +136,7 @@ static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *w
 {
 	struct alias_change *c = arg;
 
+	alias_begin_addition(t);
 	c->count = c->given_count;
 	for (size_t i = 1; i < c->args->count; i++) {
 		if (!find_target(c, t, c->args->operands[i], &c->targets[c->count++], why))

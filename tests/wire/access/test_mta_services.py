@@ -54,7 +54,7 @@ def test_local_parts_of_other_sites_do_not_match(m):
     m.alias("add", "info", "fred", "x@agency.test")
     m.alias("add", "sales@example.org", "fred@example.org")
     assert m.ask("recipients", "fred@example.org") == "OK fred@example.org", "without domain records, the MTA knows the domains"
-    m.registry.put("domain/example.org", {"quota_kb": 1000})
+    m.roost("domain", "create", "example.org")
     m.wait_for_frontend()
     for table, key in ("recipients", "fred"), ("senders", "fred"), ("senders", "info"), ("aliases", "info"):
         assert (m.ask(table, key + "@example.org")[:2], m.ask(table, key + "@outside.test")) == ("OK", "NOTFOUND")

@@ -115,7 +115,7 @@ def test_users_win_over_wider_aliases(m):
 
 
 def test_postmaster(m):
-    m.registry.put("domain/post.test", {"quota_kb": 1000})
+    assert "roost alias add postmaster" in m.roost("domain", "create", "post.test")
     m.wait_for_frontend()
     _, [(code, text), (other, _)] = m.send("postmaster@post.test", "postmaster@outside.test")
     assert (code, other) == (451, 550) and "roost alias add postmaster" in str(text)
@@ -123,6 +123,7 @@ def test_postmaster(m):
     m.registry.put("domain/post.test", {"admins": [m.registry.account("anna@other.test")["id"]]})
     m.wait_for_frontend()
     assert inboxes(m, m.send("Postmaster@post.test")[0]) == [0, 0, 1]
+    assert "postmaster" not in m.roost("domain", "show", "post.test")
     m.alias("add", "postmaster", "bob")
     assert inboxes(m, m.send("postmaster@post.test")[0]) == [0, 1, 0]
     m.alias("add", "postmaster@post.test", "fred")
@@ -163,10 +164,11 @@ def test_two_operators_cannot_form_a_loop(m):
             assert "loop" in str(e)
             return False
 
-    for name in "xy":
-        m.roost("alias", "add", f"{name}@race.test", "fred")
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        assert sorted(pool.map(link, ["x@race.test", "y@race.test"], ["y@race.test", "x@race.test"])) == [False, True]
+    for names in ([f"{letter}{i}@race.test" for letter in "xy"] for i in range(5)):
+        for name in names:
+            m.roost("alias", "add", name, "fred")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            assert sorted(pool.map(link, names, reversed(names))) == [False, True]
 
 
 def test_resolution_has_limits_of_its_own(m):

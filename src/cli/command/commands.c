@@ -113,11 +113,15 @@ static const struct {
 	const char *title;
 	const struct cli_command *const *commands;
 } command_groups[] = {
-	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
-	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
+	{ "Get started", start_commands },
+	{ "Monitor the cluster", monitor_commands },
+	{ "Manage users", user_commands },
+	{ "Manage addresses", address_commands },
 	{ "Share folders", sharing_commands },
-	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
-	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
+	{ "Back up and restore", backup_commands },
+	{ "Migrate from and to other mail servers", migration_commands },
+	{ "Manage servers", server_commands },
+	{ "Check and repair a member", repair_commands },
 	{ "Get started", start_commands },
 	{ "Monitor the cluster", monitor_commands },
 	{ "Manage users", user_commands },

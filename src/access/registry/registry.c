@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "json.h"
 #include "list.h"
 #include "log.h"
@@ -48,6 +49,7 @@ static struct {
 	pthread_t thread;
 	atomic_bool is_complete;
 	_Atomic(enum registry_state) state;
+	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
 
 	/* The thread's own. */
@@ -188,6 +190,8 @@ void registry_set_state(enum registry_state state)
 {
 	struct job *j = new_job(JOB_STATE, BYTES_NONE, NULL, NULL);
 
+	if (state == REGISTRY_LOADING || registry_is_current())
+		atomic_store(&registry.outdated_since_ms, clock_mono_ms());
 	/* A frontend must not count as ready in the meantime. */
 	if (state == REGISTRY_LOADING)
 		atomic_store(&registry.state, state);
@@ -448,6 +452,7 @@ bool registry_open(const char *directory, size_t map_size, struct fault *why)
 	atomic_store(&registry.is_complete, t != NULL && registry_store_is_complete(t));
 	kv_end(&t);
 	atomic_store(&registry.state, REGISTRY_DETACHED);
+	atomic_store(&registry.outdated_since_ms, clock_mono_ms());
 	list_init(&registry.queue);
 	list_init(&registry.watchers);
 	registry.queued_bytes = 0;
@@ -480,10 +485,14 @@ void registry_close(void)
 void registry_json(struct buffer *to)
 {
 	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
+	const bool is_current = registry_is_current();
+	const uint64_t since_ms = atomic_load(&registry.outdated_since_ms);
 
 	json_key(to, "registry");
 	buffer_add_u8(to, '{');
-	json_key_bool(to, "current", registry_is_current());
+	json_key_bool(to, "current", is_current);
+	if (!is_current)
+		json_key_u64(to, "outdated_s", (clock_mono_ms() - since_ms) / 1000);
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
 	kv_end(&t);
 	(void)pthread_mutex_lock(&registry.lock);

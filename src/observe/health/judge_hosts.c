@@ -170,6 +170,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_ports(h, d);
 	judge_reloads(h, d);
 	judge_lookups(h, d);
+	judge_registry(h, d);
 	judge_naming(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)

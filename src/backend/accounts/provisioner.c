@@ -19,6 +19,7 @@
 #define MAX_RUNNING 512
 #define MAX_BATCH 100
 #define RETRY_MS 200
+#define MAX_CREATED (AUTOCREATE_MAX_NEW_FOLDERS + 1) /* mailboxes of one account */
 
 struct provisioner {
 	struct backend *backend;
@@ -68,7 +69,7 @@ static void postpone(struct creation *c)
 	free_creation(c);
 }
 
-enum inbox_state { INBOX_ABSENT, INBOX_OWN, INBOX_FOREIGN, INBOX_UNKNOWN };
+enum inbox_state { INBOX_ABSENT, INBOX_OWN, INBOX_UNSTAMPED, INBOX_FOREIGN, INBOX_UNKNOWN };
 
 static enum inbox_state examine_inbox(const struct creation *c)
 {
@@ -80,8 +81,10 @@ static enum inbox_state examine_inbox(const struct creation *c)
 	                                           : STORE_FAILED;
 	enum inbox_state state = result == STORE_NO_MAILBOX ? INBOX_ABSENT : INBOX_UNKNOWN;
 
-	if (result == STORE_OK)
-		state = account_stamp_read(v, m.id, &stamp) && strcmp(stamp.id, c->id) != 0 ? INBOX_FOREIGN : INBOX_OWN;
+	if (result == STORE_OK && !account_stamp_read(v, m.id, &stamp))
+		state = INBOX_UNSTAMPED;
+	else if (result == STORE_OK)
+		state = strcmp(stamp.id, c->id) == 0 ? INBOX_OWN : INBOX_FOREIGN;
 	store_view_close(&v);
 	return state;
 }
@@ -94,28 +97,51 @@ static void on_removed(const struct mailbox_op *op, void *arg)
 	postpone(arg);
 }
 
-static void remove_obsolete(struct creation *c)
+/* Returns the number of mailboxes in the tree of INBOX, or 0 if it has been used. The names are put in A. */
+static size_t list_unused(struct store_view *v, struct bytes inbox, struct arena *a, struct bytes names_r[MAX_CREATED])
 {
-	const struct bytes inbox = buffer_bytes(&c->inbox);
-	struct mailbox_op *op = mailbox_op_for_server(c->provisioner->shard, on_removed, c);
-	struct bytes names[AUTOCREATE_MAX_NEW_FOLDERS + 1], name;
-	struct fault why;
-	struct store_view *v = backend_view(c->provisioner->backend, &why);
 	struct view_names it;
+	struct bytes name;
+	struct fault why;
+	struct mailbox m;
 	mailbox_id_t id;
 	size_t count = 0;
+	bool is_unused = true;
 
-	if (v != NULL) {
-		store_view_names(v, inbox, &it);
-		while (count <= AUTOCREATE_MAX_NEW_FOLDERS && view_names_next(&it, &name, &id)) {
-			if (names_is_in_tree(name, inbox))
-				names[count++] = arena_copy(&op->arena, name);
-		}
-		view_names_end(&it);
+	store_view_names(v, inbox, &it);
+	while (is_unused && view_names_next(&it, &name, &id)) {
+		if (!names_is_in_tree(name, inbox))
+			continue;
+		is_unused = count < MAX_CREATED && store_view_mailbox(v, name, &m, &why) == STORE_OK && m.exists == 0;
+		if (is_unused)
+			names_r[count++] = arena_copy(a, name);
 	}
+	view_names_end(&it);
+	return is_unused ? count : 0;
+}
+
+/* Mailboxes that have mail, or whose name is held, are left to the rename or deletion. */
+static void remove_obsolete(struct creation *c)
+{
+	struct backend *b = c->provisioner->backend;
+	const struct bytes inbox = buffer_bytes(&c->inbox);
+	struct fault why;
+	const bool is_own = examine_inbox(c) == INBOX_OWN && !holds_mailbox(b->holds, inbox);
+	struct store_view *v = is_own ? backend_view(b, &why) : NULL;
+	struct bytes names[MAX_CREATED];
+	struct arena arena = { 0 };
+	const size_t count = v != NULL ? list_unused(v, inbox, &arena, names) : 0;
+
 	store_view_close(&v);
-	mailbox_op_delete(op, names, count);
-	mailbox_op_start(op);
+	if (count > 0) {
+		struct mailbox_op *op = mailbox_op_for_server(c->provisioner->shard, on_removed, c);
+
+		mailbox_op_delete(op, names, count);
+		mailbox_op_start(op);
+	} else {
+		postpone(c);
+	}
+	arena_fini(&arena);
 }
 
 /* Recording the outcomes. */
@@ -156,7 +182,7 @@ static void end_recording(void *arg)
 
 		if (p->was_recorded && !c->is_obsolete)
 			free_creation(c);
-		else if (p->was_recorded && c->problem == NULL && !p->is_stopped && examine_inbox(c) == INBOX_OWN)
+		else if (p->was_recorded && c->problem == NULL && !p->is_stopped)
 			remove_obsolete(c);
 		else
 			postpone(c);
@@ -231,7 +257,8 @@ static void start_op(struct creation *c, struct registry_txn *t, const struct ac
 	mailbox_op_start(op);
 }
 
-/* A previous owner's INBOX is about to be renamed, deleted or quarantined. An own one is left by an earlier attempt. */
+/* A previous owner's INBOX is about to be renamed, deleted or quarantined. An own one is left by an earlier attempt,
+ * and an unstamped one was made by IMAP's CREATE for the same user. */
 static void begin_creation(struct provisioner *p, struct registry_txn *t, const struct account *a)
 {
 	const struct names names = names_of(p->backend->cfg, BYTES_NONE, true);

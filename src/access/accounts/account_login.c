@@ -133,12 +133,7 @@ static bool find_app_password(struct registry_txn *t, const struct account *a, c
 
 static bool is_valid_name(struct bytes name)
 {
-	for (size_t i = 0, n; i < name.n; i += n) {
-		n = utf8_valid(bytes_from(name, i));
-		if (n == 0 || name.p[i] < ' ' || name.p[i] == 0x7f)
-			return false;
-	}
-	return name.n > 0 && name.n <= APP_PASSWORD_NAME_MAX;
+	return name.n > 0 && name.n <= APP_PASSWORD_NAME_MAX && utf8_is_printable(name);
 }
 
 static json_t *edit_app_passwords(struct registry_txn *t, const struct account *a)

@@ -226,10 +226,15 @@ static void free_view(void *arg)
 const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
 const struct registry_source registry_snapshot_source = { .get = view_get, .scan = view_scan, .end = free_view };
 
+char *registry_directory(const char *configdirectory, const char *role)
+{
+	return must_printf("%s/registry-%s", configdirectory, role);
+}
+
 bool registry_read_offline(const char *directory, registry_update_fn *fn, void *arg, struct fault *why)
 {
 	/* LMDB extends the map to the size of the data. */
-	struct registry_view v = { .kv = kv_open(directory, 1u << 20, tables, T_COUNT, true, true, why) };
+	struct registry_view v = { .kv = kv_open(directory, 1u << 20, tables, T_COUNT, false, true, why) };
 	struct registry_txn *t = registry_txn_new(&registry_store_source, &v);
 	const bool ok = v.kv != NULL && fn(arg, t, why) && !registry_has_failed(t, why);
 

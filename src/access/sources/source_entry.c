@@ -10,12 +10,7 @@
 
 bool source_is_name(struct bytes text)
 {
-	for (size_t i = 0, n; i < text.n; i += n) {
-		n = utf8_valid(bytes_from(text, i));
-		if (n == 0 || text.p[i] < ' ' || text.p[i] == 0x7f)
-			return false;
-	}
-	return text.n > 0 && text.n <= SOURCE_MAX_NAME;
+	return text.n > 0 && text.n <= SOURCE_MAX_NAME && utf8_is_printable(text);
 }
 
 bool source_list_add(struct source_list *l, struct bytes address, struct fault *why)

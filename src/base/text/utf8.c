@@ -18,6 +18,16 @@ size_t utf8_valid(struct bytes text)
 	return n;
 }
 
+bool utf8_is_printable(struct bytes text)
+{
+	for (size_t i = 0, n; i < text.n; i += n) {
+		n = utf8_valid(bytes_from(text, i));
+		if (n == 0 || text.p[i] < ' ' || text.p[i] == 0x7f)
+			return false;
+	}
+	return true;
+}
+
 size_t utf8_length(struct bytes text)
 {
 	uint8_t c = text.p[0];

@@ -15,6 +15,7 @@
 #include "password_hash.h"
 #include "password_prompt.h"
 #include "printer.h"
+#include "user_logins.h"
 #include "users.h"
 
 #define MAX_LISTED_FAILURES 20
@@ -75,6 +76,10 @@ static void create_inbox(struct new_users *users, struct new_user *u, struct ima
 		u->outcome = strstr(why.what, "[ALREADYEXISTS]") != NULL ? NEW_USER_EXISTED : NEW_USER_FAILED;
 	if (u->outcome == NEW_USER_FAILED)
 		u->problem = arena_printf(&users->arena, "the INBOX was not created: %s", why.what);
+	if (u->outcome == NEW_USER_CREATED && u->quota_kb > 0) {
+		u->outcome = NEW_USER_FAILED;
+		u->problem = "the INBOX was created without its quota; set that with `roost quota set`";
+	}
 	buffer_fini(&command);
 }
 
@@ -198,7 +203,31 @@ struct login_search {
 	const struct config *config;
 	const char *name;
 	bool has_login;
+	struct users_key file_key;
+	bool is_imported;
 };
+
+static bool search_import(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct login_search *s = arg;
+
+	s->is_imported = account_is_imported(t, s->config, bytes_of(s->name),
+	                                     bytes_make(s->file_key.stored, sizeof(s->file_key.stored)));
+	return true;
+}
+
+/* The line of an imported login is void. It may be that of the name's previous owner. */
+static bool ignore_imported_line(const struct config *config, struct registry_remote *r, const char *name,
+                                 bool *is_in_file, struct fault *why)
+{
+	struct login_search search = { .config = config, .name = name };
+
+	if (!login_file_lookup(config, name, is_in_file, &search.file_key, why) ||
+	    !registry_remote_run(r, search_import, &search, why))
+		return false;
+	*is_in_file = *is_in_file && !search.is_imported;
+	return true;
+}
 
 static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -233,6 +262,8 @@ static bool prepare_cluster_login(const struct args *a, struct new_users *users,
 		return false;
 	if (search.has_login)
 		printer_text(a->out, "%s: has a login already; the password is unchanged\n", search.name);
+	else if (!login_name_check_ordinary(a->config, bytes_of(search.name), why))
+		return false;
 	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file"))
 		return read_hash(users, users->at, why);
 	else
@@ -249,6 +280,8 @@ static bool prepare_login(const struct args *a, struct new_users *users, struct 
 	if (args_has(a, "--no-password"))
 		return true;
 	ok = find_in_file(a->config, a->operands[0], &name, &is_in_file, why);
+	if (ok && is_in_file && r != NULL)
+		ok = ignore_imported_line(a->config, r, name, &is_in_file, why);
 	if (ok && is_in_file)
 		printer_text(a->out, "%s: has %s already; the password is unchanged\n",
 		             config_string(a->config, "users_file"), name);
@@ -329,8 +362,9 @@ const struct cli_command roost_user_create = {
 	.name = "user create",
 	.summary = "Create a user with a login, an INBOX and the default folders",
 	.operands = "[NAME] [SERVER]",
-	.usage = "[OPTION...] NAME [SERVER]\n"
-	         "[OPTION...] --csv FILE",
+	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--password-stdin | --no-password] [--json] "
+	         "[-C FILE | --murder DIR]\n"
+	         "--csv FILE [--json] [-C FILE | --murder DIR]",
 	.description = "Reads the password from standard input, and creates the account and its mailboxes, on SERVER if "
 	               "you name one. An existing login or INBOX is kept, so you can repeat the command after a "
 	               "failure. If the server is down, the command fails, and the server creates the mailboxes when "

@@ -17,7 +17,7 @@ struct password_change {
 	bool reads_hash;
 	bool is_in_file;
 	struct users_key file_key;
-	bool is_for_cluster, is_disabled;
+	bool is_for_cluster, is_disabled, is_held;
 	struct buffer hash;
 };
 
@@ -45,6 +45,7 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	const bool has_account = login_account_find(t, c->config, bytes_of(c->name), &a);
 
 	c->is_disabled = has_account && registry_flag(a.record, "disabled");
+	c->is_held = has_account && registry_flag(a.record, "held");
 	c->is_for_cluster = true;
 	if (has_account && account_login_hash(t, &a)[0] != '\0')
 		return true;
@@ -112,8 +113,8 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 		report_file_change(
 			c,
 			"`roost user import-logins` moves the file's logins into the cluster, where one change holds everywhere.");
-		if (!registry_remote_once(c->config, release_hold, c, why))
-			return false;
+		if (c->is_held && !registry_remote_once(c->config, release_hold, c, why))
+			return fault_context(why, "the login is still held; run `roost user enable`");
 	}
 	if (c->is_disabled)
 		(void)fputs("The account is disabled; `roost user enable` allows its logins.\n", stderr);
@@ -147,7 +148,7 @@ static bool change_password(struct password_change *c, struct fault *why)
 	bool is_old = false, ok;
 
 	if (!login_name_check_ordinary(c->config, bytes_of(c->name), why))
-		return !c->reads_hash && change_in_file(c, why);
+		return !c->reads_hash && config_is_set(c->config, "users_file") && change_in_file(c, why);
 	if (!login_file_lookup(c->config, c->name, &c->is_in_file, &c->file_key, why))
 		return false;
 	if (!config_is_set(c->config, "mupdate_server")) {

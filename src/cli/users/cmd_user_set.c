@@ -1,22 +1,11 @@
 /* cmd_user_set.c - `roost user set`: changes an account's display name. */
 #include "command.h"
+#include "new_users.h"
 #include "registry_remote.h"
-#include "utf8.h"
-
-#define DISPLAY_NAME_MAX 256 /* bytes */
 
 static bool check_display_name(const struct args *a, struct fault *why)
 {
-	const struct bytes name = bytes_of(args_text(a, "--display-name"));
-
-	if (name.n > DISPLAY_NAME_MAX)
-		return fault_set(why, FAULT_CLIENT, "the display name is too long (limit: %d bytes)", DISPLAY_NAME_MAX);
-	for (size_t i = 0, size; i < name.n; i += size) {
-		size = utf8_valid(bytes_from(name, i));
-		if (size == 0 || name.p[i] < ' ' || name.p[i] == 0x7f)
-			return fault_set(why, FAULT_CLIENT, "a display name must be UTF-8, without control characters");
-	}
-	return true;
+	return display_name_check(bytes_of(args_text(a, "--display-name")), why);
 }
 
 static bool set_display_name(void *arg, struct registry_txn *t, struct fault *why)

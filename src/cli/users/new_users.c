@@ -2,6 +2,7 @@
 #include "new_users.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -11,9 +12,10 @@
 #include "domain.h"
 #include "drained.h"
 #include "location.h"
+#include "missing.h"
 #include "names.h"
 #include "policy.h"
-#include "quantity.h"
+#include "quota_size.h"
 #include "user_name.h"
 #include "utf8.h"
 
@@ -22,7 +24,7 @@
 #define SHORT_PAUSE_US 2000 /* between two looks at the accounts; it doubles */
 #define LONG_PAUSE_US 100000
 
-bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
+static bool check_new_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
 {
 	const struct names names = names_of(config, name, false);
 
@@ -46,7 +48,7 @@ struct new_user *new_users_add(struct new_users *users, struct bytes name, struc
 	struct buffer canonical = { 0 };
 	struct new_user *u;
 
-	if (!new_user_check_name(users->config, users->cluster, name, why))
+	if (!check_new_name(users->config, users->cluster, name, why))
 		return NULL;
 	if (users->count == NEW_USERS_MAX) {
 		(void)fault_set(why, FAULT_LIMIT, "one command can create at most %d users", NEW_USERS_MAX);
@@ -65,28 +67,29 @@ struct new_user *new_users_add(struct new_users *users, struct bytes name, struc
 	return u;
 }
 
+bool display_name_check(struct bytes text, struct fault *why)
+{
+	if (text.n > DISPLAY_NAME_MAX)
+		return fault_set(why, FAULT_CLIENT, "the display name is too long (limit: %d bytes)", DISPLAY_NAME_MAX);
+	return utf8_is_printable(text) ||
+	       fault_set(why, FAULT_CLIENT, "a display name must be UTF-8, without control characters");
+}
+
 bool new_user_set_display_name(struct new_users *users, struct new_user *u, struct bytes text, struct fault *why)
 {
-	for (size_t i = 0, size; i < text.n; i += size) {
-		size = utf8_valid(bytes_from(text, i));
-		if (size == 0 || text.p[i] < ' ' || text.p[i] == 0x7f || text.n > DISPLAY_NAME_MAX)
-			return fault_set(why, FAULT_CLIENT,
-			                 "a display name must be UTF-8 without control characters, of at most %d bytes",
-			                 DISPLAY_NAME_MAX);
-	}
+	if (!display_name_check(text, why))
+		return false;
 	u->display_name = arena_str(&users->arena, text);
 	return true;
 }
 
 bool new_user_set_quota(struct new_user *u, struct bytes text, struct fault *why)
 {
-	uint64_t bytes = 0;
+	char *size = bytes_to_str(text);
+	const bool ok = text.n == 0 || (quota_parse_kb(size, &u->quota_kb) && u->quota_kb != QUOTA_NONE);
 
-	if (text.n > 0 && (ascii_is_digit(text.p[text.n - 1]) ||
-	                   !quantity_parse_cyrus(text, QUANTITY_BYTES, 1, &bytes) || bytes < 1024))
-		return fault_set(why, FAULT_CLIENT, "a quota is a size with a unit, such as 500M or 2G");
-	u->quota_kb = bytes / 1024;
-	return true;
+	free(size);
+	return ok || fault_set(why, FAULT_CLIENT, "a quota is a size with a unit, such as 500M or 1.5G");
 }
 
 /* Updates. */
@@ -139,6 +142,10 @@ static void write_user(struct new_users *users, struct new_user *u, struct regis
 	    (u->outcome == NEW_USER_PENDING &&
 	     !server_check_not_drained(t, location_of(bytes_of(u->where)).server, &why))) {
 		refuse_user(users, u, why.what);
+		return;
+	}
+	if (u->outcome == NEW_USER_EXISTED && account_is_missing(t, &a)) {
+		refuse_user(users, u, "the user exists, but the INBOX is lost; see `roost user missing`");
 		return;
 	}
 	if (!exists) {

@@ -7,7 +7,7 @@
 #include "registry_remote.h"
 
 #define NEW_USERS_MAX 1000000
-#define DISPLAY_NAME_MAX 255
+#define DISPLAY_NAME_MAX 256 /* bytes */
 
 enum new_user_outcome {
 	NEW_USER_PENDING,      /* the account exists, and its server has yet to create the mailboxes */
@@ -41,9 +41,9 @@ struct new_users {
 	size_t count, capacity;
 };
 
-/* False with WHY: no user may have NAME, or this cluster reserves it. */
-bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why);
-/* Append a user, whose other fields the caller sets. NULL with WHY: see new_user_check_name(). */
+/* False with WHY: TEXT is too long or not printable. */
+bool display_name_check(struct bytes text, struct fault *why);
+/* Append a user, whose other fields the caller sets. NULL with WHY: no user may have NAME, or it is reserved. */
 struct new_user *new_users_add(struct new_users *users, struct bytes name, struct fault *why);
 /* False with WHY: the value is not allowed. An empty one is. */
 bool new_user_set_display_name(struct new_users *users, struct new_user *u, struct bytes text, struct fault *why);

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "account_login.h"
-#include "alloc.h"
 #include "domain.h"
 #include "names.h"
 #include "policy.h"
@@ -20,22 +19,40 @@ static bool is_named_by(const struct config *config, const char *key, struct byt
 	return value != NULL && user_name_same(config, bytes_of(value), name);
 }
 
-/* An administrator's configuration lists no accounts, so the names that `roost setup` gives them are assumed. */
-bool login_name_is_special(const struct config *config, struct bytes name)
+/* An administrator's configuration usually lists no accounts, so the names that `roost setup` gives them are assumed.
+ */
+static bool is_assumed_special(const struct config *config, struct bytes name)
+{
+	return !config_is_set(config, "admins") && !config_is_set(config, "configdirectory") &&
+	       bytes_has_word(BYTES_LIT("admin proxy mta"), name);
+}
+
+static bool is_known_special(const struct config *config, struct bytes name)
 {
 	if (auth_only_administers_domain(config, name))
 		return false;
 	return auth_is_privileged(config, name) || user_name_is_listed(config, "submitservers", name) ||
-	       is_named_by(config, "mupdate_authname", name) || is_named_by(config, "proxy_authname", name) ||
-	       (!config_is_set(config, "admins") && bytes_has_word(BYTES_LIT("admin proxy mta"), name));
+	       is_named_by(config, "mupdate_authname", name) || is_named_by(config, "proxy_authname", name);
+}
+
+bool login_name_is_special(const struct config *config, struct bytes name)
+{
+	return is_known_special(config, name) || is_assumed_special(config, name);
 }
 
 bool login_name_check_ordinary(const struct config *config, struct bytes name, struct fault *why)
 {
-	return !login_name_is_special(config, name) ||
-	       fault_set(why, FAULT_CLIENT,
-	                 "%.*s has special rights, so only the users_file of each daemon decides about its logins",
-	                 BYTES_FMT(name));
+	if (is_known_special(config, name))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"%.*s has special rights, so only the users_file of each daemon decides about its logins",
+			BYTES_FMT(name));
+	return !is_assumed_special(config, name) ||
+	       fault_set(
+		       why, FAULT_CLIENT,
+		       "`roost setup` gives %.*s special rights; if it is an ordinary user here, set `admins` in this "
+		       "command's configuration",
+		       BYTES_FMT(name));
 }
 
 /* An account is named like its INBOX, which may be stored in modified UTF-7. */
@@ -117,7 +134,7 @@ bool login_is_in_local_copy(const struct config *config, const char *name)
 	bool found = false;
 
 	for (size_t i = 0; parent != NULL && !found && i < sizeof(roles) / sizeof(roles[0]); i++) {
-		char *dir = must_printf("%s/registry-%s", parent, roles[i]);
+		char *dir = registry_directory(parent, roles[i]);
 
 		found = access(dir, F_OK) == 0 && registry_read_offline(dir, has_cluster_login, &q, &why);
 		free(dir);

@@ -10,13 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "config_lines.h"
 #include "events.h"
 #include "inherited.h"
 #include "log.h"
 #include "login_limits.h"
 #include "registry.h"
+#include "registry_offline.h"
 #include "reload.h"
 #include "role_naming.h"
 #include "trace.h"
@@ -242,12 +242,11 @@ static bool take_signals(struct role *r, struct fault *why)
 
 /* Life. */
 
-/* Daemons of different roles may share a configdirectory. */
 static bool open_registry(const struct role *r, struct fault *why)
 {
 	const char *parent = config_string(r->config, "configdirectory");
 	const uint64_t share = config_number(r->config, "index_map_size") / 4;
-	char *dir = parent != NULL ? must_printf("%s/registry-%s", parent, r->class->name) : NULL;
+	char *dir = parent != NULL ? registry_directory(parent, r->class->name) : NULL;
 	const bool ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP, why);
 
 	free(dir);

@@ -249,6 +249,7 @@ def test_mail_for_a_lost_inbox_waits(site):
     wait_for(lambda: site.deliver("nina") == 451, "the frontend defers")
     assert site.deliver("nina", site.a) == 451 and "nina" in site.missing()
 
+    assert "the INBOX is lost" in site.run("user", "create", "nina", "--no-password", status=1)
     assert "backendc is not a running" in site.run("user", "recreate", "nina", "--server", "backendc", status=1)
     assert site.create("olga", site.b)["id"] == site.account("olga", server="backendb")["id"] == lost["olga"]
     assert "olga is not missing" in site.run("user", "recreate", "olga", status=1)

@@ -4,14 +4,19 @@ import json
 import pathlib
 import re
 import shutil
+import ssl
 import subprocess
+import types
 
 import pytest
 
+import registry
+from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
-from roost import PASSWORD, ROOST, Daemon, Murder, free_port, processor_time, wait_for
+from roost import PASSWORD, ROOST, Daemon, Murder, free_port, processor_time, status as status_page, wait_for
 from saslauthd import Fake
 from tools import write_admin_config
+from watched import problems
 
 FILE_USERS = ["fred", "gina", "ruth", "dora", "abby", "otto", "olga"]
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"  # of "U*U"
@@ -157,6 +162,8 @@ def test_the_cluster_cannot_open_or_lock_a_privileged_name(m):
     user(m, "disable", "frontend")
     assert results(m, "frontend", "U*U") == {"no"} and results(m, "frontend") == {"ok"}
     assert "special rights" in user(m, "disable", "admin", status=1).stderr
+    for words in ("passwd", "mta"), ("create", "mta", "--password-stdin"):
+        assert "set `admins`" in user(m, *words, text="secret", status=1).stderr
 
 
 def test_only_the_administrator_of_a_domain_may_have_a_login_in_the_cluster(m):
@@ -187,6 +194,12 @@ def test_a_login_follows_a_rename_and_ends_with_its_account(m):
         assert results(m, name) == results(m, name, phone) == {"no"}
         assert scram(m, m.frontends[0], name, PASSWORD) == "no"
 
+    # The previous owner's line is still in the file, and must not pass for the new user's login.
+    config = pathlib.Path(m.dir, "with-file.conf")
+    config.write_text(pathlib.Path(m.cli).read_text() + f"users_file: {m.users}\n")
+    assert "login created" in user(m, "create", "ruth", text="heir", at=types.SimpleNamespace(config=config)).stdout
+    expect(m, "ruth", "heir", "ok")
+
 
 @pytest.mark.parametrize("name, password", [("dora", PASSWORD), ("sam", "right")], ids=["file", "saslauthd"])
 def test_a_disabled_user_receives_mail_and_cannot_log_in(m, name, password):
@@ -205,6 +218,78 @@ def test_a_disabled_user_receives_mail_and_cannot_log_in(m, name, password):
     assert (act_as("admin"), act_as("frontend"), rcpt(m, name)) == ("ok", "no", "250")
     user(m, "enable", name)
     wait_for(lambda: log_in(m, at, name, password) == "ok", "the account is enabled")
+
+
+def test_a_disabled_or_held_user_cannot_log_in_in_any_way(m, tmp_path):
+    def attempts():
+        found = {log_in(m, at, "tess", phone)}
+        for mechanism, answer in ("EXTERNAL", ""), ("XOAUTH2", f"user=tess\1auth=Bearer {token(key, claims('tess'))}\1\1"):
+            with contextlib.closing(Client(m, "imap", port=at.imap, context=tls)) as c:
+                found.add(c.auth(mechanism, answer.encode())[0])
+        return found
+    ca, key = Authority(), Key("EdDSA", "k")
+    cert, cert_key, _ = ca.issue(str(tmp_path), "server", ["server"], addresses=["127.0.0.1"], client=False)
+    ca_file = ca.write(f"{tmp_path}/ca.pem")
+    tls = ssl.create_default_context(cafile=ca_file)
+    tls.load_cert_chain(*ca.issue(str(tmp_path), "tess", ["tess"])[:2])
+    (tmp_path / "jwks").write_text(jwks(key))
+    m.create_user("tess")
+    phone = wait_for(lambda: user(m, "app-password", "add", "tess", "phone", status=None).stdout.strip(), "the user has an account")
+    at = m.add_frontend({**SITE, "tls_server_cert": cert, "tls_server_key": cert_key, "tls_login_ca_file": ca_file, "login_delay_max_ms": 10,
+                         "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": tmp_path / "jwks"})
+    try:
+        r = registry.connect(m)
+        record = "account/" + r.account("tess")["id"]
+        for flag, remedy in ("disabled", "enable"), ("held", "enable"), ("held", "passwd"):
+            r.put(record, {**r.get(record), flag: True})
+            wait_for(lambda: attempts() == {"no"}, f"the account is {flag}")
+            user(m, remedy, "tess", text="new")
+            wait_for(lambda: attempts() == {"ok"}, f"{remedy} allows its logins")
+    finally:
+        assert m.frontends.pop().stop() == 0
+
+
+def test_a_frontend_with_a_full_disk_is_reported_and_catches_up(m, small_disk):
+    disk = small_disk("16m")
+    import_lines(m, [f"fay:{BCRYPT}"])
+    at = m.add_frontend({**SITE, "configdirectory": disk})
+    try:
+        wait_for(lambda: log_in(m, at, "fay", "U*U") == "ok", "the frontend has the login")
+        filler = pathlib.Path(disk.path, "filler")
+        with pytest.raises(OSError):
+            filler.write_bytes(bytes(16 << 20))
+        r = registry.connect(m)
+        for i in range(3):  # more than the free pages of its file
+            r.put(f"test/large{i}", {"text": "x" * 150_000})
+        user(m, "passwd", "fay", text="new")
+        wait_for(lambda: "No space" in problems(at).get(("accounts_outdated", at.name), ""), "the status shows it")
+        filler.unlink()
+        wait_for(lambda: status_page(at)["registry"]["current"] and log_in(m, at, "fay", "new") == "ok", "the frontend has caught up")
+        assert log_in(m, at, "fay", "U*U") == "no" and "problem" not in status_page(at)["registry"]
+    finally:
+        assert m.frontends.pop().stop() == 0
+
+
+def test_both_processes_of_a_takeover_get_a_new_password(m):
+    import_lines(m, [f"tina:{BCRYPT}"])
+    old = m.add_frontend(SITE)
+    new = Daemon(m.dir, "frontend", old.name, old.values)
+    new.log += ".new"
+    try:
+        wait_for(lambda: log_in(m, old, "tina", "U*U") == "ok", "the frontend has the login")
+        with connect(m, old) as session, connect(m, old) as waiting:
+            assert session.login("tina", "U*U") == "ok"
+            new.start()
+            wait_for(new.has_started, "the new process serves")
+            user(m, "passwd", "tina", text="new")
+            wait_for(lambda: log_in(m, old, "tina", "new") == "ok", "the new process has the password")
+            assert waiting.login("tina", "U*U") == "no"
+        assert old.process.wait(30) == 0
+        user(m, "passwd", "tina", text="newer")
+        wait_for(lambda: log_in(m, old, "tina", "newer") == "ok", "the new process continues alone")
+    finally:
+        assert (m.frontends.pop().stop(), new.stop()) == (0, 0)
+    assert " error " not in old.text()[old.said:] + new.text()
 
 
 def test_application_passwords(m):

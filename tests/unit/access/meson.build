@@ -5,5 +5,6 @@ unit_tests = {
   'login': ['login'],
   'password_hash': ['login'],
   'sources': ['sources'],
+  'registry': ['accounts', 'registry', 'kv'],
   'token': ['auth'],
 }

@@ -1,0 +1,291 @@
+/* test_registry.c - batches, transactions and accounts, on a copy that commits its own updates. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "account.h"
+#include "change.h"
+#include "registry_link.h"
+#include "registry_source.h"
+#include "registry_store.h"
+
+static struct kv *copy;
+
+static int open_copy(void **state)
+{
+	struct fault why;
+
+	copy = registry_store_open_temporary(1u << 20, &why);
+	return copy == NULL;
+}
+
+static int close_copy(void **state)
+{
+	kv_close(&copy);
+	return 0;
+}
+
+/* Decide an update on the copy as it is now. */
+static bool decide(registry_update_fn *fn, void *arg, struct buffer *request, struct fault *why)
+{
+	struct registry_view view = { .kv = copy };
+	struct registry_txn *t = registry_txn_new(&registry_store_source, &view);
+	const bool ok = registry_txn_decide(t, fn, arg, request, why);
+
+	registry_end(&t);
+	kv_end(&view.txn);
+	return ok;
+}
+
+/* Returns the number of bytes that were new. */
+static size_t merge(struct bytes batch)
+{
+	struct buffer changed = { 0 };
+	struct fault why;
+	struct kv_txn *t = kv_write(copy, &why);
+	size_t size;
+
+	registry_store_merge(t, batch, true, &changed);
+	assert_true(kv_commit(&t, &why));
+	size = changed.n;
+	buffer_fini(&changed);
+	return size;
+}
+
+/* Frees REQUEST. False: a record has changed since it was decided. */
+static bool commit(struct buffer *request)
+{
+	struct buffer batch = { 0 };
+	struct kv_txn *t = kv_read(copy, NULL);
+	const bool ok = registry_store_stamp(t, buffer_bytes(request), &batch);
+
+	kv_end(&t);
+	(void)merge(buffer_bytes(&batch));
+	buffer_fini(&batch);
+	buffer_fini(request);
+	return ok;
+}
+
+static void update(registry_update_fn *fn, void *arg)
+{
+	struct buffer request = { 0 };
+	struct fault why;
+
+	assert_true(decide(fn, arg, &request, &why));
+	assert_true(commit(&request));
+}
+
+static void malformed_batches_are_refused(void **state)
+{
+	static const char *const bad[] = { "k\t1\t{}",
+		                           "k\t1\n",
+		                           "k\n",
+		                           "\t1\t{}\n",
+		                           "k\t-1\t{}\n",
+		                           "k\t0\t{}\n",
+		                           "k\t1\t[1]\n",
+		                           "k\t1\t=\n",
+		                           "k\r\t1\t\n",
+		                           "k\t1\t{\"a\":\"\xff\"}\n",
+		                           "k\t9223372036854775808\t{}\n" };
+	struct fault why;
+
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+		if (registry_batch_check(bytes_of(bad[i]), false, &why))
+			fail_msg("%s", bad[i]);
+	}
+	assert_true(registry_batch_check(BYTES_LIT("a\t1\t{}\nb\t2\t\n"), false, &why));
+	assert_true(registry_batch_check(BYTES_LIT("a\t0\t{}\nb\t0\t=\n"), true, &why));
+}
+
+static void a_missing_result_is_a_failure(void **state)
+{
+	struct bytes results = BYTES_LIT("OK\nCHANGED text\n");
+	struct fault why;
+
+	assert_true(registry_result_next(&results, &why));
+	assert_false(registry_result_next(&results, &why));
+	assert_int_equal(why.kind, FAULT_TAKEN);
+	assert_false(registry_result_next(&results, &why));
+	assert_int_equal(why.kind, FAULT_TRANSIENT);
+}
+
+static void an_older_record_does_not_undo_a_removal(void **state)
+{
+	assert_true(merge(BYTES_LIT("t/a\t5\t\n")) > 0);
+	assert_int_equal(merge(BYTES_LIT("t/a\t4\t{}\nt/a\t5\t{}\n")), 0);
+	assert_true(merge(BYTES_LIT("t/a\t6\t{}\n")) > 0);
+}
+
+static bool add_up(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const uint64_t sum = registry_number(registry_get(t, "t/", BYTES_LIT("read")), "n") +
+	                     registry_number(registry_peek(t, "t/", BYTES_LIT("peeked")), "n");
+
+	registry_set_number(registry_edit(t, "t/", BYTES_LIT("sum")), "n", sum);
+	return true;
+}
+
+static void an_update_depends_on_what_it_gets(void **state)
+{
+	struct buffer request = { 0 };
+	struct fault why;
+
+	assert_true(decide(add_up, NULL, &request, &why));
+	(void)merge(BYTES_LIT("t/read\t1\t{\"n\":1}\n"));
+	assert_false(commit(&request));
+	assert_true(decide(add_up, NULL, &request, &why));
+	(void)merge(BYTES_LIT("t/peeked\t1\t{\"n\":2}\n"));
+	assert_true(commit(&request));
+
+	/* Nothing is written once the sum is right. */
+	update(add_up, NULL);
+	assert_true(decide(add_up, NULL, &request, &why));
+	assert_int_equal(request.n, 0);
+}
+
+static void a_damaged_record_fails_the_update(void **state)
+{
+	struct buffer request = { 0 };
+	struct fault why;
+
+	(void)merge(BYTES_LIT("t/read\t1\t{\n"));
+	assert_false(decide(add_up, NULL, &request, &why));
+	assert_non_null(strstr(why.what, "t/read is damaged"));
+}
+
+static bool write_text(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const char *const *name_and_text = arg;
+
+	registry_set_text(registry_edit(t, "t/", bytes_of(name_and_text[0])), "text", bytes_of(name_and_text[1]));
+	return true;
+}
+
+static void text_cannot_add_a_line(void **state)
+{
+	const char *in_name[] = { "a\t0\t{}\nt/b", "x" }, *in_text[] = { "a", "x\nt/b\t0\t{}" },
+		   *broken[] = { "a", "\xff" };
+	struct buffer request = { 0 };
+	struct fault why;
+
+	assert_false(decide(write_text, in_name, &request, &why));
+	assert_false(decide(write_text, broken, &request, &why));
+	assert_true(decide(write_text, in_text, &request, &why));
+	assert_int_equal(bytes_find(buffer_bytes(&request), '\n'), request.n - 1);
+	buffer_fini(&request);
+}
+
+static const char *owner_of(struct registry_txn *t, const char *name)
+{
+	return registry_text(registry_get(t, NAME_RECORDS, bytes_of(name)), "account");
+}
+
+static bool create_fred(void *id_r, struct registry_txn *t, struct fault *why)
+{
+	struct account a;
+
+	assert_string_equal(owner_of(t, "fred"), "");
+	account_create(t, BYTES_LIT("fred"), &a);
+	memcpy(id_r, a.id, ACCOUNT_ID_LENGTH + 1);
+	return true;
+}
+
+static void only_one_creation_gets_a_name(void **state)
+{
+	struct buffer first = { 0 }, second = { 0 };
+	char id[ACCOUNT_ID_LENGTH + 1];
+	struct fault why;
+
+	assert_true(decide(create_fred, id, &first, &why) && decide(create_fred, id, &second, &why));
+	assert_true(commit(&first));
+	assert_false(commit(&second));
+}
+
+static bool live_and_die(void *id, struct registry_txn *t, struct fault *why)
+{
+	struct account a, heir;
+
+	assert_true(account_by_id(t, bytes_of(id), &a));
+	account_set_home(t, &a, BYTES_LIT("BackendA"), BYTES_NONE);
+	account_set_home(t, &a, BYTES_LIT("backenda"), BYTES_LIT("ssd"));
+	assert_int_equal(a.generation, 1);
+	account_set_home(t, &a, BYTES_LIT("backendb"), BYTES_LIT("ssd"));
+	assert_int_equal(a.generation, 2);
+
+	account_set_name(t, &a, BYTES_LIT("frederick"));
+	assert_string_equal(owner_of(t, "fred"), "");
+	assert_string_equal(owner_of(t, "frederick"), id);
+	account_set_state(t, &a, ACCOUNT_DELETED);
+	assert_string_equal(owner_of(t, "frederick"), "");
+
+	/* A repeated deletion leaves the name to its next owner. */
+	account_create(t, BYTES_LIT("frederick"), &heir);
+	account_set_state(t, &a, ACCOUNT_DELETED);
+	assert_string_equal(owner_of(t, "frederick"), heir.id);
+	return true;
+}
+
+static void a_name_follows_its_account(void **state)
+{
+	char id[ACCOUNT_ID_LENGTH + 1];
+
+	update(create_fred, id);
+	update(live_and_die, id);
+}
+
+static bool add_change(void *change, struct registry_txn *t, struct fault *why)
+{
+	change_add(t, change);
+	return true;
+}
+
+static bool follow_changes(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct change *added = arg;
+	struct change c = { 0 };
+
+	for (size_t i = 0; i < 2; i++) {
+		assert_true(change_after(t, c.number, &c));
+		assert_int_equal(c.number, added[i].number);
+		assert_string_equal(c.mailbox, added[i].mailbox);
+	}
+	assert_false(change_after(t, c.number, &c));
+	return true;
+}
+
+static void changes_stay_in_order_when_the_clock_goes_back(void **state)
+{
+	struct change added[] = { { .kind = CHANGE_DELETE, .mailbox = "user.b" },
+		                  { .kind = CHANGE_MOVE, .mailbox = "user.a" } };
+
+	(void)merge(BYTES_LIT("site/changes\t9000000000000000\t{\"last\":9000000000000000}\n"
+	                      "change/00009000000000000000\t1\t{\"kind\":\"unknown\"}\n"));
+	update(add_change, &added[0]);
+	update(add_change, &added[1]);
+	assert_int_equal(added[1].number, 9000000000000002);
+	update(follow_changes, added);
+}
+
+#define WITH_COPY(test) cmocka_unit_test_setup_teardown(test, open_copy, close_copy)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(malformed_batches_are_refused),
+		cmocka_unit_test(a_missing_result_is_a_failure),
+		WITH_COPY(an_older_record_does_not_undo_a_removal),
+		WITH_COPY(an_update_depends_on_what_it_gets),
+		WITH_COPY(a_damaged_record_fails_the_update),
+		WITH_COPY(text_cannot_add_a_line),
+		WITH_COPY(only_one_creation_gets_a_name),
+		WITH_COPY(a_name_follows_its_account),
+		WITH_COPY(changes_stay_in_order_when_the_clock_goes_back),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

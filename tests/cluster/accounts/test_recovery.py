@@ -12,7 +12,7 @@ from recovering import Site
 from roost import ROOST, status, wait_for
 from tools import dump
 
-USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned".split()
+USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned olga".split()
 HASH = "$6$salt$yiQ5VIcmVHifXXsl70WM0K2ObzzZldGUjk2a2F5CwbgpfKKkCMI00TPWZNYNSjMTm3VggroUdh0L6F2tp5pk50"  # of "in-the-cluster"
 
 
@@ -182,6 +182,18 @@ def test_names_are_held_until_a_returning_server_has_applied_their_change(site):
     wait_until_applied(site, number)
     assert "user.jon" not in dump(site.b) and "user.jon" not in site.copies(), "a server that was only down purges as ordered"
     assert rights(site.at("kim"), "ForJon").keys() == {"kim"}
+
+
+def test_a_new_partition_skips_the_log(site):
+    site.create("olga", "backendb")
+    site.roost("user", "delete", "olga")
+    last = site.record("site/changes")["last"]
+    site.b.stop()
+    parts = site.b.text().count("backend.user.changed")
+    site.b.values["partition-new"] = site.m.dir + "/new"
+    site.b.start()
+    wait_until_applied(site, last)
+    assert site.b.text().count("backend.user.changed") == parts
 
 
 def test_users_are_deleted_and_moved_while_the_registry_cannot_be_written(small_disk):

@@ -71,9 +71,9 @@ void dir_awaited_changed(struct directory *d)
 	dir_status_changed(d);
 }
 
-static void submit(struct directory *d, enum change_kind kind, const struct server *s, const char *member)
+static void submit(struct directory *d, enum dir_change_kind kind, const struct server *s, const char *member)
 {
-	struct change *c = change_new(kind);
+	struct dir_change *c = change_new(kind);
 
 	c->server = arena_copy(&c->arena, bytes_of(s->name));
 	c->member = arena_copy(&c->arena, bytes_of(member));
@@ -207,7 +207,7 @@ void dir_awaited_again(struct directory *d, const char *why)
 	dir_awaited_changed(d);
 }
 
-void dir_awaited_done(struct directory *d, const struct change *c)
+void dir_awaited_done(struct directory *d, const struct dir_change *c)
 {
 	struct server *s = node_table_server(&d->nodes, c->server, true);
 
@@ -242,7 +242,7 @@ void dir_awaited_listed(struct dir_session *s)
 void dir_told(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct server *server = node_table_server(&s->dir->nodes, line->args[0], false);
-	struct change *c;
+	struct dir_change *c;
 
 	if (server == NULL ||
 	    (!s->is_admin && (!s->has_joined || !location_same_server(bytes_of(s->server), line->args[0])))) {

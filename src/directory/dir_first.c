@@ -61,9 +61,9 @@ static bool is_patient(struct directory *d, struct server *s)
 	return true;
 }
 
-static struct change *first_term_change(const struct server *s, const struct term *next)
+static struct dir_change *first_term_change(const struct server *s, const struct term *next)
 {
-	struct change *c = change_new(CHANGE_FIRST_TERM);
+	struct dir_change *c = change_new(CHANGE_FIRST_TERM);
 
 	c->server = arena_copy(&c->arena, bytes_of(s->name));
 	c->wanted.epoch = next->epoch;
@@ -117,7 +117,7 @@ void dir_force(struct dir_session *s, const struct mupdate_line *line)
 	const char *refusal = force_refusal(s, server, line->args[1]);
 	struct term_claim claims[SERVER_MEMBERS_MAX];
 	struct term now, next;
-	struct change *c;
+	struct dir_change *c;
 
 	if (refusal != NULL) {
 		dir_answer(s, line->tag, "NO", refusal);

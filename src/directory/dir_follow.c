@@ -36,18 +36,18 @@ struct dir_follow {
 	struct dir_mirror *mirror;
 	struct mupdate_client *client;
 	struct timer *commit, *patience;
-	size_t puts;                        /* since the commit */
-	bool is_awaiting;                   /* servers have yet to tell the master what they have */
-	bool owes_sweep;                    /* what the last list did not have is still here */
-	bool is_skipping;                   /* a put has failed: nothing is taken until the next list begins */
-	struct change *kicks, **kicks_last; /* each waits for the answer to a NOOP */
-	size_t kick_count, given_up;        /* answers that are due to nobody */
+	size_t puts;                            /* since the commit */
+	bool is_awaiting;                       /* servers have yet to tell the master what they have */
+	bool owes_sweep;                        /* what the last list did not have is still here */
+	bool is_skipping;                       /* a put has failed: nothing is taken until the next list begins */
+	struct dir_change *kicks, **kicks_last; /* each waits for the answer to a NOOP */
+	size_t kick_count, given_up;            /* answers that are due to nobody */
 
 	atomic_bool is_connected;
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t taken;
-	struct change *first, **last; /* for the home loop */
+	struct dir_change *first, **last; /* for the home loop */
 	size_t waiting;
 	bool is_posted, is_stopping;
 	bool is_complete, is_complete_told; /* once what waits is given */
@@ -72,7 +72,7 @@ struct kv *dir_follow_open(const struct config *c, bool *is_complete_r, struct f
 static void give(void *arg)
 {
 	struct dir_follow *f = arg;
-	struct change *first, *last;
+	struct dir_change *first, *last;
 	size_t n = 1;
 	bool is_complete;
 
@@ -103,7 +103,7 @@ static void give(void *arg)
 }
 
 /* COUNT changes from FIRST; waits where too many wait already. */
-static void deliver(struct dir_follow *f, struct change *first, size_t count, bool is_complete)
+static void deliver(struct dir_follow *f, struct dir_change *first, size_t count, bool is_complete)
 {
 	(void)pthread_mutex_lock(&f->lock);
 	while (f->waiting > WAITING_MAX && !f->is_stopping)
@@ -135,7 +135,7 @@ static void commit(void *arg)
 {
 	struct dir_follow *f = arg;
 	size_t count = dir_mirror_pending(f->mirror);
-	struct change *first;
+	struct dir_change *first;
 	struct fault why;
 
 	if (f->puts == 0)
@@ -262,9 +262,9 @@ static const struct mupdate_client_events events = {
 
 /* Kicks. */
 
-static struct change *take_kick(struct dir_follow *f)
+static struct dir_change *take_kick(struct dir_follow *f)
 {
-	struct change *c = f->kicks;
+	struct dir_change *c = f->kicks;
 
 	if (c == NULL)
 		return NULL;
@@ -304,7 +304,7 @@ static void patience_over(void *arg)
 
 struct kick {
 	struct dir_follow *f;
-	struct change *c;
+	struct dir_change *c;
 };
 
 static void kick(void *arg)
@@ -324,7 +324,7 @@ static void kick(void *arg)
 	}
 }
 
-void dir_follow_kick(struct dir_follow *f, struct change *c)
+void dir_follow_kick(struct dir_follow *f, struct dir_change *c)
 {
 	struct kick *k = must_alloc(sizeof(*k));
 
@@ -403,10 +403,10 @@ struct dir_follow *dir_follow_start(const struct config *c, struct kv *copy, str
 	return f;
 }
 
-static void free_changes(struct change *first)
+static void free_changes(struct dir_change *first)
 {
 	while (first != NULL) {
-		struct change *c = first;
+		struct dir_change *c = first;
 
 		first = c->next;
 		change_free(&c);

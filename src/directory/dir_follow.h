@@ -38,7 +38,7 @@ void dir_follow_stop(struct dir_follow **f);
 
 /* Give C back among the changes once all is here that the master had told anybody before this call; where the master
  * does not say so within 3 s, or is away, with what is here. On the home loop. */
-void dir_follow_kick(struct dir_follow *f, struct change *c);
+void dir_follow_kick(struct dir_follow *f, struct dir_change *c);
 /* Any thread. */
 bool dir_follow_is_connected(const struct dir_follow *f);
 /* "mupdate://HOST", with the port where it is not the usual one; the caller frees. */

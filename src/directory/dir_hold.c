@@ -20,7 +20,7 @@
 /* SHOWN is what a daemon knows; epoch 0: hold the record in any case. */
 static void submit_hold(struct directory *d, const struct server *s, const struct term *shown)
 {
-	struct change *c = change_new(CHANGE_HOLD);
+	struct dir_change *c = change_new(CHANGE_HOLD);
 
 	c->server = arena_copy(&c->arena, bytes_of(s->name));
 	c->wanted.epoch = shown->epoch;
@@ -38,7 +38,7 @@ static bool must_wait(const struct directory *d, const struct server *s)
 /* Pass on the deferred requests that need not wait any longer. The others are refused if IS_DUE. */
 static void resume(struct directory *d, bool is_due)
 {
-	struct change *c = d->deferred, *next;
+	struct dir_change *c = d->deferred, *next;
 
 	for (d->deferred = NULL; c != NULL; c = next) {
 		struct dir_session *s = dir_session_find(d, c->session);
@@ -66,7 +66,7 @@ static void refusals_due(void *arg)
 	resume(arg, true);
 }
 
-void dir_hold_submit(struct directory *d, struct change *c)
+void dir_hold_submit(struct directory *d, struct dir_change *c)
 {
 	if (d->is_stopping || !must_wait(d, node_table_server(&d->nodes, c->server, true))) {
 		dir_writer_submit(d->writer, c);
@@ -84,7 +84,7 @@ void dir_hold_stop(struct directory *d)
 {
 	timer_free(&d->refusals);
 	while (d->deferred != NULL) {
-		struct change *c = d->deferred;
+		struct dir_change *c = d->deferred;
 
 		d->deferred = c->next;
 		change_free(&c);
@@ -141,7 +141,7 @@ void dir_hold_joined(struct directory *d, const struct node *n)
 	resume(d, false);
 }
 
-void dir_hold_done(struct directory *d, const struct change *c)
+void dir_hold_done(struct directory *d, const struct dir_change *c)
 {
 	const struct term unknown = { 0 };
 	struct server *behind = node_table_server(&d->nodes, c->server, true);

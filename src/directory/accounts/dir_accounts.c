@@ -231,7 +231,7 @@ static void work(void *arg)
 
 /* Events of the directory. */
 
-void dir_accounts_noted(struct directory *d, struct change *c)
+void dir_accounts_noted(struct directory *d, struct dir_change *c)
 {
 	struct dir_accounts *a = d->accounts;
 

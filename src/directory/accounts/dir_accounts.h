@@ -11,7 +11,7 @@ void dir_accounts_stop(struct directory *d);
 void dir_accounts_free(struct directory *d);
 
 /* C has been decided, here or at another mupdate server. */
-void dir_accounts_noted(struct directory *d, struct change *c);
+void dir_accounts_noted(struct directory *d, struct dir_change *c);
 /* A daemon has connected or left, or a server's record has changed. */
 void dir_accounts_daemons_changed(struct directory *d);
 /* The records may be old, so the servers' earlier reports prove nothing. */
@@ -26,7 +26,7 @@ enum admission {
 enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_line *line, const char **refusal_r);
 
 /* Submit C, a CHANGE_JOB or CHANGE_JOB_DONE of S, after recording it in the registry. Takes C. */
-void dir_accounts_submit_job(struct dir_session *s, struct change *c);
+void dir_accounts_submit_job(struct dir_session *s, struct dir_change *c);
 /* Whether the owner of INBOX has an account. */
 bool dir_accounts_has_owner(struct directory *d, struct bytes inbox);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */

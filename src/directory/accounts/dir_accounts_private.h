@@ -72,7 +72,7 @@ void inboxes_check_owner(struct dir_accounts *a, struct bytes mailbox);
 /* The INBOX FROM has been renamed to TO, or deleted if TO is empty, without the registry. */
 void inboxes_follow(struct dir_accounts *a, struct bytes from, struct bytes to);
 /* C is a decided CHANGE_RECORD. */
-void inboxes_noted(struct dir_accounts *a, const struct change *c);
+void inboxes_noted(struct dir_accounts *a, const struct dir_change *c);
 /* A new INBOX must not inherit an account that is about to be deleted or renamed. ADMISSION_HELD makes that check due;
  * ADMISSION_REFUSED means that it cannot be done now. */
 enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user);
@@ -81,7 +81,7 @@ void inboxes_fini(struct dir_accounts *a);
 
 /* dir_inbox_scan.c */
 /* C is a decided CHANGE_TOLD. */
-void scan_note_report(struct dir_accounts *a, const struct change *c);
+void scan_note_report(struct dir_accounts *a, const struct dir_change *c);
 /* What the directory's records prove about SERVER. */
 struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes server);
 /* Queue some checks. */
@@ -90,7 +90,7 @@ void scan_work(struct dir_accounts *a);
 /* dir_job_sync.c */
 /* The registry has, or had, the job ID. */
 void jobs_track(struct dir_accounts *a, struct bytes id);
-void jobs_noted(struct dir_accounts *a, struct change *c);
+void jobs_noted(struct dir_accounts *a, struct dir_change *c);
 /* Repair the differences between the directory's jobs and the registry's. Returns whether the directory's may be sent
  * to a member. IS_URGENT: a member is waiting for that. */
 bool jobs_sync(struct dir_accounts *a, bool is_urgent);

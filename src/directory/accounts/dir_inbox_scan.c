@@ -10,15 +10,15 @@
 #define STATUS_MAX_NAMED 5
 
 /* The values of dir_accounts.reports. */
-static char reported, given_up;
+static char has_reported, was_given_up;
 
-void scan_note_report(struct dir_accounts *a, const struct change *c)
+void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 {
 	if (!c->is_ok)
 		return;
 	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
-	if (map_put(&a->reports, c->server, c->member.n > 0 ? &reported : &given_up) != &reported || c->member.n == 0 ||
-	    a->dir->etcd != NULL)
+	if (map_put(&a->reports, c->server, c->member.n > 0 ? &has_reported : &was_given_up) != &has_reported ||
+	    c->member.n == 0 || a->dir->etcd != NULL)
 		a->scan.is_wanted = true;
 	accounts_wake(a, 0);
 }
@@ -33,7 +33,7 @@ struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes serve
 
 	return (struct server_facts){
 		.is_foreign = is_foreign,
-		.is_reported = !is_awaited && (is_foreign || report == &reported),
+		.is_reported = !is_awaited && (is_foreign || report == &has_reported),
 		.is_complete = !is_awaited && (is_foreign || report != NULL || !dir_is_configured(a->dir, s->name)),
 	};
 }

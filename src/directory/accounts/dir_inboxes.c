@@ -163,7 +163,7 @@ static bool is_expected(const struct dir_accounts *a, struct bytes inbox)
 	return false;
 }
 
-static void note_deletion(struct dir_accounts *a, const struct change *c)
+static void note_deletion(struct dir_accounts *a, const struct dir_change *c)
 {
 	const struct bytes server = location_of(c->before.location).server;
 	const struct expectation *e = map_get(&a->expected, c->name);
@@ -184,7 +184,7 @@ static void note_deletion(struct dir_accounts *a, const struct change *c)
 }
 
 /* The write C follows its session's deletion of an INBOX. */
-static void end_deletion(struct dir_accounts *a, const struct change *c)
+static void end_deletion(struct dir_accounts *a, const struct dir_change *c)
 {
 	LIST_EACH(at, &a->deleting)
 	{
@@ -214,7 +214,7 @@ enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user)
 }
 
 /* Cyrus may log in as an administrator, and also activates the mailboxes that it has transferred. */
-static bool is_activation(struct dir_accounts *a, const struct change *c)
+static bool is_activation(struct dir_accounts *a, const struct dir_change *c)
 {
 	if (c->command != RECORD_ACTIVATE || c->after.state != RECORD_ACTIVE)
 		return false;
@@ -227,7 +227,7 @@ static bool is_activation(struct dir_accounts *a, const struct change *c)
 	        .is_foreign;
 }
 
-void inboxes_noted(struct dir_accounts *a, const struct change *c)
+void inboxes_noted(struct dir_accounts *a, const struct dir_change *c)
 {
 	/* The mupdate server that has received a write looks after the account. */
 	if (c->session == 0 || !a->are_kept || c->is_ignored)

@@ -24,7 +24,7 @@ struct job_update {
 	struct arena arena;
 	struct job job, result;
 	struct bytes inbox_at;
-	struct change *next; /* is submitted after the update; may be NULL */
+	struct dir_change *next; /* is submitted after the update; may be NULL */
 };
 
 static struct tracked_job *track(struct dir_accounts *a, struct bytes id)
@@ -53,7 +53,7 @@ static void end_write(struct dir_accounts *a, struct bytes id, bool is_ok)
 	accounts_wake(a, 0);
 }
 
-static void submit(struct dir_accounts *a, struct change *c)
+static void submit(struct dir_accounts *a, struct dir_change *c)
 {
 	if (a->dir->is_stopping) {
 		change_free(&c);
@@ -65,7 +65,7 @@ static void submit(struct dir_accounts *a, struct change *c)
 }
 
 /* Answer the session that waits for C, and free C. */
-static void answer(struct directory *d, struct change *c, const char *status, const char *text)
+static void answer(struct directory *d, struct dir_change *c, const char *status, const char *text)
 {
 	struct dir_session *s = dir_session_find(d, c->session);
 
@@ -97,7 +97,7 @@ static bool decide_update(void *arg, struct registry_txn *t, struct fault *why)
 static void continue_command(struct job_update *u, const struct fault *why)
 {
 	struct directory *d = u->accounts->dir;
-	struct change *c = u->next;
+	struct dir_change *c = u->next;
 	struct dir_session *s = dir_session_find(d, c->session);
 
 	if (why != NULL && why->kind == FAULT_CLIENT)
@@ -128,7 +128,7 @@ static void updated(void *arg, const struct fault *why)
 	free(u);
 }
 
-static void update(struct dir_accounts *a, const struct job *job, struct bytes inbox_at, struct change *next)
+static void update(struct dir_accounts *a, const struct job *job, struct bytes inbox_at, struct dir_change *next)
 {
 	struct job_update *u = must_calloc(1, sizeof(*u));
 
@@ -145,7 +145,7 @@ static void update(struct dir_accounts *a, const struct job *job, struct bytes i
 /* Commands. */
 
 /* A job that is open in the directory may end at any moment, so a command that meets it is answered here. */
-static void begin_job(struct dir_accounts *a, struct change *c)
+static void begin_job(struct dir_accounts *a, struct dir_change *c)
 {
 	struct buffer text = { 0 };
 	struct job open = { .id = BYTES_NONE };
@@ -171,7 +171,7 @@ static void begin_job(struct dir_accounts *a, struct change *c)
 }
 
 /* Whether the writer is going to remove the server of C from JOB. */
-static bool ends_part(struct directory *d, const struct change *c, const struct job *job)
+static bool ends_part(struct directory *d, const struct dir_change *c, const struct job *job)
 {
 	const struct server *server = node_table_server(&d->nodes, c->server, true);
 
@@ -179,7 +179,7 @@ static bool ends_part(struct directory *d, const struct change *c, const struct 
 	       (c->member.n == 0 || (bytes_equal_str(c->member, server->master) && !job_awaits_target(job, c->server)));
 }
 
-static void end_part(struct dir_accounts *a, struct change *c)
+static void end_part(struct dir_accounts *a, struct dir_change *c)
 {
 	const struct open_job *open = map_get(&a->dir->jobs.open, c->job.from);
 	struct buffer missing = { 0 };
@@ -196,7 +196,7 @@ static void end_part(struct dir_accounts *a, struct change *c)
 	buffer_fini(&missing);
 }
 
-void dir_accounts_submit_job(struct dir_session *s, struct change *c)
+void dir_accounts_submit_job(struct dir_session *s, struct dir_change *c)
 {
 	struct dir_accounts *a = s->dir->accounts;
 
@@ -213,7 +213,7 @@ void dir_accounts_submit_job(struct dir_session *s, struct change *c)
 		end_part(a, c);
 }
 
-void jobs_noted(struct dir_accounts *a, struct change *c)
+void jobs_noted(struct dir_accounts *a, struct dir_change *c)
 {
 	const struct job *job = &c->job;
 	struct registry_txn *t;
@@ -256,7 +256,7 @@ static void end_parts(struct dir_accounts *a, const struct job *job, struct byte
 	struct bytes servers = job->missing, server;
 
 	while (words_next(&servers, &server)) {
-		struct change *c;
+		struct dir_change *c;
 
 		if (bytes_has_word(kept, server))
 			continue;
@@ -292,7 +292,7 @@ static bool sync_absent_job(struct dir_accounts *a, struct tracked_job *j, struc
 {
 	const bool is_needed = !job_is_move(job) || job->move.is_moved;
 	const uint64_t now = loop_now_ms(a->dir->loop);
-	struct change *c;
+	struct dir_change *c;
 
 	if (j->absent_since_ms == 0)
 		j->absent_since_ms = now;

@@ -54,7 +54,7 @@ void presence_free(struct presence **pp)
 
 struct delivery {
 	struct dir_etcd *e;
-	struct change *changes;
+	struct dir_change *changes;
 	struct presence *heard;
 };
 
@@ -89,7 +89,7 @@ static void answer_waiting(struct dir_etcd *e, int64_t revision)
 	}
 }
 
-void dir_etcd_deliver(struct dir_etcd *e, struct change *changes, struct presence *heard, int64_t revision)
+void dir_etcd_deliver(struct dir_etcd *e, struct dir_change *changes, struct presence *heard, int64_t revision)
 {
 	(void)pthread_mutex_lock(&e->lock);
 	if (changes != NULL || heard != NULL) {
@@ -313,7 +313,7 @@ void dir_etcd_stop(struct dir_etcd **ep)
 
 		e->waiting = at->next;
 		while (at->first != NULL) {
-			struct change *c = at->first;
+			struct dir_change *c = at->first;
 
 			at->first = c->next;
 			change_free(&c);

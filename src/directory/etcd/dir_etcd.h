@@ -52,7 +52,7 @@ struct dir_etcd_events {
 struct dir_etcd *dir_etcd_start(const struct config *c, struct kv *copy, struct loop *l,
                                 const struct dir_etcd_events *events, void *arg, struct fault *why);
 /* A write_batch_fn whose ARG is the struct dir_etcd. */
-void dir_etcd_batch(void *etcd, struct dir_writer *w, struct change *first);
+void dir_etcd_batch(void *etcd, struct dir_writer *w, struct dir_change *first);
 /* Make changes that are on their way be refused rather than tried again; before dir_writer_stop(). */
 void dir_etcd_give_up(struct dir_etcd *e);
 /* After dir_writer_stop(): the threads end; chains that still wait are dropped. Sets *E to NULL; NULL is allowed. */

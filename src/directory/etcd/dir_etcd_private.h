@@ -17,7 +17,7 @@
 struct waiting {
 	struct waiting *next;
 	int64_t revision;
-	struct change *first;
+	struct dir_change *first;
 };
 
 /* Presence that is to be written. */
@@ -75,7 +75,7 @@ void dir_etcd_pause(struct dir_etcd *e, unsigned ms, bool until_saying);
 /* A copy of the prefix and KEY, the caller's. */
 void dir_etcd_key(const struct dir_etcd *e, struct buffer *to, const char *table, struct bytes name);
 /* On the loop with all that belongs together: changes of the copy, presence, chains to be answered. */
-void dir_etcd_deliver(struct dir_etcd *e, struct change *changes, struct presence *heard, int64_t revision);
+void dir_etcd_deliver(struct dir_etcd *e, struct dir_change *changes, struct presence *heard, int64_t revision);
 /* The store is not the one that was copied: nobody is served until it is copied again. What was made and is not in the
  * copy yet is lost, as whatever else the store has lost, and is answered. */
 void dir_etcd_begin_again(struct dir_etcd *e);

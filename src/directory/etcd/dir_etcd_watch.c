@@ -111,7 +111,7 @@ static void on_event(void *arg, struct bytes key, const struct bytes *value)
 /* Keep what was heard and hand it to the loop; REVISION 0: the list is not whole. */
 static bool hand_over(struct dir_etcd *e, int64_t revision)
 {
-	struct change *changes;
+	struct dir_change *changes;
 	struct presence *heard = e->heard;
 	struct fault why;
 

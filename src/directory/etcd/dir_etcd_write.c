@@ -392,9 +392,9 @@ static enum etcd_result commit(struct attempt *a, bool *writes_r, struct fault *
 }
 
 /* Decide as many of the chain as one transaction takes; *END_R: the first that it does not. False: the copy failed. */
-static bool decide(struct attempt *a, struct change *first, struct change **end_r, struct fault *why)
+static bool decide(struct attempt *a, struct dir_change *first, struct dir_change **end_r, struct fault *why)
 {
-	struct change *c;
+	struct dir_change *c;
 
 	/* First what is copied, then the snapshot: what is forgotten is in it. */
 	dir_etcd_forget(a->e, false);
@@ -412,19 +412,19 @@ static bool decide(struct attempt *a, struct change *first, struct change **end_
 	return true;
 }
 
-static void refuse(struct change *first, const struct change *end, const struct fault *why)
+static void refuse(struct dir_change *first, const struct dir_change *end, const struct fault *why)
 {
 	log_event(LOG_ERROR, "directory.write.failed", LOG_FAULT(why));
-	for (struct change *c = first; c != end; c = c->next)
+	for (struct dir_change *c = first; c != end; c = c->next)
 		change_refuse(c, "the directory cannot write now");
 }
 
 /* Make changes from FIRST on until it is known what became of them. Returns the first that was not among them;
  * *REVISION_R: when they are in the copy, 0 where nothing was written. */
-static struct change *make(struct dir_etcd *e, struct dir_writer *w, struct change *first, int64_t *revision_r)
+static struct dir_change *make(struct dir_etcd *e, struct dir_writer *w, struct dir_change *first, int64_t *revision_r)
 {
 	uint64_t deadline = dir_etcd_now_ms() + GIVE_UP_MS;
-	struct change *end = NULL;
+	struct dir_change *end = NULL;
 	struct backoff backoff;
 	struct fault why;
 
@@ -459,28 +459,28 @@ static struct change *make(struct dir_etcd *e, struct dir_writer *w, struct chan
 			return end;
 		}
 		if (result == ETCD_UNKNOWN) {
-			for (struct change *c = first; c != end; c = c->next)
+			for (struct dir_change *c = first; c != end; c = c->next)
 				c->may_be_done = true;
 			dir_etcd_pause(e, (unsigned)backoff_failed(&backoff, dir_etcd_now_ms()), false);
 		}
 	}
 }
 
-void dir_etcd_batch(void *etcd, struct dir_writer *w, struct change *first)
+void dir_etcd_batch(void *etcd, struct dir_writer *w, struct dir_change *first)
 {
 	struct dir_etcd *e = etcd;
 
 	while (first != NULL) {
 		struct waiting *at = must_calloc(1, sizeof(*at));
-		struct change *end = make(e, w, first, &at->revision);
-		struct change *last = first;
+		struct dir_change *end = make(e, w, first, &at->revision);
+		struct dir_change *last = first;
 
 		while (last->next != end)
 			last = last->next;
 		last->next = NULL;
 		at->first = first;
 		/* Followers hear of it from the copy. */
-		for (struct change *c = first; c != NULL; c = c->next)
+		for (struct dir_change *c = first; c != NULL; c = c->next)
 			c->is_changed = false;
 		(void)pthread_mutex_lock(&e->lock);
 		e->writer = w;

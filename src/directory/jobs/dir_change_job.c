@@ -3,7 +3,7 @@
 
 #include "location.h"
 
-static void refuse_for_job(struct change *c, const struct job *job)
+static void refuse_for_job(struct dir_change *c, const struct job *job)
 {
 	struct buffer text = { 0 };
 
@@ -13,7 +13,7 @@ static void refuse_for_job(struct change *c, const struct job *job)
 	buffer_fini(&text);
 }
 
-enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct change *c, bool *may_r)
+enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct dir_change *c, bool *may_r)
 {
 	struct job job = { .id = BYTES_NONE };
 	enum kv_result result = v->get_job(at, job_scope_of(c->name), &job);
@@ -30,7 +30,7 @@ enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct chan
 	return result;
 }
 
-enum kv_result change_put_job(const struct dir_view *v, void *at, struct change *c, const struct job *job)
+enum kv_result change_put_job(const struct dir_view *v, void *at, struct dir_change *c, const struct job *job)
 {
 	static const struct job none = { .id = BYTES_NONE };
 	struct bytes scopes[2];
@@ -46,7 +46,7 @@ enum kv_result change_put_job(const struct dir_view *v, void *at, struct change 
 }
 
 /* Whether there is, or was since it was asked for, a user of the new name. */
-static enum kv_result check_new_name(const struct dir_view *v, void *at, struct change *c, bool *may_r)
+static enum kv_result check_new_name(const struct dir_view *v, void *at, struct dir_change *c, bool *may_r)
 {
 	struct job other = { .id = BYTES_NONE };
 	struct record taken = { .state = RECORD_NONE };
@@ -62,7 +62,7 @@ static enum kv_result check_new_name(const struct dir_view *v, void *at, struct 
 	return result;
 }
 
-enum kv_result change_decide_job(const struct dir_view *v, void *at, struct change *c)
+enum kv_result change_decide_job(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct job now;
 	bool may = true;
@@ -84,7 +84,7 @@ enum kv_result change_decide_job(const struct dir_view *v, void *at, struct chan
 	return change_put_job(v, at, c, &c->job);
 }
 
-enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct change *c)
+enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct buffer missing = { 0 };
 	struct job now;

@@ -10,7 +10,7 @@
 #include "mailbox_type.h"
 
 /* The target tells how far it is. Nobody waits for the answer, and old news change nothing that matters. */
-static enum kv_result tell_state(const struct dir_view *v, void *at, struct change *c, struct job *now)
+static enum kv_result tell_state(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	c->is_ok = true;
 	c->text = "done";
@@ -23,7 +23,7 @@ static enum kv_result tell_state(const struct dir_view *v, void *at, struct chan
 }
 
 /* Cyrus has lost its copy, and the source still has its own: the job becomes a move the other way that is made. */
-static enum kv_result take_back(const struct dir_view *v, void *at, struct change *c, struct job *now)
+static enum kv_result take_back(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	const struct job_move was = now->move;
 
@@ -39,7 +39,7 @@ static enum kv_result take_back(const struct dir_view *v, void *at, struct chang
 	return change_put_job(v, at, c, now);
 }
 
-static enum kv_result commit(const struct dir_view *v, void *at, struct change *c, struct job *now)
+static enum kv_result commit(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	struct term source;
 	enum kv_result result = v->get_term(at, now->move.source, &source);
@@ -71,7 +71,7 @@ static enum kv_result commit(const struct dir_view *v, void *at, struct change *
 
 /* Whether the source may change the mailboxes again. Of a job that is not on record the mailbox itself says it: the
  * directory may have been lost. */
-static enum kv_result thaw(const struct dir_view *v, void *at, struct change *c, struct job *now)
+static enum kv_result thaw(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	struct record record = { .state = RECORD_NONE };
 	enum kv_result result = now->id.n > 0 ? KV_OK : v->get_record(at, c->job.from, &record);
@@ -93,7 +93,7 @@ static enum kv_result thaw(const struct dir_view *v, void *at, struct change *c,
 	return result;
 }
 
-static enum kv_result cancel(const struct dir_view *v, void *at, struct change *c, struct job *now)
+static enum kv_result cancel(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	if (now->move.is_moved) {
 		change_refuse(c, "[XMOVED] all is moved already");
@@ -107,7 +107,7 @@ static enum kv_result cancel(const struct dir_view *v, void *at, struct change *
 	return change_put_job(v, at, c, now);
 }
 
-static enum kv_result move_row(const struct dir_view *v, void *at, struct change *c, const struct job *now)
+static enum kv_result move_row(const struct dir_view *v, void *at, struct dir_change *c, const struct job *now)
 {
 	struct record row;
 	enum kv_result result = v->get_record(at, c->name, &row);
@@ -125,7 +125,7 @@ static enum kv_result move_row(const struct dir_view *v, void *at, struct change
 }
 
 /* Whether C's member is of the move's server that may say this; administrators may where there is no member. */
-static bool is_partner(const struct change *c, const struct job *now)
+static bool is_partner(const struct dir_change *c, const struct job *now)
 {
 	if (c->server.n == 0 || now->id.n == 0)
 		return true;
@@ -136,7 +136,7 @@ static bool is_partner(const struct change *c, const struct job *now)
 	        bytes_equal(c->server, now->move.source));
 }
 
-enum kv_result change_decide_move(const struct dir_view *v, void *at, struct change *c)
+enum kv_result change_decide_move(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct job now;
 	bool may;

@@ -180,7 +180,7 @@ static const char *refusal(struct dir_session *s, const struct job *job)
 	return is_ok ? NULL : "the directory cannot be read now";
 }
 
-void dir_job_submit(struct dir_session *s, const struct mupdate_line *line, struct change *c)
+void dir_job_submit(struct dir_session *s, const struct mupdate_line *line, struct dir_change *c)
 {
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);
@@ -215,7 +215,7 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 	struct bytes request = option_words_find(job.options, "request");
 	struct buffer missing = { 0 };
 	const char *old, *no;
-	struct change *c;
+	struct dir_change *c;
 
 	if (job.from.n > 0 && bytes_equal(job.from, job.to)) {
 		dir_move_begin(s, line);
@@ -259,7 +259,7 @@ void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 	struct server *server = node_table_server(&s->dir->nodes, line->args[2], false);
 	const struct open_job *move = dir_move_open(s->dir, line->args[0]);
 	const bool is_deputy = s->is_admin || speaks_for_target(s, move, line->args[2]);
-	struct change *c;
+	struct dir_change *c;
 	bool is_ok = true;
 
 	if (line->args[2].n == 0) {
@@ -297,7 +297,7 @@ void dir_jobs_give_up(struct directory *d, const char *server)
 
 	while (map_next(&d->jobs.open, &it, &key, &value)) {
 		const struct job *job = &((struct open_job *)value)->job;
-		struct change *c;
+		struct dir_change *c;
 
 		if (!bytes_has_word(job->missing, bytes_of(server)))
 			continue;
@@ -395,7 +395,7 @@ static void remember_done(struct directory *d, const struct job *job)
 	buffer_add_u8(done, ' ');
 }
 
-void dir_jobs_noted(struct directory *d, const struct change *c)
+void dir_jobs_noted(struct directory *d, const struct dir_change *c)
 {
 	const struct job *job = &c->job;
 	struct buffer out = { 0 };

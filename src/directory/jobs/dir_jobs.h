@@ -16,7 +16,7 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_commit(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line);
 /* A CHANGE_MOVE_ROW is decided. */
-void dir_move_row_noted(struct directory *d, const struct change *c);
+void dir_move_row_noted(struct directory *d, const struct dir_change *c);
 /* Whether the mailbox NAME is where it is by a move. */
 bool dir_move_has(struct directory *d, struct bytes name);
 /* The store is there: rows of mailboxes that have moved follow. */
@@ -27,7 +27,7 @@ void dir_moves_target_lists(struct directory *d, struct bytes server);
 /* SERVER is lost for good, says an administrator: no job waits for it. */
 void dir_jobs_give_up(struct directory *d, const char *server);
 /* C changed a job, or repeats what another mupdate server did: whoever watches is told. */
-void dir_jobs_noted(struct directory *d, const struct change *c);
+void dir_jobs_noted(struct directory *d, const struct dir_change *c);
 /* A member has come or gone: tell again who is missing and down. */
 void dir_jobs_changed(struct directory *d);
 /* Append a line for each open job that clients of LEVEL know, and the line that ends them. */

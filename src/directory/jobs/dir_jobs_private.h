@@ -19,7 +19,7 @@ bool dir_server_is_old(const struct server *s, unsigned jobs);
 bool dir_has_mailboxes(struct directory *d, struct bytes root, struct bytes server, struct bytes words,
                        bool *elsewhere_r, bool *is_ok);
 /* Have C, or the chain that begins with it, decided; LINE's session waits for C. */
-void dir_job_submit(struct dir_session *s, const struct mupdate_line *line, struct change *c);
+void dir_job_submit(struct dir_session *s, const struct mupdate_line *line, struct dir_change *c);
 const char *dir_job_id(struct arena *a);
 
 /* dir_moves.c */

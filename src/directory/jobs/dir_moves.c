@@ -220,7 +220,7 @@ void dir_move_begin(struct dir_session *s, const struct mupdate_line *line)
 	struct job job = { .from = line->args[0], .to = line->args[0], .options = line->args[2] };
 	struct bytes request = option_words_find(job.options, "request");
 	const char *no;
-	struct change *c;
+	struct dir_change *c;
 
 	if (!s->is_admin && !s->has_joined)
 		no = "only an administrator or a member may ask for that";
@@ -244,10 +244,10 @@ void dir_move_begin(struct dir_session *s, const struct mupdate_line *line)
 
 /* A change of the move that LINE names by its first two arguments, said by a member (or, if ADMINS may, by one). NULL:
  * it was refused. */
-static struct change *change_of(struct dir_session *s, const struct mupdate_line *line, enum change_kind kind,
-                                bool admins)
+static struct dir_change *change_of(struct dir_session *s, const struct mupdate_line *line, enum dir_change_kind kind,
+                                    bool admins)
 {
-	struct change *c;
+	struct dir_change *c;
 
 	if (!s->has_joined && !(admins && s->is_admin)) {
 		dir_answer(s, line->tag, "NO", "only a master of one of the two servers may say that");
@@ -263,7 +263,7 @@ static struct change *change_of(struct dir_session *s, const struct mupdate_line
 }
 
 /* The number of an argument. False: it is none, and C, which is freed, was refused. */
-static bool number(struct dir_session *s, const struct mupdate_line *line, size_t arg, struct change **c,
+static bool number(struct dir_session *s, const struct mupdate_line *line, size_t arg, struct dir_change **c,
                    uint64_t *number_r)
 {
 	if (bytes_to_u64(line->args[arg], UINT64_MAX - 1, number_r))
@@ -275,7 +275,7 @@ static bool number(struct dir_session *s, const struct mupdate_line *line, size_
 
 void dir_move_cancel(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c = change_of(s, line, CHANGE_MOVE_CANCEL, true);
+	struct dir_change *c = change_of(s, line, CHANGE_MOVE_CANCEL, true);
 
 	if (c != NULL)
 		dir_job_submit(s, line, c);
@@ -283,7 +283,7 @@ void dir_move_cancel(struct dir_session *s, const struct mupdate_line *line)
 
 void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c = change_of(s, line, CHANGE_MOVE_STATE, false);
+	struct dir_change *c = change_of(s, line, CHANGE_MOVE_STATE, false);
 
 	if (c == NULL || !number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total))
 		return;
@@ -293,21 +293,21 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 
 void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c = change_of(s, line, CHANGE_MOVE_THAW, false);
+	struct dir_change *c = change_of(s, line, CHANGE_MOVE_THAW, false);
 
 	if (c != NULL && number(s, line, 2, &c, &c->said.attempt))
 		dir_job_submit(s, line, c);
 }
 
 /* Append to the chain *LAST what has the rows follow that JOB leaves at its source. Returns how many. */
-static size_t add_rows(struct directory *d, const struct job *job, struct change **last)
+static size_t add_rows(struct directory *d, const struct job *job, struct dir_change **last)
 {
 	struct record_cursor at;
 	struct record record;
 	struct bytes name;
 	struct fault why;
 	struct kv_txn *t = kv_read(d->kv, &why);
-	struct change *c = NULL;
+	struct dir_change *c = NULL;
 	size_t n = 0;
 
 	if (t == NULL)
@@ -335,7 +335,7 @@ static size_t add_rows(struct directory *d, const struct job *job, struct change
 
 void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c = change_of(s, line, CHANGE_MOVE_COMMIT, false);
+	struct dir_change *c = change_of(s, line, CHANGE_MOVE_COMMIT, false);
 	const struct open_job *o = dir_move_open(s->dir, line->args[0]);
 	struct bytes location = line->args[4];
 
@@ -358,7 +358,7 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 
 bool dir_move_follow(struct directory *d, const struct job *job)
 {
-	struct change *first = NULL;
+	struct dir_change *first = NULL;
 
 	if (!job->move.is_moved || add_rows(d, job, &first) == 0)
 		return false;
@@ -366,7 +366,7 @@ bool dir_move_follow(struct directory *d, const struct job *job)
 	return true;
 }
 
-void dir_move_row_noted(struct directory *d, const struct change *c)
+void dir_move_row_noted(struct directory *d, const struct dir_change *c)
 {
 	const struct open_job *o = c->is_last && c->is_ok ? dir_move_open(d, c->job.from) : NULL;
 

@@ -67,7 +67,7 @@ void dir_moves_target_lists(struct directory *d, struct bytes server)
 
 	while (map_next(&d->jobs.open, &it, &key, &value)) {
 		const struct job *job = &((const struct open_job *)value)->job;
-		struct change *c;
+		struct dir_change *c;
 
 		if (!job_is_foreign(job) || job->move.is_moved || !location_same_server(job->move.target, server))
 			continue;

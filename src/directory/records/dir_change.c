@@ -8,17 +8,17 @@
 #include "location.h"
 #include "node_table.h"
 
-struct change *change_new(enum change_kind kind)
+struct dir_change *change_new(enum dir_change_kind kind)
 {
-	struct change *c = must_calloc(1, sizeof(*c));
+	struct dir_change *c = must_calloc(1, sizeof(*c));
 
 	c->kind = kind;
 	return c;
 }
 
-void change_free(struct change **cp)
+void change_free(struct dir_change **cp)
 {
-	struct change *c = *cp;
+	struct dir_change *c = *cp;
 
 	if (c == NULL)
 		return;
@@ -43,9 +43,9 @@ static bool is_other_server(struct bytes a, struct bytes b)
 	return !bytes_equal_nocase(bytes_sub(a, 0, bytes_find(a, '!')), bytes_sub(b, 0, bytes_find(b, '!')));
 }
 
-struct change *change_of_record(struct bytes name, const struct record *before, const struct record *after)
+struct dir_change *change_of_record(struct bytes name, const struct record *before, const struct record *after)
 {
-	struct change *c = change_new(CHANGE_RECORD);
+	struct dir_change *c = change_new(CHANGE_RECORD);
 
 	c->name = arena_copy(&c->arena, name);
 	c->before = copy_record(&c->arena, before);
@@ -57,9 +57,9 @@ struct change *change_of_record(struct bytes name, const struct record *before, 
 	return c;
 }
 
-struct change *change_of_term(struct bytes server, const struct term *term)
+struct dir_change *change_of_term(struct bytes server, const struct term *term)
 {
-	struct change *c = change_new(CHANGE_TERM);
+	struct dir_change *c = change_new(CHANGE_TERM);
 
 	c->server = arena_copy(&c->arena, server);
 	c->term = copy_term(&c->arena, term);
@@ -68,9 +68,9 @@ struct change *change_of_term(struct bytes server, const struct term *term)
 	return c;
 }
 
-struct change *change_of_job(const struct job *job)
+struct dir_change *change_of_job(const struct job *job)
 {
-	struct change *c = change_new(CHANGE_JOB);
+	struct dir_change *c = change_new(CHANGE_JOB);
 
 	c->job = job_copy(&c->arena, job);
 	c->is_ok = c->is_changed = true;
@@ -78,19 +78,19 @@ struct change *change_of_job(const struct job *job)
 	return c;
 }
 
-void change_refuse(struct change *c, const char *text)
+void change_refuse(struct dir_change *c, const char *text)
 {
 	c->is_ok = c->is_changed = c->is_move = c->is_ignored = c->is_not_master = false;
 	c->text = text;
 }
 
-void change_refuse_member(struct change *c)
+void change_refuse_member(struct dir_change *c)
 {
 	change_refuse(c, MUPDATE_NOT_MASTER);
 	c->is_not_master = true;
 }
 
-enum kv_result change_may_write(const struct dir_view *v, void *at, const struct change *c, bool *may_r)
+enum kv_result change_may_write(const struct dir_view *v, void *at, const struct dir_change *c, bool *may_r)
 {
 	struct term term;
 	enum kv_result result;
@@ -105,14 +105,14 @@ enum kv_result change_may_write(const struct dir_view *v, void *at, const struct
 }
 
 /* Whether NOW is what C asked for, where the state table has another answer for who asks again. */
-static bool is_done(const struct change *c, const struct record *now)
+static bool is_done(const struct dir_change *c, const struct record *now)
 {
 	if (c->command == RECORD_DEACTIVATE)
 		return now->state == RECORD_RESERVED && bytes_equal(now->location, c->location);
 	return c->command == RECORD_DELETE && now->state == RECORD_NONE;
 }
 
-static enum kv_result decide_record(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_record(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct record now;
 	struct record_change decided;
@@ -162,7 +162,7 @@ static bool is_same(const struct term *a, const struct term *b)
 	return bytes_equal(a->master, b->master) && bytes_equal(a->in_sync, b->in_sync);
 }
 
-static enum kv_result decide_term(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_term(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct term now, next = c->wanted;
 	const char *refusal = NULL;
@@ -198,7 +198,7 @@ static enum kv_result decide_term(const struct dir_view *v, void *at, struct cha
 }
 
 /* Whether the server's list is complete, which only its master can say, or who is nobody's member. */
-static enum kv_result decide_awaited(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_awaited(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct term now;
 	enum kv_result result = v->get_term(at, c->server, &now);
@@ -219,7 +219,7 @@ static enum kv_result decide_awaited(const struct dir_view *v, void *at, struct 
 	return v->put_term(at, c->server, &c->term);
 }
 
-static enum kv_result decide_hold(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_hold(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct term now;
 	enum kv_result result = v->get_term(at, c->server, &now);
@@ -240,7 +240,7 @@ static enum kv_result decide_hold(const struct dir_view *v, void *at, struct cha
 	return v->put_term(at, c->server, &c->term);
 }
 
-static enum kv_result decide_partition(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_partition(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct term now;
 	struct buffer words = { 0 };
@@ -267,7 +267,7 @@ static enum kv_result decide_partition(const struct dir_view *v, void *at, struc
 	return v->put_term(at, c->server, &c->term);
 }
 
-static enum kv_result decide_frontend(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_frontend(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct buffer next = { 0 };
 	struct bytes now;
@@ -286,7 +286,7 @@ static enum kv_result decide_frontend(const struct dir_view *v, void *at, struct
 	return result;
 }
 
-static enum kv_result decide_nothing(const struct dir_view *v, void *at, struct change *c)
+static enum kv_result decide_nothing(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct record now;
 	enum kv_result result = v->get_record(at, c->name, &now);
@@ -298,7 +298,7 @@ static enum kv_result decide_nothing(const struct dir_view *v, void *at, struct 
 	return result;
 }
 
-enum kv_result change_decide(const struct dir_view *v, void *at, struct change *c)
+enum kv_result change_decide(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	c->is_ok = c->is_changed = c->is_move = c->is_ignored = c->is_not_master = false;
 	if (c->kind == CHANGE_NONE)

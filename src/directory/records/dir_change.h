@@ -9,7 +9,7 @@
 #include "record.h"
 #include "term.h"
 
-enum change_kind {
+enum dir_change_kind {
 	CHANGE_RECORD,     /* RESERVE, ACTIVATE, DEACTIVATE, DELETE */
 	CHANGE_TERM,       /* XREIGN: compare-and-swap */
 	CHANGE_FIRST_TERM, /* only if there is none yet, or an older one that is held as WANTED has it */
@@ -34,12 +34,12 @@ enum change_kind {
 struct mupdate_line;
 
 /* One change; made by a session, filled by the writer, freed by change_free(). All bytes are in its arena. */
-struct change {
-	struct change *next;
+struct dir_change {
+	struct dir_change *next;
 	struct arena arena;
 	uint64_t session; /* id of who asked; 0: nobody waits */
 	struct bytes tag;
-	enum change_kind kind;
+	enum dir_change_kind kind;
 
 	enum record_command command;
 	struct bytes name, location, acl;
@@ -74,13 +74,13 @@ struct change {
 	struct term term; /* of a change of configuration: the one in force after it */
 };
 
-struct change *change_new(enum change_kind kind);
-void change_free(struct change **c);
+struct dir_change *change_new(enum dir_change_kind kind);
+void change_free(struct dir_change **c);
 /* A record that has become AFTER, was BEFORE, or a server's configuration that has become REIGN: what followers are
  * told, with nobody waiting for an answer. */
-struct change *change_of_record(struct bytes name, const struct record *before, const struct record *after);
-struct change *change_of_term(struct bytes server, const struct term *term);
-struct change *change_of_job(const struct job *job);
+struct dir_change *change_of_record(struct bytes name, const struct record *before, const struct record *after);
+struct dir_change *change_of_term(struct bytes server, const struct term *term);
+struct dir_change *change_of_job(const struct job *job);
 
 /* What a decision reads and writes; each KV_OK, or what went wrong. What is got is lent until the next put. */
 struct dir_view {
@@ -101,8 +101,8 @@ struct dir_view {
 
 /* Decide C on what V shows at AT, put what it changes, and fill its outcome. May be called again for the same change,
  * when what it read has changed meanwhile. */
-enum kv_result change_decide(const struct dir_view *v, void *at, struct change *c);
+enum kv_result change_decide(const struct dir_view *v, void *at, struct dir_change *c);
 /* The outcome where it cannot be decided. */
-void change_refuse(struct change *c, const char *text);
+void change_refuse(struct dir_change *c, const char *text);
 
 #endif

@@ -56,38 +56,38 @@ static enum kv_result put_frontends(void *at, struct bytes list)
 static const struct dir_view view = { get_record, get_deleted_by, put_record,    get_term,     put_term,
 	                              get_job,    put_job,        get_frontends, put_frontends };
 
-static bool decide_all(struct kv_txn *t, struct change *first)
+static bool decide_all(struct kv_txn *t, struct dir_change *first)
 {
-	for (struct change *c = first; c != NULL; c = c->next) {
+	for (struct dir_change *c = first; c != NULL; c = c->next) {
 		if (change_decide(&view, t, c) != KV_OK)
 			return false;
 	}
 	return true;
 }
 
-static bool makes_room(const struct change *c)
+static bool makes_room(const struct dir_change *c)
 {
 	return c->kind == CHANGE_RECORD && (c->command == RECORD_DEACTIVATE || c->command == RECORD_DELETE);
 }
 
 /* About what C adds, pages that are changed on the way to it included; 0: it makes room. */
-static size_t growth(const struct change *c)
+static size_t growth(const struct dir_change *c)
 {
 	if (!c->is_changed || makes_room(c))
 		return 0;
 	return 4096 + 2 * (c->name.n + c->location.n + c->acl.n);
 }
 
-static bool may_grow(struct kv_txn *t, const struct change *first, struct fault *why)
+static bool may_grow(struct kv_txn *t, const struct dir_change *first, struct fault *why)
 {
 	size_t bytes = 0;
 
-	for (const struct change *c = first; c != NULL; c = c->next)
+	for (const struct dir_change *c = first; c != NULL; c = c->next)
 		bytes += growth(c);
 	return bytes == 0 || kv_may_grow(t, bytes, why);
 }
 
-static bool make_all(struct kv *kv, struct dir_writer *w, struct change *first, struct fault *why)
+static bool make_all(struct kv *kv, struct dir_writer *w, struct dir_change *first, struct fault *why)
 {
 	struct kv_txn *t = kv_write(kv, why);
 
@@ -108,9 +108,9 @@ static bool make_all(struct kv *kv, struct dir_writer *w, struct change *first, 
 }
 
 /* What does not fit takes nothing else with it: when a disk is full, what makes room must still be possible. */
-static void make_each(struct kv *kv, struct dir_writer *w, struct change *first)
+static void make_each(struct kv *kv, struct dir_writer *w, struct dir_change *first)
 {
-	for (struct change *c = first, *next; c != NULL; c = next) {
+	for (struct dir_change *c = first, *next; c != NULL; c = next) {
 		struct fault why;
 		bool ok;
 
@@ -129,7 +129,7 @@ static void make_each(struct kv *kv, struct dir_writer *w, struct change *first)
 	}
 }
 
-void dir_lmdb_batch(void *kv, struct dir_writer *w, struct change *first)
+void dir_lmdb_batch(void *kv, struct dir_writer *w, struct dir_change *first)
 {
 	struct fault why;
 

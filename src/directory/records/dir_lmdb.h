@@ -5,6 +5,6 @@
 #include "dir_writer.h"
 
 /* A write_batch_fn whose ARG is the struct kv. */
-void dir_lmdb_batch(void *kv, struct dir_writer *w, struct change *first);
+void dir_lmdb_batch(void *kv, struct dir_writer *w, struct dir_change *first);
 
 #endif

@@ -14,7 +14,7 @@
 struct dir_mirror {
 	struct kv *kv;
 	struct kv_txn *txn; /* NULL: nothing is put */
-	struct change *first, **last;
+	struct dir_change *first, **last;
 	size_t count;
 	bool is_listing, has_seen_frontends;
 	struct buffer swept; /* the name that the sweep has come to */
@@ -33,7 +33,7 @@ static void drop(struct dir_mirror *m)
 {
 	kv_end(&m->txn);
 	while (m->first != NULL) {
-		struct change *c = m->first;
+		struct dir_change *c = m->first;
 
 		m->first = c->next;
 		change_free(&c);
@@ -67,7 +67,7 @@ static bool failed(struct dir_mirror *m, struct fault *why)
 	return fault_set(why, FAULT_OPERATOR, "the copy of the directory cannot be written: see the line before");
 }
 
-static void push(struct dir_mirror *m, struct change *c)
+static void push(struct dir_mirror *m, struct dir_change *c)
 {
 	*m->last = c;
 	m->last = &c->next;
@@ -83,7 +83,7 @@ static bool is_same(const struct record *a, const struct record *b)
 static enum kv_result set_record(struct dir_mirror *m, struct bytes name, const struct record *record)
 {
 	struct record now;
-	struct change *c;
+	struct dir_change *c;
 	enum kv_result result = record_get(m->txn, name, &now);
 
 	if (result != KV_OK || is_same(&now, record))
@@ -183,7 +183,7 @@ static enum kv_result set_frontends(struct dir_mirror *m, struct bytes list)
 {
 	struct bytes now;
 	enum kv_result result = frontends_get(m->txn, &now);
-	struct change *c;
+	struct dir_change *c;
 
 	if (result != KV_OK || bytes_equal(now, list))
 		return result;
@@ -308,7 +308,7 @@ size_t dir_mirror_pending(const struct dir_mirror *m)
 	return m->count;
 }
 
-bool dir_mirror_commit(struct dir_mirror *m, struct change **first_r, struct fault *why)
+bool dir_mirror_commit(struct dir_mirror *m, struct dir_change **first_r, struct fault *why)
 {
 	*first_r = NULL;
 	if (m->txn != NULL && !kv_commit(&m->txn, why)) {

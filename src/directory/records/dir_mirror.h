@@ -37,6 +37,6 @@ bool dir_mirror_list_end(struct dir_mirror *m, bool *more_r, struct fault *why);
 /* Changes since the last commit; commit before they are too many. */
 size_t dir_mirror_pending(const struct dir_mirror *m);
 /* Keep what was put. *FIRST_R: the changes, in their order (NULL: none), the caller's. */
-bool dir_mirror_commit(struct dir_mirror *m, struct change **first_r, struct fault *why);
+bool dir_mirror_commit(struct dir_mirror *m, struct dir_change **first_r, struct fault *why);
 
 #endif

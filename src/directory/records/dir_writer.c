@@ -22,7 +22,7 @@ struct dir_writer {
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t wake;
-	struct change *first, **last;
+	struct dir_change *first, **last;
 	struct list undelivered; /* batches on their way to the loop */
 	bool is_stopping;
 };
@@ -32,7 +32,7 @@ struct batch {
 	struct dir_writer *writer;
 	changes_done_fn *done;
 	void *arg;
-	struct change *first;
+	struct dir_change *first;
 };
 
 static void deliver(void *arg)
@@ -46,7 +46,7 @@ static void deliver(void *arg)
 	free(b);
 }
 
-void dir_writer_deliver(struct dir_writer *w, struct change *first)
+void dir_writer_deliver(struct dir_writer *w, struct dir_change *first)
 {
 	struct batch *b = must_alloc(sizeof(*b));
 
@@ -63,10 +63,10 @@ void dir_writer_count(struct dir_writer *w, uint64_t commits)
 }
 
 /* Take up to BATCH_MAX waiting changes; NULL: stop. */
-static struct change *take(struct dir_writer *w)
+static struct dir_change *take(struct dir_writer *w)
 {
-	struct change *first;
-	struct change *last;
+	struct dir_change *first;
+	struct dir_change *last;
 
 	(void)pthread_mutex_lock(&w->lock);
 	while (w->first == NULL && !w->is_stopping)
@@ -87,10 +87,10 @@ static struct change *take(struct dir_writer *w)
 static void *run(void *arg)
 {
 	struct dir_writer *w = arg;
-	struct change *first;
+	struct dir_change *first;
 
 	while ((first = take(w)) != NULL) {
-		for (struct change *c = first; c != NULL; c = c->next)
+		for (struct dir_change *c = first; c != NULL; c = c->next)
 			(void)atomic_fetch_add(&w->changes, 1);
 		w->batch(w->batch_arg, w, first);
 	}
@@ -118,7 +118,7 @@ struct dir_writer *dir_writer_start(write_batch_fn *batch, void *batch_arg, stru
 	return w;
 }
 
-void dir_writer_submit(struct dir_writer *w, struct change *c)
+void dir_writer_submit(struct dir_writer *w, struct dir_change *c)
 {
 	(void)pthread_mutex_lock(&w->lock);
 	for (*w->last = c; c != NULL; c = c->next)
@@ -133,7 +133,7 @@ static void drop_undelivered(struct dir_writer *w)
 	while (!list_is_empty(&w->undelivered)) {
 		struct batch *b = LIST_OBJECT(list_shift(&w->undelivered), struct batch, undelivered);
 
-		for (struct change *c = b->first, *next; c != NULL; c = next) {
+		for (struct dir_change *c = b->first, *next; c != NULL; c = next) {
 			next = c->next;
 			change_free(&c);
 		}

@@ -73,7 +73,7 @@ bool dir_claim_partition(struct dir_session *s, const struct mupdate_line *line,
                          const struct server *server)
 {
 	struct bytes options = claim->options, partition = option_words_find(options, "partition");
-	struct change *c;
+	struct dir_change *c;
 
 	if (partition.n == 0 || s->is_checked)
 		return false;
@@ -96,7 +96,7 @@ bool dir_claim_partition(struct dir_session *s, const struct mupdate_line *line,
 	return true;
 }
 
-static void refuse(struct dir_session *s, const struct change *c)
+static void refuse(struct dir_session *s, const struct dir_change *c)
 {
 	struct arena a = { 0 };
 	const char *which = c->is_old ? "an older copy of that member's partition"
@@ -126,13 +126,13 @@ static void refuse(struct dir_session *s, const struct change *c)
 	arena_fini(&a);
 }
 
-void dir_partition_noted(struct directory *d, const struct change *c)
+void dir_partition_noted(struct directory *d, const struct dir_change *c)
 {
 	if (c->is_changed && c->term.epoch > node_table_server(&d->nodes, c->server, true)->epoch)
 		dir_term_done(d, c);
 }
 
-static void note_refusal(struct directory *d, const struct change *c)
+static void note_refusal(struct directory *d, const struct dir_change *c)
 {
 	struct server *server = node_table_server(&d->nodes, c->server, false);
 	struct member *m = server == NULL ? NULL : server_member(server, c->claim.member, false);
@@ -144,7 +144,7 @@ static void note_refusal(struct directory *d, const struct change *c)
 	}
 }
 
-void dir_partition_decided(struct dir_session *s, const struct change *c)
+void dir_partition_decided(struct dir_session *s, const struct dir_change *c)
 {
 	s->is_claiming = false;
 	if (s->is_over)

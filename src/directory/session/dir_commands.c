@@ -29,7 +29,7 @@ struct command_row {
 
 static bool cmd_noop(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c;
+	struct dir_change *c;
 
 	if (!s->dir->is_follower) {
 		dir_awaited_listed(s);
@@ -117,7 +117,7 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 	const bool checks_location = line->count > 1 &&
 	                             !(command == RECORD_DEACTIVATE && may_deactivate_at(s, line->args[1]));
 	const char *refusal = write_refusal(s, line->args[0], checks_location ? &line->args[1] : NULL);
-	struct change *c;
+	struct dir_change *c;
 
 	if (refusal != NULL) {
 		/* Answers keep the order of the commands: this one, too, goes through the writer's queue by waiting for
@@ -210,7 +210,7 @@ static bool find_here(struct dir_session *s, const struct mupdate_line *line)
 /* Several mupdate servers share the store: what another has answered a moment ago may not have come here yet. */
 static void find_in_store(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c = change_new(CHANGE_NONE);
+	struct dir_change *c = change_new(CHANGE_NONE);
 
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);
@@ -219,7 +219,7 @@ static void find_in_store(struct dir_session *s, const struct mupdate_line *line
 	dir_writer_submit(s->dir->writer, c);
 }
 
-static void answer_found(struct dir_session *s, const struct change *c)
+static void answer_found(struct dir_session *s, const struct dir_change *c)
 {
 	struct buffer out = { 0 };
 
@@ -380,7 +380,7 @@ bool dir_command(struct dir_session *s, const struct mupdate_line *line)
 	return run_command(s, line, row);
 }
 
-static void log_move(struct directory *d, const struct change *c)
+static void log_move(struct directory *d, const struct dir_change *c)
 {
 	if (dir_move_has(d, c->name))
 		return; /* somebody wants it so */
@@ -388,20 +388,20 @@ static void log_move(struct directory *d, const struct change *c)
 	          LOG_BYTES("from", c->before.location), LOG_BYTES("to", c->after.location));
 }
 
-static void ignored(struct directory *d, const struct change *c)
+static void ignored(struct directory *d, const struct dir_change *c)
 {
 	(void)atomic_fetch_add(&d->ignored, 1);
 	log_event(LOG_DEBUG, "directory.write.ignored", LOG_BYTES("server", c->server), LOG_BYTES("member", c->member),
 	          LOG_BYTES("mbox", c->name));
 }
 
-void dir_changes_done(void *arg, struct change *first)
+void dir_changes_done(void *arg, struct dir_change *first)
 {
 	struct directory *d = arg;
 
 	/* Followers are told before anybody is answered: whoever hears an OK may rely on a NOOP in an update session.
 	 */
-	for (struct change *c = first; c != NULL; c = c->next) {
+	for (struct dir_change *c = first; c != NULL; c = c->next) {
 		if (c->kind == CHANGE_NONE)
 			continue;
 		if (c->is_ignored)
@@ -435,7 +435,7 @@ void dir_changes_done(void *arg, struct change *first)
 		dir_accounts_noted(d, c);
 	}
 	while (first != NULL) {
-		struct change *c = first;
+		struct dir_change *c = first;
 		struct dir_session *s = dir_session_find(d, c->session);
 
 		first = c->next;

@@ -10,7 +10,7 @@
 void dir_frontends_remember(struct directory *d, const struct node *f)
 {
 	struct buffer addresses = { 0 };
-	struct change *c;
+	struct dir_change *c;
 
 	if (d->is_stopping)
 		return;
@@ -85,7 +85,7 @@ void dir_frontends_load(struct directory *d)
 void dir_frontends_forget(struct dir_session *s, const struct mupdate_line *line)
 {
 	const struct node *f = node_table_front(&s->dir->nodes, line->args[0], false);
-	struct change *c;
+	struct dir_change *c;
 
 	if (f == NULL || f->session != 0) {
 		dir_answer(s, line->tag, "NO",

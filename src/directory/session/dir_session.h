@@ -66,13 +66,13 @@ struct directory {
 	} jobs;                        /* dir_jobs.c */
 	struct dir_accounts *accounts; /* NULL at a follower */
 	bool is_stopping;
-	struct buffer line;      /* scratch of a broadcast */
-	bool began_empty;        /* the store had no records, and nobody knew of any, when this process came to it */
-	bool has_members;        /* one has joined since */
-	struct timer *settling;  /* dir_awaited.c */
-	struct timer *patience;  /* dir_first.c, as below */
-	struct change *deferred; /* dir_hold.c: requests for terms that have to wait */
-	struct timer *refusals;  /* of those */
+	struct buffer line;     /* scratch of a broadcast */
+	bool began_empty;       /* the store had no records, and nobody knew of any, when this process came to it */
+	bool has_members;       /* one has joined since */
+	struct timer *settling; /* dir_awaited.c */
+	struct timer *patience; /* dir_first.c, as below */
+	struct dir_change *deferred; /* dir_hold.c: requests for terms that have to wait */
+	struct timer *refusals;      /* of those */
 
 	/* For the admin's thread. */
 	atomic_bool is_ready, is_in_reach;
@@ -160,12 +160,12 @@ void dir_session_resume(struct dir_session *s);
 
 /* Commands after authentication (dir_commands.c). False: the session must not take further commands now. */
 bool dir_command(struct dir_session *s, const struct mupdate_line *line);
-void dir_changes_done(void *dir, struct change *first);
+void dir_changes_done(void *dir, struct dir_change *first);
 
 /* LIST and UPDATE (dir_stream.c). */
 void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mupdate_line *line);
 void dir_list_go_on(struct dir_session *s);
-void dir_broadcast(struct directory *d, const struct change *c);
+void dir_broadcast(struct directory *d, const struct dir_change *c);
 void dir_write_record(struct buffer *to, struct bytes tag, struct bytes name, const struct record *record);
 
 /* Members and frontends (dir_nodes.c): XSERVE, XJOIN, XFRONTEND (node_line.h) and XWATCH. */
@@ -188,7 +188,7 @@ bool dir_may_join(const struct config *c, struct bytes account, struct bytes aut
 struct dir_promotion;
 void dir_term(struct dir_session *s, const struct mupdate_line *line);
 void dir_promote(struct dir_session *s, const struct mupdate_line *line);
-void dir_term_done(struct directory *d, const struct change *c);
+void dir_term_done(struct directory *d, const struct dir_change *c);
 /* A write of S, which has joined, was refused as it is not the master on record. */
 void dir_refused(struct dir_session *s);
 /* Servers without a configuration, or with an older one than their members know (dir_first.c): before the first joins;
@@ -204,8 +204,8 @@ void dir_ask_master(struct dir_session *to, const struct server *server, struct 
 /* The session ends: its promotions are nobody's, and nobody is connected by it. */
 void dir_left(struct dir_session *s);
 /* Of a CHANGE_PARTITION (dir_claim.c): whoever watches is told what it has changed; then who asked. */
-void dir_partition_noted(struct directory *d, const struct change *c);
-void dir_partition_decided(struct dir_session *s, const struct change *c);
+void dir_partition_noted(struct directory *d, const struct dir_change *c);
+void dir_partition_decided(struct dir_session *s, const struct dir_change *c);
 /* False with WHY: the store cannot be read. */
 bool dir_terms_load(struct directory *d, struct fault *why);
 /* Take up the members of the `members-` rows, and a first configuration for whom has none: at the start, and when the
@@ -217,9 +217,9 @@ void dir_hold_unconfirmed(struct directory *d, struct server *s);
 /* N has joined: compare what it knows with the records. */
 void dir_hold_joined(struct directory *d, const struct node *n);
 /* Submit C, a member's request for a term, or refuse it after a delay if its server has to wait. Takes C. */
-void dir_hold_submit(struct directory *d, struct change *c);
+void dir_hold_submit(struct directory *d, struct dir_change *c);
 /* A CHANGE_HOLD is decided. */
-void dir_hold_done(struct directory *d, const struct change *c);
+void dir_hold_done(struct directory *d, const struct dir_change *c);
 /* The record of SERVER has changed. */
 void dir_hold_changed(struct directory *d, struct server *server, bool was_held);
 void dir_hold_stop(struct directory *d);
@@ -232,7 +232,7 @@ void dir_awaited_joined(struct directory *d);
 /* The store turns out to be older than its members: all have to tell again. WHY is logged. */
 void dir_awaited_again(struct directory *d, const char *why);
 /* CHANGE_AWAIT or CHANGE_TOLD is decided. */
-void dir_awaited_done(struct directory *d, const struct change *c);
+void dir_awaited_done(struct directory *d, const struct dir_change *c);
 bool dir_is_awaited(const struct directory *d, const struct server *s);
 /* Whether the configuration names SERVER: one that it does not is given up. */
 bool dir_is_configured(const struct directory *d, const char *server);

@@ -216,7 +216,7 @@ static void drop_biggest(struct directory *d, size_t total, size_t max)
 	}
 }
 
-void dir_broadcast(struct directory *d, const struct change *c)
+void dir_broadcast(struct directory *d, const struct dir_change *c)
 {
 	size_t max = (size_t)config_number(d->config, "mupdate_max_pending"), total = 0;
 

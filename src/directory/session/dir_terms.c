@@ -62,7 +62,7 @@ static void load_foreign(struct directory *d, const char *name, const char *valu
 {
 	struct server *s = node_table_server(&d->nodes, bytes_of(name), true);
 	struct bytes row = bytes_of(value), member, first = BYTES_NONE;
-	struct change *c;
+	struct dir_change *c;
 
 	s->is_foreign = true;
 	while (dir_members_next(&row, &member)) {
@@ -108,7 +108,7 @@ bool dir_terms_load(struct directory *d, struct fault *why)
 /* XREIGN server epoch master in-sync */
 void dir_term(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct change *c;
+	struct dir_change *c;
 	uint64_t epoch;
 
 	if (!bytes_to_u64(line->args[1], UINT64_MAX, &epoch)) {
@@ -191,7 +191,7 @@ static void term_changed(struct directory *d, struct server *server, const struc
 	dir_hold_changed(d, server, was_held);
 }
 
-void dir_term_done(struct directory *d, const struct change *c)
+void dir_term_done(struct directory *d, const struct dir_change *c)
 {
 	struct server *server = node_table_server(&d->nodes, c->server, true);
 
@@ -226,7 +226,7 @@ void dir_term_done(struct directory *d, const struct change *c)
 static void promote_foreign(struct dir_session *s, const struct mupdate_line *line, const struct server *server,
                             struct bytes member)
 {
-	struct change *c = change_new(CHANGE_FORCE_TERM);
+	struct dir_change *c = change_new(CHANGE_FORCE_TERM);
 
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);

@@ -63,13 +63,13 @@ static void put(struct fixture *f, const char *name, struct record r)
 /* Commit; how many changes there were. */
 static size_t commit(struct fixture *f)
 {
-	struct change *first;
+	struct dir_change *first;
 	struct fault why;
 	size_t n = 0;
 
 	assert_true(dir_mirror_commit(f->mirror, &first, &why));
 	for (; first != NULL; n++) {
-		struct change *c = first;
+		struct dir_change *c = first;
 
 		assert_true(c->is_changed);
 		first = c->next;
@@ -269,7 +269,7 @@ static const struct dir_view view = { .get_term = get_term, .put_term = put_term
 static void test_a_term_asked_for_again(void **state)
 {
 	struct term now = { .epoch = 4, .master = BYTES_LIT("a"), .in_sync = BYTES_LIT("a b") };
-	struct change *c = change_new(CHANGE_TERM);
+	struct dir_change *c = change_new(CHANGE_TERM);
 
 	c->server = BYTES_LIT("s");
 	c->member = BYTES_LIT("b");
@@ -289,9 +289,9 @@ static void test_a_term_asked_for_again(void **state)
 	change_free(&c);
 }
 
-static struct change *configured(uint64_t epoch)
+static struct dir_change *configured(uint64_t epoch)
 {
-	struct change *c = change_new(CHANGE_FIRST_TERM);
+	struct dir_change *c = change_new(CHANGE_FIRST_TERM);
 
 	c->server = BYTES_LIT("s");
 	c->wanted = (struct term){ .epoch = epoch, .master = BYTES_LIT("a"), .in_sync = BYTES_LIT("a") };
@@ -301,7 +301,7 @@ static struct change *configured(uint64_t epoch)
 static void test_what_members_know_replaces_what_is_older(void **state)
 {
 	struct term now = { .epoch = 5, .master = BYTES_LIT("b"), .in_sync = BYTES_LIT("b"), .is_awaited = true };
-	struct change *c = configured(10), *told = change_new(CHANGE_TOLD);
+	struct dir_change *c = configured(10), *told = change_new(CHANGE_TOLD);
 
 	assert_int_equal(change_decide(&view, &now, c), KV_OK);
 	assert_true(c->is_ok && c->is_changed);

@@ -10,6 +10,7 @@
 #include "outbox.h"
 #include "placement.h"
 #include "scripts.h"
+#include "server_entries.h"
 
 static bool check_mupdate_server(const struct config *c, struct fault *why)
 {
@@ -45,6 +46,8 @@ void backend_take_limits(struct backend *b)
 		.folders = config_number(c, "max_user_folders"),
 		.subscriptions = config_number(c, "max_user_subscriptions"),
 		.metadata = config_number(c, "max_user_metadata"),
+		.metadata_elsewhere = server_entries_usage,
+		.config = c,
 	};
 	l->frame = (struct imap_frame_limits){
 		.line = (size_t)config_number(c, "imap_max_line"),

@@ -86,13 +86,13 @@ size_t private_entry_size(size_t name, size_t value)
 	return ENTRY_OVERHEAD + name + value;
 }
 
-size_t private_entries_size(json_t *entries)
+size_t private_entries_size(const json_t *entries)
 {
 	const char *name;
 	json_t *text;
 	size_t size = 0;
 
-	json_object_foreach(entries, name, text)
+	json_object_foreach((json_t *)(uintptr_t)entries, name, text)
 	{
 		size += private_entry_size(strlen(name), json_string_length(text) / 4 * 3);
 	}

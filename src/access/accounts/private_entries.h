@@ -28,6 +28,6 @@ bool private_entries_value(const json_t *entries, struct bytes entry, struct buf
 void private_entries_set(json_t *entries, struct bytes entry, struct bytes value);
 /* What an entry counts towards the limits, and the sum for all. */
 size_t private_entry_size(size_t name, size_t value);
-size_t private_entries_size(json_t *entries);
+size_t private_entries_size(const json_t *entries);
 
 #endif

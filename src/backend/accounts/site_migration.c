@@ -14,9 +14,11 @@
 #include "sieve_records.h"
 #include "site_table.h"
 #include "user_name.h"
+#include "utf8.h"
 
 #define MIGRATION_POLL_MS 200
-#define BATCH_MAX_STEPS 20 /* a step is one value, or the private entries of one user */
+#define MIGRATION_RETRY_MS 10000 /* after a failure that is logged */
+#define BATCH_MAX_STEPS 12       /* a step is one value, or the private entries of one user: up to 8 keys */
 #define BATCH_MAX_BYTES (128u << 10)
 
 struct stored_item {
@@ -38,7 +40,7 @@ static struct {
 	size_t count, cap;
 	size_t next, reached; /* the first item of the current update, and of the one after it */
 	size_t skipped, skipping;
-	bool is_last;
+	bool is_last, is_refused;
 } migration;
 
 /* ---- reading the store ---- */
@@ -89,11 +91,16 @@ static void read_store(void *arg)
 
 /* ---- writing the registry, on its thread ---- */
 
+static bool is_usable_name(struct bytes name)
+{
+	return registry_key_is_valid(name) && utf8_valid(name);
+}
+
 /* A name that the registry has had, if only as a removed record, is left alone. False: call again. */
 static bool import_value(struct registry_txn *t, const struct site_table *table, struct bytes name,
                          const struct stored_item *item)
 {
-	if (!registry_key_is_valid(name)) {
+	if (!is_usable_name(name)) {
 		migration.skipping++;
 		return true;
 	}
@@ -113,7 +120,8 @@ static void import_active(struct registry_txn *t, struct bytes name)
 static size_t import_private(struct registry_txn *t, size_t first, size_t *bytes)
 {
 	const struct bytes user = migration.items[first].of.user;
-	const struct bytes name = private_entries_claim(t, migration.backend->cfg, user, NULL);
+	const struct bytes name = is_usable_name(user) ? private_entries_claim(t, migration.backend->cfg, user, NULL)
+	                                               : BYTES_NONE;
 	json_t *entries = name.n > 0 ? private_entries_edit(t, name) : NULL;
 	size_t i = first, size = 0;
 
@@ -121,7 +129,7 @@ static size_t import_private(struct registry_txn *t, size_t first, size_t *bytes
 		const struct attribute *of = &migration.items[i].of;
 		const size_t more = private_entry_size(of->name.n, of->value.n);
 
-		if (entries == NULL || size + more > PRIVATE_ENTRIES_MAX_STORED) {
+		if (entries == NULL || !is_usable_name(of->name) || size + more > PRIVATE_ENTRIES_MAX_STORED) {
 			migration.skipping++;
 			continue;
 		}
@@ -175,7 +183,9 @@ static void end_attempt(void)
 	arena_fini(&migration.arena);
 	migration.items = NULL;
 	migration.count = migration.cap = migration.next = migration.skipped = 0;
-	migration.is_running = migration.is_last = false;
+	if (migration.is_refused && migration.timer != NULL)
+		timer_start(migration.timer, MIGRATION_RETRY_MS, MIGRATION_POLL_MS);
+	migration.is_running = migration.is_last = migration.is_refused = false;
 	loop_release(migration.backend->role->home);
 }
 
@@ -183,7 +193,8 @@ static void write_next_batch(void *arg);
 
 static void batch_ended(void *arg, const struct fault *why)
 {
-	if (why != NULL && why->kind != FAULT_TRANSIENT)
+	migration.is_refused = why != NULL && why->kind != FAULT_TRANSIENT;
+	if (migration.is_refused)
 		log_event(LOG_WARNING, "backend.site_migration.failed", LOG_FAULT(why));
 	migration.has_failed = why != NULL;
 	migration.next = migration.reached;

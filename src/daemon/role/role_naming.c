@@ -66,7 +66,7 @@ static void report_disagreement(void)
 	const bool disagrees = naming_disagrees(naming.role->config, &rules);
 
 	if (disagrees && !naming.has_reported)
-		log_event(LOG_ERROR, "role.naming.differs", LOG_BYTES("site", buffer_bytes(&rules)));
+		log_event(LOG_WARNING, "role.naming.differs", LOG_BYTES("site", buffer_bytes(&rules)));
 	else if (!disagrees && naming.has_reported)
 		log_event(LOG_INFO, "role.naming.agrees");
 	naming.has_reported = disagrees;
@@ -99,7 +99,7 @@ static void check_naming(void *arg)
 	if (needs_update && registry_is_current() && !role_is_draining(naming.role)) {
 		naming.is_updating = true;
 		registry_update(publish_rules, rules_published, NULL);
-	} else if (naming.role->class->kind != ROSTER_MUPDATE) {
+	} else if (naming.is_published) {
 		report_disagreement();
 	}
 }

@@ -96,6 +96,22 @@ void server_entries_each(struct server_entries *e, bool is_private, server_entry
 	registry_end(&w.t);
 }
 
+uint64_t server_entries_usage(const struct config *config, struct bytes user, struct bytes mailbox)
+{
+	const struct names names = names_of(config, BYTES_NONE, true);
+	struct registry_txn *t = registry_read();
+	struct buffer owner = { 0 };
+	uint64_t size = 0;
+
+	if (user.n == 0 && names_owner(&names, mailbox, &owner))
+		user = buffer_bytes(&owner);
+	if (user.n > 0)
+		size = private_entries_size(private_entries_get(t, private_entries_name(t, config, user)));
+	buffer_fini(&owner);
+	registry_end(&t);
+	return size;
+}
+
 /* ---- changing ---- */
 
 struct entries_change {
@@ -165,6 +181,10 @@ static bool change_private(struct entries_change *x, struct registry_txn *t)
 	}
 	if (private_entries_size(entries) > size && private_entries_size(entries) > PRIVATE_ENTRIES_MAX_BYTES)
 		return mail_fail_limit(&x->site.error, &limit);
+	if (private_entries_size(entries) > size && config_number(u->server->cfg, "max_user_metadata") > 0 &&
+	    !mail_is_within(u->server->cfg, "max_user_metadata", private_entries_size(entries),
+	                    "too many bytes of metadata and annotations", &x->site.error))
+		return false;
 	return is_count_allowed(x, count, json_object_size(entries));
 }
 

@@ -18,6 +18,9 @@ struct bytes server_entries_value(struct server_entries *e, struct bytes name, s
 typedef void server_entry_fn(void *arg, struct bytes name, uint64_t hash);
 void server_entries_each(struct server_entries *e, bool is_private, server_entry_fn *fn, void *arg);
 
+/* For struct user_limits: the size of a user's private entries. Any thread. */
+uint64_t server_entries_usage(const struct config *config, struct bytes user, struct bytes mailbox);
+
 /* Whether a change of these entries belongs in the registry, perhaps after waiting for the migration. */
 bool server_entries_are_the_sites(const struct mail_entry *entries, size_t count);
 /* As mail_metadata_set(), after its checks. Errors: LIMIT, UNAVAILABLE. */

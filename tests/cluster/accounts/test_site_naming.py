@@ -12,7 +12,6 @@ RULES = {"virtdomains": "userid", "defaultdomain": "example.org"}
 @pytest.fixture(scope="module")
 def site():
     m = Site((), RULES)
-    m.expect_event("role.naming.differs")
     m.start()
     m.add_frontend({**RULES, "virtdomains": "yes"})
     m.place("uma@example.com", "backenda")

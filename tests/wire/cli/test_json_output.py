@@ -93,6 +93,22 @@ def test_servers(site):
     assert result(site, "trace", "<unknown@example.org>", status=1)["events"] == []
 
 
+def test_sharing(site):
+    assert result(site, "folder", "create", "news") == {"created": "news"}
+    assert result(site, "folder", "rename", "news", "team") == {"from": "news", "to": "team"}
+    assert result(site, "folder", "list") == {"folders": [{"server": "roost", "name": "team"}]}
+    assert result(site, "group", "create", "staff") == {"group": "staff", "added": 0, "folders": []}
+    assert result(site, "group", "add", "staff", "ann") == {"group": "staff", "added": 1}
+    assert result(site, "group", "list") == {"groups": [{"name": "staff", "members": 1}]}
+    assert pick(result(site, "group", "show", "staff")["members"], "name", "deleted") == [("ann", False)]
+    assert result(site, "group", "remove", "staff", "ann") == {"group": "staff", "removed": 1}
+    assert result(site, "group", "delete", "staff") == {"deleted": "staff", "folders": []}
+    assert result(site, "acl", "set", "team", "ann", "read") == {"changed": [{"folder": "team", "identifier": "ann", "rights": "lrs"}]}
+    assert result(site, "acl", "show", "team") == {"folder": "team", "acl": [{"identifier": "ann", "rights": "lrs", "name": "read"}]}
+    assert pick(result(site, "acl", "remove", "team", "ann")["changed"], "identifier", "rights") == [("ann", "")]
+    assert result(site, "folder", "delete", "team") == {"deleted": [{"name": "team"}]}
+
+
 def test_scripts(site):
     assert result(site, "sieve", "list", "ann") == {"scripts": [{"active": True, "bytes": 5, "name": "rules"}], "failure": None}
     assert result(site, "sieve", "list", "ann", "rules") == {"text": "keep;"}

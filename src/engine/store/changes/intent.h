@@ -391,11 +391,16 @@ struct intent_renew {
 	uint64_t progress;
 };
 
+struct config;
+
 /* What one user may store on a partition (index_usage.h); 0: no limit. An intent that would grow beyond one is answered
  * LIMIT. */
 struct user_limits {
 	uint64_t folders, subscriptions;
 	uint64_t metadata; /* bytes */
+	/* The bytes of metadata outside the store of USER, or if that is empty of MAILBOX's owner. May be NULL. */
+	uint64_t (*metadata_elsewhere)(const struct config *config, struct bytes user, struct bytes mailbox);
+	const struct config *config;
 };
 
 /* The limit that has refused an intent. The texts are static. */

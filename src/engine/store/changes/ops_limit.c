@@ -83,6 +83,7 @@ void limit_add_growth(struct metadata_growth *g, struct bytes user, int64_t byte
 	} else if (account != 0) {
 		g->private += bytes;
 		g->user = account;
+		g->user_name = user;
 	}
 }
 
@@ -96,9 +97,17 @@ void limit_add_changes(struct metadata_growth *g, const struct attribute_changes
 	}
 }
 
-static enum store_result check_metadata(struct store_turn *turn, account_t account, int64_t bytes)
+static enum store_result check_metadata(struct store_turn *turn, account_t account, struct bytes user,
+                                        struct bytes mailbox, int64_t bytes)
 {
-	return bytes > 0 ? limit_check(turn, USAGE_METADATA, account, (uint64_t)bytes) : STORE_OK;
+	const struct user_limits *l = &turn->limits;
+
+	if (bytes <= 0)
+		return STORE_OK;
+	return limit_check(turn, USAGE_METADATA, account,
+	                   (uint64_t)bytes + (l->metadata_elsewhere != NULL
+	                                              ? l->metadata_elsewhere(l->config, user, mailbox)
+	                                              : 0));
 }
 
 enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailbox, const struct metadata_growth *g)
@@ -110,9 +119,9 @@ enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailb
 		return STORE_OK;
 	owner = index_usage_owner(mailbox);
 	if (owner == g->user)
-		return check_metadata(turn, owner, g->shared + g->private);
-	result = check_metadata(turn, owner, g->shared);
-	return result == STORE_OK ? check_metadata(turn, g->user, g->private) : result;
+		return check_metadata(turn, owner, BYTES_NONE, mailbox, g->shared + g->private);
+	result = check_metadata(turn, owner, BYTES_NONE, mailbox, g->shared);
+	return result == STORE_OK ? check_metadata(turn, g->user, g->user_name, mailbox, g->private) : result;
 }
 
 enum store_result limit_check_given(struct store_turn *turn, struct bytes from, struct bytes to, const struct entry *e)

@@ -25,6 +25,7 @@ enum store_result limit_check_rename(struct store_turn *turn, const struct inten
 struct metadata_growth {
 	int64_t shared, private;
 	account_t user;
+	struct bytes user_name; /* of USER; borrowed */
 };
 void limit_add_growth(struct metadata_growth *g, struct bytes user, int64_t bytes);
 /* Adds the attributes that a new message gets. */

@@ -13,8 +13,8 @@
 struct groups {
 	const struct config *config;
 	struct acl_groups for_rights;
-	struct groups_file *file;   /* at most one of this, */
-	struct groups_cache *cache; /* and this: group names, each followed by a TAB */
+	struct groups_file *file;   /* NULL without `groups_file` */
+	struct groups_cache *cache; /* group names, each followed by a TAB; NULL without such a source */
 	struct groups_cache *names; /* NULL without `ldap_user_attribute` */
 };
 

@@ -13,6 +13,7 @@
 #include "change_survey.h"
 #include "json.h"
 #include "log.h"
+#include "private_entries.h"
 #include "registry.h"
 #include "registry_backup.h"
 #include "store.h"
@@ -73,7 +74,8 @@ static bool is_wanted(struct journal_round *r, struct bytes key)
 
 	if (bytes_starts(key, BYTES_LIT(NAME_RECORDS)))
 		id = bytes_of(registry_text(registry_peek(r->t, NAME_RECORDS, id), "account"));
-	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)))
+	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)) &&
+	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)))
 		return !is_volatile(key);
 	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->journal->backend, &account);
 }
@@ -148,6 +150,7 @@ static void compare_account(struct journal_round *r, struct bytes id)
 	/* These follow the account to another home. A scan reaches them anyway. */
 	if (r->keys.n > 0) {
 		compare_record(r, LOGIN_RECORDS, a.id);
+		compare_record(r, PRIVATE_RECORDS, a.id);
 		compare_record(r, NAME_RECORDS, a.name);
 	}
 }

@@ -7,7 +7,6 @@
 #include "log.h"
 #include "private_entries.h"
 #include "registry.h"
-#include "registry_batch.h"
 #include "role.h"
 #include "roster_query.h"
 #include "script_watch.h"
@@ -93,7 +92,7 @@ static void read_store(void *arg)
 
 static bool is_usable_name(struct bytes name)
 {
-	return registry_key_is_valid(name) && utf8_valid(name);
+	return name.n > 0 && utf8_is_printable(name);
 }
 
 /* A name that the registry has had, if only as a removed record, is left alone. False: call again. */

@@ -253,16 +253,13 @@ static bool read_hash(struct new_users *users, struct new_user *u, struct fault 
 }
 
 /* Without users_file, earlier releases did not read standard input, so a script may use it for something else. */
-static bool prepare_cluster_login(const struct args *a, struct new_users *users, struct registry_remote *r,
-                                  struct fault *why)
+static bool prepare_cluster_login(const struct args *a, struct new_users *users, bool has_login, struct fault *why)
 {
-	struct login_search search = { .config = a->config, .name = users->at->name };
+	const char *name = users->at->name;
 
-	if (!registry_remote_run(r, search_login, &search, why))
-		return false;
-	if (search.has_login)
-		printer_text(a->out, "%s: has a login already; the password is unchanged\n", search.name);
-	else if (!login_name_check_ordinary(a->config, bytes_of(search.name), why))
+	if (has_login)
+		printer_text(a->out, "%s: has a login already; the password is unchanged\n", name);
+	else if (!login_name_check_ordinary(a->config, bytes_of(name), why))
 		return false;
 	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file"))
 		return read_hash(users, users->at, why);
@@ -274,9 +271,13 @@ static bool prepare_cluster_login(const struct args *a, struct new_users *users,
 /* R is NULL while the cluster keeps no accounts. */
 static bool prepare_login(const struct args *a, struct new_users *users, struct registry_remote *r, struct fault *why)
 {
+	struct login_search search = { .config = a->config, .name = users->at->name };
 	bool is_in_file, ok;
 	char *name;
 
+	/* This also waits for the account of an INBOX that was just created. */
+	if (r != NULL && !registry_remote_run(r, search_login, &search, why))
+		return false;
 	if (args_has(a, "--no-password"))
 		return true;
 	ok = find_in_file(a->config, a->operands[0], &name, &is_in_file, why);
@@ -286,7 +287,7 @@ static bool prepare_login(const struct args *a, struct new_users *users, struct 
 		printer_text(a->out, "%s: has %s already; the password is unchanged\n",
 		             config_string(a->config, "users_file"), name);
 	else if (ok)
-		ok = r != NULL ? prepare_cluster_login(a, users, r, why)
+		ok = r != NULL ? prepare_cluster_login(a, users, search.has_login, why)
 		               : create_login_in_file(a, users->cluster, name, why);
 	free(name);
 	return ok;

@@ -82,6 +82,8 @@ def test_logins(site):
     assert run(site, "user", "app-password", "add", "lena", "phone").returncode == 0
     assert result(site, "user", "app-password", "revoke", "lena", "phone") == {"user": "lena", "revoked": "phone"}
     assert result(site, "user", "app-password", "list", "lena") == {"app_passwords": []}
+    assert result(site, "user", "set", "lena", "--display-name", "Lena") == {"user": "lena", "display_name": "Lena"}
+    assert pick(result(site, "user", "create", "ann", "--no-password")["users"], "name", "result", "server", "login_added") == [("ann", "existed", "roost", False)]
 
 
 def test_servers(site):

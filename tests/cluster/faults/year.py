@@ -1,0 +1,443 @@
+#!/usr/bin/python3
+"""year.py [--seconds N | --steps N] [--seed S]: a site's year, checked against a model (tests/lib/year_model.py).
+
+An operator creates, renames, moves, deletes and restores the users of a few names, with rights, a group, an alias, scripts and quotas, while
+clients deliver, append and read. Daemons are killed, commands are interrupted, and servers and the directory are replaced by old copies.
+After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
+
+A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
+"""
+import argparse
+import contextlib
+import os
+import random
+import re
+import sys
+import threading
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+
+from local import Lmtp, Refused as LmtpRefused  # noqa: E402
+from roost import wait_for  # noqa: E402
+from year_model import ALIAS, GROUP, NAMES, Message, Model  # noqa: E402
+from year_site import PATIENCE, SERVERS, Refused, Site  # noqa: E402
+
+ACCIDENT_RATE = 0.4
+CLIENT_OPERATIONS = 8  # of each client in one step, at most
+FAILURES = (OSError, EOFError, LmtpRefused)
+STEPS = []
+
+
+def step(weight):
+    """The method returns False if it cannot be done now."""
+    def register(method):
+        STEPS.append((method, weight))
+        return method
+    return register
+
+
+class Clients:
+    """They work during one step. Their sessions are opened before it, so each belongs to a known account."""
+
+    def __init__(self, year):
+        self.model, self.is_over = year.model, threading.Event()
+        self.holders = {name: self.model.holder(name) for name in (*NAMES, ALIAS)}
+        self.delivered, self.read = [], []
+        self.sessions = contextlib.ExitStack()
+        work = [(self.deliver, Lmtp(f"127.0.0.1:{year.site.port('lmtp')}", PATIENCE), None)]
+        self.sessions.callback(work[0][1].s.close)
+        for method in (self.append, self.browse) if self.model.live else ():
+            account = year.rng.choice(self.model.live)
+            work.append((method, self.sessions.enter_context(year.site.session(account)), account))
+        self.threads = [threading.Thread(target=self.repeat, args=(*row, random.Random(year.rng.random())), daemon=True) for row in work]
+        for thread in self.threads:
+            thread.start()
+
+    def repeat(self, method, connection, account, rng):
+        for _ in range(CLIENT_OPERATIONS):
+            with contextlib.suppress(*FAILURES):
+                method(connection, account, rng)
+            if self.is_over.wait(rng.choice([0, 0.002, 0.01, 0.05])):
+                break
+
+    def new_message(self, owners):
+        subject = f"m{next(self.model.numbers)}"
+        self.model.messages[subject] = Message(owners)
+        return subject, self.model.messages[subject]
+
+    def deliver(self, lmtp, _, rng):
+        name = rng.choice(list(self.holders))
+        subject, message = self.new_message(set())
+        outcome = [name, message, 0]
+        self.delivered.append(outcome)
+        outcome[2] = lmtp.deliver("sender@example.org", [name], f"Subject: {subject}\r\n\r\ntext\r\n".encode())[0][0]
+        message.is_due = outcome[2] == 250
+        lmtp.say("RSET")
+        lmtp.reply()
+
+    def append(self, session, account, rng):
+        subject, message = self.new_message({account})
+        session.append(rng.choice(["INBOX", "Team"]), subject)
+        message.is_due = True
+
+    def browse(self, session, account, rng):
+        folder = rng.choice(["INBOX", *(f"Other Users/{name}{below}" for name in NAMES for below in ("", "/Team"))])
+        self.read += [(account, subject) for subject in session.subjects(folder) or ()]
+
+    def finish(self):
+        self.is_over.set()
+        for thread in self.threads:
+            thread.join()
+        self.sessions.close()
+        for name, message, code in self.delivered:
+            before, after = self.holders[name], self.model.holder(name)
+            message.owners = {before, after} - {None}
+            assert message.owners or code != 250, f"mail for {name}, who does not exist, was accepted"
+            assert code < 500 or before is None or before is not after, f"mail for {before} was rejected with {code}"
+
+
+class Year:
+    def __init__(self, seed, report):
+        self.rng, self.report = random.Random(seed), report
+        self.model, self.site = Model(), Site(random.Random(seed))
+        self.clients = None
+
+    def number(self):
+        return next(self.model.numbers)
+
+    # Commands and accidents.
+
+    def accident(self, command):
+        """Something happens while COMMAND runs, or just after it."""
+        site, server = self.site, self.rng.choice(SERVERS)
+        accidents = {
+            "the command is killed": command.kill,
+            f"the master of {server} dies": lambda: site.crash(site.wait_master(server)),
+            f"all of {server} dies": lambda: site.crash(*site.member_names(server)),
+            "a frontend dies": lambda: site.crash(site.info["frontends"][SERVERS.index(server)]["name"]),
+            "the directory dies": lambda: site.crash("mupdate"),
+            "the directory is lost": lambda: site.lose_directory(False),
+            "the directory is replaced by an old copy": lambda: site.lose_directory(True),
+        }
+        what = self.rng.choice(sorted(accidents))
+        self.report(f"    {what}")
+        time.sleep(self.rng.choice([0, 0.005, 0.01, 0.02, 0.05]))
+        accidents[what]()
+
+    def command(self, *args, text="", is_done=None):
+        """Run a command, perhaps with an accident, and repeat it until it has had its effect, as an operator would."""
+        self.report("  roost " + " ".join(args))
+        command = self.site.begin(*args, text=text)
+        if self.rng.random() < ACCIDENT_RATE:
+            self.accident(command)
+            self.site.heal()
+        said = command.communicate(timeout=2 * PATIENCE)[0]
+        self.site.heal()
+        if command.returncode == 0:
+            wait_for(is_done or (lambda: True), f"the effect of a command that has succeeded with {said!r}", PATIENCE)
+        else:
+            wait_for(lambda: (is_done and is_done()) or [self.site.run(*args, text=text)], f"the command succeeds after {said!r}", PATIENCE)
+            self.site.heal()
+
+    def has(self, name, account):
+        return self.site.show(name).get("id") == account.id
+
+    def as_user(self, account, *commands):
+        def attempt():
+            with self.site.session(account) as session:
+                return [session.ok(command) for command in commands]
+        self.report(f"  {account}: {'; '.join(commands)}")
+        return wait_for(attempt, "the commands succeed", PATIENCE)
+
+    def add_team_folder(self, account):
+        def attempt():
+            with self.site.session(account) as session:
+                return session.subjects("Team") is not None or [session.ok("CREATE Team")]
+        wait_for(attempt, "the folder exists", PATIENCE)
+
+    def somebody(self):
+        return self.rng.choice(self.model.live) if self.model.live else None
+
+    # Steps.
+
+    @step(5)
+    def create(self):
+        if not self.model.free_names():
+            return False
+        account = self.model.add(self.rng.choice(self.model.free_names()), self.rng.choice(SERVERS))
+        account.password = f"password{self.number()}"
+        self.command("user", "create", account.name, account.server, text=account.password + "\n")
+        account.id = wait_for(lambda: self.site.show(account.name)["id"], "the account is shown", PATIENCE)
+        assert [a.id for a in self.model.accounts].count(account.id) == 1, "an id is used again"
+        self.add_team_folder(account)
+
+    @step(4)
+    def rename(self):
+        account, free = self.somebody(), self.model.free_names()
+        if not account or not free:
+            return False
+        name = self.rng.choice(free)
+        self.command("user", "rename", account.name, name, is_done=lambda: self.has(name, account))
+        self.model.take_name(account, name)
+
+    @step(4)
+    def move(self, account=None):
+        if not (account := account or self.somebody()):
+            return False
+        account.server, account.stay = next(server for server in SERVERS if server != account.server), object()
+        self.command("user", "move", account.name, account.server, is_done=lambda: self.site.show(account.name).get("server") == account.server)
+
+    @step(1)
+    def rename_during_a_move(self):
+        """Either command may be refused. The operator repeats the move, under the name that the user has by then."""
+        account, free = self.somebody(), self.model.free_names()
+        if not account or not free:
+            return False
+        name = self.rng.choice(free)
+        account.server, account.stay = next(server for server in SERVERS if server != account.server), object()
+        self.report(f"  roost user move {account.name} {account.server} &")
+        move = self.site.begin("user", "move", account.name, account.server)
+        self.command("user", "rename", account.name, name, is_done=lambda: self.has(name, account))
+        self.model.take_name(account, name)
+        move.communicate(timeout=2 * PATIENCE)
+        wait_for(lambda: self.site.show(name).get("server") == account.server or not self.site.run("user", "move", name, account.server), "the move", PATIENCE)
+        self.site.heal()
+
+    @step(3)
+    def delete(self):
+        if not (account := self.somebody()):
+            return False
+        is_purged = self.rng.random() < 0.4
+        self.command("user", "delete", account.name, *["--purge"] * is_purged,
+                     is_done=lambda: account.name not in [row["name"] for row in self.site.ask("user", "list")["users"]])
+        self.model.delete(account, is_purged)
+
+    @step(3)
+    def undelete(self):
+        account = next((a for a in self.model.accounts if a.is_deleted and a.can_return), None)
+        if not account:
+            return False
+        self.command("undelete", f"user.{account.name}", is_done=lambda: self.has(account.name, account))
+        account.is_deleted = account.can_return = False
+        self.add_team_folder(account)
+        self.set_everything(account)
+
+    @step(1)
+    def change_password(self):
+        if not (account := self.somebody()):
+            return False
+        account.password = f"password{self.number()}"
+        self.command("user", "passwd", account.name, text=account.password + "\n")
+
+    @step(4)
+    def share(self):
+        owner, reader = self.somebody(), self.rng.choice([self.somebody(), self.somebody(), GROUP])
+        if not owner or reader is owner:
+            return False
+        entry, identifier = (GROUP, f"group:{GROUP}") if reader == GROUP else (reader.life, reader.name)
+        owner.ever_readers.add(reader)
+        self.as_user(owner, f"DELETEACL Team {identifier}" if entry in owner.settings.readers else f"SETACL Team {identifier} lr")
+        owner.settings.readers ^= {entry}
+
+    @step(2)
+    def change_group(self):
+        if not (account := self.somebody()):
+            return False
+        account.was_member = True
+        self.model.members ^= {account}
+        is_member = account in self.model.members
+        self.command("group", "add" if is_member else "remove", GROUP, account.name,
+                     is_done=lambda: (account.id in [row["account"] for row in self.site.ask("group", "show", GROUP)["members"]]) == is_member)
+
+    @step(1)
+    def change_alias(self):
+        if not (account := self.somebody()) or account is self.model.alias:
+            return False
+        self.pause_clients()
+        if self.model.alias:
+            wait_for(lambda: [self.site.run("alias", "delete", ALIAS)], "the alias is deleted", PATIENCE)
+        self.command("alias", "add", ALIAS, account.name)
+        self.model.alias = account
+
+    @step(1)
+    def set_script(self, account=None):
+        if not (account := account or self.somebody()):
+            return False
+        account.settings.script = f"script{self.number()}"
+
+        def attempt():
+            with self.site.sieve(account) as sieve:
+                sieve.put(account.settings.script, 'require "fileinto";\nif header :matches "subject" "*0" { fileinto "Team"; }\n', activate=True)
+                return True
+        wait_for(attempt, "the script is stored", PATIENCE)
+
+    @step(1)
+    def set_quota(self, account=None):
+        if not (account := account or self.somebody()):
+            return False
+        account.settings.quota_kb = 100_000 + self.number()
+        self.command("quota", "set", account.name, f"{account.settings.quota_kb}K")
+
+    def set_everything(self, account):
+        """For an account whose settings the model cannot know."""
+        for entry in set(self.as_user(account, "GETACL Team")[0].split()[3::2]) - {account.name}:
+            self.as_user(account, f"DELETEACL Team {entry}")
+        account.settings.readers = frozenset()
+        self.set_script(account)
+        self.set_quota(account)
+
+    @step(2)
+    def back_up(self):
+        self.pause_clients()
+        server = self.rng.choice(SERVERS)
+        self.report(f"  of {server}")
+        self.model.back_up(server, self.site.back_up(server))
+
+    @step(2)
+    def expunge_and_recover(self):
+        """The user empties the INBOX, and gets its messages back, perhaps on another server."""
+        if not (account := self.somebody()):
+            return False
+        self.pause_clients()
+        if not (subjects := wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]):
+            return None
+        self.as_user(account, "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "CLOSE")
+        if self.rng.random() < 0.5:
+            self.move(account)
+        self.command("undelete", f"user.{account.name}", "--messages", is_done=lambda: self.read_inbox(account) == subjects)
+        self.as_user(account, "SELECT INBOX", "STORE 1:* -FLAGS.SILENT (\\Deleted)")
+
+    def read_inbox(self, account):
+        with self.site.session(account) as session:
+            session.ok("EXAMINE INBOX")
+            return sorted(session.subjects("INBOX"))
+
+    @step(2)
+    def restore_user(self):
+        """From a backup in which the user may have had another name, and somebody else this one."""
+        account = self.somebody()
+        backup = next((b for b in self.model.backups.values() if account and account in b.accounts), None)
+        if not backup:
+            return False
+        self.command("restore", "--from", backup.path, "--user", account.name)
+        for subject in backup.subjects:
+            self.model.messages[subject].is_due |= self.model.messages[subject].owners == {account}
+        self.set_everything(account)
+
+    @step(1)
+    def save_directory(self):
+        self.site.save_directory()
+
+    @step(2)
+    def restore(self):
+        if not self.model.backups:
+            return False
+        self.pause_clients()
+        server = self.rng.choice(sorted(self.model.backups))
+        self.report(f"  of {server}")
+        self.site.lose_and_restore(server, self.model.backups[server].path)
+        self.site.heal()
+        for account in self.model.restore(server):
+            self.replace_if_missing(account)
+        assert self.site.ask("user", "missing")["missing"] == []
+
+    def replace_if_missing(self, account):
+        """The backup may have the account from an earlier stay. Otherwise its mail must wait for the operator."""
+        def is_missing():
+            return account.name in [row["user"] for row in self.site.ask("user", "missing")["missing"]]
+        wait_for(lambda: is_missing() or self.read_own_mail(account) is not None, f"{account} is served or reported as missing", PATIENCE)
+        if is_missing():
+            with contextlib.closing(Lmtp(f"127.0.0.1:{self.site.port('lmtp')}")) as lmtp:
+                assert lmtp.deliver("sender@example.org", [account.name], b"\r\n")[0][0] // 100 == 4, f"mail for the missing {account} is not deferred"
+            self.command("user", "recreate", account.name, is_done=lambda: self.has(account.name, account))
+        account.stay = object()
+        self.add_team_folder(account)
+        self.set_everything(account)
+
+    # Checks. An assertion is a fault; an exception of FAILURES may pass, because daemons learn of a change a moment apart.
+
+    def check_read(self, account, subject):
+        assert self.model.could_ever_read(account, subject), f"{account} has read {subject} of {self.model.messages[subject].owners}"
+
+    def read_own_mail(self, account):
+        with self.site.session(account) as session:
+            found = [session.subjects(folder) for folder in {"INBOX", *session.own_folders()}]
+        return None if None in found else sum(found, [])
+
+    def check_account(self, account):
+        with self.site.session(account) as session:
+            for other in self.model.live:
+                assert other is account or not session.subjects(f"Other Users/{other.name}"), f"{account} reads the INBOX of {other}"
+                subjects = session.subjects(f"Other Users/{other.name}/Team") if other is not account else None
+                for subject in subjects or ():
+                    self.check_read(account, subject)
+                if other is not account and (subjects is not None) != self.model.may_read(account, other):
+                    raise Refused(f"{account} {'cannot' if subjects is None else 'can'} read the folder of {other}")
+            limit = re.search(r"STORAGE \d+ (\d+)", session.ok("GETQUOTAROOT INBOX"))
+        with self.site.sieve(account) as sieve:
+            script = "".join(re.findall(r'"(\w+)" ACTIVE', " ".join(sieve.names())))
+        if (int(limit[1]) if limit else 0, script) != (account.settings.quota_kb, account.settings.script):
+            raise Refused(f"{account} has the quota {limit} and the script {script!r}, instead of {account.settings}")
+
+    def check_site(self):
+        found = {}
+        for account in self.model.live:
+            if (subjects := self.read_own_mail(account)) is None:
+                raise Refused(f"a folder of {account} cannot be opened")
+            for subject in subjects:
+                assert account in self.model.messages[subject].owners, f"{account} has {subject} of {self.model.messages[subject].owners}"
+                assert subject not in found, f"{subject} is doubled: {found[subject]} and {account} have it"
+                found[subject] = account
+            self.check_account(account)
+        if lost := self.model.due() - set(found):
+            raise Refused(f"lost: { {subject: self.model.messages[subject].owners for subject in lost} }")
+        if (listed := {row["name"] for row in self.site.ask("user", "list")["users"]} & set(NAMES)) != {a.name for a in self.model.live}:
+            raise Refused(f"the users are {listed}, instead of {self.model.live}")
+        for subject, account in found.items():
+            self.model.messages[subject] = Message({account}, True)
+        return True
+
+    def pause_clients(self):
+        if self.clients:
+            self.clients.finish()
+            for account, subject in self.clients.read:
+                self.check_read(account, subject)
+        self.clients = None
+
+    def run_step(self, number):
+        self.clients = wait_for(lambda: Clients(self), "the clients log in", PATIENCE)
+        while True:
+            method = self.rng.choices([row[0] for row in STEPS], [row[1] for row in STEPS])[0]
+            if method(self) is not False:
+                break
+        self.pause_clients()
+        wait_for(self.check_site, "the site is as the model", PATIENCE)
+        self.report(f"step {number}: {method.__name__}; {len(self.model.due())} messages of {self.model.live}")
+
+
+def live_a_year(seed, steps=None, seconds=None, report=print):
+    """Returns the number of steps."""
+    year, began, number = Year(seed, report), time.monotonic(), 0
+    with year.site:
+        year.site.run("group", "create", GROUP)
+        while number != steps and (seconds is None or time.monotonic() < began + seconds):
+            number += 1
+            year.run_step(number)
+    return number
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=int)
+    parser.add_argument("--steps", type=int)
+    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
+    options = parser.parse_args()
+    print("seed", options.seed, flush=True)
+    steps = live_a_year(options.seed, options.steps, options.seconds or (None if options.steps else 120),
+                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True))
+    print(steps, "steps passed")
+
+
+if __name__ == "__main__":
+    main()

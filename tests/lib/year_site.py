@@ -1,0 +1,140 @@
+"""The cluster of year.py, as its operator and its users see it, and the accidents that happen to it."""
+import contextlib
+import json
+import re
+import shutil
+import signal
+import subprocess
+
+from local import ADMIN, LocalMurder
+from managesieve import ManageSieve
+from roost import ROOST, Raw, wait_for
+
+SERVERS = ("backenda", "backendb")
+PATIENCE = 90
+
+
+class Refused(OSError):
+    pass
+
+
+class Session(Raw):
+    def __init__(self, port, user, password):
+        super().__init__(port, timeout=PATIENCE)
+        self.line()
+        self.ok(f'LOGIN "{user}" "{password}"')
+
+    def ok(self, command):
+        lines, done = self.cmd(command)
+        if not done.startswith("OK"):
+            raise Refused(f"{command[:60]}: {done}")
+        return "\n".join(lines)
+
+    def append(self, folder, subject):
+        text = f"Subject: {subject}\r\n\r\ntext\r\n"
+        self.ok(f"APPEND {folder} {{{len(text)}+}}\r\n{text}")
+
+    def subjects(self, folder):
+        """None if the folder cannot be opened."""
+        if not self.cmd(f'EXAMINE "{folder}"')[1].startswith("OK"):
+            return None
+        return re.findall(r"(?m)^Subject: (\S+)", self.ok("UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (Subject)]"))
+
+    def own_folders(self):
+        names = re.findall(r'(?m)^\* LIST \(.*?\) "/" "?(.*?)"?$', self.ok('LIST "" *'))
+        return [name for name in names if not name.startswith("Other Users")]
+
+
+class Site(LocalMurder):
+    def __init__(self, rng):
+        super().__init__(frontends=2, restart=False)
+        self.rng, self.down = rng, []
+        self.old_directory = None
+
+    def port(self, service, frontend=None):
+        return int(self.info["frontends"][self.rng.randrange(2) if frontend is None else frontend][service].rsplit(":", 1)[1])
+
+    def session(self, account, frontend=None):
+        return contextlib.closing(Session(self.port("imap", frontend), account.name, account.password))
+
+    def admin(self):
+        return contextlib.closing(Session(self.port("imap"), "admin", ADMIN))
+
+    def sieve(self, account):
+        return contextlib.closing(ManageSieve(self.port("sieve"), account.name, account.password))
+
+    # Commands.
+
+    def begin(self, *args, text=""):
+        command = subprocess.Popen([ROOST, *args, "--murder", self.dir], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        with contextlib.suppress(BrokenPipeError):
+            command.stdin.write(text)
+            command.stdin.flush()
+        return command
+
+    def run(self, *args, text=""):
+        command = self.begin(*args, text=text)
+        said = command.communicate(timeout=2 * PATIENCE)[0]
+        if command.returncode != 0:
+            raise Refused(f"roost {' '.join(args)}: {said.strip()}")
+        return said
+
+    def ask(self, *args):
+        return json.loads(self.roost(*args, "--json", "--murder", self.dir, check=False).stdout or "{}")
+
+    def show(self, name):
+        return self.ask("user", "show", name)
+
+    # Accidents.
+
+    def crash(self, *names):
+        names = [name for name in names if name not in self.down]
+        self.kill_together(*names)
+        self.down += names
+
+    def heal(self):
+        while self.down:
+            self.revive(self.down.pop(0))
+        wait_for(lambda: all(self.http(f["admin"], "/readyz")[0] == 200 for f in self.info["frontends"]), "the frontends are ready", PATIENCE)
+        for server in SERVERS:
+            self.wait_master(server)
+        wait_for(lambda: self.ask("user", "jobs")["jobs"] == [], "no job is left", PATIENCE)
+
+    def folder_of(self, daemon):
+        with open(self.daemon(daemon)["config"]) as f:
+            return re.findall(r"(?m)^(?:configdirectory|partition-\S+): *(.*)$", f.read())
+
+    def wipe(self, *daemons):
+        for daemon in daemons:
+            for folder in self.folder_of(daemon):
+                shutil.rmtree(folder, ignore_errors=True)
+
+    def save_directory(self):
+        self.old_directory = self.dir + "/old-directory"
+        shutil.rmtree(self.old_directory, ignore_errors=True)
+        self.kill("mupdate", signal.SIGSTOP)
+        shutil.copytree(self.folder_of("mupdate")[0], self.old_directory)
+        self.kill("mupdate", signal.SIGCONT)
+
+    def lose_directory(self, is_replaced):
+        self.crash("mupdate")
+        self.wipe("mupdate")
+        if is_replaced and self.old_directory:
+            shutil.copytree(self.old_directory, self.folder_of("mupdate")[0])
+
+    def back_up(self, server):
+        path = f"{self.dir}/backup-{server}"
+        shutil.rmtree(path, ignore_errors=True)
+        wait_for(lambda: self.roost("backup", path, "-C", self.daemon(self.wait_master(server))["config"], check=False).returncode == 0, "a backup", PATIENCE)
+        return path
+
+    def lose_and_restore(self, server, path):
+        """As the manual says."""
+        members = self.member_names(server)
+        self.crash(*members)
+        self.wipe(*members)
+        first = next(row["master"] for row in self.ask("status")["servers"] if row["name"] == server)
+        self.roost("restore", "--from", path, "-C", self.daemon(first)["config"])
+        self.down.remove(first)
+        self.revive(first)
+        wait_for(lambda: self.master(server), "the restored member serves", PATIENCE)

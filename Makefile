@@ -11,6 +11,7 @@
 # make simulate the simulators, with more schedules than make test has time for
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
+# make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
 # make bench    the measurements of bench/
 # make deps     only install what is missing
 
@@ -18,7 +19,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test check test-site threads simulate lint format torture unnoticed bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test check test-site threads simulate lint format torture unnoticed year bench clean
 
 all: deps-build
 	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
@@ -80,6 +81,9 @@ torture: deps-test all
 
 unnoticed: deps-test all
 	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
+
+year: deps-test all
+	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
 
 bench: deps-test all
 	@packaging/install-deps bench

@@ -60,18 +60,22 @@ static enum admission admit_member(struct dir_accounts *a, struct dir_session *s
 	return ADMISSION_HELD;
 }
 
-static bool has_record(struct directory *d, struct bytes name)
+/* A record that names the server of EXCEPT does not count. */
+static bool has_record(struct directory *d, struct bytes name, struct bytes except)
 {
 	struct fault why;
 	struct record record;
 	struct kv_txn *t = kv_read(d->kv, &why);
-	const bool has = t == NULL || record_get(t, name, &record) != KV_OK || record.state != RECORD_NONE;
+	const bool has = t == NULL || record_get(t, name, &record) != KV_OK ||
+	                 (record.state != RECORD_NONE &&
+	                  (except.n == 0 ||
+	                   !location_same_server(location_of(record.location).server, location_of(except).server)));
 
 	kv_end(&t);
 	return has;
 }
 
-/* Why SERVER must not have the INBOX of USER, which has no record. NULL: it may. */
+/* Why SERVER must not have the INBOX of USER. NULL: it may. */
 static const char *claim_refusal(struct dir_session *s, struct registry_txn *t, struct bytes user, struct bytes server,
                                  bool is_creation)
 {
@@ -112,8 +116,10 @@ static enum admission admit_inbox(struct dir_accounts *a, struct dir_session *s,
 	enum admission result;
 	struct registry_txn *t;
 
-	/* An administrator may activate any record, and the state table decides about existing ones. */
-	if ((s->server == NULL && !is_creation) || has_record(a->dir, line->args[0]) ||
+	/* An administrator may activate any record, and the state table decides about existing ones. It would let a
+	 * server create an INBOX that an old copy of the directory still lists there. */
+	if ((s->server == NULL && !is_creation) ||
+	    has_record(a->dir, line->args[0], is_creation ? line->args[1] : BYTES_NONE) ||
 	    dir_move_has(a->dir, line->args[0]))
 		return ADMISSION_GRANTED;
 	(void)inbox_owner(line->args[0], &user);

@@ -206,6 +206,19 @@ def test_the_home_wins_after_the_directory_is_lost(site):
     wait_for(lambda: site.deliver("homed") == 250, "the home has the user")
 
 
+def test_an_old_record_lets_no_other_server_create_the_inbox(site):
+    account = site.create("stale")
+    site.save_directory()
+    site.run("user", "move", "stale", "backendb")
+    site.a.stop()
+    site.b.stop()
+    site.replace_directory(is_old=True)
+    assert "the home of stale is backendb" in connect(site).do("RESERVE", "user.stale", "backenda!default")[1]
+    site.start_again(site.a)
+    site.start_again(site.b)
+    assert site.account("stale", server="backendb")["id"] == account["id"]
+
+
 def test_accounts_follow_cyrus(site):
     def cyrus(*commands):
         c = Mupdate(site, "cyrus")

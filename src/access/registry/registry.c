@@ -45,7 +45,7 @@ struct turn {
 
 static struct {
 	struct kv *kv;
-	bool is_temporary;
+	bool is_temporary, is_shared;
 	pthread_t thread;
 	atomic_bool is_complete;
 	_Atomic(enum registry_state) state;
@@ -254,8 +254,6 @@ static void run_offer(struct turn *turn, struct job *j)
 
 static void run_job(struct turn *turn, struct job *j)
 {
-	const struct registry_link *link = atomic_load(&registry.link);
-
 	if (j->has_failed)
 		return;
 	if (j->kind == JOB_UPDATE || j->kind == JOB_COMMIT) {
@@ -264,8 +262,7 @@ static void run_job(struct turn *turn, struct job *j)
 		run_offer(turn, j);
 	} else if (j->kind == JOB_MERGE) {
 		/* During a takeover, the other process may have stored a record that is news to this one's watchers. */
-		registry_store_merge(turn->view.txn, buffer_bytes(&j->text), link != NULL && link->changed != NULL,
-		                     &turn->changed);
+		registry_store_merge(turn->view.txn, buffer_bytes(&j->text), !registry.is_shared, &turn->changed);
 	} else if (j->kind == JOB_STATE && j->number == REGISTRY_CURRENT && !atomic_load(&registry.is_complete)) {
 		registry_store_set_complete(turn->view.txn);
 	}
@@ -438,13 +435,14 @@ static void *run(void *unused)
 
 /* Life. */
 
-bool registry_open(const char *directory, size_t map_size, struct fault *why)
+bool registry_open(const char *directory, size_t map_size, bool is_shared, struct fault *why)
 {
 	struct fault failure;
 	struct kv_txn *t;
 
 	registry.kv = directory != NULL ? registry_store_open(directory, map_size, &failure) : NULL;
 	registry.is_temporary = registry.kv == NULL;
+	registry.is_shared = is_shared;
 	set_problem(registry.is_temporary && directory != NULL ? &failure : NULL);
 	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
 		return fault_context(why, "the registry");

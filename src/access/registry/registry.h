@@ -47,8 +47,9 @@ bool registry_export(struct registry_txn *t, struct bytes prefix, struct bytes a
  * reached. BATCH is copied; its limit is REGISTRY_MAX_BATCH. DONE, which may be NULL, follows the local commit. */
 void registry_offer(struct bytes batch, registry_done_fn *done, void *arg);
 
-/* For the role. If DIRECTORY is NULL or cannot be used, the copy ends with the process. */
-bool registry_open(const char *directory, size_t map_size, struct fault *why);
+/* For the role. If DIRECTORY is NULL or cannot be used, the copy ends with the process. With IS_SHARED a second process
+ * may write it, and watchers are also called for records that are received again. */
+bool registry_open(const char *directory, size_t map_size, bool is_shared, struct fault *why);
 /* Fail the pending updates and end the thread. No callback follows, but reading still works. The role calls this when
  * it begins to stop, before the `stop` of its class. */
 void registry_stop(void);

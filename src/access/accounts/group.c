@@ -26,12 +26,6 @@ struct bytes group_member_name(struct registry_txn *t, const json_t *group, cons
 	return bytes_of(kept);
 }
 
-bool group_source_is_configured(const struct config *config)
-{
-	return config_string(config, "groups_file") != NULL ||
-	       bytes_has_word(BYTES_LIT("unix pts"), bytes_of(config_string(config, "auth_mech")));
-}
-
 static const json_t *peek_group(struct registry_txn *t, const struct config *config, struct bytes group)
 {
 	return group.n <= GROUP_MAX_NAME ? registry_peek(t, GROUP_RECORDS, group_name(t, config, group)) : NULL;

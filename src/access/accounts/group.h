@@ -16,9 +16,6 @@ struct bytes group_name(struct registry_txn *t, const struct config *config, str
 /* The name of the record that makes ACCOUNT a member of GROUP; with "" the prefix of all. It belongs to T. */
 struct bytes group_member_name(struct registry_txn *t, const json_t *group, const char *account);
 
-/* Whether CONFIG has `groups_file`, or groups of the system or of LDAP. */
-bool group_source_is_configured(const struct config *config);
-
 /* These read a daemon's copy of the registry. */
 bool group_exists(const struct config *config, struct bytes group);
 /* Returns IF_UNKNOWN while the copy is incomplete or cannot be read. */

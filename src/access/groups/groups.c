@@ -84,6 +84,13 @@ static bool may_have(void *arg, struct bytes group, struct bytes user)
 	return is_member_or(g, group, user, is_person);
 }
 
+static bool may_exist(void *arg, struct bytes group)
+{
+	const struct groups *g = arg;
+
+	return g->file != NULL || g->cache != NULL || group_exists(g->config, group);
+}
+
 bool groups_have_canonical_names(const struct groups *g)
 {
 	return g != NULL && g->names != NULL;
@@ -169,7 +176,9 @@ struct groups *groups_open(const struct config *c, struct fault *why)
 	struct groups *g = must_calloc(1, sizeof(*g));
 
 	g->config = c;
-	g->for_rights = (struct acl_groups){ .has = has, .may_have = may_have, .are_known = are_cached, .arg = g };
+	g->for_rights = (struct acl_groups){
+		.has = has, .may_have = may_have, .are_known = are_cached, .may_exist = may_exist, .arg = g
+	};
 	if (path != NULL ? (g->file = groups_file_open(c, path, why)) == NULL
 	                 : source != NULL && !open_caches(g, source, why))
 		groups_close(&g);

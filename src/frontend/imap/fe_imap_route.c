@@ -9,7 +9,6 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
-#include "group.h"
 #include "imap_writer.h"
 #include "locations_site.h"
 #include "metadata_pattern.h"
@@ -39,14 +38,13 @@ struct found {
 
 bool fe_imap_has_unknown_groups(const struct fe_imap *s, struct bytes acl)
 {
-	const struct config *config = s->names.config;
 	acl_rights_t rights;
 	struct bytes who;
 
-	if (bytes_search(acl, BYTES_LIT("group:")) == acl.n || group_source_is_configured(config))
+	if (bytes_search(acl, BYTES_LIT("group:")) == acl.n)
 		return false;
 	while (acl_next(&acl, &who, &rights)) {
-		if (acl_is_group(who) && !group_exists(config, bytes_from(who, bytes_find(who, ':') + 1)))
+		if (acl_is_unknown_group(s->names.source->groups, who))
 			return true;
 	}
 	return false;

@@ -1,6 +1,5 @@
 /* mailbox_acl.c - changes one entry of an ACL. While LDAP looks a name up, the change is retried from its start. */
 #include "clock.h"
-#include "group.h"
 #include "mailbox_call.h"
 #include "user_name.h"
 
@@ -124,8 +123,7 @@ static bool change_acl(struct mailbox_call *c)
 	if (!find_acl(c, &acl))
 		return false;
 	identifier = complete_identifier(&c->user->names, x->identifier, &c->call.arena);
-	if (grants && acl_is_group(identifier) && !group_source_is_configured(server->cfg) &&
-	    !group_exists(server->cfg, bytes_from(identifier, bytes_find(identifier, ':') + 1)))
+	if (grants && acl_is_unknown_group(server->names.groups, identifier))
 		return mail_fail(c->error, MAIL_CANNOT, "there is no such group");
 	/* An entry can always be removed by the name that it has. */
 	if (!grants && acl_get_for(acl, server->cfg, identifier) != 0)

@@ -144,6 +144,14 @@ bool acl_is_group(struct bytes identifier)
 	return bytes_starts(without_minus(identifier), BYTES_LIT(GROUP));
 }
 
+bool acl_is_unknown_group(const struct acl_groups *groups, struct bytes identifier)
+{
+	const struct bytes group = bytes_from(without_minus(identifier), sizeof(GROUP) - 1);
+
+	return acl_is_group(identifier) &&
+	       (groups == NULL || (groups->may_exist != NULL && !groups->may_exist(groups->arg, group)));
+}
+
 static bool is_in_group(const struct acl_groups *groups, struct bytes group, struct bytes login, bool is_denial)
 {
 	if (groups == NULL)

@@ -43,6 +43,8 @@ struct acl_groups {
 	bool (*may_have)(void *arg, struct bytes group, struct bytes user);
 	/* False while the groups of USER are being looked up, which this call starts. NULL: they are always known. */
 	bool (*are_known)(void *arg, struct bytes user);
+	/* False if this daemon's sources certainly have no such group. NULL: every group may exist. */
+	bool (*may_exist)(void *arg, struct bytes group);
 	void *arg;
 };
 
@@ -55,6 +57,8 @@ struct acl_user {
 
 /* Whether IDENTIFIER, that of an entry, is a group: "group:staff", "-group:staff". */
 bool acl_is_group(struct bytes identifier);
+/* Whether it is one that GROUPS, which may be NULL, cannot have. */
+bool acl_is_unknown_group(const struct acl_groups *groups, struct bytes identifier);
 /* Append ACL with IDENTIFIER's rights replaced (0 removes the entry); the type stays. The identifier holds no TAB. */
 void acl_set(struct buffer *to, struct bytes acl, struct bytes identifier, acl_rights_t rights);
 /* IDENTIFIER's own entry; 0 where it has none. */

@@ -69,11 +69,16 @@ bool job_is_move(const struct job *job)
 	return job->move.target.n > 0;
 }
 
+static bool has_same_option(const struct job *a, const struct job *b, const char *name)
+{
+	return bytes_equal(option_words_find(a->options, name), option_words_find(b->options, name));
+}
+
 bool job_is_same(const struct job *a, const struct job *b)
 {
 	return bytes_equal(a->from, b->from) && bytes_equal(a->to, b->to) &&
 	       bytes_equal(a->move.source, b->move.source) && bytes_equal(a->move.target, b->move.target) &&
-	       bytes_equal(option_words_find(a->options, "partition"), option_words_find(b->options, "partition"));
+	       has_same_option(a, b, "partition") && has_same_option(a, b, "purge");
 }
 
 bool job_awaits_target(const struct job *job, struct bytes server)

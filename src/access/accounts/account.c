@@ -50,7 +50,7 @@ bool account_by_id(struct registry_txn *t, struct bytes id, struct account *acco
 }
 
 /* After two copies of the registry have diverged, a claim may be older than its account's rename or deletion. */
-static bool follow_claim(struct registry_txn *t, struct bytes name, struct account *account_r)
+bool account_by_exact_name(struct registry_txn *t, struct bytes name, struct account *account_r)
 {
 	const json_t *claim = registry_get(t, NAME_RECORDS, name);
 
@@ -64,10 +64,11 @@ bool account_by_name(struct registry_txn *t, const struct config *config, struct
 	bool found;
 
 	name = user_name_short(config, name);
-	if (follow_claim(t, name, account_r))
+	if (account_by_exact_name(t, name, account_r))
 		return true;
 	user_name_canonical(config, name, &canonical);
-	found = !bytes_equal(buffer_bytes(&canonical), name) && follow_claim(t, buffer_bytes(&canonical), account_r);
+	found = !bytes_equal(buffer_bytes(&canonical), name) &&
+	        account_by_exact_name(t, buffer_bytes(&canonical), account_r);
 	buffer_fini(&canonical);
 	return found;
 }

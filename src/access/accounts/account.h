@@ -40,6 +40,8 @@ bool accounts_are_kept(struct registry_txn *t);
 
 /* Also finds a deleted account. */
 bool account_by_id(struct registry_txn *t, struct bytes id, struct account *account_r);
+/* The account whose name is spelled as NAME. */
+bool account_by_exact_name(struct registry_txn *t, struct bytes name, struct account *account_r);
 /* The account that has NAME now, with or without the default domain. The exact spelling is tried first, then the
  * canonical case. */
 bool account_by_name(struct registry_txn *t, const struct config *config, struct bytes name, struct account *account_r);

@@ -124,6 +124,8 @@ void accounts_read_news(struct dir_accounts *a)
 	keys = n->keys;
 	n->keys = (struct buffer){ 0 };
 	has_site_changed = n->has_become_current;
+	if (!a->has_been_current)
+		a->current_since_ms = loop_now_ms(a->dir->loop);
 	a->has_been_current = a->has_been_current || n->has_become_current;
 	a->scan.is_wanted = a->scan.is_wanted || n->has_become_current || n->has_overflowed;
 	n->is_posted = n->has_become_current = n->has_overflowed = false;
@@ -266,6 +268,7 @@ void dir_accounts_start(struct directory *d)
 	a->dir = d;
 	a->timer = timer_new(d->loop, work, a);
 	list_init(&a->queue);
+	list_init(&a->urgent);
 	list_init(&a->delayed);
 	list_init(&a->deleting);
 	(void)pthread_mutex_init(&a->news.lock, NULL);
@@ -288,8 +291,7 @@ void dir_accounts_free(struct directory *d)
 		return;
 	inboxes_fini(a);
 	jobs_fini(a);
-	map_fini(&a->reports);
-	buffer_fini(&a->scan.at);
+	scan_fini(a);
 	buffer_fini(&a->held);
 	buffer_fini(&a->news.keys);
 	(void)pthread_mutex_destroy(&a->news.lock);

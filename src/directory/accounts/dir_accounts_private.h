@@ -26,6 +26,7 @@ struct dir_accounts {
 	struct directory *dir;
 	struct registry_news news;
 	bool has_been_current, are_kept;
+	uint64_t current_since_ms; /* the first time in this process */
 	struct timer *timer;
 	uint64_t due_ms;    /* of the timer; 0: stopped */
 	struct buffer held; /* ids of sessions, 8 bytes each */
@@ -37,6 +38,7 @@ struct dir_accounts {
 	struct map reports; /* by server: see dir_inbox_scan.c */
 	struct map checks;  /* struct inbox_check by user */
 	struct list queue;  /* those that are due */
+	struct list urgent; /* the same for deleted INBOXes. They come first, before a new name could be adopted */
 	struct list delayed;
 	struct list deleting; /* those that may turn out to be renames */
 	struct map ending;    /* users whose deletion or rename is being committed */
@@ -45,7 +47,8 @@ struct dir_accounts {
 	struct {
 		enum scan_phase phase;
 		struct buffer at;
-		bool is_wanted;
+		bool is_wanted, covers_all; /* all servers: in the next scan, and in this one */
+		struct map wanted, covered; /* single servers, likewise */
 	} scan;
 
 	struct map jobs; /* struct tracked_job by id */
@@ -84,8 +87,10 @@ void inboxes_fini(struct dir_accounts *a);
 void scan_note_report(struct dir_accounts *a, const struct dir_change *c);
 /* What the directory's records prove about SERVER. */
 struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes server);
+bool scan_has_work(const struct dir_accounts *a);
 /* Queue some checks. */
 void scan_work(struct dir_accounts *a);
+void scan_fini(struct dir_accounts *a);
 
 /* dir_job_sync.c */
 /* The registry has, or had, the job ID. */

@@ -7,8 +7,10 @@
 #include "option_words.h"
 #include "record_store.h"
 
-/* A registry that cannot be synchronized must not keep a server without a master. */
-#define JOIN_PATIENCE_MS 30000
+/* A registry that is slow or cannot be synchronized must not keep a server without a master. */
+#define JOIN_PATIENCE_MS 1000
+/* The same if a wrong list of jobs could destroy mail. */
+#define DOUBT_PATIENCE_MS 30000
 /* After a restart, the first daemon connects within this time. */
 #define COMMAND_PATIENCE_MS 5000
 
@@ -22,39 +24,63 @@ static bool has_waited(struct dir_session *s, uint64_t ms)
 	return now > s->waiting_since_ms + ms;
 }
 
-static bool has_logged_job(const struct dir_accounts *a)
+/* SERVER may be NULL. */
+static bool has_logged_job(const struct dir_accounts *a, const struct server *server)
 {
 	struct bytes key;
 	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(&a->dir->jobs.open, &it, &key, &value);) {
-		if (a->are_kept || option_words_find(((const struct open_job *)value)->job.options, "change").n > 0)
+	for (struct map_iter it = { 0 }; server != NULL && map_next(&a->dir->jobs.open, &it, &key, &value);) {
+		const struct job *job = &((const struct open_job *)value)->job;
+
+		if ((a->are_kept || option_words_find(job->options, "change").n > 0) &&
+		    (bytes_has_word(job->missing, bytes_of(server->name)) ||
+		     bytes_equal_str(job->move.target, server->name)))
 			return true;
 	}
 	return false;
 }
 
-/* A member acts on the jobs that it receives when it joins, and then reports its mailboxes. The registry has to be
- * current for both, because the directory may be empty or old. */
+/* How long the member of S may have to wait for the comparison of the registries. */
+static uint64_t sync_patience(const struct dir_session *s, const struct server *server, bool has_had_term,
+                              bool is_current)
+{
+	const struct dir_accounts *a = s->dir->accounts;
+	const bool has_job = has_logged_job(a, server),
+		   is_lost = has_had_term && (server == NULL || server->epoch == 0);
+
+	if (!is_current)
+		return has_job || is_lost ? DOUBT_PATIENCE_MS : has_had_term ? JOIN_PATIENCE_MS : 0;
+	if (!has_job || s->has_synced_registry)
+		return 0;
+	/* The first copy that was compared may have been empty or old. */
+	return loop_now_ms(a->dir->loop) < a->current_since_ms + DOUBT_PATIENCE_MS ? DOUBT_PATIENCE_MS
+	                                                                           : JOIN_PATIENCE_MS;
+}
+
+/* A member acts on the jobs that it receives when it joins, and only the registry shows whether they are out of date.
+ */
 static enum admission admit_member(struct dir_accounts *a, struct dir_session *s, const struct mupdate_line *line,
                                    const char **refusal_r)
 {
+	const struct server *server;
 	struct node_line claim;
+	uint64_t patience_ms;
 	bool is_current;
 
 	if (s->server == NULL || !node_line_read(line, &claim) || claim.server.n == 0)
 		return ADMISSION_GRANTED;
-	if (has_waited(s, JOIN_PATIENCE_MS))
-		return ADMISSION_GRANTED;
 	accounts_read_news(a);
 	is_current = a->has_been_current && registry_is_current();
+	server = node_table_server(&a->dir->nodes, claim.server, false);
+	patience_ms = sync_patience(s, server, !bytes_equal_str(claim.epoch, "0"), is_current);
 	/* The synchronization uses this connection, so the session cannot be held for it. */
-	if (s->follows_registry && (has_logged_job(a) ? !is_current || !s->has_synced_registry
-	                                              : !is_current && !bytes_equal_str(claim.epoch, "0"))) {
+	if (s->follows_registry && patience_ms > 0 && !has_waited(s, patience_ms)) {
 		*refusal_r = MUPDATE_SYNCING "the registry is not synchronized yet";
 		return ADMISSION_REFUSED;
 	}
-	if (is_current ? !a->are_kept || jobs_sync(a, true) : !has_logged_job(a))
+	if ((is_current ? !a->are_kept || jobs_sync(a, true) : !has_logged_job(a, server)) ||
+	    has_waited(s, DOUBT_PATIENCE_MS))
 		return ADMISSION_GRANTED;
 	accounts_hold(a, s);
 	return ADMISSION_HELD;
@@ -89,7 +115,7 @@ static const char *claim_refusal(struct dir_session *s, struct registry_txn *t, 
 		if (!is_creation || job_is_move(&job))
 			return NULL;
 		job_write_refusal(&text, &job);
-	} else if (!inbox_account(t, user, &account)) {
+	} else if (!account_by_exact_name(t, user, &account)) {
 		/* The name may also be another spelling of an account's. */
 		if (!is_creation || account_by_name(t, s->dir->config, user, &account) ||
 		    account_check_name_free(t, s->dir->config, user, &why))
@@ -163,7 +189,7 @@ bool dir_accounts_has_owner(struct directory *d, struct bytes inbox)
 	struct buffer user = { 0 };
 	struct account account;
 	const bool has = d->accounts != NULL && inbox_owner(inbox, &user) &&
-	                 inbox_account(t, buffer_bytes(&user), &account);
+	                 account_by_exact_name(t, buffer_bytes(&user), &account);
 
 	buffer_fini(&user);
 	registry_end(&t);

@@ -1,4 +1,4 @@
-/* dir_inbox_scan.c - after a server's report, all INBOXes and all accounts are checked in the background. */
+/* dir_inbox_scan.c - after a server's report, its INBOXes and accounts are checked in the background. */
 #include "dir_accounts_private.h"
 #include "json.h"
 #include "location.h"
@@ -14,12 +14,19 @@ static char has_reported, was_given_up;
 
 void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 {
+	struct dir_session *s = dir_session_find(a->dir, c->session);
+	char *report = c->member.n > 0 ? &has_reported : &was_given_up;
+	const void *earlier;
+
 	if (!c->is_ok)
 		return;
+	earlier = map_put(&a->reports, c->server, report);
 	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
-	if (map_put(&a->reports, c->server, c->member.n > 0 ? &has_reported : &was_given_up) != &has_reported ||
-	    c->member.n == 0 || a->dir->etcd != NULL)
-		a->scan.is_wanted = true;
+	if (earlier != &has_reported || report != &has_reported ||
+	    (a->dir->etcd != NULL && (s == NULL || !s->has_reported)))
+		(void)map_put(&a->scan.wanted, c->server, report);
+	if (s != NULL)
+		s->has_reported = true;
 	accounts_wake(a, 0);
 }
 
@@ -36,6 +43,17 @@ struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes serve
 		.is_reported = !is_awaited && (is_foreign || report == &has_reported),
 		.is_complete = !is_awaited && (is_foreign || report != NULL || !dir_is_configured(a->dir, s->name)),
 	};
+}
+
+/* Returns no facts about a server that this scan does not cover, or that the next one covers anyway. */
+static struct server_facts facts_if_covered(struct dir_accounts *a, struct bytes server)
+{
+	const struct server *s = node_table_server(&a->dir->nodes, server, false);
+	const struct bytes name = s != NULL ? bytes_of(s->name) : server;
+
+	if ((a->scan.covers_all || map_get(&a->scan.covered, name) != NULL) && map_get(&a->scan.wanted, name) == NULL)
+		return scan_server_facts(a, server);
+	return (struct server_facts){ 0 };
 }
 
 static void remember_position(struct dir_accounts *a, struct bytes key)
@@ -61,7 +79,7 @@ static bool scan_mailboxes(struct dir_accounts *a)
 	while ((has_more = record_cursor_get(&c, &name, &record)) && records++ < STEP_RECORDS &&
 	       inboxes < ACCOUNTS_ROUND) {
 		if (record.state == RECORD_ACTIVE && job_is_inbox(name) &&
-		    scan_server_facts(a, location_of(record.location).server).is_reported) {
+		    facts_if_covered(a, location_of(record.location).server).is_reported) {
 			inboxes_check_owner(a, name);
 			inboxes++;
 		}
@@ -97,7 +115,8 @@ static bool check_account(void *arg, struct bytes id, const json_t *record)
 	struct account account;
 
 	account_from_record("", record, &account);
-	if (account.state == ACCOUNT_ACTIVE && !has_inbox(step, account.name))
+	if (account.state == ACCOUNT_ACTIVE && facts_if_covered(step->accounts, bytes_of(account.server)).is_complete &&
+	    !has_inbox(step, account.name))
 		inboxes_check(step->accounts, bytes_of(account.name), 0);
 	remember_position(step->accounts, id);
 	return ++step->count < ACCOUNTS_ROUND;
@@ -121,9 +140,18 @@ static bool scan_accounts(struct dir_accounts *a)
 	return step.count == ACCOUNTS_ROUND;
 }
 
+bool scan_has_work(const struct dir_accounts *a)
+{
+	return a->scan.phase != SCAN_IDLE || a->scan.is_wanted || a->scan.wanted.n > 0;
+}
+
 void scan_work(struct dir_accounts *a)
 {
-	if (a->scan.phase == SCAN_IDLE && a->scan.is_wanted) {
+	if (a->scan.phase == SCAN_IDLE && scan_has_work(a)) {
+		map_fini(&a->scan.covered);
+		a->scan.covered = a->scan.wanted;
+		a->scan.wanted = (struct map){ 0 };
+		a->scan.covers_all = a->scan.is_wanted;
 		a->scan.is_wanted = false;
 		a->scan.phase = SCAN_MAILBOXES;
 	}
@@ -131,6 +159,14 @@ void scan_work(struct dir_accounts *a)
 		return;
 	a->scan.phase = a->scan.phase == SCAN_MAILBOXES ? SCAN_ACCOUNTS : SCAN_IDLE;
 	buffer_clear(&a->scan.at);
+}
+
+void scan_fini(struct dir_accounts *a)
+{
+	map_fini(&a->reports);
+	map_fini(&a->scan.wanted);
+	map_fini(&a->scan.covered);
+	buffer_fini(&a->scan.at);
 }
 
 struct missing_summary {

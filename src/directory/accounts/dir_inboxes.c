@@ -42,9 +42,11 @@ static void free_check(struct inbox_check *k)
 
 static void schedule(struct dir_accounts *a, struct inbox_check *k, uint64_t delay_ms)
 {
+	struct list *due = k->events.is_deleted ? &a->urgent : &a->queue;
+
 	list_remove(&k->in_queue);
 	k->due_ms = delay_ms > 0 ? loop_now_ms(a->dir->loop) + delay_ms : 0;
-	list_push(delay_ms == 0 ? &a->queue : k->session != 0 ? &a->deleting : &a->delayed, &k->in_queue);
+	list_push(delay_ms == 0 ? due : k->session != 0 ? &a->deleting : &a->delayed, &k->in_queue);
 	accounts_wake(a, k->session != 0 && delay_ms > 0 ? POLL_MS : delay_ms);
 }
 
@@ -110,6 +112,8 @@ void inboxes_follow(struct dir_accounts *a, struct bytes from, struct bytes to)
 
 	k->events.is_deleted = k->events.is_announced = true;
 	set_new_user(k, to);
+	k->session = 0;
+	schedule(a, k, 0);
 }
 
 static void drop_expectation(struct dir_accounts *a, struct bytes from)
@@ -180,6 +184,8 @@ static void note_deletion(struct dir_accounts *a, const struct dir_change *c)
 	} else if (e != NULL) {
 		inboxes_follow(a, c->name, bytes_of(e->to));
 		drop_expectation(a, c->name);
+	} else {
+		schedule(a, k, 0);
 	}
 }
 
@@ -209,7 +215,8 @@ enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user)
 	if (k->has_failed || !accounts_are_ready(a))
 		return ADMISSION_REFUSED;
 	k->session = 0;
-	schedule(a, k, 0);
+	if (k->due_ms != 0)
+		schedule(a, k, 0);
 	return ADMISSION_HELD;
 }
 
@@ -284,7 +291,7 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 		return;
 	t = registry_read();
 	f.server = scan_server_facts(a, location_of(f.record.location).server);
-	if (inbox_account(t, k->user, &account)) {
+	if (account_by_exact_name(t, k->user, &account)) {
 		f.home = scan_server_facts(a, bytes_of(account.server));
 		if (k->deleted_at.n > 0 && !location_same_server(k->deleted_at, bytes_of(account.server)))
 			f.events.is_deleted = false;
@@ -332,16 +339,20 @@ static void plan_applied(void *arg, const struct fault *why)
 	free_check(k);
 }
 
+static bool has_due_checks(const struct dir_accounts *a)
+{
+	return !list_is_empty(&a->urgent) || !list_is_empty(&a->queue);
+}
+
 static void run_round(struct dir_accounts *a)
 {
 	struct fault why;
 	struct kv_txn *kv = kv_read(a->dir->kv, &why);
 	bool is_renaming = false;
-	struct list *at;
 
 	/* A rename ends the round, because the new name must not be adopted meanwhile. */
-	for (size_t n = 0; kv != NULL && !is_renaming && n < ACCOUNTS_ROUND && (at = list_shift(&a->queue)) != NULL;
-	     n++) {
+	for (size_t n = 0; kv != NULL && !is_renaming && n < ACCOUNTS_ROUND && has_due_checks(a); n++) {
+		struct list *at = list_shift(list_is_empty(&a->urgent) ? &a->queue : &a->urgent);
 		struct inbox_check *k = LIST_OBJECT(at, struct inbox_check, in_queue);
 
 		(void)map_take(&a->checks, k->user);
@@ -356,7 +367,7 @@ static void run_round(struct dir_accounts *a)
 		a->inbox_updates++;
 		accounts_update(a, apply_plan, plan_applied, k);
 	}
-	if (a->inbox_updates == 0 && (!list_is_empty(&a->queue) || a->scan.phase != SCAN_IDLE || a->scan.is_wanted))
+	if (a->inbox_updates == 0 && (has_due_checks(a) || scan_has_work(a)))
 		accounts_wake(a, kv != NULL ? 1 : ACCOUNTS_RETRY_MS);
 	kv_end(&kv);
 }

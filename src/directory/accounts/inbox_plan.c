@@ -33,14 +33,6 @@ void inbox_name(struct bytes user, bool has_domains, struct buffer *to)
 		buffer_add_u8(to, user.p[i] == '.' ? '^' : user.p[i]);
 }
 
-bool inbox_account(struct registry_txn *t, struct bytes user, struct account *account_r)
-{
-	const json_t *claim = registry_get(t, NAME_RECORDS, user);
-
-	return claim != NULL && account_by_id(t, bytes_of(registry_text(claim, "account")), account_r) &&
-	       account_r->state != ACCOUNT_DELETED && bytes_equal_str(user, account_r->name);
-}
-
 static bool has_had_job(struct registry_txn *t, struct bytes user)
 {
 	return registry_version(t, BUSY_RECORDS, user) != 0;
@@ -55,7 +47,8 @@ static enum inbox_action without_inbox(struct registry_txn *t, const struct inbo
 
 	if (f->events.is_deleted && !is_missing &&
 	    (f->events.is_announced || f->home.is_foreign || (a->generation == 1 && !has_had_job(t, f->user))))
-		return f->new_user.n > 0 && !inbox_account(t, f->new_user, &other) ? INBOX_RENAME : INBOX_DELETE;
+		return f->new_user.n > 0 && !account_by_exact_name(t, f->new_user, &other) ? INBOX_RENAME
+		                                                                           : INBOX_DELETE;
 	return f->home.is_complete && !is_missing ? INBOX_MARK_MISSING : INBOX_KEEP;
 }
 
@@ -93,7 +86,7 @@ static enum inbox_action choose(struct registry_txn *t, const struct inbox_facts
 /* Returns A, filled with the account, or NULL. */
 static struct account *read_versions(struct registry_txn *t, struct bytes user, struct account *a, uint64_t versions[3])
 {
-	const bool has_account = inbox_account(t, user, a);
+	const bool has_account = account_by_exact_name(t, user, a);
 
 	(void)registry_get(t, BUSY_RECORDS, user); /* so that an update depends on it */
 	versions[0] = registry_version(t, NAME_RECORDS, user);

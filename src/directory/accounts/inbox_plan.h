@@ -11,8 +11,6 @@
 bool inbox_owner(struct bytes mailbox, struct buffer *to);
 /* Append the internal name of USER's INBOX, as it is with or without virtual domains. */
 void inbox_name(struct bytes user, bool has_domains, struct buffer *to);
-/* The account whose name is exactly USER. */
-bool inbox_account(struct registry_txn *t, struct bytes user, struct account *account_r);
 
 struct server_facts {
 	bool is_foreign;  /* its members do not join, as with Cyrus */

@@ -9,8 +9,8 @@
 #include "location.h"
 #include "missing.h"
 #include "option_words.h"
-#include "words.h"
 #include "private_entries.h"
+#include "words.h"
 
 /* The owner of MAILBOX, which belongs to T; empty if it is shared. */
 static struct bytes owner_of(struct registry_txn *t, struct bytes mailbox)
@@ -97,7 +97,7 @@ static struct change change_of_user(struct registry_txn *t, const struct job *jo
 static struct account *find_or_adopt(struct registry_txn *t, struct bytes user, struct bytes inbox_at,
                                      struct account *a)
 {
-	if (!inbox_account(t, user, a)) {
+	if (!account_by_exact_name(t, user, a)) {
 		if (inbox_at.n == 0)
 			return NULL;
 		account_create(t, user, a);
@@ -117,7 +117,7 @@ static bool check_new_name(struct registry_txn *t, const struct config *config, 
 	struct account owner;
 	struct fault taken;
 
-	if (inbox_account(t, name, &owner))
+	if (account_by_exact_name(t, name, &owner))
 		return fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] the user %s exists already", owner.name);
 	if (a != NULL && account_by_name(t, config, name, &owner) && strcmp(owner.id, a->id) == 0)
 		return true;
@@ -216,7 +216,7 @@ static void commit_move(struct registry_txn *t, const struct job *job)
 {
 	const struct location at = location_of(job->move.location);
 	const struct bytes user = owner_of(t, job->from);
-	struct account account, *a = user.n > 0 && inbox_account(t, user, &account) ? &account : NULL;
+	struct account account, *a = user.n > 0 && account_by_exact_name(t, user, &account) ? &account : NULL;
 	struct change change = change_of_user(t, job, a);
 
 	if (a != NULL && job_is_inbox(job->from) && bytes_equal_str(job->move.source, a->server))

@@ -129,6 +129,7 @@ struct dir_session {
 	bool uses_registry;                      /* it may send the registry's long strings */
 	bool follows_registry;                   /* a daemon with a copy of the registry; set before it joins */
 	bool has_synced_registry;                /* its copy has been compared */
+	bool has_reported;                       /* its server's mailboxes, completely */
 	uint64_t waiting_since_ms;               /* when a command first had to wait for it */
 	bool is_awaiting_registry;               /* nothing else is taken */
 	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */

@@ -10,7 +10,7 @@ import released
 from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
-from mupdate import Mupdate, state
+from mupdate import Directory, Mupdate, state
 from registry import connect
 from roost import ROOST, Murder, Raw, free_port, send_signal, wait_for, wait_for_level
 from tools import roost, write_admin_config
@@ -143,6 +143,16 @@ def test_one_of_two_operators_gets_the_name(site):
     assert (site.account("prize")["id"], site.account(loser)["id"]) == (ids[winner], ids[loser])
 
 
+def test_a_second_operator_is_not_promised_a_purge(site):
+    site.create("doomed")
+    site.b.stop()
+    for _ in range(2):
+        assert "backendb: is down" in site.run("user", "delete", "doomed")
+    assert "is being deleted" in site.run("user", "delete", "doomed", "--purge", status=1)
+    site.start_again(site.b)
+    wait_for(lambda: not site.jobs(), "the deletion is done")
+
+
 def test_a_promised_job_survives_the_directory_and_runs_once(site):
     before = site.create("three")
     site.b.stop()
@@ -273,6 +283,47 @@ def test_mail_for_a_lost_inbox_waits(site):
     assert "accounts_missing" not in site.problems()
 
 
+def test_a_copy_that_is_never_compared_delays_a_member_only_briefly():
+    def join(server, epoch):
+        c = Mupdate(m, server, f"{server}1")
+        c.ok("XREGFOLLOW")
+        words = "XJOIN", server, f"{server}1", *(f"127.0.0.1:{n}" for n in range(1, 5)), epoch, *[f"{server}1" if epoch != "0" else ""] * 2
+        return c, lambda: c.do(*words)[1]
+    m = Directory().start()
+    try:
+        first, ask = join("backenda", "0")
+        assert ask().startswith("OK")
+        wait_for(lambda: "directory.reign.granted" in m.mupdate.text(), "the server has a term")
+        m.mupdate.stop()
+        m.start()
+        asks = [join(server, "1")[1] for server in ("backendb", "backenda")]
+        assert all("[XSYNC]" in ask() for ask in asks)
+        wait_for(lambda: asks[1]().startswith("OK"), "the member joins")
+        assert "[XSYNC]" in asks[0](), "a directory that has lost a server's record may also have lost its jobs"
+    finally:
+        m.stop()
+
+
+def test_a_rename_without_a_job_keeps_the_account():
+    m = Site()
+    m.mupdate.values["members-cyrus"] = "cyrus1=127.0.0.1:1"
+    m.start()
+    try:
+        m.run("mailbox", "give-up", "cyrus")
+        first = m.create("name0")
+        others = Mupdate(m, "admin")  # their checks are ahead in the queue
+        others.send("".join(f'a ACTIVATE "user.other{n}" "cyrus!default" ""\r\n' for n in range(3000)).encode())
+        assert all(others.record().startswith("a OK") for _ in range(3000))
+        for n in range(3):
+            assert m.say(m.a, f"RENAME user/name{n} user/name{n + 1}").startswith("OK")
+        assert m.account("name3")["id"] == first["id"] and m.changes(first) == []
+        assert m.say(m.a, "DELETE user/name3").startswith("OK")
+        assert m.say(m.a, "CREATE user/name3").startswith("OK")
+        assert m.account("name3")["id"] != first["id"] and m.missing() == []
+    finally:
+        m.stop()
+
+
 def test_mupdate_servers_on_etcd_share_the_work(directories_on_etcd):  # noqa: F811
     m = Site()
     m.a.values["mupdate_port"], m.b.values["mupdate_port"] = ports = directories_on_etcd.ports
@@ -312,7 +363,7 @@ def test_accounts_begin_after_a_rolling_upgrade():
             wait_for(lambda: "frontend1" in m.run("status"), "the frontend is known")
         frontend.stop()
         wait_for(lambda: m.problems().get("versions_differ", {}).get("text", "").endswith("has run on frontend1"), "the status says why")
-        assert connect(m).all("site/") == connect(m).all("account/") == {}
+        assert connect(m).get("site/id") is None and connect(m).all("account/") == {}
 
         frontend.executable = ROOST
         frontend.start()

@@ -47,7 +47,7 @@ static struct {
 	struct kv *kv;
 	bool is_temporary, is_shared;
 	pthread_t thread;
-	atomic_bool is_complete;
+	atomic_bool is_complete, was_current;
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
@@ -95,7 +95,7 @@ bool registry_is_stuck(void)
 
 bool registry_is_loading(void)
 {
-	return !registry_is_complete() && atomic_load(&registry.state) == REGISTRY_LOADING;
+	return !atomic_load(&registry.was_current) && atomic_load(&registry.state) == REGISTRY_LOADING;
 }
 
 void registry_set_link(const struct registry_link *link)
@@ -288,8 +288,10 @@ static void notify_watchers(struct bytes changed)
 
 static void enter_state(enum registry_state state)
 {
-	if (state == REGISTRY_CURRENT)
+	if (state == REGISTRY_CURRENT) {
 		atomic_store(&registry.is_complete, true);
+		atomic_store(&registry.was_current, true);
+	}
 	if (atomic_exchange(&registry.state, state) == state || state != REGISTRY_CURRENT)
 		return;
 	LIST_EACH(m, &registry.watchers)

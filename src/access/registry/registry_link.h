@@ -20,7 +20,7 @@ enum registry_state {
 };
 /* It takes effect after the merges before it. */
 void registry_set_state(enum registry_state state);
-/* Whether the first synchronization of this copy is in progress. */
+/* Whether this process's first synchronization is in progress. */
 bool registry_is_loading(void);
 
 struct registry_link {

@@ -1,9 +1,9 @@
 /* registry_remote.c - the MUPDATE client runs on a loop of its own, and the command's thread waits for each answer. */
 #include "registry_remote.h"
 
+#include <poll.h>
 #include <semaphore.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -17,7 +17,7 @@
 #define ANSWER_MS 30000
 #define PATIENCE_MS 7000 /* daemons find a restarted directory within 5 s */
 #define BRIEF_PATIENCE_MS 2000
-#define PAUSE_US 20000
+#define PAUSE_MS 20
 #define MAX_ATTEMPTS 200
 
 struct registry_remote {
@@ -157,7 +157,7 @@ static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struc
 				"accounts may be outdated; see `roost status`");
 		if (bytes_equal_str(answer, "no") || (bytes_equal_str(answer, "not yet") && waited > BRIEF_PATIENCE_MS))
 			break;
-		(void)usleep(PAUSE_US);
+		(void)poll(NULL, 0, PAUSE_MS);
 	}
 	*is_old_r = true;
 	return fault_set(why, FAULT_OPERATOR,
@@ -463,7 +463,7 @@ bool registry_remote_account(struct registry_txn *t, const struct config *config
 
 	while (!has_account(r, config, bytes_of(name)) && clock_mono_ms() < end &&
 	       registry_remote_has_inbox(r, config, bytes_of(name))) {
-		(void)usleep(PAUSE_US);
+		(void)poll(NULL, 0, PAUSE_MS);
 		map_fini(&r->cache);
 	}
 	return account_by_name(t, config, bytes_of(name), account_r) ||

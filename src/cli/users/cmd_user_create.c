@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "account_login.h"
+#include "alloc.h"
 #include "cmd_user.h"
 #include "command.h"
 #include "imap_admin.h"
@@ -252,7 +254,19 @@ static bool read_hash(struct new_users *users, struct new_user *u, struct fault 
 	return ok;
 }
 
-/* Without users_file, earlier releases did not read standard input, so a script may use it for something else. */
+/* Without users_file, releases up to 0.2.0 did not read standard input, so a script may share it with its own `read`.
+ * Returns whether it has data, and is not the parent's. */
+static bool has_own_input(void)
+{
+	char *path = must_printf("/proc/%d/fd/0", (int)getppid());
+	struct stat own, parents;
+	const bool is_own = fstat(STDIN_FILENO, &own) == 0 && stat(path, &parents) == 0 &&
+	                    (own.st_dev != parents.st_dev || own.st_ino != parents.st_ino);
+
+	free(path);
+	return is_own && ungetc(getchar(), stdin) != EOF;
+}
+
 static bool prepare_cluster_login(const struct args *a, struct new_users *users, bool has_login, struct fault *why)
 {
 	const char *name = users->at->name;
@@ -261,7 +275,8 @@ static bool prepare_cluster_login(const struct args *a, struct new_users *users,
 		printer_text(a->out, "%s: has a login already; the password is unchanged\n", name);
 	else if (!login_name_check_ordinary(a->config, bytes_of(name), why))
 		return false;
-	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file"))
+	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file") ||
+	         has_own_input())
 		return read_hash(users, users->at, why);
 	else
 		printer_text(a->out, "login: none is created without --password-stdin; `roost user passwd` sets one\n");
@@ -379,7 +394,8 @@ const struct cli_command roost_user_create = {
 		{ .name = "--display-name", .value = "TEXT", .excludes = "--csv", .help = "The user's full name." },
 		{ .name = "--quota", .value = "SIZE", .excludes = "--csv", .help = "Limit the user's mail, as in 2G." },
 		{ .name = "--password-stdin", .excludes = "--csv",
-		  .help = "Read the password from a pipe, even if the configuration has no `users_file`." },
+		  .help = "Read the password even if the configuration has no `users_file` and the input is "
+		          "shared with the calling program, as with sudo." },
 		{ .name = "--no-password", .excludes = "--password-stdin",
 		  .help = "Create no login, as for a user whom LDAP or OAuth authenticates." },
 		OPTION_JSON, OPTION_CLUSTER),

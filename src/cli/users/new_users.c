@@ -1,10 +1,10 @@
 /* new_users.c - the users are divided into groups that fit into one update each. */
 #include "new_users.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "account_login.h"
 #include "arena_grow.h"
@@ -19,10 +19,11 @@
 #include "user_name.h"
 #include "utf8.h"
 
-#define GROUP_SIZE 15       /* a user involves up to 8 records */
-#define PATIENCE_MS 15000   /* without any progress */
-#define SHORT_PAUSE_US 2000 /* between two looks at the accounts; it doubles */
-#define LONG_PAUSE_US 100000
+#define GROUP_SIZE 15     /* a user involves up to 8 records */
+#define PATIENCE_MS 15000 /* without any progress */
+#define SHORT_PAUSE_MS 2  /* between two looks at the accounts; it doubles */
+#define LONG_PAUSE_MS 100
+#define USERS_PER_PAUSE_MS 20 /* a look at many users takes the directory's time */
 
 static bool check_new_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
 {
@@ -245,13 +246,13 @@ static bool wait_for_mailboxes(struct new_users *users, struct registry_remote *
 {
 	size_t pending = count_pending(users), count;
 	uint64_t progress_ms = clock_mono_ms();
-	useconds_t pause = SHORT_PAUSE_US;
+	int pause = SHORT_PAUSE_MS;
 
 	while (pending > 0 && clock_mono_ms() - progress_ms < PATIENCE_MS) {
 		const size_t before = pending;
 
-		(void)usleep(pause + (useconds_t)(pending < 10000 ? pending : 10000) * 50);
-		pause = pause < LONG_PAUSE_US ? 2 * pause : pause;
+		(void)poll(NULL, 0, pause + (int)(pending / USERS_PER_PAUSE_MS));
+		pause = pause < LONG_PAUSE_MS ? 2 * pause : pause;
 		for (size_t first = 0; first < users->count; first += count) {
 			if (!run_groups(users, r, examine_group, first, &count, why))
 				return false;

@@ -7,7 +7,7 @@ import types
 
 import pytest
 
-from local import LocalMurder
+from local import ADMIN, LocalMurder
 from roost import ROOST, wait_for
 
 SHA512 = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"  # of "Hello world!"
@@ -59,6 +59,17 @@ def test_a_new_user_has_a_login_and_the_default_folders(site):
     again = create(site, "nora", text="other\n").stdout
     assert "the password is unchanged" in again and "has an INBOX already" in again
     log_in(site, "nora")
+
+
+def test_a_host_without_users_file_reads_a_password_only_from_its_own_pipe(site, tmp_path):
+    with open(site.daemon("frontend1")["config"]) as f:
+        (tmp_path / "admin.conf").write_text(re.sub(r"(?m)^(?!mupdate_(server|port)).*\n", "", f.read()) + f"mupdate_authname: admin\nmupdate_password: {ADMIN}\n")
+    command = f"{ROOST} user create -C {tmp_path}/admin.conf"
+    script = f"echo secret | {command} piped; printf 'loop1\\nloop2\\n' | while read name; do {command} $name; true; done"
+    said = subprocess.run(["sh", "-c", script], check=True, capture_output=True, text=True).stdout
+    assert re.findall(r"(\w+): login created", said) == ["piped"]
+    assert re.findall(r"(\w+): INBOX created", said) == ["piped", "loop1", "loop2"]
+    log_in(site, "piped")
 
 
 def test_imap_creates_only_the_inbox(site):

@@ -64,8 +64,9 @@ bool kv_has_lagging_reader(struct kv *kv)
 	return lagging_reader(kv) != SIZE_MAX;
 }
 
-/* Bytes of the file that transactions before BEFORE have freed. Those of the last one can be used a little later. */
-static size_t free_bytes(struct kv *kv, size_t before)
+/* Bytes of the file that transactions before BEFORE have freed. Those of the last one can be used a little later. The
+ * list may be long, so counting stops at ENOUGH. */
+static size_t free_bytes(struct kv *kv, size_t before, size_t enough)
 {
 	MDB_cursor *cursor;
 	MDB_val k, v;
@@ -80,7 +81,7 @@ static size_t free_bytes(struct kv *kv, size_t before)
 		while ((rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0 && k.mv_size == sizeof(id) &&
 		       v.mv_size >= sizeof(count)) {
 			memcpy(&id, k.mv_data, sizeof(id));
-			if (id >= before)
+			if (id >= before || pages * kv->page_size >= enough)
 				break;
 			memcpy(&count, v.mv_data, sizeof(count));
 			pages += count;
@@ -104,7 +105,7 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 	       (info.me_last_pgno + 1) * kv->page_size + bytes + KV_RESERVE <= info.me_mapsize;
 	if (kv->has_reserve && fits)
 		return true;
-	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX));
+	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX, bytes + KV_RESERVE));
 	if (is_free >= bytes + KV_RESERVE)
 		return true;
 	return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: %s; what is left is kept for changes that make room",
@@ -121,8 +122,8 @@ void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
 	struct statvfs v;
 	uint64_t held_to = atomic_load(&kv->held_to), held;
 
-	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX));
-	KV_CALL(kv, reusable, reader == SIZE_MAX ? is_free : free_bytes(kv, reader));
+	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX, SIZE_MAX));
+	KV_CALL(kv, reusable, reader == SIZE_MAX ? is_free : free_bytes(kv, reader, SIZE_MAX));
 	size = mdb_env_info(kv->env, &info) == 0 ? (info.me_last_pgno + 1) * kv->page_size : 0;
 	room = size < kv->map_size ? kv->map_size - size : 0;
 	held = held_to > size ? held_to - size : 0;
@@ -162,7 +163,7 @@ bool kv_must_wait_for_reader(struct kv *kv, size_t bytes)
 	if (mdb_env_info(kv->env, &info) != 0 || kv->held_to >= (info.me_last_pgno + 1) * kv->page_size + bytes ||
 	    (reader = lagging_reader(kv)) == SIZE_MAX)
 		return false;
-	KV_CALL(kv, reusable, free_bytes(kv, reader));
+	KV_CALL(kv, reusable, free_bytes(kv, reader, bytes));
 	if (reusable >= bytes || kv_hold_room(kv, bytes, NULL))
 		return false;
 	/* A tool that was killed leaves its slot behind. */

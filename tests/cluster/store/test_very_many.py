@@ -125,6 +125,36 @@ def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     m.stop()
 
 
+def test_a_replica_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
+    small = small_disk("100m")
+    m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={**LIMITS, "lease_ms": "8000"})
+    one, two = m.members.values()
+    two.values["partition-default"] = f"{small}/mail"
+    m.start_pair()
+    m.expect_event("driver.follow.refused")
+    m.expect_event("driver.sync.dropped")
+    c = connect(m)
+    fill(c, "INBOX", 1 << 12)
+    last = one.applied()
+    wait_for(lambda: status(two)["applied"] >= last, "both have it", 60)
+    process = two.process
+
+    def is_refused():
+        ok(c.cmd(r"STORE 1:200 +FLAGS.SILENT (\Flagged)"))
+        ok(c.cmd(r"STORE 1:200 -FLAGS.SILENT (\Flagged)"))
+        return "still reads the freed pages" in two.text()
+    with subprocess.Popen([ROOST, "dump", "-C", two.config], stdout=subprocess.PIPE) as dump:
+        assert dump.stdout.read(1)
+        leave(small, 768 << 10)
+        wait_for(is_refused, "the replica refuses an entry", 60)
+        dump.kill()
+    wait_for(lambda: status(one)["applied"] == status(two)["applied"], "it catches up while its disk is still full", 60)
+    assert two.process is process and process.poll() is None
+    leave(small, None)
+    c.close()
+    m.stop()
+
+
 def test_a_replica_whose_disk_is_fuller(small_disk):
     small = small_disk("400m")
     # One command of so many messages may hold a busy machine's writers for longer than the usual lease.

@@ -45,8 +45,8 @@ struct client_class {
 	bool writes_whole_replies; /* so it need not call conn_mark_boundary() */
 };
 
-/* What a frontend's command means for IMAP events (XCAUSE). */
-enum command_cause { CAUSE_AS_USUAL, CAUSE_COPY, CAUSE_NONE };
+/* What a frontend's command means for IMAP events (XCAUSE). MOVE is a COPY that adds nothing to the domain. */
+enum command_cause { CAUSE_AS_USUAL, CAUSE_COPY, CAUSE_MOVE, CAUSE_NONE };
 
 /* The part that the sessions of all protocols have in common; embedded at their start. */
 struct client {

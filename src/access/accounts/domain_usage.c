@@ -1,6 +1,8 @@
 /* domain_usage.c - each server writes only its own records, so their updates never conflict. */
 #include "domain_usage.h"
 
+#include "names.h"
+#include "registry.h"
 #include "user_name.h"
 
 struct usage_sum {
@@ -48,6 +50,29 @@ struct domain_usage domain_usage_read(struct registry_txn *t, struct bytes domai
 	registry_list(t, USAGE_RECORDS, buffer_bytes(&prefix), BYTES_NONE, add_record, &sum);
 	buffer_fini(&prefix);
 	return sum.usage;
+}
+
+bool domain_of_mailbox(const struct config *config, struct bytes name, struct buffer *to)
+{
+	const size_t end = bytes_find(name, '!');
+
+	if (names_is_deleted(name, NULL, NULL) || names_is_moving(name))
+		return false;
+	return domain_normalize(end < name.n ? bytes_sub(name, 0, end) : domain_of_user(config, BYTES_NONE), to, NULL);
+}
+
+bool domain_quota_is_shared(const struct config *config, struct bytes a, struct bytes b)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer of_a = { 0 }, of_b = { 0 };
+	const bool is_shared = domain_of_mailbox(config, a, &of_a) && domain_of_mailbox(config, b, &of_b) &&
+	                       bytes_equal(buffer_bytes(&of_a), buffer_bytes(&of_b)) &&
+	                       json_object_get(domain_find(t, buffer_bytes(&of_a)), "quota_kb") != NULL;
+
+	buffer_fini(&of_a);
+	buffer_fini(&of_b);
+	registry_end(&t);
+	return is_shared;
 }
 
 void domain_set_quota(struct registry_txn *t, struct bytes domain, const uint64_t *limit_kb)

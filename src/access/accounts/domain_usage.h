@@ -18,6 +18,11 @@ struct domain_usage domain_usage_read(struct registry_txn *t, struct bytes domai
 /* The domain in the NAME of a usage record. */
 struct bytes domain_usage_domain(struct bytes name);
 
+/* Append the domain whose quota covers the mailbox NAME. False: there is none, as for a deleted or arriving mailbox. */
+bool domain_of_mailbox(const struct config *config, struct bytes name, struct buffer *to);
+/* Whether the mailboxes A and B are in the same domain, and this daemon's copy of the registry has a quota for it. */
+bool domain_quota_is_shared(const struct config *config, struct bytes a, struct bytes b);
+
 /* These are for updates. */
 
 /* LIMIT_KB is NULL for no limit. The domain exists. */

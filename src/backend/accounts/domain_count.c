@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "domain.h"
+#include "domain_usage.h"
 #include "map.h"
 #include "names.h"
 #include "sieve_records.h"
@@ -83,15 +83,6 @@ void domain_count_free(struct domain_count **c)
 	(void)pthread_mutex_destroy(&(*c)->lock);
 	free(*c);
 	*c = NULL;
-}
-
-bool domain_of_mailbox(const struct config *config, struct bytes name, struct buffer *to)
-{
-	const size_t end = bytes_find(name, '!');
-
-	if (names_is_deleted(name, NULL, NULL) || names_is_moving(name))
-		return false;
-	return domain_normalize(end < name.n ? bytes_sub(name, 0, end) : domain_of_user(config, BYTES_NONE), to, NULL);
 }
 
 static struct counted_mailbox *mailbox_slot(struct domain_count *c, mailbox_id_t id)

@@ -20,8 +20,6 @@ void domain_count_changed(struct domain_count *c, size_t partition, const struct
 /* A partition was replaced: the scan starts again. */
 void domain_count_reset(struct domain_count *c);
 
-/* Append the normalized domain of the mailbox NAME. False: it has none, or does not count. */
-bool domain_of_mailbox(const struct config *config, struct bytes name, struct buffer *to);
 /* False, and *BYTES_R is unchanged, until the scan is complete. */
 bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *bytes_r);
 /* Append a domain that has users here, and has gained one since it was last returned. False: there is none. */

@@ -20,6 +20,13 @@ static uint32_t hash_command(struct bytes text)
 	return (uint32_t)entry_hash(line);
 }
 
+static enum command_cause cause_named(struct bytes word)
+{
+	if (bytes_equal_nocase_str(word, "MOVE"))
+		return CAUSE_MOVE;
+	return bytes_equal_nocase_str(word, "COPY") ? CAUSE_COPY : CAUSE_NONE;
+}
+
 bool operation_note(struct session *s, const struct command *cmd)
 {
 	const struct imap_operation *o = cmd->c.operation;
@@ -31,7 +38,7 @@ bool operation_note(struct session *s, const struct command *cmd)
 		return true;
 	}
 	if (cmd->c.verb == IMAP_XCAUSE) {
-		s->client.next_cause = bytes_equal_nocase_str(cmd->c.words[0], "COPY") ? CAUSE_COPY : CAUSE_NONE;
+		s->client.next_cause = cause_named(cmd->c.words[0]);
 		return true;
 	}
 	if (cmd->c.verb != IMAP_XOPERATION)

@@ -162,6 +162,7 @@ static void convert_to_delivery(const struct client *c, struct submission *sub)
 		                     .flags = m->flags,
 		                     .keywords = m->keywords,
 		                     .keyword_count = m->keyword_count,
+		                     .quota = c->cause == CAUSE_MOVE ? QUOTA_CHECK_ROOT : QUOTA_CHECK,
 		                     .attributes = m->attributes,
 		                     .reader = place.reader };
 	sub->intent.op = INTENT_APPEND;

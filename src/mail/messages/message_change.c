@@ -31,7 +31,7 @@ void message_change_mark_event(const struct mail_user *u, struct store_view *v, 
 	if (u->is_operator || u->client->cause == CAUSE_NONE || event_script_of(u->server, v, m).name.n == 0)
 		return;
 	sub->intent.event = (struct intent_event){
-		.cause = cause == EVENT_APPEND && u->client->cause == CAUSE_COPY ? EVENT_COPY : cause,
+		.cause = cause == EVENT_APPEND && u->client->cause != CAUSE_AS_USUAL ? EVENT_COPY : cause,
 		.user = arena_copy(&sub->arena, u->names.user),
 	};
 }

@@ -173,6 +173,17 @@ def test_a_quota_binds_across_servers(m):
     assert [m.deliver(user) for user in ("ann@full.example", "bob@full.example", "eve@free.example")] == [452, 452, 250]
     assert refused(bob, f"APPEND INBOX {literal(mail(1))}", "OVERQUOTA") and refused(bob, "COPY 1 Trash", "OVERQUOTA")
     said(bob, "MOVE 1 Trash")
+    said(admin, "CREATE user/bob/Far@full.example backenda")
+    said(bob, "SELECT Trash")
+    wait_for(lambda: refused(bob, "COPY 1 Far", "OVERQUOTA"), "the frontend knows the folder")
+    said(bob, "MOVE 1 Far")
+    said(bob, "SELECT Far")
+    said(admin, "SETQUOTA user/bob@full.example (STORAGE 5)")
+    assert refused(bob, "MOVE 1 Trash", "OVERQUOTA")
+    said(admin, "SETQUOTA user/bob@full.example ()")
+    said(bob, "MOVE 1 Trash")
+    said(bob, "UNSELECT")
+    said(bob, "DELETE Far")
 
     said(ann, "SELECT INBOX")
     said(ann, r"STORE 1 +FLAGS (\Deleted)")

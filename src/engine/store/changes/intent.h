@@ -185,6 +185,7 @@ struct append_target {
 	enum quota_check {
 		QUOTA_CHECK,      /* refused where it does not fit */
 		QUOTA_CHECK_OVER, /* refused where the limit is passed already: the message that passes it is taken */
+		QUOTA_CHECK_ROOT, /* as QUOTA_CHECK, but the domain's quota does not apply */
 		QUOTA_CHECK_NONE,
 	} quota;
 

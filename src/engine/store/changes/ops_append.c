@@ -61,6 +61,10 @@ static enum store_result take_quota(struct store_turn *turn, struct bytes mailbo
 
 	if (find_quotas(turn, mailbox, quotas) != STORE_OK)
 		return STORE_FAILED;
+	if (check == QUOTA_CHECK_ROOT) {
+		quotas[QUOTA_OF_DOMAIN] = (struct quota){ 0 };
+		check = QUOTA_CHECK;
+	}
 	for (struct quota *q = quotas; q < quotas + QUOTA_SCOPES; q++) {
 		if (q->root.n == 0)
 			continue;

@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "cyrus_ids.h"
+#include "domain_usage.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
@@ -34,7 +35,8 @@ struct copy {
 	bool lacks_uids;          /* the target has not reported the UID of a copy */
 	struct buffer flags, date, message;
 	bool has_message;
-	bool asks_ids; /* all servers have OBJECTID */
+	bool stays_in_quota; /* a MOVE within a domain that has a quota */
+	bool asks_ids;       /* all servers have OBJECTID */
 	bool has_cyrus_ids;
 	struct cyrus_ids ids;    /* only the thread is set */
 	const char *annotations; /* which go along; NULL: not all servers know of them */
@@ -165,7 +167,7 @@ static void copy_write(struct fe_imap *s, struct buffer *out)
 		break;
 	case COPY_APPEND:
 		j->operation.adds_messages = true;
-		j->operation.cause = "COPY";
+		j->operation.cause = j->stays_in_quota ? "MOVE" : "COPY";
 		buffer_add_str(out, "APPEND ");
 		imap_write_astring(out, s->cmd.c.target, true);
 		buffer_addf(out, " (%.*s) %.*s ", BYTES_FMT(buffer_bytes(&j->flags)),
@@ -569,6 +571,9 @@ void fe_copy_begin(struct fe_imap *s, struct bytes target, const char *target_se
 
 	j->told_ms = loop_now_ms(s->base.shard->loop);
 	j->annotations = annotations_of(s, target);
+	j->stays_in_quota = s->cmd.c.verb == IMAP_MOVE &&
+	                    domain_quota_is_shared(fe_imap_frontend(s)->config, buffer_bytes(&s->selected.name),
+	                                           target);
 	j->copies = fe_copies_new(s, s->cmd.c.target, target, target_server);
 	begin_copy_step(s, COPY_LIST);
 }

@@ -25,7 +25,7 @@ struct fe_operation {
 	const struct fe_operation_kind *kind;
 	struct bytes tag; /* of its commands, where the servers' answers are the client's as they are; empty: FE_TAG */
 	bool adds_messages;  /* set by WRITE: the step may be sent again only under an id (fe_imap_once.c) */
-	const char *cause;   /* set by WRITE: the step's IMAP event is "COPY" or "NONE"; NULL: that of its command */
+	const char *cause;   /* set by WRITE: the argument of XCAUSE; NULL: the step causes its usual event */
 	size_t held;         /* bytes of earlier responses that the operation keeps; they count against max_inflight */
 	const char *no_room; /* why a response to this step was discarded; TAGGED then receives NO [LIMIT] */
 	bool is_discarding;  /* that response is still arriving */

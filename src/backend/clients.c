@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "backend_private.h"
 #include "log.h"
+#include "login_admins.h"
 #include "move_source.h"
 
 static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
@@ -94,13 +95,17 @@ static void end_clients_here(void *arg)
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *client;
+	const bool ends_acting = m->why == NOTICE_USER &&
+	                         login_rights_are_revocable(backend_of(m->shard)->cfg, bytes_of(m->user));
 
 	while (map_next(&m->shard->clients, &it, &key, &client)) {
 		struct client *c = client;
+		const char *authcid = !ends_acting || c->class->authcid == NULL ? NULL : c->class->authcid(c);
 		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
 		mailbox_id_t selected = c->watcher.key;
 
 		if ((user != NULL && strcmp(user, m->user) == 0) ||
+		    (authcid != NULL && strcmp(authcid, m->user) == 0) ||
 		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), compare_ids) != NULL))
 			c->class->notice(c, m->why);
 	}

@@ -19,6 +19,7 @@
 #include "fe_pop3.h"
 #include "frontend_private.h"
 #include "log.h"
+#include "login_admins.h"
 #include "source_driver.h"
 #include "sources_host.h"
 #include "names.h"
@@ -151,6 +152,9 @@ struct user_end {
 static void end_user(void *arg)
 {
 	struct user_end *e = arg;
+	const struct config *config = e->shard->fe->config;
+	const bool ends_own = !auth_is_admin(config, bytes_of(e->user));
+	const bool ends_acting = login_rights_are_revocable(config, bytes_of(e->user));
 
 	LIST_EACH(m, &e->shard->sessions)
 	{
@@ -159,8 +163,8 @@ static void end_user(void *arg)
 
 		if (s->class->describe != NULL)
 			s->class->describe(s, &f);
-		if (f.user != NULL && strcmp(f.user, e->user) == 0 &&
-		    !auth_is_admin(e->shard->fe->config, bytes_of(f.user)))
+		if ((ends_own && f.user != NULL && strcmp(f.user, e->user) == 0) ||
+		    (ends_acting && f.authcid != NULL && strcmp(f.authcid, e->user) == 0))
 			fe_session_notice(s, FE_NOTICE_ENDED);
 	}
 	free(e->user);

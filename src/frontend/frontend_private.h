@@ -80,6 +80,7 @@ enum fe_notice {
 /* What an administrator is told of a session; lent while the session has its turn. */
 struct fe_session_facts {
 	const char *protocol, *user; /* USER is NULL before the login */
+	const char *authcid;         /* whose password was given; NULL before the login */
 	const struct conn *conn;
 	const char *server;   /* where its mailbox is; NULL: none is selected */
 	struct bytes mailbox; /* internal name */

@@ -151,11 +151,17 @@ static const char *managesieve_user(const struct client *c)
 	return id->is_admin ? NULL : id->user;
 }
 
+static const char *managesieve_authcid(const struct client *c)
+{
+	return ((const struct managesieve_session *)c)->front.line.identity.authcid;
+}
+
 void managesieve_session_accept(struct conn *conn, void *backend)
 {
 	static const struct client_class class = { .notice = managesieve_notice,
 		                                   .is_busy = managesieve_is_busy,
-		                                   .user = managesieve_user };
+		                                   .user = managesieve_user,
+		                                   .authcid = managesieve_authcid };
 	static const struct managesieve_role hooks = { managesieve_logged_in, managesieve_on_command,
 		                                       managesieve_closed, true };
 	struct backend *b = backend;

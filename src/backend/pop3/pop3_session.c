@@ -190,6 +190,11 @@ static const char *user(const struct client *c)
 	return ((const struct pop3_session *)c)->auth.line.identity.user;
 }
 
+static const char *pop3_authcid(const struct client *c)
+{
+	return ((const struct pop3_session *)c)->auth.line.identity.authcid;
+}
+
 static void describe_pop3(const struct client *c, struct intent_origin *o)
 {
 	o->user = bytes_of(((const struct pop3_session *)c)->auth.line.identity.user);
@@ -209,6 +214,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.notice = notice,
 		.is_busy = pop3_is_busy,
 		.user = user,
+		.authcid = pop3_authcid,
 		.describe = describe_pop3,
 		.crash_reply = "-ERR [SYS/TEMP] the server has failed during this command\r\n",
 	};

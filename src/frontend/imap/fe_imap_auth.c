@@ -65,6 +65,8 @@ void fe_auth_fini(struct fe_imap *s)
 {
 	login_fini(&s->auth.login);
 	identity_fini(&s->auth.identity);
+	free(s->auth.authcid);
+	s->auth.authcid = NULL;
 	free(s->auth.tag);
 	s->auth.tag = NULL;
 }
@@ -76,6 +78,7 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	struct buffer out = { 0 };
 
 	s->user = bytes_to_str(user);
+	s->auth.authcid = bytes_to_str(bytes_of(s->auth.identity.authcid));
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);
@@ -199,7 +202,8 @@ enum fe_step fe_cmd_unauthenticate(struct fe_imap *s)
 	LIST_EACH(m, &s->links)
 	imap_link_drop(LIST_OBJECT(m, struct imap_link, in_session));
 	free(s->user);
-	s->user = NULL;
+	free(s->auth.authcid);
+	s->user = s->auth.authcid = NULL;
 	conn_set_user(s->conn, CONN_NO_LOGIN);
 	s->is_admin = false;
 	s->features = 0;

@@ -29,6 +29,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 
 	*f_r = (struct fe_session_facts){ .protocol = "imap",
 		                          .user = s->user,
+		                          .authcid = s->auth.authcid,
 		                          .conn = s->conn,
 		                          .server = s->selected.server,
 		                          .mailbox = buffer_bytes(&s->selected.name) };

@@ -63,12 +63,18 @@ def is_closed(c):
     return False
 
 
-def may_act_as(m, admin, user):
-    c = Raw(int(m.info["frontends"][0]["imap"].rsplit(":", 1)[1]), timeout=60)
+def act_as(m, admin, user, daemon=None):
+    """Returns the connection to DAEMON or a frontend, and whether the login has succeeded."""
+    c = Raw(int((daemon or m.info["frontends"][0])["imap"].rsplit(":", 1)[1]), timeout=60)
     c.line()
-    end = c.cmd(b"AUTHENTICATE PLAIN " + base64.b64encode(f"{user}\0{admin}\0pw-{admin}".encode()))[1]
+    end = c.cmd(b"AUTHENTICATE PLAIN " + base64.b64encode(f"{user}\0{admin}\0pw-{admin.lower()}".encode()))[1]
+    return c, end.startswith("OK")
+
+
+def may_act_as(m, admin, user):
+    c, is_accepted = act_as(m, admin, user)
     c.close()
-    return end.startswith("OK")
+    return is_accepted
 
 
 def test_create_set_and_delete(m):
@@ -123,8 +129,13 @@ def test_an_administrator_of_a_domain(m):
     for command in "SELECT user/pia@two.example", "DELETE user/pia@two.example", "GETQUOTA @two.example", "SETQUOTA @one.example ()":
         assert boss.cmd(command)[1].startswith("NO"), command
     assert [may_act_as(m, "boss@one.example", user) for user in ("otto@one.example", "vice@one.example", "pia@two.example")] == [True, False, False]
+    otto = connect(m, "otto@one.example")
+    acting = [act_as(m, "Boss@One.Example", "otto@one.example", daemon) for daemon in (None, m.daemon(m.master("backendb")))]
+    assert all(is_accepted for _, is_accepted in acting)
     m.run("domain", "set", "one.example", "--remove-admin", "boss")
-    wait_for(lambda: is_closed(boss), "the session with the rights ends")
+    for c in boss, *(c for c, _ in acting):
+        wait_for(lambda: is_closed(c), "each session with the rights ends")
+    said(otto, "SELECT INBOX")
     assert connect(m, "boss@one.example").cmd("SELECT user/otto")[1].startswith("NO")
 
     m.run("user", "rename", "vice@one.example", "deputy@one.example")

@@ -357,6 +357,11 @@ static const char *user(const struct client *c)
 	return s->state == SESSION_NOT_AUTHED || s->identity.is_admin ? NULL : s->identity.user;
 }
 
+static const char *imap_authcid(const struct client *c)
+{
+	return ((const struct session *)c)->identity.authcid;
+}
+
 static void describe_imap(const struct client *c, struct intent_origin *o)
 {
 	const struct session *s = (const struct session *)c;
@@ -407,6 +412,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.changed = changed,
 		.committed = committed,
 		.user = user,
+		.authcid = imap_authcid,
 		.describe = describe_imap,
 		.crash_reply = "* BYE [UNAVAILABLE] XCRASH the server has failed during this command\r\n"
 	};

@@ -118,18 +118,13 @@ static void keep_mailbox(struct quota_command *c, struct bytes name, struct byte
 		                                            arena_copy(&c->arena, location_of(location).server) };
 }
 
-/* The first mailbox is the root's own. The others are those below it on other servers. */
-static void note_in_tree(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+static void note_active(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
-	struct quota_command *c = arg;
-
-	if (is_active &&
-	    (c->count == 0 ? bytes_equal(name, c->root)
-	                   : names_is_below(name, c->root) &&
-	                             !location_same_server(location_of(location).server, c->mailboxes[0].server)))
-		keep_mailbox(c, name, location);
+	if (is_active)
+		keep_mailbox(arg, name, location);
 }
 
+/* The root's mailbox becomes the first one. */
 static bool find_root(struct quota_command *c, struct fault *why)
 {
 	const struct args *a = c->args;
@@ -139,7 +134,7 @@ static bool find_root(struct quota_command *c, struct fault *why)
 
 	c->root = arena_copy(&c->arena, buffer_bytes(&root));
 	buffer_fini(&root);
-	ok = ok && cluster_command(a->config, "FIND", &c->root, 1, FIND_MS, note_in_tree, c, why);
+	ok = ok && cluster_command(a->config, "FIND", &c->root, 1, FIND_MS, note_active, c, why);
 	return ok && (c->count > 0 ||
 	              fault_set(why, FAULT_CLIENT, "there is no %s %s", is_folder ? "folder" : "user", a->operands[0]));
 }
@@ -157,15 +152,21 @@ static bool change_root(struct quota_command *c, struct fault *why)
 	return !differs || quota_remote_set(&c->remote, c->mailboxes[0].server, c->root, &c->figures, why);
 }
 
+/* If there are mailboxes below the root on other servers, one of them becomes the second. */
+static bool find_uncounted(struct quota_command *c, struct fault *why)
+{
+	const struct bytes words[] = { c->root, c->mailboxes[0].server };
+
+	return cluster_command(c->args->config, "XBELOW", words, 2, FIND_MS, note_active, c, why);
+}
+
 static void print_uncounted(struct quota_command *c)
 {
-	const size_t count = c->count - 1;
-
-	printer_field(c->args->out, "folders_elsewhere", cell_number(count));
-	if (count == 0)
+	printer_field(c->args->out, "has_folders_elsewhere", cell_bool(c->count > 1));
+	if (c->count == 1)
 		return;
-	printer_text(c->args->out, "%zu %s on another server than %.*s, where this quota does not apply.\n", count,
-	             count == 1 ? "folder is" : "folders are", BYTES_FMT(c->mailboxes[0].server));
+	printer_text(c->args->out, "This quota applies only on %.*s, but there are folders on %.*s.\n",
+	             BYTES_FMT(c->mailboxes[0].server), BYTES_FMT(c->mailboxes[1].server));
 	if (names_is_user_root(c->root))
 		printer_text(c->args->out, "`roost user gather` moves a user's folders to one server.\n");
 }
@@ -176,7 +177,7 @@ static bool run_for_root(struct quota_command *c, bool changes, struct fault *wh
 
 	if (!find_root(c, why) || !quota_remote_open(&c->remote, config, why) ||
 	    !quota_remote_get(&c->remote, c->mailboxes[0].server, c->root, &c->figures, why) ||
-	    !(changes ? change_root(c, why) : cluster_command(config, "LIST", NULL, 0, LIST_MS, note_in_tree, c, why)))
+	    !(changes ? change_root(c, why) : find_uncounted(c, why)))
 		return false;
 	printer_list(c->args->out, "quotas", quota_columns);
 	print_root(c, c->root);

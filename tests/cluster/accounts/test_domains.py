@@ -162,7 +162,7 @@ def test_quotas_of_users_and_folders(m):
     m.run("quota", "set", "--folder", "user/carl/Near", "--folders", "5")
     assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(carl, "GETQUOTAROOT INBOX")
     row = {"name": "carl", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
-    assert m.json("quota", "show", "carl") == {"quotas": [row], "folders_elsewhere": 1}
+    assert m.json("quota", "show", "carl") == {"quotas": [row], "has_folders_elsewhere": True}
     assert "roost user gather" in m.run("quota", "show", "carl").stdout
 
     def listed(*more):

@@ -111,6 +111,20 @@ def test_sharing(site):
     assert result(site, "folder", "delete", "team") == {"deleted": [{"name": "team"}]}
 
 
+def test_domains_and_quotas(site):
+    assert result(site, "domain", "create", "new.example") == {"domain": "new.example", "result": "created"}
+    assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}
+    row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None}
+    assert result(site, "domain", "show", "new.example") == {**row, "admins": []}
+    assert result(site, "domain", "list") == {"domains": [row]}
+    assert result(site, "domain", "delete", "new.example") == {"domain": "new.example", "result": "deleted"}
+    assert pick(result(site, "quota", "remove", "ann")["quotas"], "name", "quota_kb") == [("ann", None)]
+    quotas = result(site, "quota", "set", "ann", "5000K")["quotas"]
+    assert pick(quotas, "name", "kind", "quota_kb") == [("ann", "user", 5000)]
+    assert result(site, "quota", "show", "ann") == {"quotas": quotas, "has_folders_elsewhere": False}
+    assert result(site, "quota", "list") == {"quotas": quotas}
+
+
 def test_scripts(site):
     assert result(site, "sieve", "list", "ann") == {"scripts": [{"active": True, "bytes": 5, "name": "rules"}], "failure": None}
     assert result(site, "sieve", "list", "ann", "rules") == {"text": "keep;"}

@@ -65,15 +65,42 @@ static bool remove_id(json_t *admins, const char *id)
 	return false;
 }
 
+/* False: the account ID, which the domain's record lists, was deleted or has left the domain. */
+static bool find_listed_admin(const struct domain_command *c, struct registry_txn *t, const char *id,
+                              struct account *account_r)
+{
+	const json_t *record = id == NULL ? NULL : registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
+
+	if (record == NULL)
+		return false;
+	account_from_record(id, record, account_r);
+	return account_r->state != ACCOUNT_DELETED &&
+	       is_in_domain(domain_of_user(c->config, bytes_of(account_r->name)), c->domain);
+}
+
+/* These cannot be removed by name, but would count towards the limit. */
+static void drop_former_admins(const struct domain_command *c, struct registry_txn *t, json_t *admins)
+{
+	struct account account;
+
+	for (size_t i = json_array_size(admins); i-- > 0;) {
+		if (!find_listed_admin(c, t, json_string_value(json_array_get(admins, i)), &account))
+			(void)json_array_remove(admins, i);
+	}
+}
+
 static bool edit_admins(struct domain_command *c, struct registry_txn *t, struct fault *why)
 {
 	json_t *record = registry_edit(t, DOMAIN_RECORDS, c->domain), *admins;
 	struct account account;
 	const char *name;
 
+	if (!args_has(c->args, "--add-admin") && !args_has(c->args, "--remove-admin"))
+		return true;
 	if (!json_is_array(json_object_get(record, "admins")))
 		(void)json_object_set_new(record, "admins", json_array());
 	admins = json_object_get(record, "admins");
+	drop_former_admins(c, t, admins);
 	for (size_t at = 0; (name = args_next(c->args, "--remove-admin", &at)) != NULL;) {
 		if (!find_admin(c, t, name, &account, why))
 			return false;
@@ -245,14 +272,9 @@ static void print_admins(struct domain_command *c, struct registry_txn *t, const
 	printer_list(c->args->out, "admins", columns);
 	for (size_t i = 0; i < json_array_size(admins); i++) {
 		const char *id = json_string_value(json_array_get(admins, i));
-		const json_t *record = id == NULL ? NULL : registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
 		struct account account;
 
-		if (record == NULL)
-			continue;
-		account_from_record(id, record, &account);
-		if (account.state == ACCOUNT_DELETED ||
-		    !is_in_domain(domain_of_user(c->config, bytes_of(account.name)), c->domain))
+		if (!find_listed_admin(c, t, id, &account))
 			continue;
 		PRINTER_ROW(c->args->out, cell_str(account.name), cell_str(id));
 		printer_text(c->args->out, "administrator: %s\n", account.name);

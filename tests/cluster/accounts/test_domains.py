@@ -142,6 +142,11 @@ def test_an_administrator_of_a_domain(m):
     assert "user/otto" not in said(m.add("vice@one.example"), 'LIST "" *')
     assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["deputy@one.example"]
 
+    m.run("user", "rename", "deputy@one.example", "deputy@two.example")
+    m.run("domain", "set", "one.example", "--add-admin", "boss")
+    m.run("user", "rename", "deputy@two.example", "deputy@one.example")
+    assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["boss@one.example"]
+
 
 def test_defaults_for_new_users(m):
     m.run("domain", "create", "small.example", "--user-quota", "5M", "--server", "backendb")

@@ -30,7 +30,8 @@ void accounts_wake(struct dir_accounts *a, uint64_t delay_ms)
 	if (a->timer == NULL || (a->due_ms != 0 && a->due_ms <= due_ms))
 		return;
 	a->due_ms = due_ms;
-	timer_start(a->timer, delay_ms, 0);
+	if (!a->is_working)
+		timer_start(a->timer, delay_ms, 0);
 }
 
 /* Updates. */
@@ -216,11 +217,15 @@ static void release_sessions(struct dir_accounts *a)
 	buffer_fini(&held);
 }
 
+/* A timer that is due when its callback returns runs again before any input is read, so this one is started last, and
+ * with a delay. */
 static void work(void *arg)
 {
 	struct dir_accounts *a = arg;
+	uint64_t now;
 
 	a->due_ms = 0;
+	a->is_working = true;
 	accounts_read_news(a);
 	if (a->has_been_current && registry_is_current())
 		site_work(a);
@@ -229,6 +234,10 @@ static void work(void *arg)
 		inboxes_work(a);
 	}
 	release_sessions(a);
+	a->is_working = false;
+	now = loop_now_ms(a->dir->loop);
+	if (a->due_ms != 0)
+		timer_start(a->timer, a->due_ms > now ? a->due_ms - now : 1, 0);
 }
 
 /* Events of the directory. */

@@ -28,6 +28,7 @@ struct dir_accounts {
 	bool has_been_current, are_kept;
 	uint64_t current_since_ms; /* the first time in this process */
 	struct timer *timer;
+	bool is_working;    /* in the timer's callback */
 	uint64_t due_ms;    /* of the timer; 0: stopped */
 	struct buffer held; /* ids of sessions, 8 bytes each */
 

@@ -53,7 +53,9 @@ static void start_part(struct change_step *s, uint32_t partitions)
 		[CHANGE_RENAME] = "displaced", [CHANGE_DELETE] = "deleted", [CHANGE_MOVE] = "moved"
 	};
 	const struct change *c = s->verdict.change;
-	struct user_order order = { .from_root = bytes_of(c->mailbox), .partitions = partitions };
+	struct user_order order = { .from_root = bytes_of(c->mailbox),
+		                    .account = c->account,
+		                    .partitions = partitions };
 
 	/* The mailboxes of an old state may be on other servers by now, whose records must not be taken over. */
 	order.is_silent = s->verdict.is_replay || !s->verdict.has_job;

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "account_stamp.h"
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
@@ -218,14 +219,28 @@ static void add_mailbox(struct user_part *p, const struct user_mailbox *m)
 	}
 }
 
+static void add_owner_mark(struct user_part *p, struct bytes name)
+{
+	struct attribute_change *mark = arena_alloc(&p->plan.arena, sizeof(*mark));
+	struct part_step *s = add_step(p, INTENT_ATTRIBUTE);
+
+	*mark = former_owner_change(p->change.account, name, &p->plan.arena);
+	s->pair.from = name;
+	s->intent.attribute = (struct intent_attribute){ .name = name, .changes = { .at = mark, .count = 1 } };
+}
+
 static void add_steps(struct user_part *p)
 {
 	const struct user_plan *plan = &p->plan;
 
 	p->count = p->next = 0;
-	p->steps = must_calloc(plan->mailbox_count + plan->acl_count + plan->subscription_count + 2, sizeof(*p->steps));
+	p->steps = must_calloc(plan->mailbox_count + plan->unmarked_count + plan->acl_count + plan->subscription_count +
+	                               2,
+	                       sizeof(*p->steps));
 	for (size_t i = 0; i < plan->mailbox_count; i++)
 		add_mailbox(p, &plan->mailboxes[i]);
+	for (size_t i = 0; i < plan->unmarked_count; i++)
+		add_owner_mark(p, plan->unmarked[i]);
 	for (size_t i = 0; i < plan->acl_count; i++) {
 		const struct user_acl *a = &plan->acls[i];
 		struct part_step *s = add_step(p, INTENT_SET_ACL);
@@ -363,6 +378,7 @@ void user_part_start(struct backend *b, const struct user_order *order, size_t *
 		                          .to_root = arena_copy(&p->arena, order->to_root),
 		                          .from = owner_of(p, order->from_root),
 		                          .to = owner_of(p, order->to_root),
+		                          .account = arena_copy(&p->arena, bytes_of(order->account)),
 		                          .config = b->cfg,
 		                          .purges = order->purges,
 		                          .copy = q->reason != NULL ? &p->copy : NULL,

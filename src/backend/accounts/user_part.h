@@ -17,6 +17,7 @@ typedef void user_part_fn(void *arg, enum user_part_result result);
 
 struct user_order {
 	struct bytes from_root, to_root; /* internal names of INBOXes; TO_ROOT is empty: the user is deleted */
+	const char *account;             /* the user's id; may be NULL */
 	bool purges;                     /* a deletion keeps nothing that could be restored */
 	uint32_t partitions;             /* a bit for each to work on; 0: all */
 	bool is_silent;                  /* the directory is not told of the mailboxes */

@@ -1,6 +1,7 @@
 /* user_plan.c - one look at the names, the lists of rights, the subscriptions and the attributes of a server. */
 #include "user_plan.h"
 
+#include "account_stamp.h"
 #include "acl.h"
 #include "arena_grow.h"
 #include "import.h"
@@ -27,6 +28,14 @@ static bool is_his_deleted(const struct user_change *c, struct bytes name)
 	struct bytes was;
 
 	return names_is_deleted(name, &was, NULL) && is_his(c, was);
+}
+
+/* Whether the mailbox is a deleted one of an earlier user of the name. If nobody has the name, a purge is for all. */
+static bool is_of_earlier_user(struct store_view *v, const struct user_change *c, mailbox_id_t id, struct bytes name)
+{
+	const struct bytes owner = is_his_deleted(c, name) ? former_owner_of(v, id, name) : BYTES_NONE;
+
+	return owner.n > 0 && !bytes_equal(owner, c->account) && (c->account.n > 0 || !c->purges);
 }
 
 static void note_omission(struct user_plan *p, const char *what, struct bytes mailbox, struct bytes detail)
@@ -157,7 +166,7 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 		struct mailbox m;
 		struct fault why;
 
-		if (!is_his(c, plain) && !is_his_deleted(c, plain))
+		if ((!is_his(c, plain) && !is_his_deleted(c, plain)) || is_of_earlier_user(v, c, id, name))
 			continue;
 		h->names = arena_grow(&p->arena, h->names, h->count, &names_cap, sizeof(*h->names));
 		h->acls = arena_grow(&p->arena, h->acls, h->count, &acls_cap, sizeof(*h->acls));
@@ -198,6 +207,25 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 		buffer_fini(&to);
 	}
 	map_fini(&taken);
+}
+
+static void plan_owner_marks(struct store_view *v, const struct user_change *c, struct user_plan *p)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	size_t cap = 0;
+
+	if (c->to_root.n > 0 || c->purges || c->account.n == 0)
+		return;
+	store_view_names(v, BYTES_LIT("DELETED."), &it);
+	while (p->unmarked_count < ITEMS_MAX && view_names_next(&it, &name, &id)) {
+		if (!is_his_deleted(c, name) || names_is_stale(name, NULL) || former_owner_of(v, id, name).n > 0)
+			continue;
+		p->unmarked = arena_grow(&p->arena, p->unmarked, p->unmarked_count, &cap, sizeof(*p->unmarked));
+		p->unmarked[p->unmarked_count++] = arena_copy(&p->arena, name);
+	}
+	view_names_end(&it);
 }
 
 /* The identifier that an ACL of MAILBOX can lose without giving anybody more rights: the last one that grants some. The
@@ -305,14 +333,16 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 	view_everyone_end(&it);
 }
 
-/* Whether MAILBOX is deleted with him: what he has in it goes along, or is kept with it. */
+/* Whether the private data in MAILBOX stays as it is: the mailbox is deleted with the user, or is an earlier user's. */
 static bool goes_along(struct store_view *v, const struct user_change *c, mailbox_id_t mailbox)
 {
 	struct mailbox m;
 	struct fault why;
 
-	return c->to_root.n == 0 && mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
-	       (is_his(c, m.name) || is_his_deleted(c, m.name));
+	if (mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK)
+		return false;
+	return c->to_root.n == 0 ? is_his(c, m.name) || is_his_deleted(c, m.name)
+	                         : is_of_earlier_user(v, c, mailbox, m.name);
 }
 
 /* An empty VALUE removes it. */
@@ -399,6 +429,7 @@ static const struct {
 } user_data[] = {
 	/* With the INBOX go the quota, the stamp, Sieve scripts, and the records of vacation replies and duplicates. */
 	{ plan_mailboxes, true },
+	{ plan_owner_marks, false },
 	{ plan_acls, false },
 	{ plan_subscriptions, true },
 	/* Seen state, private metadata and annotations, URLAUTH keys, the last login, and notes of imports. */
@@ -451,7 +482,7 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 bool user_plan_is_empty(const struct user_plan *p)
 {
 	return p->mailbox_count + p->acl_count + p->subscription_count + p->place_count + p->note_count == 0 &&
-	       !p->is_reader;
+	       p->unmarked_count == 0 && !p->is_reader;
 }
 
 void user_plan_fini(struct user_plan *p)

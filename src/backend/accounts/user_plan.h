@@ -12,6 +12,7 @@
 struct user_change {
 	struct bytes from_root, to_root; /* internal names of the INBOXes; TO_ROOT is empty: the user is deleted */
 	struct bytes from, to;           /* the user names, as in lists of rights; TO is empty with TO_ROOT */
+	struct bytes account;            /* the user's id; empty: unknown */
 	const struct config *config;     /* says whether capitals matter in these (user_name.h) */
 	bool purges;                     /* nothing is kept that could be had back */
 	const struct quarantined *copy;  /* not NULL: the mailboxes are quarantined as this copy, not deleted */
@@ -29,6 +30,8 @@ struct user_plan {
 		struct bytes acl;
 	} * mailboxes; /* the last names first: the INBOX, which has the quota, ends them */
 	size_t mailbox_count;
+	struct bytes *unmarked; /* deleted mailboxes that need their owner's mark (account_stamp.h) */
+	size_t unmarked_count;
 	struct user_acl {
 		struct bytes name, old_acl, new_acl;
 	} * acls; /* of mailboxes that have their final name */

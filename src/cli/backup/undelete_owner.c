@@ -1,110 +1,61 @@
-/* undelete_owner.c - each deletion of a user ends a tenure of the name. It is known from the log of changes, or from
- * the deleted INBOX, which is deleted last. A folder belongs to the first tenure that ended when or after it was
- * deleted. */
+/* undelete_owner.c - the mailboxes of a deleted user are marked with the account, so those without a mark belong to the
+ * user who has the name now. Deletions by earlier releases left no marks. There, a folder belongs to the first INBOX
+ * that was deleted with it or after it. */
 #include "undelete_owner.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "arena_grow.h"
-#include "change.h"
-#include "drained.h"
 #include "account_history.h"
+#include "drained.h"
 #include "kept_mail.h"
 #include "registry_remote.h"
 
 #define US_PER_S 1000000
-#define MAX_JOB_DELAY_S (30 * 86400) /* how long after the change a server is expected to delete the mailboxes */
 
-struct tenure {
-	int64_t end;
-	const char *owner, *server;
+/* What a server knows about one of its deleted mailboxes. */
+struct owner_evidence {
+	bool was_wanted;
+	bool is_marked;
+	const char *owner; /* by its mark, or of an INBOX; otherwise NULL */
 };
 
 struct owner_choice {
 	struct undelete_owner *o;
 	struct registry_txn *t;
-	const bool *was_wanted;
-	const char **stamps; /* of each mailbox; NULL unless it is an INBOX */
-	struct tenure *tenures;
-	size_t count, cap;
-	bool has_holder; /* an account has the name now */
+	struct owner_evidence *evidence; /* for each mailbox of the list */
+	struct map by_name;              /* the same for the server that is being asked */
+	bool has_holder;                 /* an account has the name now */
 	struct account holder;
 	size_t skipped;
 };
 
-static void add_tenure(struct owner_choice *c, int64_t end, const char *owner, const char *server)
+/* The owner of the first INBOX, with or without a mark, that was not deleted before K; NULL if there is none. Times are
+ * in seconds, so the server decides between INBOXes of the same one. */
+static const char *owner_of_next_inbox(const struct owner_choice *c, const struct deleted_mailbox *k, bool is_marked)
 {
-	struct arena *a = &c->o->list->masters.arena;
+	const struct deleted_list *l = c->o->list;
+	const struct deleted_mailbox *best = NULL;
 
-	c->tenures = arena_grow(a, c->tenures, c->count, &c->cap, sizeof(*c->tenures));
-	c->tenures[c->count++] = (struct tenure){ end, arena_str(a, bytes_of(owner)), arena_str(a, bytes_of(server)) };
-}
-
-static bool note_deletion(void *arg, const struct change *change)
-{
-	struct owner_choice *c = arg;
-	struct account a;
-
-	if (change->kind == CHANGE_DELETE && bytes_equal_str(c->o->inbox, change->mailbox) &&
-	    change->account[0] != '\0')
-		add_tenure(c, (int64_t)(change->number / US_PER_S), change->account,
-		           account_by_id(c->t, bytes_of(change->account), &a) ? a.server : "");
-	return true;
-}
-
-/* An INBOX without a stamp is of the last deletion before it, among the first LOGGED tenures. */
-static const char *owner_of_inbox(struct owner_choice *c, size_t index, size_t logged)
-{
-	const struct deleted_mailbox *k = &c->o->list->at[index];
-	const struct tenure *best = NULL;
-
-	if (c->stamps[index][0] != '\0')
-		return c->stamps[index];
-	for (const struct tenure *t = c->tenures; t < c->tenures + logged && t->end <= k->time; t++) {
-		if (best == NULL || best->end < t->end || strcasecmp(t->server, k->server) == 0)
-			best = t;
+	/* The INBOXes come first, in the order of their times. */
+	for (const struct deleted_mailbox *x = l->at; x < l->at + l->count && bytes_equal(x->name, c->o->inbox); x++) {
+		if (x->time >= k->time && c->evidence[x - l->at].is_marked == is_marked &&
+		    (best == NULL || (x->time == best->time && strcasecmp(x->server, k->server) == 0)))
+			best = x;
 	}
-	return best != NULL ? best->owner : arena_str(&c->o->list->masters.arena, k->internal);
+	return best != NULL ? c->evidence[best - l->at].owner : NULL;
 }
 
-static void find_tenures(struct owner_choice *c)
+static const char *owner_of_unmarked(const struct owner_choice *c, const struct deleted_mailbox *k)
 {
-	struct deleted_list *l = c->o->list;
-	int64_t oldest = INT64_MAX;
-	size_t logged;
+	const char *owner = owner_of_next_inbox(c, k, false);
 
-	for (size_t i = 0; i < l->count; i++)
-		oldest = l->at[i].time < oldest ? l->at[i].time : oldest;
-	c->count = 0;
-	change_each(c->t, oldest > MAX_JOB_DELAY_S ? (uint64_t)(oldest - MAX_JOB_DELAY_S) * US_PER_S : 0, note_deletion,
-	            c);
-	logged = c->count;
-	for (size_t i = 0; i < l->count; i++) {
-		if (c->stamps[i] == NULL)
-			continue;
-		l->at[i].owner = owner_of_inbox(c, i, logged);
-		add_tenure(c, l->at[i].time, l->at[i].owner, l->at[i].server);
-	}
-}
-
-/* Times are in seconds, so the server decides between tenures that ended in the same one. */
-static const char *owner_of_folder(struct owner_choice *c, const struct deleted_mailbox *k)
-{
-	const struct tenure *best = NULL;
-
-	for (const struct tenure *t = c->tenures; t < c->tenures + c->count; t++) {
-		if (t->end >= k->time && (best == NULL || t->end < best->end ||
-		                          (t->end == best->end && strcasecmp(best->server, k->server) != 0 &&
-		                           strcasecmp(t->server, k->server) == 0)))
-			best = t;
-	}
-	if (best != NULL)
-		return best->owner;
-	if (c->has_holder && k->time >= (int64_t)(c->holder.created_us / US_PER_S))
+	if (owner == NULL && c->has_holder && k->time >= (int64_t)(c->holder.created_us / US_PER_S))
 		return arena_str(&c->o->list->masters.arena, bytes_of(c->holder.id));
-	return "";
+	if (owner == NULL) /* its server has yet to mark it */
+		owner = owner_of_next_inbox(c, k, true);
+	return owner != NULL ? owner : "";
 }
 
 /* The wanted INBOX that was deleted last, else the folder. */
@@ -175,11 +126,9 @@ static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
 
 	c->t = t;
 	c->has_holder = history_holder(t, l->masters.config, o->inbox, &c->holder);
-	find_tenures(c);
 	for (size_t i = 0; i < l->count; i++) {
-		l->at[i].is_wanted = c->was_wanted[i];
-		if (c->stamps[i] == NULL)
-			l->at[i].owner = owner_of_folder(c, &l->at[i]);
+		l->at[i].is_wanted = c->evidence[i].was_wanted;
+		l->at[i].owner = c->evidence[i].owner != NULL ? c->evidence[i].owner : owner_of_unmarked(c, &l->at[i]);
 	}
 	latest = latest_wanted(c);
 	keep_only_owner(c, c->has_holder && o->as.n == 0 ? c->holder.id : latest->owner);
@@ -193,21 +142,50 @@ static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
 	return prepare_account(c, latest, why);
 }
 
-static bool read_stamps(struct owner_choice *c, struct fault *why)
+static void note_evidence(void *arg, struct bytes name, struct bytes stamp, struct bytes owner)
+{
+	struct owner_choice *c = arg;
+	struct owner_evidence *e = map_get(&c->by_name, name);
+
+	if (e == NULL || (stamp.n == 0 && owner.n == 0))
+		return;
+	e->is_marked = owner.n > 0;
+	e->owner = arena_str(&c->o->list->masters.arena, stamp.n > 0 ? stamp : owner);
+}
+
+static bool read_evidence_at(struct owner_choice *c, const char *server, struct fault *why)
 {
 	struct deleted_list *l = c->o->list;
-	bool *was_wanted = arena_array(&l->masters.arena, l->count, sizeof(*was_wanted));
+	bool ok;
 
-	c->was_wanted = was_wanted;
-	c->stamps = arena_array(&l->masters.arena, l->count, sizeof(*c->stamps));
 	for (size_t i = 0; i < l->count; i++) {
-		was_wanted[i] = l->at[i].is_wanted;
-		c->stamps[i] = NULL;
-		if (bytes_equal(l->at[i].name, c->o->inbox) &&
-		    !kept_mail_account(&l->masters, l->at[i].internal, bytes_of(l->at[i].server), &c->stamps[i], why))
-			return false;
+		if (strcmp(l->at[i].server, server) == 0)
+			(void)map_put(&c->by_name, l->at[i].internal, &c->evidence[i]);
 	}
-	return true;
+	ok = c->by_name.n == 0 || kept_mail_owners(&l->masters, bytes_of(server), c->o->inbox, note_evidence, c, why);
+	map_fini(&c->by_name);
+	return ok;
+}
+
+static bool read_evidence(struct owner_choice *c, struct fault *why)
+{
+	struct deleted_list *l = c->o->list;
+	struct arena *a = &l->masters.arena;
+	bool ok = true;
+
+	c->evidence = arena_array(a, l->count, sizeof(*c->evidence));
+	for (size_t i = 0; i < l->count; i++) {
+		const struct deleted_mailbox *k = &l->at[i];
+
+		/* An INBOX without an account stands for itself. */
+		c->evidence[i] = (struct owner_evidence){ .was_wanted = k->is_wanted,
+			                                  .owner = bytes_equal(k->name, c->o->inbox)
+			                                                   ? arena_str(a, k->internal)
+			                                                   : NULL };
+	}
+	for (size_t i = 0; ok && i < l->masters.cluster.server_count; i++)
+		ok = read_evidence_at(c, l->masters.cluster.servers[i].name, why);
+	return ok;
 }
 
 bool undelete_owner_choose(struct undelete_owner *o, struct fault *why)
@@ -215,7 +193,7 @@ bool undelete_owner_choose(struct undelete_owner *o, struct fault *why)
 	struct owner_choice c = { .o = o };
 	bool is_old = false;
 	struct registry_remote *r = registry_remote_open(o->list->masters.config, &is_old, why);
-	const bool ok = r != NULL && read_stamps(&c, why) && registry_remote_run(r, choose_owner, &c, why);
+	const bool ok = r != NULL && read_evidence(&c, why) && registry_remote_run(r, choose_owner, &c, why);
 
 	registry_remote_close(&r);
 	if (ok && c.skipped > 0)

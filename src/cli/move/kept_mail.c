@@ -15,7 +15,7 @@
 #define FETCH_ATTEMPTS 3       /* the cleanup after a move can drop a copy that is incomplete */
 
 struct kept_row {
-	struct bytes name, server, partition, account;
+	struct bytes name, server, partition, account, owner;
 	uint64_t uidvalidity, messages;
 };
 
@@ -26,7 +26,7 @@ struct kept_rows {
 	size_t count, cap;
 };
 
-/* "* XKEPT name partition uidvalidity messages account" */
+/* "* XKEPT name partition uidvalidity messages account owner" */
 static void read_kept_row(void *arg, struct bytes line)
 {
 	struct kept_rows *rows = arg;
@@ -38,7 +38,8 @@ static void read_kept_row(void *arg, struct bytes line)
 	    cursor_take(&c, ' ') && imap_take_string(&c, rows->arena, &row.partition, &why) && cursor_take(&c, ' ') &&
 	    imap_take_number(&c, UINT32_MAX, &row.uidvalidity, &why) && cursor_take(&c, ' ') &&
 	    imap_take_number(&c, UINT32_MAX, &row.messages, &why) && cursor_take(&c, ' ') &&
-	    imap_take_string(&c, rows->arena, &row.account, &why)) {
+	    imap_take_string(&c, rows->arena, &row.account, &why) && cursor_take(&c, ' ') &&
+	    imap_take_string(&c, rows->arena, &row.owner, &why)) {
 		rows->at = arena_grow(rows->arena, rows->at, rows->count, &rows->cap, sizeof(*rows->at));
 		rows->at[rows->count++] = row;
 	}
@@ -149,16 +150,15 @@ bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, s
 	return ok || masters_is_too_old(why);
 }
 
-bool kept_mail_account(struct masters *m, struct bytes name, struct bytes server, const char **id_r, struct fault *why)
+bool kept_mail_owners(struct masters *m, struct bytes server, struct bytes root, kept_owner_fn *fn, void *arg,
+                      struct fault *why)
 {
 	struct kept_rows rows;
-	const bool ok = list_kept_rows(m, server, name, &rows, why);
+	const bool ok = list_kept_rows(m, server, bytes_of(arena_printf(&m->arena, "DELETED.%.*s.", BYTES_FMT(root))),
+	                               &rows, why);
 
-	*id_r = "";
-	for (size_t i = 0; i < rows.count; i++) {
-		if (bytes_equal(rows.at[i].name, name))
-			*id_r = arena_str(&m->arena, rows.at[i].account);
-	}
+	for (size_t i = 0; i < rows.count; i++)
+		fn(arg, rows.at[i].name, rows.at[i].account, rows.at[i].owner);
 	return ok;
 }
 

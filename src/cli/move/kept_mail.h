@@ -10,8 +10,11 @@
  * earlier release, the mailbox stays and *HAS_MOVED_R is false. */
 bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, struct bytes to, bool *has_moved_r,
                     struct fault *why);
-/* The id of the account that the deleted INBOX NAME on SERVER is stamped with, or "". It belongs to M. */
-bool kept_mail_account(struct masters *m, struct bytes name, struct bytes server, const char **id_r, struct fault *why);
+/* Call FN for each deleted mailbox of the tree ROOT on SERVER. STAMP is the account of an INBOX, and OWNER the account
+ * that had the mailbox when it was itself deleted. Both may be empty. The texts belong to M. */
+typedef void kept_owner_fn(void *arg, struct bytes name, struct bytes stamp, struct bytes owner);
+bool kept_mail_owners(struct masters *m, struct bytes server, struct bytes root, kept_owner_fn *fn, void *arg,
+                      struct fault *why);
 /* Move the deleted mailboxes of the trees that have moved to where their parents are now. A failure is only a warning,
  * because `roost undelete` looks on every server. */
 void kept_mail_follow(const struct config *config, const struct move_wishes *moved);

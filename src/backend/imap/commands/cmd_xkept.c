@@ -29,6 +29,8 @@ static void write_kept_mailbox(struct buffer *to, struct store_view *v, const ch
 	imap_write_string(to, bytes_of(partition), false);
 	buffer_addf(to, " %u %u ", m->uidvalidity, m->exists);
 	imap_write_string(to, bytes_of(stamp.id), false);
+	buffer_add_u8(to, ' ');
+	imap_write_string(to, former_owner_of(v, m->id, m->name), false);
 	buffer_add_str(to, "\r\n");
 }
 

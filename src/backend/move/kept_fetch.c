@@ -1,5 +1,5 @@
 /* kept_fetch.c - the remains of an earlier attempt are dropped, the source's batches are journaled, and the copy gets
- * its name. After a failure, move_leftovers.c removes the remains. */
+ * its name. After a failure the remains are dropped; if that fails too, move_leftovers.c removes them. */
 #include "kept_fetch.h"
 
 #include <stdlib.h>
@@ -36,6 +36,11 @@ static void submit_step(struct kept_fetch *f, struct intent_arrive arrive, struc
 	backend_submit_to(f->backend, f->partition, &s->request);
 }
 
+static void drop_remains(struct kept_fetch *f)
+{
+	submit_step(f, (struct intent_arrive){ .how = ARRIVE_DROP, .most = DROP_MESSAGES }, (struct buffer){ 0 });
+}
+
 static void fail_fetch(struct kept_fetch *f, struct bytes reason)
 {
 	if (!f->has_failed)
@@ -49,7 +54,7 @@ static void settle_if_complete(struct kept_fetch *f)
 	if (f->peer != NULL || f->in_flight > 0)
 		return;
 	if (f->has_failed)
-		loop_post(loop_current(), f->done, f->arg);
+		drop_remains(f);
 	else
 		submit_step(f, (struct intent_arrive){ .how = ARRIVE_SETTLE }, (struct buffer){ 0 });
 }
@@ -105,13 +110,15 @@ static void step_done(void *arg)
 	const struct intent_answer *answer = &s->request.answer;
 
 	f->in_flight--;
-	if (answer->result != STORE_OK) {
+	if (s->intent.arrive.how == ARRIVE_DROP && answer->result == STORE_OK && answer->is_partial) {
+		drop_remains(f);
+	} else if (s->intent.arrive.how == ARRIVE_DROP && f->has_failed) {
+		f->done(f->arg);
+	} else if (answer->result != STORE_OK) {
 		fail_fetch(f, bytes_of(store_result_name(answer->result)));
 		settle_if_complete(f);
 	} else if (s->intent.arrive.how == ARRIVE_SETTLE) {
 		f->done(f->arg);
-	} else if (s->intent.arrive.how == ARRIVE_DROP && answer->is_partial) {
-		kept_fetch_start(f);
 	} else if (s->intent.arrive.how == ARRIVE_DROP) {
 		f->peer = imap_peer_new(&kept_source_class, f->backend->cfg, f->backend->role->tls_client, f->address,
 		                        f);
@@ -127,5 +134,5 @@ static void step_done(void *arg)
 
 void kept_fetch_start(struct kept_fetch *f)
 {
-	submit_step(f, (struct intent_arrive){ .how = ARRIVE_DROP, .most = DROP_MESSAGES }, (struct buffer){ 0 });
+	drop_remains(f);
 }

@@ -52,7 +52,7 @@ static bool wish_all_away(const struct survey *s, const char *name, struct move_
 /* What waits on a server and does not move with its users. */
 struct waiting_work {
 	bool is_known;
-	json_int_t outbox_jobs, salvaged_items;
+	json_int_t outbox_jobs, quarantined, salvaged_items;
 };
 
 static json_int_t salvaged_items_in(const json_t *page)
@@ -61,18 +61,25 @@ static json_int_t salvaged_items_in(const json_t *page)
 	       json_integer_value(json_object_get(page, "salvage_pending"));
 }
 
+/* For what all members of a server share. */
+static void note_highest(const json_t *status, const char *key, json_int_t *highest)
+{
+	const json_int_t value = json_integer_value(json_object_get(status, key));
+
+	*highest = value > *highest ? value : *highest;
+}
+
 static void add_waiting_work(const struct cluster_node *member, struct waiting_work *w)
 {
 	const char *admin = member->at.at[SERVICE_ADMIN], *name;
 	struct buffer body = { 0 };
 	json_t *status = NULL, *partitions, *page;
-	json_int_t jobs;
 
 	if (admin[0] != '\0' && http_get(admin, "/status.json", STATUS_MS, &body) == 200)
 		status = json_loadb((const char *)body.p, body.n, 0, NULL);
 	w->is_known = w->is_known || status != NULL;
-	jobs = json_integer_value(json_object_get(status, "outbox_jobs"));
-	w->outbox_jobs = jobs > w->outbox_jobs ? jobs : w->outbox_jobs;
+	note_highest(status, "outbox_jobs", &w->outbox_jobs);
+	note_highest(status, "quarantined", &w->quarantined);
 	partitions = json_object_get(status, "partitions");
 	if (partitions == NULL)
 		w->salvaged_items += salvaged_items_in(status);
@@ -102,6 +109,9 @@ static bool check_nothing_waits(const struct config *config, const char *server,
 		return fault_set(why, FAULT_TRANSIENT,
 		                 "%lld jobs wait in the outbox of %s: keep it running, and drain it again later",
 		                 (long long)w.outbox_jobs, server);
+	if (w.quarantined > 0)
+		return fault_set(why, FAULT_OPERATOR, "%s has %lld copies in quarantine: see `roost quarantine list`",
+		                 server, (long long)w.quarantined);
 	return w.salvaged_items == 0 ||
 	       fault_set(why, FAULT_OPERATOR, "%lld salvaged items wait on %s: see `roost salvage list` on its members",
 	                 (long long)w.salvaged_items, server);

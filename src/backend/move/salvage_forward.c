@@ -94,10 +94,12 @@ static void filing_answered(void *arg, bool is_ok, struct bytes code, struct byt
 		log_event(LOG_INFO, "backend.salvage.forwarded", LOG_BYTES("mbox", x->route.mailbox),
 		          LOG_STR("to", x->route.server));
 		end_forward(x, SALVAGE_MERGED);
+	} else if (bytes_equal_str(code, "UNAVAILABLE") || bytes_equal_str(code, "LIMIT")) {
+		end_forward(x, SALVAGE_RETRY); /* the folder may have the message, so the INBOX must not get it */
 	} else if (x->route.inbox.n > 0 && !bytes_equal(x->route.mailbox, x->route.inbox)) {
 		x->route.mailbox = x->route.inbox;
 		send_filing(x);
-	} else if (!bytes_equal_str(code, "UNAVAILABLE")) {
+	} else if (!bytes_equal_str(code, "TRYCREATE")) {
 		end_forward(x, SALVAGE_REFUSED);
 	} else {
 		end_forward(x, x->route.inbox.n > 0 ? SALVAGE_RETRY : SALVAGE_NO_MAILBOX);

@@ -20,6 +20,8 @@ static void answer_xfile(struct session *s, enum attempt result, const struct fa
 {
 	if (result == ATTEMPT_DONE)
 		session_resume(s, answer_ok(s->cmd, "filed"));
+	else if (result == ATTEMPT_NO_MAILBOX) /* not NONEXISTENT, at which an outbox would give up */
+		session_resume(s, answer_no(s->cmd, "TRYCREATE", why->what));
 	else
 		session_resume(s, answer_no(s->cmd, result == ATTEMPT_REFUSED ? "CANNOT" : "UNAVAILABLE", why->what));
 }

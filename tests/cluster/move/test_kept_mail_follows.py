@@ -6,9 +6,10 @@ import pytest
 
 import registry
 from imap_commands import must
-from restoring import World, count_of, fill
-from roost import wait_for
-from tools import roost
+from recovering import Site
+from restoring import World, count_of, fill, master
+from roost import status, wait_for
+from tools import dump, roost
 
 
 @pytest.fixture(scope="module", name="w")
@@ -38,6 +39,12 @@ def place(w, name):
     return re.findall(r'"([^"]*)"', w.registry.ok("FIND", name)[0])[1]
 
 
+def add_large(c, name, count):
+    for i in range(count):
+        large = f"Subject: large {i}\r\n\r\n" + ("x" * 98 + "\r\n") * 4000
+        must(c, f"APPEND {name} {{{len(large)}+}}\r\n{large}")
+
+
 def test_gather(w):
     scattered = {"A": "backendb!two", "A/B": "backendb!three", "C": "backenda!two", "D": "backenda!three"}
     for name, location in scattered.items():
@@ -57,9 +64,7 @@ def test_deleted_folders_and_expunged_messages_follow_a_move(w):
     fred = w.at("fred")
     fill(fred, "Work", 3)
     fill(fred, "Old", 2)
-    large = "Subject: large\r\n\r\n" + ("x" * 98 + "\r\n") * 4000
-    for _ in range(6):
-        must(fred, f"APPEND Old {{{len(large)}+}}\r\n{large}")
+    add_large(fred, "Old", 6)
     must(fred, "SETACL Old bob lr")
     identity = must(fred, "STATUS Old (UIDVALIDITY MAILBOXID UIDNEXT SIZE)")
     for command in "DELETE Old", "SELECT Work", r"STORE 1:2 +FLAGS (\Deleted)", "CLOSE":
@@ -103,3 +108,38 @@ def test_drained_server_keeps_nothing_and_gets_nothing(w):
     tool(w, "server", "undrain", "backendb")
     assert [s["drained"] for s in json.loads(tool(w, "status", "--json"))["servers"]] == [False, False]
     must(w.admin, "CREATE shared backendb")
+
+
+def test_a_failover_during_the_copy_loses_nothing(w):
+    tool(w, "user", "move", "bob", "backendb!default")
+    must(w.admin, "CREATE user/bob/Large")
+    add_large(w.admin, "user/bob/Large", 40)
+    must(w.admin, "DELETE user/bob/Large")
+    must(w.admin, "XFER user/bob backenda")
+    name = json.loads(w.undelete("user.bob.Large", "--list", "--json"))["mailboxes"][0]["kept_as"]
+    old = master(w)
+    before = status(old)["applied"]
+    c = w.m.raw(old.imap).login("admin")
+    c.send(f'a XKEPT "FETCH" "{name}" "" "backendb" "default"\r\n')
+    wait_for(lambda: status(old)["applied"] > before, "the copy has begun", pause=0.001)
+    old.kill()
+    wait_for(lambda: any(w.m.is_master(n) for n in w.m.servers["backenda"] if n != old.name), "the replica takes over")
+    wait_for(lambda: "is back, with 40" in tool(w, "undelete", "user.bob.Large", "--folders", status=None), "the folder is restored")
+    assert (count_of(w.at("bob"), "Large"), kept(w, "backendb")) == ("40", {}) and place(w, "user.bob.Large").startswith("backenda!")
+
+
+def test_a_deleted_folder_stays_if_the_target_has_no_room(small_disk):
+    s = Site(["ann"])
+    s.b.values["partition-default"] = small_disk("32m").path + "/mail"
+    s.m.expect_event("driver.turn.refused")
+    try:
+        s.start().create("ann", "backenda")
+        ann = s.at("ann")
+        must(ann, "CREATE Large")
+        add_large(ann, "Large", 90)
+        must(ann, "DELETE Large")
+        assert "some deleted folders have not moved" in s.roost("user", "move", "ann", "backendb")
+        assert "run the command again" in s.roost("server", "drain", "backenda", status=1)
+        assert "messages 90 " in s.roost("undelete", "user.ann.Large", "--list") and "Large" not in dump(s.b)
+    finally:
+        s.m.stop()

@@ -11,7 +11,9 @@ from tools import write_admin_config
 class World:
     """A pair and a server of one member, each with a user; and an administrator's configuration."""
 
-    def __init__(self, sieve=False, users=("fred", "bob"), partitions=(), **limits):
+    def __init__(self, sieve=False, users=("fred", "bob"), partitions=(), naming=None, **limits):
+        """NAMING: keys for the frontend as well as for the members."""
+        limits.update(naming or {})
         self.m = Murder(users=users, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=limits,
                         sieve=sieve, partitions=partitions)
         self.m.mupdate.start()
@@ -21,7 +23,7 @@ class World:
                 wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
         for name in "backenda1", "backendb1":
             wait_for(lambda name=name: status(self.m.members[name])["format_level"] >= FORMAT_LEVEL, f"{name} may keep what is deleted")
-        self.front = self.m.add_frontend()
+        self.front = self.m.add_frontend(naming)
         self.admin = self.at("admin")
         must(self.admin, "CREATE user/fred backenda")
         must(self.admin, "CREATE user/bob backendb")

@@ -12,14 +12,14 @@
 #include "time_option.h"
 
 /* Print the server, age and source of the backup in DIR. With ONLY_WARNINGS a backup of a good source is not shown. */
-static void describe_backup(const char *dir, bool only_warnings)
+static void describe_backup(const char *dir, bool only_warnings, FILE *to)
 {
 	struct backup_manifest m;
 	struct fault ignored;
 
 	if (backup_manifest_read(dir, &m, &ignored) && access(dir, F_OK) == 0 &&
 	    (!only_warnings || m.run.state == BACKUP_STALE))
-		backup_manifest_print(&m, stdout);
+		backup_manifest_print(&m, to);
 	backup_manifest_fini(&m);
 }
 
@@ -35,7 +35,7 @@ static bool make_backup(const struct args *a, struct fault *why)
 	backup_source_examine(a->config, p.all.at[0].dir, &r.run, &reason);
 	if (!backup_set_make(&p.all, a->operands[0], &r, why))
 		return false;
-	describe_backup(a->operands[0], false);
+	describe_backup(a->operands[0], false, stdout);
 	return r.run.state != BACKUP_STALE || r.is_forced ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
@@ -47,7 +47,7 @@ static bool verify_backup(const char *dir, struct fault *why)
 {
 	uint64_t problems;
 
-	describe_backup(dir, false);
+	describe_backup(dir, false, stdout);
 	if (!backup_set_verify(dir, stdout, &problems, why))
 		return false;
 	return problems == 0 ||
@@ -105,8 +105,8 @@ static enum installed_need config_for_restore(const struct args *a)
 
 static bool check_restore(const struct args *a, struct fault *why)
 {
-	if (!is_partial_restore(a) && (args_has(a, "--as") || args_has(a, "--until")))
-		return fault_set(why, FAULT_CLIENT, "--as and --until need --user or --mailbox");
+	if (!is_partial_restore(a) && (args_has(a, "--as") || args_has(a, "--until") || args_has(a, "--json")))
+		return fault_set(why, FAULT_CLIENT, "--as, --until and --json need --user or --mailbox");
 	if (args_has(a, "--until") && args_number(a, "--until", 0) == 0)
 		return fault_set(why, FAULT_CLIENT, "--until takes a time after 1970");
 	return !args_has(a, "--user") || !args_has(a, "--mailbox") ||
@@ -116,6 +116,7 @@ static bool check_restore(const struct args *a, struct fault *why)
 static int run_restore(const struct args *a)
 {
 	const struct restore_selection selection = { .config = a->config,
+		                                     .out = a->out,
 		                                     .from = args_text(a, "--from"),
 		                                     .partition = args_text(a, "--partition"),
 		                                     .lsn = args_number(a, "--lsn", 0),
@@ -127,7 +128,8 @@ static int run_restore(const struct args *a)
 	bool ok;
 
 	/* Scripts read the list of a user's mailboxes, one to a line. */
-	describe_backup(selection.from, is_partial_restore(a) && !isatty(STDOUT_FILENO));
+	describe_backup(selection.from, is_partial_restore(a) && !isatty(STDOUT_FILENO),
+	                a->out->is_json ? stderr : stdout);
 	ok = is_partial_restore(a) ? restore_mail(&selection, &why) : restore_partitions(a, &why);
 	return ok ? 0 : command_failed(&why);
 }
@@ -163,7 +165,7 @@ const struct cli_command roost_restore = {
 	.summary = "Restore a member, a user or a folder from a backup",
 	.usage = "--from DIR [--lsn N] [--exact] [--force] [--partition NAME] [-C FILE]\n"
 	         "--from DIR (--user NAME | --mailbox NAME) [--as NAME] [--lsn N | --until TIME] [--partition NAME] "
-	         "[-C FILE | --murder DIR]",
+	         "[--json] [-C FILE | --murder DIR]",
 	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
 	               "only if all members of the server are lost.\n\n"
 	               "The second form adds the missing messages of one user or folder to a running cluster. It is "
@@ -194,6 +196,7 @@ const struct cli_command roost_restore = {
 		  .expects = TIME_OPTION_EXPECTS,
 		  .help = "Restore the user or folder as it was at TIME, which is " TIME_OPTION_FORMS "." },
 		OPTION_PARTITION,
+		OPTION_JSON,
 		OPTION_CLUSTER),
 	.choose_config = config_for_restore,
 	.check = check_restore,

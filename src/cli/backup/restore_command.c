@@ -6,8 +6,11 @@
 
 void restore_select_name(struct restoring *r, struct bytes internal)
 {
+	struct names names = r->names;
+
+	names.virt = names.virt || bytes_find(internal, '!') < internal.n;
 	buffer_clear(&r->extern_name);
-	names_to_external(&r->names, internal, &r->extern_name);
+	names_to_external(&names, internal, &r->extern_name);
 }
 
 void restore_begin(struct restoring *r, const char *word)

@@ -1,7 +1,6 @@
 /* restore_folder.c - a new folder inherits its parent's rights, which may be wider than its own were. So it is prepared
  * under a temporary name and renamed when it has the right ones; only then does it get messages. An INBOX, which starts
  * with its owner's rights alone, is created directly. */
-#include <stdio.h>
 #include <string.h>
 
 #include <xxhash.h>
@@ -87,8 +86,7 @@ static bool report_other_rights(struct restoring *r, const struct mailbox *box, 
 	while (acl_next(&rest, &who, &rights))
 		count++;
 	if (ok && (i.others.n > 0 || i.equal != count))
-		(void)printf("%.*s: its rights differ from those in the backup and are left unchanged\n",
-		             BYTES_FMT(box->name));
+		restore_note(r, box->name, "its rights differ from those in the backup and are left unchanged");
 	buffer_fini(&i.others);
 	return ok;
 }
@@ -129,8 +127,9 @@ static bool set_metadata(struct restoring *r, const struct mailbox *box, struct 
 			              : !bytes_equal_str(of.name, "/private/specialuse"))
 				continue;
 			if (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/cyrus-httpd/"))) {
-				(void)printf("%.*s: left out: the DAV property %.*s\n", BYTES_FMT(box->name),
-				             BYTES_FMT(of.name));
+				restore_note(r, box->name,
+				             arena_printf(&r->id.arena, "left out: the DAV property %.*s",
+				                          BYTES_FMT(of.name)));
 				continue;
 			}
 			restore_begin(r, "SETMETADATA");

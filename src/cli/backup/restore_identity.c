@@ -194,6 +194,8 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 		return true;
 	if (history_holder(s->t, id->config, inbox, &holder)) {
 		note_home(s, &holder);
+		id->was_deleted = holder.state == ACCOUNT_EMPTY && strcmp(holder.id, s->account) == 0 &&
+		                  bytes_equal(id->to, inbox);
 		return true;
 	}
 	if (!has_inbox_in_backup(s) || !bytes_equal(id->to, inbox))
@@ -202,6 +204,7 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 		                 a.name);
 	if (is_alive)
 		return true; /* a copy under another name gets an account of its own */
+	id->was_deleted = is_known;
 	if (!is_known)
 		import_account(s, &a);
 	return history_revive(s->t, id->config, &a, inbox, BYTES_NONE, why);
@@ -216,10 +219,12 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 	s->id->from = replace_top(s->id, s->asked, s->asked_inbox, s->inbox);
 	if (s->account == NULL || store_view_partitions_below(s->view, s->id->from) == 0)
 		return fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(s->asked));
+	s->id->account = arena_copy(&s->id->arena, bytes_of(s->account));
+	s->id->was_deleted = false;
 	return choose_destination(s, why);
 }
 
-/* TIME has only whole seconds, and the partition's own mark may lag behind. */
+/* The partition's mark is exact, also for a member that was behind when it was backed up. */
 static uint64_t last_change_in(struct store_view *v, uint64_t time)
 {
 	const struct attribute mark = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_MARK) };
@@ -229,7 +234,7 @@ static uint64_t last_change_in(struct store_view *v, uint64_t time)
 
 	if (store_view_attribute(v, 0, &mark, &words, &why) == STORE_OK)
 		(void)bytes_to_u64(option_words_find(words, "applied"), UINT64_MAX, &applied);
-	return applied > time * US_PER_S ? applied : time * US_PER_S;
+	return applied > 0 ? applied : time * US_PER_S;
 }
 
 bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,

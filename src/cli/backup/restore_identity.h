@@ -12,6 +12,8 @@ struct restore_identity {
 	struct bytes from, to;             /* the tree in the backup, and in the cluster */
 	struct bytes from_owner, to_owner; /* their users; empty for a shared tree */
 	struct bytes home;                 /* the server on which the account expects its INBOX; may be empty */
+	struct bytes account;              /* the id of the backup's account; may be empty */
+	bool was_deleted;                  /* the destination is that account, and it has no INBOX since its deletion */
 
 	const struct config *config;
 	uint64_t time;  /* of the backup's state */

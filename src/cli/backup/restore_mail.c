@@ -1,14 +1,12 @@
 /* restore_mail.c - the backup is read where it is, and what is missing is sent to the cluster by IMAP. */
 #include "restore_mail.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "location.h"
 #include "restore_private.h"
 #include "restore_source.h"
-#include "restore_typed.h"
 
 #define FIND_MS 10000
 
@@ -50,7 +48,7 @@ static bool restore_at_master(struct restoring *r, const struct mailbox *box, co
 {
 	const struct services *at = find_master(r, box->name, why);
 	struct imap_client *master = at == NULL ? NULL : imap_admin_new(r->names.config, at, why);
-	const bool ok = master != NULL && restore_typed(master, buffer_bytes(&r->extern_name), r->v, box, repair, why);
+	const bool ok = master != NULL && restore_typed(r, master, box, repair, why);
 
 	imap_client_free(&master);
 	return ok;
@@ -60,11 +58,18 @@ static bool restore_mail_folder(struct restoring *r, const struct mailbox *box, 
 {
 	bool is_new;
 
-	if (!restore_folder(r, box, &is_new, why) || !restore_messages(r, box, is_new, why))
+	if (!restore_folder(r, box, &is_new, why))
 		return false;
+	/* This cannot wait: once the INBOX exists, the next run no longer sees a deleted user. */
+	if (r->id.was_deleted && bytes_equal(box->name, r->id.to) && !restore_rights_elsewhere(r, why))
+		return false;
+	restore_select_name(r, box->name);
+	if (!restore_messages(r, box, is_new, why))
+		return false;
+	restore_report_mailbox(r, box, is_new, r->added_count);
 	if (is_new)
 		(void)map_put(&r->created, box->name, r);
-	(void)printf("%.*s%s: %zu of %u messages added\n", BYTES_FMT(box->name), is_new ? " was created" : "",
+	printer_text(r->out, "%.*s%s: %zu of %u messages added\n", BYTES_FMT(box->name), is_new ? " was created" : "",
 	             r->added_count, box->exists);
 	return restore_readers(r, box, old_acl, is_new, why);
 }
@@ -147,13 +152,19 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 	bool ok;
 
 	if (!bytes_equal(r->id.from, r->id.to))
-		(void)printf("%.*s in the backup is restored as %.*s\n", BYTES_FMT(r->id.from), BYTES_FMT(r->id.to));
+		printer_text(r->out, "%.*s in the backup is restored as %.*s\n", BYTES_FMT(r->id.from),
+		             BYTES_FMT(r->id.to));
 	ok = restore_tree(r, why) && restore_scripts(r, why) && restore_quotas(r, why) &&
-	     (!names_is_user_root(r->id.from) || !names_is_user_root(r->id.to) || restore_subscriptions(r, why));
+	     (!names_is_user_root(r->id.from) || !names_is_user_root(r->id.to) ||
+	      (restore_subscriptions(r, why) && restore_server_entries(r, why)));
 	if (!r->has_owner_seen && r->seen_added > 0)
-		(void)printf("%llu messages that had been read may now be unread, because a daemon is Cyrus or an "
-		             "earlier version of Roost\n",
-		             (unsigned long long)r->seen_added);
+		restore_note(
+			r, r->id.to,
+			arena_printf(
+				&r->id.arena,
+				"%llu messages that had been read may now be unread, because a daemon is Cyrus or an earlier version of Roost",
+				(unsigned long long)r->seen_added));
+	restore_report_end(r);
 	return ok;
 }
 
@@ -174,7 +185,7 @@ bool restore_mail(const struct restore_selection *a, struct fault *why)
 {
 	struct restore_source backup = { 0 };
 	struct cluster c = { 0 };
-	struct restoring r = { .cluster = &c, .names = names_of(a->config, BYTES_NONE, true) };
+	struct restoring r = { .out = a->out, .cluster = &c, .names = names_of(a->config, BYTES_NONE, true) };
 	bool ok = cluster_read(a->config, &c, why);
 
 	if (ok && (r.at = choose_daemon(&c, &r.is_frontend)) == NULL)

@@ -3,10 +3,12 @@
 #define ROOST_VERBS_RESTORE_MAIL_H
 
 #include "config.h"
+#include "printer.h"
 
 /* The options of `roost restore`. Exactly one of USER and MAILBOX is set. */
 struct restore_selection {
 	const struct config *config;
+	struct printer *out;
 	const char *from, *user, *mailbox;
 	const char *partition; /* NULL: all */
 	const char *as;        /* the user or mailbox to restore into; NULL: the same account */

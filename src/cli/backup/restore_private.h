@@ -4,7 +4,9 @@
 
 #include "cluster.h"
 #include "imap_admin.h"
+#include "imported_type.h"
 #include "names.h"
+#include "printer.h"
 #include "restore_identity.h"
 
 /* A connection in the name of one user. */
@@ -13,7 +15,19 @@ struct restore_session {
 	struct names names;
 };
 
+/* How many of each kind have been restored, and what the operator should know. */
+struct restore_report {
+	size_t mailboxes, scripts, quotas, subscriptions, rights, server_entries;
+	struct restore_note {
+		struct bytes mailbox;
+		const char *text;
+	} * notes;
+	size_t note_count, note_cap;
+};
+
 struct restoring {
+	struct printer *out;
+	struct restore_report report;
 	const struct cluster *cluster;
 	const struct services *at; /* the daemon that is used */
 	bool is_frontend;
@@ -66,9 +80,35 @@ bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_ne
 /* ---- restore_readers.c ---- */
 
 /* Restore what is private to the owner and to each user in OLD_ACL, the backup's: \Seen and annotations of the added
- * messages, and the metadata of a new mailbox. A user for whom that fails is named on standard output. */
+ * messages, and the metadata of a new mailbox. A user for whom that fails gets a note. */
 bool restore_readers(struct restoring *r, const struct mailbox *box, struct bytes old_acl, bool is_new,
                      struct fault *why);
+
+/* ---- restore_typed.c ---- */
+
+/* Create BOX, which is not for mail, at the master TO, with the ACL and annotation names of REPAIR. It gets a new
+ * unique id and UIDVALIDITY, so that no client mistakes it for a later state. If a mailbox of that name exists, it is
+ * not changed. Prints the outcome. */
+bool restore_typed(struct restoring *r, struct imap_client *to, const struct mailbox *box,
+                   const struct type_repair *repair, struct fault *why);
+
+/* ---- restore_report.c ---- */
+
+/* Only for JSON. */
+void restore_report_mailbox(struct restoring *r, const struct mailbox *box, bool is_new, size_t added);
+void restore_report_end(struct restoring *r);
+/* Report something in MAILBOX that is not restored. */
+void restore_note(struct restoring *r, struct bytes mailbox, const char *text);
+
+/* ---- restore_rights.c ---- */
+
+/* Give the user the rights that the backup's other folders had for them. This changes the selected name. */
+bool restore_rights_elsewhere(struct restoring *r, struct fault *why);
+
+/* ---- restore_entries.c ---- */
+
+/* Add the user's missing private metadata of the server. */
+bool restore_server_entries(struct restoring *r, struct fault *why);
 
 /* ---- restore_settings.c: each prints what it restores ---- */
 

@@ -1,7 +1,5 @@
 /* restore_readers.c - IMAP lets nobody set another user's private state, so each user gets a session, which is opened
  * only if the backup has something for that user. */
-#include <stdio.h>
-
 #include "imap_flags.h"
 #include "restore_private.h"
 #include "user_name.h"
@@ -129,8 +127,9 @@ static bool restore_reader(struct reader_restore *x, bool is_new, bool has_own_s
 	if (x->is_selected && x->session != NULL)
 		(void)imap_client_run(x->session->client, BYTES_LIT("UNSELECT"), NULL, NULL, why);
 	if (!ok)
-		(void)printf("%.*s: left out: the private state of %.*s: %s\n", BYTES_FMT(x->box->name),
-		             BYTES_FMT(x->name), failure.what);
+		restore_note(r, x->box->name,
+		             arena_printf(&r->id.arena, "left out: the private state of %.*s: %s", BYTES_FMT(x->name),
+		                          failure.what));
 	return true;
 }
 

@@ -1,5 +1,4 @@
 /* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
-#include <stdio.h>
 #include <string.h>
 
 #include "restore_private.h"
@@ -29,8 +28,9 @@ bool restore_scripts(struct restoring *r, struct fault *why)
 	}
 	if (view_scripts_end(&it) != STORE_OK)
 		ok = fault_set(why, FAULT_OPERATOR, "the backup's scripts cannot be read");
+	r->report.scripts = added;
 	if (all > 0)
-		(void)printf("%.*s: %zu of %zu scripts added\n", BYTES_FMT(r->id.to), added, all);
+		printer_text(r->out, "%.*s: %zu of %zu scripts added\n", BYTES_FMT(r->id.to), added, all);
 	return ok;
 }
 
@@ -60,8 +60,9 @@ static bool restore_quota(struct restoring *r, struct bytes old_name, struct fau
 	buffer_add_u8(&limits, ')');
 	ok = strstr(why->what, "[NONEXISTENT]") != NULL &&
 	     restore_send_for(r->to, &r->names, "SETQUOTA", root, buffer_bytes(&limits), why);
+	r->report.quotas += ok;
 	if (ok)
-		(void)printf("%.*s: quota restored%.*s\n", BYTES_FMT(root), BYTES_FMT(buffer_bytes(&limits)));
+		printer_text(r->out, "%.*s: quota restored%.*s\n", BYTES_FMT(root), BYTES_FMT(buffer_bytes(&limits)));
 	buffer_fini(&limits);
 	return ok || fault_context(why, "the quota of %.*s was not restored", BYTES_FMT(root));
 }
@@ -101,8 +102,9 @@ static bool subscribe_owner(struct restoring *r, struct view_subscriptions *it, 
 		ok = restore_send_for(s->client, &s->names, "SUBSCRIBE", name, BYTES_NONE, why);
 		count += ok;
 	}
+	r->report.subscriptions = count;
 	if (count > 0)
-		(void)printf("%.*s: %zu subscriptions restored\n", BYTES_FMT(r->id.to_owner), count);
+		printer_text(r->out, "%.*s: %zu subscriptions restored\n", BYTES_FMT(r->id.to_owner), count);
 	return ok;
 }
 

@@ -1,8 +1,6 @@
-/* restore_typed.c - the messages are uploaded one by one, and then one command describes the mailbox. */
-#include "restore_typed.h"
-
+/* restore_typed.c - IMAP cannot reach a mailbox that is not for mail, so it is sent by Cyrus's replication protocol.
+ * The messages are uploaded one by one, and then one command describes the mailbox. */
 #include <openssl/sha.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,9 +8,13 @@
 #include "clock.h"
 #include "csync_write.h"
 #include "imap_writer.h"
+#include "restore_private.h"
 #include "view_others.h"
 
 struct typed_restore {
+	struct restore_identity *id;
+	bool has_failed; /* to look up a user */
+	struct fault failure;
 	struct imap_client *to;
 	struct store_view *v;
 	const struct mailbox *box;
@@ -21,13 +23,19 @@ struct typed_restore {
 	struct csync_writer w;
 };
 
-static void put_restored_annotation(struct csync_writer *w, bool is_of_mailbox, struct bytes user, struct bytes name,
+static void put_restored_annotation(struct typed_restore *t, bool is_of_mailbox, struct bytes user, struct bytes name,
                                     struct bytes value)
 {
 	const struct bytes scope = bytes_of(!is_of_mailbox ? "/" : user.n == 0 ? "/shared/" : "/private/");
+	struct csync_writer *w = &t->w;
 
-	if (!bytes_starts(name, scope))
+	if (!bytes_starts(name, scope) || t->has_failed)
 		return;
+	if (user.n > 0) {
+		t->has_failed = !restore_identity_user(t->id, user, &user, &t->failure);
+		if (user.n == 0) /* deleted since */
+			return;
+	}
 	csync_open_map(w, NULL);
 	csync_put_text(w, "ENTRY", bytes_from(name, scope.n - 1));
 	csync_put_text(w, "USERID", user);
@@ -44,7 +52,7 @@ static void put_unless_repaired(void *arg, const struct attribute *of)
 		if (bytes_equal(changes->at[i].user, of->user) && bytes_equal(changes->at[i].name, of->name))
 			return;
 	}
-	put_restored_annotation(&t->w, of->uid == 0, of->user, of->name, of->value);
+	put_restored_annotation(t, of->uid == 0, of->user, of->name, of->value);
 }
 
 /* Of a message, or (UID 0) of the mailbox. */
@@ -56,7 +64,7 @@ static void put_restored_annotations(struct typed_restore *t, uint32_t uid)
 	store_view_each_attribute(t->v, t->box->id, uid, put_unless_repaired, t);
 	for (size_t i = 0; uid == 0 && i < changes->count; i++) {
 		if (changes->at[i].is_set)
-			put_restored_annotation(&t->w, true, changes->at[i].user, changes->at[i].name,
+			put_restored_annotation(t, true, changes->at[i].user, changes->at[i].name,
 			                        changes->at[i].value);
 	}
 	csync_close(&t->w);
@@ -148,7 +156,9 @@ static bool push_restored(struct typed_restore *t, struct fault *why)
 	csync_close(&t->w);
 	if (ok && (it.result != STORE_OK || store_view_has_failed(t->v)))
 		return fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
-	return ok && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
+	if (t->has_failed)
+		*why = t->failure;
+	return ok && !t->has_failed && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
 }
 
 static bool ask_about_name(struct imap_client *to, const char *words, struct bytes name, struct fault *why)
@@ -163,15 +173,19 @@ static bool ask_about_name(struct imap_client *to, const char *words, struct byt
 	return ok;
 }
 
-bool restore_typed(struct imap_client *to, struct bytes external, struct store_view *v, const struct mailbox *box,
+bool restore_typed(struct restoring *r, struct imap_client *to, const struct mailbox *box,
                    const struct type_repair *repair, struct fault *why)
 {
-	struct typed_restore t = { .to = to, .v = v, .box = box, .repair = repair, .w.out = &t.command };
+	struct typed_restore t = {
+		.id = &r->id, .to = to, .v = r->v, .box = box, .repair = repair, .w.out = &t.command
+	};
+	const struct bytes external = buffer_bytes(&r->extern_name);
 	const char *type = mailbox_type_name(mailbox_type_of(repair->acl));
 	bool ok;
 
 	if (ask_about_name(to, "GETACL", external, why)) {
-		(void)printf("%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
+		restore_report_mailbox(r, box, false, 0);
+		printer_text(r->out, "%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
 		             BYTES_FMT(box->name), type);
 		return true;
 	}
@@ -183,7 +197,8 @@ bool restore_typed(struct imap_client *to, struct bytes external, struct store_v
 	if (!ok ||
 	    !(ask_about_name(to, "GETACL", external, why) || ask_about_name(to, "SYNCAPPLY XADOPT", box->name, why)))
 		return false;
-	(void)printf("%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type, box->exists,
-	             box->exists);
+	restore_report_mailbox(r, box, true, box->exists);
+	printer_text(r->out, "%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type,
+	             box->exists, box->exists);
 	return true;
 }

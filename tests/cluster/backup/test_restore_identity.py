@@ -1,5 +1,7 @@
 """Undelete and restore follow the account, and never give one person's mail to the next user of the name."""
+import json
 import os
+import pathlib
 import re
 import time
 
@@ -14,7 +16,8 @@ from tools import roost
 
 @pytest.fixture(scope="module", name="w")
 def world():
-    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva"))
+    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva", "gus", "hal", "ida", "jo@other.org", "jon@other.org"),
+              naming={"virtdomains": "userid", "defaultdomain": "example.org"})
     w.registry = registry.connect(w.m)
     yield w
     w.registry.close()
@@ -67,6 +70,93 @@ def test_undelete_revives_the_account_unless_the_name_is_taken(w):
     assert "as user.dan.Secret, with 2 messages" in w.undelete("user.cal", "--as", "user.dan")
     assert w.registry.account("dan")["id"] == first and list(rights(w.admin, "user/dan/Secret")) == ["dan"]
     assert folders(w, "cal") == ["user/cal/Own"] and count_of(w.at("dan"), "Secret") == "2"
+
+
+def test_deleted_folders_stay_with_their_account_when_a_name_is_reused(w):
+    def deleted(name):
+        return [row["name"] for row in json.loads(w.undelete(name, "--list", "--json"))["mailboxes"]]
+    create(w, "gus")
+    fill(w.admin, "user/gus/Second")
+    must(w.admin, "DELETE user/gus/Second")
+    first = create(w, "hal")
+    fill(w.admin, "user/hal/First")
+    tool(w, "user", "delete", "hal")
+    tool(w, "user", "rename", "gus", "hal")
+    assert w.undelete("user.hal") == "user.hal.Second is back, with 1 messages\n"
+    must(w.admin, "DELETE user/hal/Second")
+    tool(w, "user", "rename", "hal", "gus")
+    assert (deleted("user.gus"), deleted("user.hal")) == (["user.gus.Second"], ["user.hal", "user.hal.First"])
+    tool(w, "user", "rename", "gus", "hal")
+    tool(w, "user", "delete", "hal", "--purge")
+    assert deleted("user.hal") == ["user.hal", "user.hal.First"]
+    w.undelete("user.hal")
+    assert w.registry.account("hal")["id"] == first and folders(w, "hal") == ["user/hal/First"]
+
+
+def test_a_user_of_another_domain_returns_with_login_alias_and_group(w):
+    def has_login_and_alias(name):
+        c = w.m.raw(w.front.imap)
+        c.line()
+        lmtp = w.m.raw(w.front.lmtp)
+        lmtp.reply()
+        for line in "LHLO test", "MAIL FROM:<a@example.net>", "RCPT TO:<sales@other.org>":
+            lmtp.send(line + "\r\n")
+            code = lmtp.reply()[0]
+        return c.cmd(f"LOGIN {name} in-the-cluster")[1].startswith("OK"), int(code) == 250
+
+    def members():
+        return [m["name"] for m in json.loads(tool(w, "group", "show", "staff", "--json"))["members"] if not m["deleted"]]
+    jo = "jo@other.org"
+    first = create(w, jo)
+    fill(w.at(jo), "Work", 2)
+    logins = os.path.join(w.m.dir, "logins")
+    with open(logins, "w") as f:
+        f.write(jo + ":{PLAIN}in-the-cluster\n")
+    for words in ("user", "import-logins", logins), ("alias", "add", "sales@other.org", jo), ("group", "create", "staff"), ("group", "add", "staff", jo):
+        tool(w, *words)
+    backup = back_up(w, "domain")
+    must(w.admin, "DELETE user/jo/Work@other.org")
+    tool(w, "user", "move", jo, "backenda")
+    tool(w, "user", "delete", jo)
+    assert members() == []
+    wait_for(lambda: has_login_and_alias(jo) == (False, False), "the login and the alias fail")
+    assert "other.org!user.jo.Work is back, with 2 messages" in w.undelete("other.org!user.jo")
+    wait_for(lambda: has_login_and_alias(jo) == (True, True), "the login and the alias work")
+    assert members() == [jo]
+    tool(w, "user", "rename", jo, "jon@other.org")
+    tool(w, "user", "delete", "jon@other.org")
+    assert "other.org!user.jon.Work was created: 2 of 2" in tool(w, "restore", "--from", backup, "--user", "jon@other.org")
+    wait_for(lambda: has_login_and_alias("jon@other.org") == (True, True), "the login and the alias work")
+    assert members() == ["jon@other.org"] and w.registry.account("jon@other.org")["id"] == first
+    assert list(rights(w.admin, "user/jon/Work@other.org")) == ["jon@other.org"]
+
+
+def test_only_a_deleted_user_gets_rights_in_other_folders_back(w):
+    def restore():
+        return json.loads(tool(w, "restore", "--from", backup, "--user", "ida", "--json"))
+
+    def has_entry():
+        return any(b"/private/comment" in path.read_bytes() and f"private/{ida}".encode() in path.read_bytes()
+                   for path in pathlib.Path(w.m.members["backendb1"].values["partition-default"], "journal").iterdir())
+    ida = create(w, "ida")
+    for name in "team", "again", "gone":
+        must(w.admin, f"CREATE {name} backendb")
+        must(w.admin, f"SETACL {name} ida lrs")
+        must(w.at("ida"), f'SUBSCRIBE "Shared Folders/{name}"')
+    must(w.admin, "SETACL team -ida w")
+    must(w.at("ida"), 'SETMETADATA "" (/private/comment "mine")')
+    wait_for(has_entry, "the journal has the entry")
+    backup = back_up(w, "rights")
+    for command in "DELETEACL team ida", "DELETE again", "CREATE again backendb", "DELETE gone":
+        must(w.admin, command)
+    assert (restore()["server_entries"], "ida" in rights(w.admin, "team")) == (0, False)
+    tool(w, "user", "delete", "ida", "--purge")
+    restored = restore()
+    assert (restored["rights"], restored["server_entries"], [note["mailbox"] for note in restored["notes"]]) == (1, 1, ["again", "gone"])
+    assert {"ida", "-ida"} <= set(rights(w.admin, "team")) and "ida" not in rights(w.admin, "again")
+    assert "mine" in "".join(must(w.at("ida"), 'GETMETADATA "" /private/comment'))
+    tool(w, "user", "disable", "ida")
+    assert restore()["notes"] == []
 
 
 def test_restore_follows_renames_and_refuses_another_person(w):

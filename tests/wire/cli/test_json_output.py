@@ -143,6 +143,13 @@ def test_what_can_be_undeleted(site):
     assert pick(result(site, "undelete", "user.ann", "--list", config=site.first.config)["messages"], "uid", "bytes") == [(1, len(mail("x")))]
 
 
+def test_restore(site, tmp_path):
+    assert run(site, "backup", tmp_path / "backup", config=site.first.config).returncode == 0
+    restored = result(site, "restore", "--from", tmp_path / "backup", "--user", "ann")
+    assert restored == {"mailboxes": [{"name": "user.ann", "created": False, "added": 0, "messages": 1}], "from": "user.ann", "to": "user.ann",
+                        "scripts": 0, "quotas": 0, "subscriptions": 0, "rights": 0, "server_entries": 0, "notes": []}
+
+
 def test_placement(site):
     assert result(site, "user", "gather", "--all") == {"moves": []}
     server = site.first.values["servername"]

@@ -1,0 +1,94 @@
+/* restore_entries.c - a backup has a user's private metadata of the server in its copy of the registry, or, if it is
+ * older than the accounts, as attributes of the server. */
+#include "account_records.h"
+#include "private_entries.h"
+#include "registry_batch.h"
+#include "restore_private.h"
+#include "view_others.h"
+
+struct entry_search {
+	struct bytes user, key;
+	json_t *entries; /* as in private_entries.h */
+};
+
+static void collect_entries(void *arg, const struct attribute *of)
+{
+	struct entry_search *s = arg;
+	struct bytes lines = of->value;
+	struct registry_line line;
+	json_t *record;
+
+	if (bytes_equal(of->user, s->user) && bytes_starts(of->name, BYTES_LIT("/private/")))
+		private_entries_set(s->entries, of->name, of->value);
+	if (!bytes_starts(of->user, BYTES_LIT(REGISTRY_USER)) || !bytes_equal(of->name, s->key) ||
+	    !registry_batch_next(&lines, &line) || line.value.n == 0)
+		return;
+	record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
+	(void)json_object_update(s->entries, json_object_get(record, "entries"));
+	json_decref(record);
+}
+
+/* "* METADATA "" (name value)" */
+static void note_entry_exists(void *arg, struct bytes line)
+{
+	if (bytes_starts_nocase(line, BYTES_LIT("* METADATA ")))
+		*(bool *)arg = !bytes_equal_str(bytes_from(line, bytes_rfind(line, ' ')), " NIL)");
+}
+
+static bool has_server_entry(struct imap_client *client, const char *name, bool *exists_r, struct fault *why)
+{
+	struct buffer command = { 0 };
+	bool ok;
+
+	*exists_r = false;
+	buffer_add_str(&command, "GETMETADATA \"\" ");
+	restore_add_literal(&command, bytes_of(name));
+	ok = imap_client_run(client, buffer_bytes(&command), note_entry_exists, exists_r, why);
+	buffer_fini(&command);
+	return ok;
+}
+
+/* In one command, because the rate of changes is limited. */
+static bool add_missing_entries(struct restoring *r, json_t *entries, struct fault *why)
+{
+	struct restore_session *s = restore_session(r, r->id.to_owner, why);
+	struct buffer command = { 0 }, value = { 0 };
+	bool ok = s != NULL, exists;
+	size_t count = 0;
+
+	for (void *at = json_object_iter(entries); ok && at != NULL; at = json_object_iter_next(entries, at)) {
+		const char *name = json_object_iter_key(at);
+
+		buffer_clear(&value);
+		ok = has_server_entry(s->client, name, &exists, why);
+		if (!ok || exists || !private_entries_value(entries, bytes_of(name), &value))
+			continue;
+		buffer_add_str(&command, count++ == 0 ? "SETMETADATA \"\" (" : " ");
+		restore_add_literal(&command, bytes_of(name));
+		buffer_add_u8(&command, ' ');
+		restore_add_literal(&command, buffer_bytes(&value));
+	}
+	buffer_add_u8(&command, ')');
+	ok = ok && (count == 0 || imap_client_run(s->client, buffer_bytes(&command), NULL, NULL, why));
+	r->report.server_entries = ok ? count : 0;
+	buffer_fini(&command);
+	buffer_fini(&value);
+	return ok;
+}
+
+bool restore_server_entries(struct restoring *r, struct fault *why)
+{
+	struct entry_search s = {
+		r->id.from_owner,
+		bytes_of(arena_printf(&r->id.arena, PRIVATE_RECORDS "%.*s", BYTES_FMT(r->id.account))), json_object()
+	};
+	bool ok;
+
+	store_view_each_attribute(r->v, 0, 0, collect_entries, &s);
+	ok = json_object_size(s.entries) == 0 || add_missing_entries(r, s.entries, why);
+	json_decref(s.entries);
+	if (r->report.server_entries > 0)
+		printer_text(r->out, "%.*s: %zu private entries of the server restored\n", BYTES_FMT(r->id.to_owner),
+		             r->report.server_entries);
+	return ok || fault_context(why, "the mail is restored, but the private metadata of the server is not");
+}

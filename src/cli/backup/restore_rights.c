@@ -1,0 +1,93 @@
+/* restore_rights.c - the deletion of a user removes the name from every ACL. A right returns only in the very folder
+ * that had it, and not in another one that has its name now. */
+#include "imap_writer.h"
+#include "restore_private.h"
+
+/* "* STATUS name (UIDVALIDITY 1)" */
+static void read_uidvalidity(void *arg, struct bytes line)
+{
+	const struct bytes number = bytes_from(line, bytes_rfind(line, ' ') + 1);
+
+	if (bytes_starts_nocase(line, BYTES_LIT("* STATUS ")))
+		(void)bytes_to_u64(bytes_sub(number, 0, bytes_find(number, ')')), UINT32_MAX, arg);
+}
+
+static acl_rights_t former_rights(struct restoring *r, struct bytes acl, const char *sign)
+{
+	struct buffer who = { 0 };
+	acl_rights_t rights;
+
+	buffer_addf(&who, "%s%.*s", sign, BYTES_FMT(r->id.from_owner));
+	rights = acl_get_for(acl, r->id.config, buffer_bytes(&who));
+	buffer_fini(&who);
+	return rights;
+}
+
+static bool add_rights(struct restoring *r, const char *sign, acl_rights_t rights, struct fault *why)
+{
+	if (rights == 0)
+		return true;
+	restore_begin(r, "SETACL");
+	buffer_add_u8(&r->command, ' ');
+	imap_write_string(&r->command, bytes_of(arena_printf(&r->id.arena, "%s%.*s", sign, BYTES_FMT(r->id.to_owner))),
+	                  true);
+	buffer_add_str(&r->command, " +");
+	acl_rights_write(&r->command, rights, false);
+	return restore_send(r, NULL, NULL, why);
+}
+
+/* NAME is the present name of the backup's BOX. */
+static bool give_rights_back(struct restoring *r, const struct mailbox *box, struct bytes name, struct fault *why)
+{
+	uint64_t uidvalidity = 0;
+
+	restore_select_name(r, name);
+	restore_begin(r, "STATUS");
+	buffer_add_str(&r->command, " (UIDVALIDITY)");
+	if (!restore_send(r, read_uidvalidity, &uidvalidity, why))
+		return false;
+	if (uidvalidity != box->uidvalidity)
+		return fault_set(why, FAULT_CLIENT, "the folder was created or restored after the backup");
+	return add_rights(r, "-", former_rights(r, box->acl, "-"), why) &&
+	       add_rights(r, "", former_rights(r, box->acl, ""), why);
+}
+
+static bool restore_rights_in(struct restoring *r, mailbox_id_t id, struct fault *why)
+{
+	struct mailbox box;
+	struct fault failure;
+	struct bytes name;
+
+	if (store_view_mailbox_by_id(r->v, id, &box, why) != STORE_OK)
+		return false;
+	if ((former_rights(r, box.acl, "") | former_rights(r, box.acl, "-")) == 0)
+		return true;
+	if (!restore_identity_mailbox(&r->id, box.name, &name, why))
+		return false;
+	if (name.n == 0)
+		return true;
+	if (give_rights_back(r, &box, name, &failure)) {
+		r->report.rights++;
+		printer_text(r->out, "%.*s: rights of %.*s restored\n", BYTES_FMT(name), BYTES_FMT(r->id.to_owner));
+	} else {
+		restore_note(r, name,
+		             arena_printf(&r->id.arena, "left out: the rights of %.*s: %s", BYTES_FMT(r->id.to_owner),
+		                          failure.what));
+	}
+	return true;
+}
+
+bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	bool ok = true;
+
+	for (store_view_names(r->v, BYTES_NONE, &it); ok && view_names_next(&it, &name, &id);) {
+		if (!names_is_in_tree(name, r->id.from) && !names_is_deleted(name, NULL, NULL))
+			ok = restore_rights_in(r, id, why);
+	}
+	view_names_end(&it);
+	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
+}

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "account.h"
 #include "alloc.h"
 #include "group.h"
 #include "groups_cache.h"
@@ -24,9 +25,26 @@ struct membership {
 	bool is_member;
 };
 
+/* Groups belong to the account that has the name USER now, and not to an earlier one. */
+static enum cache_state get_cached_groups(struct groups *g, struct bytes user, groups_cache_fn *use, void *arg)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+
+	if (account_by_name(t, g->config, user, &a)) {
+		const bool is_in_ldap = bytes_equal_str(bytes_of(registry_text(a.record, "source")), "ldap");
+
+		groups_cache_set_owner(g->cache, user, a.id, is_in_ldap ? registry_text(a.record, "source_key") : "");
+	} else if (!registry_has_failed(t, NULL)) {
+		groups_cache_set_owner(g->cache, user, "", "");
+	}
+	registry_end(&t);
+	return groups_cache_get(g->cache, user, use, arg, NULL);
+}
+
 bool groups_are_known(struct groups *g, struct bytes user)
 {
-	return g == NULL || g->cache == NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) != CACHE_PENDING;
+	return g == NULL || g->cache == NULL || get_cached_groups(g, user, NULL, NULL) != CACHE_PENDING;
 }
 
 /* Unlike groups_are_known(), this stays false while the source does not answer. */
@@ -34,8 +52,7 @@ static bool are_cached(void *arg, struct bytes user)
 {
 	struct groups *g = arg;
 
-	return (g->cache == NULL || groups_cache_get(g->cache, user, NULL, NULL, NULL) == CACHE_KNOWN) &&
-	       registry_is_complete();
+	return (g->cache == NULL || get_cached_groups(g, user, NULL, NULL) == CACHE_KNOWN) && registry_is_complete();
 }
 
 static void find_membership(void *arg, struct bytes names)
@@ -61,7 +78,7 @@ static bool is_member_or(struct groups *g, struct bytes group, struct bytes user
 	struct membership m = { g->config, group, if_unknown };
 
 	if (g->cache != NULL)
-		(void)groups_cache_get(g->cache, user, find_membership, &m, NULL);
+		(void)get_cached_groups(g, user, find_membership, &m);
 	else
 		m.is_member = g->file != NULL && groups_file_has(g->file, group, user);
 	return m.is_member || group_has_member(g->config, group, user, if_unknown);

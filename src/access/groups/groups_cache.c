@@ -29,6 +29,7 @@
 struct cache_entry {
 	struct list in_queue, by_use, in_failed;
 	char *user;
+	struct buffer id, key; /* see groups_cache_set_owner() */
 	struct buffer answer;
 	bool is_known;
 	uint64_t answered_ms, expires_ms, used_ms, retry_ms;
@@ -48,6 +49,7 @@ struct groups_cache {
 	struct list urgent, background, failed;
 	struct list by_use, unfound; /* each entry is in one of them, least recently used first */
 	struct cache_entry *current; /* the thread is looking it up */
+	bool is_current_outdated;    /* its owner has changed meanwhile */
 	uint64_t scan_ms;
 	bool has_answered;
 	unsigned failed_users; /* since the last answer */
@@ -81,6 +83,8 @@ static void drop_entry(struct groups_cache *c, struct cache_entry *e)
 	list_remove(&e->in_queue);
 	list_remove(&e->by_use);
 	(void)map_take(&c->entries, bytes_of(e->user));
+	buffer_fini(&e->id);
+	buffer_fini(&e->key);
 	buffer_fini(&e->answer);
 	free(e->user);
 	free(e);
@@ -129,6 +133,34 @@ static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, 
 	e->used_ms = now;
 	file_by_use(c, e);
 	return e;
+}
+
+static void change_owner(struct groups_cache *c, struct cache_entry *e, struct bytes id, struct bytes key)
+{
+	/* A user who gets an account, or whose account is bound, keeps the groups. */
+	const bool is_same_user = e->key.n == 0 && (e->id.n == 0 ? key.n == 0 : bytes_equal(buffer_bytes(&e->id), id));
+
+	buffer_clear(&e->id);
+	buffer_add(&e->id, id);
+	buffer_clear(&e->key);
+	buffer_add(&e->key, key);
+	if (is_same_user && key.n == 0)
+		return;
+	clear_failures(c, e);
+	e->is_known = e->is_known && is_same_user;
+	e->expires_ms = 0;
+	c->is_current_outdated = c->is_current_outdated || e == c->current;
+}
+
+void groups_cache_set_owner(struct groups_cache *c, struct bytes user, const char *id, const char *key)
+{
+	struct cache_entry *e;
+
+	(void)pthread_mutex_lock(&c->lock);
+	e = use_entry(c, user, clock_mono_ms());
+	if (!bytes_equal_str(buffer_bytes(&e->id), id) || !bytes_equal_str(buffer_bytes(&e->key), key))
+		change_owner(c, e, bytes_of(id), bytes_of(key));
+	(void)pthread_mutex_unlock(&c->lock);
 }
 
 enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, groups_cache_fn *use, void *arg,
@@ -265,7 +297,7 @@ static bool sit_out_outage(struct groups_cache *c, void *own, const struct fault
 
 static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 {
-	struct buffer answer = { 0 };
+	struct buffer key = { 0 }, answer = { 0 };
 	struct fault why;
 	bool ok, was_down;
 
@@ -273,17 +305,22 @@ static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 	if (c->source->is_for_logins && e->failures == 0 && clock_mono_ms() - e->used_ms > ABANDONED_MS)
 		return;
 	c->current = e;
+	c->is_current_outdated = false;
+	buffer_add(&key, buffer_bytes(&e->key));
 	(void)pthread_mutex_unlock(&c->lock);
-	ok = c->source->find(own, bytes_of(e->user), &answer, &why);
+	ok = key.n > 0 && c->source->find_bound != NULL
+	             ? c->source->find_bound(own, bytes_of(e->user), buffer_bytes(&key), &answer, &why)
+	             : c->source->find(own, bytes_of(e->user), &answer, &why);
 	(void)pthread_mutex_lock(&c->lock);
 	was_down = !ok && why.kind == FAULT_TRANSIENT && c->source->is_up != NULL && sit_out_outage(c, own, &why);
 	c->current = NULL;
-	if (was_down)
+	if (was_down || c->is_current_outdated)
 		enqueue(c, e, !e->is_known || c->source->is_for_logins);
 	else if (ok)
 		note_answer(c, e, buffer_bytes(&answer));
 	else if (!c->is_stopping)
 		note_failure(c, e, buffer_bytes(&answer), &why);
+	buffer_fini(&key);
 	buffer_fini(&answer);
 }
 

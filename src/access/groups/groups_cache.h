@@ -23,6 +23,9 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
                                        struct fault *why);
 /* Sets *C to NULL; NULL is allowed. Does not wait for a source that hangs. */
 void groups_cache_close(struct groups_cache **c);
+/* The name USER now belongs to the account ID, which is bound to the LDAP entry with KEY. Both may be empty. An answer
+ * for another account or entry is forgotten. */
+void groups_cache_set_owner(struct groups_cache *c, struct bytes user, const char *id, const char *key);
 /* With CACHE_KNOWN, USE has been called; with CACHE_FAILED, WHY is set. Both may be NULL. */
 enum cache_state groups_cache_get(struct groups_cache *c, struct bytes user, groups_cache_fn *use, void *arg,
                                   struct fault *why);

@@ -140,14 +140,39 @@ static bool add_groups_by_filter(struct user_lookup *u, struct bytes user, struc
 	return !u->found.is_partial || mark_partial(u, "ldap_member_base", names);
 }
 
+static bool has_member_filter(const struct config *c)
+{
+	return strcmp(config_string(c, "ldap_member_method"), "filter") == 0;
+}
+
+/* The attribute of a user's entry that names the groups. */
+static const char *groups_attribute(const struct config *c)
+{
+	const char *attribute = has_member_filter(c) ? LDAP_NO_ATTRS : config_string(c, "ldap_member_attribute");
+
+	return attribute == NULL ? "memberOf" : attribute;
+}
+
+/* U has searched for USER's entry. */
+static bool add_groups_of_entry(struct user_lookup *u, struct bytes user, struct buffer *names)
+{
+	if (u->found.dn == NULL)
+		return !u->found.is_partial || mark_partial(u, "ldap_base", names);
+	if (has_member_filter(u->config))
+		return add_groups_by_filter(u, user, names);
+	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
+		const size_t n = bytes_find(rest, '\t');
+
+		add_first_value(names, bytes_sub(rest, 0, n));
+		rest = bytes_from(rest, n + 1);
+	}
+	return true;
+}
+
 static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *names)
 {
-	const bool by_filter = strcmp(config_string(u->config, "ldap_member_method"), "filter") == 0;
-	const char *attribute = by_filter ? LDAP_NO_ATTRS : config_string(u->config, "ldap_member_attribute");
-	const char *filter = config_string(u->config, "ldap_filter");
+	const char *attribute = groups_attribute(u->config), *filter = config_string(u->config, "ldap_filter");
 
-	if (attribute == NULL)
-		attribute = "memberOf";
 	/* ldap_filter is written for login names, and need not match the canonical one. */
 	if (config_string(u->config, "ldap_user_attribute") != NULL &&
 	    !find_entry(u, canonical_filter(u), user, attribute))
@@ -159,17 +184,7 @@ static bool add_groups(struct user_lookup *u, struct bytes user, struct buffer *
 		          LOG_STR("filter", ldap_pattern_filter(&u->arena, filter, user, NULL)));
 		return fault_set(u->why, FAULT_OPERATOR, "ldap_filter finds more than one entry for a user");
 	}
-	if (u->found.dn == NULL)
-		return !u->found.is_partial || mark_partial(u, "ldap_base", names);
-	if (by_filter)
-		return add_groups_by_filter(u, user, names);
-	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
-		const size_t n = bytes_find(rest, '\t');
-
-		add_first_value(names, bytes_sub(rest, 0, n));
-		rest = bytes_from(rest, n + 1);
-	}
-	return true;
+	return add_groups_of_entry(u, user, names);
 }
 
 bool groups_ldap_find_groups(void *client, struct bytes user, struct buffer *names, struct fault *why)
@@ -177,6 +192,81 @@ bool groups_ldap_find_groups(void *client, struct bytes user, struct buffer *nam
 	struct user_lookup u = begin_lookup(client, why);
 	const bool ok = add_groups(&u, user, names);
 
+	end_lookup(&u);
+	return ok;
+}
+
+/* ---- groups of an account that is bound to an entry ---- */
+
+enum { BOUND_KEY, BOUND_NAME };
+
+/* Empty unless the entry that U has found has exactly one value of attribute number I. */
+static struct bytes only_value(const struct user_lookup *u, size_t i)
+{
+	struct berval **values = u->found.attributes[i];
+
+	return ldap_count_values_len(values) == 1 ? bytes_make(values[0]->bv_val, values[0]->bv_len) : BYTES_NONE;
+}
+
+/* The registry has a binary key in hexadecimal digits. Returns KEY itself if it has other characters. */
+static struct bytes binary_key(struct arena *a, struct bytes key)
+{
+	uint8_t *binary = arena_alloc(a, key.n);
+
+	return key.n % 2 == 0 && bytes_read_hex(key, binary, key.n / 2) ? bytes_make(binary, key.n / 2) : key;
+}
+
+static const char *escape_all(struct arena *a, struct bytes value)
+{
+	struct buffer escaped = { 0 };
+	const char *text;
+
+	for (size_t i = 0; i < value.n; i++)
+		buffer_addf(&escaped, "\\%02x", value.p[i]);
+	text = arena_str(a, buffer_bytes(&escaped));
+	buffer_fini(&escaped);
+	return text;
+}
+
+/* The name is tried first, because servers often have no index of the key. */
+static bool find_bound_entry(struct user_lookup *u, struct bytes user, struct bytes key)
+{
+	const char *attribute = groups_attribute(u->config), *key_name = u->attributes[BOUND_KEY];
+	const struct bytes binary = binary_key(&u->arena, key);
+
+	if (!find_entry(u, config_string(u->config, "ldap_filter"), user, attribute))
+		return false;
+	if (u->found.dn != NULL && only_value(u, BOUND_KEY).n == 0)
+		return fault_set(u->why, FAULT_OPERATOR,
+		                 "%s has no readable %s: set ldap_key_attribute as on the frontends", u->found.dn,
+		                 key_name);
+	if (!u->found.has_several &&
+	    (bytes_equal(only_value(u, BOUND_KEY), key) || bytes_equal(only_value(u, BOUND_KEY), binary)))
+		return true;
+	return find_entry(u,
+	                  arena_printf(&u->arena, "(|(%s=%s)(%s=%s))", key_name, escape_all(&u->arena, key), key_name,
+	                               escape_all(&u->arena, binary)),
+	                  user, attribute) &&
+	       (!u->found.has_several ||
+	        fault_set(u->why, FAULT_OPERATOR, "several entries have the same %s", key_name));
+}
+
+/* The entry may have been renamed, and another one may have the account's name. */
+static bool find_bound_groups(void *client, struct bytes user, struct bytes key, struct buffer *names,
+                              struct fault *why)
+{
+	struct user_lookup u = begin_lookup(client, why);
+	const char *const attributes[LDAP_MAX_ATTRIBUTES] = {
+		[BOUND_KEY] = config_string(u.config, "ldap_key_attribute"),
+		[BOUND_NAME] = config_string(u.config, "ldap_name_attribute"),
+	};
+	bool ok;
+
+	u.attributes = attributes;
+	ok = find_bound_entry(&u, user, key);
+	if (only_value(&u, BOUND_NAME).n > 0 && !user_name_same(u.config, only_value(&u, BOUND_NAME), user))
+		user = arena_copy(&u.arena, only_value(&u, BOUND_NAME));
+	ok = ok && add_groups_of_entry(&u, user, names);
 	end_lookup(&u);
 	return ok;
 }
@@ -364,9 +454,10 @@ bool groups_ldap_check_keys(const struct config *c, struct fault *why)
 		{ "ldap_member_filter", check_filter, true },
 		{ "ldap_member_attribute", check_attribute, false },
 		{ "ldap_user_attribute", check_attribute, false },
+		{ "ldap_name_attribute", check_attribute, false },
+		{ "ldap_key_attribute", check_attribute, false },
 	};
 	struct arena a = { 0 };
-	const bool by_filter = strcmp(config_string(c, "ldap_member_method"), "filter") == 0;
 	struct fault cause;
 	bool ok = ldap_client_check(c, why);
 
@@ -374,7 +465,7 @@ bool groups_ldap_check_keys(const struct config *c, struct fault *why)
 		const char *value = config_string(c, rows[i].key);
 
 		/* The keys that may contain %D are used by one method only. */
-		if (value != NULL && (by_filter || !rows[i].has_dn) &&
+		if (value != NULL && (has_member_filter(c) || !rows[i].has_dn) &&
 		    !rows[i].check(&a, value, rows[i].has_dn, &cause))
 			ok = config_fault(c, rows[i].key, why, "%s", cause.what);
 	}
@@ -407,6 +498,7 @@ const struct groups_source groups_ldap = {
 	.name = "LDAP",
 	.open = open_client,
 	.find = groups_ldap_find_groups,
+	.find_bound = find_bound_groups,
 	.close = close_client,
 	.is_up = client_is_up,
 	.check = groups_ldap_check_keys,

@@ -13,6 +13,8 @@ struct groups_source {
 	 * WHY: there is no answer; FAULT_OPERATOR if that will last until something is changed. If some
 	 * groups were found nevertheless, NAMES has them and ends in GROUPS_PARTIAL; otherwise it stays empty. */
 	bool (*find)(void *own, struct bytes user, struct buffer *names, struct fault *why);
+	/* The same for an account that is bound to the LDAP entry with KEY (source_account.h). May be NULL. */
+	bool (*find_bound)(void *own, struct bytes user, struct bytes key, struct buffer *names, struct fault *why);
 	void (*close)(void *own);
 	bool (*is_up)(void *own);          /* NULL: every failure is one user's */
 	config_check_fn *check;            /* may be NULL */

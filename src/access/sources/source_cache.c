@@ -20,6 +20,7 @@
 #define MAX_QUEUED 1000 /* in each queue */
 #define MAX_NOT_FOUND_MS 5000
 #define SOURCE_PROBE_MS 1000
+#define SOURCE_STOP_MS 2000 /* how long a stop waits for the requests in progress */
 
 struct source_lookup {
 	struct list in_list; /* in a queue, or among the finished lookups */
@@ -49,6 +50,7 @@ struct source_cache {
 	struct map lookups;   /* by key */
 	struct list finished; /* the oldest first */
 	struct lookup_queue plain, passwords;
+	size_t asking, ended; /* threads that wait for the source, and threads that have ended */
 	bool is_down, is_probing, is_stopping;
 	struct fault outage;
 };
@@ -181,10 +183,12 @@ static void run_lookup(struct source_cache *c, void *connection, struct lookup_q
 	bool ok;
 
 	q->running++;
+	c->asking++;
 	(void)pthread_mutex_unlock(&c->lock);
 	ok = source_fetch(c->config, connection, &query, &l->entry, &l->why);
 	report_lookup(c, l, ok);
 	(void)pthread_mutex_lock(&c->lock);
+	c->asking--;
 	q->running--;
 	if (!ok && l->why.kind == FAULT_TRANSIENT)
 		set_outage(c, &l->why);
@@ -199,9 +203,11 @@ static void probe_until_up(struct source_cache *c, void *connection)
 		struct fault why;
 		bool is_up;
 
+		c->asking++;
 		(void)pthread_mutex_unlock(&c->lock);
 		is_up = c->driver->is_up(connection, &why);
 		(void)pthread_mutex_lock(&c->lock);
+		c->asking--;
 		set_outage(c, is_up ? NULL : &why);
 		if (!is_up && !c->is_stopping)
 			(void)pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &next);
@@ -235,6 +241,10 @@ static void *serve_lookups(void *arg)
 	}
 	(void)pthread_mutex_unlock(&c->lock);
 	c->driver->close(connection);
+	(void)pthread_mutex_lock(&c->lock);
+	c->ended++;
+	(void)pthread_cond_broadcast(&c->changed);
+	(void)pthread_mutex_unlock(&c->lock);
 	return NULL;
 }
 
@@ -345,21 +355,38 @@ struct source_cache *source_cache_open(const struct config *config, struct fault
 	return c;
 }
 
+/* False: a thread still waits for the source. */
+static bool stop_lookup_threads(struct source_cache *c)
+{
+	const struct timespec until = clock_deadline(SOURCE_STOP_MS);
+	bool have_ended;
+
+	(void)pthread_mutex_lock(&c->lock);
+	c->is_stopping = true;
+	fail_queued(c, &c->plain);
+	fail_queued(c, &c->passwords);
+	(void)pthread_cond_broadcast(&c->changed);
+	while (c->ended < c->thread_count &&
+	       pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == 0)
+		;
+	while (c->ended + c->asking < c->thread_count)
+		(void)pthread_cond_wait(&c->changed, &c->lock);
+	have_ended = c->asking == 0;
+	(void)pthread_mutex_unlock(&c->lock);
+	for (size_t i = 0; i < c->thread_count; i++)
+		(void)(have_ended ? pthread_join(c->threads[i], NULL) : pthread_detach(c->threads[i]));
+	return have_ended;
+}
+
 void source_cache_close(struct source_cache **cp)
 {
 	struct source_cache *c = *cp;
 
 	if (c == NULL)
 		return;
+	if (!stop_lookup_threads(c))
+		return;
 	*cp = NULL;
-	(void)pthread_mutex_lock(&c->lock);
-	c->is_stopping = true;
-	fail_queued(c, &c->plain);
-	fail_queued(c, &c->passwords);
-	(void)pthread_cond_broadcast(&c->changed);
-	(void)pthread_mutex_unlock(&c->lock);
-	for (size_t i = 0; i < c->thread_count; i++)
-		(void)pthread_join(c->threads[i], NULL);
 	LIST_EACH(m, &c->finished)
 	{
 		evict(c, LIST_OBJECT(m, struct source_lookup, in_list));

@@ -14,7 +14,8 @@ enum lookup_state { LOOKUP_PENDING, LOOKUP_DONE, LOOKUP_FAILED };
 
 /* CONFIG has a source that has passed its check. NULL with WHY. */
 struct source_cache *source_cache_open(const struct config *config, struct fault *why);
-/* Waits for the requests in progress. All lookups must have been released. Sets *C to NULL; NULL is allowed. */
+/* For the end of the process; all lookups must have been released. Sets *C to NULL, unless a request hangs: its thread
+ * and the cache are left behind then. NULL is allowed. */
 void source_cache_close(struct source_cache **c);
 
 /* Append the text that identifies QUERY. It does not reveal the password. */

@@ -152,8 +152,10 @@ static enum source_result update_account(struct asking *k, bool needs_inbox)
 	if (failure == NULL || (!needs_inbox && failure->kind == FAULT_TRANSIENT))
 		return SOURCE_FOUND;
 	(void)end_with(k, SOURCE_UNAVAILABLE, failure->what);
-	if (failure->kind == FAULT_CLIENT)
+	if (failure->kind == FAULT_CLIENT) {
+		k->why->kind = FAULT_OPERATOR;
 		set_conflict(bytes_of(k->user), k->why);
+	}
 	return SOURCE_UNAVAILABLE;
 }
 
@@ -324,8 +326,10 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 		                         buffer_bytes(&canonical), password == NULL ? BYTES_NONE : *password };
 	k.t = registry_read();
 	result = question == SOURCE_DOMAIN ? look_up_entry(&k) : answer_for_name(&k, password != NULL);
-	if (registry_has_failed(k.t, why))
+	if (registry_has_failed(k.t, why)) {
+		why->kind = FAULT_TRANSIENT;
 		result = SOURCE_UNAVAILABLE;
+	}
 	registry_end(&k.t);
 	buffer_fini(&canonical);
 	if (result == SOURCE_FOUND)

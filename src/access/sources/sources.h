@@ -24,7 +24,7 @@ enum source_result {
 	SOURCE_FOUND,
 	SOURCE_NOT_FOUND,   /* continue as without a source; users of the file and of the cluster always get this */
 	SOURCE_REFUSED,     /* WHY is set. An account of this name must not be used: its entry is gone, for example */
-	SOURCE_UNAVAILABLE, /* WHY is set. Fail temporarily */
+	SOURCE_UNAVAILABLE, /* fail temporarily. WHY is a FAULT_OPERATOR if another account or alias has the name */
 	SOURCE_WAITS,       /* WAKE will be called; then ask again */
 };
 

@@ -23,7 +23,10 @@ static enum fe_address_result unknown_if_certain(struct fe_lookup *l, struct reg
 static enum fe_address_result result_of_source(struct fe_lookup *l, enum source_result result)
 {
 	if (result == SOURCE_UNAVAILABLE)
-		return fe_address_defer(l, "the user database cannot be reached, try again later");
+		return fe_address_defer(
+			l, l->why.kind == FAULT_OPERATOR
+				   ? "the recipient's name is in conflict with another account, try again later"
+				   : "the recipient cannot be looked up now, try again later");
 	return result == SOURCE_WAITS   ? FE_ADDRESS_WAITS
 	       : result == SOURCE_FOUND ? FE_ADDRESS_FOUND
 	                                : FE_ADDRESS_UNKNOWN;

@@ -26,9 +26,16 @@ static bool is_bound_to(const struct account *a, const char *source, const char 
 	       strcmp(registry_text(a->record, "source_key"), key) == 0;
 }
 
+const char *source_account_entry_name(const struct account *a)
+{
+	const char *name = registry_text(a->record, "source_name");
+
+	return bytes_equal_nocase_str(bytes_of(a->name), name) ? "" : name;
+}
+
 static void describe_conflict(const struct account *a, struct fault *why)
 {
-	const char *renamed = registry_text(a->record, "source_name");
+	const char *renamed = source_account_entry_name(a);
 
 	if (renamed[0] != '\0')
 		(void)fault_set(why, FAULT_OPERATOR,

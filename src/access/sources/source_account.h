@@ -22,6 +22,8 @@ enum source_binding {
 enum source_binding source_account_find(struct registry_txn *t, const struct config *config, const char *source,
                                         const struct source_entry *entry, struct account *account_r, struct fault *why);
 bool source_account_is_bound(const struct account *a);
+/* The name that A's entry had when it was last used. Empty if that is A's own name. */
+const char *source_account_entry_name(const struct account *a);
 /* Whether A has ENTRY's name, display name and quota on record. */
 bool source_account_is_current(const struct account *a, const struct source_entry *entry);
 

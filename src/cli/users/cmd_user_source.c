@@ -169,12 +169,18 @@ static bool unbind_batch(void *arg, struct registry_txn *t, struct fault *why)
 	struct rebinding *r = arg;
 	struct account a;
 
-	(void)why;
 	r->listed = 0;
 	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, bytes_of(r->after), collect_bound, r);
 	for (size_t i = 0; i < r->listed; i++) {
-		if (account_by_id(t, bytes_of(r->ids[i]), &a))
-			source_account_unbind(t, &a);
+		if (!account_by_id(t, bytes_of(r->ids[i]), &a))
+			continue;
+		/* Its user would get an empty account, and the next person with its name would get the mail. */
+		if (source_account_entry_name(&a)[0] != '\0')
+			return fault_set(
+				why, FAULT_CLIENT,
+				"the entry of %s has another name: run `roost user rename %s %s`, and repeat this command",
+				a.name, a.name, source_account_entry_name(&a));
+		source_account_unbind(t, &a);
 	}
 	return true;
 }

@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -16,7 +17,7 @@ from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, Daemon, send_signal, wait_for
 from slapd import Slapd, entry, person
-from tools import roost, run_on
+from tools import roost, run_on, tool
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 
@@ -33,8 +34,11 @@ class Site(SourceSite):
     def __init__(self, slapd):
         self.slapd = slapd
         keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
-        super().__init__({**keys, "ldap_uri": self.slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD,
-                          "ldap_base": "dc=example", "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"})
+        server = {"ldap_uri": self.slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_base": "dc=example",
+                  "ldap_timeout": 60}
+        super().__init__({**keys, **server, "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"},
+                         backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
+                                       "ldap_member_filter": "(description=%u)"})
 
     def change(self, ldif):
         subprocess.run(["ldapmodify", "-xa", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
@@ -45,6 +49,10 @@ class Site(SourceSite):
 
     def delete(self, uid):
         self.change(f"dn: uid={uid},dc=example\nchangetype: delete\n")
+
+    def rename(self, uid, new):
+        self.change(f"dn: uid={uid},dc=example\nchangetype: modrdn\nnewrdn: uid={new}\ndeleteoldrdn: 1\n")
+        self.replace(new, "mail", f"{new}@example.org")
 
     def add(self, uid, **attributes):
         """A user with one message."""
@@ -180,7 +188,8 @@ def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
     site.add(name)
     site.delete(name)
     site.change(user(name))
-    assert site.login(name) == REFUSED and site.rcpt(f"{name}@example.org") // 100 == 4
+    code, text = site.rcpt_reply(f"{name}@example.org")
+    assert site.login(name) == REFUSED and code == 451 and "conflict" in str(text)
     wait_for(lambda: f"`roost user rebind {name}`" in site.problem(), "the status names the command")
     assert json.loads(site.lookup(name, "--json"))["binding"] == "conflict"
     site.user(*cure)
@@ -191,17 +200,38 @@ def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
 
 def test_a_renamed_entry_keeps_its_account(site):
     site.add("miller")
-    site.change("dn: uid=miller,dc=example\nchangetype: modrdn\nnewrdn: uid=baker\ndeleteoldrdn: 1\n")
-    site.replace("baker", "mail", "baker@example.org")
+    site.rename("miller", "baker")
     assert site.deliver("baker@example.org") == 250 and site.messages("baker") == 2
     assert site.login("miller") == REFUSED and site.account("baker") is None
     wait_for(lambda: re.search(r"source\.entry\.renamed .*user=miller entry=baker", site.front.text()), "the log has it")
     site.change(user("miller"))
     assert site.login("miller") == REFUSED
     wait_for(lambda: "`roost user rename miller baker`" in site.problem(), "the status names the command")
+    status, text = tool(site.m, "rebind", "--all")
+    assert status == 1 and "`roost user rename miller baker`" in text
     site.user("rename", "miller", "baker")
     wait_for(lambda: site.login("miller") == "OK", "the name is free")
     assert (site.messages("miller"), site.messages("baker")) == (0, 2)
+
+
+def test_groups_follow_the_entry_and_not_the_name(site):
+    """The rights of the group "readers" include r, and those of "writers" include w."""
+    def rights(name):
+        with site.session(name, PASSWORD) as (c, _):
+            lines = c.cmd('MYRIGHTS "Shared Folders/board"')[0]
+            return {right for line in lines for right in line.split()[-1]} & set("rw")
+
+    for command in ("CREATE board", "SETACL board anyone l", "SETACL board group:readers r", "SETACL board group:writers w"):
+        site.imap("admin", command)
+    site.add("smith")
+    site.rename("smith", "jones")
+    site.change("\n".join([user("smith"), entry("cn=readers,dc=example", "organizationalRole", description="jones"),
+                           entry("cn=writers,dc=example", "organizationalRole", description="smith")]))
+    wait_for(lambda: rights("jones") == {"r"}, "the account has the groups of its renamed entry")
+    site.user("rename", "smith", "jones")
+    wait_for(lambda: site.login("smith") == "OK", "the name is free")
+    wait_for(lambda: rights("smith") == {"w"}, "the new account does not have the cached groups of the old one")
+    wait_for(lambda: rights("jones") == {"r"}, "the old account keeps them")
 
 
 def test_an_ambiguous_address_is_deferred(site):
@@ -272,6 +302,20 @@ def test_the_cache_and_a_server_that_hangs(site):
     site.user("rebind", "cate")
     wait_for(lambda: site.login("cate", front=front) == REFUSED, "the entry is looked up again")
     assert site.login("cate", "second") == "OK" and front.stop() == 0
+
+
+def test_a_stop_does_not_wait_for_a_server_that_hangs(site):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        front = site.m.add_frontend({**site.keys, "ldap_uri": f"ldap://127.0.0.1:{silent.getsockname()[1]}/", "ldap_timeout": 600})
+        silent.settimeout(0.2)
+
+        def ask():
+            with contextlib.closing(site.m.raw(front.imap)) as c, contextlib.suppress(TimeoutError):
+                c.send(b"a LOGIN nobody secret\r\n")
+                return silent.accept()[0]
+
+        with wait_for(ask, "the frontend asks the server"):
+            assert front.stop() == 0
 
 
 def test_rebind_all(site):

@@ -8,6 +8,7 @@ import pytest
 
 from account_sources import SourceSite, manual_keys, ssha
 from addresses import AuthClient, exchange, netstring
+from certificates import certificate
 from databases import MariaDB, PostgreSQL, quoted
 from roost import PASSWORD, Daemon, free_port, wait_for
 from tools import roost, run_on
@@ -22,9 +23,9 @@ class Site(SourceSite):
     def __init__(self, db):
         self.db, self.socketmap, self.auth = db, free_port(), free_port()
         db.run("INSERT INTO domain (domain) VALUES ('example.org'), ('b.example'), ('c.example'), ('alias.example')")
-        keys = {k: v for k, v in {**manual_keys("postgresql"), **manual_keys(db.kind)}.items() if k != "account_sql_ca_file"}
+        keys = {**manual_keys("postgresql"), **manual_keys(db.kind), "account_sql_ca_file": db.cert}
         super().__init__({**keys, "account_sql_host": "127.0.0.1", "account_sql_port": db.port, "account_sql_database": "mail",
-                          "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"},
+                          "account_sql_timeout": 60, "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"},
                          socketmap_listen=f"127.0.0.1:{self.socketmap}", dovecot_auth_listen=f"127.0.0.1:{self.auth}")
 
     def add(self, address, goto=None, **columns):
@@ -116,6 +117,8 @@ def test_the_mta_gets_answers_from_the_source(site):
     site.add("mia@b.example")
     site.db.insert("alias", address="sales@b.example", goto="mia@b.example")
     site.db.insert("alias", address="out@b.example", goto="far@outside.example")
+    site.add("vic@b.example", goto="vic@b.example,vic#b.example@autoreply.example")
+    assert "vic#b.example@autoreply.example" in ask("aliases", "vic@b.example")
     assert (ask("domains", "b.example"), ask("domains", "outside.example")) == ("OK b.example", "NOTFOUND")
     assert (ask("recipients", "mia@b.example"), ask("recipients", "mio@b.example")) == ("OK mia@b.example", "NOTFOUND")
     assert "mia@b.example" in ask("senders", "sales@b.example") and ask("aliases", "out@b.example") == "OK far@outside.example"
@@ -167,14 +170,20 @@ def test_config_check(site):
         assert message in roost("config", "check", site.config_with(keys).config, status=1)
 
 
-def test_tls_is_required_with_a_ca(site):
-    assert "SSL" in site.failing_lookup({"account_sql_ca_file": site.m.users})
+def test_tls(site, tmp_path):
+    cipher = {"postgresql": "SELECT %u AS name, cipher AS id FROM pg_stat_ssl WHERE pid = pg_backend_pid()",
+              "mariadb": "SELECT %u AS name, variable_value AS id FROM information_schema.session_status WHERE variable_name = 'SSL_CIPHER'"}
+    assert "key:          TLS_" in run_on(site.config_with({"account_sql_user_query": cipher[site.db.kind]}), "user", "lookup", "x@b.example")
+    assert "certificate" in site.failing_lookup({"account_sql_ca_file": certificate(tmp_path)[0]})
+    if site.db.kind == "mariadb":  # libpq recognizes the address in this spelling
+        assert "certificate" in site.failing_lookup({"account_sql_host": "127.1"})
+    assert "has no user" in site.failing_lookup({"account_sql_ca_file": None})
 
 
 def test_a_server_that_hangs(site):
     sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
     slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
-    assert re.search("account_sql_timeout|timeout expired|Lost connection", site.failing_lookup(slow))
+    assert re.search("account_sql_timeout|timeout expired|timed out|Lost connection", site.failing_lookup(slow))
     with socket.create_server(("127.0.0.1", 0)) as silent:
         assert re.search("timeout|Lost connection", site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}))
 

@@ -27,10 +27,10 @@ def ssha(password):
 class SourceSite:
     """The default domain is example.org, and "local" is a user of users_file. Answers are not cached."""
 
-    def __init__(self, keys, **listeners):
+    def __init__(self, keys, backend_keys=None, **listeners):
         """KEYS are for all frontends, and LISTENERS only for the first."""
         naming = {"virtdomains": "userid", "defaultdomain": "example.org"}
-        self.m = Murder(users=["local"], limits=naming, loops=1, sieve=True).start()
+        self.m = Murder(users=["local"], limits={**naming, **(backend_keys or {})}, loops=1, sieve=True).start()
         self.m.expect_event("source.server.down")
         self.keys = {**naming, "account_cache_s": 0, "login_delay_ms": 0, "login_trusted_networks": "127.0.0.1", "loops": 1, **keys}
         self.front = self.m.add_frontend({**self.keys, **listeners})
@@ -66,11 +66,14 @@ class SourceSite:
         return found and int(found[1])
 
     def rcpt(self, address):
+        return self.rcpt_reply(address)[0]
+
+    def rcpt_reply(self, address):
         with contextlib.closing(Lmtp(f"127.0.0.1:{self.front.lmtp}")) as c:
             c.say("MAIL FROM:<sender@example.net> SMTPUTF8")
             c.expect(2)
             c.say(f"RCPT TO:<{address}>")
-            return c.reply()[0]
+            return c.reply()
 
     def deliver(self, address):
         with contextlib.closing(Lmtp(f"127.0.0.1:{self.front.lmtp}")) as c:

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import scratch
+from certificates import certificate
 from roost import PASSWORD, free_port, wait_for
 
 TABLES = """
@@ -32,6 +33,13 @@ class Database:
         done = subprocess.run(self.client(database), input=sql, capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout
+
+    def make_certificate(self):
+        """It is for 127.0.0.1, and is its own CA."""
+        self.cert, self.key = certificate(self.dir)
+        self.key.chmod(0o600)
+        for path in (self.cert, self.key) if self.account else ():
+            shutil.chown(path, self.account["user"])
 
     def start(self):
         with open(self.dir + "/log", "ab") as log:
@@ -64,13 +72,15 @@ class PostgreSQL(Database):
             shutil.chown(self.dir, "nobody")
         subprocess.run([self.programs + "initdb", "-D", "data", "-U", "root", "--no-sync", "--no-locale", "-E", "UTF8", "--wal-segsize=1",
                         "--auth-local=trust", "--auth-host=scram-sha-256"], cwd=self.dir, stdout=subprocess.DEVNULL, check=True, **self.account)
+        self.make_certificate()
         self.start()
         self.run(f"ALTER DATABASE template1 RENAME TO mail; CREATE USER roost PASSWORD '{PASSWORD}';", "postgres")
         self.run(TABLES.format(latin="", time="timestamptz") + "GRANT SELECT ON ALL TABLES IN SCHEMA public TO roost;")
 
     def server(self):
         settings = {"fsync": "off", "shared_buffers": "2MB", "autovacuum": "off", "jit": "off", "listen_addresses": "127.0.0.1",
-                    "port": self.port, "unix_socket_directories": self.dir, "max_connections": 30}
+                    "port": self.port, "unix_socket_directories": self.dir, "max_connections": 30,
+                    "ssl": "on", "ssl_cert_file": self.cert, "ssl_key_file": self.key}
         return [self.programs + "postgres", "-D", "data", *(f"--{key}={value}" for key, value in settings.items())]
 
     def client(self, database):
@@ -85,8 +95,10 @@ class MariaDB(Database):
         self.dir, self.port = scratch.directory("roost-mariadb."), free_port()
         self.options = ["--no-defaults", f"--datadir={self.dir}/data", f"--tmpdir={self.dir}", "--skip-innodb", "--default-storage-engine=MyISAM",
                         "--aria-pagecache-buffer-size=1M", "--key-buffer-size=1M", *["--user=root"] * (os.geteuid() == 0)]
-        subprocess.run(["mariadb-install-db", *self.options, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve"],
-                       capture_output=True, check=True)
+        # Without --rpm, it looks up the host's name and changes the owner of a system directory.
+        subprocess.run(["mariadb-install-db", *self.options, "--rpm", "--auth-root-authentication-method=normal", "--skip-test-db",
+                        "--skip-name-resolve"], capture_output=True, check=True)
+        self.make_certificate()
         self.start()
         self.run(f"CREATE DATABASE mail CHARACTER SET utf8mb4; CREATE USER roost@'127.0.0.1' IDENTIFIED BY '{PASSWORD}';"
                  "GRANT SELECT ON mail.* TO roost@'127.0.0.1';", "mysql")
@@ -94,7 +106,7 @@ class MariaDB(Database):
 
     def server(self):
         return ["/usr/sbin/mariadbd", *self.options, "--bind-address=127.0.0.1", f"--port={self.port}", f"--socket={self.dir}/socket",
-                "--skip-name-resolve"]
+                "--skip-name-resolve", f"--ssl-cert={self.cert}", f"--ssl-key={self.key}"]
 
     def client(self, database):
         return ["mariadb", "--no-defaults", "-BN", "--default-character-set=utf8mb4", f"--socket={self.dir}/socket", "-u", "root", database]

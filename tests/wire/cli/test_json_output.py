@@ -3,6 +3,7 @@ import contextlib
 import json
 import pathlib
 import runpy
+import shutil
 import subprocess
 
 import pytest
@@ -11,6 +12,7 @@ from managesieve import install
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
 from roost import PASSWORD, ROOST, ROOT, wait_for
+from slapd import Slapd, person
 
 ODD = b'a"\\\x01\xff\xc3\xa9'
 
@@ -66,6 +68,18 @@ def test_users(site):
     assert ann["mailboxes"] == [{"messages": 1, "unseen": 1, "bytes": len(mail("x")), "name": "user/ann"}]
     assert (ann["server"], ann["sessions"], pick(ann["quotas"], "resource", "limit")) == ("roost", 1, [("STORAGE", 5000)])
     assert result(site, "user", "jobs") == {"jobs": []}
+
+
+def test_sources(site, tmp_path):
+    assert result(site, "user", "rebind", "--all") == {"accounts": 0}
+    if not shutil.which("slapd", path="/usr/sbin"):
+        pytest.skip("slapd is not installed")
+    slapd, config = Slapd(entries=[person("cleo")]), tmp_path / "frontend.conf"
+    try:
+        config.write_text(f"{site.admin_conf.read_text()}account_source: ldap\nldap_uri: {slapd.url}\nldap_base: dc=example\n")
+        assert pick([result(site, "user", "lookup", "cleo", config=config)], "name", "binding", "mailbox") == [("cleo", "none", "cleo")]
+    finally:
+        slapd.stop()
 
 
 def test_sessions(site):

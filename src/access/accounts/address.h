@@ -9,11 +9,17 @@
 #include "arena.h"
 #include "map.h"
 
-#define ALIAS_INDEX_RECORDS "alias-of/" /* by "ACCOUNT-ID/ALIAS": the account is a target of the alias */
+/* One record for each account, folder or alias that is a target of an alias. It is named "ACCOUNT-ID/ALIAS",
+ * "folders-HASH/ALIAS" or "aliases-HASH/ALIAS", and its `target` is the value of which HASH is the hash. */
+#define ALIAS_INDEX_RECORDS "alias-of/"
 
 #define ADDRESS_MAX_LENGTH 320  /* bytes */
 #define ADDRESS_MAX_DEPTH 8     /* aliases in one chain */
 #define ADDRESS_MAX_TARGETS 250 /* targets that one address reaches, the aliases on the way included */
+
+/* Appended to an alias's local part, it means the alias without its outside addresses. The alias map returns that form
+ * to the MTA, which forwards the other copies itself. */
+#define ADDRESS_LOCAL_ONLY "=roost-local"
 
 /* Parts of an address, borrowed from it. */
 struct address {

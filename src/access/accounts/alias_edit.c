@@ -3,8 +3,12 @@
 #include "alias_edit.h"
 
 #include <string.h>
+#include <xxhash.h>
 
+#include "names.h"
 #include "utf8.h"
+
+#define MAX_CHECKED_ALIASES 250 /* that one addition expands; each costs round trips */
 
 static bool check_characters(struct bytes text, struct fault *why)
 {
@@ -32,6 +36,8 @@ bool alias_check_name(struct bytes text, struct fault *why)
 	if (parts.detail.n > 0)
 		return fault_set(why, FAULT_CLIENT,
 		                 "an alias cannot contain '+', which starts the detail of an address");
+	if (bytes_search_lower(parts.local, BYTES_LIT(ADDRESS_LOCAL_ONLY)) < parts.local.n)
+		return fault_set(why, FAULT_CLIENT, "\"" ADDRESS_LOCAL_ONLY "\" is reserved for the MTA's alias map");
 	return !bytes_equal_str(parts.local, "*") ||
 	       fault_set(why, FAULT_CLIENT, "a catch-all is written as @DOMAIN, without '*'");
 }
@@ -66,16 +72,58 @@ static size_t count_targets(const json_t *record)
 	return count;
 }
 
-static void set_indexed(struct registry_txn *t, const char *id, struct bytes name, bool is_target)
+/* Two names would not fit into one key, hence the hash. */
+static void add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value)
+{
+	if (kind == TARGET_ACCOUNT)
+		buffer_addf(key, "%.*s/", BYTES_FMT(value));
+	else
+		buffer_addf(key, "%s-%016llx/", target_field(kind), (unsigned long long)XXH3_64bits(value.p, value.n));
+}
+
+static void set_indexed(struct registry_txn *t, enum target_kind kind, const char *value, struct bytes name,
+                        bool is_target)
 {
 	struct buffer key = { 0 };
 
-	buffer_addf(&key, "%s/%.*s", id, BYTES_FMT(name));
+	if (kind == TARGET_FORWARD || value == NULL)
+		return;
+	add_index_prefix(&key, kind, bytes_of(value));
+	buffer_add(&key, name);
 	if (is_target)
-		registry_set_flag(registry_edit(t, ALIAS_INDEX_RECORDS, buffer_bytes(&key)), "target", true);
+		registry_set_text(registry_edit(t, ALIAS_INDEX_RECORDS, buffer_bytes(&key)), "target", bytes_of(value));
 	else
 		registry_remove(t, ALIAS_INDEX_RECORDS, buffer_bytes(&key));
 	buffer_fini(&key);
+}
+
+static struct bytes alias_of_index_key(struct bytes key)
+{
+	return bytes_from(key, bytes_find(key, '/') + 1);
+}
+
+struct folder_walk {
+	struct bytes root;
+	alias_folder_fn *fn;
+	void *arg;
+};
+
+static bool report_folder_in_tree(void *arg, struct bytes key, const json_t *record)
+{
+	const struct folder_walk *w = arg;
+	const struct bytes folder = bytes_of(registry_text(record, "target"));
+
+	if (names_is_in_tree(folder, w->root))
+		w->fn(w->arg, alias_of_index_key(key), folder);
+	return true;
+}
+
+void aliases_of_folders(struct registry_txn *t, struct bytes root, alias_folder_fn *fn, void *arg)
+{
+	struct folder_walk w = { root, fn, arg };
+
+	registry_list(t, ALIAS_INDEX_RECORDS, bytes_of(target_field(TARGET_FOLDER)), BYTES_NONE, report_folder_in_tree,
+	              &w);
 }
 
 struct loop_search {
@@ -121,17 +169,59 @@ static bool leads_to_start(struct loop_search *s, struct bytes name)
 	return false;
 }
 
-static bool check_expansion(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why)
+static bool check_no_loop(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why)
 {
 	struct loop_search s = { .t = t, .config = config, .start = name };
-	struct address_targets all = { .arena = &s.arena };
-	const bool ok = leads_to_start(&s, name)
-	                        ? fault_set(why, FAULT_CLIENT, "that would be a loop: mail to %.*s would return to it",
-	                                    BYTES_FMT(name))
-	                        : alias_expand(t, name, &all, why);
+	const bool is_loop = leads_to_start(&s, name);
 
 	map_fini(&s.visited);
 	arena_fini(&s.arena);
+	return !is_loop ||
+	       fault_set(why, FAULT_CLIENT, "that would be a loop: mail to %.*s would return to it", BYTES_FMT(name));
+}
+
+/* An alias, and those that lead to it. */
+struct alias_ancestors {
+	struct arena arena;
+	struct bytes names[MAX_CHECKED_ALIASES];
+	size_t count;
+};
+
+static bool note_ancestor(void *arg, struct bytes key, const json_t *record)
+{
+	struct alias_ancestors *a = arg;
+	const struct bytes name = alias_of_index_key(key);
+	size_t i = 0;
+
+	(void)record;
+	while (i < a->count && !bytes_equal(a->names[i], name))
+		i++;
+	if (i == a->count && a->count < MAX_CHECKED_ALIASES)
+		a->names[a->count++] = arena_copy(&a->arena, name);
+	return a->count < MAX_CHECKED_ALIASES;
+}
+
+/* A new target of NAME is also one of every alias above it. */
+static bool check_expansions(struct registry_txn *t, struct bytes name, struct fault *why)
+{
+	struct alias_ancestors a = { .names = { name }, .count = 1 };
+	struct buffer prefix = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < a.count; i++) {
+		struct arena scratch = { 0 };
+		struct address_targets all = { .arena = &scratch };
+		struct fault failure;
+
+		if (!alias_expand(t, a.names[i], &all, &failure))
+			ok = fault_set(why, failure.kind, "%.*s: %s", BYTES_FMT(a.names[i]), failure.what);
+		arena_fini(&scratch);
+		buffer_clear(&prefix);
+		add_index_prefix(&prefix, TARGET_ALIAS, a.names[i]);
+		registry_list(t, ALIAS_INDEX_RECORDS, buffer_bytes(&prefix), BYTES_NONE, note_ancestor, &a);
+	}
+	buffer_fini(&prefix);
+	arena_fini(&a.arena);
 	return ok;
 }
 
@@ -145,8 +235,7 @@ static void add_target(struct registry_txn *t, struct bytes name, json_t *record
 	}
 	if (position_of(values, target->value) == json_array_size(values))
 		(void)json_array_append_new(values, json_string(target->value));
-	if (target->kind == TARGET_ACCOUNT)
-		set_indexed(t, target->value, name, true);
+	set_indexed(t, target->kind, target->value, name, true);
 }
 
 void alias_begin_addition(struct registry_txn *t)
@@ -171,7 +260,7 @@ bool alias_add(struct registry_txn *t, const struct config *config, struct bytes
 	if (count_targets(record) > ALIAS_MAX_TARGETS)
 		return fault_set(why, FAULT_LIMIT, "%.*s would have too many targets (limit: %d)", BYTES_FMT(name),
 		                 ALIAS_MAX_TARGETS);
-	return check_expansion(t, config, name, why);
+	return check_no_loop(t, config, name, why) && check_expansions(t, name, why);
 }
 
 bool alias_remove(struct registry_txn *t, struct bytes name, const struct address_target *target)
@@ -183,8 +272,7 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 
 	if (position == json_array_size(values))
 		return false;
-	if (target->kind == TARGET_ACCOUNT)
-		set_indexed(t, target->value, name, false);
+	set_indexed(t, target->kind, target->value, name, false);
 	record = registry_edit(t, ALIAS_RECORDS, name);
 	(void)json_array_remove(json_object_get(record, field), position);
 	if (count_targets(record) == 0)
@@ -192,16 +280,27 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 	return true;
 }
 
+void alias_replace_folder(struct registry_txn *t, struct bytes name, const char *from, const char *to)
+{
+	const json_t *folders = json_object_get(registry_get(t, ALIAS_RECORDS, name), target_field(TARGET_FOLDER));
+
+	if (position_of(folders, from) == json_array_size(folders) || strcmp(from, to) == 0)
+		return;
+	add_target(t, name, registry_edit(t, ALIAS_RECORDS, name), &(struct address_target){ TARGET_FOLDER, to, "" });
+	(void)alias_remove(t, name, &(struct address_target){ TARGET_FOLDER, from, "" });
+}
+
 bool alias_delete(struct registry_txn *t, struct bytes name)
 {
 	const json_t *record = registry_get(t, ALIAS_RECORDS, name);
-	const json_t *ids = json_object_get(record, target_field(TARGET_ACCOUNT));
 
 	if (record == NULL)
 		return false;
-	for (size_t i = 0; i < json_array_size(ids); i++) {
-		if (json_is_string(json_array_get(ids, i)))
-			set_indexed(t, json_string_value(json_array_get(ids, i)), name, false);
+	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
+		const json_t *values = json_object_get(record, target_field(kind));
+
+		for (size_t i = 0; i < json_array_size(values); i++)
+			set_indexed(t, kind, json_string_value(json_array_get(values, i)), name, false);
 	}
 	registry_remove(t, ALIAS_RECORDS, name);
 	return true;

@@ -16,12 +16,19 @@ bool alias_check_forward(struct bytes text, struct fault *why);
  * adds to an alias meanwhile. */
 void alias_begin_addition(struct registry_txn *t);
 /* Add TARGETS, whose `user` is ignored, to the alias, and create it if necessary. The caller has found the targets in
- * T. False with WHY: NAME is a user's, mail would loop, or a limit would be exceeded. */
+ * T. False with WHY: NAME is a user's, mail would loop, or NAME or an alias above it would exceed a limit. */
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
                const struct address_target *targets, size_t count, struct fault *why);
 /* False: the alias has no such target. An alias without targets is deleted. */
 bool alias_remove(struct registry_txn *t, struct bytes name, const struct address_target *target);
+/* Replace the shared folder FROM by TO, if it is a target of the alias. */
+void alias_replace_folder(struct registry_txn *t, struct bytes name, const char *from, const char *to);
 /* False: there is no such alias. */
 bool alias_delete(struct registry_txn *t, struct bytes name);
+
+/* Both are lent for the call. */
+typedef void alias_folder_fn(void *arg, struct bytes alias, struct bytes folder);
+/* Call FN for each target that is the shared folder ROOT or below it. It reads the index of all folder targets. */
+void aliases_of_folders(struct registry_txn *t, struct bytes root, alias_folder_fn *fn, void *arg);
 
 #endif

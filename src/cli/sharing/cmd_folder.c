@@ -1,6 +1,6 @@
 /* cmd_folder.c - `roost folder create|delete|rename|list`, for shared folders and those of users. */
 #include "cluster.h"
-#include "folder_admin.h"
+#include "folder_aliases.h"
 
 #define FOLDER_FIND_MS 10000
 
@@ -70,6 +70,7 @@ static bool delete_folders(struct folder_admin *f, struct fault *why)
 {
 	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
 	const struct args *a = f->args;
+	struct folder_aliases aliases;
 	struct folder_list tree;
 	struct bytes root;
 
@@ -78,6 +79,8 @@ static bool delete_folders(struct folder_admin *f, struct fault *why)
 	if (!args_has(a, "--recursive") && (tree.count > 1 || !bytes_equal(tree.at[0].name, root)))
 		return fault_set(why, FAULT_CLIENT, "%s has folders below it; add --recursive to delete them too",
 		                 folder_display(f, root));
+	if (!folder_aliases_find(f, root, &aliases, why) || !folder_aliases_check_none(f, &aliases, why))
+		return false;
 	printer_list(a->out, "deleted", columns);
 	for (size_t i = tree.count; i-- > 0;) {
 		if (!folder_run(f, "DELETE", tree.at[i].name, NULL, NULL, why))
@@ -99,15 +102,18 @@ static int run_folder_delete(const struct args *a)
 static bool rename_folder(struct folder_admin *f, struct fault *why)
 {
 	const struct args *a = f->args;
+	struct folder_aliases aliases;
 	struct bytes from, to;
 
 	if (!parse_folder(f, a->operands[0], &from, why) || !parse_folder(f, a->operands[1], &to, why) ||
-	    !check_owner(f, to, why) || !folder_run(f, "RENAME", from, folder_argument(f, to), NULL, why))
+	    !check_owner(f, to, why) || !folder_aliases_find(f, from, &aliases, why) ||
+	    (inbox_above(to).n > 0 && !folder_aliases_check_none(f, &aliases, why)) ||
+	    !folder_run(f, "RENAME", from, folder_argument(f, to), NULL, why))
 		return false;
 	printer_field(a->out, "from", cell_str(folder_display(f, from)));
 	printer_field(a->out, "to", cell_str(folder_display(f, to)));
 	printer_text(a->out, "renamed %s to %s\n", folder_display(f, from), folder_display(f, to));
-	return true;
+	return folder_aliases_follow(f, &aliases, from, to, why);
 }
 
 static int run_folder_rename(const struct args *a)
@@ -194,7 +200,7 @@ const struct cli_command roost_folder_rename = {
 	.name = "folder rename",
 	.summary = "Rename a folder and those below it",
 	.operands = "FOLDER NEW",
-	.description = "Renames FOLDER to NEW. Its messages and rights stay as they are.",
+	.description = "Renames FOLDER to NEW. It keeps its messages, rights and aliases.",
 	.example = "roost folder rename Projects Customers",
 	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -3,4 +3,5 @@ layer_sources += files(
   'cmd_folder.c',
   'cmd_group.c',
   'folder_admin.c',
+  'folder_aliases.c',
 )

@@ -111,7 +111,7 @@ def test_servers(site):
 
 def test_sharing(site):
     assert result(site, "folder", "create", "news") == {"created": "news"}
-    assert result(site, "folder", "rename", "news", "team") == {"from": "news", "to": "team"}
+    assert result(site, "folder", "rename", "news", "team") == {"from": "news", "to": "team", "aliases": []}
     assert result(site, "folder", "list") == {"folders": [{"server": "roost", "name": "team"}]}
     assert result(site, "group", "create", "staff") == {"group": "staff", "added": 0, "folders": []}
     assert result(site, "group", "add", "staff", "ann") == {"group": "staff", "added": 1}

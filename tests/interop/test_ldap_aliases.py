@@ -10,7 +10,8 @@ from slapd import Slapd, person
 @pytest.fixture(scope="module")
 def ldap():
     server = Slapd(entries=[person("cleo", mail="cleo@example.org", userPassword="hers"), person("dora", mail="dora@example.org"),
-                            person("eve", mail="eve@example.org", description=["eve@example.org", "team@example.org", "fred@outside.test"])])
+                            person("eve", mail="eve@example.org", description=["eve@example.org", "team@example.org", "fred@outside.test"]),
+                            person("gil", mail="gil@example.org", description=["+One@example.org", "+Two@example.org"])])
     yield server
     server.stop()
 
@@ -41,6 +42,14 @@ def test_delivery_and_login(site):
     assert [site.copies(message, f"user/{name}") for name in ("eve", "fred", "cleo")] == [1, 1, 1]
     with AuthClient(site.auth) as c:
         assert c.plain("cleo", "hers") == ["OK", "1", "user=cleo"]
+
+
+def test_forwarding_to_shared_folders(site):
+    with site.imap("admin", member=site.front) as admin:
+        for name in "One", "Two":
+            assert admin.create(name)[0] == admin.setacl(name, "anyone", "p")[0] == "OK"
+    message, [(code, _)] = site.send("gil@example.org")
+    assert (code, site.copies(message, "One"), site.copies(message, "Two")) == (250, 1, 1)
 
 
 def test_the_catch_all_waits_while_ldap_is_down(site, ldap):

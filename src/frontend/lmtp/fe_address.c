@@ -187,6 +187,15 @@ static enum locations_result place_of_address(struct fe_lookup *l, struct bytes 
 	return place;
 }
 
+/* False: it was visited before. The addresses of shared folders differ only in their details. */
+static bool visit_address(struct fe_lookup *l, struct bytes key, struct bytes address)
+{
+	const char *name = arena_printf(&l->arena, "%.*s%.*s", BYTES_FMT(key),
+	                                BYTES_FMT(address_split(address).detail));
+
+	return map_put(&l->visited, bytes_of(name), l) == NULL;
+}
+
 static enum fe_address_result resolve_address(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
                                               unsigned depth)
 {
@@ -196,7 +205,7 @@ static enum fe_address_result resolve_address(struct fe_lookup *l, struct regist
 	struct account account;
 	bool has_account = false, is_refused = false;
 
-	if (map_put(&l->visited, key, l) != NULL)
+	if (!visit_address(l, key, address))
 		return FE_ADDRESS_FOUND;
 	if (depth > ADDRESS_MAX_DEPTH || l->visited.n + l->targets.count > ADDRESS_MAX_TARGETS)
 		return fe_address_defer(l, "the alias has too many targets or levels");
@@ -224,10 +233,10 @@ static void forget_results(struct fe_lookup *l)
 	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = false;
 }
 
-/* ADDRESS without FE_ADDRESS_LOCAL_ONLY. */
+/* ADDRESS without ADDRESS_LOCAL_ONLY. */
 static struct bytes unmarked_address(struct fe_lookup *l, struct bytes address)
 {
-	const struct bytes mark = BYTES_LIT(FE_ADDRESS_LOCAL_ONLY),
+	const struct bytes mark = BYTES_LIT(ADDRESS_LOCAL_ONLY),
 			   local = bytes_sub(address, 0, bytes_rfind(address, '@'));
 
 	l->is_local_only = local.n > mark.n && bytes_equal_nocase(bytes_from(local, local.n - mark.n), mark);

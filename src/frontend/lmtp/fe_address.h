@@ -7,10 +7,6 @@
 #include "fe_lmtp.h"
 #include "sources.h"
 
-/* Appended to an alias's local part, it means the alias without its outside addresses. The alias map returns that form
- * to the MTA, which forwards the other copies itself. */
-#define FE_ADDRESS_LOCAL_ONLY "=roost-local"
-
 enum fe_address_result {
 	FE_ADDRESS_FOUND,
 	FE_ADDRESS_UNKNOWN,  /* the mail bounces */
@@ -24,7 +20,7 @@ struct fe_lookup {
 	bool is_delivery; /* else an MTA only asks, and no account is created */
 	struct source_asker asker;
 
-	struct bytes address;           /* without FE_ADDRESS_LOCAL_ONLY */
+	struct bytes address;           /* without ADDRESS_LOCAL_ONLY */
 	struct address_targets targets; /* an account's `value` may be its name */
 	bool is_catch_all, is_local_only;
 	bool has_owner; /* the address is that of the first target, a user who also forwards to the others */

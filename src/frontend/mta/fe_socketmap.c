@@ -35,15 +35,19 @@ static enum fe_address_result resolve_own_address(struct fe_lookup *l, struct by
 	return result == FE_ADDRESS_FOUND ? fe_address_resolve(l, address) : result;
 }
 
-/* A cluster without domain records leaves it to the MTA to ask only for the site's domains. */
+/* A cluster without domain records leaves it to the MTA to ask only for the site's domains. The local form is valid
+ * only where the alias map has it. */
 static enum fe_address_result look_up_recipient(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
 	struct registry_txn *t = registry_read();
 	const bool has_domains = address_has_domain_records(t);
+	enum fe_address_result result;
 
 	registry_end(&t);
-	(void)lmtp_address_write(value, key);
-	return has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
+	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
+	if (!l->is_local_only)
+		(void)lmtp_address_write(value, key);
+	return result;
 }
 
 static void add_to_list(struct buffer *list, const char *item)
@@ -56,7 +60,7 @@ static void add_local_only_address(struct buffer *list, struct bytes address)
 	const size_t at = bytes_rfind(address, '@');
 	struct buffer marked = { 0 };
 
-	buffer_addf(&marked, "%.*s" FE_ADDRESS_LOCAL_ONLY "%.*s", BYTES_FMT(bytes_sub(address, 0, at)),
+	buffer_addf(&marked, "%.*s" ADDRESS_LOCAL_ONLY "%.*s", BYTES_FMT(bytes_sub(address, 0, at)),
 	            BYTES_FMT(bytes_from(address, at)));
 	add_to_list(list, "");
 	(void)lmtp_address_write(list, buffer_bytes(&marked));

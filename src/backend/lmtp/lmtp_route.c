@@ -34,10 +34,15 @@ static enum store_result route(struct backend *b, struct store_view *v, struct b
 
 	buffer_clear(internal);
 	names_recipient(b->cfg, &b->mail.names, address, in_lower_case, &user, internal);
-	if (internal->n > 0 && is_aliased && user.n == 0)
-		result = store_view_mailbox(v, buffer_bytes(internal), m_r, why);
-	else if (internal->n > 0)
+	if (internal->n > 0 && is_aliased && user.n == 0) {
+		/* The alias opens this folder only, and not one that lmtp_fuzzy_mailbox_match finds. */
+		buffer_clear(internal);
+		names_recipient(b->cfg, NULL, address, in_lower_case, &user, internal);
+		if (internal->n > 0)
+			result = store_view_mailbox(v, buffer_bytes(internal), m_r, why);
+	} else if (internal->n > 0) {
 		result = find_folder(b, v, buffer_bytes(internal), m_r, why);
+	}
 	if (result == STORE_NO_MAILBOX && user.n > 0) {
 		buffer_clear(internal);
 		names_inbox(&n, buffer_bytes(&user), internal);

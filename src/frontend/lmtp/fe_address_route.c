@@ -1,6 +1,9 @@
 /* fe_address_route.c - turns the targets of an address into recipients for the backends. */
 #include "fe_address.h"
 
+#include <string.h>
+
+#include "alloc.h"
 #include "log.h"
 #include "trace.h"
 
@@ -30,15 +33,18 @@ static struct bytes address_of_target(struct fe_lookup *l, const struct address_
 	return bytes_of(address);
 }
 
-/* Whether a backend reads ADDRESS as USER's. It does not if the name contains '+', for example. */
-static bool reaches_user(struct fe_lookup *l, struct bytes address, const char *user)
+/* Whether a backend reads ADDRESS as TARGET's. It does not if a user's name contains '+', for example, or if a missing
+ * folder resembles another one. */
+static bool reaches_target(struct fe_lookup *l, struct bytes address, const struct address_target *target)
 {
-	struct buffer found = { 0 }, folder = { 0 };
+	struct buffer user = { 0 }, folder = { 0 };
 	bool reaches;
 
-	names_recipient(l->fe->config, &l->fe->mailbox_names, address, false, &found, &folder);
-	reaches = names_same_user(l->fe->config, buffer_bytes(&found), bytes_of(user));
-	buffer_fini(&found);
+	names_recipient(l->fe->config, &l->fe->mailbox_names, address, false, &user, &folder);
+	reaches = target->kind == TARGET_FOLDER
+	                  ? bytes_equal_str(buffer_bytes(&folder), target->value)
+	                  : names_same_user(l->fe->config, buffer_bytes(&user), bytes_of(target->user));
+	buffer_fini(&user);
 	buffer_fini(&folder);
 	return reaches;
 }
@@ -48,7 +54,7 @@ static enum fe_address_result route_target(struct fe_lookup *l, const struct add
                                            struct fe_recipient *r)
 {
 	const struct bytes address = l->is_direct ? from : address_of_target(l, target, from);
-	enum locations_result place;
+	enum locations_result place = LOCATIONS_NONE;
 
 	*r = (struct fe_recipient){ .address = bytes_to_str(address),
 		                    .alias = l->is_direct ? NULL : bytes_to_str(from) };
@@ -57,9 +63,14 @@ static enum fe_address_result route_target(struct fe_lookup *l, const struct add
 		               ? FE_ADDRESS_UNKNOWN
 		               : fe_address_defer(l, "this alias forwards to other sites, so the MTA has to look it "
 		                                     "up in the socketmap \"aliases\"");
-	if (!l->is_direct && target->kind == TARGET_ACCOUNT && !reaches_user(l, address, target->user))
+	if (l->is_direct || reaches_target(l, address, target))
+		place = fe_lmtp_route(l->fe, address, r);
+	else if (target->kind == TARGET_ACCOUNT)
 		return fe_address_defer(l, "a target of this alias has a name that cannot receive mail");
-	place = fe_lmtp_route(l->fe, address, r);
+	if (target->kind == TARGET_ACCOUNT && strcmp(target->value, target->user) != 0) {
+		r->account = must_strdup(target->value);
+		r->user = must_strdup(target->user);
+	}
 	if (place == LOCATIONS_FOUND)
 		return FE_ADDRESS_FOUND;
 	if (place == LOCATIONS_UNKNOWN)
@@ -68,7 +79,9 @@ static enum fe_address_result route_target(struct fe_lookup *l, const struct add
 		return fe_address_defer(l, "the mailbox is not ready, try again later");
 	log_event(LOG_WARNING, "frontend.alias.no_mailbox", LOG_BYTES("alias", trace_censor(from)),
 	          LOG_BYTES("target", trace_censor(address)));
-	return FE_ADDRESS_UNKNOWN;
+	/* Unlike an account, a folder leaves no record of its deletion, and an IMAP client may only have renamed it. */
+	return target->kind == TARGET_FOLDER ? fe_address_defer(l, "a shared folder of this alias does not exist")
+	                                     : FE_ADDRESS_UNKNOWN;
 }
 
 /* No target gets the message until all can, because the MTA can only repeat the delivery for all of them. */

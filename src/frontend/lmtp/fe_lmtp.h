@@ -31,9 +31,10 @@ struct fe_message *fe_message_new(struct frontend *fe, struct bytes from, bool i
 void fe_message_unref(struct fe_message *m);
 
 struct fe_recipient {
-	char *address;    /* between < and > */
-	char *alias;      /* the address of the RCPT, if ADDRESS is one of its targets; owned; else NULL */
-	bool shares_rcpt; /* it belongs to the same RCPT as the previous recipient */
+	char *address;        /* between < and > */
+	char *alias;          /* the address of the RCPT, if ADDRESS is one of its targets; owned; else NULL */
+	char *account, *user; /* the id and name of an alias's target; owned; else NULL */
+	bool shares_rcpt;     /* it belongs to the same RCPT as the previous recipient */
 	char server[LOCATIONS_SERVER_MAX];
 	/* The address's folder, if SERVER is asked in its place because it has the owner's scripts; owned; else NULL.
 	 */
@@ -54,8 +55,12 @@ size_t fe_recipients_of_rcpt(const struct fe_recipient *first, size_t count);
 /* The one of those whose reply the client gets: a temporary failure, else a permanent one, else a success. A failure's
  * text is extended by how many of them have the message. */
 struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t count);
-/* An operation id that is the same whenever an MTA repeats the delivery of BODY. */
-void fe_lmtp_repeatable_id(struct bytes from, struct bytes body, char id_r[FRONTEND_ID_SIZE]);
+/* Whether R's account was renamed or deleted after the RCPT, so that R's address may be somebody else's by now. */
+bool fe_recipient_is_outdated(const struct fe_recipient *r);
+/* If an alias among RECIPIENTS has several targets, replace ID by one that is the same whenever an MTA repeats the
+ * delivery of BODY. When one target has failed, the others then recognize the message. */
+void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
+                           char id[FRONTEND_ID_SIZE]);
 
 /* The delivery of one message to the recipients on one server. */
 struct fe_delivery;

@@ -2,12 +2,16 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
 
+#include "account.h"
 #include "fe_lmtp.h"
+#include "registry.h"
 #include "trace.h"
 
-#define HASHED_MAX (256u << 10) /* bytes of a message; its beginning has the ids that make it unique */
-#define REASON_MAX 150          /* bytes of a target's reply that are kept */
+#define SHA256_MAX_BODY (64u << 10) /* bytes; the rest of a message gets a faster hash */
+#define REASON_MAX 150              /* bytes of a target's reply that are kept */
 
 struct bytes fe_recipient_rcpt(const struct fe_recipient *r)
 {
@@ -47,16 +51,40 @@ struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t co
 	return worst;
 }
 
-void fe_lmtp_repeatable_id(struct bytes from, struct bytes body, char id_r[FRONTEND_ID_SIZE])
+bool fe_recipient_is_outdated(const struct fe_recipient *r)
+{
+	struct registry_txn *t;
+	struct account account;
+	bool is_outdated;
+
+	if (r->account == NULL)
+		return false;
+	t = registry_read();
+	is_outdated = !account_by_id(t, bytes_of(r->account), &account) || account.state == ACCOUNT_DELETED ||
+	              strcmp(account.name, r->user) != 0;
+	registry_end(&t);
+	return is_outdated;
+}
+
+/* The aliases count, because a script that discards the message for one of them may keep it for another. The other
+ * recipients do not, because the MTA repeats only those that have failed. */
+void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
+                           char id[FRONTEND_ID_SIZE])
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
 	struct buffer text = { 0 };
 
+	for (size_t i = 1; i < count; i++) {
+		if (recipients[i].shares_rcpt && !recipients[i - 1].shares_rcpt)
+			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
+	}
+	if (text.n == 0)
+		return;
 	buffer_add_bytes32(&text, from);
-	buffer_add_u64le(&text, body.n);
-	buffer_add(&text, bytes_sub(body, 0, HASHED_MAX));
+	buffer_add_bytes32(&text, bytes_sub(body, 0, SHA256_MAX_BODY));
+	buffer_add_u64le(&text, XXH3_64bits(body.p, body.n));
 	if (EVP_Digest(text.p, text.n, digest, NULL, EVP_sha256(), NULL) != 1)
 		abort();
 	buffer_fini(&text);
-	trace_id_write(digest, id_r);
+	trace_id_write(digest, id);
 }

@@ -15,6 +15,7 @@
 
 /* A larger message waits for the reply to DATA: it may be refused, and the round trip is little of its time. */
 #define AT_ONCE_MAX (256u << 10)
+#define TARGET_NOT_READY "451 4.3.0 a target of this alias is not ready, try again later"
 
 struct fe_delivery {
 	struct fe_shard *shard;
@@ -77,6 +78,8 @@ void fe_recipient_fini(struct fe_recipient *r)
 {
 	free(r->address);
 	free(r->alias);
+	free(r->account);
+	free(r->user);
 	free(r->folder);
 }
 
@@ -245,6 +248,10 @@ static void on_ready(void *arg)
 
 		if (r->is_answered || strcmp(r->server, d->server) != 0)
 			continue;
+		if (fe_recipient_is_outdated(r)) {
+			answer(r, TARGET_NOT_READY);
+			continue;
+		}
 		if (r->folder != NULL && !d->link->has.folder) {
 			bypass_scripts(d, r);
 			continue;
@@ -271,12 +278,15 @@ static bool is_not_master(const struct lmtp_reply *r)
 	return r->code == 450 && bytes_search(r->text, BYTES_LIT("[XNOTMASTER]")) < r->text.n;
 }
 
+/* An unknown target does not make its alias unknown: it may be renamed just now, or its server may lack XROOST-ALIAS.
+ */
 static void take_final(struct fe_delivery *d, struct fe_recipient *rc, const struct lmtp_reply *r)
 {
 	char reply[256];
 
 	(void)snprintf(reply, sizeof(reply), "%u %.*s", r->code, BYTES_FMT(bytes_sub(r->text, 0, 200)));
-	answer(rc, reply);
+	answer(rc,
+	       rc->alias != NULL && bytes_starts(bytes_of(reply), BYTES_LIT("550 5.1.1")) ? TARGET_NOT_READY : reply);
 }
 
 static void flight_done(struct fe_delivery *d)

@@ -58,25 +58,15 @@ static void delivered(void *arg)
 		finish(s);
 }
 
-/* If one target of an alias fails, the MTA repeats the delivery for all. The others recognize it by its id. A message
- * without a Message-ID or a queue id may equal another one, so it keeps the random id. */
-static void choose_operation_id(struct fe_lmtp *s)
-{
-	bool has_list = false;
-
-	for (size_t i = 0; i < s->rcpt_count; i++)
-		has_list = has_list || s->rcpts[i].shares_rcpt;
-	if (has_list && (s->msgid.n > 0 || s->queue.n > 0))
-		fe_lmtp_repeatable_id(buffer_bytes(&s->from), buffer_bytes(&s->body), s->id);
-}
-
 static void deliver(struct fe_lmtp *s)
 {
 	struct fe_message *m = fe_message_new(s->fe, buffer_bytes(&s->from), s->is_utf8, buffer_bytes(&s->body));
 	struct fe_recipient **group = must_calloc(s->rcpt_count, sizeof(*group));
 	bool *taken = must_calloc(s->rcpt_count, sizeof(*taken));
 
-	choose_operation_id(s);
+	/* Without a Message-ID or a queue id, two messages may be equal. */
+	if (s->msgid.n > 0 || s->queue.n > 0)
+		fe_lmtp_repeatable_id(buffer_bytes(&s->from), s->rcpts, s->rcpt_count, buffer_bytes(&s->body), s->id);
 	memcpy(m->op_id, s->id, sizeof(m->op_id));
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };

@@ -7,7 +7,8 @@ import managesieve
 import mta
 import scratch
 from addresses import AliasSite, exchange, netstring
-from roost import wait_for
+from lmtp_commands import say, stuffed
+from roost import Raw, wait_for
 
 NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 USERS = {"fred": "backenda", "bob": "backendb", "anna@other.test": "backenda"}
@@ -15,10 +16,17 @@ USERS = {"fred": "backenda", "bob": "backendb", "anna@other.test": "backenda"}
 
 def start_cluster():
     program = mta.Program(scratch.directory("roost-mta."))
-    values = {**NAMING, "defaultacl": "anyone l", "sendmail": program.path}
-    m = AliasSite(USERS, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, values, sieve=True)
+    values = {**NAMING, "defaultacl": "anyone l", "sendmail": program.path, "lmtp_fuzzy_mailbox_match": "yes"}
+    m = AliasSite([*USERS, "gus"], {"backenda": ["backenda1"], "backendb": ["backendb1"]}, values, sieve=True)
     m.mta = program
-    return m.open(USERS, lmtp_max_recipients=5, **NAMING)
+    return m.open(USERS, lmtp_max_recipients=5, lmtp_fuzzy_mailbox_match="yes", **NAMING)
+
+
+def begin_mail(daemon):
+    c = Raw(daemon.lmtp, timeout=90)
+    c.reply()
+    assert say(c, "LHLO mta")[0] == say(c, "MAIL FROM:<s@example.org>")[0] == 250
+    return c
 
 
 def inboxes(m, message):
@@ -51,6 +59,20 @@ def test_repeated_delivery_after_a_partial_failure(m):
     assert m.send("pair@example.org", message=message)[1][0][0] == 250 and inboxes(m, message) == [1, 1, 0]
 
 
+def test_different_deliveries_are_not_taken_for_repetitions(m):
+    m.add_user("gus")
+    m.alias("add", "noise@example.org", "gus", "fred")
+    m.alias("add", "news@example.org", "gus", "bob")
+    managesieve.install(m.front.sieve, "gus", 'require "envelope"; if envelope "to" "noise@example.org" { discard; }')
+    message, _ = m.send("noise@example.org")
+    assert m.send("news@example.org", message=message)[1][0][0] == 250 and m.copies(message, "user/gus") == 1
+
+    long = b"Message-ID: <long@test>\r\n\r\n" + (b"x" * 900 + b"\r\n") * 300
+    for end in b"one\r\n", b"two\r\n":
+        assert m.send("news@example.org", message=long + end)[1][0][0] == 250
+    assert m.copies(long, "user/bob") == 2
+
+
 def test_detail_and_envelope(m):
     m.alias("add", "shop@other.test", "bob")
     managesieve.install(m.front.sieve, "bob", 'require ["envelope", "fileinto", "mailbox"];\n'
@@ -80,15 +102,43 @@ def test_shared_folder_needs_no_right_to_post(m):
     m.alias("add", "help@other.test", "--folder", "Help.desk/In")
     message, replies = m.send("help+x@other.test", "+Help.desk/In@example.org")
     assert [code for code, _ in replies] == [250, 550] and m.copies(message, "Help.desk/In") == 1
+    for daemon in m.front, m.members["backendb1"]:
+        c = begin_mail(daemon)
+        assert say(c, "RCPT TO:<+Help.desk/In@example.org> XROOST-ALIAS=" + b"help@other.test".hex())[0] == 550, "only a frontend may say so"
+        c.close()
+
+
+def test_alias_stays_with_its_folder(m):
+    m.roost("folder", "create", "Desk", "backendb")
+    m.roost("folder", "create", "Desk/In")
+    m.alias("add", "in@other.test", "fred", "--folder", "Desk/In")
+    assert "in@other.test" in m.roost("folder", "delete", "--recursive", "Desk", status=1)
+    assert "in@other.test" in m.roost("folder", "rename", "Desk", "user/bob/Desk", status=1)
+    assert m.roost("folder", "rename", "Desk", "Office", "--json")["aliases"] == [{"alias": "in@other.test"}]
+    m.roost("folder", "create", "Desk/In")
+    m.wait_for_frontend()
+    message, _ = m.send("in@other.test")
+    assert (m.copies(message, "Office/In"), m.copies(message, "Desk/In")) == (1, 0)
+    m.roost("folder", "delete", "Desk/In")
+
+    with m.imap("admin", member=m.front) as admin:
+        assert admin.rename("Office/In", "Office/in")[0] == "OK"
+    assert m.codes("in@other.test") == [451], "a folder with a similar name does not get the mail"
+    m.alias("remove", "in@other.test", "--folder", "Office/In")
+    m.roost("folder", "delete", "--recursive", "Office")
 
 
 def test_rename_keeps_an_alias_and_a_reused_name_inherits_nothing(m):
     m.add_user("carl")
     m.alias("add", "boss@example.org", "carl")
+    message, slow = b"Message-ID: <slow@test>\r\n\r\ntext\r\n", begin_mail(m.front)
+    assert say(slow, "RCPT TO:<boss@example.org>")[0] == 250
     m.roost("user", "rename", "carl", "karl")
     m.add_user("carl")
     m.wait_for_frontend()
-    message, _ = m.send("boss@example.org")
+    assert say(slow, "DATA")[0] == 354 and say(slow, stuffed(message))[0] == 451, "the name has changed hands since the RCPT"
+    slow.close()
+    m.send("boss@example.org", message=message)
     assert (m.copies(message, "user/karl"), m.copies(message, "user/carl")) == (1, 0)
     m.roost("user", "delete", "karl")
     m.add_user("karl")
@@ -138,6 +188,8 @@ def test_forwarding_is_left_to_the_mta(m):
     assert m.ask("aliases", "away@example.org") == "OK x@agency.test"
     for key in "press@agency.test", "press", "@example.org", "example.org", "fred@example.org":
         assert m.ask("aliases", key) == "NOTFOUND", key
+    for key in "away=roost-local@example.org", "fred=roost-local@example.org":
+        assert m.ask("aliases", key) == m.ask("recipients", key) == "NOTFOUND", "the MTA accepts nothing that LMTP would bounce"
     message, replies = m.send("press@example.org", "away@example.org", local)
     assert [code for code, _ in replies] == [451, 451, 250] and "socketmap" in str(replies[0][1]) and inboxes(m, message) == [1, 0, 0]
 
@@ -149,11 +201,21 @@ def test_bad_aliases_are_refused(m):
                           (("c@loop.test", "c@loop.test"), "loop"), (("@loop.test", "--forward", "z@loop.test"), "loop"),
                           (("FRED@example.org", "bob"), "address of the user"), (("a+b@loop.test", "bob"), "'+'"),
                           (("c@loop.test", "--forward", "|sh@x.test"), "not an address"), (("a b@loop.test", "bob"), "spaces"),
-                          (("c@loop.test", "nobody"), "no user or alias")]:
+                          (("c@loop.test", "nobody"), "no user or alias"), (("c=Roost-Local@loop.test", "bob"), "reserved")]:
         assert reason in m.alias("add", *words, status=1), words
     assert "not a target" in m.alias("remove", "a@loop.test", "fred", "bob", status=1)
     assert "no alias" in m.alias("delete", "c@loop.test", status=1)
     assert len(m.alias("list", "--domain", "LOOP.test", "--json")["aliases"]) == 2
+
+
+def test_an_addition_cannot_break_the_aliases_above(m):
+    m.roost("alias", "add", "8@deep.test", "fred")
+    for i in range(7, 0, -1):
+        m.roost("alias", "add", f"{i}@deep.test", f"{i + 1}@deep.test")
+    m.roost("alias", "add", "9@deep.test", "bob")
+    assert "1@deep.test: the aliases are nested too deeply" in m.alias("add", "8@deep.test", "9@deep.test", status=1)
+    m.roost("alias", "delete", "1@deep.test")
+    m.roost("alias", "add", "8@deep.test", "9@deep.test")
 
 
 def test_two_operators_cannot_form_a_loop(m):

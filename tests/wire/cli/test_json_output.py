@@ -125,6 +125,14 @@ def test_sharing(site):
     assert result(site, "folder", "delete", "team") == {"deleted": [{"name": "team"}]}
 
 
+def test_aliases(site):
+    assert result(site, "alias", "add", "info", "ann", "x@outside.test") == {"alias": "info", "deleted": False}
+    assert result(site, "alias", "remove", "info", "ann") == {"alias": "info", "deleted": False}
+    row = {"alias": "info", "kind": "forward", "target": "x@outside.test", "deleted": False, "account": None}
+    assert result(site, "alias", "show", "info") == result(site, "alias", "list") == {"aliases": [row]}
+    assert result(site, "alias", "delete", "info") == {"alias": "info", "deleted": True}
+
+
 def test_domains_and_quotas(site):
     assert result(site, "domain", "create", "new.example") == {"domain": "new.example", "result": "created"}
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}

@@ -85,6 +85,18 @@ static void rest(struct catch_up *c, uint64_t ms)
 		compare_list(c);
 }
 
+/* Whether the last step has failed. It is tried again after its pause. */
+static bool is_pausing(const struct catch_up *c)
+{
+	return c->pause_ms > FIRST_PAUSE_MS;
+}
+
+static void note_stuck(struct catch_up *c)
+{
+	if (atomic_load(&c->stuck_since_ms) == 0)
+		atomic_store(&c->stuck_since_ms, clock_mono_ms());
+}
+
 static void step_ended(struct catch_up *c, bool is_ok)
 {
 	if (is_ok) {
@@ -94,8 +106,7 @@ static void step_ended(struct catch_up *c, bool is_ok)
 		rest(c, 0);
 		return;
 	}
-	if (atomic_load(&c->stuck_since_ms) == 0)
-		atomic_store(&c->stuck_since_ms, clock_mono_ms());
+	note_stuck(c);
 	c->pause_ms = c->pause_ms * 2 < LAST_PAUSE_MS ? c->pause_ms * 2 : LAST_PAUSE_MS;
 	c->wants_survey = is_outdated(c);
 	rest(c, c->pause_ms);
@@ -139,6 +150,8 @@ static void change_ended(void *arg, enum change_step_result result)
 
 	c->wants_compare = c->wants_compare || c->step.is_unreported;
 	if (result == CHANGE_STEP_WAITS && !is_outdated(c)) {
+		if (c->survey.last > c->survey.next.number)
+			note_stuck(c);
 		rest(c, FIRST_PAUSE_MS);
 	} else if (result != CHANGE_STEP_DONE || is_outdated(c)) {
 		step_ended(c, false);
@@ -172,6 +185,7 @@ static void end_recovery(struct catch_up *c)
 
 static void become_idle(struct catch_up *c)
 {
+	c->pause_ms = FIRST_PAUSE_MS;
 	atomic_store(&c->stuck_since_ms, 0);
 	atomic_store(&c->is_idle, true);
 	registry_journal_resume(c->journal);
@@ -194,7 +208,7 @@ static void take_step(struct catch_up *c)
 		registry_backup_offer(c->backend, s->is_recovering, registry_offered, c);
 	else if (s->has_next)
 		change_step_apply(&c->step, &s->next, change_ended, c);
-	else if (!c->term.is_audited && s->are_kept && (s->is_recovering || c->backend->stores->count > 1))
+	else if (!c->term.is_audited && s->are_kept)
 		change_step_audit(&c->step, audit_ended, c);
 	else if (s->is_recovering)
 		end_recovery(c);
@@ -276,6 +290,8 @@ static void prepare_survey(struct catch_up *c)
 
 	if (flips != c->seen_flips)
 		begin_term(c, flips);
+	if (atomic_load(&c->wants_holds)) /* until the survey has found them */
+		atomic_store(&c->may_report, false);
 	change_survey_fini(&c->survey);
 	c->survey = (struct change_survey){ .backend = c->backend,
 		                            .is_fresh = !c->term.is_surveyed,
@@ -309,7 +325,7 @@ static void check_registry(void *arg)
 {
 	struct catch_up *c = arg;
 
-	if (c->term.serves && registry_is_stuck() && atomic_load(&c->stuck_since_ms) == 0)
+	if (c->term.serves && registry_is_stuck() && !is_pausing(c))
 		survey(c);
 }
 
@@ -348,7 +364,8 @@ static void change_arrived(void *arg, struct bytes name)
 
 	if (name.n == 0 || !is_current)
 		atomic_store(&c->wants_holds, true);
-	if (bytes_to_u64(name, UINT64_MAX, &number) && number <= catch_up_cursor(c) &&
+	/* A master that is still recovering gets back the changes that it has applied. */
+	if (atomic_load(&c->is_recovered) && bytes_to_u64(name, UINT64_MAX, &number) && number <= catch_up_cursor(c) &&
 	    number + LATE_US < (uint64_t)clock_wall_us())
 		log_event(LOG_WARNING, "backend.change.skipped", LOG_U64("change", number),
 		          LOG_STR("why", "it arrived after later changes had been applied"));
@@ -388,8 +405,7 @@ void catch_up_note_commit(struct catch_up *c, size_t partition, const struct sto
 
 void catch_up_note_jobs(struct catch_up *c)
 {
-	/* A change that has failed is tried again after its pause. */
-	if (c->term.serves && !atomic_load(&c->is_idle) && atomic_load(&c->stuck_since_ms) == 0)
+	if (c->term.serves && !atomic_load(&c->is_idle) && !is_pausing(c))
 		survey(c);
 }
 

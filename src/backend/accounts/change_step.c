@@ -144,7 +144,7 @@ void change_step_apply(struct change_step *s, const struct change *change, chang
 		                              .change = change,
 		                              .position = s->position,
 		                              .has_job = state == JOB_OPEN,
-		                              .is_arriving = user_jobs_is_moving(jobs, bytes_of(change->mailbox)) };
+		                              .is_arriving = user_jobs_is_arriving(jobs, bytes_of(change->mailbox)) };
 	loop_work(loop_current(), make_verdict, verdict_made, s);
 }
 
@@ -155,8 +155,9 @@ static void quarantine_next_copy(void *arg, enum user_part_result result)
 	struct change_step *s = arg;
 	const struct old_copy *copy = s->audit.copies;
 
-	/* A move between partitions has two copies for a moment. */
-	while (copy != NULL && user_jobs_is_moving(s->backend->user_jobs, copy->root))
+	/* A move has two copies for a moment, and may have ended since the audit. */
+	while (copy != NULL &&
+	       (user_jobs_is_moving(s->backend->user_jobs, copy->root) || !inbox_audit_confirm(&s->audit, copy)))
 		copy = copy->next;
 	if (copy == NULL || result != USER_PART_DONE) {
 		arena_fini(&s->audit.arena);

@@ -94,6 +94,21 @@ static bool is_revived(const struct judge *j, size_t partition)
 	       is_renamed_later(j);
 }
 
+/* Whether an INBOX has the name, but lacks the stamp of the change's account. */
+static bool has_unproven_inbox(const struct judge *j)
+{
+	struct account_stamp stamp;
+	struct mailbox inbox;
+	struct fault why;
+
+	for (size_t i = 0; i < j->backend->stores->count; i++) {
+		if (store_view_mailbox(j->views[i], bytes_of(j->change->mailbox), &inbox, &why) == STORE_OK &&
+		    (!account_stamp_read(j->views[i], inbox.id, &stamp) || strcmp(stamp.id, j->change->account) != 0))
+			return true;
+	}
+	return false;
+}
+
 static enum change_action judge_user_change(const struct judge *j, size_t partition)
 {
 	const struct change *c = j->change;
@@ -109,7 +124,8 @@ static enum change_action judge_user_change(const struct judge *j, size_t partit
 		               : ACTION_CARRY_OUT;
 	if (is_revived(j, partition))
 		return ACTION_NONE;
-	return is_replay(j, partition) && !j->verdict->has_job ? ACTION_QUARANTINE_USER : ACTION_CARRY_OUT;
+	return !j->verdict->has_job && (is_replay(j, partition) || has_unproven_inbox(j)) ? ACTION_QUARANTINE_USER
+	                                                                                  : ACTION_CARRY_OUT;
 }
 
 /* ---- moves ---- */

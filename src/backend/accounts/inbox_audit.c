@@ -5,6 +5,7 @@
 
 #include "account_stamp.h"
 #include "change_survey.h"
+#include "missing.h"
 #include "registry.h"
 #include "view_others.h"
 
@@ -73,6 +74,16 @@ static bool has_moved_since(const struct backend *b, struct registry_txn *t, con
 	       !is_this_server(b, account.server);
 }
 
+/* Whether the owner of ROOT got an INBOX elsewhere while this server was away. */
+static bool was_replaced(const struct backend *b, struct registry_txn *t, struct bytes root,
+                         const struct account_stamp *stamp)
+{
+	struct account owner;
+
+	return registry_is_current() && account_of_inbox(t, b, root, &owner) && strcmp(owner.id, stamp->id) == 0 &&
+	       !account_is_missing(t, &owner);
+}
+
 static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct inbox_copies *c)
 {
 	const struct backend *b = a->backend;
@@ -80,7 +91,8 @@ static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct i
 	size_t newest;
 
 	for (size_t i = 0; i < b->stores->count; i++) {
-		if (((c->partitions & a->restored) >> i & 1) != 0 && has_moved_since(b, t, &c->stamps[i])) {
+		if (has_moved_since(b, t, &c->stamps[i]) &&
+		    ((a->restored >> i & 1) != 0 || was_replaced(b, t, c->root, &c->stamps[i]))) {
 			add_copy(a, c, i, "", "moved");
 			c->partitions &= ~(1u << i);
 		}
@@ -102,8 +114,6 @@ static void audit_inbox(struct inbox_audit *a, struct registry_txn *t, struct st
 	struct mailbox m;
 	struct fault why;
 
-	if ((a->restored >> first & 1) == 0 && store_view_partition_after(v, first, root) == PARTITION_NONE)
-		return;
 	for (size_t i = first; i != PARTITION_NONE; i = store_view_partition_after(v, i, root)) {
 		if (store_view_mailbox(view_numbered(v, i), root, &m, &why) != STORE_OK)
 			return;
@@ -141,6 +151,24 @@ void inbox_audit_run(struct inbox_audit *a)
 	registry_end(&t);
 	a->is_ok = a->is_ok && it.result == STORE_OK && !store_view_has_failed(v);
 	store_view_close(&v);
+}
+
+bool inbox_audit_confirm(const struct inbox_audit *a, const struct old_copy *copy)
+{
+	struct inbox_audit again = { .backend = a->backend, .restored = a->restored };
+	struct registry_txn *t = registry_read();
+	struct fault why;
+	struct store_view *v = backend_view(a->backend, &why);
+	bool is_found = false;
+
+	if (v != NULL)
+		audit_inbox(&again, t, v, copy->root, store_view_partition(v, copy->root));
+	for (const struct old_copy *c = again.copies; c != NULL; c = c->next)
+		is_found = is_found || (c->partition == copy->partition && c->inbox == copy->inbox);
+	store_view_close(&v);
+	registry_end(&t);
+	arena_fini(&again.arena);
+	return is_found;
 }
 
 void inbox_audit_hold_suspects(struct backend *b, struct held_trees *holds)

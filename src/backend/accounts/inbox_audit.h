@@ -1,5 +1,5 @@
-/* inbox_audit.h - finds the old copies of INBOXes that no change explains: a second copy on another partition, and on a
- * restored partition a copy of an earlier generation than its account. It reads all names, so use a pool thread. */
+/* inbox_audit.h - finds the old copies of INBOXes that no change explains: a second copy on another partition, and a
+ * copy of an earlier generation than its account. It reads all names, so use a pool thread. */
 #ifndef ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
 #define ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
 
@@ -25,6 +25,8 @@ struct inbox_audit {
 
 /* All changes have been applied. */
 void inbox_audit_run(struct inbox_audit *a);
+/* Whether COPY, which A has found, would be found again now. It is quick enough for a loop. */
+bool inbox_audit_confirm(const struct inbox_audit *a, const struct old_copy *copy);
 /* Add the trees that an audit may find, before the changes are applied. */
 void inbox_audit_hold_suspects(struct backend *b, struct held_trees *holds);
 

@@ -350,9 +350,9 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 
 /* ---- what moves have left that are over ---- */
 
-static bool is_arriving(void *arg, struct bytes root)
+/* TARGET NULL: to any server. */
+static bool has_move(const struct user_jobs *j, struct bytes root, const char *target)
 {
-	struct user_jobs *j = arg;
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
@@ -360,15 +360,26 @@ static bool is_arriving(void *arg, struct bytes root)
 	while (map_next(&j->all, &it, &key, &value)) {
 		const struct open_job *o = value;
 
-		if (o->kind == USER_JOB_MOVE && strcmp(o->target, j->server) == 0 && bytes_equal_str(root, o->from))
+		if (o->kind == USER_JOB_MOVE && bytes_equal_str(root, o->from) &&
+		    (target == NULL || strcmp(o->target, target) == 0))
 			return true;
 	}
 	return false;
 }
 
-bool user_jobs_is_moving(struct user_jobs *j, struct bytes root)
+bool user_jobs_is_moving(const struct user_jobs *j, struct bytes root)
 {
-	return is_arriving(j, root);
+	return has_move(j, root, NULL);
+}
+
+bool user_jobs_is_arriving(const struct user_jobs *j, struct bytes root)
+{
+	return has_move(j, root, j->server);
+}
+
+static bool is_arriving(void *jobs, struct bytes root)
+{
+	return user_jobs_is_arriving(jobs, root);
 }
 
 static void look(struct user_jobs *j);
@@ -486,13 +497,14 @@ enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change
 
 	if (o == NULL)
 		o = map_get(&j->all, bytes_of(change->job));
-	if (!user_jobs_are_known(j))
+	/* What a move has just brought here must not be judged before the registry has that move. */
+	if (!user_jobs_are_known(j) || has_closing_move(j))
 		return JOB_BLOCKS;
 	if (change->kind == CHANGE_MOVE && o != NULL && waits_for(o, j->server))
 		return JOB_BLOCKS;
 	if (change->kind == CHANGE_MOVE)
 		return map_get(&j->finished, bytes_of(change->job)) != NULL ? JOB_FINISHED : JOB_NONE;
-	if (store_set_level(j->backend->stores) < STORE_LEVEL_USER || has_closing_move(j))
+	if (store_set_level(j->backend->stores) < STORE_LEVEL_USER)
 		return JOB_BLOCKS;
 	return o != NULL && waits_for(o, j->server) ? JOB_OPEN : JOB_NONE;
 }

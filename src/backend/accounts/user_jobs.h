@@ -46,8 +46,9 @@ enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change
 bool user_jobs_next_change(const struct user_jobs *j, uint64_t number, struct arena *a, struct change *change_r);
 /* Whether the directory has sent its list of jobs. */
 bool user_jobs_are_known(const struct user_jobs *j);
-/* Whether a move of ROOT to this server is open. */
-bool user_jobs_is_moving(struct user_jobs *j, struct bytes root);
+/* Whether a move of ROOT is open; and one to this server. */
+bool user_jobs_is_moving(const struct user_jobs *j, struct bytes root);
+bool user_jobs_is_arriving(const struct user_jobs *j, struct bytes root);
 void user_jobs_add_omissions(struct user_jobs *j, uint64_t change, size_t omissions);
 
 /* MISSING: servers that have yet to do their part; "": it is over. ARE_DOWN: none of them is connected. FAILURE: why it

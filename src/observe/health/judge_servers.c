@@ -270,7 +270,7 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 		health_blame_server(h, s, HEALTH_WARNING, "changes_stuck",
 		                    health_say(h, "%s has been unable to apply a rename, deletion or move for %s",
 		                               s->name, health_duration(h, stuck_s)),
-		                    "The master's log says why. Later renames and deletions wait for it.");
+		                    "Later ones wait for it. See roost user jobs and the master's log.");
 }
 
 static void judge_master(struct health *h, struct health_server *s)

@@ -12,7 +12,7 @@ from recovering import Site
 from roost import ROOST, status, wait_for
 from tools import dump
 
-USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned olga".split()
+USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned olga pia quin".split()
 HASH = "$6$salt$yiQ5VIcmVHifXXsl70WM0K2ObzzZldGUjk2a2F5CwbgpfKKkCMI00TPWZNYNSjMTm3VggroUdh0L6F2tp5pk50"  # of "in-the-cluster"
 
 
@@ -171,6 +171,7 @@ def test_names_are_held_until_a_returning_server_has_applied_their_change(site):
     jon = site.create("jon", "backendb", "jon")
     site.create("kim", "backendb", "kim")
     share(site, "kim", "ForJon", "jon")
+    site.back_up(site.b, f"{jon} 1")
     site.b.stop()
     site.registry().put(f"account/{jon}", {**site.record(f"account/{jon}"), "state": "deleted"})
     number = add_change(site, "delete", account=jon, mailbox="user.jon", options="purge=1")
@@ -182,6 +183,113 @@ def test_names_are_held_until_a_returning_server_has_applied_their_change(site):
     wait_until_applied(site, number)
     assert "user.jon" not in dump(site.b) and "user.jon" not in site.copies(), "a server that was only down purges as ordered"
     assert rights(site.at("kim"), "ForJon").keys() == {"kim"}
+
+
+def test_a_change_that_arrives_late_is_not_applied(site):
+    pia = site.create("pia", "backenda", "pia")
+    wait_until_applied(site, add_change(site, "delete", mailbox="user.nobody"))
+    site.registry().put(f"change/{1:020}", {"kind": "delete", "account": pia, "mailbox": "user.pia", "options": "purge=1"})
+    wait_for(lambda: "it arrived after later changes" in site.a.text(), "it is logged")
+    assert site.subjects("pia") == ["pia"]
+
+
+def test_without_a_job_only_the_inbox_of_the_changes_account_is_purged(site):
+    """The INBOX has the stamp of another account, which is deleted too."""
+    quin = site.create("quin", "backendb", "quin")
+    site.back_up(site.b, f"{quin} 1")
+    site.b.stop()
+    site.registry().put(f"account/{quin}", {**site.record(f"account/{quin}"), "state": "deleted"})
+    number = add_change(site, "delete", account="1" * 32, mailbox="user.quin", options="purge=1")
+    site.b.start()
+    wait_until_applied(site, number)
+    assert site.copies()["user.quin"]["messages"] == 1
+
+
+def test_a_forgotten_server_returns_after_its_user_was_restored_elsewhere():
+    s = Site(["ann", "bob"])
+    s.m.expect_event("driver.mailbox.conflict")  # if the audit is slow
+    try:
+        s.start()
+        ids = [s.create(user, "backenda", user) for user in ("ann", "bob")]
+        backup = s.back_up(s.a, *(f"{i} 1" for i in ids))
+        append(s.at("ann"), "INBOX", "unsaved")
+        s.a.stop()
+        s.roost("server", "forget", "backenda", "--yes")
+        wait_for(lambda: len(s.registry().all("missing/")) == 2, "its users are missing")
+        s.roost("restore", "--from", backup, "--user", "ann")
+        wait_for(lambda: len(s.registry().all("missing/")) == 1, "ann is back")
+        s.a.start()
+        s.wait_until_caught_up(s.a)
+        s.wait_for_subjects("bob", "bob")
+        assert s.subjects("ann") == ["ann"]
+        assert {name: (c["reason"], c["messages"]) for name, c in s.copies().items()} == {"user.ann": ("moved", 2)}
+        wait_for(lambda: status(s.a)["contested"] == 0, "no name is contested")
+    finally:
+        s.m.stop()
+
+
+def block_changes_of_backenda(site, target):
+    """A committed move waits for TARGET, which is stopped."""
+    target.stop()
+    move, job, server = {"mailbox": "board", "source": "backenda"}, "2" * 32, target.values["servername"]
+    site.registry().put(f"job/{job}", {**move, "target": server, "waits_for": f"backenda {server}", "moved": True, "location": f"{server}!default"})
+    wait_for(lambda: "board" in site.roost("user", "jobs"), "the directory has the job")
+    add_change(site, "move", **move, server=server, job=job)
+
+
+def test_a_pair_holds_only_the_names_behind_a_blocked_change():
+    s = Site(["ann", "bob"], backenda=["a", "a2"])
+    try:
+        s.start()
+        for user in "ann", "bob":
+            s.create(user, "backenda", user)
+        master = wait_for(s.m.in_sync_master, "the pair is in sync")
+        partner = s.m.members["a2" if master is s.a else "a"]
+        block_changes_of_backenda(s, s.b)
+        admin = s.at("admin", master)
+        admin.send("d DELETE user/ann\r\n")
+        wait_for(lambda: status(master)["changes_stuck_s"] > 0, "the master reports that the deletion waits")
+        master.kill()
+        wait_for(lambda: s.m.is_master(partner.name) and s.rcpt("ann", partner) == 450, "the partner takes over")
+        assert s.rcpt("bob", partner) == 250
+        s.m.mupdate.kill()
+        wait_for(lambda: not status(partner)["registry"]["current"], "it has noticed")
+        assert (s.rcpt("ann", partner), s.rcpt("bob", partner)) == (450, 250)
+        s.m.mupdate.start()
+        wait_for(lambda: s.roost("server", "forget", "backendb", "--yes"), "the target is given up")
+        wait_for(lambda: s.rcpt("ann", partner) == 550, "the deletion is applied")
+        s.wait_until_caught_up(partner)
+        assert status(partner)["changes_stuck_s"] == 0 and "mailbox user.ann" not in dump(partner)
+    finally:
+        s.m.stop()
+
+
+def test_a_move_waits_for_a_deletion_and_ends_without_its_job():
+    s = Site(["ann"], backendc=["c"])
+    try:
+        s.start()
+        ann = s.create("ann", "backenda", "ann")
+        block_changes_of_backenda(s, s.m.members["c"])
+        deletion = add_change(s, "delete", mailbox="user.nobody")
+        wait_for(lambda: status(s.b)["applied_change"] >= deletion, "only the target has applied it")
+        admin = s.at("admin", s.a)
+        admin.send("m XFER user/ann backendb\r\n")
+        wait_for(lambda: "has yet to rename or delete a user" in s.b.text(), "the source refuses to freeze")
+        s.b.stop()
+        r = s.registry()
+        job = r.get("busy/ann")["job"]
+        r.put(f"account/{ann}", {**r.get(f"account/{ann}"), "server": "backendb", "generation": 2})
+        number = add_change(s, "move", account=ann, mailbox="user.ann", source="backenda", server="backendb", job=job)
+        for key in f"job/{job}", "busy/ann":
+            r.put(key, None)
+        wait_for(lambda: "user.ann" not in s.roost("user", "jobs"), "the job is lost")
+        s.roost("server", "forget", "backendc", "--yes")
+        s.b.start()
+        wait_until_applied(s, number)
+        s.wait_for_subjects("ann", "ann")
+        assert "mailbox user.ann" in dump(s.b) and status(s.a)["quarantined"] == 1
+    finally:
+        s.m.stop()
 
 
 def test_a_new_partition_skips_the_log(site):

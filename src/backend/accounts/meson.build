@@ -19,6 +19,8 @@ layer_sources += files(
   'server_addresses.c',
   'site_migration.c',
   'user_jobs.c',
+  'user_jobs_run.c',
+  'user_jobs_wait.c',
   'user_part.c',
   'user_plan.c',
 )

@@ -1,0 +1,49 @@
+/* user_jobs_private.h - shared by the files that implement user_jobs.h. On the first shard's loop. */
+#ifndef ROOST_BACKEND_ACCOUNTS_USER_JOBS_PRIVATE_H
+#define ROOST_BACKEND_ACCOUNTS_USER_JOBS_PRIVATE_H
+
+#include "move_purge.h"
+#include "user_jobs.h"
+
+#define USER_JOBS_TICK_MS 250
+
+struct user_jobs {
+	struct backend *backend;
+	struct loop *loop;
+	char *server;        /* lower-cased */
+	struct map all;      /* struct open_job by id */
+	struct map finished; /* a set of the ids of recent moves that were reversed */
+	struct list waiters;
+	unsigned round; /* of the directory's lists: what is not in one is done */
+	struct timer *ticker;
+	bool is_stopping;
+	bool is_sweeping, wants_sweep; /* of what moves have left that are over */
+	struct move_purge purge;
+};
+
+struct open_job {
+	enum user_job_kind kind;
+	char *id, *from, *to, *missing, *down;
+	uint64_t change; /* its number in the log of changes; 0: it has none */
+	bool purges, is_running;
+	char *source, *target, *note, *options; /* of a move */
+	bool is_moved;
+	bool is_closing;  /* of a move to here: its present attempt has been allowed to freeze */
+	size_t omissions; /* of this server's part */
+	unsigned round;
+	uint64_t again_ms, pause_ms; /* its part is begun then */
+};
+
+bool open_job_waits_for(const struct open_job *o, const char *server);
+/* Whether mailboxes are on their way here that neither their old server nor this one can change. */
+bool user_jobs_have_closing_move(const struct user_jobs *j);
+
+/* Begin the parts that are due, and remove what finished moves have left. */
+void user_jobs_run(struct user_jobs *j);
+
+/* Answer the commands that need not wait any longer. */
+void user_jobs_check_waiters(struct user_jobs *j);
+/* O is over and was not done. */
+void user_jobs_answer_failure(struct user_jobs *j, const struct open_job *o);
+
+#endif

@@ -1,0 +1,220 @@
+/* user_jobs_run.c - this server's part of the open jobs. A part that could not be done is begun again, after pauses
+ * that grow. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "catch_up.h"
+#include "clock.h"
+#include "move_leftovers.h"
+#include "move_out.h"
+#include "move_removal.h"
+#include "move_source.h"
+#include "move_target.h"
+#include "option_words.h"
+#include "store.h"
+#include "user_jobs_private.h"
+#include "user_part.h"
+
+#define LAST_PAUSE_MS 30000
+#define LAST_MOVE_PAUSE_MS 2000 /* people wait, and clients may */
+
+struct running {
+	struct user_jobs *jobs;
+	char *id;
+	struct member_directory_request request;
+	char *from;
+	size_t omissions;
+};
+
+static uint64_t last_pause_ms(const struct open_job *o)
+{
+	return o->kind == USER_JOB_MOVE ? LAST_MOVE_PAUSE_MS : LAST_PAUSE_MS;
+}
+
+static void run_over(struct running *r, bool is_reported)
+{
+	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
+
+	if (o != NULL) {
+		o->is_running = o->is_closing = false;
+		/* Once it is reported the directory's word follows; if that is lost, the part is looked at again. */
+		o->pause_ms = is_reported || o->pause_ms * 2 > last_pause_ms(o) ? last_pause_ms(o) : o->pause_ms * 2;
+		o->again_ms = clock_mono_ms() + o->pause_ms;
+	}
+	free(r->id);
+	free(r->from);
+	free(r);
+}
+
+static void reported(void *arg)
+{
+	struct running *r = arg;
+
+	run_over(r, r->request.outcome == MUPDATE_OUTCOME_OK);
+}
+
+static void part_over(void *arg, enum user_part_result result)
+{
+	struct running *r = arg;
+	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
+
+	if (o != NULL && r->omissions > 0) {
+		o->omissions += r->omissions;
+		user_jobs_check_waiters(r->jobs);
+	}
+	if (result != USER_PART_DONE) {
+		run_over(r, false);
+		return;
+	}
+	r->request = (struct member_directory_request){
+		.verb = MEMBER_USER_DONE, .name = bytes_of(r->from), .acl = bytes_of(r->id), .done = reported, .arg = r
+	};
+	backend_call_directory(r->jobs->backend, &r->request);
+}
+
+static void report_applied(void *running)
+{
+	part_over(running, USER_PART_DONE);
+}
+
+static void moved_out(void *arg, enum user_part_result result)
+{
+	struct running *r = arg;
+	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
+
+	if (result == USER_PART_DONE)
+		move_removal_start(r->jobs->backend, bytes_of(r->from), PARTITION_NONE, part_over, r);
+	else
+		run_over(r, false);
+	/* After the commit clients may wait for the next step. */
+	if (result != USER_PART_DONE && o != NULL && o->is_moved)
+		o->again_ms = clock_mono_ms() + USER_JOBS_TICK_MS;
+}
+
+/* Whether the target is Cyrus, whose part the source has yet to do. */
+static bool acts_for_target(const struct open_job *o)
+{
+	return option_words_find(bytes_of(o->options), "foreign").n > 0 && open_job_waits_for(o, o->target);
+}
+
+static bool is_applied(const struct user_jobs *j, const struct open_job *o)
+{
+	return o->change != 0 && o->change <= catch_up_cursor(j->backend->catch_up);
+}
+
+/* A move to Cyrus has no Roost target that would check this. */
+static bool may_give_away(const struct user_jobs *j, const struct open_job *o)
+{
+	const struct catch_up *c = j->backend->catch_up;
+
+	return o->is_moved || catch_up_may_move(c, bytes_of(o->from), catch_up_cursor(c));
+}
+
+/* A server that gives mailboxes away has nothing to do for it but to answer, until the other serves them. */
+static bool has_part(const struct user_jobs *j, const struct open_job *o)
+{
+	uint64_t level = store_set_level(j->backend->stores);
+
+	if (!open_job_waits_for(o, j->server))
+		return false;
+	if (is_applied(j, o))
+		return true;
+	if (o->kind != USER_JOB_MOVE)
+		return o->change == 0 && level >= STORE_LEVEL_USER && !user_jobs_have_closing_move(j);
+	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && !j->is_sweeping
+	       : acts_for_target(o)              ? may_give_away(j, o)
+	                                         : o->is_moved && !open_job_waits_for(o, o->target);
+}
+
+static bool is_due(const struct user_jobs *j, const struct open_job *o)
+{
+	return !o->is_running && clock_mono_ms() >= o->again_ms && has_part(j, o) && backend_may_serve(j->backend);
+}
+
+static void start_part(struct user_jobs *j, const struct open_job *o, struct running *r)
+{
+	const struct user_job_line line = { .kind = o->kind,
+		                            .id = bytes_of(o->id),
+		                            .from = bytes_of(o->from),
+		                            .source = bytes_of(o->source),
+		                            .target = bytes_of(o->target),
+		                            .options = bytes_of(o->options),
+		                            .is_moved = o->is_moved };
+	const struct user_order order = { .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges };
+
+	if (is_applied(j, o))
+		loop_post(j->loop, report_applied, r);
+	else if (o->kind != USER_JOB_MOVE)
+		user_part_start(j->backend, &order, &r->omissions, part_over, r);
+	else if (strcmp(o->target, j->server) == 0)
+		move_target_start(j->backend, &line, part_over, r);
+	else if (acts_for_target(o))
+		move_out_start(j->backend, &line, moved_out, r);
+	else
+		move_removal_start(j->backend, bytes_of(o->from), PARTITION_NONE, part_over, r);
+}
+
+/* ---- what moves have left that are over ---- */
+
+static bool is_arriving(void *jobs, struct bytes root)
+{
+	return user_jobs_is_arriving(jobs, root);
+}
+
+static void swept(void *arg)
+{
+	struct user_jobs *j = arg;
+
+	j->is_sweeping = false;
+	user_jobs_run(j); /* there may be more, and who had to wait for it */
+}
+
+static void sweep_if_due(struct user_jobs *j)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	/* A change may show that what has arrived is complete. */
+	if (!j->wants_sweep || j->is_sweeping || !backend_may_serve(j->backend) ||
+	    !catch_up_is_idle(j->backend->catch_up))
+		return;
+	while (map_next(&j->all, &it, &key, &value)) {
+		if (((struct open_job *)value)->is_running)
+			return;
+	}
+	j->wants_sweep = false;
+	if (store_set_level(j->backend->stores) < STORE_LEVEL_ARRIVE)
+		return;
+	j->is_sweeping = true;
+	move_leftovers_remove(j->backend, is_arriving, swept, j);
+}
+
+void user_jobs_run(struct user_jobs *j)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (!j->is_stopping && map_next(&j->all, &it, &key, &value)) {
+		struct open_job *o = value;
+		struct running *r;
+
+		if (!is_due(j, o))
+			continue;
+		o->is_running = true;
+		r = must_calloc(1, sizeof(*r));
+		r->jobs = j;
+		r->id = must_strdup(o->id);
+		r->from = must_strdup(o->from);
+		start_part(j, o, r);
+	}
+	user_jobs_check_waiters(j);
+	if (!backend_may_serve(j->backend))
+		move_out_break_off(j->backend);
+	sweep_if_due(j);
+	move_purge_if_wanted(&j->purge, j->backend);
+	if (!move_source_tick(j->backend->move_source) && j->ticker != NULL && j->all.n == 0)
+		timer_stop(j->ticker);
+}

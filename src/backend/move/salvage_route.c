@@ -76,20 +76,22 @@ static enum owner_result find_owner(struct route_search *s, struct account *owne
 	return history_holder(s->t, config, s->root, owner_r) ? OWNER_FOUND : OWNER_NONE;
 }
 
+static bool is_tree_on_partition(const struct route_search *s)
+{
+	return !s->has_old_copy && (store_view_partitions_below(s->view, s->root) >> s->partition & 1) != 0;
+}
+
 /* Whether the item's tree is on its partition, or is expected there and may have been lost with the item. */
 static bool is_tree_here(const struct route_search *s, const char *home)
 {
-	const uint32_t partitions = store_view_partitions_below(s->view, s->root);
-
-	if (s->has_old_copy)
-		return false;
-	return (partitions >> s->partition & 1) != 0 ||
-	       (partitions == 0 && (home[0] == '\0' || strcasecmp(home, s->backend->server) == 0));
+	return is_tree_on_partition(s) || (!s->has_old_copy && store_view_partitions_below(s->view, s->root) == 0 &&
+	                                   (home[0] == '\0' || strcasecmp(home, s->backend->server) == 0));
 }
 
 static struct salvage_route route_shared(struct route_search *s)
 {
-	change_each(s->t, 0, note_move, s);
+	if (!is_tree_on_partition(s)) /* the log can be long */
+		change_each(s->t, 0, note_move, s);
 	if (s->found == NULL || is_tree_here(s, s->found))
 		return (struct salvage_route){ .kind = SALVAGE_ROUTE_HERE };
 	return (struct salvage_route){ SALVAGE_ROUTE_AWAY, arena_str(s->arena, bytes_of(s->found)), s->item->name,

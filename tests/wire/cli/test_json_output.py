@@ -11,6 +11,7 @@ import pytest
 from managesieve import install
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
+from registry import connect
 from roost import PASSWORD, ROOST, ROOT, wait_for
 from slapd import Slapd, person
 
@@ -176,6 +177,16 @@ def test_placement(site):
     assert result(site, "user", "gather", "--all") == {"moves": []}
     server = site.first.values["servername"]
     assert result(site, "server", "undrain", server) == {"server": server, "drained": False}
+
+
+def test_missing_users(site):
+    r = connect(site)
+    account = "1" * 32
+    r.put(f"account/{account}", {"name": "nina", "state": "active", "server": "roost", "generation": 1})
+    r.put("name/nina", {"account": account})
+    missing = wait_for(lambda: result(site, "user", "missing")["missing"], "the directory notices")
+    assert pick(missing, "user", "server", "account") == [("nina", "roost", account)]
+    assert result(site, "user", "recreate", "nina") == {"user": "nina", "server": "roost"}
 
 
 def test_differences(site, tmp_path):

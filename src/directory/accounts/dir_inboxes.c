@@ -14,6 +14,8 @@
 #define CYRUS_RENAME_MS 1000
 #define EXPECTATION_MS 10000
 #define MAX_EXPECTATIONS 1000
+/* In etcd each update is a transaction, and the update of a job has to wait for those of a round. */
+#define MAX_ETCD_UPDATES 16
 
 struct inbox_check {
 	struct list in_queue;
@@ -366,6 +368,8 @@ static void run_round(struct dir_accounts *a)
 			(void)map_put(&a->ending, k->user, k);
 		a->inbox_updates++;
 		accounts_update(a, apply_plan, plan_applied, k);
+		if (a->dir->etcd != NULL && a->inbox_updates == MAX_ETCD_UPDATES)
+			break;
 	}
 	if (a->inbox_updates == 0 && (has_due_checks(a) || scan_has_work(a)))
 		accounts_wake(a, kv != NULL ? 1 : ACCOUNTS_RETRY_MS);

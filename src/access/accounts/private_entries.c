@@ -1,12 +1,18 @@
 /* private_entries.c - finds and changes a user's record of private entries. */
 #include "private_entries.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "base64.h"
+#include "registry.h"
 #include "user_name.h"
 
-#define ENTRY_OVERHEAD 8 /* covers JSON's punctuation */
+#define ENTRY_OVERHEAD 8    /* covers JSON's punctuation */
+#define EXTRAS_PER_SWEEP 10 /* each has at most 8 parts */
+
+const struct site_table private_extras = { PRIVATE_RECORDS, NULL };
 
 static struct bytes name_of_admin(struct registry_txn *t, const struct config *config, struct bytes user)
 {
@@ -97,4 +103,95 @@ size_t private_entries_size(const json_t *entries)
 		size += private_entry_size(strlen(name), json_string_length(text) / 4 * 3);
 	}
 	return size;
+}
+
+/* ---- extra entries ---- */
+
+struct bytes private_extra_name(struct registry_txn *t, struct bytes name, struct bytes entry)
+{
+	struct buffer text = { 0 };
+	const char *kept;
+
+	buffer_add(&text, name);
+	buffer_add(&text, entry);
+	kept = registry_copy(t, buffer_bytes(&text));
+	buffer_fini(&text);
+	return bytes_of(kept);
+}
+
+bool private_extra_change(struct registry_txn *t, struct bytes name, struct bytes entry, struct bytes value)
+{
+	const struct bytes extra = private_extra_name(t, name, entry);
+	const json_t *stored = registry_peek(t, private_extras.kind, extra);
+	json_t *record;
+	uint64_t bytes;
+
+	if (stored == NULL)
+		return false;
+	record = registry_edit(t, PRIVATE_RECORDS, name);
+	bytes = registry_number(record, "extra_bytes") - private_entry_size(entry.n, registry_number(stored, "size"));
+	if (value.p != NULL) {
+		(void)site_table_put(t, &private_extras, extra, value, "");
+		bytes += private_entry_size(entry.n, value.n);
+	} else {
+		site_table_remove(t, &private_extras, extra);
+		registry_set_number(record, "extra_count", registry_number(record, "extra_count") - 1);
+	}
+	registry_set_number(record, "extra_bytes", bytes);
+	return true;
+}
+
+struct extras_sweep {
+	struct registry_txn *t;
+	char *name;
+	size_t count;
+};
+
+static bool remove_extra(void *arg, struct bytes extra, const json_t *record)
+{
+	struct extras_sweep *s = arg;
+
+	(void)record;
+	site_table_remove(s->t, &private_extras, extra);
+	return ++s->count < EXTRAS_PER_SWEEP;
+}
+
+static bool remove_extras(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct extras_sweep *s = arg;
+	const struct bytes name = bytes_of(s->name);
+
+	(void)why;
+	s->t = t;
+	s->count = 0;
+	if (registry_get(t, PRIVATE_RECORDS, name) == NULL)
+		registry_list(t, private_extras.kind, private_extra_name(t, name, BYTES_LIT("/")), BYTES_NONE,
+		              remove_extra, s);
+	return true;
+}
+
+static void extras_removed(void *arg, const struct fault *why)
+{
+	struct extras_sweep *s = arg;
+
+	if (why == NULL && s->count == EXTRAS_PER_SWEEP) {
+		registry_update(remove_extras, extras_removed, s);
+		return;
+	}
+	free(s->name);
+	free(s);
+}
+
+void private_extras_sweep(struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	const bool is_gone = bytes_find(name, '/') == name.n && registry_peek(t, PRIVATE_RECORDS, name) == NULL;
+	struct extras_sweep *s;
+
+	registry_end(&t);
+	if (!is_gone)
+		return;
+	s = must_calloc(1, sizeof(*s));
+	s->name = bytes_to_str(name);
+	registry_update(remove_extras, extras_removed, s);
 }

@@ -1,16 +1,19 @@
 /* private_entries.h - a user's private metadata of the server (RFC 5464). All entries of a user are one record, so that
- * removed ones leave nothing in the registry. Any thread. */
+ * removed ones leave nothing in the registry. Earlier releases allowed more than fits there. The migration makes the
+ * rest "extra" entries, which have records of their own and can be read, replaced and removed. Any thread. */
 #ifndef ROOST_ACCOUNTS_PRIVATE_ENTRIES_H
 #define ROOST_ACCOUNTS_PRIVATE_ENTRIES_H
 
-#include "account.h"
+#include "site_table.h"
 
-/* By account id, or "admin:NAME" for an administrator without an account: { "entries": { NAME: base64 } }. */
+/* By account id, or "admin:NAME" for an administrator without an account:
+ * { "entries": { NAME: base64 }, "extra_count": number, "extra_bytes": sum of private_entry_size() }. */
 #define PRIVATE_RECORDS "private/"
 
-/* Of private_entries_size(). A migration may store up to what a record holds. */
-#define PRIVATE_ENTRIES_MAX_BYTES (64u << 10)
-#define PRIVATE_ENTRIES_MAX_STORED (136u << 10)
+#define PRIVATE_ENTRIES_MAX_BYTES (64u << 10) /* of private_entries_size() */
+
+/* The extra entries, by private_extra_name(). */
+extern const struct site_table private_extras;
 
 /* The name of USER's record, which belongs to T. Empty if the user needs an account for one. */
 struct bytes private_entries_name(struct registry_txn *t, const struct config *config, struct bytes user);
@@ -29,5 +32,13 @@ void private_entries_set(json_t *entries, struct bytes entry, struct bytes value
 /* What an entry counts towards the limits, and the sum for all. */
 size_t private_entry_size(size_t name, size_t value);
 size_t private_entries_size(const json_t *entries);
+
+/* The name in private_extras of ENTRY of the record NAME. It belongs to T. */
+struct bytes private_extra_name(struct registry_txn *t, struct bytes name, struct bytes entry);
+/* Replace or remove ENTRY as private_entries_set() does, if it is an extra one. VALUE has at most SITE_PART_SIZE bytes.
+ * Only in an update. */
+bool private_extra_change(struct registry_txn *t, struct bytes name, struct bytes entry, struct bytes value);
+/* For the watcher of a daemon: if the record NAME is gone, remove its extra entries. */
+void private_extras_sweep(struct bytes name);
 
 #endif

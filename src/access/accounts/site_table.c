@@ -65,10 +65,11 @@ bool site_table_has(struct registry_txn *t, const struct site_table *table, stru
 
 static void change_count(struct registry_txn *t, const struct site_table *table, bool is_added)
 {
-	json_t *head = site_table_edit_head(t, table);
+	json_t *head = table->head != NULL ? site_table_edit_head(t, table) : NULL;
 	const uint64_t count = registry_number(head, "count");
 
-	registry_set_number(head, "count", is_added ? count + 1 : count - (count > 0));
+	if (head != NULL)
+		registry_set_number(head, "count", is_added ? count + 1 : count - (count > 0));
 }
 
 static void remove_parts(struct registry_txn *t, const json_t *record)

@@ -10,7 +10,7 @@
 
 struct site_table {
 	const char *kind; /* of the values' records: { "data": base64 } or { "parts": count, "id": of the parts } */
-	const char *head; /* the name of the "site/" record that has "count" and the table's other state */
+	const char *head; /* the name of the "site/" record that has "count" and the table's other state; may be NULL */
 };
 
 /* Values are the records of sieve_records.h. The head has "active", "operation" and "migrated": { SERVER: true }. */

@@ -17,11 +17,12 @@
 
 #define MIGRATION_POLL_MS 200
 #define MIGRATION_RETRY_MS 10000 /* after a failure that is logged */
-#define BATCH_MAX_STEPS 12       /* a step is one value, or the private entries of one user: up to 8 keys */
+#define BATCH_MAX_STEPS 8        /* a step is one value, and the record of its user: up to 12 keys */
 #define BATCH_MAX_BYTES (128u << 10)
 
 struct stored_item {
 	struct attribute of;
+	bool is_extra;                  /* a private entry that does not fit into its user's record */
 	char id[ACCOUNT_ID_LENGTH + 1]; /* for site_table_put() */
 };
 
@@ -60,6 +61,7 @@ static void add_item(const struct attribute *of)
 
 	migration.items = arena_grow(a, migration.items, migration.count, &migration.cap, sizeof(*item));
 	item = &migration.items[migration.count++];
+	item->is_extra = false;
 	item->of = (struct attribute){ .user = arena_copy(a, of->user),
 		                       .name = arena_copy(a, of->name),
 		                       .value = of->value.n > 0 ? arena_copy(a, of->value) : BYTES_LIT("") };
@@ -115,27 +117,60 @@ static void import_active(struct registry_txn *t, struct bytes name)
 		registry_set_text(head, "active", name);
 }
 
-/* Import the entries of the user of the item FIRST. Returns the next item. */
-static size_t import_private(struct registry_txn *t, size_t first, size_t *bytes)
+static bool is_of_user(size_t i, struct bytes user)
 {
-	const struct bytes user = migration.items[first].of.user;
+	return i < migration.count && bytes_equal(migration.items[i].of.user, user);
+}
+
+/* Write the record NAME of the user whose items begin at FIRST, and mark the items that do not fit. */
+static void import_record(struct registry_txn *t, struct bytes name, size_t first, size_t *bytes)
+{
+	json_t *entries = private_entries_edit(t, name), *record = registry_edit(t, PRIVATE_RECORDS, name);
+	size_t size = 0, extra_count = 0, extra_bytes = 0;
+
+	for (size_t i = first; is_of_user(i, migration.items[first].of.user); i++) {
+		struct stored_item *item = &migration.items[i];
+		const size_t more = private_entry_size(item->of.name.n, item->of.value.n);
+
+		item->is_extra = utf8_is_printable(item->of.name) && size + more > PRIVATE_ENTRIES_MAX_BYTES;
+		if (item->is_extra) {
+			extra_count++;
+			extra_bytes += more;
+		} else if (utf8_is_printable(item->of.name)) {
+			private_entries_set(entries, item->of.name, item->of.value);
+			size += more;
+		} else {
+			migration.skipping++;
+		}
+	}
+	registry_set_number(record, "extra_count", extra_count);
+	registry_set_number(record, "extra_bytes", extra_bytes);
+	*bytes += size;
+}
+
+/* I is a user's first item or an extra one. Returns the next such item, which is I while a large value is incomplete.
+ */
+static size_t import_private(struct registry_txn *t, size_t i, size_t *bytes)
+{
+	const struct stored_item *item = &migration.items[i];
+	const struct bytes user = item->of.user;
 	const struct bytes name = is_usable_name(user) ? private_entries_claim(t, migration.backend->cfg, user, NULL)
 	                                               : BYTES_NONE;
-	json_t *entries = name.n > 0 ? private_entries_edit(t, name) : NULL;
-	size_t i = first, size = 0;
 
-	for (; i < migration.count && bytes_equal(migration.items[i].of.user, user); i++) {
-		const struct attribute *of = &migration.items[i].of;
-		const size_t more = private_entry_size(of->name.n, of->value.n);
-
-		if (entries == NULL || !is_usable_name(of->name) || size + more > PRIVATE_ENTRIES_MAX_STORED) {
-			migration.skipping++;
-			continue;
-		}
-		private_entries_set(entries, of->name, of->value);
-		size += more;
+	if (name.n == 0) {
+		migration.skipping++;
+		return i + 1;
 	}
-	*bytes += size;
+	if (i == 0 || !is_of_user(i - 1, user))
+		import_record(t, name, i, bytes);
+	if (item->is_extra) {
+		*bytes += item->of.value.n;
+		if (!import_value(t, &private_extras, private_extra_name(t, name, item->of.name), item))
+			return i;
+	}
+	do
+		i++;
+	while (is_of_user(i, user) && !migration.items[i].is_extra);
 	return i;
 }
 
@@ -279,11 +314,13 @@ static void record_changed(void *arg, struct bytes key)
 
 	if (key.n == 0 || bytes_starts(key, BYTES_LIT(SITE_RECORDS)))
 		loop_post(b->role->home, migrate_if_due, NULL);
-	if (bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)))
+	if (bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS))) {
+		private_extras_sweep(bytes_from(key, sizeof(PRIVATE_RECORDS) - 1));
 		report_change(b, STORE_CHANGE_ATTRIBUTES);
-	else if (key.n == 0 || bytes_equal_str(key, SITE_RECORDS "scripts") ||
-	         bytes_starts(key, bytes_of(site_metadata.kind)))
+	} else if (key.n == 0 || bytes_equal_str(key, SITE_RECORDS "scripts") ||
+	           bytes_starts(key, bytes_of(site_metadata.kind))) {
 		report_change(b, STORE_CHANGE_ATTRIBUTES | STORE_CHANGE_SCRIPTS);
+	}
 }
 
 void site_migration_start(struct backend *b)

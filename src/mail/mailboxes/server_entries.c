@@ -1,6 +1,8 @@
 /* server_entries.c - shared entries are a table of the site, and private ones a record of their user's account. */
 #include "server_entries.h"
 
+#include <stdlib.h>
+
 #include "clock.h"
 #include "map.h"
 #include "private_entries.h"
@@ -14,12 +16,16 @@
 struct server_entries {
 	const struct config *config;
 	struct bytes user;
-	json_t *own; /* the private entries, read once; NULL: not yet */
+	json_t *own;  /* the private entries, read once; NULL: not yet */
+	char *extras; /* the name of their record if there are extra ones, else NULL */
 };
 
 static void free_own_entries(void *arg)
 {
-	json_decref(((struct server_entries *)arg)->own);
+	struct server_entries *e = arg;
+
+	json_decref(e->own);
+	free(e->extras);
 }
 
 struct server_entries *server_entries_open(const struct config *config, struct bytes user, struct arena *a)
@@ -38,12 +44,28 @@ static json_t *own_entries(struct server_entries *e)
 {
 	if (e->own == NULL) {
 		struct registry_txn *t = registry_read();
-		const json_t *stored = private_entries_get(t, private_entries_name(t, e->config, e->user));
+		const struct bytes name = private_entries_name(t, e->config, e->user);
+		const json_t *stored = private_entries_get(t, name);
 
+		if (registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count") > 0)
+			e->extras = bytes_to_str(name);
 		e->own = stored != NULL ? json_deep_copy(stored) : json_object();
 		registry_end(&t);
 	}
 	return e->own;
+}
+
+/* Append a shared entry, or an extra one of the record EXTRAS. */
+static bool read_table_entry(const char *extras, struct bytes name, struct buffer *to)
+{
+	struct registry_txn *t = registry_read();
+	const enum site_lookup found = extras != NULL
+	                                       ? site_table_get(t, &private_extras,
+	                                                        private_extra_name(t, bytes_of(extras), name), to)
+	                                       : site_table_get(t, &site_metadata, name, to);
+
+	registry_end(&t);
+	return found == SITE_FOUND;
 }
 
 struct bytes server_entries_value(struct server_entries *e, struct bytes name, struct buffer *scratch)
@@ -51,36 +73,35 @@ struct bytes server_entries_value(struct server_entries *e, struct bytes name, s
 	bool is_found;
 
 	buffer_clear(scratch);
-	if (mail_metadata_is_private(name)) {
-		is_found = private_entries_value(own_entries(e), name, scratch);
-	} else {
-		struct registry_txn *t = registry_read();
-
-		is_found = name.n <= ATTRIBUTE_NAME_MAX &&
-		           site_table_get(t, &site_metadata, name, scratch) == SITE_FOUND;
-		registry_end(&t);
-	}
+	if (name.n > ATTRIBUTE_NAME_MAX)
+		return BYTES_NONE;
+	if (mail_metadata_is_private(name))
+		is_found = private_entries_value(own_entries(e), name, scratch) ||
+		           (e->extras != NULL && read_table_entry(e->extras, name, scratch));
+	else
+		is_found = read_table_entry(NULL, name, scratch);
 	return !is_found ? BYTES_NONE : scratch->n == 0 ? BYTES_LIT("") : buffer_bytes(scratch);
 }
 
 struct entry_walk {
 	struct registry_txn *t;
+	const struct site_table *table;
 	server_entry_fn *fn;
 	void *arg;
 };
 
-static bool report_shared_entry(void *arg, struct bytes name, const json_t *record)
+static bool report_table_entry(void *arg, struct bytes name, const json_t *record)
 {
 	const struct entry_walk *w = arg;
 
 	(void)record;
-	w->fn(w->arg, name, registry_version(w->t, site_metadata.kind, name));
+	w->fn(w->arg, bytes_from(name, bytes_find(name, '/')), registry_version(w->t, w->table->kind, name));
 	return true;
 }
 
 void server_entries_each(struct server_entries *e, bool is_private, server_entry_fn *fn, void *arg)
 {
-	struct entry_walk w = { .fn = fn, .arg = arg };
+	struct entry_walk w = { .table = is_private ? &private_extras : &site_metadata, .fn = fn, .arg = arg };
 	const char *name;
 	json_t *text;
 
@@ -89,11 +110,27 @@ void server_entries_each(struct server_entries *e, bool is_private, server_entry
 		{
 			fn(arg, bytes_of(name), map_hash(bytes_of(json_string_value(text))));
 		}
-		return;
+		if (e->extras == NULL)
+			return;
 	}
 	w.t = registry_read();
-	registry_list(w.t, site_metadata.kind, BYTES_NONE, BYTES_NONE, report_shared_entry, &w);
+	registry_list(w.t, w.table->kind,
+	              is_private ? private_extra_name(w.t, bytes_of(e->extras), BYTES_LIT("/")) : BYTES_NONE,
+	              BYTES_NONE, report_table_entry, &w);
 	registry_end(&w.t);
+}
+
+/* Of the record NAME, with its extra entries. */
+static uint64_t private_bytes(struct registry_txn *t, struct bytes name)
+{
+	return private_entries_size(private_entries_get(t, name)) +
+	       registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_bytes");
+}
+
+static uint64_t private_count(struct registry_txn *t, struct bytes name)
+{
+	return json_object_size(private_entries_get(t, name)) +
+	       registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count");
 }
 
 uint64_t server_entries_usage(const struct config *config, struct bytes user, struct bytes mailbox)
@@ -106,7 +143,7 @@ uint64_t server_entries_usage(const struct config *config, struct bytes user, st
 	if (user.n == 0 && names_owner(&names, mailbox, &owner))
 		user = buffer_bytes(&owner);
 	if (user.n > 0)
-		size = private_entries_size(private_entries_get(t, private_entries_name(t, config, user)));
+		size = private_bytes(t, private_entries_name(t, config, user));
 	buffer_fini(&owner);
 	registry_end(&t);
 	return size;
@@ -165,7 +202,8 @@ static bool change_private(struct entries_change *x, struct registry_txn *t)
 	const struct mail_user *u = &x->site.call.user;
 	struct fault why;
 	const struct bytes name = private_entries_claim(t, u->server->cfg, u->names.user, &why);
-	size_t count, size;
+	uint64_t count, total;
+	size_t size;
 	json_t *entries;
 
 	if (name.n == 0)
@@ -173,19 +211,26 @@ static bool change_private(struct entries_change *x, struct registry_txn *t)
 	if ((uint64_t)clock_wall_us() - registry_version(t, PRIVATE_RECORDS, name) < PRIVATE_CHANGE_INTERVAL_US)
 		return mail_fail(&x->site.error, MAIL_UNAVAILABLE, "too many changes: try again later");
 	entries = private_entries_edit(t, name);
-	count = json_object_size(entries);
+	count = private_count(t, name);
+	total = private_bytes(t, name);
 	size = private_entries_size(entries);
 	for (const struct attribute_change *c = changes->at; c < changes->at + changes->count; c++) {
-		if (c->user.n > 0)
-			private_entries_set(entries, c->name, c->is_set ? c->value : BYTES_NONE);
+		const struct bytes value = c->is_set ? c->value : BYTES_NONE;
+
+		if (c->user.n == 0)
+			continue;
+		if (value.n > SITE_PART_SIZE)
+			return mail_fail_limit(&x->site.error, &limit);
+		if (!private_extra_change(t, name, c->name, value))
+			private_entries_set(entries, c->name, value);
 	}
 	if (private_entries_size(entries) > size && private_entries_size(entries) > PRIVATE_ENTRIES_MAX_BYTES)
 		return mail_fail_limit(&x->site.error, &limit);
-	if (private_entries_size(entries) > size && config_number(u->server->cfg, "max_user_metadata") > 0 &&
-	    !mail_is_within(u->server->cfg, "max_user_metadata", private_entries_size(entries),
+	if (private_bytes(t, name) > total && config_number(u->server->cfg, "max_user_metadata") > 0 &&
+	    !mail_is_within(u->server->cfg, "max_user_metadata", private_bytes(t, name),
 	                    "too many bytes of metadata and annotations", &x->site.error))
 		return false;
-	return is_count_allowed(x, count, json_object_size(entries));
+	return is_count_allowed(x, count, private_count(t, name));
 }
 
 static bool decide_entries(struct site_call *c, struct registry_txn *t)

@@ -1,4 +1,6 @@
 """Global scripts and the server's metadata move into the registry, and then depend on no server."""
+import re
+
 import pytest
 
 from imap_commands import literal, messages, must, refused
@@ -10,22 +12,27 @@ from site_cluster import Site
 
 SORT = 'require "fileinto"; fileinto "Sorted";'
 LARGE = "".join(f"# line {i}\r\n" for i in range(25000)) + "keep;"  # three parts in the registry
+# More than a user may store now: the last two become extra entries, and the last has two parts.
+BULKY = {"/private/a": "a" * 60000, "/private/b": "b" * 30000, "/private/c": "c" * 200000}
 
 
 @pytest.fixture(scope="module")
 def site():
     """Its data was stored while a frontend of an earlier release prevented accounts."""
-    m = Site(("fred", "mary", "vera"), {"sieve_maxscriptsize": "1M"})
+    m = Site(("fred", "mary", "vera", "bob"), {"sieve_maxscriptsize": "1M", "metadata_max_value": "1M", "imap_max_literal": "1M"})
     m.mupdate.start()
     old = wait_for(lambda: Mupdate(m, "frontend"), "the mupdate server listens")
     old.ok("XFRONTEND", "old", "127.0.0.1:1", "", "127.0.0.1:2")
     for member in m.members.values():
         member.start()
     wait_for(lambda: all(map(m.is_master, m.members)), "both servers serve")
-    m.add_frontend()
+    m.add_frontend({"imap_max_literal": "1M"})
     m.place("fred", "backenda")
     m.place("mary", "backendb")
     must(m.login("mary"), 'SETMETADATA "" (/private/comment "hers")')
+    m.place("bob", "backendb")
+    for name, value in BULKY.items():
+        must(m.login("bob"), f'SETMETADATA "" ({name} {literal(value).decode()})')
     must(m.login("admin"), 'SETMETADATA "" (/shared/comment "ours" /shared/empty "" /private/comment "secret")')
     scripts = ManageSieve(m.first.sieve, "admin")  # the other server lacks them
     scripts.put("sort", SORT, activate=True)
@@ -94,6 +101,25 @@ def test_private_entries_belong_to_the_account(site):
     site.place("fred", "backenda")
     wait_for(lambda: entry(site.login("vera"), "/private/a") == "first", "the entry follows the rename")
     assert entry(site.login("fred"), "/private/a") == "NIL"
+
+
+def private_entries(c):
+    return dict(re.findall(r'(/private/\w+) (?:"|\{\d+\}\s*)(\w+)', "\n".join(must(c, 'GETMETADATA (DEPTH infinity) "" /private'))))
+
+
+def test_entries_beyond_the_limit_are_kept(site):
+    bob = site.login("bob")
+    assert private_entries(bob) == BULKY
+    must(bob, 'SETMETADATA "" (/private/b NIL /private/d "new")')
+    assert private_entries(bob).keys() == {"/private/a", "/private/c", "/private/d"}
+    must(bob, f'SETMETADATA "" (/private/c {literal("x" * 100000).decode()})')
+    assert private_entries(bob)["/private/c"] == "x" * 100000
+
+    account = site.record("name/bob")["account"]
+    record = site.record(f"private/{account}")
+    assert (record["extra_count"], record["extra_bytes"]) == (1, 100018) and site.record(f"private/{account}/private/c")
+    site.run("user", "delete", "bob", "--purge")
+    wait_for(lambda: site.record(f"private/{account}/private/c") is None, "the purge removes the extra entries")
 
 
 def test_a_change_needs_the_directory(site):

@@ -6,6 +6,7 @@ import tarfile
 
 import pytest
 
+import registry
 from local import Lmtp
 from roost import ROOT, Murder, http, wait_for
 from tools import run
@@ -64,6 +65,14 @@ def test_stored_data_is_read_and_written_to(stored):
     assert len(emailids(m)) == count + 2
     m.first.stop()
     run("verify", "-C", config)
+
+
+def test_the_servers_metadata_is_migrated(stored):
+    stored.start()
+    r = registry.connect(stored)
+    wait_for(lambda: (r.get("site/metadata") or {}).get("migrated"), "the metadata is in the registry")
+    assert r.get("metadata//shared/comment")
+    assert "the server" in stored.raw().login("fred").cmd('GETMETADATA "" /shared/comment')[0][0]
 
 
 def test_compacted_partition_without_an_index_is_made_from_its_checkpoint(stored):

@@ -10,8 +10,8 @@
 
 #define SITE_NAMING BYTES_LIT("naming")
 
-static const char *const naming_keys[] = { "virtdomains",      "defaultdomain", "username_tolower",
-	                                   "unixhierarchysep", "altnamespace",  NULL };
+static const char *const naming_keys[] = { "virtdomains", "defaultdomain", "username_tolower", "unixhierarchysep",
+	                                   NULL };
 
 static struct bytes rule_of(const struct config *config, const char *key)
 {

@@ -5,9 +5,8 @@
 
 #include "account.h"
 
-#define NAMING_RECORDS \
-	"naming/" /* by "SERVER/MEMBER", or "/MEMBER" for a frontend: the rules of that daemon's file \
-	           */
+/* By "SERVER/MEMBER", or "/MEMBER" for a frontend: the rules of that daemon's file. */
+#define NAMING_RECORDS "naming/"
 
 /* The record of the site's rules; NULL until the first backend has published its own. */
 const json_t *naming_of_site(struct registry_txn *t);

@@ -127,7 +127,7 @@ static bool load_config(struct args *a, struct fault *why)
 	                     : installed_for_command(need, why);
 	a->config = path != NULL ? config_read(path, why) : NULL;
 	free(path);
-	if (a->config != NULL && need != INSTALLED_DEFAULTS)
+	if (a->config != NULL && need != INSTALLED_DEFAULTS && need != INSTALLED_VIEW && need != INSTALLED_MEMBER)
 		site_naming_load(a->config, c->name);
 	return a->config != NULL;
 }

@@ -1,6 +1,7 @@
 /* mupdate_visit.c - a loop of its own for the time of the visit. */
 #include "mupdate_visit.h"
 
+#include "site_naming.h"
 #include "tls.h"
 
 #define CONNECT_MS 5000
@@ -43,7 +44,7 @@ struct tls_context *mupdate_visit_prepare(const struct config *config, struct fa
 	else if (config_string(config, "mupdate_authname") == NULL)
 		(void)config_fault(config, "mupdate_authname", why,
 		                   "is missing; it is the account for logging in to the mupdate server");
-	else
+	else if (site_naming_confirm(why))
 		return tls_client_new(config_string(config, "tls_client_ca_file"), why);
 	return NULL;
 }

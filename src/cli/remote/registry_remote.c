@@ -64,7 +64,7 @@ static void on_deadline(void *arg)
 	struct registry_remote *r = arg;
 
 	r->is_broken = true;
-	end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: %s",
+	end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 	                      mupdate_client_is_up(r->client) ? "no answer" : mupdate_client_problem(r->client)));
 }
 
@@ -372,14 +372,17 @@ bool registry_remote_once(const struct config *config, registry_update_fn *fn, v
 	return ok;
 }
 
-void registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg)
+bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
+	struct registry_remote *r = connect_remote(config, why);
 	struct fault ignored;
-	struct registry_remote *r = connect_remote(config, &ignored);
 
-	if (r != NULL && mupdate_client_level(r->client) >= REGISTRY_LEVEL)
+	if (r == NULL)
+		return false;
+	if (mupdate_client_level(r->client) >= REGISTRY_LEVEL)
 		(void)registry_remote_run(r, fn, arg, &ignored);
 	registry_remote_close(&r);
+	return true;
 }
 
 /* Cache what the updates read if nothing exists yet, and then what they read after finding that. */

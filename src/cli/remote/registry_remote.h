@@ -27,8 +27,9 @@ bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, 
                              struct fault *why);
 /* Whether the directory lists USER's INBOX. */
 bool registry_remote_has_inbox(struct registry_remote *r, const struct config *config, struct bytes user);
-/* The same for optional work: it does not wait until accounts are kept, and ignores failures. */
-void registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg);
+/* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and fails only if it cannot
+ * connect. */
+bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
 /* Wait up to a second until every connected daemon has the updates so far. */
 void registry_remote_wait(struct registry_remote *r);
 

@@ -1,6 +1,7 @@
 /* site_naming.c - reads the rules from the registry before a command runs. */
 #include "site_naming.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,7 +14,11 @@
 #define PROBE_MS 1000
 
 /* These must stay quick while the directory hangs, and need no rules. */
-#define COMMANDS_WITHOUT_NAMES "backup failover frontend promote status top wait"
+#define COMMANDS_WITHOUT_NAMES "backup failover frontend promote"
+
+/* The configuration that lacks the site's rules because the directory was not reached, and the reason. */
+static _Atomic(const struct config *) lacking_rules;
+static struct fault lacking_why; /* FAULT_NONE: try again */
 
 static bool is_mail_daemon(const struct config *config)
 {
@@ -39,19 +44,29 @@ static bool directory_accepts(const struct config *config)
 	return accepts;
 }
 
+struct inheritance {
+	const struct config *config;
+	bool has_changed;
+};
+
 static bool inherit_site_rules(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const struct config *config = arg;
+	struct inheritance *i = arg;
 	const json_t *site = naming_of_site(t);
+	json_t *before;
 	struct buffer rules = { 0 };
 
 	(void)why;
 	if (site == NULL)
 		return true;
-	naming_inherit(config, site);
-	if (naming_differs(site, config, &rules))
-		(void)fprintf(stderr, "warning: %s contradicts the site's naming rules (%.*s)\n", config_path(config),
-		              BYTES_FMT(buffer_bytes(&rules)));
+	before = json_object();
+	naming_write(before, i->config);
+	naming_inherit(i->config, site);
+	i->has_changed = naming_differs(before, i->config, NULL);
+	json_decref(before);
+	if (naming_differs(site, i->config, &rules))
+		(void)fprintf(stderr, "warning: %s contradicts the site's naming rules (%.*s)\n",
+		              config_path(i->config), BYTES_FMT(buffer_bytes(&rules)));
 	buffer_fini(&rules);
 	return true;
 }
@@ -59,10 +74,32 @@ static bool inherit_site_rules(void *arg, struct registry_txn *t, struct fault *
 void site_naming_load(const struct config *config, const char *name)
 {
 	const struct bytes verb = bytes_sub(bytes_of(name), 0, bytes_find(bytes_of(name), ' '));
+	struct inheritance i = { .config = config };
 
-	if (!bytes_has_word(BYTES_LIT(COMMANDS_WITHOUT_NAMES), verb) && !is_mail_daemon(config) &&
-	    directory_accepts(config))
-		registry_remote_try(config, inherit_site_rules, (void *)(uintptr_t)config);
+	if (bytes_has_word(BYTES_LIT(COMMANDS_WITHOUT_NAMES), verb) || is_mail_daemon(config))
+		return;
+	if (!directory_accepts(config) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
+		lacking_rules = config;
+}
+
+bool site_naming_confirm(struct fault *why)
+{
+	struct inheritance i = { .config = atomic_exchange(&lacking_rules, NULL) };
+
+	if (i.config == NULL)
+		return true;
+	if (lacking_why.kind == FAULT_NONE && registry_remote_try(i.config, inherit_site_rules, &i, &lacking_why)) {
+		if (!i.has_changed)
+			return true;
+		(void)fault_set(&lacking_why, FAULT_OPERATOR,
+		                "the mupdate server was down when the command started; run it again");
+	}
+	if (why != NULL)
+		*why = lacking_why;
+	if (lacking_why.kind != FAULT_OPERATOR)
+		lacking_why.kind = FAULT_NONE;
+	lacking_rules = i.config;
+	return false;
 }
 
 static bool remove_rules(void *t, struct bytes name, const json_t *record)
@@ -82,9 +119,10 @@ static bool remove_rules_of_server(void *prefix, struct registry_txn *t, struct 
 void site_naming_forget_server(const struct config *config, struct bytes server)
 {
 	struct buffer prefix = { 0 };
+	struct fault ignored;
 
 	user_name_lower(server, &prefix);
 	buffer_add_u8(&prefix, '/');
-	registry_remote_try(config, remove_rules_of_server, &prefix);
+	(void)registry_remote_try(config, remove_rules_of_server, &prefix, &ignored);
 	buffer_fini(&prefix);
 }

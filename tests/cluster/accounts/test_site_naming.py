@@ -1,10 +1,13 @@
 """The naming rules are the site's: commands inherit them, and a daemon that disagrees bounces nothing."""
+import socket
+import subprocess
+
 import pytest
 
 from lmtp_commands import deliver, say
-from roost import Raw, http, wait_for
+from roost import ROOST, Raw, http, wait_for
 from site_cluster import Site
-from tools import run_on
+from tools import run_on, write_admin_config
 
 RULES = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
@@ -13,7 +16,7 @@ RULES = {"virtdomains": "userid", "defaultdomain": "example.org"}
 def site():
     m = Site((), RULES)
     m.start()
-    m.add_frontend({**RULES, "virtdomains": "yes"})
+    m.add_frontend({**RULES, "virtdomains": "yes", "altnamespace": "no"})
     m.place("uma@example.com", "backenda")
     m.place("uma", "backenda")
     wait_for(lambda: m.record("site/id") and m.record("site/naming"), "the site has rules")
@@ -43,6 +46,18 @@ def restart(daemon, **values):
 def test_commands_inherit_the_rules(site):
     site.run("folder", "create", "--user", "uma@example.com", "Work")
     assert "example.com!user.uma.Work" in site.run("mailbox", "list")
+
+
+def test_a_silent_directory_is_waited_for_once(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        write_admin_config(str(tmp_path / "admin.conf"), silent.getsockname()[1])
+        done = subprocess.run([ROOST, "mailbox", "list", "-C", tmp_path / "admin.conf"], capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == 1 and "cannot query the mupdate server" in done.stderr
+        silent.setblocking(False)
+        for _ in "the probe", "the session":
+            silent.accept()[0].close()
+        with pytest.raises(BlockingIOError):
+            silent.accept()
 
 
 def test_a_frontend_that_disagrees_defers(site):

@@ -38,6 +38,16 @@ bool locations_site_server(struct locations *p, enum service service, char serve
 	return false;
 }
 
+bool locations_share_metadata(struct locations *p, const struct config *config)
+{
+	char first[LOCATIONS_SERVER_MAX];
+
+	/* Backends know no Cyrus servers, so the first of them migrates even if one of those comes before it. */
+	return site_metadata_is_migrated() &&
+	       (config_string(config, "metadata_server") != NULL || !locations_first_server(p, first) ||
+	        locations_is_roost_server(p, bytes_of(first)) || uses_registry(first));
+}
+
 bool locations_next_with_own_scripts(struct locations *p, const char *after, char server_r[LOCATIONS_SERVER_MAX])
 {
 	bool has = locations_next_server(p, after, server_r);

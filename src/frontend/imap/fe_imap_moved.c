@@ -12,7 +12,6 @@
 #include "fe_imap_link.h"
 #include "log.h"
 #include "locations_site.h"
-#include "site_table.h"
 
 bool fe_moved_locate(struct fe_imap *s, struct bytes internal, char server_r[LOCATIONS_SERVER_MAX])
 {
@@ -65,7 +64,8 @@ static bool is_for_site_entries(const struct fe_imap *s)
 
 	return (verb == IMAP_GETMETADATA || verb == IMAP_SETMETADATA || verb == IMAP_GETANNOTATION ||
 	        verb == IMAP_SETANNOTATION) &&
-	       s->cmd.c.mailbox.n == 0 && s->cmd.operation == NULL && site_metadata_is_migrated();
+	       s->cmd.c.mailbox.n == 0 && s->cmd.operation == NULL &&
+	       locations_share_metadata(fe_imap_locations(s), fe_imap_frontend(s)->config);
 }
 
 void fe_moved_follow(struct fe_imap *s)

@@ -12,7 +12,6 @@
 #include "imap_writer.h"
 #include "locations_site.h"
 #include "metadata_pattern.h"
-#include "site_table.h"
 
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl)
 {
@@ -152,13 +151,14 @@ enum fe_step fe_to_metadata(struct fe_imap *s)
 		return fe_imap_refresh_then(s, fe_cmd_metadata_pattern);
 	if (s->cmd.c.mailbox.n > 0)
 		return fe_to_mailbox(s);
-	if (site_metadata_is_migrated() && locations_site_server(fe_imap_locations(s), SERVICE_IMAP, server))
-		return fe_imap_choose(s, server);
 	if (home == NULL && locations_first_server(fe_imap_locations(s), server))
 		home = server;
+	if (locations_share_metadata(fe_imap_locations(s), fe_imap_frontend(s)->config) &&
+	    locations_site_server(fe_imap_locations(s), SERVICE_IMAP, server))
+		return fe_imap_choose(s, server);
 	if (home == NULL)
 		return fe_imap_reply(s, "NO", "[UNAVAILABLE] no server is known");
-	if (!site_metadata_is_migrated() && metadata_is_change(&s->cmd.c) && metadata_event_script(&s->cmd.c) != NULL)
+	if (metadata_is_change(&s->cmd.c) && metadata_event_script(&s->cmd.c) != NULL)
 		return fe_event_script_begin(s, home);
 	return fe_imap_choose(s, home);
 }

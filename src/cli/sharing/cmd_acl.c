@@ -5,7 +5,6 @@
 #include "acl_words.h"
 #include "folder_admin.h"
 #include "group.h"
-#include "imap_value.h"
 #include "registry_remote.h"
 
 #define GROUP_PREFIX "group:"
@@ -23,42 +22,15 @@ static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
 	return kept;
 }
 
-/* Append the entries of an untagged ACL response in the form of acl.h. */
-static void read_acl_response(struct folder_admin *f, struct bytes response, struct buffer *acl)
-{
-	const struct imap_value *word, *v;
-	uint64_t number;
-
-	if (!imap_value_parse(response, &f->arena, &word, &number) || !imap_value_is(word, "ACL"))
-		return;
-	for (v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next)
-		buffer_addf(acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
-}
-
 struct acl_command {
-	struct folder_admin f; /* first */
-	struct buffer acl;     /* of the last GETACL */
+	struct folder_admin f;
 	struct registry_remote *registry;
 	const char *who; /* as it is stored, without the minus of a denial */
 	bool is_known;
 };
 
-static void keep_acl(void *arg, struct bytes response)
-{
-	struct acl_command *c = arg;
-
-	read_acl_response(&c->f, response, &c->acl);
-}
-
-static bool get_acl(struct acl_command *c, struct bytes name, struct fault *why)
-{
-	buffer_clear(&c->acl);
-	return folder_run(&c->f, "GETACL", name, NULL, keep_acl, why);
-}
-
 static int finish_acl_command(struct acl_command *c, bool ok, const struct fault *why)
 {
-	buffer_fini(&c->acl);
 	registry_remote_close(&c->registry);
 	return folder_admin_finish(&c->f, ok, why);
 }
@@ -73,14 +45,14 @@ static bool show_acl(struct acl_command *c, struct fault *why)
 	struct bytes name, who;
 	acl_rights_t rights;
 
-	if (!folder_parse(&c->f, c->f.args->operands[0], &name, why) || !get_acl(c, name, why))
+	if (!folder_parse(&c->f, c->f.args->operands[0], &name, why) || !folder_get_acl(&c->f, name, why))
 		return false;
 	printer_field(out, "folder", cell_str(folder_display(&c->f, name)));
 	printer_list(out, "acl", columns);
-	for (struct bytes rest = buffer_bytes(&c->acl); acl_next(&rest, &who, &rights);)
+	for (struct bytes rest = buffer_bytes(&c->f.acl); acl_next(&rest, &who, &rights);)
 		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(&c->f, rights)),
 		            cell_str(acl_word_of_rights(rights)));
-	if (c->acl.n == 0)
+	if (c->f.acl.n == 0)
 		printer_text(out, "nobody has rights in %s\n", folder_display(&c->f, name));
 	return true;
 }
@@ -198,8 +170,8 @@ static bool change_entry(struct acl_command *c, struct bytes name, const char *i
 	struct folder_admin *f = &c->f;
 	const char *who = folder_quote(f, bytes_of(identifier)), *letters = letters_of(f, rights);
 
-	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, NULL, why)
-	                : !folder_run(f, "SETACL", name, arena_printf(&f->arena, "%s %s", who, letters), NULL, why))
+	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, why)
+	                : !folder_run(f, "SETACL", name, arena_printf(&f->arena, "%s %s", who, letters), why))
 		return false;
 	PRINTER_ROW(f->args->out, cell_str(folder_display(f, name)), cell_str(identifier), cell_str(letters));
 	if (rights == 0)
@@ -251,9 +223,9 @@ static bool remove_acl(struct acl_command *c, struct fault *why)
 		return false;
 	printer_list(c->f.args->out, "changed", change_columns);
 	for (size_t i = 0; i < targets.count; i++) {
-		if (!get_acl(c, targets.at[i].name, why))
+		if (!folder_get_acl(&c->f, targets.at[i].name, why))
 			return false;
-		if (acl_get_for(buffer_bytes(&c->acl), c->f.args->config, bytes_of(identifier)) == 0)
+		if (acl_get_for(buffer_bytes(&c->f.acl), c->f.args->config, bytes_of(identifier)) == 0)
 			continue;
 		was_found = true;
 		if (!change_entry(c, targets.at[i].name, identifier, 0, why))

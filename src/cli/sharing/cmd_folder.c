@@ -38,6 +38,18 @@ static bool check_owner(struct folder_admin *f, struct bytes name, struct fault 
 	                             folder_display(f, inbox))));
 }
 
+/* A Cyrus server may ignore XPRIVATE. */
+static bool remove_all_rights(struct folder_admin *f, struct bytes name, struct fault *why)
+{
+	struct bytes rest, who;
+	acl_rights_t rights;
+	bool ok = folder_get_acl(f, name, why);
+
+	for (rest = arena_copy(&f->arena, buffer_bytes(&f->acl)); ok && acl_next(&rest, &who, &rights);)
+		ok = folder_run(f, "DELETEACL", name, folder_quote(f, who), why);
+	return ok || fault_context(why, "the folder was created, but may not be private");
+}
+
 static bool create_folder(struct folder_admin *f, struct fault *why)
 {
 	const struct args *a = f->args;
@@ -50,7 +62,7 @@ static bool create_folder(struct folder_admin *f, struct fault *why)
 	is_private = inbox_above(name).n == 0 && !args_has(a, "--inherit");
 	if (is_private)
 		rest = rest != NULL ? arena_printf(&f->arena, "(XPRIVATE) %s", rest) : "(XPRIVATE)";
-	if (!folder_run(f, "CREATE", name, rest, NULL, why))
+	if (!folder_run(f, "CREATE", name, rest, why) || (is_private && !remove_all_rights(f, name, why)))
 		return false;
 	printer_field(a->out, "created", cell_str(folder_display(f, name)));
 	printer_text(a->out, "created %s%s\n", folder_display(f, name),
@@ -83,7 +95,7 @@ static bool delete_folders(struct folder_admin *f, struct fault *why)
 		return false;
 	printer_list(a->out, "deleted", columns);
 	for (size_t i = tree.count; i-- > 0;) {
-		if (!folder_run(f, "DELETE", tree.at[i].name, NULL, NULL, why))
+		if (!folder_run(f, "DELETE", tree.at[i].name, NULL, why))
 			return false;
 		PRINTER_ROW(a->out, cell_str(folder_display(f, tree.at[i].name)));
 		printer_text(a->out, "deleted %s\n", folder_display(f, tree.at[i].name));
@@ -108,7 +120,7 @@ static bool rename_folder(struct folder_admin *f, struct fault *why)
 	if (!parse_folder(f, a->operands[0], &from, why) || !parse_folder(f, a->operands[1], &to, why) ||
 	    !check_owner(f, to, why) || !folder_aliases_find(f, from, &aliases, why) ||
 	    (inbox_above(to).n > 0 && !folder_aliases_check_none(f, &aliases, why)) ||
-	    !folder_run(f, "RENAME", from, folder_argument(f, to), NULL, why))
+	    !folder_run(f, "RENAME", from, folder_argument(f, to), why))
 		return false;
 	printer_field(a->out, "from", cell_str(folder_display(f, from)));
 	printer_field(a->out, "to", cell_str(folder_display(f, to)));

@@ -6,6 +6,7 @@
 #include "arena_grow.h"
 #include "cluster.h"
 #include "imap_admin.h"
+#include "imap_value.h"
 #include "imap_writer.h"
 #include "location.h"
 
@@ -14,6 +15,7 @@
 int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why)
 {
 	imap_client_free(&f->imap);
+	buffer_fini(&f->acl);
 	arena_fini(&f->arena);
 	return ok ? 0 : command_failed(why);
 }
@@ -127,6 +129,17 @@ static void free_cluster(void *cluster)
 	cluster_fini(cluster);
 }
 
+/* With another separator, a name would mean another folder. */
+static bool check_separator(struct folder_admin *f, struct fault *why)
+{
+	char separator;
+
+	return imap_client_separator(f->imap, &separator, why) &&
+	       (separator == names_of(f->args->config, BYTES_NONE, true).sep ||
+	        fault_set(why, FAULT_OPERATOR, "`unixhierarchysep` differs between the frontend and %s",
+	                  config_path(f->args->config)));
+}
+
 static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
 {
 	struct cluster *c = arena_zalloc(&f->arena, sizeof(*c));
@@ -137,23 +150,41 @@ static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
 	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
 	for (size_t i = 0; f->imap == NULL && i < c->front_count; i++) {
 		f->imap = c->fronts[i].is_up ? imap_admin_new(f->args->config, &c->fronts[i].at, why) : NULL;
-		if (f->imap != NULL && !imap_client_run(f->imap, BYTES_LIT("NOOP"), NULL, NULL, why))
+		if (f->imap != NULL && !check_separator(f, why))
 			imap_client_free(&f->imap);
 	}
 	return f->imap != NULL;
 }
 
-bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest,
-                imap_untagged_fn *untagged, struct fault *why)
+/* Append the entries of an untagged ACL response in the form of acl.h. */
+static void read_acl_response(void *arg, struct bytes response)
+{
+	struct folder_admin *f = arg;
+	const struct imap_value *word, *v;
+	uint64_t number;
+
+	if (!imap_value_parse(response, &f->arena, &word, &number) || !imap_value_is(word, "ACL"))
+		return;
+	for (v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next)
+		buffer_addf(&f->acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
+}
+
+bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
 {
 	const char *command = arena_printf(&f->arena, "%s %s%s%s", verb, folder_argument(f, name),
 	                                   rest != NULL ? " " : "", rest != NULL ? rest : "");
 
 	if (f->imap == NULL && !connect_to_frontend(f, why))
 		return false;
-	if (imap_client_run(f->imap, bytes_of(command), untagged, f, why))
+	if (imap_client_run(f->imap, bytes_of(command), read_acl_response, f, why))
 		return true;
 	if (imap_client_is_done(f->imap))
 		(void)fault_set(why, FAULT_CLIENT, "%.*s", BYTES_FMT(f->imap->response.text));
 	return fault_context(why, "%s", folder_display(f, name));
+}
+
+bool folder_get_acl(struct folder_admin *f, struct bytes name, struct fault *why)
+{
+	buffer_clear(&f->acl);
+	return folder_run(f, "GETACL", name, NULL, why);
 }

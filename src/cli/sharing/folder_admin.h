@@ -19,6 +19,7 @@ struct folder_admin {
 	const struct args *args;
 	struct arena arena;
 	struct imap_client *imap; /* NULL until the first command */
+	struct buffer acl;        /* of the last folder_get_acl() */
 };
 
 struct folder {
@@ -50,7 +51,8 @@ bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_l
 const char *folder_argument(struct folder_admin *f, struct bytes name);
 const char *folder_quote(struct folder_admin *f, struct bytes text);
 /* Run "VERB NAME REST" at a frontend. REST may be NULL. A refusal names the folder. */
-bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest,
-                imap_untagged_fn *untagged, struct fault *why);
+bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why);
+/* Sets f->acl. */
+bool folder_get_acl(struct folder_admin *f, struct bytes name, struct fault *why);
 
 #endif

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import recovering
 from managesieve import install
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
@@ -146,6 +147,24 @@ def test_domains_and_quotas(site):
     assert pick(quotas, "name", "kind", "quota_kb") == [("ann", "user", 5000)]
     assert result(site, "quota", "show", "ann") == {"quotas": quotas, "has_folders_elsewhere": False}
     assert result(site, "quota", "list") == {"quotas": quotas}
+
+
+def test_quarantine():
+    site = recovering.Site(["cleo", "finn"])
+    site.admin_conf = site.config
+    try:
+        site.start()
+        backup = site.back_up(site.a, *(site.create(user) + " 1" for user in ("cleo", "finn")))
+        for user in "cleo", "finn":
+            site.roost("user", "delete", user)
+        site.restore(site.a, backup)
+        site.a.start()
+        site.wait_until_caught_up(site.a)
+        ids = dict(pick(result(site, "quarantine", "list")["copies"], "mailbox", "id"))
+        assert result(site, "quarantine", "delete", ids["user.cleo"]) == {"id": ids["user.cleo"], "server": "backenda"}
+        assert result(site, "quarantine", "release", ids["user.finn"]) == {"id": ids["user.finn"], "server": "backenda", "user": "finn"}
+    finally:
+        site.m.stop()
 
 
 def test_scripts(site):

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base64.h"
+#include "names.h"
 #include "registry.h"
 #include "user_name.h"
 #include "utf8.h"
@@ -179,4 +180,19 @@ bool account_revoke_app_password(struct registry_txn *t, const struct account *a
 			a->name);
 	(void)json_array_remove(edit_app_passwords(t, a), index);
 	return true;
+}
+
+/* An account is named like its INBOX, which may be stored in modified UTF-7. */
+bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
+                        struct account *account_r)
+{
+	struct buffer encoded = { 0 };
+	bool found = account_by_name(t, config, name, account_r);
+
+	if (found || names_is_mutf7(name))
+		return found;
+	names_encode_user(name, &encoded);
+	found = account_by_name(t, config, buffer_bytes(&encoded), account_r);
+	buffer_fini(&encoded);
+	return found;
 }

@@ -46,4 +46,8 @@ bool account_add_app_password(struct registry_txn *t, const struct account *a, c
 /* False with WHY: there is none of that name. */
 bool account_revoke_app_password(struct registry_txn *t, const struct account *a, const char *name, struct fault *why);
 
+/* The account that the login NAME opens. */
+bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
+                        struct account *account_r);
+
 #endif

@@ -1,6 +1,7 @@
 /* group.c - looks up groups and their members in the registry. */
 #include "group.h"
 
+#include "account_login.h"
 #include "registry.h"
 #include "user_name.h"
 
@@ -51,7 +52,7 @@ bool group_has_member(const struct config *config, struct bytes group, struct by
 		return if_unknown;
 	t = registry_read();
 	record = peek_group(t, config, group);
-	has = record != NULL && account_by_name(t, config, user, &account) &&
+	has = record != NULL && login_account_find(t, config, user, &account) &&
 	      registry_peek(t, MEMBER_RECORDS, group_member_name(t, record, account.id)) != NULL;
 	if (registry_has_failed(t, NULL))
 		has = if_unknown;

@@ -5,6 +5,7 @@
 
 #include <xxhash.h>
 
+#include "acl_words.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "restore_private.h"
@@ -49,13 +50,24 @@ static void take_acl(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-/* Negative rights come first, so that nobody has more than in ACL at any moment. */
-static bool grant_rights(struct restoring *r, struct bytes acl, struct fault *why)
+/* After SETACL was refused. The entry of a group that has been deleted would have no effect, and is left out. */
+static bool skip_unknown_group(struct restoring *r, const struct mailbox *box, struct bytes who)
+{
+	if (!imap_client_is_done(r->to) || !bytes_equal_str(r->to->response.text, ACL_NO_SUCH_GROUP))
+		return false;
+	restore_note(r, box->name,
+	             arena_printf(&r->id.arena, "the rights of %.*s are not restored: " ACL_NO_SUCH_GROUP,
+	                          BYTES_FMT(who)));
+	return true;
+}
+
+/* Negative rights come first, so that nobody has more than in the backup at any moment. */
+static bool grant_rights(struct restoring *r, const struct mailbox *box, struct fault *why)
 {
 	bool ok = true;
 
 	for (int pass = 0; pass < 2; pass++) {
-		struct bytes rest = acl, who;
+		struct bytes rest = box->acl, who;
 		acl_rights_t rights;
 
 		while (ok && acl_next(&rest, &who, &rights)) {
@@ -66,7 +78,7 @@ static bool grant_rights(struct restoring *r, struct bytes acl, struct fault *wh
 			imap_write_string(&r->command, who, true);
 			buffer_add_u8(&r->command, ' ');
 			acl_rights_write(&r->command, rights, false);
-			ok = restore_send(r, NULL, NULL, why);
+			ok = restore_send(r, NULL, NULL, why) || skip_unknown_group(r, box, who);
 		}
 	}
 	return ok;
@@ -98,7 +110,7 @@ static bool set_rights(struct restoring *r, const struct mailbox *box, struct fa
 	bool ok;
 
 	restore_begin(r, "GETACL");
-	ok = restore_send(r, take_acl, &i, why) && grant_rights(r, box->acl, why);
+	ok = restore_send(r, take_acl, &i, why) && grant_rights(r, box, why);
 	rest = buffer_bytes(&i.others);
 	while (ok && rest.n > 0) {
 		size_t end = bytes_find(rest, '\0');
@@ -236,6 +248,6 @@ bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new
 		return true;
 	/* An INBOX that was created again and has never held a message may be that of an interrupted run. */
 	if (is_inbox && live.uidnext == 1)
-		return grant_rights(r, box->acl, why) && set_metadata(r, box, why);
+		return grant_rights(r, box, why) && set_metadata(r, box, why);
 	return report_other_rights(r, box, why);
 }

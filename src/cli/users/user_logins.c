@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "account_login.h"
 #include "domain.h"
 #include "names.h"
 #include "policy.h"
@@ -53,21 +52,6 @@ bool login_name_check_ordinary(const struct config *config, struct bytes name, s
 		       "`roost setup` gives %.*s special rights; if it is an ordinary user here, set `admins` in this "
 		       "command's configuration",
 		       BYTES_FMT(name));
-}
-
-/* An account is named like its INBOX, which may be stored in modified UTF-7. */
-bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
-                        struct account *account_r)
-{
-	struct buffer encoded = { 0 };
-	bool found = account_by_name(t, config, name, account_r);
-
-	if (found || names_is_mutf7(name))
-		return found;
-	names_encode_user(name, &encoded);
-	found = account_by_name(t, config, buffer_bytes(&encoded), account_r);
-	buffer_fini(&encoded);
-	return found;
 }
 
 bool login_account_make(struct registry_txn *t, const struct config *config, struct bytes name,

@@ -2,17 +2,14 @@
 #ifndef ROOST_CLI_USER_LOGINS_H
 #define ROOST_CLI_USER_LOGINS_H
 
-#include "account.h"
+#include "account_login.h"
 #include "users.h"
 
 /* Whether NAME has rights beyond one domain, as far as CONFIG shows. Such a login stays in users_file. */
 bool login_name_is_special(const struct config *config, struct bytes name);
 /* False with WHY if it has. */
 bool login_name_check_ordinary(const struct config *config, struct bytes name, struct fault *why);
-/* The account that the login NAME opens. */
-bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
-                        struct account *account_r);
-/* The same, but an ACCOUNT_EMPTY is created if there is none. False with WHY: no user may have NAME. */
+/* As login_account_find(), but an ACCOUNT_EMPTY is created if there is none. False with WHY: no user may have NAME. */
 bool login_account_make(struct registry_txn *t, const struct config *config, struct bytes name,
                         struct account *account_r, struct fault *why);
 /* Look NAME up in CONFIG's users_file, which need not exist. False with WHY: it cannot be read. */

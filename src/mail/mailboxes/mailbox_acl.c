@@ -1,6 +1,8 @@
 /* mailbox_acl.c - changes one entry of an ACL. While LDAP looks a name up, the change is retried from its start. */
+#include "acl_words.h"
 #include "clock.h"
 #include "mailbox_call.h"
+#include "registry.h"
 #include "user_name.h"
 
 #define NAME_POLL_MS 20
@@ -124,7 +126,9 @@ static bool change_acl(struct mailbox_call *c)
 		return false;
 	identifier = complete_identifier(&c->user->names, x->identifier, &c->call.arena);
 	if (grants && acl_is_unknown_group(server->names.groups, identifier))
-		return mail_fail(c->error, MAIL_CANNOT, "there is no such group");
+		return registry_is_complete()
+		               ? mail_fail(c->error, MAIL_CANNOT, ACL_NO_SUCH_GROUP)
+		               : mail_fail(c->error, MAIL_UNAVAILABLE, "the groups are not known yet: try again later");
 	/* An entry can always be removed by the name that it has. */
 	if (!grants && acl_get_for(acl, server->cfg, identifier) != 0)
 		return commit_acl(x, acl, identifier);

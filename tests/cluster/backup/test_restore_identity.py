@@ -16,7 +16,7 @@ from tools import roost
 
 @pytest.fixture(scope="module", name="w")
 def world():
-    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva", "gus", "hal", "ida", "jo@other.org", "jon@other.org"),
+    w = World(users=("fred", "bob", "ann", "anne", "cal", "dan", "eve", "eva", "gus", "hal", "ida", "kim", "jo@other.org", "jon@other.org"),
               naming={"virtdomains": "userid", "defaultdomain": "example.org"})
     w.registry = registry.connect(w.m)
     yield w
@@ -157,6 +157,19 @@ def test_only_a_deleted_user_gets_rights_in_other_folders_back(w):
     assert "mine" in "".join(must(w.at("ida"), 'GETMETADATA "" /private/comment'))
     tool(w, "user", "disable", "ida")
     assert restore()["notes"] == []
+
+
+def test_a_folder_is_restored_without_the_rights_of_a_deleted_group(w):
+    create(w, "kim")
+    fill(w.at("kim"), "Work", 2)
+    for group, identifier in ("former", "group:former"), ("barred", "-group:barred"):
+        tool(w, "group", "create", group)
+        must(w.at("kim"), f"SETACL Work {identifier} lr")
+    backup = back_up(w, "groups")
+    must(w.at("kim"), "DELETE Work")
+    tool(w, "group", "delete", "former")
+    assert "the rights of group:former are not restored" in tool(w, "restore", "--from", backup, "--user", "kim")
+    assert rights(w.admin, "user/kim/Work").keys() == {"kim", "-group:barred"}
 
 
 def test_restore_follows_renames_and_refuses_another_person(w):

@@ -6,6 +6,7 @@
 #include "registry_txn.h"
 
 #define CHANGE_RECORDS "change/" /* by number, in 20 digits */
+#define BUSY_RECORDS "busy/"     /* by user name, while a job concerns it: { "job": id } */
 
 enum change_kind { CHANGE_RENAME, CHANGE_DELETE, CHANGE_MOVE };
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "change.h"
 #include "command.h"
 #include "masters.h"
 #include "names.h"
@@ -228,6 +229,10 @@ static bool prepare_account(void *arg, struct registry_txn *t, struct fault *why
 	    (!has_inbox && account.state == ACCOUNT_DELETED))
 		return fault_set(why, FAULT_CLIENT, "the copy has no owner; use --user to release it into a folder");
 	r->user = arena_str(&r->arena, bytes_of(account.name));
+	/* The directory may lack the INBOX of a user who is being renamed. */
+	if (registry_get(t, BUSY_RECORDS, bytes_of(r->user)) != NULL)
+		return fault_set(why, FAULT_CLIENT, "%s is being renamed, moved or deleted; see roost user jobs",
+		                 r->user);
 	if (!has_inbox)
 		return true;
 	if (account.state == ACCOUNT_DELETED && !account_check_name_free(t, r->args->config, bytes_of(r->user), why))

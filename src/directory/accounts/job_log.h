@@ -3,12 +3,12 @@
 #ifndef ROOST_DIRECTORY_JOB_LOG_H
 #define ROOST_DIRECTORY_JOB_LOG_H
 
+#include "change.h"
 #include "config.h"
 #include "job_record.h"
 #include "registry_txn.h"
 
-#define JOB_RECORDS "job/"   /* by the job's id */
-#define BUSY_RECORDS "busy/" /* by user name: { "job": id } */
+#define JOB_RECORDS "job/" /* by the job's id */
 
 enum job_log_state { JOB_UNLOGGED, JOB_OPEN, JOB_FINISHED };
 

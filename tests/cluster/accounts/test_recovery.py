@@ -12,7 +12,7 @@ from recovering import Site
 from roost import ROOST, status, wait_for
 from tools import dump
 
-USERS = "ann anna bob cleo dan eve finn gus hal ida jon kim lea max ned olga pia quin".split()
+USERS = "ann anna bob cleo dan daniel eve finn gus hal ida jon kim lea max ned olga pia quin".split()
 HASH = "$6$salt$yiQ5VIcmVHifXXsl70WM0K2ObzzZldGUjk2a2F5CwbgpfKKkCMI00TPWZNYNSjMTm3VggroUdh0L6F2tp5pk50"  # of "in-the-cluster"
 
 
@@ -76,6 +76,17 @@ def test_old_copies_are_quarantined_and_reported(site, restored):
     assert "NOPERM" in refused(site.at("bob", site.a), 'XQUARANTINE "LIST"')
     assert "backendb" in refused(site.at("admin", site.a), "DELETE user/dan")
     assert site.account("dan")["state"] == "active"
+
+
+def test_a_copy_does_not_replace_an_inbox_that_is_being_renamed(site, restored):
+    copy = site.copies()["user.dan"]["id"]
+    site.b.stop()
+    subprocess.run([ROOST, "user", "rename", "dan", "daniel", "-C", site.config], capture_output=True, timeout=90)
+    assert site.account("daniel")["id"] == restored["dan"]
+    assert "is being renamed" in site.roost("quarantine", "release", copy, status=1)
+    site.b.start()
+    site.wait_for_subjects("daniel", "new-dan", "old-dan")
+    wait_for(lambda: site.roost("user", "rename", "daniel", "dan"), "dan has his name again")
 
 
 def test_a_copy_is_released_or_deleted(site, restored):

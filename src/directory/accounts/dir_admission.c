@@ -111,7 +111,8 @@ static const char *claim_refusal(struct dir_session *s, struct registry_txn *t, 
 	struct fault why;
 	const char *refusal;
 
-	if (job_log_find_by_user(t, user, &job)) {
+	/* A move that has committed has changed the home, even if the directory has yet to restore its job. */
+	if (job_log_find_by_user(t, user, &job) && !(is_creation && job.move.is_moved)) {
 		if (!is_creation || job_is_move(&job))
 			return NULL;
 		job_write_refusal(&text, &job);

@@ -12,7 +12,7 @@ from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
 from mupdate import Directory, Mupdate, state
 from registry import connect
-from roost import ROOST, Murder, Raw, free_port, send_signal, wait_for, wait_for_level
+from roost import ROOST, Murder, Raw, free_port, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
 SERVERS = {"backenda": ["backenda1"], "backendb": ["backendb1"]}
@@ -220,6 +220,7 @@ def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     account = site.create("stale")
     site.save_directory()
     site.run("user", "move", "stale", "backendb")
+    wait_for(lambda: status(site.frontends[0])["registry"]["records"] == connect(site).count(), "the frontend, which remains, has the move")
     site.a.stop()
     site.b.stop()
     site.replace_directory(is_old=True)

@@ -117,7 +117,7 @@ def test_scattered_tree_is_gathered_and_deleted_without_a_trace(m):
     for where in "two", "backendb":
         assert "several partitions" in refused(admin, f"XFER user/eve {where}")
     said(admin, "XFER user/eve/B two")
-    assert own_state(m, "eve") == ["* LSUB", "mine", "MESSAGE 4 50"]
+    assert own_state(m, "eve") == ["* LSUB", "mine", "MESSAGE 6 50"]
     said(admin, "XFER user/eve three")
     assert locations(m, "user.eve") == {"backenda!three"} and own_state(m, "eve") == ["* LSUB", "mine", "MESSAGE 6 50"]
     said(admin, "CREATE user/eve/C default")
@@ -133,7 +133,7 @@ def test_scattered_user_is_renamed_and_deleted(m):
     admin = scattered(m, "finn")
     said(admin, "RENAME user/finn user/gus")
     assert not locations(m, "user.finn") and len(locations(m, "user.gus")) == 3
-    assert own_state(m, "gus") == ["* LSUB", "mine", "MESSAGE 2 50"]
+    assert own_state(m, "gus") == ["* LSUB", "mine", "MESSAGE 6 50"]
     assert [numbers(login(m, "gus"), box) for box in ("INBOX", "A", "B")] == [[0, 1]] * 3
     said(admin, "DELETE user/gus")
     assert not locations(m, "user.gus") and "gus" not in said(m.raw().login("admin"), 'LIST "" user/*')

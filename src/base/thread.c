@@ -3,6 +3,7 @@
 #include "thread.h"
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -18,6 +19,8 @@
 #define IDLE_NICE 15
 #define IOPRIO_IDLE (3 << 13)
 #define IOPRIO_WHO_PROCESS 1
+
+static atomic_bool has_abandoned;
 
 struct thread_launch {
 	char name[16];
@@ -72,6 +75,20 @@ bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg)
 		return true;
 	free(launch);
 	return fault_errno(why, FAULT_OPERATOR, error, "cannot start the thread \"%s\"", name);
+}
+
+void thread_abandon(pthread_t thread)
+{
+	has_abandoned = true;
+	(void)pthread_detach(thread);
+}
+
+void thread_exit_if_abandoned(int status)
+{
+	if (!has_abandoned)
+		return;
+	(void)fflush(stdout);
+	_exit(status);
 }
 
 void thread_set_priority(enum thread_priority priority)

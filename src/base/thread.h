@@ -17,6 +17,12 @@
  * Returns false, with a FAULT_OPERATOR in WHY (which may be NULL), if the system refuses. RUN is then not called. */
 bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg), void *arg, struct fault *why);
 
+/* Detach THREAD, which is blocked and may continue at any time. Any thread. */
+void thread_abandon(pthread_t thread);
+/* If a thread was abandoned, end the process with STATUS now. Call it before freeing what such a thread may use. It
+ * skips the exit handlers, because they free the state of libraries. */
+void thread_exit_if_abandoned(int status);
+
 enum thread_priority {
 	THREAD_URGENT, /* work with a deadline; needs CAP_SYS_NICE or RLIMIT_NICE */
 	THREAD_BULK,   /* long work for one user, which yields to the event loops */

@@ -427,7 +427,10 @@ void groups_cache_close(struct groups_cache **cp)
 		;
 	has_ended = c->has_ended;
 	(void)pthread_mutex_unlock(&c->lock);
-	(void)(has_ended ? pthread_join(c->thread, NULL) : pthread_detach(c->thread));
-	if (has_ended)
-		free_cache(c);
+	if (!has_ended) {
+		thread_abandon(c->thread);
+		return;
+	}
+	(void)pthread_join(c->thread, NULL);
+	free_cache(c);
 }

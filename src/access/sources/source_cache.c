@@ -373,8 +373,12 @@ static bool stop_lookup_threads(struct source_cache *c)
 		(void)pthread_cond_wait(&c->changed, &c->lock);
 	have_ended = c->asking == 0;
 	(void)pthread_mutex_unlock(&c->lock);
-	for (size_t i = 0; i < c->thread_count; i++)
-		(void)(have_ended ? pthread_join(c->threads[i], NULL) : pthread_detach(c->threads[i]));
+	for (size_t i = 0; i < c->thread_count; i++) {
+		if (have_ended)
+			(void)pthread_join(c->threads[i], NULL);
+		else
+			thread_abandon(c->threads[i]);
+	}
 	return have_ended;
 }
 

@@ -19,7 +19,8 @@ struct sources_host {
 
 /* After registry_open(), and before any question. It does nothing without `account_source`. False with WHY. */
 bool sources_open(const struct sources_host *host, struct fault *why);
-/* After registry_stop(), when all askers have ended. It does not wait for a request that hangs. */
+/* After registry_stop(), when all askers have ended. It does not wait for a request that hangs, but abandons
+ * its thread (thread.h), which still uses the configuration. */
 void sources_close(void);
 
 #endif

@@ -9,6 +9,7 @@
 #include "ending.h"
 #include "log.h"
 #include "reload.h"
+#include "thread.h"
 
 /* Another process has the daemon's identity, so a restart cannot help. */
 #define EXIT_TAKEN 3
@@ -59,6 +60,7 @@ static int run_daemon(const struct args *a, const char *name, enum daemon_action
 		return command_failed(&why);
 	if (action != ACTION_SERVE || config_print_problems(config, d) == 0)
 		status = run_with_log(d, config, action);
+	thread_exit_if_abandoned(status);
 	config_free(&config);
 	return status;
 }

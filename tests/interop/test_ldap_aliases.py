@@ -59,6 +59,7 @@ def test_the_catch_all_waits_while_ldap_is_down(site, ldap):
     try:
         assert site.codes("dora@example.org", "team@example.org", "fred@example.org") == [451, 250, 250]
         assert site.ask("recipients", "dora@example.org").startswith("TEMP")
+        assert {site.ask(table, "dora@outside.test") for table in ("aliases", "senders")} == {site.ask("domains", "outside.test")} == {"NOTFOUND"}
         with AuthClient(site.auth) as c:
             assert c.plain("dora")[:3] == ["FAIL", "1", "temp"]
     finally:

@@ -165,6 +165,8 @@ def test_lookup_explains_a_wrong_query(site, query, message):
 
 def test_config_check(site):
     for keys, message in (({"account_sql_user_query": None}, "account_sql_user_query: is missing"),
+                          ({"account_sql_host": "127.0.0.1:5432"}, "set the port in account_sql_port"),
+                          ({"account_sql_host": "[::1]:5432"}, "set the port in account_sql_port"),
                           ({"account_sql_alias_query": "SELECT goto FROM alias WHERE address = '%u'"}, "without quotes"),
                           ({"account_sql_domain_query": "SELECT 1 FROM domain WHERE domain = %s"}, "unknown placeholder %s")):
         assert message in roost("config", "check", site.config_with(keys).config, status=1)

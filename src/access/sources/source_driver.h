@@ -12,6 +12,7 @@ struct source_driver {
 	const char *name;        /* in the registry */
 	const char *title;       /* in messages */
 	const char *timeout_key; /* seconds for one request */
+	const char *domain_key;  /* the source has domains if this key is set; NULL: it never has */
 	config_check_fn *check;
 	/* Connects only when necessary, and again after a failure. */
 	void *(*open)(const struct config *config);

@@ -1,4 +1,5 @@
 /* source_sql.c - users, aliases and domains from the operator's SQL queries. */
+#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -220,6 +221,28 @@ static bool check_query(const struct config *c, const char *key, struct fault *w
 	return ok || config_fault(c, key, why, "%s", cause.what);
 }
 
+/* Only a path or an IPv6 address may contain a colon. PostgreSQL accepts several hosts, separated by commas. */
+static bool check_sql_host(const struct config *c, struct fault *why)
+{
+	struct bytes rest = bytes_of(config_string(c, "account_sql_host"));
+
+	while (rest.n > 0) {
+		const struct bytes host = bytes_sub(rest, 0, bytes_find(rest, ','));
+		char *address = bytes_to_str(bytes_sub(host, 0, bytes_find(host, '%')));
+		struct in6_addr parsed;
+		const bool ok = address[0] == '/' || strchr(address, ':') == NULL ||
+		                inet_pton(AF_INET6, address, &parsed) == 1;
+
+		free(address);
+		if (!ok)
+			return config_fault(
+				c, "account_sql_host", why,
+				"must be only a host name, an address or a path; set the port in account_sql_port");
+		rest = bytes_from(rest, host.n + 1);
+	}
+	return true;
+}
+
 static bool check_sql_source(const struct config *c, struct fault *why)
 {
 	static const char *const needed[] = { "account_sql_database", "account_sql_user", "account_sql_user_query" };
@@ -236,8 +259,8 @@ static bool check_sql_source(const struct config *c, struct fault *why)
 	}
 	if (ca != NULL && !file_is_readable(ca, &cause))
 		return config_fault(c, "account_sql_ca_file", why, "%s", cause.what);
-	return check_query(c, "account_sql_user_query", why) && check_query(c, "account_sql_alias_query", why) &&
-	       check_query(c, "account_sql_domain_query", why) &&
+	return check_sql_host(c, why) && check_query(c, "account_sql_user_query", why) &&
+	       check_query(c, "account_sql_alias_query", why) && check_query(c, "account_sql_domain_query", why) &&
 	       (client->load(&cause) || config_fault(c, "account_source", why, "%s", cause.what));
 }
 
@@ -245,6 +268,7 @@ const struct source_driver source_sql = {
 	.name = "sql",
 	.title = "SQL (accounts)",
 	.timeout_key = "account_sql_timeout",
+	.domain_key = "account_sql_domain_query",
 	.check = check_sql_source,
 	.open = open_sql,
 	.close = close_sql,

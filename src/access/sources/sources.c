@@ -304,6 +304,13 @@ static enum source_result wait_or_give_up(struct source_asker *asker)
 	return SOURCE_WAITS;
 }
 
+static bool has_domains(void)
+{
+	const char *key = the_source.driver->domain_key;
+
+	return key != NULL && config_string(the_source.host.config, key) != NULL;
+}
+
 static enum source_result ask_the_source(struct source_asker *asker, enum source_question question, struct bytes name,
                                          const struct bytes *password, struct source_answer *answer_r,
                                          struct fault *why)
@@ -312,7 +319,7 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 	struct buffer canonical = { 0 };
 	enum source_result result;
 
-	if (!sources_are_used() || name.n > SOURCE_MAX_NAME)
+	if (!sources_are_used() || name.n > SOURCE_MAX_NAME || (question == SOURCE_DOMAIN && !has_domains()))
 		return SOURCE_NOT_FOUND;
 	if (asker->state == NULL) {
 		asker->state = must_calloc(1, sizeof(*asker->state));

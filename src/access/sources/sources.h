@@ -14,7 +14,8 @@ enum source_question {
 	SOURCE_ADDRESS,
 	/* The same, but the user's account and INBOX are created if necessary. */
 	SOURCE_RECIPIENT,
-	/* Whether the source has a domain. The answer is empty. */
+	/* Whether the source has a domain. The answer is empty. A source that keeps no domains is not asked, so its
+	 * outage does not delay mail to other sites. */
 	SOURCE_DOMAIN,
 	/* Which account a login name opens, once its owner is proven. The account is created if necessary. */
 	SOURCE_LOGIN,

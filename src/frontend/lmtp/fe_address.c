@@ -32,6 +32,16 @@ static enum fe_address_result result_of_source(struct fe_lookup *l, enum source_
 	                                : FE_ADDRESS_UNKNOWN;
 }
 
+/* After the loss of all disks, the registry is empty until a restored master has offered its records, which it does
+ * before it reports its mailboxes. A server that is awaited after that must not delay mail to other sites. */
+static bool awaits_restore(struct fe_lookup *l, struct registry_txn *t)
+{
+	struct locations *p = l->fe->locations;
+
+	return (locations_has_awaited(p) && !accounts_are_kept(t)) ||
+	       (!locations_is_complete(p) && locations_count(p) == 0);
+}
+
 static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_txn *t, struct bytes domain)
 {
 	struct source_answer answer;
@@ -40,7 +50,10 @@ static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_t
 	if (address_domain_is_ours(t, l->fe->config, domain))
 		return FE_ADDRESS_FOUND;
 	result = result_of_source(l, sources_ask(&l->asker, SOURCE_DOMAIN, domain, &answer, &l->why));
-	return result == FE_ADDRESS_UNKNOWN ? unknown_if_certain(l, t) : result;
+	if (result != FE_ADDRESS_UNKNOWN)
+		return result;
+	return awaits_restore(l, t) ? fe_address_defer(l, "the domains are not known here yet, try again later")
+	                            : unknown_if_certain(l, t);
 }
 
 static enum fe_address_result find_ours(struct fe_lookup *l, struct registry_txn *t, struct bytes address)

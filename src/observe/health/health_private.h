@@ -24,6 +24,8 @@ bool judge_isolation(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
 void judge_missing_accounts(struct health *h);
+void judge_awaited_accounts(struct health *h);
+void judge_naming(struct health *h);
 void judge_registry(struct health *h, struct health_daemon *d);
 /* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */
 const char *judge_account_upgrade(struct health *h);

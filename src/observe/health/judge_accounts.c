@@ -1,4 +1,6 @@
 /* judge_accounts.c - what the daemons report about accounts. */
+#include <string.h>
+
 #include "health_private.h"
 
 #define MAX_NAMED 5
@@ -55,6 +57,31 @@ void judge_registry(struct health *h, struct health_daemon *d)
 		             health_say(h, "%s. The event registry.sync.failed in its log has the cause.", effect));
 }
 
+/* The servers that may still bring the accounts to a directory that has lost its data. */
+static const char *awaited_servers(struct health *h)
+{
+	const char *list = "";
+
+	if (json_array_size(json_object_get(h->mupdate->page, "accounts_wait_for")) == 0)
+		return list;
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (s->is_awaited && !s->is_cyrus)
+			list = health_join(h, list, s->name);
+	}
+	return list;
+}
+
+void judge_awaited_accounts(struct health *h)
+{
+	const char *servers = awaited_servers(h);
+
+	if (servers[0] != '\0')
+		health_add(h, (struct health_problem){
+				      HEALTH_NOTICE, "accounts_awaited", "murder",
+				      health_say(h, "The cluster has no accounts yet, and waits for %s", servers),
+				      "Start all their members. If they have lost their disks, restore them first." });
+}
+
 const char *judge_account_upgrade(struct health *h)
 {
 	const json_t *awaited = json_object_get(h->mupdate->page, "accounts_wait_for");
@@ -63,7 +90,54 @@ const char *judge_account_upgrade(struct health *h)
 	if (json_array_size(ignoring) > 0)
 		return health_say(h, "Accounts, their passwords and aliases are ignored by an earlier release on %s",
 		                  join_names(h, ignoring, false));
-	if (json_array_size(awaited) > 0)
+	if (json_array_size(awaited) > 0 && awaited_servers(h)[0] == '\0')
 		return health_say(h, "Accounts begin when this version has run on %s", join_names(h, awaited, false));
 	return "";
+}
+
+/* Daemons by what is known about the naming rules in their files. */
+struct naming_groups {
+	const char *differing, *agreeing, *unknown;
+	const char *rules; /* the site's, as far as a daemon differs from them */
+};
+
+static void add_to_naming_group(struct health *h, struct naming_groups *g, struct health_daemon *d)
+{
+	const char *rules = health_string(d->page, "site_naming");
+
+	if (rules[0] != '\0') {
+		g->differing = health_join(h, g->differing, health_name(h, d));
+		if (strstr(g->rules, rules) == NULL)
+			g->rules = health_join(h, g->rules, rules);
+		health_raise(&d->severity, HEALTH_WARNING);
+	} else if (d->role != HEALTH_MUPDATE && !d->is_cyrus) {
+		const char **group = d->page != NULL ? &g->agreeing : &g->unknown;
+
+		*group = health_join(h, *group, health_name(h, d));
+	}
+}
+
+/* Only the operator knows whether the old or the new rules are intended, so neither group is called wrong. */
+void judge_naming(struct health *h)
+{
+	struct naming_groups g = { "", "", "", "" };
+	const char *text, *advice;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		add_to_naming_group(h, &g, d);
+	if (g.differing[0] == '\0')
+		return;
+	text = health_say(h, "The naming rules of %s differ from the site's (%s), so mail may be deferred", g.differing,
+	                  g.rules);
+	if (g.agreeing[0] != '\0')
+		text = health_say(h, "%s. The site's rules are in force on %s", text, g.agreeing);
+	advice = health_say(
+		h,
+		"To change the site's rules, set the same new ones on %s. To keep them, undo the change on %s. "
+		"Restart each daemon whose file you edit.",
+		g.agreeing[0] != '\0' ? g.agreeing : "every backend and frontend", g.differing);
+	if (g.unknown[0] != '\0')
+		advice = health_say(h, "%s A change also waits for %s, whose rules cannot be read now.", advice,
+		                    g.unknown);
+	health_add(h, (struct health_problem){ HEALTH_WARNING, "naming_differs", "murder", text, advice });
 }

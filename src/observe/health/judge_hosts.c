@@ -135,18 +135,6 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 				  "has the details, in events that begin with \"groups.\".");
 }
 
-static void judge_naming(struct health *h, struct health_daemon *d)
-{
-	const char *rules = health_string(d->page, "site_naming");
-
-	if (rules[0] != '\0')
-		health_blame(h, d, HEALTH_WARNING, "naming_differs",
-		             health_say(h, "The naming rules of %s are not the site's (%s), so it may defer mail",
-		                        health_name(h, d), rules),
-		             "Correct its file and restart it. To change the site's rules, restart every backend and "
-		             "frontend with the new ones.");
-}
-
 static void judge_ports(struct health *h, struct health_daemon *d)
 {
 	json_t *full = json_object_get(d->page, "full"), *value;
@@ -171,7 +159,6 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_reloads(h, d);
 	judge_lookups(h, d);
 	judge_registry(h, d);
-	judge_naming(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)
 		health_blame(
@@ -219,5 +206,7 @@ void judge_hosts(struct health *h)
 {
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_host(h, d);
+	judge_naming(h);
+	judge_awaited_accounts(h);
 	judge_versions(h);
 }

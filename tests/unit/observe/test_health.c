@@ -28,6 +28,7 @@
 #define NO_A "'reaches':{'a':{'ok':false,'why':'refused'}}"
 #define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
 #define TOOK_OVER(ago) "'last_failover':{'from':'a2','to':'a1','why':'silent','ago_s':" #ago "}"
+#define NEW_RULES "'site_naming':'virtdomains: off'"
 #define ALONE "'a':{'in_sync':'a1'}"
 #define NO_FRONTEND "'f1':null,'f2':null", SAYS("a2", "'user_logins':0")
 #define NO_DIRECTORY \
@@ -123,6 +124,14 @@ static const struct row {
 	  { DEAD("mupdate"), NO_DIRECTORY, SAYS("f2", "'registry':{'outdated_s':120}") },
 	  "w mupdate_down mupdate;",
 	  "" },
+	{ "naming rules",
+	  { SAYS("a1", NEW_RULES), SAYS("a2", NEW_RULES), SAYS("f1", NEW_RULES) },
+	  "w naming_differs murder;",
+	  "new ones on f2. To keep them, undo the change" },
+	{ "naming rules of a dead frontend",
+	  { SAYS("a1", NEW_RULES), SAYS("a2", NEW_RULES), SAYS("f1", NEW_RULES), DEAD("f2") },
+	  "w frontend_down f2;w naming_differs murder;",
+	  "also waits for f2" },
 	{ "full port",
 	  { SAYS("f2", "'full':{'imap_listen':'LimitNOFILE'}") },
 	  "c connections_full f2;",

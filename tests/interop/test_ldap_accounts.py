@@ -271,6 +271,22 @@ def test_config_check(site, keys, message):
     assert message in roost("config", "check", config.config, status=1)
 
 
+def test_an_account_in_advance_keeps_the_password_of_its_entry(site, tmp_path):
+    site.change(user("early"))
+    site.user("create", "early", "--no-password")
+    admin = site.m.dir + "/cli.conf"
+    for command in "alias add first@example.org early", "group create advance", "group add advance early", "quota set early 1M", \
+            "acl set user/local early lr", "user disable early":
+        roost(*command.split(), "-C", admin)
+    assert site.login("early") == REFUSED
+    site.user("enable", "early")
+    assert site.login("early") == "OK"
+    wait_for(lambda: site.account("early").get("source"), "the account is bound")
+    (tmp_path / "logins").write_text("early:{PLAIN}imported\n")
+    assert "0 imported, 0 already in the cluster, 0 privileged and skipped, 1 in LDAP" in site.user("import-logins", tmp_path / "logins")
+    assert [site.login("early", password) for password in ("imported", PASSWORD)] == [REFUSED, "OK"]
+
+
 def test_an_outage(site):
     site.add("olga")
     site.slapd.stop()

@@ -30,7 +30,24 @@ bool account_name_has_login(const struct config *config, struct bytes name)
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash)
 {
 	registry_set_text(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "hash", hash);
+}
+
+void account_confirm_login(struct registry_txn *t, const struct account *a)
+{
 	registry_set_flag(account_edit(t, a), "held", false);
+}
+
+size_t account_end_hold(struct registry_txn *t, const struct account *a)
+{
+	size_t count;
+
+	if (!registry_flag(a->record, "held"))
+		return 0;
+	count = json_array_size(json_object_get(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords"));
+	if (count > 0)
+		(void)json_object_del(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords");
+	account_confirm_login(t, a);
+	return count;
 }
 
 bool account_check_enabled(const struct account *a, struct fault *why)
@@ -40,16 +57,12 @@ bool account_check_enabled(const struct account *a, struct fault *why)
 	return !registry_flag(a->record, "held") ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "the account was restored from a backup, and may have an old password; "
-	                 "`roost user passwd` or `roost user enable` allows its logins");
+	                 "`roost user passwd` or `roost user confirm` allows its logins");
 }
 
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled)
 {
-	json_t *record = account_edit(t, a);
-
-	registry_set_flag(record, "disabled", is_disabled);
-	if (!is_disabled)
-		registry_set_flag(record, "held", false);
+	registry_set_flag(account_edit(t, a), "disabled", is_disabled);
 }
 
 static json_t *array_field(json_t *record, const char *field)

@@ -15,12 +15,16 @@
 const char *account_login_hash(struct registry_txn *t, const struct account *a);
 /* Whether this daemon's copy of the registry has a password for the user NAME. */
 bool account_name_has_login(const struct config *config, struct bytes name);
-/* HASH is a result of password_hash_make() or password_hash_import(). It also clears `held`. */
+/* HASH is a result of password_hash_make() or password_hash_import(). */
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash);
+/* Accept a held login as it was in the backup. */
+void account_confirm_login(struct registry_txn *t, const struct account *a);
+/* For a user who gets a new password. If the login is held, this ends the hold, and revokes the application passwords,
+ * which nobody has confirmed. Returns their number. */
+size_t account_end_hold(struct registry_txn *t, const struct account *a);
 
 /* False with WHY: A is disabled or held. */
 bool account_check_enabled(const struct account *a, struct fault *why);
-/* Enabling also clears `held`. */
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled);
 
 /* A line of users_file is void once the cluster has replaced it. Otherwise a copy of the file would let its password in

@@ -24,6 +24,7 @@ extern const struct cli_command
 	roost_user, roost_user_create, roost_user_add, roost_user_passwd, roost_user_del, roost_user_list,
 	roost_user_lookup, roost_user_rebind,
 	roost_user_missing, roost_user_recreate,
+	roost_user_blocked, roost_user_confirm,
 	roost_user_disable, roost_user_enable, roost_user_app_password, roost_user_import_logins,
 	roost_user_show, roost_user_rename, roost_user_delete, roost_user_move, roost_user_jobs, roost_user_adopt,
 	roost_user_gather,
@@ -32,7 +33,8 @@ extern const struct cli_command
 extern const struct cli_command roost_user_set;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list,
-	&roost_user_disable, &roost_user_enable, &roost_user_app_password, &roost_user_import_logins,
+	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
+	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
@@ -114,16 +116,11 @@ static const struct {
 	const char *title;
 	const struct cli_command *const *commands;
 } command_groups[] = {
-	{ "Get started", start_commands },
-	{ "Monitor the cluster", monitor_commands },
-	{ "Manage users", user_commands },
-	{ "Manage addresses", address_commands },
-	{ "Share folders", sharing_commands },
-	{ "Manage domains and quotas", domain_commands },
-	{ "Back up and restore", backup_commands },
-	{ "Migrate from and to other mail servers", migration_commands },
-	{ "Manage servers", server_commands },
-	{ "Check and repair a member", repair_commands },
+	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
+	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
+	{ "Share folders", sharing_commands },      { "Manage domains and quotas", domain_commands },
+	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
+	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
 	{ "Run the daemons", daemon_commands },
 };
 

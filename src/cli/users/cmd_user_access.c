@@ -18,6 +18,7 @@ struct access_change {
 	const char *user;
 	bool is_in_file;
 	char account_name[REGISTRY_MAX_KEY + 1]; /* a result */
+	bool is_held;                            /* likewise */
 	bool disables;
 	struct app_password password;
 };
@@ -53,6 +54,7 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 
 	if (!find_user(t, c, &a, why))
 		return false;
+	c->is_held = registry_flag(a.record, "held");
 	account_set_disabled(t, &a, c->disables);
 	return true;
 }
@@ -84,6 +86,10 @@ static int run_user_enable(const struct args *a)
 	printer_field(a->out, "user", cell_str(c.account_name));
 	printer_field(a->out, "disabled", cell_bool(false));
 	printer_text(a->out, "%s is enabled.\n", c.account_name);
+	if (c.is_held)
+		(void)fputs(
+			"The login came from a backup, and is held until `roost user confirm` or `roost user passwd`.\n",
+			stderr);
 	return 0;
 }
 
@@ -237,7 +243,7 @@ const struct cli_command roost_user_enable = {
 	.name = "user enable",
 	.summary = "Allow a user's logins again",
 	.operands = "NAME",
-	.description = "Undoes `roost user disable`. It also confirms a login that was restored from a backup.",
+	.description = "Undoes `roost user disable`.",
 	.example = "roost user enable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -12,13 +12,22 @@
 #include "password_hash.h"
 #include "registry_remote.h"
 #include "sasl_name.h"
+#include "source_account.h"
 #include "typed_text.h"
 #include "user_logins.h"
 #include "user_name.h"
 
 #define MAX_FILE_SIZE (256u << 20)
 
-enum outcome { OUTCOME_PENDING, OUTCOME_IMPORTED, OUTCOME_KEPT, OUTCOME_PRIVILEGED, OUTCOME_FAILED, OUTCOME_COUNT };
+enum outcome {
+	OUTCOME_PENDING,
+	OUTCOME_IMPORTED,
+	OUTCOME_KEPT,
+	OUTCOME_PRIVILEGED,
+	OUTCOME_EXTERNAL,
+	OUTCOME_FAILED,
+	OUTCOME_COUNT
+};
 
 struct file_login {
 	struct login_import *job;
@@ -160,10 +169,11 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 		return true;
 	}
 	if (account_login_hash(t, &a)[0] == '\0') {
-		const bool is_held = registry_flag(a.record, "held");
-
+		if (source_account_is_bound(&a)) {
+			l->outcome = OUTCOME_EXTERNAL;
+			return true;
+		}
 		account_set_login(t, &a, l->hash);
-		registry_set_flag(account_edit(t, &a), "held", is_held);
 		l->outcome = OUTCOME_IMPORTED;
 	}
 	if (has_key)
@@ -198,6 +208,9 @@ static int report(const struct login_import *job, struct printer *out)
 		const struct file_login *l = job->logins[i];
 
 		counts[l->outcome]++;
+		if (l->outcome == OUTCOME_EXTERNAL)
+			printer_text(out, "%s:%u: skipped, because the user's password is kept in LDAP or SQL\n",
+			             job->path, l->line);
 		if (l->outcome != OUTCOME_FAILED)
 			continue;
 		PRINTER_ROW(out, cell_number(l->line), cell_str(l->problem));
@@ -206,10 +219,13 @@ static int report(const struct login_import *job, struct printer *out)
 	printer_field(out, "imported", cell_number(counts[OUTCOME_IMPORTED]));
 	printer_field(out, "kept", cell_number(counts[OUTCOME_KEPT]));
 	printer_field(out, "privileged", cell_number(counts[OUTCOME_PRIVILEGED]));
+	printer_field(out, "external", cell_number(counts[OUTCOME_EXTERNAL]));
 	printer_field(out, "failed", cell_number(counts[OUTCOME_FAILED]));
-	printer_text(out, "%zu imported, %zu already in the cluster, %zu privileged and skipped, %zu failed\n",
-	             counts[OUTCOME_IMPORTED], counts[OUTCOME_KEPT], counts[OUTCOME_PRIVILEGED],
-	             counts[OUTCOME_FAILED]);
+	printer_text(out, "%zu imported, %zu already in the cluster, %zu privileged and skipped, ",
+	             counts[OUTCOME_IMPORTED], counts[OUTCOME_KEPT], counts[OUTCOME_PRIVILEGED]);
+	if (counts[OUTCOME_EXTERNAL] > 0)
+		printer_text(out, "%zu in LDAP or SQL and skipped, ", counts[OUTCOME_EXTERNAL]);
+	printer_text(out, "%zu failed\n", counts[OUTCOME_FAILED]);
 	return counts[OUTCOME_FAILED] > 0;
 }
 
@@ -244,8 +260,8 @@ const struct cli_command roost_user_import_logins = {
 	.summary = "Copy the logins of users_file, or of Dovecot, into the cluster",
 	.operands = "[FILE]",
 	.description = "FILE is in the format of `users_file`, which is the default, or is a passwd-file of Dovecot. "
-	               "It is not changed. Privileged accounts are skipped, and logins that the cluster already has "
-	               "are kept, so the command can be repeated. No mailbox is created.\n"
+	               "It is not changed. Privileged accounts and those that are bound to LDAP or SQL are skipped. "
+	               "Logins that the cluster already has are kept, so the command can be repeated. No mailbox is created.\n"
 	               "\n"
 	               "If some lines cannot be imported, the others still are, and the exit status is 1.",
 	.example = "roost user import-logins\n"

@@ -18,6 +18,7 @@ struct password_change {
 	bool is_in_file;
 	struct users_key file_key;
 	bool is_for_cluster, is_disabled, is_held;
+	size_t revoked; /* application passwords */
 	struct buffer hash;
 };
 
@@ -76,7 +77,7 @@ static bool read_hash(struct password_change *c, struct fault *why)
 
 static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const struct password_change *c = arg;
+	struct password_change *c = arg;
 	const struct bytes name = bytes_of(c->name);
 	struct account a;
 
@@ -84,6 +85,7 @@ static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, "%s was renamed or deleted meanwhile", c->name);
 	if (!login_account_make(t, c->config, name, &a, why))
 		return false;
+	c->revoked = account_end_hold(t, &a);
 	account_set_login(t, &a, buffer_bytes(&c->hash));
 	if (c->is_in_file)
 		account_note_imported(t, c->config, name, bytes_make(c->file_key.stored, USERS_KEY_SIZE));
@@ -92,11 +94,10 @@ static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 
 static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const struct password_change *c = arg;
+	struct password_change *c = arg;
 	struct account a;
 
-	if (login_account_find(t, c->config, bytes_of(c->name), &a) && registry_flag(a.record, "held"))
-		registry_set_flag(account_edit(t, &a), "held", false);
+	c->revoked = login_account_find(t, c->config, bytes_of(c->name), &a) ? account_end_hold(t, &a) : 0;
 	return true;
 }
 
@@ -114,8 +115,11 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 			c,
 			"`roost user import-logins` moves the file's logins into the cluster, where one change holds everywhere.");
 		if (c->is_held && !registry_remote_once(c->config, release_hold, c, why))
-			return fault_context(why, "the login is still held; run `roost user enable`");
+			return fault_context(why, "the login is still held; repeat the command");
 	}
+	if (c->revoked > 0)
+		(void)fprintf(stderr, "The login came from a backup, so its application passwords were revoked: %zu\n",
+		              c->revoked);
 	if (c->is_disabled)
 		(void)fputs("The account is disabled; `roost user enable` allows its logins.\n", stderr);
 	return true;
@@ -182,7 +186,8 @@ const struct cli_command roost_user_passwd = {
 	               "the cluster changes at all frontends. A login in `users_file` changes only in that file, and "
 	               "needs no running cluster. A user who has neither gets a login in the cluster.\n"
 	               "\n"
-	               "Open sessions continue until `roost session end`, and application passwords stay valid.",
+	               "Open sessions continue until `roost session end`, and application passwords stay valid. Those of "
+	               "a login that is held after a restore are revoked.",
 	.example = "roost user passwd fred\n"
 	           "openssl passwd -6 | roost user passwd fred --hash",
 	.options = OPTIONS(

@@ -7,6 +7,7 @@ layer_sources += files(
   'cmd_user_access.c',
   'cmd_user_change.c',
   'cmd_user_create.c',
+  'cmd_user_held.c',
   'cmd_user_import_logins.c',
   'cmd_user_list.c',
   'cmd_user_missing.c',

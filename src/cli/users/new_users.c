@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "source_account.h"
 #include "arena_grow.h"
 #include "clock.h"
 #include "domain.h"
@@ -161,11 +162,13 @@ static void write_user(struct new_users *users, struct new_user *u, struct regis
 	}
 	/* An existing user may log in through a file or LDAP, which a login in the cluster would override. */
 	u->got_login = u->hash[0] != '\0' && (u->outcome != NEW_USER_EXISTED || u->adds_login) &&
-	               (!exists || account_login_hash(t, &a)[0] == '\0');
+	               (!exists || (account_login_hash(t, &a)[0] == '\0' && !source_account_is_bound(&a)));
 	if (u->got_login && !exists)
 		(void)registry_create(t, LOGIN_RECORDS, bytes_of(a.id));
-	if (u->got_login)
+	if (u->got_login) {
+		(void)account_end_hold(t, &a);
 		account_set_login(t, &a, bytes_of(u->hash));
+	}
 	u->server = arena_str(&users->arena, bytes_of(a.server));
 }
 

@@ -265,7 +265,8 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 			h, s, HEALTH_WARNING, "logins_held",
 			health_say(h, "%s has users whose logins came from a backup and are held: %lld, such as %s",
 		                   s->name, held, health_string(page, "held_account")),
-			"Set a new password with roost user passwd, or accept the old one with roost user enable.");
+			"roost user blocked lists them. Set a new password with roost user passwd, or accept the old one "
+			"with roost user confirm NAME (or --all).");
 	if (stuck_s >= 60)
 		health_blame_server(h, s, HEALTH_WARNING, "changes_stuck",
 		                    health_say(h, "%s has been unable to apply a rename, deletion or move for %s",

@@ -99,7 +99,7 @@ def test_a_password_in_the_file_changes_at_one_frontend_only(m):
 
 def test_a_password_in_the_cluster_holds_everywhere(m):
     counts = import_lines(m, file_lines(m, "gina", "admin", "frontend", "backenda"))
-    assert counts == {"problems": [], "imported": 1, "kept": 0, "privileged": 3, "failed": 0}
+    assert counts == {"problems": [], "imported": 1, "kept": 0, "privileged": 3, "external": 0, "failed": 0}
     assert results(m, "gina") == {"ok"}
     assert "in the cluster" in user(m, "passwd", "GINA", text="new", at=m.frontends[0]).stderr
     expect(m, "gina", PASSWORD, "no")
@@ -240,10 +240,13 @@ def test_a_disabled_or_held_user_cannot_log_in_in_any_way(m, tmp_path):
     try:
         r = registry.connect(m)
         record = "account/" + r.account("tess")["id"]
-        for flag, remedy in ("disabled", "enable"), ("held", "enable"), ("held", "passwd"):
+        for flag, remedy in ("disabled", "enable"), ("held", "confirm"), ("held", "passwd"):
             r.put(record, {**r.get(record), flag: True})
             wait_for(lambda: attempts() == {"no"}, f"the account is {flag}")
-            user(m, remedy, "tess", text="new")
+            said = user(m, remedy, "tess", text="new").stderr
+            if remedy == "passwd":
+                assert "application passwords were revoked: 1" in said and "phone" not in user(m, "app-password", "list", "tess").stdout
+                phone = user(m, "app-password", "add", "tess", "phone").stdout.strip()
             wait_for(lambda: attempts() == {"ok"}, f"{remedy} allows its logins")
     finally:
         assert m.frontends.pop().stop() == 0

@@ -2,14 +2,16 @@
 import contextlib
 import os
 import shutil
+import socket
 import subprocess
 import time
 
 import pytest
 
+from addresses import exchange, netstring
 from imap_commands import append, must, refused, rights
 from recovering import Site
-from roost import ROOST, status, wait_for
+from roost import ROOST, free_port, status, wait_for
 from tools import dump
 
 USERS = "ann anna bob cleo dan daniel eve finn gus hal ida jon kim lea max ned olga pia quin".split()
@@ -343,17 +345,22 @@ def test_users_are_deleted_and_moved_while_the_registry_cannot_be_written(small_
 
 
 def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
-    s = Site(["lea", "max"])
+    def look_up(*domains):
+        with socket.create_connection(("127.0.0.1", socketmap), timeout=60) as c:
+            return exchange(c, b"".join(netstring(f"domains {domain}") for domain in domains))
+
+    s, socketmap = Site(["lea", "max"]), free_port()
     try:
         s.start()
         ids = s.create("lea", "backenda", "lea"), s.create("max", "backendb", "max")
         r = s.registry()
         subprocess.run([ROOST, "user", "passwd", "lea", "--hash", "-C", s.config], input=HASH, text=True, check=True, timeout=60)
+        s.roost("user", "disable", "lea")
         r.put("domain/example.org", {"quota_kb": 5})
         r.put("alias/info@example.org", {"accounts": [ids[1]]})
         before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "alias/")}
         secret = before["login/"][f"login/{ids[0]}"]["hash"]
-        backups = s.back_up(s.a, secret, "info@example.org"), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
+        backups = s.back_up(s.a, secret, "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
         assert secret not in dump(s.a)
         assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
         for d in s.front, s.m.mupdate:
@@ -362,15 +369,27 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         os.mkdir(s.m.mupdate.values["configdirectory"])
         for d, backup in zip((s.a, s.b), backups):
             s.restore(d, backup)
-        for d in s.m.mupdate, s.front, s.a, s.b:
+        s.front.values["socketmap_listen"] = f"127.0.0.1:{socketmap}"
+        s.m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
+        for d in s.m.mupdate, s.front:
             d.start()
         s.wait_for_frontend()
+        wait_for(lambda: status(s.front)["registry"]["current"], "the frontend has the empty registry")
+        assert [reply[:4] for reply in look_up("example.org", "outside.test")] == ["TEMP", "TEMP"]
+        report = s.roost("status")
+        assert "no accounts yet, and waits for backenda, backendb" in report and "Upgrade" not in report
+        s.a.start()
+        wait_for(lambda: look_up("example.org", "outside.test") == ["OK example.org", "NOTFOUND "], "one backup has the domains")
+        s.b.start()
         s.wait_for_subjects("max", "max")
         wait_for(lambda: {kind: s.registry().all(kind) for kind in before} == before, "the records are back")
         assert s.account("lea")["held"] and "held" not in s.account("max")
         assert not s.may_log_in("lea", "in-the-cluster")
         wait_for(lambda: status(s.a)["held_accounts"] == 1, "the master counts it")
         assert "such as lea" in s.roost("status", "--check", status=1)
+        assert s.roost("user", "blocked").split()[3:] == ["lea", "yes", "yes"]
+        assert "1 confirmed, of which 1 still disabled" in s.roost("user", "confirm", "--all")
+        assert not s.may_log_in("lea", "in-the-cluster")
         s.roost("user", "enable", "lea")
         assert s.may_log_in("lea", "in-the-cluster")
         wait_for(lambda: status(s.a)["held_accounts"] == 0, "the warning is gone")

@@ -124,12 +124,25 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 	end_announcement(a);
 }
 
+/* The rights may have changed since the reservation was sent, and whoever changed them may have reported that already.
+ */
 static bool activate(struct announcement *a)
 {
 	struct local_member *m = a->member;
-	const struct bytes args[] = { bytes_of(a->name), bytes_of(a->location), bytes_of(a->acl) };
+	struct bytes args[] = { bytes_of(a->name), bytes_of(a->location), bytes_of(a->acl) };
+	struct mailbox mailbox;
+	struct store_view *v;
+	struct fault why;
+	bool is_sent;
 
-	return !m->is_closed && mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
+	if (m->is_closed)
+		return false;
+	v = store_set_view(&m->o.partitions->set, &why);
+	if (v != NULL && store_view_mailbox(v, args[0], &mailbox, &why) == STORE_OK)
+		args[2] = mailbox.acl;
+	is_sent = mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
+	store_view_close(&v);
+	return is_sent;
 }
 
 static void contest(struct announcement *a)

@@ -56,6 +56,7 @@ static struct {
 	struct map sent;      /* struct job by id */
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
+	bool has_unlogged_problem;
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t wake;
@@ -288,6 +289,9 @@ static void notify_watchers(struct bytes changed)
 
 static void enter_state(enum registry_state state)
 {
+	if (registry.has_unlogged_problem)
+		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(&registry.problem));
+	registry.has_unlogged_problem = false;
 	if (state == REGISTRY_CURRENT) {
 		atomic_store(&registry.is_complete, true);
 		atomic_store(&registry.was_current, true);
@@ -445,7 +449,9 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	registry.kv = directory != NULL ? registry_store_open(directory, map_size, &failure) : NULL;
 	registry.is_temporary = registry.kv == NULL;
 	registry.is_shared = is_shared;
-	set_problem(registry.is_temporary && directory != NULL ? &failure : NULL);
+	/* It is logged later, because a daemon that cannot start for the same reason should report that only once. */
+	registry.problem = registry.is_temporary && directory != NULL ? failure : (struct fault){ .kind = FAULT_NONE };
+	registry.has_unlogged_problem = registry.problem.kind != FAULT_NONE;
 	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
 		return fault_context(why, "the registry");
 	t = kv_read(registry.kv, NULL);

@@ -13,7 +13,7 @@ import scratch
 from disk import Disk
 from local import Lmtp
 from network import network
-from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, http, scram_line, send_signal, wait_for
+from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, account_written, http, scram_line, send_signal, wait_for
 
 SERVER = "backenda"
 
@@ -144,8 +144,9 @@ class Cluster:
             wait_for(lambda: self.imap("admin").close() or True, "the frontend serves", 30)
             for u in self.users:
                 c = self.imap("admin")
-                lines, done = c.cmd(f"CREATE user/{u}")
-                assert done.startswith("OK"), done
+                with account_written(self.wait_in_sync().status):
+                    lines, done = c.cmd(f"CREATE user/{u}")
+                    assert done.startswith("OK"), done
                 c.close()
         except AssertionError as e:
             self.destroy()

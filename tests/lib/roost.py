@@ -5,6 +5,7 @@ What a daemon logs goes to DIR/NAME.log. A test that ends with an error-level ev
 """
 import base64
 import fcntl
+import contextlib
 import hashlib
 import hmac
 import imaplib
@@ -245,6 +246,17 @@ def kill_together(*daemons):
         d.kill()
 
 
+@contextlib.contextmanager
+def account_written(page):
+    """For the creation of an INBOX at the master whose status PAGE returns. The new account causes a few journal entries in the background,
+    which must not disturb a test that counts entries or slows the disk. Where the cluster keeps no accounts, nothing is awaited."""
+    before = page()
+    yield
+    if before.get("keeps_accounts") and before.get("role") == "master":
+        with contextlib.suppress(AssertionError):  # a test may have filled the disk, or cut off the directory
+            wait_for(lambda: (now := page())["registry"]["records"] > before["registry"]["records"] and now["registry_journaled"], "the account", 10)
+
+
 class Murder:
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
@@ -351,8 +363,9 @@ class Murder:
 
     def create_user(self, name):
         c = self.imap("admin")
-        typ, data = c.create("user/" + name)
-        assert typ == "OK", data
+        with account_written(lambda: status(self.first)):
+            typ, data = c.create("user/" + name)
+            assert typ == "OK", data
         c.logout()
 
     def raw(self, port=None):

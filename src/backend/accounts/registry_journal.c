@@ -48,7 +48,7 @@ struct registry_journal {
 	struct buffer scanned; /* the last key of the scan so far */
 
 	pthread_mutex_t lock; /* guards the rest */
-	bool serves, wants_scan;
+	bool serves, wants_scan, has_round;
 	struct map changed; /* a set of keys */
 	struct map held;    /* the names of held accounts, by id */
 };
@@ -266,10 +266,9 @@ static bool take_keys(struct registry_journal *j, struct map *keys)
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
-	bool serves;
+	bool has_work;
 
 	(void)pthread_mutex_lock(&j->lock);
-	serves = j->serves;
 	if (j->wants_scan) {
 		j->wants_scan = false;
 		j->is_scanning = true;
@@ -279,8 +278,9 @@ static bool take_keys(struct registry_journal *j, struct map *keys)
 		(void)map_put(keys, key, j);
 		(void)map_take(&j->changed, key);
 	}
+	has_work = j->has_round = keys->n > 0 || (j->serves && j->is_scanning);
 	(void)pthread_mutex_unlock(&j->lock);
-	return keys->n > 0 || (serves && j->is_scanning);
+	return has_work;
 }
 
 /* A refused write would make a full partition drop its deleted mail early. */
@@ -368,6 +368,7 @@ void registry_journal_status_json(struct registry_journal *j, struct buffer *to)
 	void *name;
 
 	(void)pthread_mutex_lock(&j->lock);
+	json_key_bool(to, "registry_journaled", j->serves && !j->has_round && !j->wants_scan && j->changed.n == 0);
 	json_key_u64(to, "held_accounts", j->held.n);
 	if (map_next(&j->held, &it, &key, &name))
 		json_key_string(to, "held_account", bytes_of(name));

@@ -19,7 +19,8 @@ void registry_journal_resume(struct registry_journal *j);
 /* The timer is freed, and nothing new is begun. */
 void registry_journal_stop(struct registry_journal *j);
 
-/* Append the members of a JSON object that report this server's held accounts. Any thread. */
+/* Append the members of a JSON object that report this server's held accounts, and whether all records are in the
+ * journal. Any thread. */
 void registry_journal_status_json(struct registry_journal *j, struct buffer *to);
 
 #endif

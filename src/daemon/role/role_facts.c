@@ -2,6 +2,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "account.h"
 #include "clock.h"
 #include "conn_limits.h"
 #include "deferrals.h"
@@ -107,6 +108,14 @@ static void full_ports_json(struct role *r, struct buffer *to)
 	buffer_add_u8(to, '}');
 }
 
+static void accounts_json(struct buffer *to)
+{
+	struct registry_txn *t = registry_read();
+
+	json_key_bool(to, "keeps_accounts", accounts_are_kept(t));
+	registry_end(&t);
+}
+
 void role_facts_json(struct role *r, struct buffer *to)
 {
 	json_key_string(to, "version", bytes_of(roost_version));
@@ -119,6 +128,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
 	registry_json(to);
+	accounts_json(to);
 	if (!r->class->serves_people)
 		return;
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));

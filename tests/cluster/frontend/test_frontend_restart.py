@@ -158,7 +158,7 @@ def test_nobody_is_refused_and_sessions_go_on(murder, tmp_path):
     assert [mta.reply()[0] for _ in range(2)] == [250, 221]
     assert plain.cmd("LOGOUT")[1].startswith("OK") and secret.cmd("LOGOUT")[1].startswith("OK")
     assert ended(old) == 0
-    assert set(os.listdir(f"{murder.dir}/{old.name}")) - {f"trace-{old.name}"} == {"mailboxes", "successor.sock"}
+    assert set(os.listdir(f"{murder.dir}/{old.name}")) - {f"trace-{old.name}"} == {"mailboxes", "registry-frontend", "successor.sock"}
 
     # The mupdate server never took them for two frontends of one name, and knows the one that is left.
     frontends = json.loads(get(murder.mupdate.values["admin_listen"], "/status.json")[1])["frontends"]

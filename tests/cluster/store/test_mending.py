@@ -116,9 +116,11 @@ def test_what_comes_for_mending_is_not_believed():
         p.mupdate.start()
         p.first.start()
         wait_for(lambda: p.imap("admin"), "the master serves").logout()
+        wait_for(lambda: status(p.first)["keeps_accounts"], "the cluster keeps accounts")
         p.create_user("fred")
+        start = wait_for(p.first.applied, "its index can be read")
         c = p.fill(bodies(7))
-        lsn = 10  # an epoch, a mailbox, seven messages, and the claim on them as recent
+        lsn = start + 8  # seven messages, and the claim on them as recent
         wait_for(lambda: status(p.first)["applied"] == lsn, "its status is up to date")
         peer = SyncPeer.dial(int(p.first.values["sync_listen"].rsplit(":", 1)[1]))
         assert peer.login("backenda", "backenda2") == b"Obackenda1"
@@ -132,13 +134,13 @@ def test_what_comes_for_mending_is_not_believed():
         # What was not asked for is passed over.
         peer.say(sync.ENTRY, 1, lsn, rest=raw)
         peer.say(sync.NONE, 1, lsn)
-        odd = [b"", os.urandom(100), raw, sync.append_entry(6, 1, 1, 4, 5, b"another message"), sync.create_entry(7, 1, 9, "user.x")]
+        odd = [b"", os.urandom(100), raw, sync.append_entry(start + 4, 1, 1, 4, 5, b"another message"), sync.create_entry(start + 5, 1, 9, "user.x")]
         for i, answer in enumerate(odd, 1):
             path, _ = damage.spoil(p.first, b"begin%d" % i, 2)
             before = open(path, "rb").read()
             c.send(b"a1 FETCH %d (BODY.PEEK[])\r\n" % i)
-            assert peer.hear(sync.WANTED)[2] == i + 2
-            peer.say(sync.ENTRY, 1, i + 2, rest=answer)
+            assert peer.hear(sync.WANTED)[2] == start + i
+            peer.say(sync.ENTRY, 1, start + i, rest=answer)
             line = c.readline()
             assert line.startswith(b"a1 NO"), (answer[:40], line)
             assert open(path, "rb").read() == before

@@ -9,7 +9,7 @@ STORE = "src/engine/store/"
 # The headers that other layers may include. All of common/ is public, too.
 PUBLIC_HEADERS = {
     "core": {"store_follow.h", "store_gap.h", "store_repair.h", "store_state.h", "store_term.h"},
-    "changes": {"import.h", "intent.h", "intent_effect.h", "intent_subject.h", "store_turn.h"},
+    "changes": {"import.h", "intent.h", "intent_effect.h", "intent_subject.h", "store_quotas.h", "store_turn.h"},
     "view": {"imap_event.h", "store_set.h", "store_view.h", "view_others.h", "view_outbox.h", "view_scripts.h"},
     "body": {"body.h"},
     "transfer": {"parcel.h", "store_compact.h", "store_copy.h"},

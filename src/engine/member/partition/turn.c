@@ -16,7 +16,6 @@
 #include "format_level.h"
 #include "intent_subject.h"
 #include "log.h"
-#include "store_room.h"
 #include "store_term.h"
 #include "turn_trace.h"
 #include "writer.h"
@@ -373,7 +372,7 @@ static bool waits_for_reader(struct member_partition *p)
 	const bool has_waited = t->waits_for_reader;
 	struct fault why;
 
-	t->waits_for_reader = index_must_wait(p->store, &why);
+	t->waits_for_reader = store_must_wait_for_reader(p->store, &why);
 	if (!t->waits_for_reader)
 		return false;
 	if (!has_waited)

@@ -20,5 +20,6 @@ layer_sources += files(
   'ops_seen.c',
   'ops_upkeep.c',
   'ops_user.c',
+  'store_quotas.c',
   'store_turn.c',
 )

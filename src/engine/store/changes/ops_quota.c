@@ -7,7 +7,6 @@
 #include "names.h"
 #include "ops_mailbox.h"
 #include "quota.h"
-#include "store_core.h"
 #include "store_quotas.h"
 
 static enum store_result run_set_quota(struct store_turn *turn, struct intent *intent, struct arena *a,
@@ -50,45 +49,10 @@ static void subjects_of_set_quota(struct intent *in, const struct subject_sink *
 const struct intent_row intent_set_quota = { INTENT_GROWS,          cost_of_quota, run_set_quota, ROUTE_BY_SUBJECTS,
 	                                     subjects_of_set_quota, NULL,          NULL };
 
-void store_use_quotas(struct store *s, const struct store_quotas *quotas)
-{
-	s->turn->quotas = quotas;
-}
-
-/* Other partitions are read as they are committed. One that is being reopened is left out. */
-static enum kv_result root_on_server(struct store_turn *turn, struct bytes name, struct quota *q)
-{
-	struct kv_txn *txns[STORE_QUOTAS_MAX_PARTITIONS];
-	struct store *others[STORE_QUOTAS_MAX_PARTITIONS];
-	struct journal_pin pins[STORE_QUOTAS_MAX_PARTITIONS];
-	struct index_set set = { txns, 1 };
-	enum kv_result r;
-
-	txns[0] = turn->txn;
-	for (size_t i = 0; i < turn->quotas->count; i++) {
-		struct store *s = turn->quotas->partitions[i];
-		const size_t n = set.count;
-
-		if (s == turn->store || !store_enter_reader(s, &pins[n], NULL))
-			continue;
-		others[n] = s;
-		if ((txns[n] = kv_read(s->kv, NULL)) != NULL)
-			set.count++;
-		else
-			store_leave_reader(s, &pins[n]);
-	}
-	r = index_quota_in_use(&set, name, q);
-	for (size_t n = 1; n < set.count; n++) {
-		kv_end(&txns[n]);
-		store_leave_reader(others[n], &pins[n]);
-	}
-	return r;
-}
-
 static enum store_result root_of(struct store_turn *turn, struct bytes name, struct quota *q)
 {
 	const enum kv_result r = turn->quotas != NULL
-	                                 ? root_on_server(turn, name, q)
+	                                 ? quota_root_on_server(turn, name, q)
 	                                 : index_quota_in_use(&(struct index_set){ &turn->txn, 1 }, name, q);
 
 	if (r == KV_NOT_FOUND)

@@ -6,6 +6,9 @@
 
 struct store_turn;
 
+/* The root of the mailbox NAME with its usage on all partitions (store_quotas.c). Other partitions are read as they are
+ * committed. One that is being reopened is left out. */
+enum kv_result quota_root_on_server(struct store_turn *turn, struct bytes name, struct quota *q);
 /* The quotas that apply to a mailbox. One that does not exist has an empty root and no limits. */
 enum { QUOTA_OF_ROOT, QUOTA_OF_DOMAIN, QUOTA_SCOPES };
 /* Those of the mailbox NAME, which they borrow. OK or FAILED. */

@@ -48,7 +48,8 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 	body = bytes_from(raw, h.head_size);
 	ok = entry_read(head, body, true, &a, &e, why);
 	s->room = (struct store_room){ 0 };
-	has_room = ok && index_has_room_for(s, NULL, &e, why) && (e.type == ENTRY_EPOCH || !index_must_wait(s, why));
+	has_room = ok && index_has_room_for(s, NULL, &e, why) &&
+	           (e.type == ENTRY_EPOCH || !store_must_wait_for_reader(s, why));
 	if (has_room && e.type == ENTRY_EPOCH)
 		store_note_term(s, &e);
 	arena_fini(&a);

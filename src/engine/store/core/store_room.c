@@ -64,7 +64,7 @@ bool store_keeps_room(struct store *s, struct fault *why)
 	       kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
 }
 
-bool index_must_wait(struct store *s, struct fault *why)
+bool store_must_wait_for_reader(struct store *s, struct fault *why)
 {
 	if (!kv_must_wait_for_reader(s->kv, HOLD_MIN))
 		return false;

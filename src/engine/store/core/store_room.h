@@ -18,8 +18,6 @@ size_t index_most_at_once(struct store *s, size_t count);
 /* Whether there is room for what entry E changes, which counts in the turn from then on. T: the turn's transaction, or
  * NULL: as committed. False with WHY. */
 bool index_has_room_for(struct store *s, struct kv_txn *t, const struct entry *e, struct fault *why);
-/* True with WHY: even a small commit may not fit until a reader of the index has finished. */
-bool index_must_wait(struct store *s, struct fault *why);
 
 /* How large the index's map is, with the room that deleting needs on a full disk, or when index_map_size is used up. */
 #define MAP_DEFAULT (64ull << 30)

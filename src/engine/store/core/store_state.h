@@ -49,6 +49,8 @@ bool store_term(const struct store *s, struct store_term *term_r);
 bool store_is_full(const struct store *s);
 /* Whether store_is_full() holds because of the disk, and not because of index_map_size. */
 bool store_is_disk_full(struct store *s);
+/* True with WHY: even a small commit may not fit until a reader of the index has finished. */
+bool store_must_wait_for_reader(struct store *s, struct fault *why);
 
 /* LSN of the newest digest; 0: none since the store was opened. INTENT_DIGEST makes one. */
 lsn_t store_digest_lsn(const struct store *s);

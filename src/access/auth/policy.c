@@ -148,7 +148,8 @@ bool auth_only_delivers(const struct config *c, struct bytes name)
 
 bool auth_is_plain_user_of_domain(const struct config *c, struct bytes admin, struct bytes user)
 {
-	return !has_special_rights(c, user) && bytes_equal_nocase(user_name_domain(c, admin), user_name_domain(c, user));
+	return !has_special_rights(c, user) &&
+	       bytes_equal_nocase(user_name_domain(c, admin), user_name_domain(c, user));
 }
 
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid)

@@ -52,7 +52,8 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 		return fault_set(why, FAULT_CLIENT, "may not act as %.*s", BYTES_FMT(authzid));
 	/* A backend has to believe its frontends, which have looked at the administrator's own password. Who speaks for
 	 * users elsewhere, such as webmail, is no administrator. */
-	if (l->class->daemons == LOGIN_NO_DAEMONS && !user_name_same(cfg, authcid, authzid) && !auth_is_admin(cfg, authcid) && login_is_any_admin(cfg, authzid))
+	if (l->class->daemons == LOGIN_NO_DAEMONS && !user_name_same(cfg, authcid, authzid) &&
+	    !auth_is_admin(cfg, authcid) && login_is_any_admin(cfg, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as the administrator %.*s", BYTES_FMT(authzid));
 	if (!l->class->has_mailboxes)
 		return true;

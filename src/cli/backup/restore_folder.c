@@ -221,8 +221,8 @@ static bool create_inbox(struct restoring *r, const struct mailbox *box, struct 
 {
 	bool is_home_up = false;
 
-	for (const struct cluster_node *m = r->cluster->members; m < r->cluster->members + r->cluster->member_count;
-	     m++)
+	for (const struct cluster_node *m = r->cluster->members;
+	     m != NULL && m < r->cluster->members + r->cluster->member_count; m++)
 		is_home_up = is_home_up || (m->is_up && bytes_equal_nocase_str(r->id.home, m->server));
 	restore_begin(r, "CREATE");
 	if (r->is_frontend && is_home_up) {

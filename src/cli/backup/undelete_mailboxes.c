@@ -22,7 +22,7 @@ static void print_deleted(const struct deleted_list *l, struct printer *out)
 	};
 
 	printer_list(out, "mailboxes", columns);
-	for (const struct deleted_mailbox *k = l->at; k < l->at + l->count; k++) {
+	for (const struct deleted_mailbox *k = l->at; k != NULL && k < l->at + l->count; k++) {
 		char text[UTC_TEXT];
 
 		if (!k->is_wanted)
@@ -148,7 +148,7 @@ static bool undelete_wanted(struct deleted_list *l, const struct undelete_wish *
 	bool ok = !names_is_user_root(root) || undelete_owner_choose(&o, why);
 
 	printer_list(out, "mailboxes", columns);
-	for (const struct deleted_mailbox *k = l->at; ok && k < l->at + l->count; k++) {
+	for (const struct deleted_mailbox *k = l->at; ok && k != NULL && k < l->at + l->count; k++) {
 		if (k->is_wanted && is_last_of_name(l, k))
 			ok = undelete_one(&o, k, destination_of(l, w, k), out, why);
 	}
@@ -168,7 +168,7 @@ bool undelete_mailboxes(const struct config *config, const struct undelete_wish 
 		root = names_above(root);
 	ok = deleted_list_read(&l, config, root, why);
 	*count_r = 0;
-	for (struct deleted_mailbox *k = l.at; k < l.at + l.count; k++) {
+	for (struct deleted_mailbox *k = l.at; k != NULL && k < l.at + l.count; k++) {
 		k->is_wanted = k->time >= w->since &&
 		               (bytes_equal(k->internal, wanted) || names_is_in_tree(k->name, wanted));
 		*count_r += k->is_wanted;

@@ -39,7 +39,8 @@ static const char *owner_of_next_inbox(const struct owner_choice *c, const struc
 	const struct deleted_mailbox *best = NULL;
 
 	/* The INBOXes come first, in the order of their times. */
-	for (const struct deleted_mailbox *x = l->at; x < l->at + l->count && bytes_equal(x->name, c->o->inbox); x++) {
+	for (const struct deleted_mailbox *x = l->at;
+	     x != NULL && x < l->at + l->count && bytes_equal(x->name, c->o->inbox); x++) {
 		if (x->time >= k->time && c->evidence[x - l->at].is_marked == is_marked &&
 		    (best == NULL || (x->time == best->time && strcasecmp(x->server, k->server) == 0)))
 			best = x;
@@ -64,7 +65,7 @@ static const struct deleted_mailbox *latest_wanted(const struct owner_choice *c)
 	const struct deleted_list *l = c->o->list;
 	const struct deleted_mailbox *best = NULL;
 
-	for (const struct deleted_mailbox *k = l->at; k < l->at + l->count; k++) {
+	for (const struct deleted_mailbox *k = l->at; k != NULL && k < l->at + l->count; k++) {
 		if (k->is_wanted &&
 		    (best == NULL || (k->time >= best->time &&
 		                      (bytes_equal(k->name, c->o->inbox) || !bytes_equal(best->name, c->o->inbox)))))
@@ -78,7 +79,7 @@ static void keep_only_owner(struct owner_choice *c, const char *owner)
 	struct deleted_list *l = c->o->list;
 
 	c->skipped = 0;
-	for (struct deleted_mailbox *k = l->at; k < l->at + l->count; k++) {
+	for (struct deleted_mailbox *k = l->at; k != NULL && k < l->at + l->count; k++) {
 		c->skipped += k->is_wanted && strcmp(k->owner, owner) != 0;
 		k->is_wanted = k->is_wanted && strcmp(k->owner, owner) == 0;
 	}

@@ -110,7 +110,6 @@ static const struct cli_command *const daemon_commands[] = {
 	&roost_mupdate, &roost_mupdate_export, &roost_mupdate_import, &roost_backend, &roost_frontend,
 	&roost_frontend_forget, NULL
 };
-/* clang-format on */
 
 static const struct {
 	const char *title;
@@ -124,7 +123,6 @@ static const struct {
 	{ "Run the daemons", daemon_commands },
 };
 
-/* clang-format off */
 const struct cli_command roost_program = {
 	.name = "",
 	.summary = "Roost is a replicated IMAP, POP3 and LMTP mail cluster",

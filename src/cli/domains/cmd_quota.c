@@ -250,7 +250,7 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	printer_list(c->args->out, "quotas", quota_columns);
 	if (!list_domain_quotas(c, why))
 		return false;
-	for (const struct placed_mailbox *m = c->mailboxes; m < c->mailboxes + c->count; m++) {
+	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++) {
 		struct fault failure;
 
 		if (!quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure))

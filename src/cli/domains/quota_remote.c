@@ -10,6 +10,7 @@
 #include "location.h"
 #include "names.h"
 #include "quota_size.h"
+#include "words.h"
 
 static const char *const resource_names[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 
@@ -53,7 +54,7 @@ static const struct services *master_services(const struct cluster *c, struct by
 		if (location_same_server(server, bytes_of(c->servers[i].name)))
 			master = c->servers[i].master;
 	}
-	for (const struct cluster_node *n = c->members; n < c->members + c->member_count; n++) {
+	for (const struct cluster_node *n = c->members; n != NULL && n < c->members + c->member_count; n++) {
 		if (n->is_up && strcmp(n->name, master) == 0 && location_same_server(server, bytes_of(n->server)))
 			return &n->at;
 	}
@@ -82,22 +83,19 @@ static struct quota_master *connect_master(struct quota_remote *r, struct bytes 
 static void read_figures(void *arg, struct bytes line)
 {
 	struct quota_figures *f = arg;
-	char *list, *state, *word;
+	struct bytes list = bytes_from(line, bytes_rfind(line, '(') + 1), resource, used, limit;
 
 	if (!bytes_starts(line, BYTES_LIT("* QUOTA ")))
 		return;
-	list = bytes_to_str(bytes_from(line, bytes_rfind(line, '(')));
-	for (word = strtok_r(list, "( )", &state); word != NULL; word = strtok_r(NULL, "( )", &state)) {
-		const char *used = strtok_r(NULL, "( )", &state), *limit = strtok_r(NULL, "( )", &state);
-
-		for (size_t i = 0; limit != NULL && i < QUOTA_RESOURCES; i++) {
-			if (strcmp(word, resource_names[i]) == 0) {
-				f->used[i] = strtoull(used, NULL, 10);
-				f->limit[i] = strtoull(limit, NULL, 10);
+	list = bytes_sub(list, 0, bytes_find(list, ')'));
+	while (words_next(&list, &resource) && words_next(&list, &used) && words_next(&list, &limit)) {
+		for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+			if (bytes_equal_str(resource, resource_names[i])) {
+				(void)bytes_to_u64(used, UINT64_MAX, &f->used[i]);
+				(void)bytes_to_u64(limit, UINT64_MAX, &f->limit[i]);
 			}
 		}
 	}
-	free(list);
 }
 
 /* LIMITS is NULL for GETQUOTA. */

@@ -95,7 +95,7 @@ static bool check_nothing_waits(const struct config *config, const char *server,
 
 	if (!cluster_read(config, &c, why))
 		return false;
-	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
+	for (const struct cluster_node *m = c.members; m != NULL && m < c.members + c.member_count; m++) {
 		if (m->is_up && strcasecmp(m->server, server) == 0)
 			add_waiting_work(m, &w);
 	}

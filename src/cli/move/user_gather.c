@@ -115,7 +115,7 @@ static bool run_pass(struct gathering *g, size_t pass, size_t *count, struct fau
 	struct move_wishes w = { .is_quiet = r->out != NULL };
 	bool ok;
 
-	for (const struct placed *p = g->at; p < g->at + g->count; p++) {
+	for (const struct placed *p = g->at; p != NULL && p < g->at + g->count; p++) {
 		if (p->home != NULL && p->pass == pass)
 			move_wishes_add(&w, p->name, arena_str(&g->arena, location_of(bytes_of(p->location)).server),
 			                p->home);

@@ -139,7 +139,7 @@ static int print_results(const struct args *a, const struct new_users *users)
 	struct fault why;
 
 	printer_list(a->out, "users", columns);
-	for (const struct new_user *u = users->at; u < users->at + users->count; u++) {
+	for (const struct new_user *u = users->at; u != NULL && u < users->at + users->count; u++) {
 		const bool has_failed = u->outcome == NEW_USER_PENDING || u->outcome == NEW_USER_FAILED;
 
 		counts[u->outcome]++;

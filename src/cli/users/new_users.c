@@ -239,7 +239,7 @@ static size_t count_pending(const struct new_users *users)
 {
 	size_t pending = 0;
 
-	for (const struct new_user *u = users->at; u < users->at + users->count; u++)
+	for (const struct new_user *u = users->at; u != NULL && u < users->at + users->count; u++)
 		pending += u->outcome == NEW_USER_PENDING && !is_down(users->cluster, u->server);
 	return pending;
 }

@@ -42,10 +42,12 @@ void kv_take_reserve(struct kv *kv)
 /* LINE has the process, the thread and the transaction of a reader. The heading and idle slots do not match. */
 static int note_reader(const char *line, void *arg)
 {
-	size_t *oldest = arg, id;
+	const struct bytes text = bytes_trim(bytes_of(line));
+	size_t *oldest = arg;
+	uint64_t id;
 
-	if (sscanf(line, "%*d %*x %zu", &id) == 1 && id < *oldest)
-		*oldest = id;
+	if (bytes_to_u64(bytes_from(text, bytes_rfind(text, ' ') + 1), SIZE_MAX, &id) && id < *oldest)
+		*oldest = (size_t)id;
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "address.h"
 #include "clock.h"
 #include "user_name.h"
+#include "domain.h"
 
 static const char *const state_names[] = {
 	[ACCOUNT_EMPTY] = "empty", [ACCOUNT_NEW] = "new", [ACCOUNT_ACTIVE] = "active", [ACCOUNT_DELETED] = "deleted"
@@ -69,6 +70,11 @@ bool account_by_name(struct registry_txn *t, const struct config *config, struct
 	user_name_canonical(config, name, &canonical);
 	found = !bytes_equal(buffer_bytes(&canonical), name) &&
 	        account_by_exact_name(t, buffer_bytes(&canonical), account_r);
+	if (!found && !bytes_is_ascii(user_name_domain(config, name))) {
+		buffer_clear(&canonical);
+		domain_spell_user(config, name, &canonical);
+		found = account_by_exact_name(t, buffer_bytes(&canonical), account_r);
+	}
 	buffer_fini(&canonical);
 	return found;
 }

@@ -43,7 +43,7 @@ bool account_by_id(struct registry_txn *t, struct bytes id, struct account *acco
 /* The account whose name is spelled as NAME. */
 bool account_by_exact_name(struct registry_txn *t, struct bytes name, struct account *account_r);
 /* The account that has NAME now, with or without the default domain. The exact spelling is tried first, then the
- * canonical case. */
+ * canonical case, then the ASCII form of an international domain. */
 bool account_by_name(struct registry_txn *t, const struct config *config, struct bytes name, struct account *account_r);
 /* Fill *ACCOUNT_R from a RECORD that registry_list() has found. ID must outlive it. */
 void account_from_record(const char *id, const json_t *record, struct account *account_r);

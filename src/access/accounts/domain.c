@@ -54,6 +54,18 @@ struct bytes domain_of_user(const struct config *config, struct bytes user)
 	return user_names_have_domains(config) && fallback != NULL ? bytes_of(fallback) : BYTES_NONE;
 }
 
+void domain_spell_user(const struct config *config, struct bytes user, struct buffer *to)
+{
+	const struct names names = { .virt = user_names_have_domains(config) };
+	struct buffer ascii = { 0 };
+
+	buffer_add(&ascii, user_name_short(config, user));
+	if (bytes_find(user, '\0') == user.n)
+		names_spell_domain(&names, &ascii);
+	user_name_canonical(config, user_name_short(config, buffer_bytes(&ascii)), to);
+	buffer_fini(&ascii);
+}
+
 const json_t *domain_find(struct registry_txn *t, struct bytes domain)
 {
 	struct buffer name = { 0 };
@@ -78,6 +90,15 @@ void domain_ensure(struct registry_txn *t, struct bytes domain)
 		registry_set_number(registry_edit(t, DOMAIN_RECORDS, buffer_bytes(&name)), "created",
 		                    (uint64_t)clock_wall_s());
 	buffer_fini(&name);
+}
+
+bool domain_ensure_for_user(struct registry_txn *t, const struct config *config, struct bytes user)
+{
+	const struct bytes domain = domain_of_user(config, user);
+	const bool is_new = user_name_domain(config, user).n > 0 && !domain_exists(t, domain);
+
+	domain_ensure(t, domain);
+	return is_new && domain_exists(t, domain);
 }
 
 bool domain_has_admin(struct registry_txn *t, const struct config *config, struct bytes user)

@@ -14,6 +14,9 @@ struct names;
 bool domain_normalize(struct bytes domain, struct buffer *to, struct fault *why);
 /* The domain of USER, which is part of USER or `defaultdomain`. Empty if there is none, or without `virtdomains`. */
 struct bytes domain_of_user(const struct config *config, struct bytes user);
+/* Append the name that a new user USER gets: in its canonical case, with the ASCII form of its domain, and without the
+ * default domain. */
+void domain_spell_user(const struct config *config, struct bytes user, struct buffer *to);
 
 /* The functions below accept any spelling of DOMAIN. */
 
@@ -23,6 +26,8 @@ const json_t *domain_find(struct registry_txn *t, struct bytes domain);
 bool domain_exists(struct registry_txn *t, struct bytes domain);
 /* Create DOMAIN unless it exists, is empty or is invalid. Only in an update; a new domain takes one of its keys. */
 void domain_ensure(struct registry_txn *t, struct bytes domain);
+/* The same for the domain of USER. Returns whether it has created one other than the default domain. */
+bool domain_ensure_for_user(struct registry_txn *t, const struct config *config, struct bytes user);
 
 /* Whether the registry lists USER as an administrator of their own domain. The default domain has none. */
 bool domain_has_admin(struct registry_txn *t, const struct config *config, struct bytes user);

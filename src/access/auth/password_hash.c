@@ -13,6 +13,7 @@
 #include "base64.h"
 #include "sasl_name.h"
 #include "users_private.h"
+#include "utf8.h"
 
 #define MAX_ROUNDS 1000000 /* of SHA-crypt, PBKDF2 and SCRAM */
 #define MAX_BCRYPT_COST 14
@@ -309,7 +310,7 @@ bool password_hash_check(struct bytes hash, struct fault *why)
 	return ok;
 }
 
-bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why)
+static bool write_new_key(struct bytes password, struct buffer *to, struct fault *why)
 {
 	struct users_key key;
 
@@ -319,13 +320,24 @@ bool password_hash_make(struct bytes password, struct buffer *to, struct fault *
 	return true;
 }
 
+bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why)
+{
+	for (size_t i = 0, size; i < password.n; i += size) {
+		size = utf8_valid(bytes_from(password, i));
+		if (size == 0)
+			return fault_set(why, FAULT_CLIENT,
+			                 "the password is not UTF-8, which is the encoding that clients send");
+	}
+	return write_new_key(password, to, why);
+}
+
 bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *why)
 {
 	struct parsed p;
 	bool ok = parse(hash, &p, why);
 
 	if (ok && p.family == FAMILY_PLAIN)
-		ok = password_hash_make(data_of(&p), to, why);
+		ok = write_new_key(data_of(&p), to, why);
 	else if (ok)
 		buffer_add(to, hash);
 	explicit_bzero(&p, sizeof(p));

@@ -33,13 +33,18 @@ static bool looks_names_up(const struct login *l)
 	return l->class->has_mailboxes && groups_have_canonical_names(l->service->groups);
 }
 
-static bool is_local_account(const struct login_service *s, struct bytes name)
+static bool is_in_users_file(const struct login_service *s, struct bytes name)
 {
 	struct users_key key;
-	const bool is_local = users_lookup(s->users, name, &key);
+	const bool is_in = users_lookup(s->users, name, &key);
 
 	OPENSSL_cleanse(&key, sizeof(key));
-	return is_local || login_cluster_has_password(s, name);
+	return is_in;
+}
+
+static bool is_local_account(const struct login_service *s, struct bytes name)
+{
+	return is_in_users_file(s, name) || login_cluster_has_password(s, name);
 }
 
 static bool is_usable_name(struct bytes name)
@@ -152,17 +157,39 @@ enum canonical_result login_canonical_before_step(struct login *l, struct bytes 
 	return result == CANONICAL_REFUSED ? CANONICAL_DONE : result;
 }
 
+/* Replace an international domain in NAME with its ASCII form if the password is kept under that. Other sources of
+ * logins get the name as it was given. */
+static void spell_login_domain(const struct login_service *s, const struct names *n, struct buffer *name)
+{
+	struct buffer ascii = { 0 };
+
+	if (bytes_is_ascii(user_name_domain(s->config, buffer_bytes(name))))
+		return;
+	buffer_add(&ascii, buffer_bytes(name));
+	names_spell_domain(n, &ascii);
+	if (login_cluster_has_password(s, buffer_bytes(&ascii)) ||
+	    (is_in_users_file(s, buffer_bytes(&ascii)) && !is_in_users_file(s, buffer_bytes(name)))) {
+		buffer_clear(name);
+		buffer_add(name, buffer_bytes(&ascii));
+	}
+	buffer_fini(&ascii);
+}
+
 void login_canonical_spell(void *arg, struct bytes name, struct buffer *to)
 {
 	const struct login *l = arg;
 	const struct login_canonical *c = l->canonical;
+	struct buffer login = { 0 };
 	struct names n;
 
 	if (c != NULL && c->name.n > 0 && user_name_same(l->service->config, name, buffer_bytes(&c->given)))
 		name = buffer_bytes(&c->name);
 	n = names_of(l->service->config, name, false);
 	n.source = l->service->mailboxes;
-	names_spell_user(&n, name, to);
+	buffer_add(&login, name);
+	spell_login_domain(l->service, &n, &login);
+	names_spell_user(&n, buffer_bytes(&login), to);
+	buffer_fini(&login);
 }
 
 static void replace_name(struct login *l, struct buffer *name, const struct buffer *with)

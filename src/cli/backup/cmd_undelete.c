@@ -3,6 +3,7 @@
 #include "time_option.h"
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
+#include "undelete_names.h"
 
 static bool wants_messages(const struct args *a)
 {
@@ -10,14 +11,16 @@ static bool wants_messages(const struct args *a)
 }
 
 /* A member's configuration means messages. With an administrator's, deleted mailboxes come first. */
-static bool undelete(const struct args *a, const struct intent_undelete *in, struct fault *why)
+static bool undelete(const struct args *a, const struct intent_undelete *in, struct arena *arena, struct fault *why)
 {
-	const struct undelete_wish folders = { a->operands[0], in->since, args_text(a, "--as"), args_has(a, "--list") };
-	const struct expunged_wish messages = { a->config, *in, args_text(a, "--uid"), folders.only_lists, a->out };
+	struct undelete_wish folders = { a->operands[0], in->since, args_text(a, "--as"), args_has(a, "--list") };
+	struct expunged_wish messages = { a->config, *in, args_text(a, "--uid"), folders.only_lists, a->out };
 	const bool wants_folders = args_has(a, "--folders") || folders.as != NULL;
 	const char *name, *dir;
 	size_t count;
 
+	undelete_resolve_names(a->config, &folders.name, &folders.as, arena);
+	messages.intent.name = bytes_of(folders.name);
 	if (config_family(a->config, "partition-", 0, &name, &dir))
 		return wants_folders
 		               ? fault_set(why, FAULT_CLIENT,
@@ -31,9 +34,8 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 	if (count > 0 || (!wants_folders && undelete_messages_remotely(&messages, why)))
 		return true;
 	if (wants_folders)
-		return fault_set(why, FAULT_CLIENT, "no deleted mailbox %s was found (use the internal name)",
-		                 folders.name);
-	return fault_context(why, "no deleted mailbox %s was found (use the internal name)", folders.name);
+		return fault_set(why, FAULT_CLIENT, "no deleted mailbox %s was found", folders.name);
+	return fault_context(why, "no deleted mailbox %s was found", folders.name);
 }
 
 static enum installed_need config_for_undelete(const struct args *a)
@@ -70,7 +72,7 @@ static int run_undelete(const struct args *a)
 	struct arena arena = { 0 };
 	struct intent_undelete in;
 	struct fault why;
-	const bool ok = read_undelete_intent(a, &arena, &in, &why) && undelete(a, &in, &why);
+	const bool ok = read_undelete_intent(a, &arena, &in, &why) && undelete(a, &in, &arena, &why);
 
 	arena_fini(&arena);
 	return ok ? 0 : command_failed(&why);
@@ -84,7 +86,8 @@ const struct cli_command roost_undelete = {
 	.usage = "MAILBOX [--list] [--since TIME] [--folders] [--as NAME] [--json] [-C FILE | --murder DIR]\n"
 	         "MAILBOX [--list] [--since TIME] [--messages] [--uid SET] [--json] [-C FILE | --murder DIR]",
 	.description = "Expunged messages and deleted folders are kept for `expunge_delay`. MAILBOX is an internal "
-	               "name, such as `user.fred.Work`.\n\n"
+	               "name such as `user.fred.Work`, a user such as `ann@example.com`, or an administrator's name such "
+	               "as `user/ann/Work@example.com`. If a word can be several of these, the first that exists is used.\n\n"
 	               "The command restores the deleted user or folder MAILBOX, and the deleted folders below it. If "
 	               "there are none, it restores the expunged messages of MAILBOX. With a master's configuration "
 	               "instead of an administrator's, it restores only messages.",
@@ -96,7 +99,7 @@ const struct cli_command roost_undelete = {
 		{ .name = "--since", .value = "TIME", .parse = time_option_parse, .expects = TIME_OPTION_EXPECTS,
 		  .help = "Skip what was removed before TIME, which is " TIME_OPTION_FORMS "." },
 		{ .name = "--folders", .help = "Restore only deleted folders and users." },
-		{ .name = "--as", .value = "NAME", .help = "Restore the folder or user under this internal name." },
+		{ .name = "--as", .value = "NAME", .help = "Restore the folder or user under this name, which is written like MAILBOX." },
 		{ .name = "--messages", .help = "Restore only expunged messages." },
 		{ .name = "--uid", .value = "SET",
 		  .help = "Restore only the messages with these UIDs, such as `3,7:9`." },

@@ -18,5 +18,6 @@ layer_sources += files(
   'time_option.c',
   'undelete_mailboxes.c',
   'undelete_messages.c',
+  'undelete_names.c',
   'undelete_owner.c',
 )

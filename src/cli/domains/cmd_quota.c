@@ -1,5 +1,7 @@
 /* cmd_quota.c - `roost quota show`, `set`, `remove` and `list`. Domains' quotas are in the registry, and all others at
  * the servers of their mailboxes. */
+#include <stdio.h>
+
 #include "arena_grow.h"
 #include "command.h"
 #include "domain_edit.h"
@@ -9,6 +11,7 @@
 #include "quota_size.h"
 #include "registry_remote.h"
 #include "tree_home.h"
+#include "user_domain.h"
 
 #define FIND_MS 20000
 #define LIST_MS 600000
@@ -134,7 +137,8 @@ static bool find_root(struct quota_command *c, struct fault *why)
 
 	c->root = arena_copy(&c->arena, buffer_bytes(&root));
 	buffer_fini(&root);
-	ok = ok && cluster_command(a->config, "FIND", &c->root, 1, FIND_MS, note_active, c, why);
+	ok = ok && user_check_owner_in_domain(a->config, c->root, why) &&
+	     cluster_command(a->config, "FIND", &c->root, 1, FIND_MS, note_active, c, why);
 	return ok && (c->count > 0 ||
 	              fault_set(why, FAULT_CLIENT, "there is no %s %s", is_folder ? "folder" : "user", a->operands[0]));
 }
@@ -253,7 +257,9 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++) {
 		struct fault failure;
 
-		if (!quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure))
+		if (!user_check_owner_in_domain(config, m->name, &failure))
+			(void)fprintf(stderr, "warning: not listed: %s\n", failure.what);
+		else if (!quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure))
 			ok = fault_set(why, failure.kind, "the list is incomplete: %s", failure.what);
 		else if (has_limit(&c->figures))
 			print_root(c, m->name);

@@ -292,7 +292,16 @@ void cluster_spell_user(const struct config *config, struct bytes user, struct b
 {
 	const struct names_source source = { .first = find_mailbox, .arg = (void *)(uintptr_t)config };
 	struct names n = names_of(config, user, true);
+	struct buffer stored = { 0 }, ascii = { 0 };
 
 	n.source = &source;
-	names_stored_user(&n, user, to);
+	names_stored_user(&n, user, &stored);
+	buffer_add(&ascii, buffer_bytes(&stored));
+	names_spell_domain(&n, &ascii);
+	if (bytes_equal(buffer_bytes(&ascii), buffer_bytes(&stored)))
+		buffer_add(to, buffer_bytes(&stored));
+	else
+		names_stored_user(&n, buffer_bytes(&ascii), to);
+	buffer_fini(&stored);
+	buffer_fini(&ascii);
 }

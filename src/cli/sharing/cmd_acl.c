@@ -6,6 +6,8 @@
 #include "folder_admin.h"
 #include "group.h"
 #include "registry_remote.h"
+#include "cluster.h"
+#include "user_name.h"
 
 #define GROUP_PREFIX "group:"
 
@@ -142,12 +144,33 @@ static bool check_identifier(struct acl_command *c, struct fault *why)
 	                  "there is no user %s; a group is written group:NAME, and --force accepts any name", c->who));
 }
 
+/* Users see only the folders of their own domain. */
+static bool check_same_domain(struct acl_command *c, struct bytes folder, struct fault *why)
+{
+	const struct args *a = c->f.args;
+	const struct names names = names_of(a->config, bytes_of(c->who), false);
+
+	if (!names.virt || user_name_is_acl_keyword(names.user) || args_has(a, "--force") ||
+	    names_is_deleted(folder, NULL, NULL) || names_is_visible(&names, folder))
+		return true;
+	return fault_set(why, FAULT_CLIENT,
+	                 "%s cannot see %s, which is in another domain; %s--force sets the rights anyway", c->who,
+	                 folder_display(&c->f, folder),
+	                 strchr(c->who, '@') == NULL ? "write the user as NAME@DOMAIN, or " : "");
+}
+
 /* Sets c->who, and returns the prefix of the entry. */
 static const char *parse_identifier(struct acl_command *c)
 {
 	const char *typed = c->f.args->operands[1];
+	struct buffer spelled = { 0 };
 
 	c->who = typed + (typed[0] == '-');
+	if (!is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f.args->config, bytes_of(c->who)))) {
+		cluster_spell_user(c->f.args->config, bytes_of(c->who), &spelled);
+		c->who = arena_str(&c->f.arena, buffer_bytes(&spelled));
+	}
+	buffer_fini(&spelled);
 	return typed[0] == '-' || args_has(c->f.args, "--deny") ? "-" : "";
 }
 
@@ -189,7 +212,8 @@ static bool set_acl(struct acl_command *c, struct fault *why)
 	acl_rights_t rights = 0;
 
 	(void)parse_rights(c->f.args->operands[2], &rights);
-	if (!find_targets(c, &targets, why) || (rights != 0 && !check_identifier(c, why)))
+	if (!find_targets(c, &targets, why) ||
+	    (rights != 0 && (!check_same_domain(c, targets.at->name, why) || !check_identifier(c, why))))
 		return false;
 	printer_list(c->f.args->out, "changed", change_columns);
 	for (size_t i = 0; i < targets.count; i++) {
@@ -283,7 +307,7 @@ const struct cli_command roost_acl_set = {
 	           "roost acl set --user fred INBOX vera read",
 	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_RECURSIVE,
 		{ .name = "--deny", .help = "Deny the rights, even if another entry grants them." },
-		{ .name = "--force", .help = "Accept a user who does not exist." },
+		{ .name = "--force", .help = "Accept a user who does not exist, or is in another domain." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_acl_set,

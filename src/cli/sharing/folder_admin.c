@@ -20,6 +20,12 @@ int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why
 	return ok ? 0 : command_failed(why);
 }
 
+/* Whether the end of the administrator's name for the mailbox INTERNAL would be read as a domain. */
+static bool needs_default_domain(const struct names *n, struct bytes internal)
+{
+	return n->virt && bytes_find(internal, '!') == internal.n && bytes_find(internal, '@') < internal.n;
+}
+
 bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
 {
 	const char *owner = args_text(f->args, "--user");
@@ -34,6 +40,9 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	names.is_utf8 = true;
 	ok = (owner == NULL || names_check_user(&names, names.user, why)) &&
 	     (names_to_internal(&names, bytes_of(typed), &name, why) || fault_context(why, "%s", typed));
+	if (ok && needs_default_domain(&names, buffer_bytes(&name)) && names.default_domain == NULL)
+		ok = fault_set(why, FAULT_CLIENT,
+		               "%s: without `defaultdomain`, only the owner can name a folder with '@'", typed);
 	*name_r = arena_copy(&f->arena, buffer_bytes(&name));
 	buffer_fini(&user);
 	buffer_fini(&name);
@@ -48,6 +57,8 @@ static const char *external_name(struct folder_admin *f, struct bytes name, bool
 
 	names.is_utf8 = is_utf8;
 	names_to_external(&names, name, &external);
+	if (needs_default_domain(&names, name) && names.default_domain != NULL)
+		buffer_addf(&external, "@%s", names.default_domain);
 	kept = arena_str(&f->arena, buffer_bytes(&external));
 	buffer_fini(&external);
 	return kept;

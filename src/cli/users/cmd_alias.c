@@ -1,4 +1,5 @@
 /* cmd_alias.c - `roost alias add`, `remove` and `delete`. */
+#include <stdio.h>
 #include <string.h>
 
 #include "alias_edit.h"
@@ -18,7 +19,7 @@ struct alias_change {
 	struct address_target targets[ALIAS_MAX_CHANGES];
 	size_t count;
 	size_t given_count; /* the targets from options, which come first */
-	bool is_deleted, lacks_postmaster;
+	bool is_deleted, lacks_postmaster, has_unknown_domain;
 };
 
 static const char *key_of(struct alias_change *c, const char *address)
@@ -103,6 +104,18 @@ static bool may_be_local(struct alias_change *c, struct registry_txn *t, const c
 	       address_domain_is_ours(t, c->args->config, domain);
 }
 
+/* A name without a domain is in the default domain, and not in that of the alias. */
+static bool no_such_target(struct alias_change *c, struct registry_txn *t, const char *word, struct fault *why)
+{
+	const char *full = arena_printf(&c->arena, "%s@%.*s", word, BYTES_FMT(address_split(c->name).domain));
+	struct account user;
+
+	if (account_by_name(t, c->args->config, bytes_of(full), &user) ||
+	    alias_find(t, bytes_of(key_of(c, full))).n > 0)
+		return fault_set(why, FAULT_CLIENT, "there is no user or alias %s; did you mean %s?", word, full);
+	return fault_set(why, FAULT_CLIENT, "there is no user or alias %s", word);
+}
+
 /* WORD is a user, else an alias, else an address at another site. */
 static bool find_target(struct alias_change *c, struct registry_txn *t, const char *word,
                         struct address_target *target_r, struct fault *why)
@@ -126,7 +139,7 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 	else if (!is_local)
 		*target_r = (struct address_target){ TARGET_FORWARD, word, word };
 	else if (!registry_remote_account(t, config, word, &user, why))
-		return fault_set(why, FAULT_CLIENT, "there is no user or alias %s", word);
+		return no_such_target(c, t, word, why);
 	else
 		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
 	return target_r->kind != TARGET_FORWARD || alias_check_forward(bytes_of(word), why);
@@ -135,8 +148,12 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct alias_change *c = arg;
+	const struct config *config = c->args->config;
+	const struct bytes domain = address_split(c->name).domain;
 
 	alias_begin_addition(t);
+	c->has_unknown_domain = domain.n > 0 && !address_domain_is_ours(t, config, domain) &&
+	                        (user_names_have_domains(config) || address_has_domain_records(t));
 	c->count = c->given_count;
 	for (size_t i = 1; i < c->args->count; i++) {
 		if (!find_target(c, t, c->args->operands[i], &c->targets[c->count++], why))
@@ -231,6 +248,9 @@ static void print_alias_change(struct alias_change *c, bool is_addition)
 		             : c->targets[i].kind == TARGET_FOLDER ? "is delivered to the shared folder"
 		                                                   : "is delivered to",
 		             c->targets[i].user);
+	if (c->has_unknown_domain)
+		(void)fprintf(stderr, "warning: the cluster has no domain %.*s; `roost domain create` adds it\n",
+		              BYTES_FMT(address_split(c->name).domain));
 	if (c->lacks_postmaster)
 		printer_text(out, ADDRESS_POSTMASTER_HINT "\n", arena_str(&c->arena, address_split(c->name).domain));
 }

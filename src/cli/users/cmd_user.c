@@ -36,7 +36,7 @@ char *account_file_name(const struct config *config, const char *name, struct fa
 	const char *file = config_string(config, "users_file");
 
 	if (file != NULL)
-		return users_spell(file, config, bytes_of(name), why);
+		return login_file_spell(file, config, bytes_of(name), why);
 	(void)config_fault(config, "users_file", why, "is missing; it names the file to change");
 	return NULL;
 }

@@ -10,6 +10,7 @@
 #include "user_logins.h"
 #include "user_name.h"
 #include "users.h"
+#include "names.h"
 
 static char *canonical(const struct config *config, const char *name)
 {
@@ -17,6 +18,7 @@ static char *canonical(const struct config *config, const char *name)
 	char *copy;
 
 	user_name_canonical(config, bytes_of(name), &to);
+	names_spell_domain(&(struct names){ .virt = user_names_have_domains(config) }, &to);
 	copy = bytes_to_str(buffer_bytes(&to));
 	buffer_fini(&to);
 	return copy;
@@ -54,7 +56,7 @@ static bool change_login(const struct config *config, const char *from, const ch
 				to != NULL ? "rename" : "remove", from);
 		return true;
 	}
-	old = users_spell(file, config, bytes_of(from), why);
+	old = login_file_spell(file, config, bytes_of(from), why);
 	new = old == NULL || to == NULL ? NULL : canonical(config, to);
 	ok = old != NULL && users_exists(file, bytes_of(old), &exists, why);
 	if (ok && !exists && !is_in_cluster)
@@ -82,8 +84,8 @@ static bool is_login_free(const struct config *config, const char *from, const c
 
 	if (file == NULL || access(file, F_OK) != 0)
 		return true;
-	old = users_spell(file, config, bytes_of(from), why);
-	new = old == NULL ? NULL : users_spell(file, config, bytes_of(to), why);
+	old = login_file_spell(file, config, bytes_of(from), why);
+	new = old == NULL ? NULL : login_file_spell(file, config, bytes_of(to), why);
 	ok = new != NULL &&users_exists(file, bytes_of(old), &has_from, why) &&
 	     users_exists(file, bytes_of(new), &has_to, why);
 	if (ok && has_from && has_to && strcmp(old, new) != 0)
@@ -129,7 +131,9 @@ const struct cli_command roost_user_rename = {
 	.summary = "Rename a user on all servers",
 	.operands = "OLD NEW",
 	.description = "Changes the name on all servers, including in the access rights of other users' mailboxes, "
-	               "and in `users_file`. The user keeps their password, aliases and groups.",
+	               "and in `users_file`. The user keeps their password, aliases and groups.\n\n"
+	               "If OLD was created before `virtdomains` was turned on, NEW may be the same name. The user then "
+	               "moves into the domain.",
 	.example = "roost user rename fred frederick",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -19,6 +19,7 @@
 #include "printer.h"
 #include "user_logins.h"
 #include "users.h"
+#include "user_domain.h"
 
 #define MAX_LISTED_FAILURES 20
 
@@ -143,6 +144,8 @@ static int print_results(const struct args *a, const struct new_users *users)
 		const bool has_failed = u->outcome == NEW_USER_PENDING || u->outcome == NEW_USER_FAILED;
 
 		counts[u->outcome]++;
+		if (u->added_domain)
+			user_report_new_domain(a->config, bytes_of(u->name));
 		if (has_failed)
 			explain_failure(u, &why);
 		if (has_failed && counts[NEW_USER_PENDING] + counts[NEW_USER_FAILED] <= MAX_LISTED_FAILURES)
@@ -180,7 +183,7 @@ static bool find_in_file(const struct config *config, const char *user, char **n
 	const char *file = config_string(config, "users_file");
 
 	*exists_r = false;
-	*name_r = file != NULL ? users_spell(file, config, bytes_of(user), why) : NULL;
+	*name_r = file != NULL ? login_file_spell(file, config, bytes_of(user), why) : NULL;
 	return file == NULL || (*name_r != NULL && users_exists(file, bytes_of(*name_r), exists_r, why));
 }
 
@@ -290,12 +293,12 @@ static bool prepare_login(const struct args *a, struct new_users *users, struct 
 	bool is_in_file, ok;
 	char *name;
 
-	/* This also waits for the account of an INBOX that was just created. */
 	if (r != NULL && !registry_remote_run(r, search_login, &search, why))
 		return false;
 	if (args_has(a, "--no-password"))
 		return true;
-	ok = find_in_file(a->config, a->operands[0], &name, &is_in_file, why);
+	ok = find_in_file(a->config, users->at->name == users->at->given ? a->operands[0] : users->at->name, &name,
+	                  &is_in_file, why);
 	if (ok && is_in_file && r != NULL)
 		ok = ignore_imported_line(a->config, r, name, &is_in_file, why);
 	if (ok && is_in_file)
@@ -330,6 +333,31 @@ static bool has_frontend(const struct cluster *c, struct fault *why)
 	return fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
 }
 
+/* An INBOX that was just created may not have its account yet. */
+static bool await_account(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct new_users *users = arg;
+	struct account a;
+
+	(void)registry_remote_account(t, users->config, users->at->name, &a, NULL);
+	return true;
+}
+
+/* Runs before the password is read and anything is created. R is NULL while the cluster keeps no accounts. */
+static bool check_users(const struct args *a, struct new_users *users, struct registry_remote *r, struct fault *why)
+{
+	const char *csv = args_text(a, "--csv");
+	const struct new_user *refused;
+
+	if (csv == NULL && !user_check_reachable(a->config, bytes_of(a->operands[0]), why))
+		return false;
+	if (csv == NULL && r != NULL && !registry_remote_run(r, await_account, users, why))
+		return false;
+	if (new_users_check(users, r, &refused, why))
+		return true;
+	return csv != NULL && refused != NULL && fault_context(why, "%s: line %u", csv, refused->line);
+}
+
 static bool create_users(const struct args *a, struct new_users *users, struct fault *why)
 {
 	const char *csv = args_text(a, "--csv");
@@ -344,8 +372,8 @@ static bool create_users(const struct args *a, struct new_users *users, struct f
 		return false;
 	if (r == NULL)
 		users->at->outcome = NEW_USER_NEEDS_CREATE;
-	ok = (csv != NULL || prepare_login(a, users, r, why)) && (r == NULL || new_users_create(users, r, why)) &&
-	     create_remaining_inboxes(users, why);
+	ok = check_users(a, users, r, why) && (csv != NULL || prepare_login(a, users, r, why)) &&
+	     (r == NULL || new_users_create(users, r, why)) && create_remaining_inboxes(users, why);
 	registry_remote_close(&r);
 	if (ok && csv == NULL && users->at->hash[0] != '\0' && users->at->outcome != NEW_USER_FAILED)
 		printer_text(a->out, "%s: %s\n", users->at->name,

@@ -16,6 +16,8 @@
 #include "typed_text.h"
 #include "user_logins.h"
 #include "user_name.h"
+#include "domain.h"
+#include "user_domain.h"
 
 #define MAX_FILE_SIZE (256u << 20)
 
@@ -33,7 +35,7 @@ struct file_login {
 	struct login_import *job;
 	struct bytes name, hash;
 	unsigned line;
-	bool is_of_users_file;
+	bool is_of_users_file, added_domain;
 	enum outcome outcome;
 	const char *problem; /* with OUTCOME_FAILED */
 };
@@ -104,7 +106,7 @@ static void check_unique(struct login_import *job, struct file_login *l)
 	struct buffer key = { 0 };
 	struct file_login *other;
 
-	user_name_canonical(job->config, user_name_short(job->config, l->name), &key);
+	domain_spell_user(job->config, l->name, &key);
 	other = map_put(&job->by_user, buffer_bytes(&key), l);
 	if (other != NULL) {
 		fail_login(job, l, arena_printf(&job->arena, "line %u has the same user", other->line));
@@ -157,10 +159,13 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	struct users_key key = { 0 };
 	const struct bytes stored_key = bytes_make(key.stored, sizeof(key.stored));
 	const bool has_key = l->is_of_users_file && password_hash_scram_key(l->hash, &key);
+	const struct bytes domain = bytes_from(user_name_domain(config, l->name), 1);
+	const bool had_domain = domain.n == 0 || domain_exists(t, domain);
 	struct account a;
 	struct fault problem;
 
 	l->outcome = OUTCOME_KEPT;
+	l->added_domain = false;
 	/* Its account may have been renamed or deleted since, and the name may be somebody else's. */
 	if (has_key && account_is_imported(t, config, l->name, stored_key))
 		return true;
@@ -168,6 +173,7 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 		fail_login(l->job, l, problem.what);
 		return true;
 	}
+	l->added_domain = !had_domain && domain_exists(t, domain);
 	if (account_login_hash(t, &a)[0] == '\0') {
 		if (source_account_is_bound(&a)) {
 			l->outcome = OUTCOME_EXTERNAL;
@@ -211,6 +217,8 @@ static int report(const struct login_import *job, struct printer *out)
 		if (l->outcome == OUTCOME_EXTERNAL)
 			printer_text(out, "%s:%u: skipped, because the user's password is kept in LDAP or SQL\n",
 			             job->path, l->line);
+		if (l->added_domain)
+			user_report_new_domain(job->config, l->name);
 		if (l->outcome != OUTCOME_FAILED)
 			continue;
 		PRINTER_ROW(out, cell_number(l->line), cell_str(l->problem));

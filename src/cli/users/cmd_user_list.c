@@ -19,6 +19,8 @@
 #include "map.h"
 #include "names.h"
 #include "words.h"
+#include "user_domain.h"
+#include "user_name.h"
 
 #define LIST_MS 600000
 #define ASK_MS 60000L
@@ -54,6 +56,7 @@ struct user {
 };
 
 struct user_list {
+	const struct config *config;
 	struct map by_name; /* place in AT plus 1, as a pointer */
 	struct user *at;
 	size_t count, room;
@@ -80,10 +83,13 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 	const struct names n = { .virt = true };
 	struct buffer owner = { 0 }, decoded = { 0 };
 	struct user_list *l = arg;
+	struct fault why;
 	struct user *u;
 
 	(void)is_active;
 	(void)acl;
+	if (names_is_user_root(name) && !user_check_owner_in_domain(l->config, name, &why))
+		(void)fprintf(stderr, "warning: %s\n", why.what);
 	if (names_owner(&n, names_decode_owner(name, &decoded), &owner)) {
 		u = user_of(l, buffer_bytes(&owner));
 		l->shows_partitions = l->shows_partitions || is_partition_shown(location);
@@ -149,7 +155,7 @@ static void print_users(const struct user_list *l, struct printer *out)
 static int list_users(const struct args *a)
 {
 	const struct config *config = a->config;
-	struct user_list l = { 0 };
+	struct user_list l = { .config = config };
 	struct fault why;
 	bool ok = cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
 
@@ -214,6 +220,12 @@ static uint64_t status_item(struct bytes line, const char *item)
 	return imap_take_number(&c, UINT64_MAX, &n, &why) ? n : 0;
 }
 
+/* The pattern for a user of the default domain also matches the folders of namesakes in other domains. */
+static bool is_of_namesake(const struct shown *s, struct bytes external)
+{
+	return bytes_find(s->user, '@') == s->user.n && user_name_domain(s->config, external).n > 0;
+}
+
 /* * STATUS name (MESSAGES 3 UNSEEN 1 SIZE 1234) */
 static void hear_status(void *arg, struct bytes line)
 {
@@ -225,7 +237,7 @@ static void hear_status(void *arg, struct bytes line)
 	struct fault why;
 
 	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" STATUS ")) &&
-	    imap_take_astring(&c, &a, &name, &why)) {
+	    imap_take_astring(&c, &a, &name, &why) && !is_of_namesake(s, name)) {
 		s->mailboxes++;
 		/* Not what stands in the name. */
 		rest = cursor_rest(&c);
@@ -259,6 +271,7 @@ static void hear_session(void *arg, struct bytes line)
 
 static bool show_mailboxes(struct shown *s, struct fault *why)
 {
+	const struct bytes domain = user_name_domain(s->config, s->user);
 	struct buffer command = { 0 }, below = { 0 };
 	bool ok;
 
@@ -268,7 +281,8 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	buffer_addf(&s->root, "user%c", s->separator);
 	names_encode_user(s->user, &s->root);
 	buffer_add(&below, buffer_bytes(&s->root));
-	buffer_addf(&below, "%c*", s->separator);
+	below.n -= bytes_ends(buffer_bytes(&below), domain) ? domain.n : 0;
+	buffer_addf(&below, "%c*%.*s", s->separator, BYTES_FMT(domain));
 	printer_list(s->out, "mailboxes", shown_mailbox_columns);
 	buffer_add_str(&command, "LIST \"\" (");
 	imap_write_string(&command, buffer_bytes(&s->root), true);
@@ -398,7 +412,7 @@ static int show_user(const struct args *a)
 	const struct services *at = NULL;
 	struct cluster c;
 	struct fault why;
-	bool ok = cluster_read(config, &c, &why);
+	bool ok = cluster_read(config, &c, &why) && user_check_reachable(config, bytes_of(a->operands[0]), &why);
 
 	if (ok)
 		cluster_spell_user(config, bytes_of(a->operands[0]), &spelled);

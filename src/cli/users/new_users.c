@@ -19,6 +19,7 @@
 #include "quota_size.h"
 #include "user_name.h"
 #include "utf8.h"
+#include "user_domain.h"
 
 #define GROUP_SIZE 15     /* a user involves up to 8 records */
 #define PATIENCE_MS 15000 /* without any progress */
@@ -26,15 +27,25 @@
 #define LONG_PAUSE_MS 100
 #define USERS_PER_PAUSE_MS 20 /* a look at many users takes the directory's time */
 
+static bool has_server(const struct cluster *c, struct bytes name)
+{
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (bytes_equal_nocase_str(name, c->servers[i].name))
+			return true;
+	}
+	return false;
+}
+
 static bool check_new_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
 {
 	const struct names names = names_of(config, name, false);
 
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (bytes_equal_nocase_str(name, c->servers[i].name))
-			return fault_set(why, FAULT_CLIENT, "%.*s is a server's account; choose another name",
-			                 BYTES_FMT(name));
+	if (!names_check_new_user(&names, name, why)) {
+		(void)user_check_address(name, why); /* its message is more helpful, if it has one */
+		return false;
 	}
+	if (has_server(c, name))
+		return fault_set(why, FAULT_CLIENT, "%.*s is a server's account; choose another name", BYTES_FMT(name));
 	if (auth_is_admin(config, name) || auth_is_daemon(config, name) ||
 	    user_name_is_listed(config, "lmtp_admins", name) ||
 	    user_name_same(config, name, bytes_of(config_string(config, "mupdate_authname"))) ||
@@ -42,15 +53,24 @@ static bool check_new_name(const struct config *config, const struct cluster *c,
 		return fault_set(why, FAULT_CLIENT,
 		                 "%.*s is a privileged account; choose another name, and add an alias",
 		                 BYTES_FMT(name));
-	return names_check_new_user(&names, name, why);
+	return true;
 }
 
 struct new_user *new_users_add(struct new_users *users, struct bytes name, struct fault *why)
 {
+	const char *given, *spelled;
 	struct buffer canonical = { 0 };
 	struct new_user *u;
 
-	if (!check_new_name(users->config, users->cluster, name, why))
+	user_name_canonical(users->config, user_name_short(users->config, name), &canonical);
+	given = spelled = arena_str(&users->arena, buffer_bytes(&canonical));
+	buffer_clear(&canonical);
+	domain_spell_user(users->config, name, &canonical);
+	if (!bytes_equal_str(buffer_bytes(&canonical), given))
+		spelled = arena_str(&users->arena, buffer_bytes(&canonical));
+	buffer_fini(&canonical);
+	if (!check_new_name(users->config, users->cluster, name, why) ||
+	    (spelled != given && !check_new_name(users->config, users->cluster, bytes_of(spelled), why)))
 		return NULL;
 	if (users->count == NEW_USERS_MAX) {
 		(void)fault_set(why, FAULT_LIMIT, "one command can create at most %d users", NEW_USERS_MAX);
@@ -58,14 +78,13 @@ struct new_user *new_users_add(struct new_users *users, struct bytes name, struc
 	}
 	users->at = arena_grow(&users->arena, users->at, users->count, &users->capacity, sizeof(*users->at));
 	u = &users->at[users->count++];
-	user_name_canonical(users->config, user_name_short(users->config, name), &canonical);
-	*u = (struct new_user){ .name = arena_str(&users->arena, buffer_bytes(&canonical)),
+	*u = (struct new_user){ .name = spelled,
+		                .given = given,
 		                .hash = "",
 		                .display_name = "",
 		                .where = "",
 		                .problem = "",
 		                .server = "" };
-	buffer_fini(&canonical);
 	return u;
 }
 
@@ -131,6 +150,25 @@ static void order_mailboxes(struct new_users *users, struct new_user *u, struct 
 	account_set_state(t, a, ACCOUNT_NEW);
 }
 
+static bool check_server(const struct cluster *c, struct bytes server, struct fault *why)
+{
+	return server.n == 0 || has_server(c, server) || is_roost_server(c, server) ||
+	       fault_set(why, FAULT_CLIENT, "the cluster has no server %.*s; see `roost status`",
+	                 BYTES_FMT(utf8_is_printable(server) ? server : BYTES_LIT("of that name")));
+}
+
+/* A is the user's account, or NULL. */
+static bool check_user(const struct new_users *users, const struct new_user *u, struct registry_txn *t,
+                       const struct account *a, struct fault *why)
+{
+	const struct bytes name = bytes_of(u->name), server = location_of(bytes_of(u->where)).server;
+
+	if (a == NULL && (!user_check_address(name, why) || !account_check_name_free(t, users->config, name, why)))
+		return false;
+	return (a != NULL && a->state == ACCOUNT_ACTIVE) ||
+	       (check_server(users->cluster, server, why) && server_check_not_drained(t, server, why));
+}
+
 static void write_user(struct new_users *users, struct new_user *u, struct registry_txn *t)
 {
 	const struct bytes name = bytes_of(u->name);
@@ -138,11 +176,9 @@ static void write_user(struct new_users *users, struct new_user *u, struct regis
 	struct fault why;
 	const bool exists = account_by_name(t, users->config, name, &a);
 
-	u->got_login = false;
+	u->got_login = u->added_domain = false;
 	u->outcome = exists && a.state == ACCOUNT_ACTIVE ? NEW_USER_EXISTED : NEW_USER_PENDING;
-	if ((!exists && !account_check_name_free(t, users->config, name, &why)) ||
-	    (u->outcome == NEW_USER_PENDING &&
-	     !server_check_not_drained(t, location_of(bytes_of(u->where)).server, &why))) {
+	if (!check_user(users, u, t, exists ? &a : NULL, &why)) {
 		refuse_user(users, u, why.what);
 		return;
 	}
@@ -152,7 +188,7 @@ static void write_user(struct new_users *users, struct new_user *u, struct regis
 	}
 	if (!exists) {
 		account_create(t, name, &a);
-		domain_ensure(t, domain_of_user(users->config, name));
+		u->added_domain = domain_ensure_for_user(t, users->config, name);
 	}
 	(void)snprintf(u->id, sizeof(u->id), "%s", a.id);
 	if (a.state == ACCOUNT_EMPTY) {
@@ -179,6 +215,25 @@ static bool write_group(void *arg, struct registry_txn *t, struct fault *why)
 	(void)why;
 	for (size_t i = 0; i < g->count; i++)
 		write_user(g->users, &g->at[i], t);
+	return true;
+}
+
+static bool check_group(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct group *g = arg;
+
+	for (struct new_user *u = g->at; u < g->at + g->count; u++) {
+		struct account a;
+		struct fault problem;
+		bool exists;
+
+		if (u->given != u->name && account_by_exact_name(t, bytes_of(u->given), &a))
+			u->name = u->given;
+		exists = account_by_name(t, g->users->config, bytes_of(u->name), &a);
+		u->outcome = NEW_USER_PENDING;
+		if (!check_user(g->users, u, t, exists ? &a : NULL, &problem))
+			refuse_user(g->users, u, problem.what);
+	}
 	return true;
 }
 
@@ -263,6 +318,25 @@ static bool wait_for_mailboxes(struct new_users *users, struct registry_remote *
 		pending = count_pending(users);
 		if (pending < before)
 			progress_ms = clock_mono_ms();
+	}
+	return true;
+}
+
+bool new_users_check(struct new_users *users, struct registry_remote *r, const struct new_user **refused_r,
+                     struct fault *why)
+{
+	*refused_r = NULL;
+	if (r == NULL)
+		return check_server(users->cluster, location_of(bytes_of(users->at->where)).server, why);
+	for (size_t first = 0, count; first < users->count; first += count) {
+		if (!run_groups(users, r, check_group, first, &count, why))
+			return false;
+		for (const struct new_user *u = users->at + first; u < users->at + first + count; u++) {
+			if (u->outcome == NEW_USER_FAILED) {
+				*refused_r = u;
+				return fault_set(why, FAULT_CLIENT, "%s", u->problem);
+			}
+		}
 	}
 	return true;
 }

@@ -19,7 +19,9 @@ enum new_user_outcome {
 
 /* The texts are never NULL, and may be empty except for the name. They are in the arena of struct new_users. */
 struct new_user {
-	const char *name; /* canonical, and without the default domain */
+	const char *name;  /* as from domain_spell_user() */
+	const char *given; /* the same with the domain as it was typed, which an existing user may have */
+	unsigned line;     /* in the CSV file */
 	const char *hash, *display_name;
 	const char *where; /* SERVER or SERVER!PARTITION */
 	uint64_t quota_kb;
@@ -29,7 +31,7 @@ struct new_user {
 	const char *problem;
 	char id[ACCOUNT_ID_LENGTH + 1];
 	const char *server;
-	bool got_login;
+	bool got_login, added_domain;
 };
 
 /* Starts as { .config, .cluster, .arena.is_secret = true }. */
@@ -51,6 +53,10 @@ bool new_user_set_quota(struct new_user *u, struct bytes text, struct fault *why
 /* Append the users of a CSV file. False with WHY, which names the line. */
 bool new_users_read_csv(struct new_users *users, const char *path, struct fault *why);
 
+/* Returns in *REFUSED_R the first user who cannot be created, or NULL. R is NULL while the cluster keeps no accounts.
+ * False with WHY: there is such a user, or the directory has failed. */
+bool new_users_check(struct new_users *users, struct registry_remote *r, const struct new_user **refused_r,
+                     struct fault *why);
 /* Set each user's outcome. What exists already is kept. False with WHY: the directory has failed, and some users may
  * have been created. */
 bool new_users_create(struct new_users *users, struct registry_remote *r, struct fault *why);

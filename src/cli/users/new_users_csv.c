@@ -36,7 +36,18 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 	return ok;
 }
 
-static bool read_row(struct new_users *users, const struct bytes *cells, struct map *seen, struct fault *why)
+/* Spreadsheets export rows that were once used as separators alone. */
+static bool is_empty_row(const struct bytes *cells)
+{
+	for (size_t i = 0; i < C_COUNT; i++) {
+		if (typed_trim(cells[i]).n > 0)
+			return false;
+	}
+	return true;
+}
+
+static bool read_row(struct new_users *users, const struct bytes *cells, unsigned line, struct map *seen,
+                     struct fault *why)
 {
 	struct new_user *u = new_users_add(users, typed_trim(cells[C_NAME]), why);
 
@@ -44,6 +55,7 @@ static bool read_row(struct new_users *users, const struct bytes *cells, struct 
 		return false;
 	if (map_put(seen, bytes_of(u->name), users) != NULL)
 		return fault_set(why, FAULT_CLIENT, "an earlier line has the same user");
+	u->line = line;
 	u->where = arena_str(&users->arena, typed_trim(cells[C_SERVER]));
 	return new_user_set_display_name(users, u, typed_trim(cells[C_DISPLAY_NAME]), why) &&
 	       new_user_set_quota(u, typed_trim(cells[C_QUOTA]), why) &&
@@ -64,7 +76,8 @@ static bool read_rows(struct new_users *users, struct typed_text *text, struct f
 		                 "display_name, quota and server",
 		                 text->path);
 	while (ok && typed_text_entry(text, &line))
-		ok = typed_table_row(&table, &users->arena, line, cells, why) && read_row(users, cells, &seen, why);
+		ok = typed_table_row(&table, &users->arena, line, cells, why) &&
+		     (is_empty_row(cells) || read_row(users, cells, text->line, &seen, why));
 	map_fini(&seen);
 	return ok || typed_text_fault(text, why);
 }

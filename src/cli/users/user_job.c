@@ -14,6 +14,8 @@
 #include "option_words.h"
 #include "user_name.h"
 #include "words.h"
+#include "domain.h"
+#include "user_domain.h"
 
 #define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
 #define QUIET_MS 600000              /* without news of the job: a server may have a very large user */
@@ -195,38 +197,96 @@ static bool visit(struct job_visit *v, const struct config *config)
 	return mupdate_visit_run(&v->visit, config, &o, late, v->why);
 }
 
+/* A user with a reserved name can be renamed or deleted. */
+static bool check_old_name(const struct config *config, struct bytes user, struct fault *why)
+{
+	const struct names names = names_of(config, user, false);
+
+	return user_name_is_acl_keyword(user) || names_check_user(&names, user, why);
+}
+
 bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why)
 {
 	const struct names names = names_of(config, bytes_of(user), false);
 	struct buffer name = { 0 };
 
-	/* An existing user with a reserved name can be renamed or deleted. */
-	if (is_new ? !names_check_new_user(&names, bytes_of(user), why)
-	           : !user_name_is_acl_keyword(bytes_of(user)) && !names_check_user(&names, bytes_of(user), why))
+	if (!is_new)
+		return check_old_name(config, bytes_of(user), why) && user_find_inbox(config, bytes_of(user), to, why);
+	if (!names_check_new_user(&names, bytes_of(user), why))
 		return false;
-	if (is_new)
-		user_name_canonical(config, bytes_of(user), &name);
-	else
-		cluster_spell_user(config, bytes_of(user), &name);
+	domain_spell_user(config, bytes_of(user), &name);
 	names_inbox(&names, buffer_bytes(&name), to);
 	buffer_fini(&name);
 	return true;
 }
 
-bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct fault *why)
+/* FROM and TO are INBOXes. */
+static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges, struct fault *why)
 {
 	struct job_visit v = { .why = why };
-	bool ok = user_job_inbox(config, from, false, &v.from, why) &&
-	          (to == NULL || user_job_inbox(config, to, true, &v.to, why));
+	bool ok;
 
+	buffer_add(&v.from, from);
+	buffer_add(&v.to, to);
 	if (purges)
 		option_words_add(&v.options, "purge", BYTES_LIT("1"));
-	ok = ok && visit(&v, config);
+	ok = visit(&v, config);
 	buffer_fini(&v.from);
 	buffer_fini(&v.to);
 	buffer_fini(&v.options);
 	buffer_fini(&v.missing);
 	buffer_fini(&v.down);
+	return ok;
+}
+
+/* Whether the INBOXes differ, but their users' names do not. */
+static bool keeps_name(struct bytes from, struct bytes to)
+{
+	const struct names any = { 0 };
+	struct buffer old = { 0 }, new = { 0 };
+	const bool is_kept = !bytes_equal(from, to) && names_owner(&any, from, &old) && names_owner(&any, to, &new) &&
+	                     bytes_equal(buffer_bytes(&old), buffer_bytes(&new));
+
+	buffer_fini(&old);
+	buffer_fini(&new);
+	return is_kept;
+}
+
+/* Rights and subscriptions are stored by the user's name, and a job needs two different ones. */
+static bool rename_in_two_steps(const struct config *config, struct bytes from, struct bytes to, const char *user,
+                                struct fault *why)
+{
+	struct buffer inbox = { 0 }, name = { 0 };
+	bool ok;
+
+	buffer_addf(&inbox, "%.*s-renaming", BYTES_FMT(to));
+	(void)names_owner(&(struct names){ 0 }, buffer_bytes(&inbox), &name);
+	(void)printf("renaming %s to %.*s, and then back\n", user, BYTES_FMT(buffer_bytes(&name)));
+	ok = run_job(config, from, buffer_bytes(&inbox), false, why) &&
+	     (run_job(config, buffer_bytes(&inbox), to, false, why) ||
+	      fault_context(why, "run `roost user rename %.*s %s` when all servers are up; the second step failed",
+	                    BYTES_FMT(buffer_bytes(&name)), user));
+	buffer_fini(&inbox);
+	buffer_fini(&name);
+	return ok;
+}
+
+bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct fault *why)
+{
+	struct buffer old = { 0 }, new = { 0 };
+	/* With `virtdomains`, a user who is outside the domain can be renamed or deleted, too. */
+	bool ok = (user_job_inbox(config, from, false, &old, why) || (old.n > 0 && user_names_have_domains(config))) &&
+	          (to == NULL ||
+	           ((user_name_same(config, bytes_of(from), bytes_of(to)) || user_check_address(bytes_of(to), why)) &&
+	            user_job_inbox(config, to, true, &new, why)));
+
+	if (ok && bytes_equal(buffer_bytes(&old), buffer_bytes(&new)))
+		ok = fault_set(why, FAULT_CLIENT, "the old and the new name are the same user; nothing was changed");
+	ok = ok && (keeps_name(buffer_bytes(&old), buffer_bytes(&new))
+	                    ? rename_in_two_steps(config, buffer_bytes(&old), buffer_bytes(&new), to, why)
+	                    : run_job(config, buffer_bytes(&old), buffer_bytes(&new), purges, why));
+	buffer_fini(&old);
+	buffer_fini(&new);
 	return ok;
 }
 

@@ -63,7 +63,7 @@ bool login_account_make(struct registry_txn *t, const struct config *config, str
 
 	if (login_account_find(t, config, name, account_r))
 		return true;
-	user_name_canonical(config, user_name_short(config, name), &canonical);
+	domain_spell_user(config, name, &canonical);
 	name = buffer_bytes(&canonical);
 	ok = names_check_new_user(&names, name, why) && account_check_name_free(t, config, name, why);
 	if (ok) {
@@ -73,6 +73,23 @@ bool login_account_make(struct registry_txn *t, const struct config *config, str
 	}
 	buffer_fini(&canonical);
 	return ok;
+}
+
+char *login_file_spell(const char *file, const struct config *config, struct bytes name, struct fault *why)
+{
+	char *spelled = users_spell(file, config, name, why);
+	struct buffer ascii = { 0 };
+	bool exists = false;
+
+	if (spelled == NULL || bytes_is_ascii(user_name_domain(config, name)) ||
+	    (users_exists(file, bytes_of(spelled), &exists, why) && exists))
+		return spelled;
+	free(spelled);
+	buffer_add(&ascii, name);
+	names_spell_domain(&(struct names){ .virt = true }, &ascii);
+	spelled = users_spell(file, config, buffer_bytes(&ascii), why);
+	buffer_fini(&ascii);
+	return spelled;
 }
 
 bool login_file_lookup(const struct config *config, const char *name, bool *found_r, struct users_key *key_r,

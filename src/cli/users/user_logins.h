@@ -12,6 +12,8 @@ bool login_name_check_ordinary(const struct config *config, struct bytes name, s
 /* As login_account_find(), but an ACCOUNT_EMPTY is created if there is none. False with WHY: no user may have NAME. */
 bool login_account_make(struct registry_txn *t, const struct config *config, struct bytes name,
                         struct account *account_r, struct fault *why);
+/* As users_spell(), but an international domain gets its ASCII form unless FILE has the other one. */
+char *login_file_spell(const char *file, const struct config *config, struct bytes name, struct fault *why);
 /* Look NAME up in CONFIG's users_file, which need not exist. False with WHY: it cannot be read. */
 bool login_file_lookup(const struct config *config, const char *name, bool *found_r, struct users_key *key_r,
                        struct fault *why);

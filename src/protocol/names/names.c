@@ -376,16 +376,20 @@ static bool to_internal(const struct names *n, struct bytes external, struct buf
 
 bool names_to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why)
 {
-	struct buffer mutf7 = { 0 };
+	struct buffer spelled = { 0 }, mutf7 = { 0 };
 	bool ok;
 
 	if (!n->is_utf8)
 		return to_internal(n, external, to, why);
 	if (external.n > 2 * (NAMES_MAX + PREFIX_MAX)) /* some scripts take more bytes in UTF-8 */
 		return fault_set(why, FAULT_CLIENT, "a mailbox name has 1 to %d octets", NAMES_MAX);
-	ok = names_utf8_to_mutf7(external, &mutf7)
+	buffer_add(&spelled, external);
+	if (n->is_admin && bytes_find(external, '\0') == external.n)
+		names_spell_domain(&(struct names){ .virt = n->virt }, &spelled);
+	ok = names_utf8_to_mutf7(buffer_bytes(&spelled), &mutf7)
 	             ? to_internal(n, buffer_bytes(&mutf7), to, why)
 	             : fault_set(why, FAULT_CLIENT, "the mailbox name is not UTF-8, or holds a control");
+	buffer_fini(&spelled);
 	buffer_fini(&mutf7);
 	return ok;
 }

@@ -95,6 +95,8 @@ def test_create_set_and_delete(m):
     (("domain", "set", "new.example"), "at least one"),
     (("domain", "set", "new.example", "--quota", "1G"), "there is no domain"),
     (("domain", "delete", "example.org"), "default domain"),
+    *((("user", "create", name, "--no-password"), "NAME@DOMAIN") for name in ("joe@", "@example.com", "a@b@example.com", "joe@a..b")),
+    (("user", "create", "a+b@example.com", "--no-password"), "'+'"),
     (("quota", "set", "nobody", "1G"), "there is no user nobody"),
     (("quota", "set", "nobody"), "give SIZE"),
     (("quota", "set", "@new.example", "--messages", "5"), "only the size"),
@@ -146,6 +148,67 @@ def test_an_administrator_of_a_domain(m):
     m.run("domain", "set", "one.example", "--add-admin", "boss")
     m.run("user", "rename", "deputy@two.example", "deputy@one.example")
     assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["boss@one.example"]
+
+
+def shown_folders(m, user):
+    return {row["name"] for row in m.json("user", "show", user)["mailboxes"]}
+
+
+def test_both_spellings_of_a_domain_are_one_user(m):
+    unicode, ascii = "uwe@müller.example", "uwe@xn--mller-kva.example"
+    assert "added the domain xn--mller-kva.example" in m.run("user", "create", unicode, "--password-stdin", text="secret\n").stderr
+    m.run("quota", "set", unicode, "1G")
+    m.run("folder", "create", "news@müller.example")
+    m.run("acl", "set", "news@müller.example", unicode, "read")
+    for name in unicode, ascii:
+        assert m.json("user", "create", name, "--no-password")["users"][0]["result"] == "existed"
+        assert m.deliver(name) == 250 and m.json("quota", "show", name)["quotas"][0]["name"] == ascii
+        c = Raw(int(m.info["frontends"][0]["imap"].rsplit(":", 1)[1]), timeout=60)
+        c.line()
+        said(c, b"AUTHENTICATE PLAIN " + base64.b64encode(f"\0{name}\0secret".encode()))
+        said(c, "SELECT INBOX")
+        assert "news" in said(c, 'LIST "" *')
+    m.run("domain", "set", "müller.example", "--add-admin", "uwe")
+    assert ascii in m.run("quota", "list").stdout
+    m.run("user", "rename", unicode, "udo@müller.example")
+    assert len(shown_folders(m, "udo@müller.example")) == 6
+
+
+def test_namesakes_in_two_domains(m):
+    for user in "dan", "dan@show.example":
+        m.run("user", "create", user, "--no-password")
+    m.run("folder", "create", "--user", "dan", "Mine")
+    m.run("folder", "create", "--user", "dan", "to@show.example")
+    assert "user.dan.to@show^example" in m.run("mailbox", "list").stdout
+    inside, outside = shown_folders(m, "dan"), shown_folders(m, "dan@show.example")
+    assert (len(inside), len(outside)) == (7, 6) and "user/dan/Sent@show.example" in outside - inside
+    assert "in another domain" in m.refusal("acl", "set", "user/dan/Mine", "dan@show.example", "read")
+    assert "NAME@DOMAIN" in m.refusal("acl", "set", "user/dan/Sent@show.example", "dan", "read")
+    assert "no domain nowhere.example" in m.run("alias", "add", "x@nowhere.example", "dan").stderr
+    assert m.run("alias", "add", "x@show.example", "dan@show.example").stderr == ""
+    assert "did you mean x@show.example?" in m.refusal("alias", "add", "y@show.example", "x")
+
+
+def test_tables_report_new_domains(m, tmp_path):
+    (tmp_path / "users.csv").write_text("name;password\n" + "".join(f"u{i}@table.example;\n" for i in range(20)) + ";\n;;;;\n")
+    assert m.run("user", "create", "--csv", str(tmp_path / "users.csv")).stderr.count("added the domain table.example") == 1
+    (tmp_path / "passwd").write_text("a@passwd.example:{PLAIN}secret\nb@passwd.example:{PLAIN}secret\n")
+    assert m.run("user", "import-logins", str(tmp_path / "passwd")).stderr.count("added the domain passwd.example") == 1
+
+
+def test_undelete_accepts_the_names_of_users_and_folders(m):
+    m.run("user", "create", "john.doe@back.example", "--no-password")
+    said(connect(m, "admin"), "DELETE user/john.doe/Junk@back.example")
+    assert "back.example!user.john^doe.Junk is back" in m.run("undelete", "user/john.doe/Junk@back.example").stdout
+    m.run("user", "delete", "john.doe@back.example")
+    m.run("undelete", "john.doe@back.example", "--as", "j.doe@back.example")
+    assert len(shown_folders(m, "j.doe@back.example")) == 6
+
+    m.run("user", "create", "both", "--no-password")
+    m.run("folder", "create", "both")
+    m.run("user", "delete", "both")
+    said(connect(m, "admin"), "DELETE both")
+    assert [row["name"] for row in m.json("undelete", "both", "--list")["mailboxes"]] == ["both"]
 
 
 def test_defaults_for_new_users(m):

@@ -81,3 +81,32 @@ def test_the_site_adopts_rules_when_all_agree(site):
     site.run("frontend", "forget", "frontend2")
     wait_for(lambda: site.record("site/naming")["defaultdomain"] == "example.net", "the site adopts the rules")
     wait_for(lambda: all(disagrees(d) is False for d in daemons), "all agree")
+
+
+def test_users_from_before_virtdomains_move_into_their_domains():
+    m = Site(())
+    m.start()
+    try:
+        m.add_frontend()
+        wait_for(lambda: m.record("site/id") and m.record("site/naming"), "the site has rules")
+        for user in "early@example.com", "early@example.org", "gone@example.com":
+            m.run("user", "create", user, "--no-password")
+        account = m.json("user", "show", "early@example.com")["id"]
+        m.run("quota", "set", "early@example.com", "1G")
+        for daemon in *m.members.values(), m.frontends[0]:
+            restart(daemon, **RULES)
+        wait_for(lambda: m.record("site/naming")["defaultdomain"] == "example.org", "the site adopts the rules")
+        hint = "roost user rename early@example.com early@example.com"
+        assert hint in m.run("user", "list") and hint in m.run("user", "show", "early@example.com", status=1)
+        assert hint in m.run("user", "create", "early@example.com", "--no-password", status=1)
+        wait_for(lambda: m.run("quota", "list", status=None).count("not listed") == 3, "the list names all three")
+
+        m.run("user", "delete", "gone@example.com")
+        for user in "early@example.com", "early@example.org":
+            m.run("user", "rename", user, user)
+            wait_for(lambda: reply(m.frontends[0], user) == 250, "mail arrives")
+        assert {(u["name"], u["mailboxes"]) for u in m.json("user", "list")["users"]} == {("early@example.com", 6), ("early", 6)}
+        assert m.json("user", "show", "early@example.com")["id"] == account and "1G" in m.run("quota", "list")
+        assert "early@example.com " in m.run("acl", "show", "user/early/Sent@example.com")
+    finally:
+        m.stop()

@@ -88,6 +88,16 @@ def test_bad_input_names_its_cause(site, args, cause):
     assert r.returncode != 0 and cause in r.stderr and "INBOX created" not in r.stdout
 
 
+def test_an_unknown_server_leaves_no_login(site):
+    assert "no server backendz" in create(site, "zoe", "backendz", check=False).stderr
+    assert "login created" in create(site, "zoe").stdout
+
+
+def test_an_existing_user_may_have_a_name_that_is_now_refused(site):
+    assert site.imap("admin").create("user/a+b")[0] == "OK"
+    assert "has an INBOX already" in create(site, "a+b").stdout
+
+
 def test_two_operators_create_one_name(site):
     argv = [ROOST, "user", "create", "twin", "--json", "--murder", site.dir]
     rivals = [subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(2)]
@@ -103,10 +113,13 @@ def test_two_operators_create_one_name(site):
 
 def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
     table = tmp_path / "users.csv"
+    site.roost("alias", "add", "desk", "mary", "--murder", site.dir)
     for rows, cause in [("tom,summer2020\n", "first row"), ("name,password\ntom,summer2020\nTom,x\n", "line 3: an earlier line"),
                         (f"name,password\ntom,{SHA512}\n", "is a hash"), ("name,hash\ntom,summer2020\n", "line 2: "),
-                        ("name,password,colour\ntom,summer2020,red\n", "column 3")]:
-        table.write_text(rows)
+                        ("name,password,colour\ntom,summer2020,red\n", "column 3"),
+                        ("name,server\ntom,\nuli,backendz\n", "line 3: the cluster has no server"), ("name,quota\ntom,\n,1G\n", "line 3: a user name"),
+                        ("name,quota\ntom,\ndesk,\n", "line 3: desk is an alias"), ("name,password\ntom,grün\n", "UTF-8")]:
+        table.write_text(rows, encoding="latin-1")
         r = create(site, "--csv", str(table), check=False)
         assert r.returncode == 1 and cause in r.stderr and "summer2020" not in r.stderr
     assert "tom" not in site.roost("user", "list", "--murder", site.dir).stdout

@@ -22,6 +22,8 @@ ODD = b'a"\\\x01\xff\xc3\xa9'
 @pytest.fixture(name="site", scope="module")
 def start():
     m = Receiving(["ann"]).start().wait_receiving()
+    with contextlib.closing(Mupdate(m, "admin")) as directory:
+        directory.ok("XTOLD", "backendb")  # it never starts, and a new shared folder would wait for it
     m.add_frontend({"altnamespace": "no"})
     m.create_user("ann")
     m.secret = pathlib.Path(m.dir, "secret")

@@ -344,6 +344,29 @@ def test_users_are_deleted_and_moved_while_the_registry_cannot_be_written(small_
         s.m.stop()
 
 
+def test_a_deletion_does_not_wait_for_room(small_disk):
+    s = Site(["ann"])
+    disk = small_disk("32m")
+    s.a.values["partition-default"] = disk.path + "/mail"
+    s.m.expect_event("driver.turn.refused")
+    try:
+        s.start().create("ann", "backenda!default")
+        ann = s.at("ann")
+        for i in range(30):
+            must(ann, f"CREATE Folder{i}")
+        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(65536))
+        for size in 100000, 100:
+            message = "Subject: x\r\n\r\n" + "x" * size
+            while ann.cmd(f"APPEND INBOX {{{len(message)}+}}\r\n{message}")[1].startswith("OK"):
+                pass
+        assert "backenda: done" in s.roost("user", "delete", "ann")
+        assert "backend.user.delayed name=a user=ann mbox=DELETED." not in s.a.text()
+    finally:
+        s.m.stop()
+
+
 def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
     def look_up(*domains):
         with socket.create_connection(("127.0.0.1", socketmap), timeout=60) as c:

@@ -1,6 +1,7 @@
 /* intent.c - finds the row of an intent. */
 #include "account_records.h"
 #include "intent_row.h"
+#include "names.h"
 
 #define POINT_TO_ROW(op, row) [op] = &(row),
 static const struct intent_row *const rows[] = { INTENTS(POINT_TO_ROW) };
@@ -20,8 +21,9 @@ enum intent_need intent_need(const struct intent *in)
 {
 	/* What has arrived is served, or goes. */
 	const bool is_end = in->op == INTENT_ARRIVE && in->arrive.how != ARRIVE_PARCEL;
-	/* A deletion, which makes room, is not done before the partition has recorded it. */
-	const bool is_mark = in->op == INTENT_ATTRIBUTE && in->attribute.mailbox == 0 && in->attribute.name.n == 0 &&
+	/* A deletion, which makes room, is not done before the partition has recorded it and marked what is kept. */
+	const bool is_mark = in->op == INTENT_ATTRIBUTE && in->attribute.mailbox == 0 &&
+	                     (in->attribute.name.n == 0 || names_is_deleted(in->attribute.name, NULL, NULL)) &&
 	                     in->attribute.changes.count > 0 &&
 	                     bytes_equal_str(in->attribute.changes.at[0].user, ACCOUNT_USER);
 

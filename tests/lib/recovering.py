@@ -30,6 +30,14 @@ class Site:
     def roost(self, *words, status=0):
         return roost(*words, "-C", self.config, status=status)
 
+    def retry(self, *words):
+        """Run a command until it succeeds."""
+        def succeeds():
+            with contextlib.suppress(AssertionError):
+                self.roost(*words)
+                return True
+        wait_for(succeeds, f"roost {' '.join(words)} succeeds")
+
     def registry(self):
         return registry.connect(self.m)
 

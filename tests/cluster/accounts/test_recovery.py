@@ -88,7 +88,7 @@ def test_a_copy_does_not_replace_an_inbox_that_is_being_renamed(site, restored):
     assert "is being renamed" in site.roost("quarantine", "release", copy, status=1)
     site.b.start()
     site.wait_for_subjects("daniel", "new-dan", "old-dan")
-    wait_for(lambda: site.roost("user", "rename", "daniel", "dan"), "dan has his name again")
+    site.retry("user", "rename", "daniel", "dan")
 
 
 def test_a_copy_is_released_or_deleted(site, restored):
@@ -269,7 +269,7 @@ def test_a_pair_holds_only_the_names_behind_a_blocked_change():
         wait_for(lambda: not status(partner)["registry"]["current"], "it has noticed")
         assert (s.rcpt("ann", partner), s.rcpt("bob", partner)) == (450, 250)
         s.m.mupdate.start()
-        wait_for(lambda: s.roost("server", "forget", "backendb", "--yes"), "the target is given up")
+        s.retry("server", "forget", "backendb", "--yes")
         wait_for(lambda: s.rcpt("ann", partner) == 550, "the deletion is applied")
         s.wait_until_caught_up(partner)
         assert status(partner)["changes_stuck_s"] == 0 and "mailbox user.ann" not in dump(partner)

@@ -19,6 +19,7 @@ def test_deleting_brings_room_back_on_a_full_disk(small_disk, what):
     """What was expunged would be kept for a week. With two members, both disks are full."""
     disks = [small_disk("32m") for _ in range(2)] if what == "octets" else [small_disk("200m,nr_inodes=45")]
     with Server(len(disks), disks) as s:
+        s.m.expect_event("driver.follow.refused")  # the replica may get its room back a moment after the master
         count = use_up(s, LARGE, 900)
         wait_for(lambda: any("no room for mail" in problem for problem in s.problems()), "it says so")
         shown = subprocess.run([ROOST, "status", "-C", s.m.first.config], capture_output=True, text=True, check=True, timeout=60).stdout

@@ -36,5 +36,8 @@ void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to
 void dir_accounts_daemons_json(struct directory *d, struct buffer *to);
 /* Append the missing accounts to the status. Any thread. */
 void dir_accounts_missing_json(struct buffer *to);
+/* The home of the active account that INBOX belongs to, if the directory is waiting for its mailboxes. Otherwise NULL.
+ */
+const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes inbox);
 
 #endif

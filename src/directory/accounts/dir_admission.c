@@ -196,3 +196,18 @@ bool dir_accounts_has_owner(struct directory *d, struct bytes inbox)
 	registry_end(&t);
 	return has;
 }
+
+const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes inbox)
+{
+	struct registry_txn *t = registry_read();
+	const struct server *home = NULL;
+	struct buffer user = { 0 };
+	struct account account;
+
+	if (inbox_owner(inbox, &user) && account_by_exact_name(t, buffer_bytes(&user), &account) &&
+	    account.state == ACCOUNT_ACTIVE)
+		home = node_table_server(&d->nodes, bytes_of(account.server), false);
+	buffer_fini(&user);
+	registry_end(&t);
+	return home != NULL && dir_is_awaited(d, home) ? home : NULL;
+}

@@ -166,10 +166,15 @@ static bool is_root(struct bytes name)
 static const char *refusal(struct dir_session *s, const struct job *job)
 {
 	struct directory *d = s->dir;
+	const struct server *home = dir_accounts_awaited_home(d, job->from);
 	bool is_ok = true, is_elsewhere = false;
 
 	if (map_get(&d->jobs.open, job->from) != NULL)
 		return NULL; /* the record decides */
+	/* The job would end without that server, which would then report the old INBOX as a new user's. */
+	if (home != NULL && !bytes_has_word(job->missing, bytes_of(home->name)))
+		return arena_printf(&s->arena, "[UNAVAILABLE] the user's server %s has not reported its mailboxes yet",
+		                    home->name);
 	if (!dir_has_mailboxes(d, job->from, BYTES_NONE, job->missing, &is_elsewhere, &is_ok) && is_ok &&
 	    !dir_accounts_has_owner(d, job->from))
 		return "[NONEXISTENT] there is no such user";

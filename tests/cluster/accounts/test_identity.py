@@ -216,6 +216,17 @@ def test_the_home_wins_after_the_directory_is_lost(site):
     wait_for(lambda: site.deliver("homed") == 250, "the home has the user")
 
 
+def test_a_job_waits_for_the_home_after_the_directory_is_lost(site):
+    account = site.create("early", site.b)
+    site.b.stop()
+    site.replace_directory()
+    assert "backendb has not reported" in site.run("user", "rename", "early", "late", status=1)
+    site.start_again(site.b)
+    site.run("mailbox", "give-up", "cyrus")
+    site.run("user", "rename", "early", "late")
+    assert site.account("late")["id"] == account["id"] and connect(site).account("early") is None
+
+
 def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     account = site.create("stale")
     site.save_directory()

@@ -3,6 +3,7 @@
 
 #include "clock.h"
 #include "log.h"
+#include "move_source.h"
 #include "option_words.h"
 #include "store.h"
 #include "user_jobs.h"
@@ -57,6 +58,12 @@ static void start_part(struct change_step *s, uint32_t partitions)
 		                    .account = c->account,
 		                    .partitions = partitions };
 
+	/* A job opens the gate for a name that has recently moved away, but the job may have been lost. */
+	if (c->kind != CHANGE_MOVE) {
+		move_source_forget(s->backend->move_source, order.from_root);
+		if (c->kind == CHANGE_RENAME)
+			move_source_forget(s->backend->move_source, bytes_of(c->new_mailbox));
+	}
 	/* The mailboxes of an old state may be on other servers by now, whose records must not be taken over. */
 	order.is_silent = s->verdict.is_replay || !s->verdict.has_job;
 	if (s->action == ACTION_CARRY_OUT) {

@@ -218,9 +218,12 @@ class Year:
         account = next((a for a in self.model.accounts if a.is_deleted and a.can_return), None)
         if not account:
             return False
-        self.command("undelete", f"user.{account.name}", is_done=lambda: self.has(account.name, account))
+
+        def is_back():
+            shown = self.site.show(account.name)
+            return shown.get("id") == account.id and any(row["name"].endswith("/Team") for row in shown["mailboxes"])
+        self.command("undelete", f"user.{account.name}", "--folders", is_done=is_back)
         account.is_deleted = account.can_return = False
-        self.add_team_folder(account)
         self.set_everything(account)
 
     @step(1)

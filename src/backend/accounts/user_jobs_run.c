@@ -50,7 +50,11 @@ static void run_over(struct running *r, bool is_reported)
 static void reported(void *arg)
 {
 	struct running *r = arg;
+	const struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
 
+	/* An applied change is not repeated, so only a comparison removes records that keep its job from ending. */
+	if (r->request.outcome == MUPDATE_OUTCOME_NO && o != NULL && o->change != 0)
+		backend_compare_list(r->jobs->backend);
 	run_over(r, r->request.outcome == MUPDATE_OUTCOME_OK);
 }
 

@@ -124,23 +124,30 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 	end_announcement(a);
 }
 
-/* The rights may have changed since the reservation was sent, and whoever changed them may have reported that already.
- */
+static bool is_busy(struct local_member *m, struct bytes name);
+static void retract_mailbox(struct local_member *m, struct bytes name);
+
+/* The mailbox may have been changed or deleted since the reservation was sent, and that may be reported already. */
 static bool activate(struct announcement *a)
 {
 	struct local_member *m = a->member;
 	struct bytes args[] = { bytes_of(a->name), bytes_of(a->location), bytes_of(a->acl) };
+	enum store_result result;
 	struct mailbox mailbox;
 	struct store_view *v;
 	struct fault why;
-	bool is_sent;
+	bool is_sent = false;
 
 	if (m->is_closed)
 		return false;
 	v = store_set_view(&m->o.partitions->set, &why);
-	if (v != NULL && store_view_mailbox(v, args[0], &mailbox, &why) == STORE_OK)
+	result = v != NULL ? store_view_mailbox(v, args[0], &mailbox, &why) : STORE_FAILED;
+	if (result == STORE_OK)
 		args[2] = mailbox.acl;
-	is_sent = mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
+	if (result != STORE_NO_MAILBOX)
+		is_sent = mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
+	else if (!is_busy(m, args[0]))
+		retract_mailbox(m, args[0]);
 	store_view_close(&v);
 	return is_sent;
 }

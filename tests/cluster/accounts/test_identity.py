@@ -227,6 +227,15 @@ def test_a_job_waits_for_the_home_after_the_directory_is_lost(site):
     assert site.account("late")["id"] == account["id"] and connect(site).account("early") is None
 
 
+def test_a_stray_record_does_not_keep_a_job_open(site):
+    site.create("haunted")
+    admin = Mupdate(site, "admin")
+    admin.ok("ACTIVATE", "user.haunted.Ghost", "backenda!default", "")
+    admin.ok("XUSER", "user.haunted", "", "")
+    wait_for(lambda: site.jobs() == [], "the job has ended")
+    assert not admin.ok("FIND", "user.haunted.Ghost")
+
+
 def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     account = site.create("stale")
     site.save_directory()

@@ -8,6 +8,7 @@
 #include "account_stamp.h"
 #include "alloc.h"
 #include "autocreate.h"
+#include "clock.h"
 #include "domain.h"
 #include "holds.h"
 #include "log.h"
@@ -19,6 +20,7 @@
 #define MAX_RUNNING 512
 #define MAX_BATCH 100
 #define RETRY_MS 200
+#define CONFLICT_PATIENCE_MS 600000
 #define MAX_CREATED (AUTOCREATE_MAX_NEW_FOLDERS + 1) /* mailboxes of one account */
 
 struct provisioner {
@@ -30,6 +32,7 @@ struct provisioner {
 	struct map running;   /* struct creation by account id */
 	struct list finished; /* creations that the registry has yet to record */
 	struct list recording;
+	struct map refused; /* by account id: since when the directory has refused its names, as a pointer */
 	bool was_recorded;
 };
 
@@ -214,11 +217,23 @@ static void record_finished(struct provisioner *p)
 static void finish_creation(struct creation *c, const char *problem)
 {
 	c->problem = problem;
+	(void)map_take(&c->provisioner->refused, bytes_of(c->id));
 	list_push(&c->provisioner->finished, &c->in_list);
 	record_finished(c->provisioner);
 }
 
 /* Creating. */
+
+/* An old copy of the directory lists mailboxes at their former servers until those have reported. */
+static bool has_lasting_conflict(const struct creation *c)
+{
+	struct map *refused = &c->provisioner->refused;
+	const uintptr_t now = (uintptr_t)clock_mono_ms(), since = (uintptr_t)map_get(refused, bytes_of(c->id));
+
+	if (since == 0)
+		(void)map_put(refused, bytes_of(c->id), (void *)now);
+	return since != 0 && now - since > CONFLICT_PATIENCE_MS;
+}
 
 static void on_created(const struct mailbox_op *op, void *arg)
 {
@@ -228,7 +243,7 @@ static void on_created(const struct mailbox_op *op, void *arg)
 	if (mailbox_op_succeeded(op, &error)) {
 		log_event(LOG_DEBUG, "backend.account.created", LOG_STR("user", c->name), LOG_STR("account", c->id));
 		finish_creation(c, NULL);
-	} else if (error.code == MAIL_EXISTS) {
+	} else if (error.code == MAIL_EXISTS && has_lasting_conflict(c)) {
 		finish_creation(c, "another server has mailboxes of that name");
 	} else if (error.code == MAIL_LIMIT || error.code == MAIL_OVER_QUOTA) {
 		finish_creation(c, "the default folders exceed a limit of the server");
@@ -358,6 +373,7 @@ void provisioner_free(struct provisioner **pp)
 	while ((m = list_shift(&p->finished)) != NULL)
 		free_creation(LIST_OBJECT(m, struct creation, in_list));
 	map_fini(&p->running);
+	map_fini(&p->refused);
 	new_accounts_free(&p->waiting);
 	free(p);
 }

@@ -236,6 +236,17 @@ def test_a_stray_record_does_not_keep_a_job_open(site):
     assert not admin.ok("FIND", "user.haunted.Ghost")
 
 
+def test_a_stray_record_only_delays_a_new_user(site):
+    admin = Mupdate(site, "admin")
+    admin.ok("ACTIVATE", "user.patient.Sent", "backenda!default", "")
+    with ThreadPoolExecutor() as pool:
+        created = pool.submit(site.run, "user", "create", "patient", "backendb", "--no-password")
+        site.account("patient", state="new")
+        assert site.deliver("patient") == 451
+        admin.ok("DELETE", "user.patient.Sent")
+        assert "INBOX created" in created.result()
+
+
 def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     account = site.create("stale")
     site.save_directory()

@@ -267,7 +267,7 @@ class Year:
     def set_script(self, account=None):
         if not (account := account or self.somebody()):
             return False
-        account.settings.script = f"script{self.number() % 10}"
+        account.settings.script = f"script{self.number() % 4}"
 
         def attempt():
             with self.site.sieve(account) as sieve:

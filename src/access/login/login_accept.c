@@ -131,6 +131,7 @@ static void log_login(const struct login *l)
 	if (!l->service->logs_logins || (login_is_privileged(l->service, bytes_of(id->authcid)) &&
 	                                 (!l->class->has_mailboxes || l->class->daemons != LOGIN_NO_DAEMONS)))
 		return;
+	log_set_deferred(true);
 	log_event(LOG_INFO, "login.attempt.accepted", LOG_STR("protocol", l->class->protocol),
 	          LOG_U64("conn", conn_id(l->conn)),
 	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_STR("user", id->user),
@@ -139,6 +140,7 @@ static void log_login(const struct login *l)
 	          LOG_STR("admin", user_name_same(l->service->config, bytes_of(id->user), bytes_of(id->authcid))
 	                                   ? ""
 	                                   : id->authcid));
+	log_set_deferred(false);
 }
 
 /* AUTHCID has proved itself: may it be AUTHZID? */

@@ -54,6 +54,9 @@ void log_tell_listeners(enum log_level level, const char *name, const struct log
 /* The calling thread logs much, and serves nobody. Its lines leave half of the queue to others, and it waits for the
  * reader only when many have piled up. */
 void log_set_bulk(void);
+/* While this is on, the calling thread's lines may reach a file a few milliseconds later, so that they cost less. A
+ * kill can lose them. */
+void log_set_deferred(bool is_on);
 
 /* A line that is no event: what a daemon says when it does not start. */
 void log_text(const char *text);

@@ -34,6 +34,7 @@
 #include "thread.h"
 
 #define LOG_QUEUE_MAX (512u * 1024)
+#define GATHER_MS 10
 
 struct line {
 	struct list in_queue;
@@ -56,7 +57,8 @@ static pthread_cond_t line_came, line_went;
 static struct list queue = { &queue, &queue };
 static size_t queued_bytes;
 static uint64_t lost_lines;
-static bool is_behind; /* the reader: nobody waits for it */
+static bool has_deferred, is_gathering; /* after a deferred line, the thread looks for more without being woken */
+static bool is_behind;                  /* the reader: nobody waits for it */
 
 /* Lines that were put into the queue, and of these those that were written or could not be. A signal handler reads
  * them, too. */
@@ -85,6 +87,13 @@ static void write_now(struct buffer *text)
 	}
 }
 
+static _Thread_local bool is_deferred;
+
+void log_set_deferred(bool is_on)
+{
+	is_deferred = is_on;
+}
+
 /* Take TEXT over, with the lock held. */
 static void put(struct buffer *text, uint64_t lost)
 {
@@ -102,7 +111,9 @@ static void put(struct buffer *text, uint64_t lost)
 	queued_bytes += text->n;
 	list_push(&queue, &line->in_queue);
 	(void)atomic_fetch_add(&lines_in, 1);
-	(void)pthread_cond_signal(&line_came);
+	has_deferred = has_deferred || is_deferred;
+	if (!is_deferred || !is_gathering)
+		(void)pthread_cond_signal(&line_came);
 }
 
 static void put_count_of_lost(void)
@@ -150,7 +161,7 @@ void log_out(struct buffer *line)
 		if (lost_lines > 0)
 			put_count_of_lost();
 		put(line, 1);
-		if (is_bulk ? queued_bytes > LOG_QUEUE_MAX / 8 : way == WAY_THREAD)
+		if (is_bulk || is_deferred ? queued_bytes > LOG_QUEUE_MAX / 8 : way == WAY_THREAD)
 			wait_for_line(atomic_load(&lines_in));
 	}
 	(void)pthread_mutex_unlock(&lock);
@@ -187,8 +198,15 @@ static void *run(void *arg)
 		bool ok;
 
 		if (m == NULL) {
+			const struct timespec until = clock_deadline(GATHER_MS);
+
 			is_behind = false;
-			(void)pthread_cond_wait(&line_came, &lock);
+			is_gathering = has_deferred;
+			has_deferred = false;
+			if (is_gathering)
+				(void)pthread_cond_timedwait(&line_came, &lock, &until);
+			else
+				(void)pthread_cond_wait(&line_came, &lock);
 			continue;
 		}
 		line = LIST_OBJECT(m, struct line, in_queue);

@@ -51,10 +51,14 @@ def roost(member, *words):
     return subprocess.run([ROOST, *words, "-C", member.config], stdout=subprocess.PIPE, text=True, timeout=120, check=True).stdout
 
 
-def has_current_checkpoint(member, partition):
-    """Without it, a rebuild stops before the journal's last entries, as it cannot know that they were committed."""
-    applied = re.search(rf"partition {partition}\n.*\nlsn (\d+)", roost(member, "dump"))[1]
-    return re.search(rf"checkpoint.made .*partition={partition} lsn={applied} ", member.text())
+def checkpoints(log, partition):
+    return [int(lsn) for lsn in re.findall(rf"checkpoint.made .*partition={partition} lsn=(\d+) ", log)]
+
+
+def has_checkpoint_of_removal(member, master, partition):
+    """Without it, a rebuild stops before the removal, as it cannot know that it was committed. Entries of later terms do not matter."""
+    needed = checkpoints(master.text().rpartition("driver.expunged.reclaimed")[2], partition)
+    return needed and max(checkpoints(member.text(), partition), default=0) >= needed[0]
 
 
 def free_megabytes(disk):
@@ -88,7 +92,7 @@ def test_one_partition_makes_room_for_another(cluster, delay):
     assert ("driver.expunged.early" in m.master.text()) == (delay > 0)
     wait_for(lambda: m.in_sync_master("small"), "the replica has room, too")
     for d in m.members["small1"], m.members["small2"]:
-        wait_for(lambda d=d: delay == 0 or has_current_checkpoint(d, "other"), "a checkpoint follows the early removal")
+        wait_for(lambda d=d: delay == 0 or has_checkpoint_of_removal(d, m.master, "other"), "a checkpoint follows the early removal")
     for d in m.members["small1"], m.members["small2"]:
         assert d.stop() == 0
         assert roost(d, "rebuild").count("rebuilt: ") >= 2

@@ -104,7 +104,8 @@ def test_server_is_emptied_and_folders_go_to_their_user(moving):
     assert out.endswith("backenda has no mailboxes\n") and most <= 4
     assert servers(moving)["backenda"] == 0 and abs(servers(moving)["backendb"] - servers(moving)["backendc"]) <= 3
     assert moving.where("user.bob.Far") == ["backendb!default"]
-    assert Tool(moving, "server", "drain", "backenda").end() == (0, "backenda has no mailboxes\n", err)
+    status, out, err = Tool(moving, "server", "drain", "backenda").end()
+    assert (status, out) == (0, "backenda has no mailboxes\n") and err.endswith(unasked)
 
 
 def test_servers_become_even(moving):

@@ -3,7 +3,7 @@ import imaplib
 import subprocess
 
 from fixtures import own_murder as m  # noqa: F401
-from roost import PASSWORD, ROOST, Murder, wait_for
+from roost import PASSWORD, ROOST, Murder, account_written, status, wait_for
 from tools import write_admin_config
 
 FOLDERS = 450  # more than are asked for at once
@@ -30,11 +30,14 @@ def imap(m, user):
 
 def test_users_of_a_lost_server_begin_again_on_another(m):
     admin = imap(m, "admin")
-    assert admin.create("user/olga backenda")[0] == "OK" and admin.create("user/piet backendab")[0] == "OK"
+    lost = m.members["backenda1"]
+    wait_for(lambda: status(lost)["keeps_accounts"], "the cluster keeps accounts")
+    with account_written(lambda: status(lost)):
+        assert admin.create("user/olga backenda")[0] == "OK"
+    assert admin.create("user/piet backendab")[0] == "OK"
     olga = imap(m, "olga")
     for i in range(FOLDERS):
         assert olga.create(f"Box{i}")[0] == "OK"
-    lost = m.members["backenda1"]
     r = roost(m, "server", "forget", "backenda", "--yes")
     assert r.returncode == 1 and "backenda1 of backenda is connected" in r.stderr, r
     assert roost(m, "server", "forget", "backendx").returncode == 1
@@ -49,7 +52,9 @@ def test_users_of_a_lost_server_begin_again_on_another(m):
     wait_for(lambda: admin.create("user/olga")[0] == "OK", "she has an INBOX again")
     assert "backendab!" in roost(m, "mailbox", "find", "user.olga").stdout
     assert imap(m, "olga").select("INBOX")[1] == [b"0"]
-    # The machine was not lost after all: what it has is announced, but for what is elsewhere by now.
+    # The machine was not lost after all. Its copy of the account is the older one.
+    wait_for(lambda: "olga" not in roost(m, "user", "missing").stdout, "the account has its new home")
     lost.start()
-    wait_for(lambda: roost(m, "mailbox", "list", "backenda!").stdout.count("\n") == FOLDERS, "its other mailboxes are back")
+    wait_for(lambda: "user.olga" in roost(m, "quarantine", "list").stdout, "the old copy is quarantined")
+    wait_for(lambda: roost(m, "mailbox", "list", "backenda!").stdout == "", "none of its mailboxes is listed")
     assert "backendab!" in roost(m, "mailbox", "find", "user.olga").stdout

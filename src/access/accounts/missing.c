@@ -3,12 +3,11 @@
 
 #include "registry.h"
 
-bool account_expects_inbox(const struct config *config, struct bytes user, const char *server)
+bool account_expects_inbox(const struct config *config, struct bytes user)
 {
 	struct registry_txn *t = registry_read();
 	struct account a;
-	const bool expects = user.n > 0 && account_by_name(t, config, user, &a) && a.state != ACCOUNT_EMPTY &&
-	                     (server == NULL || bytes_equal_nocase_str(bytes_of(server), a.server));
+	const bool expects = user.n > 0 && account_by_name(t, config, user, &a) && a.state != ACCOUNT_EMPTY;
 
 	registry_end(&t);
 	return expects;

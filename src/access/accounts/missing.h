@@ -7,8 +7,9 @@
 #define MISSING_RECORDS "missing/" /* by account id: { "since": microseconds }; the directory writes them */
 
 /* Whether USER has an account that has, is about to get, or has lost an INBOX. A caller that finds no INBOX must then
- * defer the user's mail, and must not create one. If SERVER is not NULL, the account's home must be that server. */
-bool account_expects_inbox(const struct config *config, struct bytes user, const char *server);
+ * defer the user's mail, and must not create one. That holds on every server, because mail may have been routed by an
+ * outdated record. */
+bool account_expects_inbox(const struct config *config, struct bytes user);
 
 /* Whether the home of A has reported its mailboxes without the INBOX. */
 bool account_is_missing(struct registry_txn *t, const struct account *a);

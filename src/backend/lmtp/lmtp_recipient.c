@@ -45,7 +45,7 @@ static bool is_inbox_expected(const struct backend *b, struct bytes address)
 	bool is_expected;
 
 	lmtp_route_user(b, address, config_switch(b->cfg, "lmtp_downcase_rcpt"), &user);
-	is_expected = account_expects_inbox(b->cfg, buffer_bytes(&user), b->server);
+	is_expected = account_expects_inbox(b->cfg, buffer_bytes(&user));
 	buffer_fini(&user);
 	return is_expected;
 }

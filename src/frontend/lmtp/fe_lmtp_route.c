@@ -75,7 +75,7 @@ static enum locations_result find_server(struct frontend *fe, struct arena *a, s
 		names_inbox(&n, buffer_bytes(user), &name);
 		result = locations_find(fe->locations, buffer_bytes(&name), a, place);
 	}
-	if (result == LOCATIONS_NONE && account_expects_inbox(fe->config, buffer_bytes(user), NULL))
+	if (result == LOCATIONS_NONE && account_expects_inbox(fe->config, buffer_bytes(user)))
 		result = LOCATIONS_FAILED;
 	/* The server that would get his INBOX says whether there is to be one. */
 	if (result == LOCATIONS_NONE && user->n > 0 && may_have_inbox(fe, buffer_bytes(user))) {

@@ -97,6 +97,13 @@ static void on_user_jobs(void *arg)
 	user_jobs_all_told(b->user_jobs);
 }
 
+static void expect_user_jobs(void *arg)
+{
+	struct backend *b = arg;
+
+	user_jobs_expect_list(b->user_jobs);
+}
+
 static void on_server(void *arg, struct bytes server, struct bytes master)
 {
 	struct backend *b = arg;
@@ -135,6 +142,7 @@ static const struct member_events member_events = {
 	.on_replaced = on_replaced,
 	.on_user_job = on_user_job,
 	.on_user_jobs = on_user_jobs,
+	.expect_user_jobs = expect_user_jobs,
 	.on_server = on_server,
 	.on_node = on_node,
 	.divert_salvage = divert_salvage,

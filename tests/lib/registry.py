@@ -1,4 +1,7 @@
 """The registry's records at a mupdate server, read and written as a command does."""
+import contextlib
+import ctypes
+import ctypes.util
 import json
 
 from mupdate import Mupdate
@@ -60,3 +63,17 @@ def request(key, version, value):
 def connect(m):
     """A session, once the mupdate server accepts updates."""
     return wait_for(lambda: Registry(m), "the mupdate server listens").wait_until_current()
+
+
+@contextlib.contextmanager
+def writes_blocked(directory):
+    """Hold the write lock of a daemon's copy, so that its next update waits."""
+    lmdb, env, txn = ctypes.CDLL(ctypes.util.find_library("lmdb")), ctypes.c_void_p(), ctypes.c_void_p()
+    assert lmdb.mdb_env_create(ctypes.byref(env)) == 0
+    try:
+        assert lmdb.mdb_env_open(env, directory.encode(), 0, 0o600) == 0
+        assert lmdb.mdb_txn_begin(env, None, 0, ctypes.byref(txn)) == 0
+        yield
+    finally:
+        lmdb.mdb_txn_abort(txn)
+        lmdb.mdb_env_close(env)

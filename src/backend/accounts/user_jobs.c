@@ -158,7 +158,7 @@ bool user_jobs_next_change(const struct user_jobs *j, uint64_t number, struct ar
 
 bool user_jobs_are_known(const struct user_jobs *j)
 {
-	return j->round > 0;
+	return j->are_known;
 }
 
 enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change *change)
@@ -256,6 +256,7 @@ static void end_round(struct user_jobs *j)
 			drop_job(j, ((struct open_job *)value)->id);
 	}
 	j->round++;
+	j->are_known = true;
 	j->wants_sweep = j->purge.is_wanted = true;
 }
 
@@ -326,6 +327,16 @@ static void look_here(void *arg)
 void user_jobs_serve(struct user_jobs *j)
 {
 	loop_post(j->loop, look_here, j);
+}
+
+static void begin_round(void *arg)
+{
+	((struct user_jobs *)arg)->round++;
+}
+
+void user_jobs_expect_list(struct user_jobs *j)
+{
+	loop_post(j->loop, begin_round, j);
 }
 
 void user_jobs_all_told(struct user_jobs *j)

@@ -15,6 +15,7 @@ struct user_jobs {
 	struct map finished; /* a set of the ids of recent moves that were reversed */
 	struct list waiters;
 	unsigned round; /* of the directory's lists: what is not in one is done */
+	bool are_known; /* a list has been complete */
 	struct timer *ticker;
 	bool is_stopping;
 	bool is_sweeping, wants_sweep; /* of what moves have left that are over */

@@ -12,7 +12,6 @@
 #include "log.h"
 #include "move_gate.h"
 #include "move_partition.h"
-#include "option_words.h"
 #include "store.h"
 
 #define SILENT_MS 5000      /* the target is asked after */
@@ -136,8 +135,9 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
 	struct leaving *l;
 
-	/* If Cyrus has sent it back, a replica still remembers the last move, whose end would open this one's gate. */
-	if (!line->is_moved && option_words_find(line->options, "foreign").n > 0)
+	/* An earlier move may still be remembered, whose end would open this one's gate: Cyrus has sent the tree back,
+	 * or the commit was lost with the directory. */
+	if (!line->is_moved)
 		move_source_forget(m, line->from);
 	(void)pthread_mutex_lock(&m->lock);
 	l = map_get(&m->all, line->id);

@@ -8,6 +8,7 @@
 #include "inbox_plan.h"
 #include "location.h"
 #include "missing.h"
+#include "names.h"
 #include "option_words.h"
 #include "private_entries.h"
 #include "words.h"
@@ -247,4 +248,36 @@ void job_log_advance(struct registry_txn *t, const struct job *job)
 	next.missing = buffer_bytes(&missing);
 	store(t, &next);
 	buffer_fini(&missing);
+}
+
+/* Moves that their target reports again. */
+
+struct later_change {
+	struct bytes root;
+	bool is_found;
+};
+
+static bool find_later_change(void *arg, const struct change *c)
+{
+	struct later_change *l = arg;
+
+	l->is_found = names_is_in_tree(l->root, bytes_of(c->mailbox)) || names_is_below(bytes_of(c->mailbox), l->root);
+	return !l->is_found;
+}
+
+enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, struct bytes root, struct bytes source)
+{
+	struct later_change later = { .root = root };
+	struct account account;
+	struct job job;
+
+	if (id.n == 0 || job_log_find(t, id, &job) != JOB_FINISHED)
+		return MOVE_REPORT_UNDECIDED;
+	change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
+	if (later.is_found)
+		return MOVE_REPORT_OUTDATED;
+	return job_is_inbox(root) && account_by_exact_name(t, owner_of(t, root), &account) &&
+	                       bytes_equal_str(source, account.server)
+	               ? MOVE_REPORT_NEEDED
+	               : MOVE_REPORT_UNDECIDED;
 }

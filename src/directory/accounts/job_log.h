@@ -32,4 +32,12 @@ bool job_log_is_behind(struct registry_txn *t, const struct job *job);
 /* In an update: record the commit of a move, and the servers that have finished. */
 void job_log_advance(struct registry_txn *t, const struct job *job);
 
+enum move_report {
+	MOVE_REPORT_UNDECIDED,
+	MOVE_REPORT_NEEDED,   /* the job was dropped without its commit, so the home is still the source */
+	MOVE_REPORT_OUTDATED, /* the tree has been moved, renamed or deleted since the job ended */
+};
+/* A target reports that the job ID, which may be empty, has moved the tree ROOT from SOURCE. */
+enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, struct bytes root, struct bytes source);
+
 #endif

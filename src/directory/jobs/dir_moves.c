@@ -15,6 +15,7 @@
 
 #include "dir_jobs_private.h"
 #include "drained.h"
+#include "job_log.h"
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
@@ -183,18 +184,27 @@ static const char *prepare(struct dir_session *s, struct job *job)
 	return is_ok ? NULL : "the directory cannot be read now";
 }
 
-/* The target tells of a move that was made before the directory was lost: then it has none of these mailboxes there. */
+/* The target reports a move that committed before the directory was lost. Unless the registry decides, the report is
+ * needed if the directory has none of these mailboxes at the target. */
 static const char *prepare_made(struct dir_session *s, struct job *job)
 {
 	struct bytes name = option_words_find(job->options, "source");
 	const struct server *source = node_table_server(&s->dir->nodes, name, true);
+	enum move_report verdict;
+	struct registry_txn *t;
 	bool is_ok = true;
 
 	if (!s->has_joined || !location_same_server(bytes_of(s->server), option_words_find(job->options, "move")) ||
 	    !dir_is_configured(s->dir, source->name) ||
 	    !bytes_to_u64(option_words_find(job->options, "moved"), UINT64_MAX - 1, &job->move.attempt))
 		return "only the target's master may say that";
-	if (dir_has_mailboxes(s->dir, job->from, bytes_of(s->server), BYTES_NONE, NULL, &is_ok) || !is_ok)
+	t = registry_read();
+	verdict = job_log_judge_report(t, option_words_find(job->options, "job"), job->from, bytes_of(source->name));
+	registry_end(&t);
+	if (verdict == MOVE_REPORT_OUTDATED)
+		return "[XOVER] the mailboxes have changed since";
+	if (verdict == MOVE_REPORT_UNDECIDED &&
+	    (dir_has_mailboxes(s->dir, job->from, bytes_of(s->server), BYTES_NONE, NULL, &is_ok) || !is_ok))
 		return "[XOVER] the mailboxes are there";
 	job->move.source = bytes_of(source->name);
 	job->move.target = bytes_of(s->server);

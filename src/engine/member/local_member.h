@@ -30,6 +30,8 @@ struct member_events {
 	 * (mupdate_client_events); NULL: not wanted. */
 	void (*on_user_job)(void *arg, const struct user_job_line *job);
 	void (*on_user_jobs)(void *arg);
+	/* A new connection to the directory begins with the list of its jobs. May be NULL. */
+	void (*expect_user_jobs)(void *arg);
 	/* SERVER, which may be this one, has another master; empty: none. A member or frontend has come or gone. NULL:
 	 * not wanted. */
 	void (*on_server)(void *arg, struct bytes server, struct bytes master);

@@ -533,24 +533,32 @@ void mailbox_list_told_job(struct local_member *m, const struct user_job_line *j
 }
 
 /* The source has a copy under the same names, which is older, and would tell the directory of it. */
-static void tell_move_again(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt)
+static void tell_move_again(void *arg, const struct lost_move *move)
 {
 	struct local_member *m = arg;
-	size_t to = store_set_find(&m->o.partitions->set, bytes_of(partition));
+	size_t to = store_set_find(&m->o.partitions->set, bytes_of(move->partition));
 	struct buffer options = { 0 }, number = { 0 };
-	struct bytes args[3] = { name, name };
+	struct bytes args[3] = { move->name, move->name };
 
-	buffer_add_u64(&number, attempt);
+	buffer_add_u64(&number, move->attempt);
 	option_words_add(&options, "move", bytes_of(m->server));
-	option_words_add(&options, "source", bytes_of(source));
+	option_words_add(&options, "source", bytes_of(move->source));
+	option_words_add(&options, "job", bytes_of(move->id));
 	option_words_add(&options, "moved", buffer_bytes(&number));
 	option_words_add(&options, "location",
 	                 bytes_of(m->writers[to == PARTITION_NONE ? 0 : to]->partition->location));
 	args[2] = buffer_bytes(&options);
-	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", name), LOG_STR("from", source));
+	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", move->name), LOG_STR("from", move->source));
 	(void)mupdate_client_send(m->directory, "XUSER", args, 3, NULL, NULL, NULL);
 	buffer_fini(&options);
 	buffer_fini(&number);
+}
+
+void mailbox_list_expect_jobs(struct local_member *m)
+{
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	moving_trees_begin_list(&m->mailboxes->moving);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
 }
 
 void mailbox_list_told_jobs(struct local_member *m)

@@ -20,6 +20,8 @@ void mailbox_list_compare(struct local_member *m);
  * done their part. */
 void mailbox_list_told_job(struct local_member *m, const struct user_job_line *job);
 void mailbox_list_told_jobs(struct local_member *m);
+/* A new connection to the directory begins with the list of its jobs. */
+void mailbox_list_expect_jobs(struct local_member *m);
 /* Whether the mailbox NAME is in a tree that moves from or to here. Any thread. */
 bool mailbox_list_is_moving(const struct local_member *m, struct bytes name);
 /* The mailbox NAME was made, has another ACL, or is gone: tell the directory. On W's loop. */

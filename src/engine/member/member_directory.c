@@ -45,6 +45,9 @@ static void on_up(void *arg, bool is_roost)
 		          LOG_STR("why", "this mupdate server cannot appoint masters: a backend needs roost mupdate"));
 		return;
 	}
+	mailbox_list_expect_jobs(m);
+	if (!m->is_closed && m->o.events->expect_user_jobs != NULL)
+		m->o.events->expect_user_jobs(m->o.arg);
 	member_join(m);
 }
 

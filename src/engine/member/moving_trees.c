@@ -11,6 +11,7 @@
 struct moving_tree {
 	uint64_t round; /* that has told of it last */
 	uint64_t attempt;
+	char *id;
 	char *source;    /* of one that comes here, and has yet to get its names; else NULL */
 	char *partition; /* to which it goes; "": it was not told */
 	bool is_over;
@@ -20,6 +21,7 @@ static void free_tree(struct moving_tree *tree)
 {
 	if (tree == NULL)
 		return;
+	free(tree->id);
 	free(tree->source);
 	free(tree->partition);
 	free(tree);
@@ -56,11 +58,17 @@ bool moving_trees_told(struct moving_trees *t, const char *server, const struct 
 	tree = must_calloc(1, sizeof(*tree));
 	tree->round = t->round;
 	tree->attempt = job->attempt;
+	tree->id = bytes_to_str(job->id);
 	tree->partition = bytes_to_str(option_words_find(job->options, "partition"));
 	if (is_target && !bytes_equal(job->source, job->target) && words_have(job->missing, bytes_of(server)))
 		tree->source = bytes_to_str(job->source);
 	free_tree(map_put(&t->all, job->from, tree));
 	return false;
+}
+
+void moving_trees_begin_list(struct moving_trees *t)
+{
+	t->round++;
 }
 
 void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *arg)
@@ -75,7 +83,7 @@ void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *a
 		if (tree->round == t->round || tree->is_over)
 			continue;
 		if (tree->source != NULL)
-			lost(arg, name, tree->source, tree->partition, tree->attempt);
+			lost(arg, &(struct lost_move){ name, tree->id, tree->source, tree->partition, tree->attempt });
 		end(t, name);
 	}
 	it = (struct map_iter){ 0 };

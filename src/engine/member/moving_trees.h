@@ -17,10 +17,16 @@ struct moving_trees {
 
 /* JOB, of any kind, is news for SERVER. True: a move to it is over, and its mailboxes have their names. */
 bool moving_trees_told(struct moving_trees *t, const char *server, const struct user_job_line *job);
-/* These were all: what was not told since the last call is over. LOST is called for moves to here that were made, and
- * of which this server had yet to do its part: the directory has lost them. What it is given is lent during the call.
- */
-typedef void moving_lost_fn(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt);
+/* A new connection begins, on which the directory lists its jobs. Earlier news does not count towards that list. */
+void moving_trees_begin_list(struct moving_trees *t);
+/* The list is complete, and moves that it lacks are over. LOST is called for each committed move to this server whose
+ * part was not done yet: the directory has lost it. MOVE is valid during the call. */
+struct lost_move {
+	struct bytes name;
+	const char *id, *source, *partition;
+	uint64_t attempt;
+};
+typedef void moving_lost_fn(void *arg, const struct lost_move *move);
 void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *arg);
 /* Whether what the directory and this server say of NAME may differ, and neither is to be repaired. */
 bool moving_trees_have(const struct moving_trees *t, struct bytes name);

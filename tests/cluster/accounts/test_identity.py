@@ -11,7 +11,7 @@ from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
 from mupdate import Directory, Mupdate, state
-from registry import connect
+from registry import connect, writes_blocked
 from roost import ROOST, Murder, Raw, free_port, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
@@ -203,6 +203,34 @@ def test_a_finished_move_is_not_repeated(site):
     assert site.account("walker", server="backenda", generation=3)["id"] == walker["id"]
     assert [c["server"] for c in site.changes(walker)] == ["backendb", "backenda"]
     wait_for(lambda: site.deliver("walker") == 250, "the user gets mail")
+
+
+@pytest.mark.parametrize("name,is_old", [("lostmover", False), ("oldmover", True)])
+def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name, is_old):
+    """The old copy of the directory has the user at the target, from an earlier stay."""
+    account = site.create(name, site.b)
+    site.save_directory()
+    site.run("user", "move", name, "backenda")
+    log = len(site.b.text())
+    send_signal(site.b.process.pid, signal.SIGSTOP)
+    try:
+        Mupdate(site, "admin").ok("XUSER", f"user.{name}", f"user.{name}", "move=backendb")
+        with writes_blocked(site.dir + "/mupdate/registry-mupdate"):
+            send_signal(site.b.process.pid, signal.SIGCONT)
+            wait_for(lambda: "backend.move.arrived" in site.b.text()[log:], "the move has committed")
+            site.replace_directory(is_old)
+    finally:
+        send_signal(site.b.process.pid, signal.SIGCONT)
+    site.run("mailbox", "give-up", "cyrus")
+    assert site.account(name, server="backendb", generation=3)["id"] == account["id"]
+    wait_for(lambda: site.jobs() == [] and site.deliver(name) == 250, "the user gets mail")
+    assert site.missing() == [] and "driver.move.told_again" in site.b.text()[log:]
+
+
+def test_a_backend_defers_mail_that_an_old_record_has_sent_to_it(site):
+    site.create("astray", site.b)
+    wait_for(lambda: site.deliver("astray", site.a) == 451, "the other server knows the account")
+    assert site.deliver("nobody", site.a) == 550
 
 
 def test_the_home_wins_after_the_directory_is_lost(site):

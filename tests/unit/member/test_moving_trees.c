@@ -19,11 +19,11 @@ static struct user_job_line move(const char *name, const char *source, const cha
 		                       .missing = bytes_of(missing) };
 }
 
-static void note_lost(void *arg, struct bytes name, const char *source, const char *partition, uint64_t attempt)
+static void note_lost(void *arg, const struct lost_move *move)
 {
-	assert_true(bytes_equal_str(name, "user.c") && attempt == 7);
-	assert_string_equal(source, "two");
-	assert_string_equal(partition, "fast");
+	assert_true(bytes_equal_str(move->name, "user.c") && move->attempt == 7);
+	assert_string_equal(move->source, "two");
+	assert_string_equal(move->partition, "fast");
 	++*(int *)arg;
 }
 
@@ -91,12 +91,31 @@ static void test_what_the_directory_has_lost_is_told_to_it_again(void **state)
 	moving_trees_fini(&t);
 }
 
+static void test_the_first_list_of_a_connection_ends_a_move_that_began_after_the_previous_list(void **state)
+{
+	struct moving_trees t = { .round = 0 };
+	struct user_job_line mine = move("user.c", "two", "one", true, "two one");
+	int lost = 0;
+
+	(void)state;
+	mine.attempt = 7;
+	moving_trees_all_told(&t, note_lost, &lost);
+	assert_false(tell(&t, mine));
+	assert_false(tell(&t, move("user.a", "one", "two", false, "one two")));
+	moving_trees_begin_list(&t);
+	moving_trees_all_told(&t, note_lost, &lost);
+	assert_int_equal(lost, 1);
+	assert_false(moving_trees_concern(&t, BYTES_LIT("user.c")) || moving_trees_concern(&t, BYTES_LIT("user.a")));
+	moving_trees_fini(&t);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_has_moved_is_left_alone_until_both_have_done_their_part),
 		cmocka_unit_test(test_what_ends_while_a_list_comes_is_left_alone_until_it_is_compared),
 		cmocka_unit_test(test_what_the_directory_has_lost_is_told_to_it_again),
+		cmocka_unit_test(test_the_first_list_of_a_connection_ends_a_move_that_began_after_the_previous_list),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,9 @@
 #include "user_name.h"
 #include "domain.h"
 
+#define SHARED_DIGITS 8
+#define IDS_PER_PREFIX 64
+
 static const char *const state_names[] = {
 	[ACCOUNT_EMPTY] = "empty", [ACCOUNT_NEW] = "new", [ACCOUNT_ACTIVE] = "active", [ACCOUNT_DELETED] = "deleted"
 };
@@ -137,12 +140,24 @@ void account_new_id(char id[ACCOUNT_ID_LENGTH + 1])
 	(void)snprintf(id, ACCOUNT_ID_LENGTH + 1, "%016llx%016llx", random[0], random[1]);
 }
 
+/* Consecutive accounts share the beginning of their ids, so that a bulk creation writes few pages of the registry. */
+static void new_clustered_id(char id[ACCOUNT_ID_LENGTH + 1])
+{
+	static _Thread_local char prefix[SHARED_DIGITS];
+	static _Thread_local unsigned count;
+
+	account_new_id(id);
+	if (count++ % IDS_PER_PREFIX == 0)
+		memcpy(prefix, id, sizeof(prefix));
+	memcpy(id, prefix, sizeof(prefix));
+}
+
 void account_create(struct registry_txn *t, struct bytes name, struct account *a_r)
 {
 	char id[ACCOUNT_ID_LENGTH + 1];
 	json_t *record;
 
-	account_new_id(id);
+	new_clustered_id(id);
 	record = registry_create(t, ACCOUNT_RECORDS, bytes_of(id));
 	registry_set_text(record, "name", name);
 	registry_set_text(record, "state", bytes_of(state_names[ACCOUNT_EMPTY]));

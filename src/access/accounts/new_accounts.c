@@ -2,8 +2,8 @@
 #include "new_accounts.h"
 
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "map.h"
@@ -19,7 +19,10 @@ struct new_accounts {
 	void *arg;
 	pthread_mutex_t lock; /* guards the rest */
 	struct map ids;
-	size_t slot; /* where the search for the next one begins */
+	/* The ids in the order of their arrival, in which neighboring records are written together. An id that is no
+	 * longer in IDS is skipped. */
+	struct buffer queue;
+	size_t taken; /* bytes of QUEUE */
 };
 
 bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, struct bytes id, struct account *account_r)
@@ -30,6 +33,18 @@ bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, str
 	       bytes_equal_nocase_str(bytes_of(account_r->server), n->server);
 }
 
+/* Under the lock. Returns whether ID was in the set. */
+static bool remove_id(struct new_accounts *n, struct bytes id)
+{
+	const bool was_there = map_take(&n->ids, id) != NULL;
+
+	if (n->ids.n == 0) {
+		buffer_fini(&n->queue);
+		n->taken = 0;
+	}
+	return was_there;
+}
+
 /* Returns whether the set was empty. */
 static bool add_id(struct new_accounts *n, struct bytes id)
 {
@@ -37,7 +52,8 @@ static bool add_id(struct new_accounts *n, struct bytes id)
 
 	(void)pthread_mutex_lock(&n->lock);
 	was_empty = n->ids.n == 0;
-	(void)map_put(&n->ids, id, n);
+	if (map_put(&n->ids, id, n) == NULL)
+		buffer_add(&n->queue, id);
 	(void)pthread_mutex_unlock(&n->lock);
 	return was_empty;
 }
@@ -63,7 +79,7 @@ static void examine_lines(struct new_accounts *n, struct registry_txn *t, struct
 			continue;
 		}
 		(void)pthread_mutex_lock(&n->lock);
-		(void)map_take(&n->ids, id);
+		(void)remove_id(n, id);
 		(void)pthread_mutex_unlock(&n->lock);
 	}
 }
@@ -122,6 +138,7 @@ void new_accounts_free(struct new_accounts **n)
 	if (*n == NULL)
 		return;
 	map_fini(&(*n)->ids);
+	buffer_fini(&(*n)->queue);
 	(void)pthread_mutex_destroy(&(*n)->lock);
 	free(*n);
 	*n = NULL;
@@ -129,22 +146,20 @@ void new_accounts_free(struct new_accounts **n)
 
 bool new_accounts_take(struct new_accounts *n, char id_r[ACCOUNT_ID_LENGTH + 1])
 {
-	struct map_iter it;
-	struct bytes id;
-	void *value;
-	bool found;
+	bool found = false;
 
 	(void)pthread_mutex_lock(&n->lock);
-	it = (struct map_iter){ .slot = n->slot };
-	found = n->ids.n > 0 && map_next(&n->ids, &it, &id, &value);
-	if (!found && n->ids.n > 0) {
-		it = (struct map_iter){ 0 };
-		found = map_next(&n->ids, &it, &id, &value);
+	while (!found && n->taken < n->queue.n) {
+		memcpy(id_r, n->queue.p + n->taken, ACCOUNT_ID_LENGTH);
+		id_r[ACCOUNT_ID_LENGTH] = '\0';
+		n->taken += ACCOUNT_ID_LENGTH;
+		found = remove_id(n, bytes_of(id_r));
 	}
-	if (found) {
-		n->slot = it.slot - 1;
-		(void)snprintf(id_r, ACCOUNT_ID_LENGTH + 1, "%.*s", BYTES_FMT(id));
-		(void)map_take(&n->ids, bytes_of(id_r));
+	/* Accounts that are put back again and again must not make the queue grow. */
+	if (n->taken > n->queue.n / 2) {
+		n->queue.n -= n->taken;
+		memmove(n->queue.p, n->queue.p + n->taken, n->queue.n);
+		n->taken = 0;
 	}
 	(void)pthread_mutex_unlock(&n->lock);
 	return found;

@@ -2,6 +2,7 @@
  * spelling, and `defaultdomain` counts only with `virtdomains`. */
 #include "naming.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include "config_inherit.h"
@@ -12,6 +13,8 @@
 
 static const char *const naming_keys[] = { "virtdomains", "defaultdomain", "username_tolower", "unixhierarchysep",
 	                                   NULL };
+
+static atomic_bool is_known_to_agree;
 
 static struct bytes rule_of(const struct config *config, const char *key)
 {
@@ -88,18 +91,33 @@ static bool is_other_domain(struct bytes domain, struct bytes virtdomains, struc
 	return !bytes_equal_str(virtdomains, "off") && domain.n > 0 && !bytes_equal_nocase(domain, defaultdomain);
 }
 
+static void compare_with_site(void *config, struct bytes name)
+{
+	(void)name;
+	atomic_store(&is_known_to_agree, !naming_disagrees(config, NULL));
+}
+
+void naming_watch(const struct config *config)
+{
+	registry_watch(SITE_RECORDS, compare_with_site, (void *)config);
+}
+
 bool naming_misreads(const struct config *config, struct bytes address)
 {
 	const struct bytes domain = bytes_from(address, bytes_rfind(address, '@') + 1);
-	struct registry_txn *t = registry_read();
-	const json_t *site = naming_of_site(t);
-	const bool misreads = site != NULL &&
-	                      is_other_domain(domain, bytes_of(registry_text(site, "virtdomains")),
-	                                      bytes_of(registry_text(site, "defaultdomain"))) !=
-	                              is_other_domain(domain, rule_of(config, "virtdomains"),
-	                                              rule_of(config, "defaultdomain")) &&
-	                      accounts_are_kept(t);
+	struct registry_txn *t;
+	const json_t *site;
+	bool misreads;
 
+	if (atomic_load(&is_known_to_agree))
+		return false;
+	t = registry_read();
+	site = naming_of_site(t);
+	misreads = site != NULL &&
+	           is_other_domain(domain, bytes_of(registry_text(site, "virtdomains")),
+	                           bytes_of(registry_text(site, "defaultdomain"))) !=
+	                   is_other_domain(domain, rule_of(config, "virtdomains"), rule_of(config, "defaultdomain")) &&
+	           accounts_are_kept(t);
 	registry_end(&t);
 	return misreads;
 }

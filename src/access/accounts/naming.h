@@ -27,6 +27,8 @@ bool naming_disagrees(const struct config *config, struct buffer *rules);
 #define NAMING_DEFERRAL "451 4.3.5 this daemon's naming rules are not the site's; see roost status"
 /* Whether ADDRESS belongs to another domain by the site's rules than by those of CONFIG. */
 bool naming_misreads(const struct config *config, struct bytes address);
+/* Follow the site's rules until registry_stop(), so that naming_misreads() reads no record while CONFIG agrees. */
+void naming_watch(const struct config *config);
 /* REPLY, or NAMING_DEFERRAL if it calls a recipient unknown and the daemon disagrees with the site. */
 const char *naming_guard_reply(const struct config *config, const char *reply);
 

@@ -10,6 +10,7 @@ layer_sources += files(
   'sasl_oauth.c',
   'sasl_scram.c',
   'sasl_server.c',
+  'secret_digest.c',
   'url_token.c',
   'users.c',
   'users_file.c',

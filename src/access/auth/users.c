@@ -16,6 +16,7 @@
 #include "reload_state.h"
 #include "map.h"
 #include "typed_text.h"
+#include "secret_digest.h"
 #include "user_name.h"
 #include "users_private.h"
 
@@ -317,20 +318,6 @@ bool users_lookup_or_fake(struct users *u, struct bytes name, struct users_key *
 	return users_lookup(u, name, key_r);
 }
 
-static void fingerprint(const struct users *u, struct bytes name, struct bytes password, uint8_t to[USERS_KEY_SIZE])
-{
-	struct buffer both = { 0 };
-	unsigned n = USERS_KEY_SIZE;
-
-	buffer_add(&both, name);
-	buffer_add_u8(&both, '\0');
-	buffer_add(&both, password);
-	if (HMAC(EVP_sha256(), u->secret, sizeof(u->secret), both.p, both.n, to, &n) == NULL)
-		abort();
-	explicit_bzero(both.p, both.n);
-	buffer_fini(&both);
-}
-
 static bool was_seen(struct users *u, struct bytes name, const uint8_t print[USERS_KEY_SIZE])
 {
 	struct user *user;
@@ -365,7 +352,7 @@ bool users_was_verified(struct users *u, struct bytes name, struct bytes passwor
 
 	if (password.n > USERS_PASSWORD_MAX || name.n > USERS_NAME_MAX)
 		return false;
-	fingerprint(u, name, password, print);
+	secret_digest(u->secret, name, password, print);
 	return was_seen(u, name, print);
 }
 
@@ -377,7 +364,7 @@ bool users_verify(struct users *u, struct bytes name, struct bytes password)
 
 	if (password.n > USERS_PASSWORD_MAX || name.n > USERS_NAME_MAX)
 		return false;
-	fingerprint(u, name, password, print);
+	secret_digest(u->secret, name, password, print);
 	if (was_seen(u, name, print))
 		return true;
 	is_known = users_lookup_or_fake(u, name, &key);

@@ -8,8 +8,6 @@
  * (UNAVAILABLE, and the connection ends). */
 #include "login.h"
 
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +20,8 @@
 #include "login_source.h"
 #include "net_address.h"
 #include "policy.h"
+#include "registry.h"
+#include "secret_digest.h"
 #include "words.h"
 
 static enum login_result handle(struct login *l, enum sasl_result result, struct buffer *out, struct fault *why);
@@ -173,18 +173,11 @@ bool login_uses_token(const struct login *l)
 /* What stands for the name and the secret of Q, so that trying the same again is told from trying another. */
 static uint64_t print_of(const struct login *l, const struct sasl_question *q)
 {
-	uint8_t mac[EVP_MAX_MD_SIZE];
-	struct buffer both = { 0 };
-	unsigned n = sizeof(mac);
+	uint8_t digest[SECRET_DIGEST_SIZE];
 	uint64_t print;
 
-	buffer_add(&both, q->name);
-	buffer_add_u8(&both, '\0');
-	buffer_add(&both, q->secret);
-	if (HMAC(EVP_sha256(), l->service->secret, sizeof(l->service->secret), both.p, both.n, mac, &n) == NULL)
-		abort();
-	login_wipe(&both);
-	memcpy(&print, mac, sizeof(print));
+	secret_digest(l->service->secret, q->name, q->secret, digest);
+	memcpy(&print, digest, sizeof(print));
 	return print | 1; /* never 0 */
 }
 
@@ -232,8 +225,10 @@ static enum login_result ask(struct login *l)
 
 	sasl_server_question(l->sasl, &q);
 	l->what = print_of(l, &q);
+	l->registry = registry_read();
 	checked = login_check(l, &q, &name, &why);
 	answer = verdict(l, checked, buffer_bytes(&name), &why);
+	registry_end(&l->registry);
 	buffer_fini(&name);
 	return answer;
 }

@@ -100,6 +100,7 @@ struct login {
 	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
 	struct login_source *external;     /* owned; NULL unless this attempt has asked `account_source` */
 	struct login_proof proof;
+	struct registry_txn *registry; /* owned; while a check and its verdict share their reads */
 	struct throttle_address address;
 	bool is_inside;    /* the gate counts us */
 	uint64_t what;     /* stands for what is tried */

@@ -2,14 +2,13 @@
 #include "login_cache.h"
 
 #include <openssl/crypto.h>
-#include <openssl/hmac.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "alloc.h"
-#include "login_private.h"
+#include "secret_digest.h"
 
 #define BUCKETS (1u << 17)
 #define BUCKET_SIZE 8
@@ -25,7 +24,7 @@ struct bucket {
 };
 
 struct login_cache {
-	uint8_t secret[32];
+	uint8_t secret[SECRET_DIGEST_SIZE];
 	pthread_mutex_t lock;
 	struct bucket *buckets; /* NULL until the first password is added */
 };
@@ -55,14 +54,9 @@ void login_cache_free(struct login_cache **cp)
 
 static struct digest digest_of(const struct login_cache *c, struct bytes hash, struct bytes password)
 {
-	struct buffer both = { 0 };
 	struct digest d;
 
-	buffer_add_bytes32(&both, hash);
-	buffer_add(&both, password);
-	if (HMAC(EVP_sha256(), c->secret, sizeof(c->secret), both.p, both.n, (uint8_t *)&d, NULL) == NULL)
-		abort();
-	login_wipe(&both);
+	secret_digest(c->secret, hash, password, (uint8_t *)&d);
 	d.bucket %= BUCKETS;
 	return d;
 }

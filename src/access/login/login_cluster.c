@@ -47,12 +47,19 @@ static bool find_account(struct registry_txn *t, const struct login_service *s, 
 	return found;
 }
 
-/* Ends *T. False with WHY: a read has failed. */
-static bool end_reading(struct registry_txn **t, struct fault *why)
+/* A password that is accepted immediately needs the same records twice. */
+static struct registry_txn *begin_reading(const struct login *l)
 {
-	const bool has_failed = registry_has_failed(*t, why);
+	return l->registry != NULL ? l->registry : registry_read();
+}
 
-	registry_end(t);
+/* False with WHY: a read has failed. */
+static bool end_reading(const struct login *l, struct registry_txn *t, struct fault *why)
+{
+	const bool has_failed = registry_has_failed(t, why);
+
+	if (t != l->registry)
+		registry_end(&t);
 	return !has_failed;
 }
 
@@ -98,7 +105,7 @@ bool login_cluster_find(struct login *l, struct bytes name, struct bytes passwor
 
 	if (!login_cluster_applies(l, name))
 		return true;
-	t = registry_read();
+	t = begin_reading(l);
 	if (find_account(t, l->service, name, &a)) {
 		match_app_password(l, t, &a, password);
 		if (l->proof.credential == 0) {
@@ -108,7 +115,7 @@ bool login_cluster_find(struct login *l, struct bytes name, struct bytes passwor
 			l->proof.credential = credential_of(&a, hash);
 		}
 	}
-	return end_reading(&t, why);
+	return end_reading(l, t, why);
 }
 
 bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key)
@@ -137,7 +144,7 @@ static bool take_decoy(void *arg, struct bytes id, const json_t *record)
 	return d->hash->n == 0 && ++d->records < MAX_DECOY_RECORDS;
 }
 
-/* Ids are random, so the login that follows a pseudo-random id is a fair sample. */
+/* Ids are random, so the login that follows a pseudo-random id is a sample of all logins. */
 void login_cluster_decoy(const struct login *l, struct bytes name, struct buffer *hash_r)
 {
 	struct decoy d = { .hash = hash_r };
@@ -183,12 +190,12 @@ static bool admit_user(const struct login *l, struct bytes name, const struct lo
 
 	if (!login_cluster_applies(l, name))
 		return true;
-	t = registry_read();
+	t = begin_reading(l);
 	found = find_account(t, l->service, name, &a);
 	ok = (is_proof_current(proof, t, found ? &a : NULL) ||
 	      fault_set(why, FAULT_CLIENT, "the password is not this account's current one")) &&
 	     (!found || account_check_enabled(&a, why));
-	return end_reading(&t, why) && ok;
+	return end_reading(l, t, why) && ok;
 }
 
 bool login_cluster_admit(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)

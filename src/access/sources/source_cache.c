@@ -2,7 +2,6 @@
  * lock. Password checks have a queue of their own and leave one thread free, so guessing does not delay mail. */
 #include "source_cache.h"
 
-#include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include "list.h"
 #include "log.h"
 #include "map.h"
+#include "secret_digest.h"
 #include "thread.h"
 
 #define MAX_CACHED 20000
@@ -250,15 +250,14 @@ static void *serve_lookups(void *arg)
 
 void source_cache_key(const struct source_cache *c, const struct source_query *q, struct buffer *to)
 {
-	uint8_t mac[EVP_MAX_MD_SIZE];
-	unsigned n = 0;
+	uint8_t digest[SECRET_DIGEST_SIZE];
 
-	if (q->password.n > 0 &&
-	    HMAC(EVP_sha256(), c->secret, sizeof(c->secret), q->password.p, q->password.n, mac, &n) == NULL)
-		abort();
 	buffer_add_u8(to, (uint8_t)q->subject);
 	buffer_add_bytes32(to, q->name);
-	buffer_add(to, bytes_make(mac, n));
+	if (q->password.n == 0)
+		return;
+	secret_digest(c->secret, q->name, q->password, digest);
+	buffer_add(to, bytes_make(digest, sizeof(digest)));
 }
 
 static struct source_lookup *begin_source_lookup(struct source_cache *c, const struct source_query *q, struct bytes key)

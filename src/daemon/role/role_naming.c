@@ -119,6 +119,8 @@ void role_naming_start(struct role *r)
 	buffer_add(&naming.name, bytes_of(config_string(r->config, "member")));
 	naming.timer = timer_new(r->home, check_naming, NULL);
 	timer_start(naming.timer, 0, NAMING_CHECK_MS);
+	if (r->class->kind != ROSTER_MUPDATE)
+		naming_watch(r->config);
 	registry_watch(SITE_RECORDS, site_record_changed, r->home);
 }
 

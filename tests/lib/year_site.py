@@ -50,6 +50,7 @@ class Site(LocalMurder):
         super().__init__(frontends=2, restart=False)
         self.rng, self.down = rng, []
         self.old_directory = None
+        self.expect_event("driver.mailbox.conflict")  # an old directory lists a user at a server that may be slow to reconnect
 
     def port(self, service, frontend=None):
         return int(self.info["frontends"][self.rng.randrange(2) if frontend is None else frontend][service].rsplit(":", 1)[1])

@@ -301,6 +301,7 @@ void dir_accounts_free(struct directory *d)
 	inboxes_fini(a);
 	jobs_fini(a);
 	scan_fini(a);
+	contests_fini(a);
 	buffer_fini(&a->held);
 	buffer_fini(&a->news.keys);
 	(void)pthread_mutex_destroy(&a->news.lock);

@@ -44,6 +44,7 @@ struct dir_accounts {
 	struct list deleting; /* those that may turn out to be renames */
 	struct map ending;    /* users whose deletion or rename is being committed */
 	struct map expected;  /* struct expectation by the old INBOX */
+	struct map contests;  /* by user: see dir_contests.c */
 	size_t inbox_updates; /* in progress */
 	struct {
 		enum scan_phase phase;
@@ -82,6 +83,13 @@ void inboxes_noted(struct dir_accounts *a, const struct dir_change *c);
 enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user);
 void inboxes_work(struct dir_accounts *a);
 void inboxes_fini(struct dir_accounts *a);
+
+/* dir_contests.c */
+/* C is a refused write of an INBOX. */
+void contests_note_refusal(struct dir_accounts *a, const struct dir_change *c);
+/* Whether HOME has the INBOX of USER, and has yet to get its record, which is INBOX now. */
+bool contests_await_home(struct dir_accounts *a, struct bytes user, struct bytes home, const struct record *inbox);
+void contests_fini(struct dir_accounts *a);
 
 /* dir_inbox_scan.c */
 /* C is a decided CHANGE_TOLD. */

@@ -242,9 +242,11 @@ void inboxes_noted(struct dir_accounts *a, const struct dir_change *c)
 	if (c->session == 0 || !a->are_kept || c->is_ignored)
 		return;
 	end_deletion(a, c);
-	if (!c->is_ok || !job_is_inbox(c->name))
+	if (!job_is_inbox(c->name))
 		return;
-	if (c->is_report || a->checks.n >= ACCOUNTS_MAX_QUEUED) {
+	if (!c->is_ok) {
+		contests_note_refusal(a, c);
+	} else if (c->is_report || a->checks.n >= ACCOUNTS_MAX_QUEUED) {
 		/* A scan follows a server's first report. */
 		if (!c->is_report || scan_server_facts(a, c->server).is_reported)
 			inboxes_check_owner(a, c->name);
@@ -295,6 +297,11 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 	f.server = scan_server_facts(a, location_of(f.record.location).server);
 	if (account_by_exact_name(t, k->user, &account)) {
 		f.home = scan_server_facts(a, bytes_of(account.server));
+		if (contests_await_home(a, k->user, bytes_of(account.server), &f.record) &&
+		    f.record.state == RECORD_NONE) {
+			f.home.is_complete = false;
+			inboxes_check(a, k->user, ACCOUNTS_RETRY_MS);
+		}
 		if (k->deleted_at.n > 0 && !location_same_server(k->deleted_at, bytes_of(account.server)))
 			f.events.is_deleted = false;
 	}

@@ -1,6 +1,7 @@
 layer_sources += files(
   'dir_accounts.c',
   'dir_admission.c',
+  'dir_contests.c',
   'dir_inbox_scan.c',
   'dir_inboxes.c',
   'dir_job_sync.c',

@@ -152,6 +152,12 @@ static bool activate(struct announcement *a)
 	return is_sent;
 }
 
+void mailbox_list_retry_soon(struct local_member *m)
+{
+	m->mailboxes->pause_ms = FIRST_PAUSE_MS;
+	m->mailboxes->again_ms = clock_mono_ms() + FIRST_PAUSE_MS;
+}
+
 static void contest(struct announcement *a)
 {
 	struct local_member *m = a->member;
@@ -161,8 +167,7 @@ static void contest(struct announcement *a)
 	if (c == NULL) {
 		c = must_calloc(1, sizeof(*c));
 		(void)map_put(&l->contested, bytes_of(a->name), c);
-		l->pause_ms = FIRST_PAUSE_MS;
-		l->again_ms = clock_mono_ms() + l->pause_ms;
+		mailbox_list_retry_soon(m);
 	} else if (!c->is_logged && l->pause_ms > FIRST_PAUSE_MS * 4) {
 		c->is_logged = true;
 		l->conflicts++;

@@ -10,6 +10,8 @@ struct writer;
 void mailbox_list_open(struct local_member *m);
 void mailbox_list_free(struct local_member *m);
 void mailbox_list_tick(struct local_member *m);
+/* Ask for the contested names after the shortest pause. */
+void mailbox_list_retry_soon(struct local_member *m);
 
 /* Whether the directory has this member on record as the master; its list is compared with ours once it does. */
 void mailbox_list_named(struct local_member *m, bool is_named);

@@ -68,8 +68,10 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 		return;
 	if (m->o.events->on_server != NULL)
 		m->o.events->on_server(m->o.arg, server, master);
-	if (!bytes_equal_nocase_str(server, m->server))
+	if (!bytes_equal_nocase_str(server, m->server)) {
+		mailbox_list_retry_soon(m); /* its new master may give up contested names */
 		return;
+	}
 	member_join_note_term(m, epoch, master, in_sync);
 	member_term_told(m, epoch, master, in_sync);
 	mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));

@@ -284,9 +284,12 @@ def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     site.b.stop()
     site.replace_directory(is_old=True)
     assert "the home of stale is backendb" in connect(site).do("RESERVE", "user.stale", "backenda!default")[1]
-    site.start_again(site.a)
+    log = len(site.mupdate.text())
     site.start_again(site.b)
+    site.start_again(site.a)
+    wait_for(lambda: state(connect(site), "user.stale") == ("MAILBOX", "backendb!default"), "the home has the record")
     assert site.account("stale", server="backendb")["id"] == account["id"]
+    assert "account.missing" not in site.mupdate.text()[log:], "the home was refused the name until the other server had reported"
 
 
 def test_accounts_follow_cyrus(site):

@@ -133,7 +133,7 @@ static bool run_pass(struct gathering *g, size_t pass, size_t *count, struct fau
 bool user_gather(const struct gather_request *r, size_t *count_r, struct fault *why)
 {
 	struct gathering g = { .request = r };
-	bool ok = cluster_command(r->config, "LIST", NULL, 0, LIST_MS, note_placed, &g, why), has_failed = false;
+	bool ok = cluster_list(r->config, bytes_of(r->inbox), LIST_MS, note_placed, &g, why), has_failed = false;
 
 	*count_r = 0;
 	plan_moves(&g);

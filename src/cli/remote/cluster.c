@@ -11,6 +11,7 @@
 #define READ_MS 5000
 #define FIND_MS 10000
 #define COMMANDS_OPEN 200
+#define PREFIX_LEVEL 5 /* of a mupdate server that has XPREFIX */
 
 /* One visit. */
 struct visit {
@@ -21,6 +22,7 @@ struct visit {
 	const char *verb;
 	const struct bytes *args;
 	size_t count;
+	struct bytes prefix; /* of a LIST: other names are not needed */
 	uint64_t timeout_ms;
 	mupdate_record_fn *record;
 	void *arg;
@@ -119,6 +121,8 @@ static void on_up(void *arg, bool is_roost)
 		send_more(v);
 	else if (v->cluster != NULL)
 		(void)mupdate_client_watch(v->visit.client, visit_answered, v);
+	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= PREFIX_LEVEL)
+		(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
 	else
 		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);
 }
@@ -257,6 +261,16 @@ bool cluster_command(const struct config *config, const char *verb, const struct
 		           .record = record,
 		           .arg = arg,
 		           .why = why };
+
+	return run_visit(&v, config);
+}
+
+bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
+                  void *arg, struct fault *why)
+{
+	struct visit v = {
+		.verb = "LIST", .prefix = prefix, .timeout_ms = timeout_ms, .record = record, .arg = arg, .why = why
+	};
 
 	return run_visit(&v, config);
 }

@@ -39,6 +39,10 @@ bool cluster_read_roster(const struct config *config, struct roster *roster, str
 bool cluster_command(const struct config *config, const char *verb, const struct bytes *args, size_t count,
                      uint64_t timeout_ms, mupdate_record_fn *record, void *arg, struct fault *why);
 
+/* The same for the mailboxes whose names begin with PREFIX. An earlier release, or Cyrus, sends all others too. */
+bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
+                  void *arg, struct fault *why);
+
 /* Append the name by which USER is called in the murder, whatever capitals he is written with: that under which the
  * directory has an INBOX, else the canonical one (user_name.h). */
 void cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to);

@@ -110,17 +110,23 @@ static int compare_folders(const void *a, const void *b)
 	return bytes_compare(((const struct folder *)a)->name, ((const struct folder *)b)->name);
 }
 
-bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
-                 struct fault *why)
+static bool find_with_prefix(struct folder_admin *f, struct bytes prefix, folder_filter_fn *filter, void *arg,
+                             struct folder_list *list_r, struct fault *why)
 {
 	struct folder_search s = { &f->arena, filter, arg, list_r };
 
 	*list_r = (struct folder_list){ 0 };
-	if (!cluster_command(f->args->config, "LIST", NULL, 0, FOLDER_LIST_MS, note_folder, &s, why))
+	if (!cluster_list(f->args->config, prefix, FOLDER_LIST_MS, note_folder, &s, why))
 		return false;
 	if (list_r->count > 1)
 		qsort(list_r->at, list_r->count, sizeof(*list_r->at), compare_folders);
 	return true;
+}
+
+bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
+                 struct fault *why)
+{
+	return find_with_prefix(f, BYTES_NONE, filter, arg, list_r, why);
 }
 
 static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
@@ -131,7 +137,7 @@ static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
 
 bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why)
 {
-	return folder_find(f, is_in_tree, &root, list_r, why) &&
+	return find_with_prefix(f, root, is_in_tree, &root, list_r, why) &&
 	       (list_r->count > 0 || fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root)));
 }
 

@@ -315,9 +315,9 @@ static void print_not_mail(void *arg, struct bytes name, struct bytes location, 
 {
 	const struct shown *s = arg;
 
-	(void)location;
 	(void)is_active;
-	if (mailbox_is_mail(acl) || !names_is_below(name, s->inbox))
+	if (mailbox_is_mail(acl) || !names_is_below(name, s->inbox) ||
+	    !location_same_server(location_of(location).server, buffer_bytes(&s->server)))
 		return;
 	PRINTER_ROW(s->out, cell_text(name), cell_str(mailbox_type_name(mailbox_type_of(acl))));
 	printer_text(s->out, "not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
@@ -361,7 +361,6 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 {
 	const struct names n = { .virt = bytes_find(s->user, '@') < s->user.n };
 	struct buffer command = { 0 }, inbox = { 0 };
-	struct bytes server;
 	bool ok;
 
 	buffer_add_str(&command, "GETQUOTAROOT ");
@@ -393,9 +392,8 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	names_inbox(&n, s->user, &inbox);
 	s->inbox = buffer_bytes(&inbox);
 	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
-	server = buffer_bytes(&s->server);
 	printer_list(s->out, "not_mail", not_mail_columns);
-	ok = ok && (server.n == 0 || cluster_command(s->config, "LIST", &server, 1, LIST_MS, print_not_mail, s, why));
+	ok = ok && (s->server.n == 0 || cluster_list(s->config, s->inbox, LIST_MS, print_not_mail, s, why));
 	buffer_fini(&inbox);
 	show_quotas(s);
 	printer_field(s->out, "sessions", cell_number(s->sessions));

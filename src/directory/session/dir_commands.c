@@ -279,6 +279,12 @@ static bool cmd_list(struct dir_session *s, const struct mupdate_line *line)
 	return s->list.kind == LIST_NONE;
 }
 
+static bool cmd_prefix(struct dir_session *s, const struct mupdate_line *line)
+{
+	dir_list_begin(s, LIST_PREFIX, line);
+	return s->list.kind == LIST_NONE;
+}
+
 static bool cmd_update(struct dir_session *s, const struct mupdate_line *line)
 {
 	dir_list_begin(s, LIST_UPDATE, line);
@@ -302,6 +308,7 @@ static const struct command_row rows[] = {
 	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
+	{ "XPREFIX", 1, 1, 0, cmd_prefix, NULL },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
 	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_ack },
 	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_follow },

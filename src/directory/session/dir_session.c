@@ -450,6 +450,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	identity_fini(&s->identity);
 	arena_fini(&s->arena);
 	buffer_fini(&s->list.at);
+	buffer_fini(&s->list.prefix);
 	buffer_fini(&s->list.held);
 	for (size_t i = 0; i < s->list.filter_count; i++)
 		free(s->list.filters[i]);

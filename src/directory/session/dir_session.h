@@ -80,13 +80,14 @@ struct directory {
 	struct dir_told told;
 };
 
-enum list_kind { LIST_NONE, LIST_FIND_ALL, LIST_UPDATE };
+enum list_kind { LIST_NONE, LIST_FIND_ALL, LIST_PREFIX, LIST_UPDATE };
 
 /* LIST and UPDATE of a session (dir_stream.c). */
 struct dir_list {
-	enum list_kind kind; /* that is being sent */
-	char *tag;           /* also the tag of the updates */
-	struct buffer at;    /* the last name sent */
+	enum list_kind kind;  /* that is being sent */
+	char *tag;            /* also the tag of the updates */
+	struct buffer at;     /* the last name sent */
+	struct buffer prefix; /* of all names in the list */
 	bool is_started;
 	bool is_posted;     /* it goes on in the loop's next turn */
 	struct buffer held; /* updates that wait for the list's end */

@@ -77,6 +77,7 @@ static void list_over(struct dir_session *s)
 	}
 	s->list.kind = LIST_NONE;
 	buffer_fini(&s->list.at);
+	buffer_fini(&s->list.prefix);
 	dir_session_resume(s);
 }
 
@@ -129,7 +130,11 @@ void dir_list_go_on(struct dir_session *s)
 			return;
 		}
 		record_cursor_open(t, buffer_bytes(&s->list.at), s->list.is_started, &c);
-		for (size_t i = 0; !is_last && (has_more = record_cursor_get(&c, &name, &record)); i++) {
+		for (size_t i = 0; !is_last; i++) {
+			has_more = record_cursor_get(&c, &name, &record) &&
+			           bytes_starts(name, buffer_bytes(&s->list.prefix));
+			if (!has_more)
+				break;
 			if (record.state != RECORD_NONE && is_wanted(s, record.location))
 				write_record_for(s, &out, name, record);
 			is_last = i + 1 == PIECE_RECORDS || out.n >= PIECE_BYTES;
@@ -165,7 +170,11 @@ void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mup
 	s->list.is_started = false;
 	free(s->list.tag);
 	s->list.tag = bytes_to_str(line->tag);
-	for (size_t i = 0; i < line->count; i++)
+	if (kind == LIST_PREFIX) {
+		buffer_add(&s->list.prefix, line->args[0]);
+		buffer_add(&s->list.at, bytes_sub(line->args[0], 0, RECORD_NAME_MAX));
+	}
+	for (size_t i = 0; kind != LIST_PREFIX && i < line->count; i++)
 		s->list.filters[s->list.filter_count++] = bytes_to_str(line->args[i]);
 	if (kind == LIST_UPDATE) {
 		s->is_streaming = true;

@@ -17,6 +17,19 @@ def activate(m, names, location):
     c.close()
 
 
+def test_a_list_by_prefix_has_only_those_names():
+    m = Murder()
+    m.mupdate.start()
+    wait_for(lambda: Mupdate(m).close() or True, "it listens")
+    wanted = ["user.b"] + [f"user.b.{i:04}" for i in range(1100)] + ["user.bc"]
+    activate(m, ["user.a", "user.a.b", *wanted, "user.c"], "backenda!default")
+    c = Mupdate(m, "admin")
+    assert [line.split('"')[1] for line in c.ok("XPREFIX", "user.b")] == wanted
+    assert c.ok("XPREFIX", "user.bb") == c.ok("XPREFIX", "zz") == c.ok("XPREFIX", "u" * 900) == []
+    assert len(c.ok("LIST")) == len(wanted) + 3
+    m.mupdate.stop()
+
+
 def test_a_master_compares_in_steps_and_repairs_all():
     m = Murder().start()
     wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "it has compared")

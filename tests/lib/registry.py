@@ -67,7 +67,7 @@ def connect(m):
 
 @contextlib.contextmanager
 def writes_blocked(directory):
-    """Hold the write lock of a daemon's copy, so that its next update waits."""
+    """Hold the write lock of a daemon's LMDB, so that its next write waits."""
     lmdb, env, txn = ctypes.CDLL(ctypes.util.find_library("lmdb")), ctypes.c_void_p(), ctypes.c_void_p()
     assert lmdb.mdb_env_create(ctypes.byref(env)) == 0
     try:

@@ -53,7 +53,8 @@ struct dir_accounts {
 		struct map wanted, covered; /* single servers, likewise */
 	} scan;
 
-	struct map jobs; /* struct tracked_job by id */
+	struct map lost_moves; /* the target's name by the id of a move that only the registry had */
+	struct map jobs;       /* struct tracked_job by id */
 };
 
 /* dir_accounts.c */

@@ -197,7 +197,8 @@ bool dir_accounts_has_owner(struct directory *d, struct bytes inbox)
 	return has;
 }
 
-const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes inbox)
+/* NULL unless INBOX is that of an active account. */
+static const struct server *find_home_server(struct directory *d, struct bytes inbox)
 {
 	struct registry_txn *t = registry_read();
 	const struct server *home = NULL;
@@ -209,5 +210,19 @@ const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes
 		home = node_table_server(&d->nodes, bytes_of(account.server), false);
 	buffer_fini(&user);
 	registry_end(&t);
+	return home;
+}
+
+bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes server)
+{
+	const struct server *home = job_is_inbox(inbox) ? find_home_server(d, inbox) : NULL;
+
+	return home != NULL && location_same_server(bytes_of(home->name), server);
+}
+
+const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes inbox)
+{
+	const struct server *home = find_home_server(d, inbox);
+
 	return home != NULL && dir_is_awaited(d, home) ? home : NULL;
 }

@@ -303,6 +303,7 @@ static bool sync_absent_job(struct dir_accounts *a, struct tracked_job *j, struc
 	if (!may_write(a, job->id))
 		return !is_needed;
 	if (!is_needed) {
+		free(map_put(&a->lost_moves, job->id, bytes_to_str(job->move.target)));
 		job->missing = BYTES_NONE;
 		update(a, job, BYTES_NONE, NULL);
 		return true;
@@ -347,6 +348,13 @@ bool jobs_sync(struct dir_accounts *a, bool is_urgent)
 	return is_synced;
 }
 
+bool dir_accounts_awaits_target(struct directory *d, struct bytes id)
+{
+	const char *target = d->accounts != NULL ? map_get(&d->accounts->lost_moves, id) : NULL;
+
+	return target != NULL && !scan_server_facts(d->accounts, bytes_of(target)).is_complete;
+}
+
 void jobs_fini(struct dir_accounts *a)
 {
 	struct bytes id;
@@ -355,4 +363,7 @@ void jobs_fini(struct dir_accounts *a)
 	for (struct map_iter it = { 0 }; map_next(&a->jobs, &it, &id, &value);)
 		free(value);
 	map_fini(&a->jobs);
+	for (struct map_iter it = { 0 }; map_next(&a->lost_moves, &it, &id, &value);)
+		free(value);
+	map_fini(&a->lost_moves);
 }

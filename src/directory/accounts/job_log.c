@@ -270,8 +270,9 @@ enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, s
 	struct later_change later = { .root = root };
 	struct account account;
 	struct job job;
+	const enum job_log_state state = id.n > 0 ? job_log_find(t, id, &job) : JOB_UNLOGGED;
 
-	if (id.n == 0 || job_log_find(t, id, &job) != JOB_FINISHED)
+	if (state == JOB_UNLOGGED || (state == JOB_OPEN && job.move.is_moved))
 		return MOVE_REPORT_UNDECIDED;
 	change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
 	if (later.is_found)

@@ -34,7 +34,7 @@ void job_log_advance(struct registry_txn *t, const struct job *job);
 
 enum move_report {
 	MOVE_REPORT_UNDECIDED,
-	MOVE_REPORT_NEEDED,   /* the job was dropped without its commit, so the home is still the source */
+	MOVE_REPORT_NEEDED,   /* the registry lacks the commit, so the home is still the source */
 	MOVE_REPORT_OUTDATED, /* the tree has been moved, renamed or deleted since the job ended */
 };
 /* A target reports that the job ID, which may be empty, has moved the tree ROOT from SOURCE. */

@@ -69,13 +69,13 @@ static enum kv_result commit(const struct dir_view *v, void *at, struct dir_chan
 	return result;
 }
 
-/* Whether the source may change the mailboxes again. Of a job that is not on record the mailbox itself says it: the
- * directory may have been lost. */
+/* Whether the source may change the mailboxes again. If the job is not on record, the directory may have been lost. The
+ * account then decides, or else the mailbox's record. */
 static enum kv_result thaw(const struct dir_view *v, void *at, struct dir_change *c, struct job *now)
 {
 	struct record record = { .state = RECORD_NONE };
 	enum kv_result result = now->id.n > 0 ? KV_OK : v->get_record(at, c->job.from, &record);
-	bool is_elsewhere = record.state != RECORD_NONE &&
+	bool is_elsewhere = !c->is_home && record.state != RECORD_NONE &&
 	                    !location_same_server(location_of(record.location).server, c->server);
 
 	if (result != KV_OK)

@@ -304,9 +304,22 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct dir_change *c = change_of(s, line, CHANGE_MOVE_THAW, false);
+	const struct open_job *o = dir_move_open(s->dir, line->args[0]);
+	const char *no = NULL;
 
-	if (c != NULL && number(s, line, 2, &c, &c->said.attempt))
-		dir_job_submit(s, line, c);
+	if (c == NULL || !number(s, line, 2, &c, &c->said.attempt))
+		return;
+	if (o != NULL && o->job.move.is_moved && !bytes_equal(o->job.id, c->job.id))
+		no = "[XMOVED] the mailboxes are another server's";
+	else if (dir_accounts_awaits_target(s->dir, c->job.id))
+		no = "[UNAVAILABLE] the target has yet to report whether the move has committed";
+	if (no != NULL) {
+		dir_answer(s, line->tag, "NO", no);
+		change_free(&c);
+		return;
+	}
+	c->is_home = dir_accounts_is_home(s->dir, line->args[0], bytes_of(s->server));
+	dir_job_submit(s, line, c);
 }
 
 /* Append to the chain *LAST what has the rows follow that JOB leaves at its source. Returns how many. */

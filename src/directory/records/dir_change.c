@@ -146,12 +146,13 @@ static enum kv_result decide_record(const struct dir_view *v, void *at, struct d
 	decided = record_decide(c->command, &now, c->location, c->acl, deleted_by, c->server);
 	c->is_ok = decided.is_ok || (c->may_be_done && is_done(c, &now));
 	c->text = decided.is_ok || !c->is_ok ? decided.text : "done";
+	/* What the decision borrows from the view ends with the put. */
+	if (decided.is_changed || !c->is_ok)
+		c->before = (struct record){ now.state, arena_copy(&c->arena, now.location), BYTES_NONE };
 	if (!decided.is_changed)
 		return KV_OK;
 	c->is_changed = true;
 	c->is_move = decided.is_move;
-	/* What the decision borrows from the view ends with the put. */
-	c->before = (struct record){ now.state, arena_copy(&c->arena, now.location), BYTES_NONE };
 	c->after = copy_record(&c->arena, &decided.next);
 	return v->put_record(at, c->name, &c->after,
 	                     bytes_sub(c->before.location, 0, bytes_find(c->before.location, '!')));

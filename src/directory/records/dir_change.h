@@ -60,6 +60,7 @@ struct dir_change {
 	struct job job;         /* asked for, by FROM and ID; then as it is now; nobody is MISSING: it is over */
 	struct bytes logged_id; /* of JOB, if the registry has it; its new name is then taken already */
 	struct job_move said;   /* of CHANGE_MOVE_...: the new state, LOCATION and ATTEMPT */
+	bool is_home;           /* of CHANGE_MOVE_THAW: the registry has the tree at SERVER */
 	bool is_last;           /* of CHANGE_MOVE_ROW: then see whether there are more */
 
 	bool is_ok;

@@ -227,6 +227,27 @@ def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name,
     assert site.missing() == [] and "driver.move.told_again" in site.b.text()[log:]
 
 
+def test_a_frozen_user_stays_at_home_after_the_directory_is_replaced(site):
+    """The old copy has the user at the target. The directory cannot write the commit."""
+    account = site.create("frozen", site.b)
+    site.save_directory()
+    site.run("user", "move", "frozen", "backenda")
+    log = len(site.a.text())
+    send_signal(site.b.process.pid, signal.SIGSTOP)
+    try:
+        Mupdate(site, "admin").ok("XUSER", "user.frozen", "user.frozen", "move=backendb")
+        with writes_blocked(site.dir + "/mupdate/directory"):
+            send_signal(site.b.process.pid, signal.SIGCONT)
+            wait_for(lambda: "backend.move.frozen" in site.a.text()[log:], "the source has frozen")
+            site.replace_directory(is_old=True)
+    finally:
+        send_signal(site.b.process.pid, signal.SIGCONT)
+    site.run("mailbox", "give-up", "cyrus")
+    wait_for(lambda: site.jobs() == [] and site.deliver("frozen") == 250, "the user gets mail")
+    assert "backend.move.left" not in site.a.text()[log:]
+    assert site.account("frozen", server="backenda", generation=2)["id"] == account["id"]
+
+
 def test_a_backend_defers_mail_that_an_old_record_has_sent_to_it(site):
     site.create("astray", site.b)
     wait_for(lambda: site.deliver("astray", site.a) == 451, "the other server knows the account")
@@ -286,10 +307,11 @@ def test_an_old_record_lets_no_other_server_create_the_inbox(site):
     assert "the home of stale is backendb" in connect(site).do("RESERVE", "user.stale", "backenda!default")[1]
     log = len(site.mupdate.text())
     site.start_again(site.b)
-    site.start_again(site.a)
+    Mupdate(site, "admin").ok("DELETE", "user.stale")
     wait_for(lambda: state(connect(site), "user.stale") == ("MAILBOX", "backendb!default"), "the home has the record")
+    site.start_again(site.a)
     assert site.account("stale", server="backendb")["id"] == account["id"]
-    assert "account.missing" not in site.mupdate.text()[log:], "the home was refused the name until the other server had reported"
+    assert "account.missing" not in site.mupdate.text()[log:], "the home was refused the name while the old record was there"
 
 
 def test_accounts_follow_cyrus(site):

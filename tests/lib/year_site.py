@@ -89,6 +89,11 @@ class Site(LocalMurder):
     def show(self, name):
         return self.ask("user", "show", name)
 
+    def lacks(self, name):
+        """The list proves nothing while it warns of a server that has not reported."""
+        listed = self.roost("user", "list", "--json", "--murder", self.dir)
+        return not listed.stderr and name not in [row["name"] for row in json.loads(listed.stdout)["users"]]
+
     # Accidents.
 
     def crash(self, *names):

@@ -115,20 +115,16 @@ static void note_login(void *arg, struct bytes user, struct bytes when)
 }
 
 /* The rest is shown without, too: where there is no frontend, or Cyrus's mupdate server, which names none. */
-static void read_logins(const struct config *config, struct user_list *l)
+static void read_logins(const struct config *config, const struct cluster *c, struct user_list *l)
 {
 	struct imap_client *frontend = NULL;
-	const struct services *at = NULL;
-	struct cluster c;
+	const struct services *at = find_frontend(c);
 	struct fault why;
 
-	if (cluster_read(config, &c, &why))
-		at = find_frontend(&c);
 	if (at != NULL && ((frontend = imap_admin_new(config, at, &why)) == NULL ||
 	                   !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
 		(void)command_failed(&why);
 	imap_client_free(&frontend);
-	cluster_fini(&c);
 }
 
 static void print_users(const struct user_list *l, struct printer *out)
@@ -156,11 +152,19 @@ static int list_users(const struct args *a)
 {
 	const struct config *config = a->config;
 	struct user_list l = { .config = config };
+	struct cluster c;
 	struct fault why;
+	const bool has_cluster = cluster_read(config, &c, &why);
 	bool ok = cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
 
-	if (ok && l.count > 0)
-		read_logins(config, &l);
+	if (ok && has_cluster && c.awaited != NULL && c.awaited[0] != '\0')
+		(void)fprintf(
+			stderr,
+			"warning: users may be missing, because these servers have not reported their mailboxes: %s\n",
+			c.awaited);
+	if (ok && has_cluster && l.count > 0)
+		read_logins(config, &c, &l);
+	cluster_fini(&c);
 	if (ok)
 		print_users(&l, a->out);
 	for (size_t i = 0; i < l.count; i++) {

@@ -269,6 +269,7 @@ def test_a_job_waits_for_the_home_after_the_directory_is_lost(site):
     account = site.create("early", site.b)
     site.b.stop()
     site.replace_directory()
+    assert "have not reported their mailboxes: " in site.run("user", "list")
     assert "backendb has not reported" in site.run("user", "rename", "early", "late", status=1)
     site.start_again(site.b)
     site.run("mailbox", "give-up", "cyrus")

@@ -209,8 +209,7 @@ class Year:
         if not (account := self.somebody()):
             return False
         is_purged = self.rng.random() < 0.4
-        self.command("user", "delete", account.name, *["--purge"] * is_purged,
-                     is_done=lambda: account.name not in [row["name"] for row in self.site.ask("user", "list")["users"]])
+        self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: self.site.lacks(account.name))
         self.model.delete(account, is_purged)
 
     @step(3)

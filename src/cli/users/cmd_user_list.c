@@ -154,8 +154,10 @@ static int list_users(const struct args *a)
 	struct user_list l = { .config = config };
 	struct cluster c;
 	struct fault why;
+	/* Cyrus's mupdate server refuses this. */
 	const bool has_cluster = cluster_read(config, &c, &why);
-	bool ok = cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
+	bool ok = (has_cluster || why.kind == FAULT_CLIENT) &&
+	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
 
 	if (ok && has_cluster && c.awaited != NULL && c.awaited[0] != '\0')
 		(void)fprintf(

@@ -11,7 +11,6 @@
 #define READ_MS 5000
 #define FIND_MS 10000
 #define COMMANDS_OPEN 200
-#define PREFIX_LEVEL 5 /* of a mupdate server that has XPREFIX */
 
 /* One visit. */
 struct visit {
@@ -121,7 +120,7 @@ static void on_up(void *arg, bool is_roost)
 		send_more(v);
 	else if (v->cluster != NULL)
 		(void)mupdate_client_watch(v->visit.client, visit_answered, v);
-	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= PREFIX_LEVEL)
+	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_PREFIX)
 		(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
 	else
 		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);

@@ -17,42 +17,16 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "comparison.h"
 #include "import.h"
 #include "location.h"
 #include "log.h"
-#include "map.h"
+#include "mailbox_list_private.h"
 #include "member_join.h"
-#include "member_private.h"
-#include "moving_trees.h"
 #include "names.h"
-#include "option_words.h"
 #include "store_view.h"
 
 #define FIRST_PAUSE_MS 500
 #define LAST_PAUSE_MS 60000
-
-/* What a comparison has done so far. */
-struct tally {
-	size_t announced, removed, steps;
-};
-
-struct mailbox_list {
-	bool is_named; /* the directory has this member on record as the master */
-	struct comparison comparison;
-	struct tally tally;
-	bool is_stepping, is_step_posted; /* stepping: comparing, and the directory's list has come */
-	bool is_comparing, is_compared;   /* compared: since the directory knows us as the master */
-	size_t open;                      /* announcements that are not settled */
-	bool owes_end;                    /* XTOLD is to follow them */
-	struct map contested;             /* struct contest by name */
-	struct moving_trees moving;
-	uint64_t again_ms, pause_ms;
-	uint64_t conflicts; /* logged since the start */
-
-	pthread_mutex_t lock;  /* guards the next, and changes of MOVING */
-	struct map busy_names; /* that sessions are working on: name -> count, as a pointer */
-};
 
 struct contest {
 	bool is_logged;
@@ -124,9 +98,6 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 	end_announcement(a);
 }
 
-static bool is_busy(struct local_member *m, struct bytes name);
-static void retract_mailbox(struct local_member *m, struct bytes name);
-
 /* The mailbox may have been changed or deleted since the reservation was sent, and that may be reported already. */
 static bool activate(struct announcement *a)
 {
@@ -146,8 +117,8 @@ static bool activate(struct announcement *a)
 		args[2] = mailbox.acl;
 	if (result != STORE_NO_MAILBOX)
 		is_sent = mupdate_client_send(m->directory, "ACTIVATE", args, 3, NULL, activated, a);
-	else if (!is_busy(m, args[0]))
-		retract_mailbox(m, args[0]);
+	else if (!mailbox_list_is_busy(m, args[0]))
+		mailbox_list_retract(m, args[0]);
 	store_view_close(&v);
 	return is_sent;
 }
@@ -241,7 +212,7 @@ static void reserved(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	end_announcement(a);
 }
 
-static void announce_mailbox(struct local_member *m, const struct mailbox *mailbox)
+void mailbox_list_add(struct local_member *m, const struct mailbox *mailbox)
 {
 	struct announcement *a = must_calloc(1, sizeof(*a));
 	const char *location = m->writers[partition_of(mailbox->id)]->partition->location;
@@ -263,7 +234,7 @@ static void retracted(void *arg, enum mupdate_outcome outcome, struct bytes text
 	free(arg);
 }
 
-static void retract_mailbox(struct local_member *m, struct bytes name)
+void mailbox_list_retract(struct local_member *m, struct bytes name)
 {
 	char *copy = bytes_to_str(name);
 
@@ -279,9 +250,9 @@ static void tell_as_it_is(struct writer *w, const void *name)
 	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox(v, bytes_of(name), &mailbox, &why);
 
 	if (result == STORE_OK)
-		announce_mailbox(w->member, &mailbox);
+		mailbox_list_add(w->member, &mailbox);
 	else if (result == STORE_NO_MAILBOX)
-		retract_mailbox(w->member, bytes_of(name));
+		mailbox_list_retract(w->member, bytes_of(name));
 	store_view_close(&v);
 }
 
@@ -323,7 +294,7 @@ void member_name_end(struct local_member *m, struct bytes name)
 	(void)pthread_mutex_unlock(&l->lock);
 }
 
-static bool is_busy(struct local_member *m, struct bytes name)
+bool mailbox_list_is_busy(struct local_member *m, struct bytes name)
 {
 	const struct member_events *events = m->o.events;
 	struct mailbox_list *l = m->mailboxes;
@@ -346,10 +317,10 @@ bool mailbox_list_announce(struct local_member *m, struct bytes name)
 	if (m->is_closed || !m->is_serving || !m->mailboxes->is_named || names_is_deleted(name, NULL, NULL) ||
 	    names_is_moving(name))
 		return true;
-	if (is_busy(m, name) || (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
+	if (mailbox_list_is_busy(m, name) || (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
 		return false;
 	if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK)
-		announce_mailbox(m, &mailbox);
+		mailbox_list_add(m, &mailbox);
 	store_view_close(&v);
 	return true;
 }
@@ -358,9 +329,9 @@ static void on_missing(void *arg, const struct mailbox *mailbox)
 {
 	struct local_member *m = arg;
 
-	if (is_busy(m, mailbox->name))
+	if (mailbox_list_is_busy(m, mailbox->name))
 		return;
-	announce_mailbox(m, mailbox);
+	mailbox_list_add(m, mailbox);
 	m->mailboxes->tally.announced++;
 }
 
@@ -368,9 +339,9 @@ static void on_surplus(void *arg, struct bytes name)
 {
 	struct local_member *m = arg;
 
-	if (is_busy(m, name))
+	if (mailbox_list_is_busy(m, name))
 		return;
-	retract_mailbox(m, name);
+	mailbox_list_retract(m, name);
 	m->mailboxes->tally.removed++;
 }
 
@@ -494,85 +465,6 @@ void mailbox_list_named(struct local_member *m, bool is_named)
 	}
 }
 
-/* Tell of all that is at and below ROOT: one that was being created when it moved is not active yet. */
-static void announce_tree(struct local_member *m, struct bytes root)
-{
-	struct view_names it;
-	struct mailbox mailbox;
-	struct bytes name;
-	mailbox_id_t id;
-	struct fault why;
-	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
-
-	if (v == NULL)
-		return;
-	store_view_names(v, root, &it);
-	while (view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, root) && !is_busy(m, name) &&
-		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
-			announce_mailbox(m, &mailbox);
-	}
-	view_names_end(&it);
-	store_view_close(&v);
-}
-
-bool mailbox_list_is_moving(const struct local_member *m, struct bytes name)
-{
-	bool is;
-
-	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	is = moving_trees_concern(&m->mailboxes->moving, name);
-	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-	return is;
-}
-
-void mailbox_list_told_job(struct local_member *m, const struct user_job_line *job)
-{
-	bool has_arrived;
-
-	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	has_arrived = moving_trees_told(&m->mailboxes->moving, m->server, job);
-	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-	if (has_arrived && m->mailboxes->is_named && m->is_serving)
-		announce_tree(m, job->from);
-}
-
-/* The source has a copy under the same names, which is older, and would tell the directory of it. */
-static void tell_move_again(void *arg, const struct lost_move *move)
-{
-	struct local_member *m = arg;
-	size_t to = store_set_find(&m->o.partitions->set, bytes_of(move->partition));
-	struct buffer options = { 0 }, number = { 0 };
-	struct bytes args[3] = { move->name, move->name };
-
-	buffer_add_u64(&number, move->attempt);
-	option_words_add(&options, "move", bytes_of(m->server));
-	option_words_add(&options, "source", bytes_of(move->source));
-	option_words_add(&options, "job", bytes_of(move->id));
-	option_words_add(&options, "moved", buffer_bytes(&number));
-	option_words_add(&options, "location",
-	                 bytes_of(m->writers[to == PARTITION_NONE ? 0 : to]->partition->location));
-	args[2] = buffer_bytes(&options);
-	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", move->name), LOG_STR("from", move->source));
-	(void)mupdate_client_send(m->directory, "XUSER", args, 3, NULL, NULL, NULL);
-	buffer_fini(&options);
-	buffer_fini(&number);
-}
-
-void mailbox_list_expect_jobs(struct local_member *m)
-{
-	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	moving_trees_begin_list(&m->mailboxes->moving);
-	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-}
-
-void mailbox_list_told_jobs(struct local_member *m)
-{
-	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	moving_trees_all_told(&m->mailboxes->moving, tell_move_again, m);
-	(void)pthread_mutex_unlock(&m->mailboxes->lock);
-}
-
 /* Ask for the contested ones again, those that are still here. */
 void mailbox_list_tick(struct local_member *m)
 {
@@ -593,8 +485,8 @@ void mailbox_list_tick(struct local_member *m)
 	while (map_next(&l->contested, &it, &name, &value)) {
 		struct mailbox mailbox;
 
-		if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK && !is_busy(m, name))
-			announce_mailbox(m, &mailbox);
+		if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK && !mailbox_list_is_busy(m, name))
+			mailbox_list_add(m, &mailbox);
 		else
 			free(map_take(&l->contested, name));
 	}

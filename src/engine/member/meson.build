@@ -5,6 +5,7 @@ layer_sources += files(
   'listed.c',
   'local_member.c',
   'mailbox_list.c',
+  'mailbox_list_moves.c',
   'member_directory.c',
   'member_join.c',
   'member_status.c',

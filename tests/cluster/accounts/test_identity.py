@@ -286,6 +286,16 @@ def test_a_stray_record_does_not_keep_a_job_open(site):
     assert not admin.ok("FIND", "user.haunted.Ghost")
 
 
+def test_a_stray_record_does_not_outlast_a_move(site):
+    site.create("spooked")
+    assert site.say(site.a, "CREATE user/spooked/Real").startswith("OK")
+    admin = Mupdate(site, "admin")
+    admin.ok("ACTIVATE", "user.spooked.Ghost", "backenda!default", "")
+    site.run("user", "move", "spooked", "backendb")
+    wait_for(lambda: state(admin, "user.spooked.Ghost") is None, "the target removes the record")
+    assert state(admin, "user.spooked.Real") == ("MAILBOX", "backendb!default")
+
+
 def test_a_stray_record_only_delays_a_new_user(site):
     admin = Mupdate(site, "admin")
     admin.ok("ACTIVATE", "user.patient.Sent", "backenda!default", "")

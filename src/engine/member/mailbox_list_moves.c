@@ -1,0 +1,119 @@
+/* mailbox_list_moves.c - the records of trees that move from or to this server. */
+#include "location.h"
+#include "log.h"
+#include "mailbox_list_private.h"
+#include "names.h"
+#include "option_words.h"
+#include "store_view.h"
+
+/* Tell of all that is at and below ROOT: one that was being created when it moved is not active yet. */
+static void announce_tree(struct local_member *m, struct bytes root)
+{
+	struct view_names it;
+	struct mailbox mailbox;
+	struct bytes name;
+	mailbox_id_t id;
+	struct fault why;
+	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
+
+	if (v == NULL)
+		return;
+	store_view_names(v, root, &it);
+	while (view_names_next(&it, &name, &id)) {
+		if (names_is_in_tree(name, root) && !mailbox_list_is_busy(m, name) &&
+		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
+			mailbox_list_add(m, &mailbox);
+	}
+	view_names_end(&it);
+	store_view_close(&v);
+}
+
+static void retract_if_absent(void *member, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct local_member *m = member;
+	struct mailbox mailbox;
+	struct store_view *v;
+	struct fault why;
+
+	(void)acl;
+	if (!is_active || !m->is_serving || m->is_closed ||
+	    !location_same_server(location_of(location).server, bytes_of(m->server)) || mailbox_list_is_busy(m, name) ||
+	    (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
+		return;
+	if (store_view_mailbox(v, name, &mailbox, &why) == STORE_NO_MAILBOX)
+		mailbox_list_retract(m, name);
+	store_view_close(&v);
+}
+
+/* An old copy of the directory may have more records in a tree than mailboxes have arrived. No comparison removes them
+ * during the move. */
+static void retract_surplus_below(struct local_member *m, struct bytes root)
+{
+	struct buffer prefix = { 0 };
+	struct bytes arg;
+
+	buffer_addf(&prefix, "%.*s.", BYTES_FMT(root));
+	arg = buffer_bytes(&prefix);
+	if (mupdate_client_level(m->directory) >= MUPDATE_LEVEL_PREFIX)
+		(void)mupdate_client_send(m->directory, "XPREFIX", &arg, 1, retract_if_absent, NULL, m);
+	buffer_fini(&prefix);
+}
+
+bool mailbox_list_is_moving(const struct local_member *m, struct bytes name)
+{
+	bool is;
+
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	is = moving_trees_concern(&m->mailboxes->moving, name);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+	return is;
+}
+
+void mailbox_list_told_job(struct local_member *m, const struct user_job_line *job)
+{
+	bool has_arrived;
+
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	has_arrived = moving_trees_told(&m->mailboxes->moving, m->server, job);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+	if (has_arrived && m->mailboxes->is_named && m->is_serving) {
+		announce_tree(m, job->from);
+		retract_surplus_below(m, job->from);
+	}
+}
+
+/* The source has a copy under the same names, which is older, and would tell the directory of it. */
+static void tell_move_again(void *arg, const struct lost_move *move)
+{
+	struct local_member *m = arg;
+	size_t to = store_set_find(&m->o.partitions->set, bytes_of(move->partition));
+	struct buffer options = { 0 }, number = { 0 };
+	struct bytes args[3] = { move->name, move->name };
+
+	buffer_add_u64(&number, move->attempt);
+	option_words_add(&options, "move", bytes_of(m->server));
+	option_words_add(&options, "source", bytes_of(move->source));
+	option_words_add(&options, "job", bytes_of(move->id));
+	option_words_add(&options, "moved", buffer_bytes(&number));
+	option_words_add(&options, "location",
+	                 bytes_of(m->writers[to == PARTITION_NONE ? 0 : to]->partition->location));
+	args[2] = buffer_bytes(&options);
+	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", move->name), LOG_STR("from", move->source));
+	(void)mupdate_client_send(m->directory, "XUSER", args, 3, NULL, NULL, NULL);
+	buffer_fini(&options);
+	buffer_fini(&number);
+}
+
+void mailbox_list_expect_jobs(struct local_member *m)
+{
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	moving_trees_begin_list(&m->mailboxes->moving);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+}
+
+void mailbox_list_told_jobs(struct local_member *m)
+{
+	(void)pthread_mutex_lock(&m->mailboxes->lock);
+	moving_trees_all_told(&m->mailboxes->moving, tell_move_again, m);
+	(void)pthread_mutex_unlock(&m->mailboxes->lock);
+}

@@ -13,6 +13,7 @@
  * their names, the source an old copy. The target tells of the move again (`moved=ATTEMPT`), before anything else. */
 #include <string.h>
 
+#include "dir_accounts.h"
 #include "dir_jobs_private.h"
 #include "drained.h"
 #include "job_log.h"

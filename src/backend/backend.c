@@ -136,6 +136,11 @@ static bool is_held(void *arg, struct bytes name)
 	return holds_mailbox(((struct backend *)arg)->holds, name);
 }
 
+static bool has_holds(void *arg)
+{
+	return !holds_are_empty(((struct backend *)arg)->holds);
+}
+
 static const struct member_events member_events = {
 	.on_serving = on_serving,
 	.on_changes = on_changes,
@@ -148,6 +153,7 @@ static const struct member_events member_events = {
 	.divert_salvage = divert_salvage,
 	.may_report = may_report,
 	.is_held = is_held,
+	.has_holds = has_holds,
 };
 
 /* admin_source: any thread. */

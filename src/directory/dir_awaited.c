@@ -256,6 +256,7 @@ void dir_told(struct dir_session *s, const struct mupdate_line *line)
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);
 	c->server = arena_copy(&c->arena, bytes_of(server->name));
+	c->is_partial = line->count > 1;
 	if (!s->is_admin)
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	else

@@ -54,6 +54,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_JOBS 3
 #define MUPDATE_LEVEL_MOVES 4
 #define MUPDATE_LEVEL_PREFIX 5
+#define MUPDATE_LEVEL_HOLDS 5
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -10,7 +10,7 @@
 #define STATUS_MAX_NAMED 5
 
 /* The values of dir_accounts.reports. */
-static char has_reported, was_given_up;
+static char has_reported, has_reported_part, was_given_up;
 
 void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 {
@@ -20,6 +20,12 @@ void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 
 	if (!c->is_ok)
 		return;
+	/* The records of held names may be from an old copy of the directory. A full report follows. */
+	if (c->is_partial) {
+		if (map_get(&a->reports, c->server) != &has_reported)
+			(void)map_put(&a->reports, c->server, &has_reported_part);
+		return;
+	}
 	earlier = map_put(&a->reports, c->server, report);
 	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
 	if (earlier != &has_reported || report != &has_reported ||
@@ -41,7 +47,9 @@ struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes serve
 	return (struct server_facts){
 		.is_foreign = is_foreign,
 		.is_reported = !is_awaited && (is_foreign || report == &has_reported),
-		.is_complete = !is_awaited && (is_foreign || report != NULL || !dir_is_configured(a->dir, s->name)),
+		.is_complete = !is_awaited && (is_foreign || (report != NULL && report != &has_reported_part) ||
+		                               !dir_is_configured(a->dir, s->name)),
+		.is_partial = !is_awaited && report == &has_reported_part,
 	};
 }
 

@@ -351,8 +351,12 @@ bool jobs_sync(struct dir_accounts *a, bool is_urgent)
 bool dir_accounts_awaits_target(struct directory *d, struct bytes id)
 {
 	const char *target = d->accounts != NULL ? map_get(&d->accounts->lost_moves, id) : NULL;
+	struct server_facts facts;
 
-	return target != NULL && !scan_server_facts(d->accounts, bytes_of(target)).is_complete;
+	if (target == NULL)
+		return false;
+	facts = scan_server_facts(d->accounts, bytes_of(target));
+	return !facts.is_complete && !facts.is_partial;
 }
 
 void jobs_fini(struct dir_accounts *a)

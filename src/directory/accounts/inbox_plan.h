@@ -16,6 +16,7 @@ struct server_facts {
 	bool is_foreign;  /* its members do not join, as with Cyrus */
 	bool is_reported; /* its records are not left over from an old copy of the directory */
 	bool is_complete; /* no further records are expected from it */
+	bool is_partial;  /* it has reported all but the names that it holds */
 };
 
 /* What has happened to the record since the last check. */

@@ -47,6 +47,7 @@ struct dir_change {
 	struct bytes member; /* which member; empty: not told apart, all may write */
 	bool has_joined;     /* MEMBER is Roost's, which writes only as master: else it is refused, not ignored */
 	bool is_report;      /* the server is reporting the mailboxes that it has */
+	bool is_partial;     /* of CHANGE_TOLD: the report left out names that the server holds */
 
 	uint64_t asked_epoch;
 	struct term wanted; /* of a change of configuration */

@@ -322,7 +322,7 @@ static const struct command_row rows[] = {
 	{ "XREGWAIT", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },
-	{ "XTOLD", 1, 1, T_MASTER, NULL, dir_told },
+	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
 	{ "XUSER", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_begin },
 	{ "XUSERDONE", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_done },
 	{ "XUSERMOVED", 5, 5, T_STREAMING | T_MASTER, NULL, dir_move_commit },

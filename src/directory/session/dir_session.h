@@ -244,7 +244,7 @@ void dir_awaited_changed(struct directory *d);
 /* S begins a LIST; or sends what is no write, and all its writes are answered. */
 void dir_awaited_listing(struct dir_session *s, const struct mupdate_line *line);
 void dir_awaited_listed(struct dir_session *s);
-/* XTOLD server */
+/* XTOLD server ["partial"] */
 void dir_told(struct dir_session *s, const struct mupdate_line *line);
 
 /* What the admin's thread tells of servers and frontends (dir_status.c). */

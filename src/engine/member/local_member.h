@@ -40,6 +40,7 @@ struct member_events {
 	 * that. The owner calls member_compare() when either obstacle is gone. NULL: there are no obstacles. */
 	bool (*may_report)(void *arg);
 	bool (*is_held)(void *arg, struct bytes name);
+	bool (*has_holds)(void *arg); /* whether any name is held */
 	/* True with *OUTCOME_R: the owner deals with this salvaged item, which is not merged on PARTITION. May be NULL.
 	 */
 	bool (*divert_salvage)(void *arg, size_t partition, const struct salvage_item *item, bool is_forced,

@@ -5,7 +5,7 @@
  * activated, what it has too much is deleted. When all is answered the directory is told that this was all (XTOLD).
  * Names that a session is working on are left alone: the session tells the directory itself. So are those that have
  * just moved from or to another server: the directory knows better (moving_trees.h). Names that the owner holds
- * are reported once it has applied the changes that concern them.
+ * are reported once it has applied the changes that concern them. Until then XTOLD says that the report is partial.
  *
  * A mailbox that the directory has at another server is contested: a user who was moved while the directory has an old
  * copy, or a server that was given up and has come back. It is never taken over, but asked for again after a pause, as
@@ -64,14 +64,17 @@ static void end_answered(void *arg, enum mupdate_outcome outcome, struct bytes t
 /* All that was to be said is answered. */
 static void end_if_settled(struct local_member *m)
 {
-	const struct bytes server = bytes_of(m->server);
+	const struct bytes args[] = { bytes_of(m->server), BYTES_LIT("partial") };
 	struct mailbox_list *l = m->mailboxes;
+	unsigned level;
 
 	if (!l->owes_end || l->open > 0 || l->is_comparing || m->is_closed)
 		return;
 	l->owes_end = false;
-	if (mupdate_client_level(m->directory) > 1)
-		(void)mupdate_client_send(m->directory, "XTOLD", &server, 1, NULL, end_answered, m);
+	level = mupdate_client_level(m->directory);
+	if (level > 1)
+		(void)mupdate_client_send(m->directory, "XTOLD", args,
+		                          l->is_partial && level >= MUPDATE_LEVEL_HOLDS ? 2 : 1, NULL, end_answered, m);
 }
 
 static void end_announcement(struct announcement *a)
@@ -362,11 +365,13 @@ static bool compare_some(struct local_member *m)
 {
 	static const struct comparison_events events = { on_missing, on_surplus };
 	struct mailbox_list *l = m->mailboxes;
+	const bool has_holds = m->o.events->has_holds != NULL && m->o.events->has_holds(m->o.arg);
 	struct fault why;
 	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
 	enum comparison_state state = v == NULL ? COMPARISON_FAILED : comparison_step(&l->comparison, v, &events, m);
 
 	l->tally.steps++;
+	l->tally.has_met_holds = l->tally.has_met_holds || has_holds;
 	if (state == COMPARISON_FAILED) {
 		if (v != NULL)
 			(void)fault_set(&why, FAULT_OPERATOR, "the names cannot be read: see the line before");
@@ -378,6 +383,7 @@ static bool compare_some(struct local_member *m)
 		          LOG_U64("announced", l->tally.announced), LOG_U64("removed", l->tally.removed),
 		          LOG_U64("steps", l->tally.steps));
 		l->is_compared = l->owes_end = true;
+		l->is_partial = l->tally.has_met_holds;
 	}
 	store_view_close(&v);
 	return state == COMPARISON_MORE;

@@ -12,6 +12,7 @@
 /* What a comparison has done so far. */
 struct tally {
 	size_t announced, removed, steps;
+	bool has_met_holds;
 };
 
 struct mailbox_list {
@@ -22,6 +23,7 @@ struct mailbox_list {
 	bool is_comparing, is_compared;   /* compared: since the directory knows us as the master */
 	size_t open;                      /* announcements that are not settled */
 	bool owes_end;                    /* XTOLD is to follow them */
+	bool is_partial;                  /* the last comparison left out held names */
 	struct map contested;             /* struct contest by name */
 	struct moving_trees moving;
 	uint64_t again_ms, pause_ms;

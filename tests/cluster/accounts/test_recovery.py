@@ -250,6 +250,32 @@ def block_changes_of_backenda(site, target):
     add_change(site, "move", **move, server=server, job=job)
 
 
+def test_the_old_record_of_a_held_name_gets_no_account():
+    """The directory still lists a deleted user, whom the home leaves out of its report until it has applied the deletion."""
+    s = Site(["ann", "bob"])
+    try:
+        s.start()
+        ann = s.create("ann", "backenda", "ann")
+        s.back_up(s.a, f"{ann} 1")
+        block_changes_of_backenda(s, s.b)
+        s.a.stop()
+        s.registry().put(f"account/{ann}", {**s.record(f"account/{ann}"), "state": "deleted"})
+        add_change(s, "delete", account=ann, mailbox="user.ann", options="purge=1")
+        s.registry().put("name/ann", None)
+        s.m.mupdate.stop()
+        log = len(s.m.mupdate.text())
+        s.m.mupdate.start()
+        s.a.start()
+        wait_for(lambda: "directory.server.told" in s.m.mupdate.text()[log:], "the home has reported")
+        s.retry("user", "create", "bob", "backenda", "--no-password")
+        assert s.account("ann") is None
+        s.retry("server", "forget", "backendb", "--yes")
+        wait_for(lambda: s.rcpt("ann", s.a) == 550, "the deletion is applied")
+        assert s.account("ann") is None and not s.registry().all("missing/")
+    finally:
+        s.m.stop()
+
+
 def test_a_pair_holds_only_the_names_behind_a_blocked_change():
     s = Site(["ann", "bob"], backenda=["a", "a2"])
     try:

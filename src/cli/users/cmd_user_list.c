@@ -213,7 +213,7 @@ struct shown {
 	size_t mailboxes, sessions;
 	struct buffer quotas;
 	struct bytes inbox;   /* its internal name */
-	struct buffer server; /* that of the INBOX, as a prefix of locations */
+	struct buffer server; /* that of the INBOX */
 };
 
 /* The number behind the word ITEM. */
@@ -308,7 +308,7 @@ static void print_server(void *arg, struct bytes name, struct bytes location, bo
 	(void)name;
 	(void)is_active;
 	(void)acl;
-	buffer_addf(&s->server, "%.*s!", BYTES_FMT(location_of(location).server));
+	buffer_add(&s->server, location_of(location).server);
 	printer_field(s->out, "server", cell_text(location_of(location).server));
 	printer_field(s->out, "partition", cell_text(location_of(location).partition));
 	printer_text(s->out, "server of the INBOX: %.*s\n", BYTES_FMT(location_of(location).server));

@@ -40,6 +40,23 @@ bool history_owner(struct registry_txn *t, const struct config *config, struct b
 	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
 }
 
+static bool note_deleted_owner(void *arg, const struct change *c)
+{
+	struct release_search *s = arg;
+
+	if (c->kind == CHANGE_DELETE && bytes_equal_str(s->inbox, c->mailbox))
+		s->account = c->account;
+	return true;
+}
+
+bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t after, struct account *account_r)
+{
+	struct release_search s = { .inbox = inbox, .account = "" };
+
+	change_each(t, after, note_deleted_owner, &s);
+	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
+}
+
 void history_inbox(const struct config *config, const struct account *a, struct buffer *to)
 {
 	const struct names names = names_of(config, BYTES_NONE, true);

@@ -89,8 +89,10 @@ bool deleted_list_read(struct deleted_list *l, const struct config *config, stru
 	for (size_t i = 0; i < l->masters.cluster.server_count; i++) {
 		struct deleted_query q = { l, root, l->masters.cluster.servers[i].name };
 
-		if (!list_deleted_at(&q, why))
+		if (!list_deleted_at(&q, why)) {
 			(void)fprintf(stderr, "roost undelete: %s\n", why->what);
+			l->is_incomplete = true;
+		}
 	}
 	if (l->count > 0)
 		qsort(l->at, l->count, sizeof(*l->at), compare_deleted);

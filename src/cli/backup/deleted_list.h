@@ -21,6 +21,7 @@ struct deleted_list {
 	struct names names;         /* an administrator's */
 	struct deleted_mailbox *at; /* in the order of their former names, and then of their times */
 	size_t count, cap;
+	bool is_incomplete; /* a server could not be asked */
 };
 
 /* Find those that were called ROOT (internal) or were below it. A server that cannot be asked is named on standard

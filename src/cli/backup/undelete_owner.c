@@ -98,6 +98,30 @@ static const char *server_for_inbox(struct owner_choice *c, const struct deleted
 	return server;
 }
 
+/* The owner of LATEST, unless the log shows that another user of the name was deleted later: in the same second, or on
+ * a server that could not be asked. NULL with WHY in the second case. */
+static const char *last_owner(const struct owner_choice *c, const struct deleted_mailbox *latest, struct fault *why)
+{
+	const struct deleted_list *l = c->o->list;
+	struct account last;
+
+	if (!bytes_equal(latest->name, c->o->inbox) ||
+	    !history_last_deleted(c->t, latest->name, (uint64_t)latest->time * US_PER_S, &last) ||
+	    last.state != ACCOUNT_DELETED)
+		return latest->owner;
+	for (size_t i = 0; i < l->count; i++) {
+		if (bytes_equal(l->at[i].name, latest->name) && strcmp(l->at[i].owner, last.id) == 0)
+			return l->at[i].is_wanted ? l->at[i].owner : latest->owner;
+	}
+	if (!l->is_incomplete)
+		return latest->owner;
+	(void)fault_set(why, FAULT_TRANSIENT,
+	                "only an earlier user called %s was found, and the last one was on %s; try again when all "
+	                "servers are up",
+	                last.name, last.server);
+	return NULL;
+}
+
 /* K is the first of the mailboxes to be restored. */
 static bool prepare_account(struct owner_choice *c, const struct deleted_mailbox *k, struct fault *why)
 {
@@ -124,6 +148,7 @@ static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
 	struct undelete_owner *o = c->o;
 	struct deleted_list *l = o->list;
 	const struct deleted_mailbox *latest;
+	const char *owner;
 
 	c->t = t;
 	c->has_holder = history_holder(t, l->masters.config, o->inbox, &c->holder);
@@ -132,7 +157,10 @@ static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
 		l->at[i].owner = c->evidence[i].owner != NULL ? c->evidence[i].owner : owner_of_unmarked(c, &l->at[i]);
 	}
 	latest = latest_wanted(c);
-	keep_only_owner(c, c->has_holder && o->as.n == 0 ? c->holder.id : latest->owner);
+	owner = c->has_holder && o->as.n == 0 ? c->holder.id : last_owner(c, latest, why);
+	if (owner == NULL)
+		return false;
+	keep_only_owner(c, owner);
 	if (latest_wanted(c) == NULL)
 		return fault_set(why, FAULT_CLIENT,
 		                 "%.*s belonged to an earlier user called %s, and that name is taken; to restore it "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "location.h"
 #include "mupdate_visit.h"
 #include "names.h"
 
@@ -102,6 +103,17 @@ static void on_record(void *arg, struct bytes name, struct bytes location, bool 
 		v->record(v->arg, name, location, is_active, acl);
 }
 
+/* The visit's command follows the answer to XWATCH, if it has one. */
+static void watch_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct visit *v = arg;
+
+	if (outcome == MUPDATE_OUTCOME_OK && v->count > 0 && !v->visit.is_over)
+		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);
+	else
+		visit_answered(v, outcome, text);
+}
+
 static void on_up(void *arg, bool is_roost)
 {
 	struct visit *v = arg;
@@ -119,7 +131,7 @@ static void on_up(void *arg, bool is_roost)
 	if (v->next != NULL)
 		send_more(v);
 	else if (v->cluster != NULL)
-		(void)mupdate_client_watch(v->visit.client, visit_answered, v);
+		(void)mupdate_client_watch(v->visit.client, watch_answered, v);
 	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_PREFIX)
 		(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
 	else
@@ -262,6 +274,49 @@ bool cluster_command(const struct config *config, const char *verb, const struct
 		           .why = why };
 
 	return run_visit(&v, config);
+}
+
+struct found_mailbox {
+	struct buffer *location;
+	bool was_awaited;
+	const struct cluster *cluster;
+};
+
+static void note_location(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct found_mailbox *f = arg;
+	struct buffer server = { 0 };
+
+	(void)name;
+	(void)acl;
+	if (!is_active)
+		return;
+	buffer_add(f->location, location);
+	buffer_add(&server, location_of(location).server);
+	bytes_lower(server.p, buffer_bytes(&server));
+	f->was_awaited = bytes_has_word(bytes_of(f->cluster->awaited), buffer_bytes(&server));
+	buffer_fini(&server);
+}
+
+bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why)
+{
+	struct cluster c = { 0 };
+	struct found_mailbox f = { .location = location, .cluster = &c };
+	struct visit v = { .cluster = &c,
+		           .verb = "FIND",
+		           .args = &name,
+		           .count = 1,
+		           .timeout_ms = FIND_MS,
+		           .record = note_location,
+		           .arg = &f,
+		           .why = why };
+	const bool ok = run_visit(&v, config);
+
+	cluster_fini(&c);
+	if (ok && f.was_awaited)
+		return fault_set(why, FAULT_TRANSIENT, "%.*s has not reported its mailboxes yet; try again later",
+		                 BYTES_FMT(location_of(buffer_bytes(location)).server));
+	return ok;
 }
 
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,

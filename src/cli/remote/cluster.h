@@ -43,6 +43,10 @@ bool cluster_command(const struct config *config, const char *verb, const struct
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
                   void *arg, struct fault *why);
 
+/* Write the location of the active mailbox NAME, if there is one, to the empty buffer LOCATION. False with WHY also if
+ * its server is awaited, because the record may then be from an old copy of the directory. */
+bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why);
+
 /* Append the name by which USER is called in the murder, whatever capitals he is written with: that under which the
  * directory has an INBOX, else the canonical one (user_name.h). */
 void cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to);

@@ -8,8 +8,6 @@
 #include "imap_writer.h"
 #include "names.h"
 
-#define FIND_MS 10000
-
 bool masters_open(struct masters *m, const struct config *config, struct fault *why)
 {
 	*m = (struct masters){ .config = config };
@@ -98,21 +96,22 @@ void masters_forget_location(struct masters *m, struct bytes name)
 	(void)map_take(&m->locations, name);
 }
 
-static void note_found(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+static bool ask_location(struct masters *m, struct bytes name, struct fault *why)
 {
-	(void)acl;
-	if (is_active)
-		masters_note_location(arg, name, location);
+	struct buffer location = { 0 };
+	const bool ok = cluster_locate(m->config, name, &location, why);
+
+	if (ok)
+		masters_note_location(m, name, buffer_bytes(&location));
+	buffer_fini(&location);
+	return ok;
 }
 
 bool masters_locate(struct masters *m, struct bytes name, struct bytes *location_r, struct fault *why)
 {
 	for (*location_r = BYTES_NONE; location_r->n == 0 && name.n > 0; name = names_above(name)) {
-		if (map_get(&m->locations, name) == NULL &&
-		    !cluster_command(m->config, "FIND", &name, 1, FIND_MS, note_found, m, why))
+		if (map_get(&m->locations, name) == NULL && !ask_location(m, name, why))
 			return false;
-		if (map_get(&m->locations, name) == NULL)
-			masters_note_location(m, name, BYTES_NONE);
 		*location_r = bytes_of(map_get(&m->locations, name));
 	}
 	return true;

@@ -185,6 +185,33 @@ def test_an_old_directory_revives_and_moves_nobody(site):
     assert connect(site).account("gone") is None
 
 
+def test_undelete_does_not_follow_an_old_record(site):
+    site.create("nomad", site.b)
+    assert site.say(site.b, "CREATE user/nomad/Work").startswith("OK")
+    site.save_directory()
+    site.run("user", "move", "nomad", "backenda")
+    site.run("user", "delete", "nomad")
+    site.b.stop()
+    site.replace_directory(is_old=True)
+    assert "backendb has not reported its mailboxes" in site.run("undelete", "user.nomad", status=1)
+    site.start_again(site.b)
+    site.run("mailbox", "give-up", "cyrus")
+    site.run("undelete", "user.nomad")
+    assert state(Mupdate(site, "admin"), "user.nomad.Work") == ("MAILBOX", "backenda!default")
+    wait_for(lambda: site.deliver("nomad") == 250, "the user gets mail")
+
+
+def test_undelete_does_not_settle_for_an_earlier_user(site):
+    for member in site.b, site.a:
+        last = site.create("twice", member)
+        site.run("user", "delete", "twice")
+    site.a.stop()
+    assert "the last one was on backenda" in site.run("undelete", "user.twice", status=1)
+    site.start_again(site.a)
+    site.run("undelete", "user.twice")
+    assert site.account("twice")["id"] == last["id"]
+
+
 def test_a_finished_move_is_not_repeated(site):
     walker = site.create("walker")
     send_signal(site.b.process.pid, signal.SIGSTOP)

@@ -387,6 +387,7 @@ void user_jobs_free(struct user_jobs **jp)
 	while (map_next(&j->all, &it, &key, &value))
 		free_job(value);
 	map_fini(&j->all);
+	map_fini(&j->arrivals);
 	map_fini(&j->finished);
 	free(j->server);
 	free(j);

@@ -13,6 +13,7 @@ struct user_jobs {
 	char *server;        /* lower-cased */
 	struct map all;      /* struct open_job by id */
 	struct map finished; /* a set of the ids of recent moves that were reversed */
+	struct map arrivals; /* the running parts that bring a tree here, by its root */
 	struct list waiters;
 	unsigned round; /* of the directory's lists: what is not in one is done */
 	bool are_known; /* a list has been complete */

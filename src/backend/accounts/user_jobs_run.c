@@ -42,6 +42,8 @@ static void run_over(struct running *r, bool is_reported)
 		o->pause_ms = is_reported || o->pause_ms * 2 > last_pause_ms(o) ? last_pause_ms(o) : o->pause_ms * 2;
 		o->again_ms = clock_mono_ms() + o->pause_ms;
 	}
+	if (map_get(&r->jobs->arrivals, bytes_of(r->from)) == r)
+		(void)map_take(&r->jobs->arrivals, bytes_of(r->from));
 	free(r->id);
 	free(r->from);
 	free(r);
@@ -131,9 +133,16 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 	                                         : o->is_moved && !open_job_waits_for(o, o->target);
 }
 
+static bool is_arrival(const struct user_jobs *j, const struct open_job *o)
+{
+	return o->kind == USER_JOB_MOVE && strcmp(o->target, j->server) == 0;
+}
+
+/* An arrival whose job is over may still be running, and would share its mailboxes and its gate with the next. */
 static bool is_due(const struct user_jobs *j, const struct open_job *o)
 {
-	return !o->is_running && clock_mono_ms() >= o->again_ms && has_part(j, o) && backend_may_serve(j->backend);
+	return !o->is_running && clock_mono_ms() >= o->again_ms && has_part(j, o) && backend_may_serve(j->backend) &&
+	       !(is_arrival(j, o) && map_get(&j->arrivals, bytes_of(o->from)) != NULL);
 }
 
 static void start_part(struct user_jobs *j, const struct open_job *o, struct running *r)
@@ -212,6 +221,8 @@ void user_jobs_run(struct user_jobs *j)
 		r->jobs = j;
 		r->id = must_strdup(o->id);
 		r->from = must_strdup(o->from);
+		if (is_arrival(j, o))
+			(void)map_put(&j->arrivals, bytes_of(r->from), r);
 		start_part(j, o, r);
 	}
 	user_jobs_check_waiters(j);

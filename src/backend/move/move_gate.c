@@ -14,7 +14,8 @@
 struct gate_tree {
 	struct list in_gate;
 	char *root, *user; /* USER: whose INBOX ROOT is; NULL: it is shared */
-	enum move_gate_state state;
+	bool has_moved;
+	size_t freezes;      /* by move_gate_freeze() */
 	bool is_held;        /* by move_gate_hold() */
 	struct list waiting; /* struct gate_waiter */
 };
@@ -174,7 +175,7 @@ static bool has_pass(struct move_gate *g, const struct member_request *r)
 		const struct move_gate_pass *p = LIST_OBJECT(at, struct move_gate_pass, in_gate);
 		const struct gate_tree *t = r == NULL ? tree_of_pass(g, p) : NULL;
 
-		if (p->request == r || (t != NULL && t->state == MOVE_GATE_FROZEN))
+		if (p->request == r || (t != NULL && !t->has_moved && t->freezes > 0))
 			return true;
 	}
 	return false;
@@ -211,9 +212,9 @@ bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_reques
 		return r->intent->op == INTENT_BARRIER && keeps_barrier(g, partition, r);
 	r->loop = loop_current();
 	(void)pthread_mutex_lock(&g->lock);
-	if (t->state == MOVE_GATE_MOVED || d == NULL || !member_may_serve(d))
+	if (t->has_moved || d == NULL || !member_may_serve(d))
 		refuse(r);
-	else if (t->state == MOVE_GATE_FROZEN && !t->is_held && has_pass(g, r))
+	else if (!t->is_held && has_pass(g, r))
 		keeps = false;
 	else
 		add_waiter(g, &t->waiting, partition, r);
@@ -236,7 +237,7 @@ enum move_gate_state move_gate_enter(struct move_gate *g, struct move_gate_pass 
 
 	(void)pthread_rwlock_rdlock(&g->backend->member_lock);
 	t = tree_of_pass(g, p);
-	state = t == NULL ? MOVE_GATE_OPEN : t->state == MOVE_GATE_MOVED ? MOVE_GATE_MOVED : MOVE_GATE_FROZEN;
+	state = t == NULL ? MOVE_GATE_OPEN : t->has_moved ? MOVE_GATE_MOVED : MOVE_GATE_FROZEN;
 	(void)pthread_mutex_lock(&g->lock);
 	if (state == MOVE_GATE_OPEN)
 		list_push(&g->passes, &p->in_gate);
@@ -315,27 +316,40 @@ static struct gate_tree *add_tree(struct move_gate *g, struct bytes root)
 
 static void follow_state(struct move_gate *g, struct gate_tree *t)
 {
-	if (t->state == MOVE_GATE_MOVED) {
+	if (t->has_moved) {
 		end_waiting(t, true);
-	} else if (t->state == MOVE_GATE_OPEN && !t->is_held) {
+	} else if (t->freezes == 0 && !t->is_held) {
 		end_waiting(t, false);
 		free_tree(t);
 		atomic_fetch_sub(&g->count, 1);
 	}
 }
 
-void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state state)
+void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved)
 {
 	struct gate_tree *t;
 
 	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
 	t = find_tree(g, root);
-	if (t == NULL && state != MOVE_GATE_OPEN)
+	if (t == NULL && has_moved)
 		t = add_tree(g, root);
 	if (t != NULL) {
-		t->state = state;
+		t->has_moved = has_moved;
 		follow_state(g, t);
 	}
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+}
+
+void move_gate_freeze(struct move_gate *g, struct bytes root, bool freezes)
+{
+	struct gate_tree *t;
+
+	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
+	t = find_tree(g, root);
+	if (t == NULL)
+		t = add_tree(g, root);
+	t->freezes = freezes ? t->freezes + 1 : t->freezes - 1;
+	follow_state(g, t);
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
 }
 
@@ -373,7 +387,7 @@ bool move_gate_has_moved(struct backend *b, struct bytes internal)
 	{
 		const struct gate_tree *t = LIST_OBJECT(at, struct gate_tree, in_gate);
 
-		has = has || (t->state == MOVE_GATE_MOVED && has_name(t, internal));
+		has = has || (t->has_moved && has_name(t, internal));
 	}
 	(void)pthread_rwlock_unlock(&b->member_lock);
 	return has;

@@ -12,9 +12,12 @@ struct move_gate *move_gate_new(struct backend *b);
 /* When the loops have ended. Sets *G to NULL; NULL is allowed. */
 void move_gate_free(struct move_gate **g);
 
-/* From now on changes of ROOT and all below it, and of what belongs to its user, are treated so; those that wait, too.
- * What was let through before has been handed to the writer. */
-void move_gate_set(struct move_gate *g, struct bytes root, enum move_gate_state state);
+/* Begin or end refusing the changes of ROOT and all below it, and of what belongs to its user, including those that
+ * wait. What was let through before has been handed to the writer. */
+void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved);
+/* Begin or end a freeze, during which the same changes wait. Freezes are counted, because a tree can have one for a
+ * move that the directory has lost and one for the next. */
+void move_gate_freeze(struct move_gate *g, struct bytes root, bool freezes);
 /* While ROOT is held it does not open, but stays as if frozen. False: it is open, and so is not held. */
 bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds);
 

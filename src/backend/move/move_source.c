@@ -86,28 +86,61 @@ static void end_sessions(const struct leaving *l)
 	free(ids);
 }
 
+static void end_freeze(struct leaving *l)
+{
+	if (l->state != LEAVING_FROZEN)
+		return;
+	l->state = LEAVING_COPIED;
+	atomic_fetch_sub(&l->moves->frozen, 1);
+	move_gate_freeze(l->moves->backend->move_gate, bytes_of(l->root), false);
+}
+
 void leaving_set(struct leaving *l, enum leaving_state state)
 {
+	struct backend *b = l->moves->backend;
+
 	if (l->state == state || l->state == LEAVING_MOVED || l->has_returned)
 		return;
-	if (l->state == LEAVING_FROZEN)
-		atomic_fetch_sub(&l->moves->frozen, 1);
-	if (state == LEAVING_FROZEN) {
-		atomic_fetch_add(&l->moves->frozen, 1);
-		recent_store(l->moves->backend);
-	}
-	l->state = state;
 	log_event(LOG_INFO,
 	          state == LEAVING_FROZEN  ? "backend.move.frozen"
 	          : state == LEAVING_MOVED ? "backend.move.left"
 	                                   : "backend.move.thawed",
 	          LOG_STR("mbox", l->root), LOG_STR("to", l->target));
-	move_gate_set(l->moves->backend->move_gate, bytes_of(l->root),
-	              state == LEAVING_FROZEN  ? MOVE_GATE_FROZEN
-	              : state == LEAVING_MOVED ? MOVE_GATE_MOVED
-	                                       : MOVE_GATE_OPEN);
+	if (state == LEAVING_MOVED)
+		move_gate_set_moved(b->move_gate, bytes_of(l->root), true);
+	end_freeze(l);
+	if (state == LEAVING_FROZEN) {
+		atomic_fetch_add(&l->moves->frozen, 1);
+		recent_store(b);
+		move_gate_freeze(b->move_gate, bytes_of(l->root), true);
+	}
+	l->state = state;
 	if (state == LEAVING_MOVED)
 		end_sessions(l);
+}
+
+/* Stop refusing ROOT, unless one of the known jobs has taken it away. Under the lock. */
+static void serve_unless_left(struct move_source *m, struct bytes root)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
+		const struct leaving *l = value;
+
+		if (l->state == LEAVING_MOVED && !l->has_returned && bytes_equal_str(root, l->root))
+			return;
+	}
+	move_gate_set_moved(m->backend->move_gate, root, false);
+}
+
+/* L no longer keeps its tree from being served. Under the lock. */
+static void dismiss_leaving(struct leaving *l)
+{
+	l->has_returned = true;
+	l->forget_ms = 1;
+	end_freeze(l);
+	serve_unless_left(l->moves, bytes_of(l->root));
 }
 
 static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line)
@@ -234,11 +267,8 @@ void move_source_returns(struct move_source *m, struct bytes root)
 		struct leaving *l = value;
 
 		/* Its job is over, as there is another. */
-		if (l->has_returned || !bytes_equal_str(root, l->root))
-			continue;
-		l->has_returned = true;
-		l->forget_ms = 1;
-		move_gate_set(m->backend->move_gate, root, MOVE_GATE_OPEN);
+		if (!l->has_returned && bytes_equal_str(root, l->root))
+			dismiss_leaving(l);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 }
@@ -254,31 +284,17 @@ void move_source_forget(struct move_source *m, struct bytes root)
 		struct leaving *l = value;
 		const struct bytes left = bytes_of(l->root);
 
-		if (l->has_returned || !l->is_over || l->state != LEAVING_MOVED ||
-		    !(names_is_in_tree(left, root) || names_is_below(root, left)))
-			continue;
-		l->has_returned = true;
-		l->forget_ms = 1;
-		move_gate_set(m->backend->move_gate, left, MOVE_GATE_OPEN);
+		if (!l->has_returned && l->is_over && l->state == LEAVING_MOVED &&
+		    (names_is_in_tree(left, root) || names_is_below(root, left)))
+			dismiss_leaving(l);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
 void move_source_serve(struct move_source *m, struct bytes root)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-	bool has_left = false;
-
 	(void)pthread_mutex_lock(&m->lock);
-	while (map_next(&m->all, &it, &key, &value)) {
-		const struct leaving *l = value;
-
-		has_left = has_left || (!l->has_returned && bytes_equal_str(root, l->root));
-	}
-	if (!has_left)
-		move_gate_set(m->backend->move_gate, root, MOVE_GATE_OPEN);
+	serve_unless_left(m, root);
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
@@ -296,7 +312,7 @@ bool move_source_tick(struct move_source *m)
 
 		if (l->forget_ms != 0 && now >= l->forget_ms && !l->is_asking) {
 			if (l->state == LEAVING_MOVED && !l->has_returned)
-				move_gate_set(m->backend->move_gate, bytes_of(l->root), MOVE_GATE_OPEN);
+				dismiss_leaving(l);
 			(void)map_take(&m->all, key);
 			free_leaving(l);
 		} else if (l->state == LEAVING_FROZEN && !l->is_asking &&

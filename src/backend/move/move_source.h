@@ -25,7 +25,7 @@ void move_source_left(struct move_source *m, uint64_t client);
 void move_source_returns(struct move_source *m, struct bytes root);
 /* Cyrus sends ROOT: the same, for moves at, above or below it that are made and over. Any thread. */
 void move_source_forget(struct move_source *m, struct bytes root);
-/* A job that brought ROOT here is over: nothing of it waits or is refused, unless another job has taken it away since.
+/* A job that brought ROOT here is over: it is not refused any more, unless another job has taken it away since.
  * Any thread. */
 void move_source_serve(struct move_source *m, struct bytes root);
 /* Every now and then, on the first shard's loop. False: there is nothing to look after. */

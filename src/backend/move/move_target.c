@@ -199,7 +199,7 @@ static void round_over(struct arriving *a)
 		begin_round(a);
 	} else if (a->is_frozen) {
 		/* From the commit on frontends come, who must not hear that there is nothing yet. */
-		arriving_set_gate(a, MOVE_GATE_MOVED);
+		arriving_refuse_changes(a, true);
 		arriving_commit(a);
 	} else {
 		a->open++;
@@ -440,6 +440,6 @@ void move_target_told(struct backend *b, const struct user_job_line *job)
 	partition = move_partition_of_target(b, job);
 	v = partition == PARTITION_NONE ? NULL : store_view_open(b->stores->stores[partition], &why);
 	if (v != NULL && parcel_arrived(v, job->from, &arrived, &why) == STORE_OK && arrived.mailboxes > 0)
-		move_gate_set(b->move_gate, job->from, MOVE_GATE_MOVED);
+		move_gate_set_moved(b->move_gate, job->from, true);
 	store_view_close(&v);
 }

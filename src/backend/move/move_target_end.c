@@ -83,10 +83,10 @@ void arriving_give_up(struct arriving *a, const char *why)
 
 /* ---- the last steps ---- */
 
-void arriving_set_gate(struct arriving *a, enum move_gate_state state)
+void arriving_refuse_changes(struct arriving *a, bool refuses)
 {
 	if (!a->is_local)
-		move_gate_set(a->backend->move_gate, bytes_of(a->root), state);
+		move_gate_set_moved(a->backend->move_gate, bytes_of(a->root), refuses);
 }
 
 static void old_copy_removed(void *arg, enum user_part_result result)
@@ -126,7 +126,7 @@ static void settled(void *arg)
 
 	a->open--;
 	if (result == STORE_OK || (result == STORE_NO_MAILBOX && is_in_place(a))) {
-		arriving_set_gate(a, MOVE_GATE_OPEN);
+		arriving_refuse_changes(a, false);
 		log_event(LOG_INFO, "backend.move.arrived", LOG_STR("mbox", a->root), LOG_STR("from", a->source),
 		          LOG_U64("size", a->copied),
 		          LOG_NS("frozen", a->frozen_ms == 0 ? 0 : (clock_mono_ms() - a->frozen_ms) * 1000000));
@@ -168,7 +168,7 @@ static void commit_answered(void *arg)
 	if (a->directory.outcome == MUPDATE_OUTCOME_OK) {
 		arriving_settle(a);
 	} else if (a->directory.outcome != MUPDATE_OUTCOME_LOST) {
-		arriving_set_gate(a, MOVE_GATE_OPEN);
+		arriving_refuse_changes(a, false);
 		arriving_fail(a, a->directory.text);
 	} else if (!backend_may_serve(a->backend)) {
 		end_attempt(a, USER_PART_NOT_MASTER);

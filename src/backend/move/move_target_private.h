@@ -65,7 +65,7 @@ void arriving_fail(struct arriving *a, const char *why);
 /* It cannot get better by itself: the job is over, and who asked for it is told WHY. */
 void arriving_give_up(struct arriving *a, const char *why);
 /* Unless the source is this server, whose gate it is then. */
-void arriving_set_gate(struct arriving *a, enum move_gate_state state);
+void arriving_refuse_changes(struct arriving *a, bool refuses);
 /* Ask the directory for the commit, and settle if it is made. */
 void arriving_commit(struct arriving *a);
 void arriving_settle(struct arriving *a);

@@ -50,12 +50,17 @@ static const char *owner_of_next_inbox(const struct owner_choice *c, const struc
 
 static const char *owner_of_unmarked(const struct owner_choice *c, const struct deleted_mailbox *k)
 {
+	struct masters *m = &c->o->list->masters;
 	const char *owner = owner_of_next_inbox(c, k, false);
+	struct account then;
 
 	if (owner == NULL && c->has_holder && k->time >= (int64_t)(c->holder.created_us / US_PER_S))
-		return arena_str(&c->o->list->masters.arena, bytes_of(c->holder.id));
+		return arena_str(&m->arena, bytes_of(c->holder.id));
 	if (owner == NULL) /* its server has yet to mark it */
 		owner = owner_of_next_inbox(c, k, true);
+	/* A user who came from Cyrus may have brought folders that were deleted before the account was created. */
+	if (owner == NULL && history_owner(c->t, m->config, c->o->inbox, (uint64_t)k->time * US_PER_S, &then))
+		owner = arena_str(&m->arena, bytes_of(then.id));
 	return owner != NULL ? owner : "";
 }
 

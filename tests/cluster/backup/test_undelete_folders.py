@@ -2,6 +2,7 @@
 release stands before the server."""
 import imaplib
 import re
+import time
 import shutil
 import subprocess
 
@@ -74,9 +75,11 @@ def test_deleted_user_comes_back(world):
     fill(bob, "Box", 2)
     fill(bob, "Box/Sub", 1)
     must(w.admin, "DELETE user/bob")
+    second = int(time.time())
     must(w.admin, "CREATE user/bob backenda")  # somebody else of that name, elsewhere
     new = w.at("bob")
     assert not [x for x in must(new, 'LIST "" *') if "Box" in x or "DELETED" in x]
+    wait_for(lambda: int(time.time()) > second, "the two INBOXes are kept under different names")
     must(w.admin, "DELETE user/bob")
     shown = w.undelete("user.bob", "--list")
     since = max(re.findall(r"user\.bob deleted (\S+)", shown))

@@ -96,7 +96,7 @@ def test_live_folders_are_renamed_and_deleted(receiver, s):
 
 
 def test_names_with_domains(receiver, s):
-    deleted = f"ex.org!DELETED.user.j^o.Gone.{int(time.time()):X}"
+    deleted = f"ex.org!DELETED.user.j^o.Gone.{int(time.time()) - 3600:X}"
     for name in "ex.org!user.j^o", deleted, "user.fred", "user.fred.to a@b":
         s.push(name, A)
     assert deleted in s.ok("GET USER j.o@ex.org")

@@ -97,5 +97,8 @@ class Host:
             raise AssertionError("\n".join(self.lines(name))) from e
 
     def create_user(self, *args):
-        """As soon as the murder serves."""
-        wait_for(lambda: "INBOX created" in self.roost("user", "create", *args, input="secret\n", status=None), "a new user")
+        """As soon as the murder serves. An attempt that fails may still lead to the INBOX."""
+        def succeeds():
+            with contextlib.suppress(AssertionError):
+                return "INBOX" in self.roost("user", "create", *args, input="secret\n")
+        wait_for(succeeds, "a new user")

@@ -116,7 +116,12 @@ def test_expunges_come_before_expunge(c, other):
 
 
 def test_all_in_one(c, other):
-    """Removed, expunged, changed and new ones between two commands."""
+    """Removed, expunged, changed and new ones between two commands. A busy server may report them in several turns."""
+    def uids(word):
+        return sorted(",".join(re.findall(word + r" \(0 ([\d,]+)\)", "".join(updates(lines)))).split(","))
+
+    def place(text):
+        return next(i for i, line in enumerate(lines) if text in line)
     ok(c.cmd("UID SEARCH RETURN (UPDATE) OR FLAGGED KEYWORD x"))
     ok(other.cmd(r"UID STORE 1 +FLAGS.SILENT (\Deleted)"))
     ok(other.cmd("EXPUNGE"))
@@ -124,9 +129,9 @@ def test_all_in_one(c, other):
     ok(other.cmd(r"UID STORE 5 -FLAGS.SILENT (\Flagged)"))
     ok(other.cmd("APPEND Box (x) {1+}\r\nx"))
     lines = ok(c.cmd("NOOP"))
-    assert updates(lines) == [" UID REMOVEFROM (0 1,5) ADDTO (0 4)", " UID ADDTO (0 9)"]
-    order = [next(i for i, x in enumerate(lines) if word in x) for word in ("FETCH", "REMOVEFROM", "EXPUNGE", "EXISTS", "ADDTO (0 9)")]
-    assert order == sorted(order), lines
+    assert (uids("REMOVEFROM"), uids("ADDTO")) == (["1", "5"], ["4", "9"]), lines
+    assert place("REMOVEFROM") < place("EXPUNGE") < place("EXISTS") < place("ADDTO (0 9)"), lines
+    assert place("FETCH") < place("ADDTO (0 4)"), lines
 
 
 def test_in_idle(c, other):

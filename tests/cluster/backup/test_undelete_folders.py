@@ -2,9 +2,9 @@
 release stands before the server."""
 import imaplib
 import re
-import time
 import shutil
 import subprocess
+import time
 
 import pytest
 

@@ -86,6 +86,15 @@ static void end_sessions(const struct leaving *l)
 	free(ids);
 }
 
+/* The id of the mailbox that has the name of L's root; 0 if there is none. V may be NULL. */
+static mailbox_id_t root_id(const struct leaving *l, struct store_view *v)
+{
+	struct mailbox root;
+	struct fault why;
+
+	return v != NULL && store_view_mailbox(v, bytes_of(l->root), &root, &why) == STORE_OK ? root.id : 0;
+}
+
 static void end_freeze(struct leaving *l)
 {
 	if (l->state != LEAVING_FROZEN)
@@ -148,6 +157,8 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
 	struct leaving *l = must_calloc(1, sizeof(*l));
 	struct buffer user = { 0 };
+	struct fault why;
+	struct store_view *v = backend_view(m->backend, &why);
 
 	if (names_is_user_root(line->from))
 		(void)names_owner(&names, line->from, &user);
@@ -159,6 +170,8 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	l->root = bytes_to_str(line->from);
 	l->target = bytes_to_str(line->target);
 	l->user = bytes_to_str(buffer_bytes(&user));
+	l->root_id = root_id(l, v);
+	store_view_close(&v);
 	buffer_fini(&user);
 	(void)map_put(&m->all, line->id, l);
 	return l;
@@ -298,6 +311,21 @@ void move_source_serve(struct move_source *m, struct bytes root)
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
+/* A replica applies no changes itself, so it may learn only from its store that the name has been given again. */
+static bool is_name_reused(const struct leaving *l)
+{
+	struct store_view *v;
+	struct fault why;
+	mailbox_id_t id;
+
+	if (l->state != LEAVING_MOVED || !l->is_over || l->has_returned || l->root_id == 0)
+		return false;
+	v = backend_view(l->moves->backend, &why);
+	id = root_id(l, v);
+	store_view_close(&v);
+	return id != 0 && id != l->root_id;
+}
+
 bool move_source_tick(struct move_source *m)
 {
 	uint64_t now = clock_mono_ms();
@@ -310,6 +338,8 @@ bool move_source_tick(struct move_source *m)
 	while (map_next(&m->all, &it, &key, &value)) {
 		struct leaving *l = value;
 
+		if (is_name_reused(l))
+			dismiss_leaving(l);
 		if (l->forget_ms != 0 && now >= l->forget_ms && !l->is_asking) {
 			if (l->state == LEAVING_MOVED && !l->has_returned)
 				dismiss_leaving(l);

@@ -13,6 +13,7 @@ struct leaving {
 	struct move_source *moves;
 	char *id, *root, *target, *user; /* USER: whose INBOX ROOT is; "": it is shared */
 	size_t kept;                     /* the partition that it goes to; PARTITION_NONE: TARGET is another server */
+	mailbox_id_t root_id;            /* when the job was told; 0: not known */
 	enum leaving_state state;
 	uint64_t attempt, epoch; /* EPOCH: in which it was frozen */
 	uint64_t client;         /* who has it frozen; 0: nobody any more */

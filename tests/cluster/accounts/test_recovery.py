@@ -10,6 +10,7 @@ import pytest
 
 from addresses import exchange, netstring
 from imap_commands import append, must, refused, rights
+from mupdate import Mupdate
 from recovering import Site
 from roost import ROOST, free_port, status, wait_for
 from tools import dump
@@ -272,6 +273,29 @@ def test_the_old_record_of_a_held_name_gets_no_account():
         s.retry("server", "forget", "backendb", "--yes")
         wait_for(lambda: s.rcpt("ann", s.a) == 550, "the deletion is applied")
         assert s.account("ann") is None and not s.registry().all("missing/")
+    finally:
+        s.m.stop()
+
+
+def test_a_replica_serves_a_name_that_left_and_was_given_again():
+    """The replica has heard of the move, but not of the deletion."""
+    s = Site(["ann"], backenda=["a", "a2"])
+    try:
+        s.start()
+        s.create("ann")
+        master = wait_for(s.m.in_sync_master, "the pair is in sync")
+        partner = s.m.members["a2" if master is s.a else "a"]
+        s.roost("user", "move", "ann", "backendb")
+        account = s.account("ann")["id"]
+        Mupdate(s.m, "admin").ok("DELETE", "user.ann")
+        s.b.stop()
+        s.registry().put(f"account/{account}", {**s.record(f"account/{account}"), "state": "deleted"})
+        s.registry().put("name/ann", None)
+        add_change(s, "delete", account=account, mailbox="user.ann")
+        s.create("ann")
+        wait_for(s.m.in_sync_master, "the pair is in sync")
+        master.kill()
+        wait_for(lambda: s.m.is_master(partner.name) and s.at("ann", partner).cmd("CREATE Work")[1].startswith("OK"), "the partner serves ann")
     finally:
         s.m.stop()
 

@@ -23,6 +23,7 @@ class Account:
     id: str = ""
     password: str = ""
     life: object = dataclasses.field(default_factory=object)  # ends with a deletion, which removes the account's rights
+    former_lives: set = dataclasses.field(default_factory=set)
     stay: object = dataclasses.field(default_factory=object)  # ends when the account's mail leaves its server
     is_deleted: bool = False
     can_return: bool = False  # by `roost undelete`
@@ -81,6 +82,7 @@ class Model:
 
     def delete(self, account, is_purged):
         account.is_deleted, account.can_return = True, not is_purged
+        account.former_lives.add(account.life)
         account.life, account.stay = object(), object()
 
     def may_read(self, reader, owner):
@@ -100,15 +102,17 @@ class Model:
         self.backups[server] = Backup(path, here, {a.stay: dataclasses.replace(a.settings) for a in here}, subjects)
 
     def restore(self, server):
-        """Returns the live accounts of SERVER that its backup does not have in their present stay."""
-        backup, absent = self.backups[server], []
+        """Returns the live accounts of SERVER whose settings are unknown afterwards: the backup does not have them in their present
+        stay, or has rights for a user who was deleted and revived since."""
+        backup, unknown = self.backups[server], []
+        revived = {life for a in self.live for life in a.former_lives}
         for account in (a for a in self.accounts if a.server == server):
             is_kept = account.stay in backup.stays
             account.can_return = False
             account.settings = dataclasses.replace(backup.stays[account.stay]) if is_kept else Settings()
-            if not is_kept and not account.is_deleted:
-                absent.append(account)
+            if not account.is_deleted and (not is_kept or account.settings.readers & revived):
+                unknown.append(account)
             for subject, m in self.messages.items():
                 if account in m.owners:
                     m.is_due = is_kept and subject in backup.subjects
-        return absent
+        return unknown

@@ -272,9 +272,11 @@ enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, s
 	struct job job;
 	const enum job_log_state state = id.n > 0 ? job_log_find(t, id, &job) : JOB_UNLOGGED;
 
-	if (state == JOB_UNLOGGED || (state == JOB_OPEN && job.move.is_moved))
+	if (id.n == 0 || (state == JOB_OPEN && job.move.is_moved))
 		return MOVE_REPORT_UNDECIDED;
-	change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
+	/* The only copy of the registry that has the job may not have been offered yet. */
+	if (state != JOB_UNLOGGED)
+		change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
 	if (later.is_found)
 		return MOVE_REPORT_OUTDATED;
 	return job_is_inbox(root) && account_by_exact_name(t, owner_of(t, root), &account) &&

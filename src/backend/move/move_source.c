@@ -86,13 +86,24 @@ static void end_sessions(const struct leaving *l)
 	free(ids);
 }
 
-/* The id of the mailbox that has the name of L's root; 0 if there is none. V may be NULL. */
-static mailbox_id_t root_id(const struct leaving *l, struct store_view *v)
+/* The id of the mailbox that has the name of L's root; 0 if there is none. */
+static mailbox_id_t root_id(const struct leaving *l)
 {
 	struct mailbox root;
 	struct fault why;
+	struct store_view *v = backend_view(l->moves->backend, &why);
+	const bool exists = v != NULL && store_view_mailbox(v, bytes_of(l->root), &root, &why) == STORE_OK;
+	const mailbox_id_t id = exists ? root.id : 0;
 
-	return v != NULL && store_view_mailbox(v, bytes_of(l->root), &root, &why) == STORE_OK ? root.id : 0;
+	store_view_close(&v);
+	return id;
+}
+
+/* If the copy here has outlasted the job, the directory has lost the commit, and the target may still report it. */
+static bool awaits_verdict(const struct leaving *l)
+{
+	return l->state == LEAVING_MOVED && !l->has_returned && !l->has_verdict && l->kept == PARTITION_NONE &&
+	       l->root_id != 0 && root_id(l) == l->root_id;
 }
 
 static void end_freeze(struct leaving *l)
@@ -115,8 +126,10 @@ void leaving_set(struct leaving *l, enum leaving_state state)
 	          : state == LEAVING_MOVED ? "backend.move.left"
 	                                   : "backend.move.thawed",
 	          LOG_STR("mbox", l->root), LOG_STR("to", l->target));
-	if (state == LEAVING_MOVED)
+	if (state == LEAVING_MOVED) {
 		move_gate_set_moved(b->move_gate, bytes_of(l->root), true);
+		l->root_id = root_id(l);
+	}
 	end_freeze(l);
 	if (state == LEAVING_FROZEN) {
 		atomic_fetch_add(&l->moves->frozen, 1);
@@ -157,8 +170,6 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
 	struct leaving *l = must_calloc(1, sizeof(*l));
 	struct buffer user = { 0 };
-	struct fault why;
-	struct store_view *v = backend_view(m->backend, &why);
 
 	if (names_is_user_root(line->from))
 		(void)names_owner(&names, line->from, &user);
@@ -170,21 +181,41 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	l->root = bytes_to_str(line->from);
 	l->target = bytes_to_str(line->target);
 	l->user = bytes_to_str(buffer_bytes(&user));
-	l->root_id = root_id(l, v);
-	store_view_close(&v);
 	buffer_fini(&user);
 	(void)map_put(&m->all, line->id, l);
 	return l;
+}
+
+/* Dismiss the finished moves at, above or below ROOT. With NEEDS_VERDICT, the directory is asked first if in doubt. */
+static void forget_moves(struct move_source *m, struct bytes root, bool needs_verdict)
+{
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&m->lock);
+	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
+		struct leaving *l = value;
+		const struct bytes left = bytes_of(l->root);
+
+		if (l->has_returned || !l->is_over || l->state != LEAVING_MOVED ||
+		    !(names_is_in_tree(left, root) || names_is_below(root, left)))
+			continue;
+		if (needs_verdict && awaits_verdict(l))
+			l->forget_ms = 1;
+		else
+			dismiss_leaving(l);
+	}
+	(void)pthread_mutex_unlock(&m->lock);
 }
 
 void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
 	struct leaving *l;
 
-	/* An earlier move may still be remembered, whose end would open this one's gate: Cyrus has sent the tree back,
-	 * or the commit was lost with the directory. */
+	/* An earlier move may still be remembered: Cyrus has sent the tree back, or the directory has lost the commit.
+	 */
 	if (!line->is_moved)
-		move_source_forget(m, line->from);
+		forget_moves(m, line->from, true);
 	(void)pthread_mutex_lock(&m->lock);
 	l = map_get(&m->all, line->id);
 	if (l == NULL)
@@ -193,7 +224,9 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 		l->is_over = false;
 		l->forget_ms = 0;
 	}
-	l->attempt = line->attempt;
+	/* An old copy of the directory may have an earlier attempt, whose thaw would leave a commit possible. */
+	if (line->attempt > l->attempt)
+		l->attempt = line->attempt;
 	if (line->is_moved)
 		leaving_set(l, LEAVING_MOVED);
 	(void)pthread_mutex_unlock(&m->lock);
@@ -225,14 +258,15 @@ void move_source_over(struct move_source *m, struct bytes id)
 static void thaw_answered(void *arg)
 {
 	struct leaving *l = arg;
+	const bool has_moved = l->request.outcome == MUPDATE_OUTCOME_NO &&
+	                       bytes_starts(bytes_of(l->request.text), BYTES_LIT("[XMOVED]"));
 
 	(void)pthread_mutex_lock(&l->moves->lock);
 	l->is_asking = false;
-	if (l->request.outcome == MUPDATE_OUTCOME_OK)
-		leaving_set(l, LEAVING_COPIED);
-	else if (l->request.outcome == MUPDATE_OUTCOME_NO &&
-	         bytes_starts(bytes_of(l->request.text), BYTES_LIT("[XMOVED]")))
-		leaving_set(l, LEAVING_MOVED);
+	if (has_moved || l->request.outcome == MUPDATE_OUTCOME_OK) {
+		l->has_verdict = l->state == LEAVING_MOVED && l->is_over;
+		leaving_set(l, has_moved ? LEAVING_MOVED : LEAVING_COPIED);
+	}
 	if (l->is_over && l->forget_ms == 0 && l->state != LEAVING_FROZEN)
 		forget_soon(l);
 	(void)pthread_mutex_unlock(&l->moves->lock);
@@ -288,20 +322,7 @@ void move_source_returns(struct move_source *m, struct bytes root)
 
 void move_source_forget(struct move_source *m, struct bytes root)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	(void)pthread_mutex_lock(&m->lock);
-	while (map_next(&m->all, &it, &key, &value)) {
-		struct leaving *l = value;
-		const struct bytes left = bytes_of(l->root);
-
-		if (!l->has_returned && l->is_over && l->state == LEAVING_MOVED &&
-		    (names_is_in_tree(left, root) || names_is_below(root, left)))
-			dismiss_leaving(l);
-	}
-	(void)pthread_mutex_unlock(&m->lock);
+	forget_moves(m, root, false);
 }
 
 void move_source_serve(struct move_source *m, struct bytes root)
@@ -314,15 +335,11 @@ void move_source_serve(struct move_source *m, struct bytes root)
 /* A replica applies no changes itself, so it may learn only from its store that the name has been given again. */
 static bool is_name_reused(const struct leaving *l)
 {
-	struct store_view *v;
-	struct fault why;
 	mailbox_id_t id;
 
 	if (l->state != LEAVING_MOVED || !l->is_over || l->has_returned || l->root_id == 0)
 		return false;
-	v = backend_view(l->moves->backend, &why);
-	id = root_id(l, v);
-	store_view_close(&v);
+	id = root_id(l);
 	return id != 0 && id != l->root_id;
 }
 
@@ -337,10 +354,15 @@ bool move_source_tick(struct move_source *m)
 	(void)pthread_mutex_lock(&m->lock);
 	while (map_next(&m->all, &it, &key, &value)) {
 		struct leaving *l = value;
+		bool is_due;
 
 		if (is_name_reused(l))
 			dismiss_leaving(l);
-		if (l->forget_ms != 0 && now >= l->forget_ms && !l->is_asking) {
+		is_due = l->forget_ms != 0 && now >= l->forget_ms && !l->is_asking;
+		if (is_due && awaits_verdict(l)) {
+			if (backend_may_serve(m->backend))
+				ask_to_thaw(l);
+		} else if (is_due) {
 			if (l->state == LEAVING_MOVED && !l->has_returned)
 				dismiss_leaving(l);
 			(void)map_take(&m->all, key);

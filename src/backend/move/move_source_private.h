@@ -13,7 +13,7 @@ struct leaving {
 	struct move_source *moves;
 	char *id, *root, *target, *user; /* USER: whose INBOX ROOT is; "": it is shared */
 	size_t kept;                     /* the partition that it goes to; PARTITION_NONE: TARGET is another server */
-	mailbox_id_t root_id;            /* when the job was told; 0: not known */
+	mailbox_id_t root_id;            /* of the copy that was left here; 0: not known */
 	enum leaving_state state;
 	uint64_t attempt, epoch; /* EPOCH: in which it was frozen */
 	uint64_t client;         /* who has it frozen; 0: nobody any more */
@@ -23,6 +23,7 @@ struct leaving {
 	unsigned copies;         /* begun at a Cyrus server */
 	bool is_asking;
 	bool is_over;      /* as the directory told last */
+	bool has_verdict;  /* the directory has answered a thaw since the job ended */
 	bool has_returned; /* a later job has brought it back: its changes are that one's matter */
 	struct member_directory_request request;
 };

@@ -430,7 +430,9 @@ void move_target_told(struct backend *b, const struct user_job_line *job)
 	struct store_view *v;
 	size_t partition;
 
-	move_source_returns(b->move_source, job->from);
+	/* A move between partitions that has been given up says nothing about other moves. */
+	if (job->is_moved || !bytes_equal(job->source, job->target))
+		move_source_returns(b->move_source, job->from);
 	if (!is_awaited) {
 		/* Also on members that were not master when the mailboxes got their names. */
 		if (job->is_moved || job->missing.n == 0)

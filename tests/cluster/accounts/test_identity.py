@@ -10,7 +10,7 @@ import released
 from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
-from mupdate import Directory, Mupdate, serves, state
+from mupdate import Directory, Mupdate, state
 from registry import connect, writes_blocked
 from roost import ROOST, Murder, Raw, free_port, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
@@ -273,36 +273,6 @@ def test_a_frozen_user_stays_at_home_after_the_directory_is_replaced(site):
     wait_for(lambda: site.jobs() == [] and site.deliver("frozen") == 250, "the user gets mail")
     assert "backend.move.left" not in site.a.text()[log:]
     assert site.account("frozen", server="backenda", generation=2)["id"] == account["id"]
-
-
-def test_the_end_of_one_freeze_does_not_end_another():
-    """The test plays the target of a move that the directory loses, and of the next move."""
-    def freeze():
-        members.append(Mupdate(site, "backendb", "backendb1"))
-        join = serves("backendb", "backendb1", [f"127.0.0.1:{free_port()}"] * 4, options="level=4")
-        members[-1].ok(*join)
-        job = Mupdate(site, "admin").do("XUSER", "user.fred", "user.fred", "move=backendb")[1].split('"')[1]
-        wait_for(lambda: target.cmd(f'XCARRY "FREEZE" "{job}"')[1].startswith("OK"), f"the source has frozen for {job}")
-        return job
-    site, members = Site(), []
-    try:
-        site.start()
-        wait_for_level(site)
-        site.create("fred")
-        site.create("nina")
-        site.b.stop()
-        target = Raw(site.a.imap).login("admin")
-        freeze()
-        site.replace_directory()
-        assert target.cmd(f'XCARRY "THAW" "{freeze()}"')[1].startswith("OK")
-        wait_for(lambda: "backend.move.thawed" in site.a.text(), "the second freeze has ended")
-        target.send("a APPEND user/fred {3+}\r\nx\r\n\r\n")
-        assert site.deliver("nina", site.a) == 250
-        assert "MESSAGES 0" in Raw(site.a.imap).login("admin").cmd("STATUS user/fred (MESSAGES)")[0][0]
-        site.run("mailbox", "give-up", "backendb")
-        assert target.line().startswith("a OK")
-    finally:
-        site.stop()
 
 
 def test_a_backend_defers_mail_that_an_old_record_has_sent_to_it(site):

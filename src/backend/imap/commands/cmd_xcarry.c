@@ -180,7 +180,8 @@ static enum cmd_step answer_frozen(struct session *s, struct command *cmd)
 	struct store_view *v = session_view(s, cmd);
 	struct leaving *l = v == NULL ? NULL : find_job(s, cmd);
 
-	if (l != NULL && l->state == LEAVING_FROZEN) {
+	/* While a thaw is requested, the attempt may already be the one that follows it. */
+	if (l != NULL && l->state == LEAVING_FROZEN && !l->is_asking && l->client == s->client.id) {
 		l->epoch = store_view_epoch(v);
 		(void)answer_ok(cmd, "changes wait");
 		buffer_addf(answer_code(cmd), "XFROZEN %llu %llu", (unsigned long long)l->attempt,

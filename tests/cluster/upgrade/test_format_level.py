@@ -58,7 +58,10 @@ def test_level_is_raised_once_every_member_reads_it_and_who_does_not_is_refused(
     old.close()
     new = follower(master, FORMAT_LEVEL)
     wait_for(lambda: status(first)["format_level"] == FORMAT_LEVEL and status(first)["format_level_held_by"] == "", "the level is raised")
-    assert entries_until(new, last + 1)[-1] == LEVEL
+    seen = entries_until(new, last + 1)
+    while LEVEL not in seen:  # the master also journals fred's account
+        seen += entries_until(new, 1)
+    assert seen.index(LEVEL) >= last
     new.close()
     master.expect_event("driver.level.refused")
     # Put back to the old version it would stop at that entry: it is not sent any.

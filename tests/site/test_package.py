@@ -121,8 +121,7 @@ def test_a_partition_elsewhere_and_a_learner_work_in_the_sandbox(site):
     site["dir"].until("roost user move fred 'backenda!far'")
     master.sh("grep -r 'It works' /srv/mail")
     with imap(site) as client:
-        client.xatom("CREATE", r"Spam (USE (\Junk))")
-        assert client.append("Spam", None, None, b"Subject: Pills\r\n\r\nBuy.\r\n")[0] == "OK"
+        assert client.append("Junk", None, None, b"Subject: Pills\r\n\r\nBuy.\r\n")[0] == "OK"
     master.until("grep Pills /var/lib/roost/learned")
 
 
